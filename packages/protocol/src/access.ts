@@ -44,7 +44,7 @@ export type AccessChange =
   | { readonly action: 'setRole'; readonly role: string; readonly grants: Grants }
   | { readonly action: 'deleteRole'; readonly role: string }
   | ({ readonly action: 'addToken' } & TokenInfo)
-  /** `hash`: the hash of the token, or its first digits. */
+  /** Revokes the token whose hash is `hash`, or begins with it. */
   | { readonly action: 'revokeToken'; readonly hash: string }
   /** Ends a login of the caller's token to the console. */
   | { readonly action: 'logOut'; readonly login: string }
@@ -138,7 +138,10 @@ export function parseAccessChange(value: unknown): AccessChange {
   }
 }
 
-/** The answer to every `AccessChange`. Clients of 0.2.0 refuse further fields in `grants`. */
+/**
+ * Encodes the answer to any `AccessChange`. `databases` and `noFlush` go beside `grants`, because
+ * clients of 0.2.0 refuse unknown fields inside it.
+ */
 export function accessResult(list: AccessPage & LeaderHint): Envelope {
   const roles = list.roles.map(({ name, grants: { databases, noFlush, ...grants } }) => {
     return { name, grants, databases, noFlush };

@@ -44,7 +44,7 @@ function addChanged(operation: Operation, all: Changed[]): void {
       all.push(keysFrom(operation.key));
       return;
     case 'move':
-      // The leader checks the new key, which is not known yet.
+      // Only the source is checked here. The new key is not known yet, so the leader checks it.
       all.push(keysFrom(operation.from));
       return;
     case 'deleteRange': {

@@ -19,25 +19,28 @@ export interface CommandsRequest extends Forwardable {
   readonly repeated?: boolean | undefined;
   /** The key from which the first command, a `FLUSHALL`, resumes. */
   readonly from?: Uint8Array | undefined;
-  /** The parcel at the leader that has the commands, if they are too large for `raw`. */
+  /** The id of the chunked transfer that holds the commands, if they are too large for `raw`. */
   readonly parcel?: number | undefined;
   /** Whether the leader has to run large reads too, because the member cannot read its data. */
   readonly readsWhole?: boolean | undefined;
-  /** Whether the commands are those of several clients, which must not wait for each other. */
+  /**
+   * Whether group commit has merged the commands of several clients, which must not wait for each
+   * other.
+   */
   readonly isGroup?: boolean | undefined;
-  /** The call of the same connection in front of this one, if the member has no answer to it yet. */
+  /** The previous call of the same connection, if the member has no answer to it yet. */
   readonly after?: EarlierCall | undefined;
 }
 
 /** A call in the same session. */
 export interface EarlierCall extends Pick<SessionCall, 'slot' | 'sequence'> {
-  /** The number of its steps. All of them must have run. */
+  /** The number of steps in the earlier call. All of them must have run. */
   readonly steps: number;
   /** How many calls of the connection have no answer yet, including this one. */
   readonly open: number;
 }
 
-/** What the ports for Redis clients ask each other. `@dle/redis` encodes it. */
+/** A question from the Redis port of one member to that of another. `@dle/redis` encodes it. */
 export interface QuestionRequest extends Forwardable {
   readonly op: 'question';
   readonly raw: Uint8Array;
@@ -87,13 +90,13 @@ function callBytes(call: SessionCall): Uint8Array {
   return writer.finish();
 }
 
-/** What the answer to `commands` has beside the replies. */
+/** The fields that the answer to `commands` has in addition to the replies. */
 export interface CommandsResult {
   /** The key from which a `FLUSHALL` without a reply resumes. */
   readonly rest?: Uint8Array | undefined;
   /** Whether the first command is a large read, which the member has to run itself. */
   readonly isLargeRead?: boolean | undefined;
-  /** The parcel at the leader that has the replies, if they are large. */
+  /** The chunked transfer at the leader that holds the replies, if they are large. */
   readonly parcel?: { readonly id: number; readonly bytes: number } | undefined;
 }
 

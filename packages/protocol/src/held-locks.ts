@@ -23,7 +23,7 @@ export interface LockStatus {
   readonly session: string;
   /** Host name and process id, as the holder has named them. Unknown for earlier releases. */
   readonly holder: string | undefined;
-  /** When the lock was granted, in milliseconds since 1970. Unknown if `holder` is. */
+  /** When the lock was granted, in milliseconds since 1970. Undefined if `holder` is undefined. */
   readonly since: number | undefined;
   /** Number of calls that wait for the lock at the leader. */
   readonly waiting: number;

@@ -45,8 +45,8 @@ export const MAX_TTL_MS: number = 100 * 365 * 24 * 60 * 60 * 1_000;
 export const MAX_WAIT_MS = 30_000;
 
 /**
- * The clock by which keys expire is slower than real time by this fraction. So no key expires
- * early, even if the clocks of the members differ.
+ * The conservative clock, which times `ttlMs`, is slower than real time by this fraction. So no key
+ * expires early, even if the clocks of the members differ.
  */
 export const CLUSTER_CLOCK_LAG = 0.1;
 

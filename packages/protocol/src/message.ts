@@ -42,7 +42,7 @@ export interface LeaderHint {
  */
 export const UNKNOWN_OP = 'unknown op: ';
 
-/** The same for a transaction with an unknown condition or operation. */
+/** These texts do the same for a transaction with an unknown condition or operation. */
 export const UNKNOWN_CONDITION = 'unknown condition';
 export const UNKNOWN_OPERATION = 'unknown operation';
 

@@ -17,13 +17,19 @@ const TWO_32 = 0x1_0000_0000;
 export interface OrderMark {
   /** The random id of the client. */
   readonly writer: number;
-  /** Names a leader's memory of the writers. Only that leader accepts the write. 0: not known. */
+  /** The era of the leader's table of writers; only that leader accepts the write. 0 if unknown. */
   readonly era: number;
   /** Rises by one with each attempt. */
   readonly sequence: number;
-  /** Whether the client awaits no earlier attempt. Otherwise the one before must have begun. */
+  /**
+   * Whether no earlier attempt of the client is in flight. If false, the previous attempt must have
+   * begun at the leader.
+   */
   readonly isFirst: boolean;
-  /** Whether slots store the outcomes without a change too, because later writes may follow. */
+  /**
+   * Whether the slot must also store an outcome that changed nothing, because later writes may run
+   * before a retry.
+   */
   readonly keepsOutcomes: boolean;
 }
 
@@ -60,13 +66,13 @@ export function readOrderMark(bytes: Uint8Array, at: number): OrderMark {
   };
 }
 
-/** The refusal of a write that would pass an earlier one, or follow a later one. */
+/** Returns the error for a write that would overtake an earlier write or follow a later write. */
 export function outOfOrder({ era, sequence }: OrderState): DleError {
   const message = 'the write is not the next one of its client; send it again';
   return new DleError('DLE_UNAVAILABLE', message, { retryable: true, details: { era, sequence } });
 }
 
-/** Undefined unless `error` is from `outOfOrder`. */
+/** Returns the leader's state from an error of `outOfOrder`, and undefined for other errors. */
 export function orderStateIn({ details }: DleError): OrderState | undefined {
   const { era, sequence } = details ?? {};
   return typeof era === 'number' && typeof sequence === 'number' ? { era, sequence } : undefined;

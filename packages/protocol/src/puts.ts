@@ -155,8 +155,10 @@ function headOf(
 }
 
 /**
- * Validates the lengths and the checksum of every put. Refuses unknown ops and flags. Throws the
- * `DLE_INVALID_ARGUMENT`, `DLE_KEY_TOO_LARGE`, `DLE_VALUE_TOO_LARGE` and `DLE_CORRUPT`.
+ * Validates the lengths and the checksum of every put. Refuses unknown ops and flags.
+ *
+ * @throws DleError `DLE_INVALID_ARGUMENT`, `DLE_KEY_TOO_LARGE`, `DLE_VALUE_TOO_LARGE`,
+ * `DLE_CORRUPT`
  */
 export function parsePuts(raw: Uint8Array): Required<Forwardable & Ordered> & { puts: Puts } {
   if (raw.length < HEAD_BYTES) throw badRequest('the header is missing');

@@ -4,7 +4,7 @@ import { toText } from '@dle/common';
 export const QUEUES = 'queue/';
 /** The beginning of the name of every worker. */
 export const WORKER = 'worker-';
-/** The same for workers that leave their jobs to the leader when they are lost. */
+/** The beginning of the name of a worker whose jobs the leader reassigns if the worker is lost. */
 export const CURRENT_WORKER = 'worker-2-';
 /** Priorities are 0 to this number. A position begins with this number minus the priority. */
 export const MAX_PRIORITY = 9;
@@ -42,7 +42,7 @@ export interface JobRecord {
   readonly error?: string | undefined;
   /** How often a worker was lost with the job. The job may not be the cause. */
   readonly stalls?: number | undefined;
-  /** The worker that has begun the last attempt, with no other job beside it. */
+  /** The worker that has run the last attempt without any other job at the same time. */
   readonly aloneIn?: string | undefined;
   /** Time limit of each attempt, in milliseconds. */
   readonly timeoutMs?: number | undefined;
@@ -61,9 +61,9 @@ export class QueueKeys {
   readonly later: string;
   readonly running: string;
   readonly failed: string;
-  /** The keys below it are in the order of the times at which their jobs are due. */
+  /** The prefix of the keys of delayed jobs, which are sorted by their due time. */
   readonly byTime: string;
-  /** Exists while workers take no jobs. */
+  /** The key that exists while the queue is paused. */
   readonly paused: string;
 
   constructor(name: string) {
@@ -77,12 +77,12 @@ export class QueueKeys {
     this.paused = `${this.start}paused`;
   }
 
-  /** Exists while no other job can have this id. */
+  /** Returns the key that reserves a job id. While it exists, no other job can have this id. */
   id(id: string): string {
     return `${this.start}id/${id}`;
   }
 
-  /** Exists as long as the session of a worker. */
+  /** Returns the key that exists for as long as the session of the worker `owner`. */
   owner(owner: string): string {
     return `${this.start}owner/${owner}`;
   }
@@ -93,8 +93,9 @@ export class QueueKeys {
   }
 
   /**
-   * Returns the key of a job that waits until `dueAt`. Earlier releases list and remove such jobs.
-   * They take `due` for an owner that holds nothing, and so never start one early.
+   * Returns the key of a job that waits until `dueAt`. Earlier releases can list and remove such a
+   * job. They read `due` in the key as an owner that holds nothing, and so never start the job
+   * early.
    */
   delayed(dueAt: number, position: string): string {
     return `${this.byTime}${sortable(dueAt)}/due/${position}`;
@@ -106,12 +107,14 @@ export class QueueKeys {
     return key.startsWith(this.byTime) ? Number(key.slice(length, length + DIGITS)) : undefined;
   }
 
-  /** Holds the time of a delayed job, so that its key can be found. */
+  /**
+   * Returns the key that stores the due time of a delayed job, from which the job's key is found.
+   */
   dueOf(serial: string): string {
     return `${this.start}due/${serial}`;
   }
 
-  /** `key`: the key of a job. */
+  /** Returns the state of the job that is stored under `key`. */
   stateOf(key: string): JobState {
     return JOB_STATES.find((state) => key.startsWith(this[state]))!;
   }
@@ -138,7 +141,7 @@ export function positionIn(key: string): string {
 
 /** Returns the id by which the application knows a job. */
 export function idOf({ id }: Pick<JobRecord, 'id'>, position: string): string {
-  // Applications often use plain numbers as ids themselves.
+  // The prefix avoids a clash with the plain numbers that applications often use as ids.
   return id ?? `auto-${position.slice(1).replace(/^0+/, '')}`;
 }
 
@@ -153,7 +156,9 @@ export function encodeJob({ job, ...description }: JobRecord): Uint8Array {
   return Buffer.concat([Buffer.from(`${JSON.stringify(description)}\n`), job]);
 }
 
-/** A value without a description, as a plain `put` can store it, is all job. */
+/**
+ * Decodes a job. A value without a description, as from a plain `put`, is taken as the job itself.
+ */
 export function decodeJob(value: Uint8Array): JobRecord {
   const end = value.indexOf(LINE_FEED);
   // Most jobs have an empty description.

@@ -30,7 +30,7 @@ export interface RangeRequest {
   readonly limit: number | undefined;
   readonly reverse: boolean;
   readonly keysOnly: boolean;
-  /** Leaves out the keys whose value is only a label, as a dump does. */
+  /** Leaves out Redis collections, whose key holds only a label as its value, as a dump does. */
   readonly omitsLabels?: boolean | undefined;
   /** Only used for the first page. */
   readonly level: ReadLevel;

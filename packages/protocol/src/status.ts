@@ -95,8 +95,8 @@ export interface NodeStatus {
   /**
    * The level of the cluster (its cluster version), from the newest configuration that the node
    * knows. Level 1 has the features of the first release. Level 2 adds conditions, transactions,
-   * sessions, locks and times to live, level 3 tokens, and level 4 Redis commands that run exactly
-   * once.
+   * sessions, locks and times to live, level 3 tokens, level 4 Redis commands that run exactly
+   * once, and level 5 Redis steps of any size and ordered writes.
    */
   readonly level?: number | undefined;
   readonly role: NodeRole;

@@ -32,8 +32,8 @@ export interface SessionCall {
   /** Rises with each call of the slot. */
   readonly sequence: number;
   /**
-   * A random number for each call. It distinguishes a retry from a call of a client whose
-   * memory was copied.
+   * A random number for each call. It distinguishes a retry from a different call of a cloned
+   * client, such as one in a restored virtual machine.
    */
   readonly random: number;
 }
@@ -86,8 +86,9 @@ export type Operation =
   /** Replaces the beginning `from` of the first key that begins with it by `to`. */
   | { readonly type: 'move'; readonly from: Uint8Array; readonly to: Uint8Array }
   /**
-   * Stores a job that is due after `delayMs`, unless its id is taken. `position`: that of a job
-   * that comes back, or only the first digit for a new one. `id`: empty if none is to be taken.
+   * Stores a job that is due after `delayMs`, unless its id is taken. `position` is the whole
+   * position of a job that is put back, or only the priority digit for a new job. `id` is empty if
+   * no id is to be reserved.
    */
   | {
       readonly type: 'putJob';
@@ -313,7 +314,7 @@ function readList<T>(
   count: number,
   read: (from: ByteReader) => T,
 ): readonly T[] {
-  // Most lists are this short. `push` would allocate room for 17 items.
+  // Most lists have at most one item, for which `push` would allocate room for 17.
   if (count <= 1) return count === 0 ? NONE : [read(reader)];
   return Array.from({ length: count }, () => read(reader));
 }

@@ -1,7 +1,7 @@
 import { badAnswer, FieldReader } from './field-reader.js';
 import type { Envelope } from './message.js';
 
-/** More than an hour. */
+/** The maximum length of the list `minutes`, which covers about an hour. */
 const MAX_MINUTES = 100;
 
 export interface UsageRequest {
@@ -13,7 +13,7 @@ export interface UsageMinute {
   readonly durationMs: number;
   /** Number of requests for data that the node has answered. */
   readonly requests: number;
-  /** 99 % of them took no longer, in microseconds. */
+  /** The 99th percentile of the duration of these requests, in microseconds. */
   readonly p99Us?: number | undefined;
   /** Free space on the disk when the minute began. */
   readonly diskFreeBytes?: number | undefined;

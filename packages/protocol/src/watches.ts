@@ -22,7 +22,7 @@ export interface WrittenChange {
   readonly value: Uint8Array | undefined;
 }
 
-/** Consecutive revisions that have taken effect together: a large Redis step. */
+/** The revisions of an atomic entry group, which have taken effect together: a large Redis step. */
 export interface RevisionGroup {
   readonly first: number;
   readonly last: number;
@@ -34,7 +34,7 @@ export interface WatchAnswer extends LeaderHint {
   readonly through: number;
   /** Encoded by `writeChange`: complete revisions, in order. */
   readonly changes: readonly Uint8Array[];
-  /** The groups that have one of these revisions, in order. The last one may end after `through`. */
+  /** The atomic entry groups among these revisions, in order. The last may end after `through`. */
   readonly groups?: readonly RevisionGroup[] | undefined;
 }
 
@@ -49,7 +49,7 @@ export function watchRequest(range: KeyBounds, after: number, waitMs: number): E
   return watchRequests(range)(after, waitMs);
 }
 
-/** Does the same for all polls of a watch, and encodes the range once. */
+/** Like `watchRequest`, for all polls of one watch. It encodes the range only once. */
 export function watchRequests(range: KeyBounds): (after: number, waitMs: number) => Envelope {
   const writer = new ByteWriter();
   writeBounds(writer, range);

@@ -2,14 +2,14 @@ import type { Clock } from '@dle/common';
 
 /** Calls that share one request. */
 export interface Batch {
-  /** `isEndOfTurn`: no other batch follows in this turn of the event loop. */
+  /** Sends the request. `isEndOfTurn` says that no other batch follows in this event-loop turn. */
   send(isEndOfTurn: boolean): void;
 }
 
 /**
  * Holds the batch that calls can still join, and sends it at the end of the turn of the event loop.
- * A call that does not fit begins the next batch. Only one is open at a time, so the calls leave in
- * their order.
+ * A call that does not fit begins the next batch. Only one batch is open at a time, so the calls
+ * are sent in order.
  */
 export class Batcher {
   readonly #clock: Clock;

@@ -19,7 +19,7 @@ export function keyOf(key: Bytes, name: string = 'key'): Uint8Array {
   return bytes;
 }
 
-/** Does the same as `keyOf` for a key that only goes into a request. */
+/** Like `keyOf`, for a key that is only copied into a request and not kept. */
 export function transientKeyOf(key: Bytes): Uint8Array {
   return keyOf(transientBytesOf(key, 'key'));
 }

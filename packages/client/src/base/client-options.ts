@@ -60,7 +60,7 @@ export const DUMP_OPTIONS: OptionNames<DumpOptions> = {
 
 const TLS_OPTIONS: OptionNames<TlsMaterial> = { cert: true, key: true, ca: true };
 
-/** Longer than every token. */
+/** This limit is above the length of any valid token. */
 const MAX_TOKEN_LENGTH = 256;
 
 const MAX_ENDPOINTS = 64;

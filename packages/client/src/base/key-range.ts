@@ -71,6 +71,6 @@ export function boundsOf(range: KeyRange, call: string): KeyBounds {
  * the longest key.
  */
 function nextKey(key: Uint8Array): Uint8Array | undefined {
-  // A key of the maximum length is the only key that begins with its bytes.
+  // No key is longer than `MAX_KEY_BYTES`, so a key of that length cannot be extended.
   return key.length < MAX_KEY_BYTES ? concatBytes([key, Uint8Array.of(0)]) : prefixEnd(key);
 }

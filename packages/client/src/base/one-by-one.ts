@@ -1,4 +1,4 @@
-/** Items that are at hand. `next` returns `undefined` after the last one. */
+/** Items that are available without waiting. `next` returns `undefined` after the last item. */
 export interface Chunk<Item> {
   next(): Item | undefined;
 }
@@ -18,7 +18,7 @@ export function oneByOne<Item>(chunks: Items<Chunk<Item>>): Items<Item> {
   const position: Position<Item> = { chunk: undefined };
   const items = itemsOf(chunks, position);
   const { next, return: end, throw: fail } = items;
-  /** Calls that wait for the generator. Later ones must not overtake them. */
+  /** The number of `next` calls that wait for the generator. Later calls must not overtake them. */
   let waiting = 0;
   const settled = (): void => void waiting--;
   const inOrder = <Result>(result: Promise<Result>): Promise<Result> => {

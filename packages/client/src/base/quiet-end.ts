@@ -1,6 +1,6 @@
 import { systemClock } from '@dle/common';
 
-/** Errors of waits that the application itself has ended. */
+/** The errors of waiting calls that ended because the application closed its client or session. */
 const quiet = new WeakSet<object>();
 
 /** In these modes of Node, a listener does not decide whether a rejection ends the process. */
@@ -13,8 +13,9 @@ export function endedByApplication<Thrown extends object>(error: Thrown): Thrown
 }
 
 /**
- * Returns the result of the async function `work`. If that is a marked error, the application need
- * not handle it. Every other error is an unhandled rejection as usual.
+ * Returns the result of the async function `work`. If it rejects with an error marked by
+ * `endedByApplication`, the application need not handle the rejection. Any other error is an
+ * unhandled rejection as usual.
  */
 export function quietly<Result>(work: () => Promise<Result>): Promise<Result> {
   const result = work().catch((thrown: unknown) => {
@@ -28,9 +29,10 @@ export function quietly<Result>(work: () => Promise<Result>): Promise<Result> {
 }
 
 /**
- * An async function that awaits the wait has a promise of its own, which only a listener on the
- * process can handle. This one exists until the end of this event-loop turn, and only if Node would
- * otherwise end the process. It gives all other rejections back to Node, in their order.
+ * Keeps marked errors from ending the process. An async function of the application that awaits the
+ * call has its own promise, whose rejection only a listener on the process can handle. This
+ * listener exists until the end of the event-loop turn, and only if Node would otherwise end the
+ * process. It passes all other rejections back to Node, in order.
  */
 function surviveThisTurn(): void {
   const flags = `${process.env.NODE_OPTIONS} ${process.execArgv.join(' ')}`;

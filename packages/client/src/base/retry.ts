@@ -6,26 +6,31 @@ import type { Notifier } from './notifier.js';
 export interface Backoff {
   readonly firstMs: number;
   readonly maxMs: number;
-  /** Whether the delay is a random part of that, so that clients do not all retry together. */
+  /**
+   * Whether the delay is a random fraction of the backoff, so that clients do not retry together.
+   */
   readonly hasJitter: boolean;
 }
 
 type Retried = 'request' | 'transaction' | 'conflict' | 'release' | 'state' | 'worker' | 'load';
 
 export const BACKOFFS: Readonly<Record<Retried, Backoff>> = {
-  /** A node has failed a request, or has not answered. */
+  /** The backoff after a node has failed a request, or has not answered. */
   request: { firstMs: 20, maxMs: 100, hasJitter: true },
-  /** The leader could not evaluate a transaction yet. */
+  /** The backoff after the leader could not evaluate a transaction yet. */
   transaction: { firstMs: 50, maxMs: 50, hasJitter: false },
-  /** The compare-and-swap of an `update` has failed. */
+  /** The backoff after the compare-and-swap of an `update` has failed. */
   conflict: { firstMs: 4, maxMs: 200, hasJitter: true },
-  /** The release of a lock has failed. */
+  /** The backoff after the release of a lock has failed. */
   release: { firstMs: 200, maxMs: 200, hasJitter: false },
-  /** A watch or a live map has to read a large state again, as do all clients of a lost node. */
+  /**
+   * The backoff before a watch or a live map reads its whole state again. It is long because all
+   * clients of a lost node do so at once.
+   */
   state: { firstMs: 500, maxMs: 4_000, hasJitter: true },
-  /** A call of a queue's worker has failed. */
+  /** The backoff after a call of a queue's worker has failed. */
   worker: { firstMs: 500, maxMs: 500, hasJitter: false },
-  /** A put of `dle load` has failed. */
+  /** The backoff after a put of `dle load` has failed. */
   load: { firstMs: 100, maxMs: 100, hasJitter: false },
 };
 

@@ -20,7 +20,7 @@ import type { NodeConnection } from '../transport/node-connection.js';
 const MAX_GETS = 128;
 
 /**
- * From this size of values on, in bytes, the copies of a batch cost more than separate requests.
+ * From this value size on, in bytes, copying values out of a batch costs more than separate gets.
  */
 const LARGE_VALUE_BYTES = 4 * 1024;
 
@@ -66,7 +66,7 @@ class GetBatch implements Batch {
  */
 export class Gets {
   readonly #calls: Calls;
-  /** Not that of the writes: reads need no order with writes that have no answer yet. */
+  /** Gets have their own batcher, because they need not be ordered with unanswered writes. */
   readonly #batcher: Batcher;
   #aloneUntil = Number.NEGATIVE_INFINITY;
 
@@ -75,7 +75,7 @@ export class Gets {
     this.#batcher = new Batcher(calls.components.clock);
   }
 
-  /** `key` must be within the limit for keys. */
+  /** Adds a get to the open batch. The caller must have checked the length of `key`. */
   add(
     key: Uint8Array,
     level: ReadLevel,
@@ -99,7 +99,8 @@ export class Gets {
 
   send(batch: GetBatch, isEndOfTurn: boolean): void {
     const isSingle = batch.gets.length === 1;
-    // A batch that ends early has other requests after it, which share its write to the socket.
+    // Only a single get at the end of the turn flushes the socket at once. Otherwise more requests
+    // follow, which share one write to the socket.
     if (isSingle || this.#now < this.#aloneUntil) this.#sendEach(batch, 0, isSingle && isEndOfTurn);
     else this.#sendTogether(batch);
   }

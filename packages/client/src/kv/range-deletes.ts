@@ -5,7 +5,7 @@ import { type Written, writtenWith } from '../base/written.js';
 import type { Calls } from '../transport/calls.js';
 import { readRange } from './ranges.js';
 
-/** Limits of one part: keys, and their bytes. */
+/** The maximum number of keys, and of their bytes, that one step of `deleteInParts` deletes. */
 const PART_KEYS = 1_000;
 const PART_BYTES: number = 1024 * 1024;
 
@@ -18,7 +18,7 @@ export interface PartsOptions {
   readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
   readonly onProgress: ((progress: DeleteProgress) => void) | undefined;
-  /** Called when it is decided which keys are old. */
+  /** Called once the starting revision is known. Keys written after that are not deleted. */
   readonly onBegun: () => void;
   /**
    * Deletes `keys` in one step if all conditions are met. Returns the revision, or undefined if a
@@ -58,7 +58,7 @@ export async function deleteInParts(
         return { type: 'revision', key, revision: expected } as const;
       });
       const done = keys.length === 0 ? revision : await deleteKeys(keys, conditions);
-      // One of the keys was written meanwhile. It is now newer than the beginning.
+      // One of the keys was written meanwhile. The step is repeated, and then leaves that key out.
       if (done === undefined) continue;
       revision = done;
       deleted += keys.length;

@@ -40,7 +40,7 @@ export class QueueOperation {
     this.operation = operation;
   }
 
-  /** Tells this operation from the others. */
+  /** Distinguishes a queue operation from the other operations of a transaction. */
   get isQueueOperation(): true {
     return true;
   }
@@ -60,8 +60,8 @@ export type TxnOperation<Key = Bytes, Value = Bytes, Range = KeyRange> =
    */
   | ({ readonly append: Key; readonly value: Value } & Pick<PutOptions, 'ttlMs' | 'session'>)
   /**
-   * Moves the first key that begins with `move`: replaces this beginning by `to`. The key has no
-   * time to live then, and belongs to no session.
+   * Renames the first key with the prefix `move`, by replacing that prefix with `to`. The new key
+   * has no time to live, and belongs to no session.
    */
   | { readonly move: Key; readonly to: Key }
   | QueueOperation;
@@ -77,8 +77,8 @@ export interface Txn<Key = Bytes, Value = Bytes, Range = KeyRange> {
 /**
  * The result of an operation. `put`: nothing. `del`: whether the key existed. `deleteRange`: the
  * number of deleted keys. `increment`: the new value. `get`: the entry. `append`: nothing. `move`:
- * the entry with its new `key`, or nothing if there was none. `queue.adding`: the id of the job,
- * or false if it is taken.
+ * the entry with its new `key`, or nothing if there was none. `queue.adding`: the id of the job, or
+ * false if that id is taken.
  */
 export type TxnResult<Found = FoundEntry> = undefined | boolean | number | string | Found;
 
@@ -128,12 +128,12 @@ function isAbsent(test: object): boolean {
   throw new DleError('DLE_INVALID_ARGUMENT', message);
 }
 
-/** Also accepts one from another copy of this package, such as `dle` beside `@dle/client`. */
+/** Also recognizes an operation from another copy of this package, such as the one inside `dle`. */
 function isQueueOperation(operation: TxnOperation): operation is QueueOperation {
   return (operation as Partial<QueueOperation> | null)?.isQueueOperation === true;
 }
 
-/** Returns the lifetime of a put that names none. */
+/** Returns the default lifetime for a put that specifies none. */
 export type UsualLifetime = (key: Uint8Array) => 'keep' | 'unlimited';
 
 /** @throws DleError `DLE_INVALID_ARGUMENT`, `DLE_KEY_TOO_LARGE`, `DLE_VALUE_TOO_LARGE` */

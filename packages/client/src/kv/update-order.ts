@@ -4,26 +4,26 @@ import type { CallLimits } from '../base/client-options.js';
 import type { Lock, Locks } from '../sessions/locks.js';
 
 /**
- * How long an update may keep the others waiting, in milliseconds. Then they continue beside it, so
- * that a function that takes long, or that waits for another update of the key, blocks no other
- * update.
+ * How long an update may keep other updates of its key waiting, in milliseconds. After that they
+ * run concurrently, so that a function that is slow, or that waits for another update of the key,
+ * blocks no other update.
  */
 const MAX_TURN_MS = 1_000;
 /**
- * After a turn that took too long, the next one may take less by this factor, down to a minimum.
- * Hundreds of updates have then all had an attempt within 20 seconds if the cluster does not
- * answer.
+ * After an update has exceeded its time, the next one gets a time that is shorter by this factor,
+ * down to a minimum. So even if the cluster does not answer, hundreds of updates all get an attempt
+ * within 20 seconds.
  */
 const SHORTER = 0.9;
 const MIN_TURN_MS = 20;
 
 /**
- * How long an update waits for its turn among all clients before it continues without, in
- * milliseconds. The client whose turn it is may have died, and its lock may last for a minute.
+ * How long an update waits for the cluster-wide lock of its key before it continues without the
+ * lock, in milliseconds. The holder may have died, and its lock may last for a minute.
  */
 const MAX_WAIT_MS = 3_000;
 
-/** The lock with the name key ‖ suffix is held by the client whose turn it is in the cluster. */
+/** The cluster-wide lock for the updates of a key is named by the key plus this suffix. */
 const SUFFIX: Uint8Array = toBytes('\0update');
 
 export interface UpdateOrderComponents {
@@ -33,15 +33,15 @@ export interface UpdateOrderComponents {
 
 /** The updates of one key that wait for each other. */
 interface Line {
-  /** Resolves when the last update in the line makes way. */
+  /** Resolves when the last update in the line has ended or has exceeded its time. */
   last: Promise<void>;
-  /** How long the next turn may take, in milliseconds. */
+  /** How long the next update may keep the others waiting, in milliseconds. */
   turnMs: number;
 }
 
 /**
- * Lets the updates of a key run one after the other: those of a client always, and those of several
- * clients after a conflict. This only saves conflicts. The revision protects the value.
+ * Serializes the updates of a key: always within one client, and across clients after a conflict.
+ * This only avoids conflicts. Correctness comes from the compare-and-swap on the revision.
  */
 export class UpdateOrder {
   readonly #components: UpdateOrderComponents;
@@ -59,11 +59,11 @@ export class UpdateOrder {
     const earlier = line.last;
     let makeWay = (): void => {};
     const own = new Promise<void>((resolve) => {
-      // An aborted call gives its place to the next one, and not the turn of an earlier call.
+      // An aborted update leaves the line, but the next update still waits for the earlier ones.
       makeWay = () => resolve(earlier);
     });
     line.last = own;
-    // The next request of the call reports the abort.
+    // An abort is ignored here, because the next request of the update reports it.
     await untilAborted(signal, earlier).catch(() => {});
     return new Turn(this.#components, key, line, () => {
       makeWay();
@@ -72,7 +72,7 @@ export class UpdateOrder {
   }
 }
 
-/** The turn of one update. It ends with `end`, or when it has taken too long. */
+/** The exclusive right of one update to change its key. It lasts until `end` or a timeout. */
 export class Turn {
   readonly #components: UpdateOrderComponents;
   readonly #key: Uint8Array;
@@ -91,8 +91,8 @@ export class Turn {
   }
 
   /**
-   * Waits for the turn among all clients, unless the call has it. Returns whether the call has it
-   * in the end. To be called after a conflict.
+   * Takes the cluster-wide lock for the key, unless this update holds it already. Returns whether
+   * the update holds the lock. To be called after a conflict.
    */
   async extend(limits: CallLimits): Promise<boolean> {
     if (!this.#hasLock) {

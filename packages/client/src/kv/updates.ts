@@ -90,7 +90,8 @@ export class Updates {
     const { ttlMs, session, ...common } = options;
     const { whileHeld: _, ...limits } = common;
     const level = byLease ? 'lease' : 'linearizable';
-    // The write tests the revision, so it does not rely on the lease. Other ends read again.
+    // The first read may use the leader's lease, because the write checks the revision. If the
+    // update ends without a write, `isCurrent` confirms the value with a linearizable read.
     const { value: before, revision } = await readEntry(calls, key, { ...limits, level });
     const isCurrent = async (): Promise<boolean> =>
       !byLease || (await readEntry(calls, key, limits)).revision === revision;

@@ -110,21 +110,21 @@ export interface WritesComponents {
  */
 export class Writes {
   readonly #components: WritesComponents;
-  /** The keys under which this client has stored its value as the leader. */
+  /** The keys of the elections that this client has won and stored a value under. */
   readonly #led = new Set<string>();
 
   constructor(components: WritesComponents) {
     this.#components = components;
   }
 
-  /** Notes that this client leads with a value under the key of `lock`. */
+  /** Notes that this client has won the election `key`, until its lock is lost. */
   lead({ key, signal }: Lock): void {
     const name = latin1(key);
     this.#led.add(name);
     signal.addEventListener('abort', () => this.#led.delete(name), { once: true });
   }
 
-  /** Whether this client leads with a value under `key`. */
+  /** Whether this client is the elected leader for `key`, with a value stored under it. */
   isLed(key: Bytes): boolean {
     return this.#led.size > 0 && this.#led.has(latin1(bytesOf(key, 'key')));
   }
@@ -172,7 +172,8 @@ export class Writes {
       };
       return this.#send('deleteRange', part, options, 'own', readDeletedPart);
     };
-    // Later writes wait until it is decided which keys are old. Otherwise they would be deleted.
+    // Later writes wait until the delete knows its starting revision, or it could delete their
+    // keys.
     return gate.hold(gate.nextNumber(), calls.limits(options), async (limits, leave) => {
       try {
         const { sessions, transactions } = this.#components;
@@ -201,7 +202,10 @@ export class Writes {
     return this.#send('increment', content, options, 'own', readIncrement);
   }
 
-  /** `usualSession`: makes the transaction safe to retry, unless its keys belong to a session. */
+  /**
+   * `usualSession` makes the transaction safe to retry. If the keys of the transaction belong to a
+   * session, that session is used instead.
+   */
   txn(
     txn: Txn,
     options: TxnOptions | undefined,
@@ -236,8 +240,8 @@ export class Writes {
   }
 
   /**
-   * Sends a transaction that may wait in the cluster. Its slot is one of those for locks, so that
-   * it holds up no other call of the session.
+   * Sends a transaction that may wait in the cluster. It uses one of the session's slots for locks,
+   * so that it holds up no other call of the session.
    */
   async #wait(
     content: TransactionContent,
@@ -270,8 +274,8 @@ export class Writes {
   }
 
   /**
-   * Returns the lifetime of a put that names none. The holder of a lock and the leader change what
-   * is there, so that the key keeps its lifetime.
+   * Returns the default lifetime for a put that specifies none. A put by the holder of a lock, or
+   * by an elected leader under its key, keeps the existing lifetime of the key.
    */
   #usualLifetime(isHolder: boolean): UsualLifetime {
     return (key) => (isHolder || this.isLed(key) ? 'keep' : 'unlimited');
@@ -297,7 +301,7 @@ export class Writes {
         readOutcome,
       );
     const number = gate.nextNumber();
-    /** The session in which the write has left the gate. */
+    /** The session in which the write was sent. Undefined while the write waits at the gate. */
     let sentIn: Session | undefined;
     const enter = (remaining: CallLimits, leaveGate: Leave): Promise<Result> => {
       const leave: Leave = (used) => {

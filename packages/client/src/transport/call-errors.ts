@@ -74,7 +74,7 @@ export function timeoutError(
   if (refusal !== undefined) return refusal;
   const tried = [...new Set([...call.route.connections(), ...failures.keys()])];
   const errors = tried.map((connection) => failures.get(connection) ?? connection.lastError);
-  // Prefer an answer of a node to a failed connection.
+  // An error that a node has sent is a more useful cause than a failed connection.
   const answer = errors.find((error) => error && !hasCode(error, 'DLE_CONNECTION_LOST'));
   const cause = answer ?? errors.find((error) => error !== undefined);
   const isAnswered = answer !== undefined || tried.some(({ rpc }) => rpc !== undefined);
@@ -93,7 +93,7 @@ function describeAll(
   const addresses = new Map<string, string[]>();
   for (const [index, { address }] of connections.entries()) {
     const error = errors[index];
-    // Many messages begin with the address. Do not repeat it.
+    // Many messages contain the address. It is removed, so that equal errors can be merged.
     const report = error === undefined ? 'no answer yet' : describe(error);
     const shared = report.replace(`: ${address} `, ': ').replace(` to ${address}`, '');
     addresses.set(shared, [...(addresses.get(shared) ?? []), address]);

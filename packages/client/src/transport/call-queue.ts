@@ -19,7 +19,7 @@ export interface CallSize {
 export interface QueuedCall extends CallSize {
   readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
-  /** The time of the queue when the call was added. */
+  /** The value of the queue's own clock (`#queueTimeMs`) when the call was queued. */
   queuedAt: number;
   /** Starts the call. */
   run(): void;
@@ -40,8 +40,8 @@ export class CallQueue {
   #operations = 0;
   #bytes = 0;
   /**
-   * How long calls have waited in the queue, in milliseconds. A delayed check counts for at most
-   * two intervals: a busy process could not have read any answer.
+   * The queue's own clock, which runs while calls wait, in milliseconds. A late check advances it
+   * by at most two intervals, because a blocked process could not have read any answer.
    */
   #queueTimeMs = 0;
   #checkedAt = 0;
@@ -132,7 +132,7 @@ export class CallQueue {
   }
 }
 
-/** A call that takes one place, for a queue that only limits how many calls run at once. */
+/** A placeholder call of size one, for a queue that only limits how many calls run at once. */
 export const ONE_CALL: QueuedCall = {
   operations: 1,
   bytes: 0,

@@ -45,11 +45,13 @@ export interface Call<Result> {
   readonly retryEnvelope?: (() => Envelope) | undefined;
   /** Whether an earlier call may have sent the same request. */
   readonly isRetry?: boolean;
-  /** Set for a write that keeps its order. The call gives the place up when it ends. */
+  /** The place of a write in the client's order of writes. The call releases it when it ends. */
   readonly place?: Place | undefined;
   /** Whether the caller will send a part of the request again, at the same `place`. */
   readonly isUnfinished?: ((result: Result) => boolean) | undefined;
-  /** Whether this is such a part. It must not queue behind the writes that wait for it. */
+  /**
+   * Whether this call resends such a part. It skips the queue, whose writes may be waiting for it.
+   */
   readonly isRest?: boolean;
   /** Whether the request may change keys. Default: it does if it is not idempotent. */
   readonly isWrite?: boolean;
@@ -74,8 +76,8 @@ export interface Call<Result> {
   /** Receives an answer that arrives after its attempt has ended. */
   readonly late?: (reply: Reply, connection: NodeConnection) => void;
   /**
-   * Ends the call after its first failed attempt, in place of further attempts. `spentMs`: how much
-   * of `timeoutMs` has passed.
+   * If set, the call is not retried: after its first failure, it resolves with the result of this
+   * function. `spentMs` is how much of `timeoutMs` has passed.
    */
   readonly instead?: (spentMs: number) => Result;
   /** How much of `timeoutMs` an earlier call has used, in milliseconds. Default 0. */
@@ -148,7 +150,7 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
   /** Number of watches that had begun before this call. */
   readonly #watches: number;
   #deadline = 0;
-  /** Until this time, the node may hold back its answer to the current attempt. */
+  /** Until this time, the node may delay its answer to the current attempt, as in a long poll. */
   #waitsUntil = 0;
   #failedAttempts = 0;
   #connection: NodeConnection | undefined;
@@ -184,7 +186,7 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
     return this.#call.signal;
   }
 
-  /** Calls that `anyNode` may answer, and calls that wait for an event, start without queueing. */
+  /** Starts or queues the call. Calls with `anyNode`, `isRest` or `waitMs` skip the queue. */
   start(): void {
     const { keepAlive, queue } = this.#components;
     keepAlive.begin();
@@ -239,7 +241,7 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
     this.#failed(connection, isUnknownRequest(error) ? unsupportedError(connection, error) : error);
   }
 
-  /** Whether the caller's time ended during the wait for an event. The node is not at fault then. */
+  /** Whether the caller's timeout expired during a long poll. The node is then not at fault. */
   #endsWait(error: DleError): boolean {
     if (!hasCode(error, 'DLE_TIMEOUT') || this.#deadline >= this.#waitsUntil) return false;
     return this.#remainingMs(this.#components.clock.now()) <= TIMER_SLACK_MS;
@@ -273,7 +275,7 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
     this.#attemptWhen(event.wait(this.#remainingMs(now), this.#call.signal));
   }
 
-  /** Rounding may make the difference larger than the longest delay of a timer. */
+  /** The result is capped, because rounding could make it exceed the longest delay of a timer. */
   #remainingMs(now: number): number {
     return Math.min(this.#deadline - now, this.#call.timeoutMs);
   }
@@ -344,7 +346,8 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
   #mayOtherSupport(connection: NodeConnection): boolean {
     const isOld = (one: NodeConnection): boolean =>
       this.#failures?.get(one)?.code === 'DLE_UNSUPPORTED';
-    // The client connects to the other endpoints only after the first failure.
+    // The first such failure is always retried: only now does the client connect to other
+    // endpoints.
     if (!isOld(connection)) return true;
     const { pool } = this.#components;
     return this.#call.route
@@ -360,7 +363,8 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
       return;
     }
     if (orderStateIn(error) !== undefined) {
-      // The node works, and the line knows when to send the write again.
+      // The leader has refused the write as out of order. No backoff is needed, because `WriteLine`
+      // decides when the write is sent again.
       this.#attemptWhen(Promise.resolve());
       return;
     }
@@ -369,7 +373,8 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
     const isTimeout = hasCode(error, 'DLE_TIMEOUT');
     // Keep an earlier error of the node: it says more than a timeout.
     if (!isTimeout || !isRepeated) this.#failures.set(connection, error);
-    // The pool takes the nodes in turn, so each node that it does not avoid has failed.
+    // The pool tries the nodes in turn, so a second failure of one node means that all usable nodes
+    // have failed. The avoided nodes then get another chance.
     if (isRepeated && !isTimeout) pool.recheckAvoided();
     if (this.#call.place !== undefined) this.#components.line.failures = this.#failures;
     if (!this.#endsWait(error)) avoidNode(pool, connection, error);
@@ -427,9 +432,9 @@ function canRetry<Result>(call: Call<Result>, error: DleError): boolean {
   return error.retryable || hasCode(error, 'DLE_CONNECTION_LOST', 'DLE_TIMEOUT');
 }
 
-/** Chooses the node to ask next. */
+/** Makes the pool prefer other nodes after `error`, and follow a hint at the leader in it. */
 function avoidNode(pool: ConnectionPool, connection: NodeConnection, error: DleError): void {
-  // Every other node would forward the request to the same leader.
+  // Another node would not help after these errors: it would forward to the same leader.
   if (hasCode(error, 'DLE_OVERLOADED', 'DLE_CHANGE_REFUSED')) return;
   pool.avoid(connection);
   const hint = error.details?.[LEADER_HINT];

@@ -19,7 +19,7 @@ export type Request<Result> = Omit<Call<Result>, keyof CallLimits | 'route'> & {
   readonly route?: Route;
 };
 
-/** Returns what calls to `endpoints` share. The first call connects. */
+/** Creates the components that all calls to `endpoints` share. The first call connects. */
 export function openTransport(
   components: PoolComponents,
   endpoints: readonly string[],

@@ -55,7 +55,10 @@ const IDLE_MS = 10_000;
 const CONNECTING_MS = 500;
 
 export interface PoolComponents extends ConnectionComponents {
-  /** The cluster of other connections of the same client. Undefined: the first node decides. */
+  /**
+   * The cluster that other connections of the same client have found. If it is undefined, the first
+   * node that is reached decides.
+   */
   readonly expectedCluster?: ExpectedCluster | undefined;
   /** Receives changes of the connection and of the leader. */
   readonly states?: { readonly hasListeners: boolean; tell(state: ConnectionState): void };
@@ -184,8 +187,9 @@ export class ConnectionPool {
   }
 
   /**
-   * Records that the node of `connection` says that it leads. A leader that has answered a call
-   * stays: a node that is cut off takes a while to notice that it was replaced.
+   * Records that the node of `connection` says that it leads, unless a leader is known already. A
+   * node that is cut off takes a while to notice that it was replaced, so its claim replaces no
+   * leader that has answered a call.
    */
   suggestLeader(connection: NodeConnection): void {
     const isUsable = connection.isOpen && this.#find(connection.address) === connection;
@@ -206,7 +210,8 @@ export class ConnectionPool {
     this.#connectAll();
     const best = this.#bestEndpoint(this.#components.clock.now());
     if (best === undefined) return;
-    // Calls that have left the node must not return after a few seconds, because it may hang.
+    // The order of the endpoints changes permanently, so that calls do not return to this node
+    // after a few seconds, because it may hang.
     const next = this.#endpoints.indexOf(best) + (best === connection ? 1 : 0);
     this.#first = next % this.#endpoints.length;
   }
@@ -259,7 +264,7 @@ export class ConnectionPool {
     return !this.#closed && this.#endpoints.filter((connection) => connection.start()).length > 0;
   }
 
-  /** A client with several endpoints can ask those. */
+  /** Connects to witnesses if there is only one endpoint. With several, the client asks those. */
   #callWitnesses(): void {
     if (this.#endpoints.length === 1 && !this.#closed) this.witnesses.connect();
   }
@@ -347,7 +352,7 @@ export class ConnectionPool {
       const { address: hint } = await connection.askForLeader(ASK_LEADER_MS);
       if (hint !== undefined) this.followLeader(connection, hint);
     } catch {
-      // The next call finds the leader.
+      // The error is ignored, because the next call finds the leader anyway.
     }
   }
 
@@ -386,7 +391,8 @@ export class ConnectionPool {
 
   #pickEndpoint(now: number): NodeConnection | undefined {
     const best = this.#bestEndpoint(now);
-    // The pool closes all idle endpoints while it needs only a leader that is not among them.
+    // No endpoint may be connected: the pool closes idle endpoints while it only needs a leader
+    // that is not one of them.
     const isConnecting = best === undefined && this.#endpoints.some((one) => one.isConnecting);
     if (best === undefined && !isConnecting) this.#connectAll();
     return this.#unlessConnecting(best, now);

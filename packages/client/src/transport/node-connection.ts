@@ -37,8 +37,8 @@ const NO_KEEP_ALIVE_MS = 500;
 const AVOID_MS = 5_000;
 
 /**
- * A short upper limit, because a restarting node returns within seconds. Until the client
- * reconnects, other nodes have to forward its requests.
+ * The backoff for reconnecting. Its maximum is short, because a restarting node returns within
+ * seconds, and other nodes have to forward the client's requests until then.
  */
 const BACKOFF = { minMs: 50, maxMs: 1_000 };
 
@@ -78,7 +78,7 @@ export class NodeConnection {
   readonly #components: ConnectionComponents;
   readonly #events: ConnectionEvents;
   readonly #clock: Clock;
-  /** Has not started to connect while this object is idle. */
+  /** The TCP client. While this connection is idle, it is a new client that has not connected. */
   #client: TcpClient;
   #started = false;
   #closing: Promise<void> = Promise.resolve();
@@ -154,7 +154,7 @@ export class NodeConnection {
     return now < this.#degradedUntil;
   }
 
-  /** Whether it has started to connect, and was not used for `ms` milliseconds. */
+  /** Whether this connection was started, and has not been used for `ms` milliseconds. */
   isIdle(now: number, ms: number): boolean {
     return this.#started && this.#pending + this.#waiting === 0 && now - this.#answeredAt >= ms;
   }
@@ -231,8 +231,8 @@ export class NodeConnection {
   }
 
   /**
-   * Asks an avoided node for its status, and uses it again if it answers. A write is no such test:
-   * its outcome would be unknown if the node hangs.
+   * Asks an avoided node for its status, and uses it again if it answers. A write cannot serve as
+   * this test, because its outcome would be unknown if the node hangs.
    */
   async recheck(timeoutMs: number): Promise<void> {
     const { rpc } = this;
@@ -310,7 +310,8 @@ export class NodeConnection {
       if (this.#refusal === undefined) this.#events.connected();
     });
     client.onFailed((error) => {
-      // Only two such errors in a row count, because an answer may have been damaged on its way.
+      // An error counts as final only the second time in a row, because one answer may have been
+      // damaged in transit.
       const wasFinal = this.#isLastFinal;
       this.#isLastFinal = !this.#wasConnected && isFinal(error);
       this.#finalError = wasFinal && this.#isLastFinal ? error : undefined;

@@ -7,7 +7,7 @@ import type { Witnesses } from './witnesses.js';
 /** Interval for looking for a new leader while a node is silent, in milliseconds. */
 const CHECK_MS = 100;
 
-/** The same while the node is known to be busy. */
+/** The interval of that check while the silent node is known to be busy. */
 const BUSY_CHECK_MS = 200;
 
 /** Timeout for asking another node for the leader, in milliseconds. */
@@ -40,7 +40,8 @@ export async function abandonIfReplaced(
   rpc: Rpc,
   wasLeader: boolean,
 ): Promise<void> {
-  // A node that has just been busy itself may not have read the first beats yet.
+  // One "not busy" is not enough to abandon the node: the witness may have been busy itself, and
+  // not have read the first busy heartbeats yet.
   let wasDenied = false;
   while (!pool.closed && rpc.closedReason === undefined && rpc.silentMs > 0) {
     const other = pool.findOther(connection);
@@ -58,16 +59,16 @@ export async function abandonIfReplaced(
   }
 }
 
-/** What another node knows about a silent one. */
+/** What another node knows about a silent node. */
 interface Verdict {
-  /** Whether a third node leads, or the one that was asked. */
+  /** Whether any node other than the silent node is the leader. */
   readonly isReplaced: boolean;
   readonly isBusy: boolean;
   /** The address of the leader. */
   readonly leader: string | undefined;
 }
 
-/** Asks `other` about the node of a connection. Undefined if it does not answer. */
+/** Asks `other` about the silent node. Returns undefined if `other` does not answer. */
 async function askAbout(
   { welcome }: Rpc,
   other: NodeConnection | undefined,

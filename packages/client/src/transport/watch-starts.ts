@@ -3,8 +3,8 @@ import { Notifier } from '../base/notifier.js';
 
 /**
  * The watches that do not know yet at which revision they start. A write that begins after such a
- * watch is not sent before the watch knows its start. It could otherwise get a lower revision than
- * the start, for example if the watch has to ask again, and the watch would miss it.
+ * watch is not sent before the watch knows its start. The write could otherwise get a lower
+ * revision than the start, for example if the watch has to ask again, and the watch would miss it.
  */
 export class WatchStarts {
   /** Notifies when a watch has learned its start, or has ended without it. */
@@ -23,12 +23,12 @@ export class WatchStarts {
     return this.#begun;
   }
 
-  /** Whether one of the first `begun` watches does not know its start yet. */
+  /** Whether any of the first `begun` watches does not know its start yet. */
   isUndecided(begun: number): boolean {
     return this.#oldest <= begun;
   }
 
-  /** `ask` finds out where a watch starts. */
+  /** Calls `ask`, which finds the starting revision of a watch. Later writes wait until it ends. */
   async decide(ask: () => Promise<number>): Promise<number> {
     const own = ++this.#begun;
     this.#undecided.add(own);

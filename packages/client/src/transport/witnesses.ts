@@ -12,8 +12,9 @@ export interface WitnessesComponents extends ConnectionComponents {
 }
 
 /**
- * Connections to members that the client was not given. While its node is silent, they tell it
- * whether that node is busy, and renew its sessions. They get no other calls.
+ * Connections to members that are not among the client's endpoints. While the client's node is
+ * silent, these witnesses say whether that node is busy, and renew the client's sessions. They get
+ * no other calls.
  */
 export class Witnesses {
   readonly #components: WitnessesComponents;
@@ -34,13 +35,13 @@ export class Witnesses {
     }
   }
 
-  /** Returns one that responds. */
+  /** Returns a witness that responds. */
   find(): NodeConnection | undefined {
     const now = this.#components.clock.now();
     return [...this.#connections.values()].find((connection) => connection.isHealthy(now));
   }
 
-  /** Closes those that were not used for `ms` milliseconds. */
+  /** Closes the connections that have not been used for `ms` milliseconds. */
   closeIdle(ms: number): void {
     for (const [address, connection] of this.#connections) {
       if (!connection.isIdle(this.#components.clock.now(), ms)) continue;

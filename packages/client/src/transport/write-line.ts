@@ -10,8 +10,8 @@ export interface WriteKind {
   /** Whether the request deletes something, which a full disk allows. */
   readonly deletes: boolean;
   /**
-   * Whether later writes wait for its answer. The cluster then need not store an outcome without a
-   * change: a retry meets no later write.
+   * Whether later writes wait for the answer to this request. The cluster then need not store an
+   * outcome that changed nothing, because a retry cannot see the effect of a later write.
    */
   readonly isAlone: boolean;
 }
@@ -23,11 +23,14 @@ export const PLAIN_DELETE: WriteKind = { ...PLAIN_PUT, deletes: true };
 export class Place {
   readonly number: number;
   readonly kind: WriteKind;
-  /** Of the newest attempt. 0 if the leader does not check its order. */
+  /** The sequence number of the newest attempt, or 0 if the leader does not check its order. */
   sequence = 0;
-  /** Why it must not be sent again: it was refused, and a later write may have taken effect. */
+  /**
+   * If set, the request must not be retried and fails with this error: it was refused, and a later
+   * write may have taken effect.
+   */
   overtaken: DleError | undefined;
-  /** Set once the request has had to wait. */
+  /** Wakes the request when it may be sent. It is created when the request first has to wait. */
   turn: Notifier | undefined;
 
   constructor(number: number, kind: WriteKind) {
@@ -37,12 +40,14 @@ export class Place {
 }
 
 /**
- * Sends the write requests of a client in their order. Those in flight use one connection, and the
- * leader begins each only after the one before it (`OrderMark`). After a failure, the line waits
- * for all of them, and then begins again with the oldest request.
+ * Sends the write requests of a client in order. All requests in flight use one connection, and the
+ * leader begins each only after its predecessor (`OrderMark`). After a failure, the line waits
+ * until no request is in flight, and then resumes with the oldest request.
  */
 export class WriteLine {
-  /** Why the oldest request does not get on. The timeouts of those behind it name that too. */
+  /**
+   * The errors of the oldest request, by node. The timeout errors of later requests cite them too.
+   */
   failures: Map<NodeConnection, DleError> | undefined;
   readonly #clock: Clock;
   readonly #random: Random;
@@ -59,7 +64,7 @@ export class WriteLine {
   #writer: number | undefined;
   #era = 0;
   #sequence = 0;
-  /** The last attempt that has taken effect, or may have. */
+  /** The sequence number of the last attempt that has taken effect, or may have. */
   #effective = 0;
 
   constructor(components: { readonly clock: Clock; readonly random: Random }) {
@@ -71,14 +76,16 @@ export class WriteLine {
     return this.#inFlight === 0 && this.#waiting.length === 0;
   }
 
-  /** Returns the last place. Its request must end with `leave`, or with `succeeded`. */
+  /** Adds a request at the end of the line. It must end with `leave` or with `succeeded`. */
   join(kind: WriteKind): Place {
     const place = new Place(++this.#places, kind);
     this.#waiting.push(place);
     return place;
   }
 
-  /** Whether the request may be sent now. Default `connection`: that of the others. */
+  /**
+   * Whether the request may be sent now on `connection`, by default that of the requests in flight.
+   */
   hasTurn(place: Place, connection: NodeConnection | undefined = this.#connection): boolean {
     if (this.#waiting[0] !== place) return false;
     return this.#inFlight === 0 || (!this.#isBlocked && connection === this.#connection);
@@ -94,7 +101,7 @@ export class WriteLine {
   send(place: Place, connection: NodeConnection): OrderMark | undefined {
     const { hasSession, isAlone } = place.kind;
     const isFirst = this.#inFlight++ === 0;
-    // After a failure, one request tries the way before all others are sent again.
+    // After a failure, the oldest request is retried alone before all others follow.
     this.#isBlocked = isAlone || (isFirst && this.#hasFailed);
     if (isFirst) this.#hasFailed = false;
     this.#connection = connection;
@@ -111,7 +118,9 @@ export class WriteLine {
     return { writer: this.#writer, era: this.#era, sequence, isFirst, keepsOutcomes };
   }
 
-  /** `isUnfinished`: a part of the request will be sent again, and keeps the place. */
+  /**
+   * Records an answer. If `isUnfinished`, a part of the request will be resent from the same place.
+   */
   succeeded(place: Place, isUnfinished: boolean): void {
     this.failures = undefined;
     this.#effective = Math.max(this.#effective, place.sequence);
@@ -119,7 +128,7 @@ export class WriteLine {
     this.#landed();
   }
 
-  /** The request waits at its place again. */
+  /** Records a failed attempt, and puts the request back at its place in the line. */
   failed(place: Place, error: DleError): void {
     const known = orderStateIn(error);
     if (known !== undefined) {
@@ -134,7 +143,10 @@ export class WriteLine {
     this.#landed();
   }
 
-  /** Whether a write that has failed with `error` would keep deletes from making room. */
+  /**
+   * Whether retrying a write that failed on a full disk would hold up later deletes that free
+   * space.
+   */
   blocksDeletes({ number }: Place, error: DleError): boolean {
     return (
       isDiskFull(error) && this.#waiting.some((one) => one.number > number && one.kind.deletes)

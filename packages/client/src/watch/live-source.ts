@@ -21,8 +21,8 @@ import { LiveState, type Unreadable } from './live-state.js';
 import type { WatchEvent, WatchOptions } from './watch.js';
 
 /**
- * How long a map may lag behind the changes that another call has seen, in milliseconds. Then its
- * connection may be dead.
+ * How long a live map may lag behind changes that another call has seen, in milliseconds. After
+ * that, the watch restarts, because its connection may be dead.
  */
 const PATIENCE_MS = 1_000;
 
@@ -70,7 +70,7 @@ export class LiveSource<Value> {
     this.#range = { prefix: records.prefix };
     this.#state = new LiveState(records);
     this.#confirmed = new Notifier(components.calls.components.clock);
-    // It may fail while no call waits.
+    // This handler prevents an unhandled rejection if `ready` fails while no call waits for it.
     this.#ready.promise.catch(() => {});
     void this.#follow();
   }
@@ -98,7 +98,7 @@ export class LiveSource<Value> {
     return this.#ending.signal.aborted;
   }
 
-  /** Returns a function that removes the reader. The watch ends with the last one. */
+  /** Adds a reader, and returns a function that removes it. The watch ends with the last reader. */
   add(reader: Reader<Value>): () => void {
     this.#readers.add(reader);
     for (const unreadable of this.#state.unreadable.values()) reader.failed(unreadable);
@@ -118,7 +118,7 @@ export class LiveSource<Value> {
       () => stop.abort(lateError(timeoutMs)),
       timeoutMs,
     );
-    // `AbortSignal.any` would leave some bytes at a signal that lives long.
+    // `AbortSignal.any` is avoided, because it leaks a little memory on a long-lived signal.
     const end = (): void => stop.abort(endedByApplication(endedError()));
     const abort = (): void => stop.abort(closedError(false, signal));
     onAbort(this.#ending.signal, end);
@@ -151,8 +151,8 @@ export class LiveSource<Value> {
   }
 
   /**
-   * Returns the revision of the last change up to `until`. The watch of the map would not tell that
-   * there is none until the next change.
+   * Returns the revision of the last change up to `until`. It uses a separate watch, because the
+   * map's own watch would not report the absence of changes until the next change.
    */
   async #lastChange(until: number, signal: AbortSignal): Promise<number> {
     const client = this.#components;
@@ -162,13 +162,13 @@ export class LiveSource<Value> {
       for await (const { revision, changes } of missing) if (changes.length > 0) last = revision;
       return last;
     } catch (thrown) {
-      // The map is about to read the whole state.
+      // If the history is gone, the map is about to read the whole state anyway.
       if (isDleError(thrown, 'DLE_HISTORY_GONE')) return until;
       throw thrown;
     }
   }
 
-  /** Asks again for changes. A new watch reports its progress soon, also if there are none. */
+  /** Restarts the watch. A new watch reports its progress soon, even without changes. */
   #restart(): void {
     const watch = this.#watch;
     this.#watch = undefined;
@@ -194,7 +194,7 @@ export class LiveSource<Value> {
           after = event.revision;
           failures = 0;
         }
-        // Otherwise `restart` has ended it.
+        // The loop has ended for good, unless `#restart` has ended the watch to start another.
         if (this.#watch === watch) this.#end(endedError());
       } catch (thrown) {
         if (isDleError(thrown, 'DLE_HISTORY_GONE')) after = undefined;
@@ -214,7 +214,7 @@ export class LiveSource<Value> {
       revision = entry.asOf;
     }
     if (revision === undefined) {
-      // Only its entries name the revision of a range. The first event of a watch always has one.
+      // An empty range does not name its revision, but the first event of a watch always does.
       const events = client.watch(this.#range, { initial: true, signal });
       const { value: event } = await events.next();
       await events.return();

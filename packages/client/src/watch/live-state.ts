@@ -4,7 +4,10 @@ import { copyBytes } from '../base/bytes.js';
 import type { SpaceChange } from '../base/space-change.js';
 import { freeze } from './freeze.js';
 
-/** A value that its readers cannot change for each other. */
+/**
+ * A value with its revision. It is frozen or decoded anew, so one reader cannot change it for
+ * others.
+ */
 interface Kept<Value> {
   readonly revision: number;
   readonly value: Value;
@@ -27,7 +30,7 @@ interface Written {
 /** The keys of a live map at one revision. */
 export class LiveState<Value> {
   readonly values: Map<string, Kept<Value>> = new Map();
-  /** By the whole key in Latin-1. */
+  /** The keys whose values cannot be decoded, by their full key as Latin-1 text. */
   readonly unreadable: Map<string, Unreadable> = new Map();
   readonly #records: TypedRecords<Value>;
 
@@ -47,7 +50,7 @@ export class LiveState<Value> {
         return { type: 'put', key: name, revision, value: kept.value };
       }
     } catch (thrown) {
-      // A deleted key is no failure.
+      // Deleting a key that cannot be decoded is not reported as a failure.
       if (value === undefined) return undefined;
       const unreadable = { key: name, error: DleError.from(thrown) };
       this.unreadable.set(latin1(key), unreadable);
@@ -75,7 +78,7 @@ export class LiveState<Value> {
   }
 
   #keep(key: string, bytes: Uint8Array, revision: number): Kept<Value> {
-    // A codec may change the bytes.
+    // The codec gets a copy, because it may change the bytes.
     const value = this.#records.decode(key, pooledCopy(bytes))!;
     return freeze(value) ? { revision, value } : this.#keepBytes(key, bytes, revision);
   }

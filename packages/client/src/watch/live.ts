@@ -30,7 +30,7 @@ export type LiveListener<Value> = (changes: readonly SpaceChange<Value>[]) => un
  */
 export class Live<Value> implements ReadonlyMap<string, Value>, AsyncDisposable {
   readonly #source: LiveSource<Value>;
-  // The type of the method: a `Live<Dog>` is also a `Live<Animal>`.
+  // Listeners have a method type, so that a `Live<Dog>` is assignable to a `Live<Animal>`.
   readonly #listeners = new Set<Reader<Value>['changed']>();
   readonly #keepAlive: KeepAlive;
   readonly #leave: () => void;

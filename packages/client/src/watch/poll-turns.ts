@@ -1,6 +1,6 @@
 import type { Clock } from '@dle/common';
 
-/** The answers and the new polls of one turn of the event loop, together. */
+/** The budget of one event-loop turn for answers and new polls together. */
 const PER_TURN = 16;
 /** A poll waits for at most this time, in milliseconds. */
 const MAX_DELAY_MS = 100;
@@ -13,16 +13,19 @@ interface Waiting {
 const byClock = new WeakMap<Clock, PollTurns>();
 
 /**
- * Lets all watches of a process deliver a change before they poll again. A poll costs more than its
- * answer, and loses nothing by waiting. So polls are sent in turns in which few answers arrive.
+ * Delays the next polls of a process's watches until they have all delivered their changes. Sending
+ * a poll costs more than handling its answer, and a delayed poll misses no change. So polls are
+ * sent in event-loop turns in which few answers arrive.
  */
 export class PollTurns {
   readonly #clock: Clock;
   readonly #waiting: Waiting[] = [];
-  /** The answers of this turn. */
+  /** The number of answers that were delivered in this event-loop turn. */
   #answers = 0;
 
-  /** The clients of a process have the same clock. */
+  /**
+   * Returns the instance for `clock`. The clients of a process share a clock, and so an instance.
+   */
   static of(clock: Clock): PollTurns {
     if (!byClock.has(clock)) byClock.set(clock, new PollTurns(clock));
     return byClock.get(clock)!;

@@ -1,7 +1,7 @@
 import type { Clock } from '@dle/common';
 import type { KeepAlive } from '@dle/common/internal';
 
-/** A loop that comes back within this time, in milliseconds, needs no reading ahead. */
+/** Reading ahead begins when the application's loop takes longer than this, in milliseconds. */
 const BUSY_MS = 20;
 /** Limits of what is read ahead, in bytes: for one watch, and for all watches of a client. */
 const MAX_WATCH_BYTES: number = 16 * 1024 * 1024;
@@ -23,12 +23,12 @@ interface Read<Page> {
 }
 
 /**
- * Goes on polling while the loop of a watch is busy. Nodes keep a limited log, so a watch that
- * stood still would lose its place through the writes of any other keys.
+ * Keeps polling while the application's loop over a watch is busy. Nodes keep only a limited log,
+ * so a watch that paused could lose its history, even through writes to other keys.
  */
 export class ReadAhead<Page> {
   readonly #components: ReadAheadComponents<Page>;
-  /** The oldest first. Only the last one can be in progress. */
+  /** The pages that were read ahead, oldest first. Only the last read can be in progress. */
   readonly #reads: Read<Page>[] = [];
   #bytes = 0;
   #isReading = false;
@@ -40,7 +40,7 @@ export class ReadAhead<Page> {
     this.#components = components;
   }
 
-  /** Whether `next` returns what was asked for earlier. */
+  /** Whether `next` returns a page that was read ahead. */
   get isAhead(): boolean {
     return this.#reads.length > 0;
   }
@@ -75,7 +75,8 @@ export class ReadAhead<Page> {
   #readOn(): void {
     const { pages, total, bytesOf } = this.#components;
     if (!this.#isBusy || this.#isReading || this.#isOver) return;
-    // A watch without any page always reads, so that a quiet one keeps its place.
+    // A watch with no buffered page reads even above the limits, so that a quiet watch stays
+    // current.
     const isFull = this.#bytes >= MAX_WATCH_BYTES || total.bytes >= MAX_CLIENT_BYTES;
     if (isFull && this.isAhead) return;
     const read = { result: pages.next(), bytes: 0 };
@@ -89,7 +90,7 @@ export class ReadAhead<Page> {
         this.#count(read.bytes);
         this.#readOn();
       },
-      // The loop gets the error after the pages before it.
+      // The application's loop gets this error from `next`, after the earlier pages.
       () => {},
     );
   }

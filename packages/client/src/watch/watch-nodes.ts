@@ -12,7 +12,10 @@ export interface HeldConnection {
   readonly release: () => Promise<void>;
 }
 
-/** What the watches of a client share, so that thousands can turn to other members at once. */
+/**
+ * The connections and the member list that a client's watches share, so that thousands of watches
+ * can move to other members at once.
+ */
 export class WatchNodes {
   /** Number of watches that have begun and not ended. */
   watches = 0;

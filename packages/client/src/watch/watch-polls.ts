@@ -18,22 +18,24 @@ import { type Route, routeTo } from '../transport/route.js';
 import { ASK_OTHERS_MS, type HeldConnection, type WatchNodes } from './watch-nodes.js';
 
 /**
- * How long a node waits for the first change, in milliseconds. It does not notice that the caller
- * leaves the loop, so applications with many short loops would otherwise reach its limit of
- * watches. The time doubles with each request. By this time, or 0, a node knows a watch that can go
+ * How long a node waits for a change in the first poll of a watch, in milliseconds. The wait
+ * doubles with each poll. It starts short because the node does not notice when the application
+ * leaves its loop, so many short loops would otherwise reach the node's limit of watches. A wait of
+ * exactly this time, or of 0, also marks a new watch, which a full node may refuse so that it goes
  * to another member.
  */
 export const FIRST_WAIT_MS = 900;
 /** A node answers at most this much later than requested, in milliseconds. */
 const ANSWER_DELAY_MS = 1_000;
-/** A client with so many watches leaves each at its node, instead of moving all to the leader. */
+/** A client with this many watches keeps each at its node, instead of moving all to the leader. */
 const MANY_WATCHES = 1_000;
 
 type WatchQuery = Omit<WatchRequest, 'op' | 'range'>;
 
 /**
  * Sends the polls of one watch. They go to the leader, which learns of changes first. If the leader
- * has no room, the watch stays at another member for as long as that answers.
+ * has reached its limit of watches, the watch stays at another member for as long as that member
+ * answers.
  */
 export class WatchPolls {
   readonly #calls: Calls;
@@ -41,7 +43,10 @@ export class WatchPolls {
   readonly #signal: AbortSignal;
   readonly #request: (after: number, waitMs: number) => Envelope;
   readonly #route: Route;
-  /** Listens between the polls too. Otherwise each would add and remove a listener of Node. */
+  /**
+   * This empty abort listener stays between polls, so that the signal's underlying event listener
+   * is not added and removed for each poll.
+   */
   readonly #listener = (): void => {};
   /** The node for the first attempt of a poll, if it is not the leader. */
   #preferred: NodeConnection | undefined;
@@ -49,7 +54,7 @@ export class WatchPolls {
   #asked: NodeConnection | undefined;
   /** The node that has answered the last poll. */
   #last: NodeConnection | undefined;
-  /** The member that had room when another had none. */
+  /** The member that took the watch when another member had reached its limit. */
   #spare: HeldConnection | undefined;
   #isRunning = false;
 
@@ -78,7 +83,7 @@ export class WatchPolls {
         if (page !== undefined) return page;
         if (!isFull || !this.#isRunning) throw thrown;
       }
-      // Nodes of earlier releases also refuse a watch that runs.
+      // A running watch is retried, because nodes of earlier releases refuse running watches too.
       if (refusals > 0)
         await backOff(this.#calls.components, BACKOFFS.state, refusals, this.#signal);
     }
@@ -90,7 +95,7 @@ export class WatchPolls {
     this.#setSpare(undefined);
   }
 
-  /** `insists`: all members are full, so the watch asks for a slot above the limit. */
+  /** Sends one poll. If `insists`, all members are full, and the poll asks to exceed the limit. */
   #poll({ after, waitMs }: WatchQuery, insists: boolean): Promise<WatchPage> {
     const stays = this.#nodes.watches >= MANY_WATCHES;
     this.#preferred = this.#spare?.connection ?? (stays ? this.#last : undefined);
@@ -126,7 +131,7 @@ export class WatchPolls {
     const { pool } = this.#calls.components;
     const page = parseWatchPage(control, raw);
     this.#last = connection;
-    // The pool must not route to a connection that it does not own.
+    // The answer updates the pool's leader only if it names one, or if the pool owns `connection`.
     if (page.leader !== undefined || pool.leaderRoute.connections().includes(connection)) {
       pool.followLeader(connection, page.leader);
     }
@@ -134,8 +139,8 @@ export class WatchPolls {
   };
 
   /**
-   * Returns the first answer of any member that gets beyond `after`. `needsRoom`: any answer will
-   * do, and the watch stays at that member.
+   * Asks all members, and returns the first answer that gets beyond `after`. If `needsRoom` is set,
+   * any answer will do, and the watch stays at the member that gave it.
    */
   async #askOthers({ after }: WatchQuery, needsRoom: boolean): Promise<WatchPage | undefined> {
     const request = {

@@ -61,8 +61,8 @@ export type Change = {
 );
 
 /**
- * All changes of one write. A large Redis step has several revisions, and its event has the last.
- * An event without changes reports the progress of the watch.
+ * All changes of one write. A large Redis step has several revisions, and its event carries the
+ * last of them. An event without changes reports the progress of the watch.
  */
 export interface WatchEvent {
   /** Another watch with this revision as `after` continues where this one stopped. */
@@ -85,7 +85,7 @@ const PROGRESS_MS = MAX_WAIT_MS;
 const MAX_STATE_BYTES = 32 * 1024 * 1024;
 /** Timeout for one page of the state, in milliseconds. */
 const STATE_PAGE_MS = 10_000;
-/** The memory of an event or a change beside its key and value, in bytes. */
+/** The memory of an event or a change in addition to its key and value, in bytes. */
 const OVERHEAD_BYTES = 250;
 
 interface WatchState {
@@ -169,8 +169,8 @@ export class Watches {
   }
 
   /**
-   * Returns the events of each answer, the last one first. Ends without an error when the caller
-   * has left the loop, which aborts `left`, or has closed the client.
+   * Yields the events of each answer, in reverse order. Ends without an error when the caller has
+   * left the loop, which aborts `left`, or has closed the client.
    */
   async *#events(
     { range, initial, until, signal, ...request }: WatchState,
@@ -181,7 +181,7 @@ export class Watches {
     let { after } = request;
     let isResumed = false;
     let progressAt = clock.now() + PROGRESS_MS;
-    // The cluster usually has the revision `until`, and then answers at once.
+    // With `until`, the first poll does not wait, because the cluster usually has that revision.
     let maxMs = until === undefined ? FIRST_WAIT_MS : 0;
     const unfinished: Change[] = [];
     const isOver = (): boolean =>
@@ -267,7 +267,10 @@ export class Watches {
   }
 }
 
-/** With `initial`, missing changes are no error: the watch then continues with the state. */
+/**
+ * Returns the events of a page. With `initial`, lost history is no error: the watch then reads the
+ * whole state again.
+ */
 async function changesOf(
   page: Promise<WatchPage>,
   initial: boolean,
@@ -292,14 +295,17 @@ function bytesOf(events: readonly WatchEvent[]): number {
   return bytes;
 }
 
-/** Removes each event that it returns, because a waiting generator keeps its variables in memory. */
+/**
+ * Each returned event is removed from the array, so that a suspended generator does not retain it.
+ */
 function chunkOf(events: WatchEvent[]): Chunk<WatchEvent> {
   return { next: () => events.pop() };
 }
 
 /**
- * Returns an event for each write, the last one first. `unfinished` has the changes of a large step
- * from earlier pages, and keeps those of a step that goes on in the next one.
+ * Returns one event for each write, in reverse order. A large Redis step can span several pages:
+ * `unfinished` holds its changes from earlier pages, and receives those of a step that continues on
+ * the next page.
  */
 function eventsOf({ changes, through, groups }: WatchPage, unfinished: Change[]): WatchEvent[] {
   const endOf = (revision: number): number =>

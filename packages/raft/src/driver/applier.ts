@@ -13,7 +13,8 @@ export interface ApplierComponents {
 
 /**
  * Applies committed entries to the state machine. Many entries, as after a start, are applied over
- * several event-loop turns, so that heartbeats are not delayed. A turn never ends within a group.
+ * several event-loop turns, so that heartbeats are not delayed. An atomic entry group is always
+ * applied in one turn.
  */
 export class Applier {
   readonly #components: ApplierComponents;
@@ -37,8 +38,8 @@ export class Applier {
   }
 
   /**
-   * The size of the committed entries that wait for the state machine, behind the next entry or
-   * group. That one does not count, because it can have any size.
+   * The size of the committed entries that wait to be applied. The next entry or atomic entry group
+   * is not counted, because it alone can have any size.
    */
   get backlogBytes(): number {
     if (!this.#isBehind) return 0;

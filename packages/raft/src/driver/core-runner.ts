@@ -47,7 +47,7 @@ export class CoreRunner {
     this.#handlers = handlers;
   }
 
-  /** The time for the timeouts of calls. It stands still while the node is held up. */
+  /** The time for the timeouts of calls. It stands still while long steps hold up the cluster. */
   get callTime(): number {
     return this.#clock.now() - this.#busyTime.heldUpMs;
   }
@@ -113,7 +113,10 @@ export class CoreRunner {
     return event.message.byLease === true;
   }
 
-  /** The clocks are compared after the read has arrived, so no freeze before it goes unnoticed. */
+  /**
+   * Tells the core if the clock has jumped. This check runs after the read has arrived, so it
+   * notices any earlier freeze of the process.
+   */
   #tellClockJump(now: number): void {
     const jumps = this.#clock.jumps?.();
     if (jumps === this.#jumps) return;

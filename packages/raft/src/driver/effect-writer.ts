@@ -24,7 +24,7 @@ export class EffectWriter<P extends Proposal> {
       effect.type === 'appendProposed' ? { firstIndex: effect.firstIndex, bytes } : undefined;
   }
 
-  /** Whether the last write waits for the flush of an earlier one. */
+  /** Whether the last write is waiting for the flush of an earlier write. */
   get isFlushing(): boolean {
     return this.#unflushed.length > 1;
   }
@@ -36,8 +36,8 @@ export class EffectWriter<P extends Proposal> {
   }
 
   /**
-   * Returns the last write that is flushed when the log has flushed `ticket`, or undefined if no
-   * further write is.
+   * Records that the log has flushed `ticket`. Returns the number of the last write that this has
+   * made durable, or undefined if there is none.
    */
   flushed(ticket: number): number | undefined {
     let done = 0;

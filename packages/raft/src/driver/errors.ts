@@ -16,7 +16,7 @@ export function notLeader(leader: number): DleError {
       });
 }
 
-/** The core has refused a proposal. */
+/** Returns the error for a proposal that the core has refused. */
 export function proposalRefused(reason: ProposalRefusal, leader: number): DleError {
   if (reason === 'notLeader') return notLeader(leader);
   if (reason === 'overloaded') {
@@ -27,7 +27,7 @@ export function proposalRefused(reason: ProposalRefusal, leader: number): DleErr
   return new DleError('DLE_UNAVAILABLE', message, { retryable: true });
 }
 
-/** The core has refused a read. */
+/** Returns the error for a read that the core has refused. */
 export function readRefused(reason: ReadRefusal, leader: number): DleError {
   if (reason === 'notLeader') return notLeader(leader);
   if (reason === 'overloaded') {
@@ -43,7 +43,7 @@ export function changeRefused({ reason, message }: ChangeRefusal): DleError {
   return new DleError('DLE_CHANGE_REFUSED', message, { retryable, details: { reason } });
 }
 
-/** The core has refused a transfer, or the transfer has failed. */
+/** Returns the error for a leadership transfer that the core has refused, or that has failed. */
 export function transferFailed(
   reason: TransferRefusal['reason'] | 'timeout' | 'otherLeader',
   message: string,

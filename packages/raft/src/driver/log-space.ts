@@ -2,7 +2,9 @@ import { type Clock, DleError, type Logger } from '@dle/common';
 import type { EntryBatch, Message } from '../core/types.js';
 import type { LogPort, Proposal } from './ports.js';
 
-/** More than the largest configuration entry needs. */
+/**
+ * The space that is reserved for a membership change. It exceeds the largest configuration entry.
+ */
 export const CONFIGURATION_RESERVE: number = 64 * 1024;
 
 /** How often a refused reservation is retried while no other entries arrive, in milliseconds. */
@@ -50,7 +52,7 @@ export class LogSpace<P extends Proposal> {
     isCommitted?: boolean,
   ): DleError | undefined {
     const { clock, logger } = this.#components;
-    // A smaller reservation that succeeds does not mean that the refused entries fit.
+    // The refused size is tried too, because a smaller reservation that succeeds proves nothing.
     const error = this.#tryReserve(Math.max(bytes, this.#refusedBytes));
     if (error === undefined) {
       if (this.#refusal !== undefined) logger.info({}, 'the log accepts entries again');
@@ -78,7 +80,7 @@ export class LogSpace<P extends Proposal> {
     { bytes, proposals }: { readonly bytes: number; readonly proposals: readonly P[] },
     isClusterFull: boolean,
   ): DleError | undefined {
-    // A disk without room for a group can still take many ordinary entries, and is not full.
+    // A refused atomic entry group does not mark the disk as full: ordinary entries may still fit.
     const refusal = proposals[0]!.isGroup
       ? this.#tryReserve(bytes, proposals)
       : this.reserve(bytes, proposals);
@@ -144,7 +146,7 @@ export class LogSpace<P extends Proposal> {
 /** Returns the error for a caller whose proposal the log has refused. */
 export function proposalError(cause: DleError): DleError {
   if (cause.code !== 'DLE_IO' && cause.code !== 'DLE_TOO_MANY_SEGMENTS') return cause;
-  // Another node may be able to write it.
+  // These errors become retryable, because another node may be able to write the entries.
   const message = `the log of this node accepts no entries: ${cause.message}`;
   return new DleError('DLE_UNAVAILABLE', message, { retryable: true, cause });
 }

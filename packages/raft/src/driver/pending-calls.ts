@@ -45,7 +45,7 @@ export class PendingCalls<P extends Proposal> {
     this.reads.applied(index);
   }
 
-  /** Fails the calls that wait since before the time `before`. */
+  /** Fails the calls that have been waiting since before the time `before`. */
   expire(before: number): void {
     this.proposals.expire(before);
     this.reads.expire(before);
@@ -53,7 +53,7 @@ export class PendingCalls<P extends Proposal> {
     this.transfer.expire(before);
   }
 
-  /** The node has stopped because of `error`. */
+  /** Fails all calls, because the node has stopped with `error`. */
   failAll(error: DleError): void {
     const unknown = outcomeUnknown(`the node stopped (${error.message})`);
     this.proposals.fail(unknown, error);

@@ -11,7 +11,7 @@ export type TransferEffect = Extract<
 /** The leadership transfer that a caller waits for. */
 export class PendingTransfer {
   readonly #call = new PendingCall();
-  /** 0 until the core has started the transfer. */
+  /** The target of the transfer, or 0 until the core has started it. */
   #target: NodeId = 0;
 
   /** Returns an error if another transfer is pending. */

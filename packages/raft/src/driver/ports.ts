@@ -29,9 +29,9 @@ export interface Proposal {
    */
   readonly givesBack?: boolean;
   /**
-   * Whether the entries are a group: they are committed together or not at all, and the state
-   * machine gets them in one call. A group may exceed the limits for proposals. The log must report
-   * all of its entries but the last in `EntryBatch.continued`.
+   * Whether the entries are an atomic entry group: they are committed together or not at all, and
+   * the state machine gets them in one call. A group may exceed the limits for proposals. The log
+   * must report all of its entries but the last in `EntryBatch.continued`.
    */
   readonly isGroup?: boolean;
 }
@@ -97,7 +97,7 @@ export interface LogPort<P extends Proposal> {
 
   /**
    * Appends an entry that the state machine ignores. If `replaces` is true, it replaces all entries
-   * from `index` on, which are an unfinished group. Returns a ticket.
+   * from `index` on, which are an unfinished atomic entry group. Returns a ticket.
    */
   appendNoop(index: number, term: number, replaces?: boolean): number;
 
@@ -219,9 +219,9 @@ export interface StateMachine {
   readonly isAwaited?: boolean | undefined;
 
   /**
-   * For a state that `apply` would have to read from a disk: returns up to which entry, at most
-   * `index`, it can apply without waiting. If that is less than `index`, it calls `retry` once, in
-   * a later turn of the event loop, when it can get further. Default: `index`.
+   * Optional, for a state machine whose `apply` may have to wait for the disk. Returns the last
+   * entry, at most `index`, that it can apply without waiting. If that is below `index`, the state
+   * machine calls `retry` once, in a later turn of the event loop, when it can get further.
    */
   readyUpTo?(index: number, retry: () => void): number;
 
@@ -236,9 +236,9 @@ export interface StateMachine {
 
 /** How long work that cannot pause has delayed messages, in milliseconds. Both sums only grow. */
 export interface BusyTime {
-  /** The time for which it has blocked this node. No member or disk counts as silent in it. */
+  /** How long such work has blocked this node. No member or disk counts as silent for this time. */
   readonly blockedMs: number;
-  /** The same, and the time in which this node has waited for busy members. No call times out in it. */
+  /** `blockedMs` plus the time spent waiting for busy members. The timeouts of calls exclude it. */
   readonly heldUpMs: number;
 }
 

@@ -6,7 +6,7 @@ import { CallsByIndex, type Settle } from './waiting-calls.js';
 
 /** A batch is full when it has this many entries. This bounds the work of one step. */
 const MAX_BATCH_ENTRIES = 4_096;
-/** Maximum size of a batch. A larger proposal forms a batch alone, and so does a group. */
+/** Maximum size of a batch. A larger proposal, or an atomic entry group, forms a batch alone. */
 const MAX_BATCH_BYTES = 4 * 1024 * 1024;
 
 export interface ProposalBatch<P> {

@@ -20,8 +20,9 @@ export interface RaftConfig extends CoreOptions {
    */
   readonly requestTimeoutMs: number;
   /**
-   * A busy leader sends at most this often to followers that its quorum does not need. If a needed
-   * follower stalls, a commit or read takes up to so much longer. Default 0.
+   * A busy leader sends at most once in this many milliseconds to followers that its quorum does
+   * not need. If a needed follower stalls, a commit or read takes up to this much longer. Default
+   * 0.
    */
   readonly spareIntervalMs?: number;
 }

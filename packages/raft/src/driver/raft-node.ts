@@ -387,7 +387,8 @@ export class RaftNode<P extends Proposal> {
         break;
       case 'commit':
         log.setCommit(effect.index);
-        // A leader that steps down in this step must first complete its committed proposals.
+        // A leader applies at once: if it steps down in this step, its committed proposals must
+        // have succeeded before the others fail.
         if (this.#isLeading) this.#applier.applyUpTo(effect.index);
         else this.#applier.applySoon(effect.index);
         break;
@@ -456,7 +457,7 @@ export class RaftNode<P extends Proposal> {
   #end(error: DleError): void {
     if (this.#stopped !== undefined) return;
     const { code, message, retryable } = error;
-    // A new error without an unknown effect: later calls on this node do nothing.
+    // The stored error has no unknown effect, because later calls on this node do nothing.
     this.#stopped = new DleError(code, message, { retryable, cause: error });
     this.#runner.stop();
     this.#applier.stop();

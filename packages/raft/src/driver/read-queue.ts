@@ -5,7 +5,7 @@ import { CallsByIndex, type Settle } from './waiting-calls.js';
 /** Maximum number of unanswered reads. Their closures take some megabytes. */
 const MAX_WAITING_READS = 65_536;
 
-/** The reads of one turn on one level. */
+/** The reads of one event-loop turn that have the same level. */
 interface Group {
   readonly id: number;
   readonly level: ReadLevel;
@@ -94,7 +94,8 @@ export class ReadQueue {
     const group = this.#confirming.get(id);
     if (group === undefined) return [];
     const { settles } = group;
-    // The former tables of a `Map` hold their entries until the next full garbage collection.
+    // The array is released by hand, because the discarded hash tables of a `Map` keep their
+    // entries alive until the next full garbage collection.
     group.settles = [];
     this.#confirming.delete(id);
     this.#unconfirmed -= settles.length;

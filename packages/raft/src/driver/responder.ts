@@ -2,7 +2,7 @@ import type { AppendResponse, HeartbeatResponse } from '../core/types.js';
 import type { Applier } from './applier.js';
 import type { Transport } from './ports.js';
 
-/** The limit of a backlog, as a part of `maxInflightBytes`. */
+/** A follower reports its backlog when it exceeds this fraction of `maxInflightBytes`. */
 const PART_OF_WINDOW = 1 / 4;
 
 export interface ResponderComponents {
@@ -10,7 +10,10 @@ export interface ResponderComponents {
   readonly applier: Pick<Applier, 'backlogBytes'>;
 }
 
-/** Sends the responses of a follower, and adds its backlog while that is large. See `Backlog`. */
+/**
+ * Sends the responses of a follower. While many committed entries wait to be applied, the responses
+ * report their size to the leader. See `Backlog`.
+ */
 export class Responder {
   readonly #components: ResponderComponents;
   readonly #limitBytes: number;

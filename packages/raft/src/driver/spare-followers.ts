@@ -2,25 +2,28 @@ import { majority } from '../core/quorum.js';
 import type { RaftCore } from '../core/raft-core.js';
 import type { Message, NodeId } from '../core/types.js';
 
-/** A follower that serves a read is no spare for this time, in milliseconds. */
+/** A follower that has asked for a read index is not a spare for this many milliseconds. */
 const READER_MS = 1_000;
 
-/** The highest number that a follower has confirmed, and how many answers came before that. */
+/**
+ * The highest index or round that a follower has confirmed. `place` orders the answers by arrival.
+ */
 interface Answer {
   number: number;
   place: number;
 }
 
 interface Follower {
-  /** For entries, and for the rounds of heartbeats that confirm reads. */
+  /** The follower's progress in entries (`index`), and in heartbeat rounds for reads (`round`). */
   readonly index: Answer;
   readonly round: Answer;
   readAt: number;
 }
 
 /**
- * Tells which followers a quorum does not need, because enough others answer sooner. A busy leader
- * sends to these less often. A spare that is the first to answer is no spare any more.
+ * Finds the spare followers: those that the quorum does not need, because enough others answer
+ * sooner. A busy leader sends to spares less often. A spare stops being one when it overtakes a
+ * needed follower.
  */
 export class SpareFollowers {
   readonly #core: Pick<RaftCore, 'id' | 'term' | 'configuration'>;

@@ -17,12 +17,12 @@ interface Group {
 }
 
 /**
- * Calls that wait until an index is applied, in the order of their indexes. They come and go by the
- * hundred, so they are stored in groups and nothing is allocated per call.
+ * Calls that wait until an index is applied, in the order of their indexes. They arrive by the
+ * hundred, so they are stored in batches and nothing is allocated per call.
  */
 export class CallsByIndex {
   #groups: Group[] = [];
-  /** Position of the first waiting group, and the number of its calls that are answered. */
+  /** The position of the first waiting batch, and how many of its calls are answered. */
   #head = 0;
   #answered = 0;
   #size = 0;
@@ -32,7 +32,7 @@ export class CallsByIndex {
     return this.#size;
   }
 
-  /** The size of all groups with waiting calls. */
+  /** The size of all batches that still have waiting calls. */
   get bytes(): number {
     return this.#bytes;
   }
@@ -100,14 +100,14 @@ export class CallsByIndex {
     this.#bytes += group.bytes;
   }
 
-  /** Returns the group of the next call to answer. */
+  /** Returns the batch of the next call to answer. */
   #next(): Group | undefined {
     const group = this.#groups[this.#head];
     if (group === undefined || this.#answered < group.settles.length) return group;
     this.#answered = 0;
     this.#bytes -= group.bytes;
     this.#head++;
-    // Under constant load the list never becomes empty, so answered groups are removed here.
+    // Under constant load the list never becomes empty, so answered batches are removed here.
     if (this.#head * 2 > this.#groups.length) {
       this.#groups.splice(0, this.#head);
       this.#head = 0;
