@@ -1,7 +1,7 @@
 import { thresholds } from '../shared/thresholds.js';
 import { MAX_PACKED_VALUE_BYTES, PackedChanges, type PlainChange } from './packed-changes.js';
 
-/** How changes become bytes, and objects again. */
+/** Converts changes to the form that `PackedChanges` stores, and back. */
 export interface Packing<Change> {
   /** Returns undefined if the change has more than a `PlainChange` can hold. */
   plainOf(change: Change): PlainChange | undefined;
@@ -31,7 +31,7 @@ export class Changes<Change extends { readonly key: Uint8Array }> {
     return plain && this.#packing.changeOf(plain);
   }
 
-  /** Returns the change that it has replaced. */
+  /** Stores a change, and returns the change that it replaces. */
   set(text: string, change: Change): Change | undefined {
     const object = this.objects.get(text);
     const plain = object === undefined ? this.#packed?.remove(change.key) : undefined;
@@ -41,7 +41,7 @@ export class Changes<Change extends { readonly key: Uint8Array }> {
     return before;
   }
 
-  /** Changing one of these objects has no effect. */
+  /** Returns the packed changes as new objects. Modifying these objects has no effect. */
   *packed(isLast: boolean = false): Generator<Change> {
     for (const plain of this.#packed?.values(isLast) ?? []) yield this.#packing.changeOf(plain);
   }
@@ -50,7 +50,7 @@ export class Changes<Change extends { readonly key: Uint8Array }> {
     return this.#packed === undefined ? this.objects.values() : this.#all(false);
   }
 
-  /** Does the same, and frees the memory as it goes. Nothing else may be called afterwards. */
+  /** Like `values`, and frees the memory as it goes. No other method may be called afterwards. */
   drain(): Iterable<Change> {
     return this.#all(true);
   }
@@ -80,7 +80,7 @@ export class Changes<Change extends { readonly key: Uint8Array }> {
     });
     this.objects.clear();
     for (const [text, change] of staying) this.objects.set(text, change);
-    // Each call looks at the objects that stay, so the calls become rarer as these grow.
+    // Each call scans the objects that cannot be packed, so calls get rarer as their number grows.
     this.#packsAt = 1.25 * this.objects.size + thresholds.changeObjects;
   }
 }

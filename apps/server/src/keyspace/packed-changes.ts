@@ -13,7 +13,7 @@ export interface PlainChange {
   readonly isParked: boolean;
 }
 
-/** A larger value is worth an object of its own. */
+/** A change with a larger value is not packed, and stays an object. */
 export const MAX_PACKED_VALUE_BYTES = 4_096;
 
 const CHUNK_BITS = 20;
@@ -36,12 +36,12 @@ interface Chunk {
 }
 
 /**
- * Changes of keys as bytes, outside the JavaScript heap. As objects, a million of them would take
- * several times their size, and most of the time of their step in the garbage collector.
+ * Stores changes of keys as bytes, outside the JavaScript heap. As objects, a million changes would
+ * take several times their size, and garbage collection would take most of the step's time.
  */
 export class PackedChanges {
   size = 0;
-  /** The size of the changes that are here, and of those that were removed. */
+  /** The size of the stored changes, and of the removed changes that still take space. */
   liveBytes = 0;
   removedBytes = 0;
   readonly #chunks: (Chunk | undefined)[] = [];
@@ -49,7 +49,7 @@ export class PackedChanges {
   #table = new Uint32Array(2 * 16_384);
   #usedSlots = 0;
 
-  /** `change.key` must not be here. */
+  /** Adds a change. No change of the same key may be stored already. */
   add({ key, value, lifetime, isStored, isParked }: PlainChange): void {
     const start = HEADER_BYTES + (lifetime === undefined ? 0 : DEADLINE_BYTES);
     const length = start + key.length + (value?.length ?? 0);
@@ -79,7 +79,7 @@ export class PackedChanges {
     return position < 0 ? undefined : this.#read(position);
   }
 
-  /** Returns the change that it has removed. */
+  /** Removes and returns the change of `key`. */
   remove(key: Uint8Array): PlainChange | undefined {
     const position = this.#find(key);
     if (position < 0) return undefined;
@@ -93,7 +93,7 @@ export class PackedChanges {
     return this.#read(position);
   }
 
-  /** `isLast`: frees the memory as it goes. Nothing else may be called afterwards. */
+  /** Returns all changes. With `isLast`, it frees the memory, and no other call may follow. */
   *values(isLast: boolean): Generator<PlainChange> {
     for (const [number, chunk] of this.#chunks.entries()) {
       for (let at = 0; at < chunk!.used; at = endOf(chunk!, at)) {

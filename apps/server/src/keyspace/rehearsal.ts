@@ -11,10 +11,10 @@ import {
   type RequestKeysComponents,
 } from './request-keys.js';
 
-/** Each rehearsal of a request may do twice the work of the one before, up to this power of two. */
+/** The work limit of a rehearsal doubles with each round of a request, at most this many times. */
 const MAX_DOUBLINGS = 4;
 
-/** Ends a rehearsal that has done its work. */
+/** Thrown to end a rehearsal that has reached its work limit. */
 export const REHEARSED: DleError = new DleError('DLE_LIMIT', 'the rehearsal has ended');
 
 /** Runs a request on keys whose changes are thrown away. See `Rehearse` for `round`. */
@@ -40,7 +40,10 @@ export function rehearse(
   }
 }
 
-/** A state without its cold keys. A cold page is an error: its collection would make no sense. */
+/**
+ * A view of the state in which cold keys look absent. A cold page still throws, because a
+ * collection with a missing page would be inconsistent.
+ */
 class RehearsedState implements KeyState {
   readonly #state: KeyState;
   readonly #cold: ColdReads;

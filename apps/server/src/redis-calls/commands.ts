@@ -59,10 +59,13 @@ import { RUNNING, RunningSteps } from './running-steps.js';
 import { SharedSubscribers, SUBSCRIBERS } from './shared-subscribers.js';
 import { SlicedRead } from './sliced-read.js';
 
-/** An older leader takes commands of this size in one frame. */
+/** The largest call for a leader without chunked transfers, which must get it in one frame. */
 const MAX_UNPARCELED_BYTES = 24 * 1024 * 1024;
 
-/** A request for a read index. The read runs when both this and its turn have come. */
+/**
+ * A read index that was requested in advance. The read runs when the index is confirmed and the
+ * earlier calls of its connection have ended.
+ */
 export interface ReadRound {
   /** Calls `then` when the node has applied the log up to the read index, or with the failure. */
   whenConfirmed(then: (error: DleError | undefined) => void): void;
@@ -101,10 +104,10 @@ export class Commands implements MemberCommands {
   run(whole: StepsCall, settle: SettleSteps, round?: ReadRound): void {
     const consensus = this.#consensus();
     const settleMapped: SettleSteps = (error, result) => {
-      // Ahead of its turn, a large read gives no replies, and is sent again.
+      // A large read is sliced here only in its turn. Sent ahead, it gets no reply and is resent.
       if (result?.isLargeRead && whole.after === undefined) this.#readSlices(whole, settleMapped);
       else if (error === undefined) settle(undefined, result);
-      // Deferred as in `Responder.fail`.
+      // The error is passed on in a microtask, for the reason given at `Responder.fail`.
       else queueMicrotask(() => settle(this.#components.toClientError(error)));
     };
     const end = whole.steps.findIndex(isListing);
@@ -115,7 +118,7 @@ export class Commands implements MemberCommands {
     else this.#writePaced(consensus, call, settleMapped);
   }
 
-  /** Asks for a read index, for a read that has to wait for others. */
+  /** Requests a read index in advance, for a read that has to wait for earlier calls. */
   beginRound(consensus: Consensus): ReadRound {
     const { raft } = consensus;
     let outcome: [DleError | undefined] | undefined;
@@ -248,14 +251,14 @@ export class Commands implements MemberCommands {
     return Uint8Array.from(results![0] as Uint8Array);
   }
 
-  /** Sets which events Redis clients hear of, in the whole cluster. */
+  /** Sets the keyspace events that Redis clients get, for the whole cluster. */
   async setEventFlags(flags: string, caller: Caller): Promise<void> {
     const consensus = this.#consensus();
     const request = { op: 'eventFlags', flags, forwarded: false } as const;
     await this.#atLeader(consensus, request, caller, (settle) =>
       consensus.coordinator.store(request, caller, settle),
     );
-    // This node then knows the new flags as well.
+    // A follower waits until it has applied the new flags too.
     if (!consensus.raft.isLeader) await waitForReadIndex(consensus.raft, 'follower');
   }
 
@@ -287,7 +290,8 @@ export class Commands implements MemberCommands {
 
   #read(consensus: Consensus, call: StepsCall, settle: SettleSteps, round?: ReadRound): void {
     const { raft, replica } = consensus;
-    // The read would wait for the old records of keys that others have written.
+    // While this follower applies entries late because it waits for cold records, the leader serves
+    // the read.
     if (!raft.isLeader && replica.store.cold.delaysEntries) {
       this.#write(consensus, call, settle);
       return;
@@ -302,7 +306,7 @@ export class Commands implements MemberCommands {
         settle(error);
         return;
       }
-      // This node then repairs its data. Meanwhile, the leader answers.
+      // Mapping the error starts the repair of this node's data. Meanwhile, the leader answers.
       this.#components.toClientError(error);
       this.#write(consensus, { ...call, readsWhole: true }, settle);
     };
@@ -318,7 +322,7 @@ export class Commands implements MemberCommands {
     const attempt = (): void => {
       let result: Run | Promise<Run>;
       try {
-        // Steps that only read change nothing, so the same keyspace serves a second beginning.
+        // Reads change nothing, so `runSteps` can reuse the same keys if it starts over.
         result = this.#readKeys(consensus, call.caller, rehearse, (keys, permissions) => {
           const begin = () =>
             new RedisKeyspace(keys, permissions, rehearsal?.components() ?? this.#components);
@@ -341,7 +345,7 @@ export class Commands implements MemberCommands {
     else raft.read(confirmed, 'followerLease');
   }
 
-  /** Runs the first step of a call, on the state of this moment. */
+  /** Runs the first step of a call as a large read in slices, on a snapshot of the state. */
   #readSlices({ steps, protocol, caller }: StepsCall, settle: SettleSteps): void {
     let state: PinnedState | undefined;
     const begin = async (): Promise<StepsResult> => {
@@ -410,7 +414,10 @@ export class Commands implements MemberCommands {
     );
   }
 
-  /** The leader keeps the order of the calls of a connection. */
+  /**
+   * Paces a large call through `LargeWrites`. Each call gets its own line there, because the leader
+   * keeps the calls of a connection in order.
+   */
   #writePaced(consensus: Consensus, call: StepsCall, settle: SettleSteps): void {
     const { largeWrites } = this.#components;
     const bytes = bytesOf(call);
@@ -452,7 +459,8 @@ export class Commands implements MemberCommands {
     const isOutdated = stepsCall.from !== undefined && isLeaderOutdated(consensus, REDIS_LEVEL);
     const hasParcels = !isLeaderOutdated(consensus, LARGE_STEPS_LEVEL);
     const { forwardedRequests } = this.#components;
-    // Encoding stops the clock of the call, so a retry that finds no leader must not get so far.
+    // The leader is looked up before encoding. Encoding a large call stops the clock for timeouts,
+    // so retries without a leader would otherwise hardly time out.
     const connection = leaderConnection(consensus);
     const isLarge = bytesOf(stepsCall) > thresholds.largeCallBytes;
     const raw = isLarge ? this.#whileBusy(() => writeSteps(steps)) : writeSteps(steps);
@@ -493,12 +501,15 @@ export class Commands implements MemberCommands {
   }
 }
 
-/** Releases whose nodes report no health know neither `isGroup` nor `after` nor `mayBlock`. */
+/**
+ * Whether the leader knows `isGroup`, `after` and `mayBlock`. The releases that know them are those
+ * that send health reports.
+ */
 export function knowsChains({ raft, transport }: Consensus): boolean {
   return raft.isLeader || transport.peer(raft.core.leader)?.report?.health !== undefined;
 }
 
-/** Returns the steps for a leader that would go on behind a command that has to wait. */
+/** Cuts the steps after the first blocking command, for an older leader that would run past it. */
 function upToBlocking(steps: readonly Step[]): readonly Step[] {
   const end = steps.findIndex(({ mayBlock }) => mayBlock);
   return end < 0 ? steps : [...steps.slice(0, end), { ...steps[end]!, mayBlock: undefined }];
@@ -508,13 +519,13 @@ function leaderChanged(): DleError {
   return unavailable('the leader has changed while it received a large call; try again');
 }
 
-/** The retry of the call then gets what its slot holds. */
+/** Reports an unknown outcome, so that the call is retried and gets the replies from its slot. */
 function replyLost(cause: unknown): never {
   const message = 'the command has run, but the leader was lost while it sent the reply';
   throw new DleError('DLE_OUTCOME_UNKNOWN', message, { effect: 'unknown', cause });
 }
 
-/** An error that lasts is the reply of the step. */
+/** Settles a failed read. A permanent error becomes the reply of the step; others fail the call. */
 function settleFailedRead(settle: SettleSteps, thrown: unknown): void {
   const error = DleError.from(thrown);
   if (error.retryable || isUnreadable(error)) settle(error);

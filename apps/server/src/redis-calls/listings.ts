@@ -8,11 +8,13 @@ import type { Replica } from '../replica/replica.js';
 import { thresholds } from '../shared/thresholds.js';
 import { keyInDatabase } from '../state/system-keys.js';
 
-/** So many steps of pattern matching run without a look at the time budget: about a millisecond. */
+/** Pattern matching can yield after this many steps, which take about a millisecond. */
 const STEPS_AT_ONCE = 256 * 1024;
 /** Maximum size of the replies that are being collected at this node, in bytes. */
 const MAX_BYTES = MAX_REPLY_BYTES;
-/** The range ends with the command, and not with a connection. */
+/**
+ * A holder that never closes, because the range ends with the command and not with a connection.
+ */
 const HOLDER = { closedReason: undefined };
 
 export interface RedisListingsComponents extends TurnComponents {

@@ -6,10 +6,10 @@ import { stringIn } from '../state/lifetime-records.js';
 import { databaseKey, lifetimeLookupKey } from '../state/system-keys.js';
 import { lifetimeRecord } from '../time/lifetimes.js';
 
-/** Knows from the applied state which strings are too long for watches, which see only a label. */
+/** Finds out from the applied state which strings are so long that watches see only their label. */
 export class LongStrings {
   readonly #replica: () => Replica | undefined;
-  /** The last answer. A pipeline usually names one key again and again. */
+  /** The result for the last key, which is cached because a pipeline often repeats one key. */
   #last: { key: Uint8Array; index: number; isLong: boolean } | undefined;
 
   constructor(replica: () => Replica | undefined) {
@@ -33,7 +33,7 @@ export class LongStrings {
       }
       return this.#last.isLong;
     } catch {
-      // The leader reads the key again, and reports the error.
+      // The error is ignored here. The leader reads the key again, and reports it.
       return false;
     }
   }

@@ -25,7 +25,7 @@ export class NodeSession {
   readonly #components: NodeSessionComponents;
   #id: Uint8Array | undefined;
   #usedUntil = 0;
-  /** The slot that was freed last is taken first, so that the store has few of them. */
+  /** The free slots. The most recently freed slot is reused first, so the store holds few slots. */
   #free: number[] = [];
   #unused = 0;
   #sequence = 0;
@@ -50,7 +50,7 @@ export class NodeSession {
   /** Returns a call in the session of `earlier`, if that has a free slot now. */
   takeBehind({ session }: SessionCall): SessionCall | undefined {
     const isFree = session === this.#id && this.#waiting.size === 0;
-    // Half of the slots stay for the calls whose turn has come.
+    // Calls that are sent ahead may use only half of the slots. The rest is for the oldest calls.
     const isUsual = this.#unused - this.#free.length < MAX_SLOTS / 2;
     return isFree && isUsual ? this.#nextCall() : undefined;
   }
@@ -69,7 +69,7 @@ export class NodeSession {
 
   #nextCall(): SessionCall {
     const slot = this.#free.pop() ?? this.#unused++;
-    // The random number tells processes apart that share a session. This one is never shared.
+    // `random` tells apart processes that share a session. A node never shares its session.
     return { session: this.#id!, slot, sequence: ++this.#sequence, random: 0 };
   }
 

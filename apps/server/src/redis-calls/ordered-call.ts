@@ -6,10 +6,10 @@ import { onlyReads, type ReadRound } from './commands.js';
 import type { RedisWrite } from './write-groups.js';
 
 /**
- * The steps that a connection has passed to the node at once, until they have their replies. The
- * calls of a connection form a list, and end in its order. Only the oldest one is retried. The
- * others may have one attempt ahead of their turn, which the leader runs only behind the whole
- * call in front of it: see `CallChains`.
+ * The steps that a connection has passed to the node together, until they have their replies. The
+ * calls of a connection form a linked list, and end in that order. Only the oldest call is retried.
+ * Each later call may be sent ahead once, and the leader runs it only if the whole previous call
+ * has run: see `CallChains`.
  */
 export class OrderedCall<Attempt> implements RedisWrite {
   readonly steps: readonly Step[];
@@ -21,20 +21,27 @@ export class OrderedCall<Attempt> implements RedisWrite {
   /** Undefined for the oldest call. */
   previous: OrderedCall<Attempt> | undefined;
   next: OrderedCall<Attempt> | undefined;
-  /** Its first attempt at the leader, until that is handled. For a group, all parts have the same. */
+  /**
+   * The first attempt at the leader, until its outcome is handled. Merged calls share an attempt.
+   */
   attempt: Attempt | undefined;
-  /** For a read: the round that confirms it ahead of its turn. */
+  /** For a read, the read index that was requested in advance. */
   round: ReadRound | undefined;
-  /** Whether it has read the state of this node. A later read then cannot find an older one. */
+  /**
+   * Whether the call has read this node's own state, so that a later read cannot see an older
+   * state.
+   */
   hasReadLocally = false;
-  /** When it began to wait for other calls, and whether the last of these has found no leader. */
+  /**
+   * When the call began to wait for earlier calls, and whether the previous call found no leader.
+   */
   queuedAt = 0;
   followsFailure = false;
-  /** Whether the cluster has failed it. */
+  /** Whether the call has ended with a transient failure of the cluster. */
   hasFailed = false;
-  /** Set when it has its replies: whether the calls behind it may run. */
+  /** Set when the call has its replies: whether all steps have run, so that later calls may run. */
   isWhole: boolean | undefined;
-  /** The size of the replies of the calls in front of it. The port has not waited for their reader. */
+  /** The size of the replies of earlier calls, which the port has queued without backpressure. */
   earlierBytes = 0;
   readonly #done: RedisWrite['done'];
   readonly #takeTurn: (call: OrderedCall<Attempt>, mayRun: boolean) => void;
@@ -56,7 +63,7 @@ export class OrderedCall<Attempt> implements RedisWrite {
     this.#takeTurn = takeTurn;
   }
 
-  /** Whether the port should first see if its client reads. */
+  /** Whether so many replies are queued that the port should first check that the client reads. */
   get hasLargeBacklog(): boolean {
     return this.earlierBytes > thresholds.earlierReplyBytes;
   }

@@ -5,17 +5,18 @@ import { unavailable } from '../shared/errors.js';
 import { thresholds } from '../shared/thresholds.js';
 
 /*
- * Commands and replies can be larger than a frame, and would hold up all other requests of their
- * connection. So members send them as parcels, part by part, and the call names only the parcel.
+ * Chunked transfer between members. Commands and replies can be larger than a frame, and would hold
+ * up all other requests on their connection. So members send them in chunks, and the call carries
+ * only the id of the transfer. On the wire, a transfer is a `parcel` and a chunk is a `part`.
  *
- * Two rules keep an id from naming the parcel of another call. A member uses one connection for all
- * requests of a call, and the ids of a node mean nothing at any other. Older releases follow
- * neither rule, so each of them has to be enough alone.
+ * Two rules keep an id from naming the transfer of another call: a member uses one connection for
+ * all requests of a call, and the ids of one node are invalid at any other node. Older releases
+ * follow neither rule, so each rule has to suffice alone.
  */
 
 /** The largest command or reply, with room for the lengths of its words. */
 const MAX_PARCEL_BYTES = 384 * 1024 * 1024;
-/** A parcel is dropped when its member has not asked about it for this time, in milliseconds. */
+/** A transfer is dropped when its member has not asked about it for this time, in milliseconds. */
 const IDLE_MS = 60_000;
 const REVIEW_MS = 1_000;
 /** Ids are random numbers from here to 2^53. Older releases count from 1. */
@@ -36,20 +37,20 @@ interface Held {
   idleMs: number;
 }
 
-/** Commands that arrive. They can run only in the term in which their first part came. */
+/** Commands that are being received. They can run only in the term of their first chunk. */
 interface Incoming extends Held {
   readonly term: number | undefined;
   readonly bytes: Uint8Array;
   received: number;
 }
 
-/** Replies that wait. They stay when the leadership moves, so that the member can finish. */
+/** Replies that wait to be fetched. They outlive a change of leader, so the member can finish. */
 interface Outgoing extends Held {
-  /** What the member has not fetched yet. */
+  /** The bytes that the member has not fetched yet. */
   readonly parts: Uint8Array[];
 }
 
-/** The parcels that wait at the leader. Each belongs to the connection of one member. */
+/** The chunked transfers in progress at the leader. Each belongs to one member's connection. */
 export class Parcels {
   readonly #components: ParcelsComponents;
   readonly #incoming = new Map<number, Incoming>();
@@ -60,7 +61,7 @@ export class Parcels {
     this.#components = components;
   }
 
-  /** Keeps the replies `parts` until the member fetches them, and returns the id of the parcel. */
+  /** Keeps replies until the member fetches them, and returns the id of the transfer. */
   offer(rpc: Rpc, parts: readonly Uint8Array[]): number {
     return this.#add(this.#outgoing, { rpc, parts: [...parts], idleMs: 0 });
   }
@@ -73,7 +74,7 @@ export class Parcels {
     return bytes;
   }
 
-  /** Answers a request for a part. Undefined for other requests. @throws DleError */
+  /** Answers a request to put or get a chunk. Undefined for other requests. @throws DleError */
   answer(control: Control, raw: Uint8Array, rpc: Rpc): Answer | undefined {
     if (control.op === PUT) return { control: { parcel: this.#addPart(rpc, control, raw) } };
     if (control.op !== GET) return undefined;
@@ -124,7 +125,10 @@ export class Parcels {
     return taken;
   }
 
-  /** Counts reviews and not time, so that a long step of this node drops nothing. */
+  /**
+   * Schedules the removal of abandoned transfers. Idle time is counted in reviews and not by the
+   * clock, so that a long step of this node drops no transfer.
+   */
   #reviewLater(): void {
     this.#hasTimer = true;
     this.#components.clock.setTimer(() => {
@@ -154,10 +158,10 @@ function dropped(): DleError {
   return unavailable('the leader has dropped a large call; try again');
 }
 
-/** Sends one request on the connection to which the parcel belongs. */
+/** Sends one request on the connection to which the transfer belongs. */
 export type AskHolder = (control: Control, raw?: Uint8Array) => Promise<Answer>;
 
-/** Resolves with the id of the parcel at the leader. */
+/** Sends `bytes` to the leader in chunks, and resolves with the id of the transfer. */
 export async function sendParcel(ask: AskHolder, bytes: Uint8Array): Promise<number> {
   const { parcelPartBytes } = thresholds;
   let parcel: unknown;

@@ -8,9 +8,11 @@ import { CallChains } from '../redis-steps/call-chains.js';
 import { type SettleSteps, type StepsCall, writeAtLeader } from '../redis-steps/steps-write.js';
 import { LARGE_STEPS_LEVEL } from '../shared/level.js';
 
-/** The request in which a leader says which call it runs, or that it has run it. */
+/**
+ * The request by which a leader tells a member that it begins, or has ended, that member's call.
+ */
 export const RUNNING = 'running';
-/** So many terms are remembered. */
+/** The number of terms for which the running call is remembered. */
 const MAX_TERMS = 8;
 
 export interface RunningStepsComponents {
@@ -19,16 +21,16 @@ export interface RunningStepsComponents {
 }
 
 /**
- * Tells a step that ends a leader from those that only wait there. After a leader was lost, the
- * next one runs the retried steps that may be long one at a time, and tells the node of each when
- * it begins and ends.
+ * Detects a poison command: one that crashed the leader, unlike the commands queued behind it.
+ * After a leader was lost, the next leader runs the retried steps that may be long one at a time,
+ * and tells the node of each step when it begins and ends.
  */
 export class RunningSteps {
   readonly #components: RunningStepsComponents;
   readonly #chains: CallChains;
   /** The call of this node that the leader of a term has begun and not ended. */
   readonly #byTerm = new Map<number, Pick<SessionCall, 'session' | 'sequence'>>();
-  /** At the leader: resolves when the last of these steps has run. */
+  /** At the leader, this resolves when the last of the retried long steps has run. */
   #last: Promise<void> = Promise.resolve();
 
   constructor(components: RunningStepsComponents) {
@@ -36,7 +38,7 @@ export class RunningSteps {
     this.#chains = new CallChains(components.clock);
   }
 
-  /** Does the same as `writeAtLeader`. `node`: the member that has forwarded the call. */
+  /** Like `writeAtLeader`, with poison detection. `node` is the member that forwarded the call. */
   write(consensus: Consensus, call: StepsCall, settle: SettleSteps, node?: number): void {
     const { beats } = consensus.transport;
     const { call: slot, isRetry, after } = call;
@@ -83,7 +85,7 @@ export class RunningSteps {
     const rpc = knowsIt && raft.isLeader ? peer.rpc('control') : undefined;
     const control = { op: RUNNING, term: raft.core.term };
     const { session, sequence } = call.call!;
-    // In this time, the word that the step before has ended leaves as well.
+    // This wait also lets the notice that the previous step has ended leave the node.
     await (this.#tell(rpc, { ...control, session, sequence }) ?? sleep(this.#components.clock, 1));
     await new Promise<void>((evaluated) =>
       writeAtLeader({ ...call, evaluated }, coordinator.writeParts, (error, result) => {
@@ -96,7 +98,7 @@ export class RunningSteps {
 
   #tell(rpc: Rpc | undefined, control: Control): Promise<unknown> | undefined {
     const timeoutMs = this.#components.electionTimeoutMs;
-    // A step that its node does not hear of counts as one that has only waited.
+    // A lost notice is harmless: the step then counts as one that was only queued.
     return rpc?.request(control, undefined, { timeoutMs }).catch(() => {});
   }
 }

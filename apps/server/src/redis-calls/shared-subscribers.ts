@@ -10,7 +10,7 @@ import { thresholds } from '../shared/thresholds.js';
 /** The request in which a member says how many subscribers its channels and patterns have. */
 export const SUBSCRIBERS = 'subscribers';
 
-/** So many bytes are on their way to a member. A request counts as `REQUEST_BYTES` more. */
+/** The limit for unanswered bytes to one member. Each request counts `REQUEST_BYTES` extra. */
 const MAX_SENT_BYTES = 256 * 1024;
 const REQUEST_BYTES = 256;
 
@@ -19,21 +19,21 @@ export interface SharedSubscribersComponents {
   readonly consensus: () => Consensus | undefined;
 }
 
-/** What one connection still has to tell its member. */
+/** The state of sending this node's subscriber counts to one member, on one connection. */
 interface Feed {
   readonly rpc: Rpc;
-  /** The topics whose counts it has not sent. */
+  /** The topics whose counts have changed and are not sent yet. */
   readonly changed: Set<string>;
   /** The size of the requests that are not answered yet. */
   sentBytes: number;
-  /** The calls that wait for the changes so far, and those that wait for the last part. */
+  /** The `whenShared` calls whose changes are not all sent (`waiting`), or not yet acknowledged. */
   waiting: (() => void)[];
   readonly sent: Set<() => void>;
-  /** The last term in which this node has told the member, as its leader, that it has all counts. */
+  /** The last term in which this node told the member, as the leader, that it has all counts. */
   completeIn: number;
 }
 
-/** What one connection has heard of its member. */
+/** The subscriber counts that one member has sent on one connection. */
 interface Heard {
   readonly rpc: Rpc;
   readonly counts: SubscriberCounts;
@@ -42,23 +42,25 @@ interface Heard {
 }
 
 /**
- * Lets each member know the subscribers of all members, so that `PUBLISH` in a script can count
- * them at once. A new connection gets all counts, and then the changes. They end with it.
+ * Lets each member know the subscriber counts of all members, so that `PUBLISH` in a script can
+ * return its count at once. A new connection gets all counts, and then the changes. The counts of a
+ * member are dropped when its connection ends.
  *
- * A follower confirms a subscription when its leader has counted it, and tells each new leader when
- * that has all earlier counts. So a leader with a lease knows which members need no message.
+ * A follower confirms a subscription only when its leader has counted it, and tells each new leader
+ * when all earlier counts have been sent. So a leader with a lease knows which members need not get
+ * a message.
  */
 export class SharedSubscribers {
   readonly #components: SharedSubscribersComponents;
   readonly #own = new SubscriberCounts();
   readonly #others = new Map<number, Heard>();
   readonly #feeds = new Map<Peer, Feed>();
-  /** The last leader that has heard from this node that it has all counts. */
+  /** The last leader that this node has told that its counts are complete. */
   #promised: { readonly leader: Peer; readonly term: number } | undefined;
   /** The calls of `whenShared` that wait for a new connection to that leader. */
   readonly #unconnected: (() => void)[] = [];
   #isScheduled = false;
-  /** The run of Raft whose probes cause reviews. */
+  /** The `Consensus` whose probes trigger `#review`. */
   #reviewed: Consensus | undefined;
 
   constructor(components: SharedSubscribersComponents) {
@@ -98,7 +100,9 @@ export class SharedSubscribers {
     return false;
   }
 
-  /** Begins to tell the other members. To be called when one of them turns out to have a Redis port. */
+  /**
+   * Starts sending counts to the other members. Call it when one turns out to have a Redis port.
+   */
   start(): void {
     if (this.#reviewed !== this.#components.consensus()) this.#reviewSoon();
   }
@@ -115,7 +119,7 @@ export class SharedSubscribers {
     return this.#isShared() ? undefined : new Promise((resolve) => this.#await(resolve));
   }
 
-  /** Takes a request of another member. */
+  /** Handles a request with the subscriber counts of another member. */
   hear({ term }: Control, raw: Uint8Array, rpc: Rpc): Answer {
     const node = rpc.hello.node!;
     if (this.#others.get(node)?.rpc !== rpc) {
@@ -151,7 +155,10 @@ export class SharedSubscribers {
     return transport?.peer(raft!.core.leader) ?? this.#relyingLeader();
   }
 
-  /** A leader may have its lease although this node has missed heartbeats or lost a connection. */
+  /**
+   * Returns the leader that may still rely on this node's counts. It may hold its lease even though
+   * this node has missed heartbeats or lost a connection.
+   */
   #relyingLeader(): Peer | undefined {
     const { leader, term } = this.#promised ?? {};
     const isCurrent = term === this.#components.consensus()?.raft.core.term;
@@ -224,7 +231,7 @@ export class SharedSubscribers {
         for (const resolve of waiting) if (sent.delete(resolve)) resolve();
         this.#send(peer, feed);
       };
-      // The next review tries again.
+      // After a failure, the topics are marked as changed again, and the next review resends them.
       const fail = (): void => {
         for (const topic of topics) changed.add(topic);
         if (term !== undefined) feed.completeIn = 0;

@@ -9,26 +9,26 @@ import { type DiskWaits, Rounds } from '../shared/disk-waits.js';
 import type { PinnedState } from '../state/pinned-state.js';
 
 /**
- * A read ends if its client takes nothing for one to two of these times, in milliseconds. Its state
- * keeps files that compaction has replaced.
+ * A read ends if its client reads nothing for one to two of these periods, in milliseconds, because
+ * its snapshot keeps files on disk that compaction has replaced.
  */
 const IDLE_MS = 300_000;
 
-/** Each wait in front of a slice loads one more level of a tree. */
+/** The maximum number of disk waits before one slice. Each wait loads one more level of a tree. */
 const MAX_WAITS = 8;
 
 interface Components extends Pick<ApiParts, 'busy' | 'clock' | 'toClientError' | 'turns'> {
   readonly disk: DiskWaits;
 }
 
-/** A read of many members. It sees one moment, and goes on only as fast as its client reads. */
+/** A large read that is sent in slices. It sees one snapshot, and advances as its client reads. */
 export class SlicedRead implements ReplyRest {
   readonly #components: Components;
   readonly #state: PinnedState;
   readonly #keyspace: RedisKeyspace;
   readonly #slices: Iterator<Uint8Array>;
   readonly #first: Uint8Array | undefined;
-  /** Each expects the next pages of a walk through a collection. */
+  /** Each function prefetches the next pages of one walk through a collection. */
   #walks: readonly (() => void)[] = [];
   /** The waits for the disk since the last slice. */
   #waits = 0;
@@ -51,7 +51,9 @@ export class SlicedRead implements ReplyRest {
     this.#first = this.#read();
   }
 
-  /** Resolves with the first bytes of the reply. Until then, an error can take its place. */
+  /**
+   * Resolves with the first bytes of the reply. Until then, an error can still replace the reply.
+   */
   async begin(): Promise<StepsResult> {
     await this.#state.prepare();
     const { clock, turns } = this.#components;
@@ -102,7 +104,7 @@ export class SlicedRead implements ReplyRest {
   #read(): Uint8Array | undefined {
     if (this.#failure !== undefined) throw this.#failure;
     this.#keyspace.keys.beginStep();
-    // The first slice looks up all keys, which can be many.
+    // A slice is a busy section, because the first slice looks up all keys, which can be many.
     const { busy } = this.#components;
     busy.begin();
     try {

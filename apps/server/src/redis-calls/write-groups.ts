@@ -12,37 +12,44 @@ import type { Caller } from '../access/access.js';
 import { thresholds } from '../shared/thresholds.js';
 import { hashOf } from './key-hash.js';
 
-/** A group waits for more writes for at most so many milliseconds. */
+/** A batch waits for more writes for at most this many milliseconds. */
 const MAX_WAIT_MS = 2;
-/** After a group of `thresholds.crowdWrites`, the next one waits for its replies and its clients. */
+/**
+ * After a batch of at least `thresholds.crowdWrites` writes, the next batch waits this long at
+ * most: first for the replies, and then for those clients to write again.
+ */
 const MAX_REPLY_WAIT_MS = 5;
 const MAX_CLIENT_WAIT_MS = 1;
-/** A power of two. Different keys in the same place only keep their writes apart. */
+/** The size of the hash table of keys, a power of two. A collision only keeps two writes apart. */
 const PLACES = 32_768;
 
-/** Steps that may change keys. `done` gets the replies of the first ones, or none. */
+/**
+ * Steps that may change keys. `done` gets the replies of the steps that have run, possibly none.
+ */
 export interface RedisWrite {
   readonly steps: readonly Step[];
   readonly protocol: Protocol;
   readonly caller: Caller;
-  /** See `RunOptions`. A group has neither. */
+  /** See `RunOptions`. A merged write has neither `isGone` nor `late`. */
   readonly isGone?: RunOptions['isGone'];
   readonly late?: RunOptions['late'];
   done(replies: readonly Uint8Array[], rest?: ReplyRest): void;
 }
 
 /**
- * Joins the writes that several connections send in one turn of the event loop. They then share a
- * slot, a request to the leader and an entry. Writes to the same key are not joined, because an
- * entry has only the last value of a key, and watches must see each. Commands on members are
- * joined all the same: the value of a collection stays its label. So does that of a long string.
+ * Group commit for Redis clients: merges the writes that several connections send in one turn of
+ * the event loop into a batch, which shares a slot, a request to the leader and a log entry. Writes
+ * to the same key are not merged, because an entry holds only the last value of a key, and watches
+ * must see each value. Commands on the members of a collection or on parts of a long string are
+ * merged anyway, because watches see only a label, which does not change.
  *
- * Each group costs a round of consensus, which takes as much CPU time as dozens of writes. Clients
- * that were answered together send their next writes one after the other. So with several clients,
- * a group stays open until the one before it is answered, it has half as many writes, and a turn
- * adds nothing. But the rest of a turn that has filled a group goes at once, and shares its round.
+ * Each batch costs a round of consensus, which takes as much CPU time as dozens of writes. Clients
+ * that were answered together send their next writes shortly after each other. So with several
+ * clients, a batch stays open until the previous batch is answered, it has half as many writes, and
+ * a turn adds no more. If a turn fills a batch, its remaining writes go at once, and share that
+ * round.
  *
- * Blocked clients that are woken together form a group of their own, which keeps their order.
+ * Blocked clients that are woken together form a batch of their own, which keeps their order.
  */
 export class WriteGroups {
   readonly #clock: Clock;
@@ -52,27 +59,29 @@ export class WriteGroups {
   #steps = 0;
   #bytes = 0;
   /**
-   * Two numbers by the hash of a key: the last write that has named it, and the last one that may
-   * change its value, and not only members.
+   * Two write numbers for each hash of a key: the last write that has named the key, and the last
+   * write that may change its value and not only its members.
    */
   readonly #owners = new Float64Array(2 * PLACES);
   #isOnMembers = false;
-  /** The numbers of the newest write, and of the first one in the group. */
+  /** The numbers of the newest write, and of the first write in the open batch. */
   #write = 0;
   #firstWrite = 0;
   #isScheduled = false;
-  /** The number of writes in the last group, and in this one at the end of the last turn. */
+  /**
+   * The number of writes in the previous batch, and in the open batch at the end of the last turn.
+   */
   #lastSize = 0;
   #seenSize = 0;
   #waitsUntil = 0;
   #endsWithTurn = false;
-  /** The last group, until it is answered. */
+  /** The previous batch, while the open batch waits for its replies. */
   #running: readonly RedisWrite[] | undefined;
-  /** Until this time, the open group may wait for the last one. */
+  /** Until this time, the open batch may wait for the previous batch and its clients. */
   #heldUntil = 0;
   #cancelTimer: (() => void) | undefined;
 
-  /** `send` gets the `parts` of a write that is a group. */
+  /** `send` gets a write to send. For a merged write, it also gets the original writes. */
   constructor(
     clock: Clock,
     send: (write: RedisWrite, parts?: readonly RedisWrite[]) => void,
@@ -87,7 +96,8 @@ export class WriteGroups {
     const first = this.#parts[0];
     if (first !== undefined && !isAlike(first, write)) this.flush();
     const bytes = this.#claimKeys(write);
-    // The others must not wait with a large write, or share the entry of one that reports keys.
+    // These writes go alone. The batch must not wait for a large write, or share the entry of a
+    // write that reports its keys.
     if (bytes >= thresholds.largeWriteBytes || mayBeginWithLargeRead(write) || reportsKeys(write)) {
       this.#send(write);
       return;
@@ -113,7 +123,7 @@ export class WriteGroups {
     this.#endsWithTurn = false;
   };
 
-  /** Returns false if the group should go now. */
+  /** Returns whether the open batch waits for more writes. If not, it should be sent now. */
   #waitForMore(): boolean {
     const { length } = this.#parts;
     if (length === 0 || length + this.#lastSize <= 2) return false;
@@ -145,13 +155,13 @@ export class WriteGroups {
     this.#cancelTimer = undefined;
   }
 
-  /** Returns the size of the write, or `Infinity` if it cannot join the group. */
+  /** Registers the keys of a write. Returns its size, or `Infinity` if it cannot join the batch. */
   #claimKeys({ steps }: RedisWrite): number {
     this.#write++;
     if (this.#parts.length === 0) this.#firstWrite = this.#write;
     let bytes = 0;
     for (const step of steps) {
-      // The steps of the other clients would stop behind it.
+      // A blocking step goes alone, because the steps of other clients would stop behind it.
       if (step.mayBlock) return Number.POSITIVE_INFINITY;
       this.#isOnMembers = isOnMembers(step) || this.#isOnLongString?.(step) === true;
       if (!step.isWoken && !visitKeys(step, this.#claim)) return Number.POSITIVE_INFINITY;
@@ -169,7 +179,7 @@ export class WriteGroups {
     return owner < this.#firstWrite || owner === this.#write;
   };
 
-  /** Sends the open group now. */
+  /** Sends the open batch now. */
   flush(): void {
     const parts = this.#parts;
     const [first] = parts;
@@ -203,7 +213,7 @@ export class WriteGroups {
   }
 }
 
-/** Only the first step of a call gets a reply in slices, and a group cannot pass that on. */
+/** Whether the first step may be a large read, whose sliced reply a batch could not pass on. */
 function mayBeginWithLargeRead({ steps }: RedisWrite): boolean {
   return steps.length > 1 && isReadOnly(steps[0]!);
 }
@@ -212,7 +222,7 @@ function reportsKeys({ steps }: RedisWrite): boolean {
   return ((steps[0]!.reports ?? 0) & REPORTS_KEYS) !== 0;
 }
 
-/** Whether the write is a further attempt of blocked clients. These change only members. */
+/** Whether the write is the retry of woken blocking commands. These change only members. */
 export function isWoken({ steps }: Pick<RedisWrite, 'steps'>): boolean {
   return steps[0]!.isWoken === true;
 }

@@ -5,7 +5,7 @@ import { databaseOf, keyInDatabase } from '../state/system-keys.js';
 
 type Changed = Parameters<NonNullable<Backend['follow']>>[0];
 
-/** Does what `Backend.follow` promises. `catchUp` is that of the backend. */
+/** Implements `Backend.follow`. `catchUp` is the method of the same backend. */
 export function followKeys(
   components: SubscriptionComponents,
   changed: Changed,

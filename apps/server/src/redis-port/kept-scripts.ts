@@ -5,13 +5,18 @@ import type { LogStore } from '@dle/storage';
 import type { Replica } from '../replica/replica.js';
 import { SCRIPTS } from '../state/system-keys.js';
 
-/** A shorter script compiles in less time than its call takes. A longer one would stall the node. */
+/**
+ * Only scripts in this size range are kept. A shorter script compiles in less time than its call
+ * takes, and compiling a longer script would stall the node.
+ */
 const MIN_SOURCE_BYTES = 512;
 const MAX_SOURCE_BYTES = 128 * 1024;
-/** The limits for all kept scripts: their sources, and what the cache counts for them. */
+/** The limits for all kept scripts together: for their sources, and for their compiled size. */
 const SOURCES_BYTES = 512 * 1024;
 const COMPILED_BYTES: number = memoryScale.ofHeap(16 * 1024 * 1024);
-/** Some applications store a new script all the time. On average, a node reads only at this rate. */
+/**
+ * Scripts are reread at most at this average rate, because some applications keep storing new ones.
+ */
 const READ_BYTES_PER_MS = 256;
 const RECORD_BYTES = 1_024;
 
@@ -29,9 +34,11 @@ export class KeptScripts {
   readonly #components: KeptScriptsComponents;
   readonly #redisVersion: string;
   readonly #closing = new AbortController();
-  /** The SHA-1 of each kept script. */
+  /** The SHA-1 hashes of the kept scripts. */
   #kept = new Set<string>();
-  /** `scriptChanges` at the last choice. A replica that was replaced must not stay in memory. */
+  /**
+   * The value of `scriptChanges` at the last choice. The map is weak, to free a replaced replica.
+   */
   readonly #seen = new WeakMap<object, number>();
   #notBefore = Number.NEGATIVE_INFINITY;
 
@@ -43,7 +50,7 @@ export class KeptScripts {
   /** To be called regularly. */
   review({ store, counts }: Pick<Replica, 'store' | 'counts'>): void {
     const { clock, logger } = this.#components;
-    // The cache forgets what nothing asks for.
+    // The kept scripts are touched, because the cache evicts scripts that are not used.
     for (const sha of this.#kept) compiled.get(sha, timeOfDayOn(clock));
     const changes = counts.scriptChanges;
     if (changes === (this.#seen.get(counts) ?? 0) || clock.now() < this.#notBefore) return;

@@ -13,7 +13,7 @@ export interface KeySpaceEventsComponents extends SubscriptionComponents {
 /** Returns a subscription that reports changes to the port, with the names that Redis gives them. */
 export function keySpaceEvents(components: KeySpaceEventsComponents): Subscription {
   const { logger, port, state } = components;
-  /** Clients have asked for the events after this revision. */
+  /** Returns the revision after which clients want keyspace events, or infinity if they are off. */
   const wantedAfter = (): number => {
     const flags = state()?.read(EVENT_FLAGS_KEY);
     return flags === undefined || flags.value.length === 0 ? Number.POSITIVE_INFINITY : flags.index;
@@ -41,7 +41,7 @@ function eventsIn(change: ChangeCursor, after: number): readonly KeyChange[] {
     const { revision } = change;
     events.push({ name, key: keyInDatabase(stored), database: databaseOf(stored), revision });
   };
-  /** The changes up to this revision have their events. */
+  /** The events of the changes up to this revision are complete. */
   let done = after;
   while (change.next()) {
     const { kind, revision } = change;
@@ -50,7 +50,8 @@ function eventsIn(change: ChangeCursor, after: number): readonly KeyChange[] {
       add(kind === ChangeKind.put ? 'set' : 'del', change.key.slice());
       continue;
     }
-    // The entry names its events itself, or the last entries of its step do.
+    // This entry, or the last entries of its step, has explicit events, which replace the derived
+    // ones.
     while (events.at(-1)?.revision === revision) events.pop();
     if (kind === ChangeKind.piece) continue;
     done = revision;

@@ -50,7 +50,7 @@ export interface NodeBackendOptions {
   /** Where clients reach the Redis port of this node. */
   readonly own: Address;
   readonly redisVersion: string;
-  /** Runs while clients have subscribed to key-space events. */
+  /** The subscription to the feed that runs while clients have subscribed to keyspace events. */
   readonly events: Pick<Subscription, 'start' | 'stop'>;
 }
 
@@ -63,7 +63,9 @@ export class NodeBackend implements Backend {
   readonly #waitMs: number;
   readonly #runner: CommandRunner;
   readonly #questions: PeerQuestions;
-  /** The metrics go on counting after `resetStats`. */
+  /**
+   * The number of rejected connections at the last `resetStats`. The metric itself is not reset.
+   */
   #rejectedBefore = 0;
   #hasClock = false;
   #isDegraded = false;
@@ -99,7 +101,8 @@ export class NodeBackend implements Backend {
   problem(isCheck?: boolean): ReturnType<Availability['problem']> {
     const { availability } = this.#components;
     const { cause, reason } = availability.degradation ?? {};
-    // A node may be far away on purpose, for clients there that know no other.
+    // Network delay does not fail a health check: a node may be remote on purpose, for local
+    // clients.
     const fails = isCheck && cause !== 'network' && this.isDegraded;
     return fails ? `it is degraded: ${reason}` : availability.problem();
   }
@@ -109,7 +112,8 @@ export class NodeBackend implements Backend {
     if (availability.degradation === undefined) this.#isDegraded = false;
     else {
       const { raft, transport } = consensus()!;
-      // The next master should be the next leader, so this waits for the end of a transfer.
+      // The node reports itself degraded only after a transfer of the leadership has ended, so that
+      // the new leader becomes the next master.
       const isSettled = raft.core.leader !== 0 && raft.core.transferTarget === 0;
       this.#isDegraded = (this.#isDegraded || isSettled) && [...transport.peers].some(isBetterPort);
     }
@@ -184,7 +188,7 @@ export class NodeBackend implements Backend {
   mayRead(caller: object, key?: Uint8Array, database?: number): boolean {
     const { access, state } = this.#components;
     if (!access.isOn) return true;
-    // The token was valid when the node last had its data.
+    // While the node has no open store, the token still counts as valid, but no key may be read.
     if (state() === undefined) return key === undefined;
     return this.#allows(caller, (role) => {
       const permissions = role.in(database);
@@ -208,14 +212,18 @@ export class NodeBackend implements Backend {
   }
 
   get hasClock(): boolean {
-    // The cluster version never falls, and a node that replaces its data has no configuration.
+    // The result is cached, because the cluster version never falls, and a node that is replacing
+    // its data has no configuration.
     this.#hasClock ||=
       levelOf(this.#components.consensus()?.raft.core.configuration?.configuration) >=
       LARGE_STEPS_LEVEL;
     return this.#hasClock;
   }
 
-  /** Until it has caught up, a node has no configuration or one from before an upgrade. */
+  /**
+   * Whether the cluster version is still unknown. Until a node has caught up, it has no
+   * configuration, or one from before an upgrade.
+   */
   get isStarting(): boolean {
     return (
       !this.hasClock && !(this.#caughtUpOn && this.#caughtUpOn === this.#components.consensus())
@@ -255,7 +263,8 @@ export class NodeBackend implements Backend {
 
   scopeOfIds(node: number): object | undefined {
     const peer = this.#components.consensus()?.transport.peer(node);
-    // The releases that count their clients from 1 report no health.
+    // Older releases number their clients from 1 after each restart, so their ids are valid only
+    // for one connection. They are recognized by their missing health reports.
     return peer?.report?.health === undefined ? peer?.rpc('forward') : undefined;
   }
 
@@ -281,7 +290,7 @@ export class NodeBackend implements Backend {
     }, waitMs);
   }
 
-  /** The password is a token. Its role says what the caller may do, whatever the name is. */
+  /** Authenticates with a token as the password. The user name does not affect the permissions. */
   async authenticate(user: string, password: string): Promise<Caller> {
     const { access, state } = this.#components;
     if (!access.isOn && user !== 'default') {
@@ -419,7 +428,7 @@ function isBetterPort({ reachable, report }: Peer): boolean {
 function endpointOf(peer: Peer, leader: number | undefined): Endpoint | undefined {
   const { member, report, level = LARGE_STEPS_LEVEL } = peer;
   const isLeader = member.id === leader;
-  // A leader that hangs is replaced. Until then it may be busy.
+  // A connected leader counts even if it is silent: it may be busy, and is replaced if it hangs.
   const answers = peer.isAnswering || (isLeader && peer.reachable);
   if (!answers || report?.redisPort === undefined) return undefined;
   const { redisAddress, redisPort } = report;

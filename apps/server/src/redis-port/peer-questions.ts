@@ -14,7 +14,7 @@ type Request = ReturnType<typeof questionRequest>;
 export class PeerQuestions {
   readonly #transport: () => Transport | undefined;
   readonly #timeoutMs: number;
-  /** What ends each wait for an answer of a member. */
+  /** For each member, the functions that end the pending waits for its answers. */
   readonly #waits = new WeakMap<Peer, Set<(answer: undefined) => void>>();
 
   constructor(transport: () => Transport | undefined, timeoutMs: number) {
@@ -29,7 +29,7 @@ export class PeerQuestions {
     );
   }
 
-  /** Does the same with the members that `choose` returns. */
+  /** Like `ask`, for the members that `choose` returns. */
   async askSome(
     question: Command,
     choose: (peers: readonly Peer[]) => readonly Peer[],
@@ -44,7 +44,10 @@ export class PeerQuestions {
     return answers.filter((answer) => answer !== undefined).map(decodeWords);
   }
 
-  /** The question leaves before the reply to the client: this node may be lost right after that. */
+  /**
+   * Sends a question without waiting for answers. It is flushed before the reply to the client,
+   * because this node may be lost right after that reply.
+   */
   tell(question: Command): void {
     const request = questionRequest(encodeWords(question));
     for (const peer of this.#transport()?.peers ?? []) {
@@ -82,7 +85,10 @@ export class PeerQuestions {
   };
 }
 
-/** `node` is the id of a member, or the part of it that the id of a client or a cursor has room for. */
+/**
+ * Returns the members that `node` can mean: it is a member id, or the truncated form of one in the
+ * id of a client or a cursor.
+ */
 function peersNamed(peers: readonly Peer[], node: number): readonly Peer[] {
   const exact = peers.filter(({ member }) => member.id === node);
   return exact.length > 0 ? exact : peers.filter(({ member }) => nodeInNumbers(member.id) === node);

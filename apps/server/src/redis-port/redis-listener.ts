@@ -22,7 +22,7 @@ import type { NodeMetrics } from '../metrics/node-metrics.js';
 
 /** How long a client has for `AUTH` if the cluster requires tokens, in milliseconds. */
 const AUTHENTICATE_MS = 10_000;
-/** Libraries recognize this text. */
+/** Client libraries recognize this exact text. */
 const TOO_MANY = Buffer.from('-ERR max number of clients reached\r\n');
 const OPS = { read: 'redisRead', write: 'redisWrite', other: 'redisOther' } as const;
 

@@ -11,8 +11,9 @@ import { listenForRedis, type RedisListenerComponents } from './redis-listener.j
 import { WarmUp } from './warm-up.js';
 
 /**
- * A degraded node closes its connections at this review, when sentinels and load balancers have
- * stopped sending clients to it. It serves the clients that come back, which know no other node.
+ * A degraded node closes its Redis connections after this many reviews, when sentinels and load
+ * balancers have stopped sending clients to it. It still serves clients that reconnect, because
+ * they may know no other node.
  */
 const HANG_UP_REVIEW = 3;
 
@@ -23,7 +24,7 @@ export interface RedisServiceOptions {
   readonly address: Address;
   /** `host:port` at which others reach the node. */
   readonly advertised: string;
-  /** `host:port` at which clients reach the Redis port, if that is another than its own. */
+  /** The `host:port` at which clients reach the Redis port, if it differs from the port's own. */
   readonly redisAdvertise?: string | undefined;
   readonly redisVersion: string;
 }
@@ -33,7 +34,7 @@ type Components = NodeBackendComponents &
 
 /** The port of a node for Redis clients. */
 export class RedisService {
-  /** The port on which it listens. */
+  /** The TCP port on which the service listens. */
   readonly port: number;
   readonly #listening: Listening;
   readonly #port: RedisPort;
@@ -91,7 +92,8 @@ export class RedisService {
       degradedReviews = backend.isDegraded ? degradedReviews + 1 : 0;
       if (degradedReviews === 1) void port.giveUpMaster();
       if (degradedReviews === HANG_UP_REVIEW) port.hangUp();
-      // A refusal that needs no wait, such as that of `SELECT`, needs the cluster version.
+      // A starting node catches up early, because commands such as `SELECT` check the cluster
+      // version without waiting.
       if (backend.isStarting) backend.catchUp().catch(() => {});
       const replica = components.consensus()?.replica;
       if (replica !== undefined) this.#scripts.review(replica);
@@ -135,7 +137,7 @@ export class RedisService {
     this.#closed = this.#listening.close();
     this.#warmUp.close();
     this.#scripts.close();
-    // Some clients drop their connections when they hear of a new master, so that comes second.
+    // Commands finish before the handover, because some clients disconnect when the master changes.
     await this.#within(maxBusyMs + leaderMs, port.finish());
     await this.#within(answerMs, port.handOver());
     port.hangUp();

@@ -5,12 +5,12 @@ import type { Coordinator } from '../coordination/coordinator.js';
 import type { KeyState } from '../keyspace/request-keys.js';
 import { RedisKeyspace } from '../redis-steps/redis-keyspace.js';
 
-/** The start of a node waits for the warm-up until that has taken so many milliseconds. */
+/** The start of a node spends about this many milliseconds at most on the warm-up. */
 const BUDGET_MS = 20;
-/** The rest begins after this time, when the first calls of waiting clients are answered. */
+/** The rest of the warm-up begins after this delay, when the first clients have been answered. */
 const REST_AFTER_MS = 100;
 
-/** It has each kind of statement and expression that is common in the scripts of libraries. */
+/** The warm-up script has each kind of statement and expression that libraries commonly use. */
 const SCRIPT = `
 --[[ Runs the commands in ARGV[1] on the key, and returns their replies. ]]
 local call, key = redis.call, KEYS[1]
@@ -96,7 +96,7 @@ export class WarmUp {
     const later = (ms: number): void => {
       if (runs.length === 0) return;
       this.#cancelTimer = this.#components.clock.setTimer(() => {
-        // The scripts of clients have begun, and would only have to wait.
+        // The warm-up stops once clients run scripts, because it would only delay them.
         if (compiled.size !== size) return;
         next();
         later(1);
@@ -109,7 +109,7 @@ export class WarmUp {
     this.#cancelTimer?.();
   }
 
-  /** A node can serve without its warm-up. */
+  /** Runs a part of the warm-up. A failure is only logged, because a node can serve without it. */
   #attempt(work: () => void): void {
     const { clock, logger } = this.#components;
     const beganAt = clock.now();

@@ -3,24 +3,26 @@ import { type EarlierCall, MAX_SLOTS, type SessionCall } from '@dle/protocol';
 import { unavailable } from '../shared/errors.js';
 import { thresholds } from '../shared/thresholds.js';
 
-/** A link that no call has named for so many milliseconds, or twice as many, is forgotten. */
+/** A link is forgotten after one to two times this many milliseconds. */
 const KEPT_MS = 1_000;
 
 export const OUT_OF_ORDER: DleError = unavailable(
   'the commands in front of these have not all run; try again',
 );
 
-/** What the leader knows of a call with a slot, for the calls that its connection sends behind it. */
+/**
+ * The leader's record of a call with a slot, which the next call of the connection is chained to.
+ */
 export class ChainLink {
   readonly call: SessionCall;
   #previous: ChainLink | undefined;
-  /** The term in which all its steps have run. 0 if no call may follow it. */
+  /** The term in which all steps of the call have run, or 0 if no call may follow it. */
   #term = 0;
   #steps = 0;
   #bytes = 0;
-  /** Its replies, unless its slot has them all. */
+  /** The replies of the call, unless its slot stores them all. */
   #unkept: readonly Uint8Array[] | undefined;
-  /** Whether it has an entry, which has the replies of the calls in front of it. */
+  /** Whether the call has a log entry, which then also stores the replies of earlier calls. */
   #hasEntry = false;
 
   constructor(call: SessionCall, previous: ChainLink | undefined) {
@@ -28,7 +30,7 @@ export class ChainLink {
     this.#previous = previous;
   }
 
-  /** To be called before each evaluation. @throws DleError `OUT_OF_ORDER` */
+  /** Checks the chain before each evaluation of the call. @throws DleError `OUT_OF_ORDER` */
   begin(after: EarlierCall | undefined, term: number): void {
     this.break();
     if (after === undefined) return;
@@ -42,13 +44,13 @@ export class ChainLink {
       bytes += link.#bytes;
       if (--left <= 0 || link.#previous === undefined) break;
     }
-    // The node has the replies of all calls before that one.
+    // The chain is cut here, because the client's node already has the replies of older calls.
     link.#previous = undefined;
     if (bytes > thresholds.earlierReplyBytes) throw OUT_OF_ORDER;
   }
 
   /**
-   * Returns the calls in front of it whose replies its entry has to store. Without these, a retry
+   * Returns the earlier calls whose replies the entry of this call must store. Otherwise a retry
    * would run their steps again, and they would see the changes of this call.
    */
   unkeptCalls(): readonly {
@@ -63,7 +65,7 @@ export class ChainLink {
     return calls;
   }
 
-  /** Lets a call follow this one. `kept`: how many replies its entry has, if there is one. */
+  /** Lets the next call follow this one. `kept` is the number of replies in its entry, if any. */
   end(term: number, replies: readonly Uint8Array[], kept: number | undefined): void {
     this.#bytes = 0;
     for (const { length } of replies) this.#bytes += length;
@@ -74,16 +76,17 @@ export class ChainLink {
     this.#hasEntry = kept !== undefined;
   }
 
-  /** No call that is evaluated from now on may follow this one. */
+  /** Breaks the chain: no call that is evaluated from now on may follow this call. */
   break(): void {
     this.#term = 0;
   }
 }
 
 /**
- * Lets a call of a Redis connection run while the one in front of it is not committed yet. It runs
- * only if all steps of that one have run in the same term, so the log never has it without them.
- * A call that is refused has had no effect, and its node sends it again in its turn.
+ * Lets a call of a Redis connection run at the leader before the previous call is committed. The
+ * call runs only if all steps of the previous call have run in the same term, so the log never
+ * holds the later call without the earlier. A refused call has had no effect, and its node sends it
+ * again once the earlier calls have ended.
  */
 export class CallChains {
   readonly #clock: Clock;

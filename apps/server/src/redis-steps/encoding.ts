@@ -10,7 +10,9 @@ import { KeyWatch, WatchedKey, watchedBy } from './watched-keys.js';
  * then what `encodeSteps` returns.
  */
 
-/** A shorter reply costs less as a copy than as another part of a frame. */
+/**
+ * Replies up to this size are copied into one buffer, which is cheaper than separate frame parts.
+ */
 const MAX_JOINED_BYTES = 256;
 
 /** Returns the steps as bytes. */
@@ -48,7 +50,7 @@ export function readSteps(raw: Uint8Array): Step[] {
   }));
 }
 
-/** The `runMs` of their steps follow the replies, in microseconds. */
+/** Encodes replies, followed by the run time of each step in microseconds. */
 export function writeReplies(
   replies: readonly Uint8Array[],
   steps: readonly Step[],
@@ -64,7 +66,7 @@ export function writeReplies(
   return [lengths, ...replies, times];
 }
 
-/** Does the same as `writeReplies`, in one array and without times. */
+/** Like `writeReplies`, but in one array and without run times. */
 export function joinReplies(replies: readonly Uint8Array[]): Uint8Array {
   let at = 4 + 4 * replies.length;
   const bytes = pooledBytes(replies.reduce((sum, { length }) => sum + length, at));
@@ -81,7 +83,7 @@ function writeLengths(bytes: Uint8Array, replies: readonly Uint8Array[]): void {
   for (let at = 0; at < replies.length; at++) writeUint32(bytes, 4 + 4 * at, replies[at]!.length);
 }
 
-/** Sets the `runMs` of `steps`. @throws DleError `DLE_INVALID_ARGUMENT` */
+/** Decodes replies, and sets the `runMs` of `steps`. @throws DleError `DLE_INVALID_ARGUMENT` */
 export function readReplies(raw: Uint8Array, steps?: readonly Step[]): Uint8Array[] {
   const reader = new ByteReader(raw, invalid);
   const lengths = reader.bytes(4 * reader.uint32());

@@ -32,38 +32,43 @@ import { DATABASE_KEYS, databaseKey, databaseRanges, keyInDatabase } from '../st
 import type { DayClock } from '../time/day-clock.js';
 
 /**
- * The time of day at which a key was set to expire is reported as long as it differs by at most
- * this much from the remaining time, in milliseconds. A change of leader can delay a key a little.
+ * A key reports the expiry time that its client has set, as long as that differs from the actual
+ * deadline by at most this many milliseconds. A change of leader can delay a deadline a little.
  */
 const TOLERANCE_MS = 2_000;
 
-/** One entry of `clear` deletes keys of this size. With its lifetime, each is in three records. */
+/**
+ * One entry of `clear` deletes keys of this total size. A key with a lifetime has three records.
+ */
 const MAX_CLEARED_BYTES = MAX_CALL_BYTES / 4;
 
-/** What an event takes in memory beside its key. */
+/** The memory of a keyspace event in addition to its key. */
 const EVENT_MEMORY = 128;
 
 const ALL_KEYS: KeyBounds = { gte: EMPTY_BYTES, lt: undefined };
 
-/** Ends a step that has only read so far, and needs `LeaderParts` or has to store a script. */
+/**
+ * Aborts a step that has only read so far and must run at the leader, because it needs
+ * `LeaderParts` or has to store a script.
+ */
 export const NEEDS_LEADER: DleError = new DleError('DLE_NOT_LEADER', 'the step needs the leader', {
   retryable: true,
 });
 
-/** What steps have only in the leader's order of writes. */
+/** The services that a step can use only when the leader runs it in its order of writes. */
 export interface LeaderParts {
   readonly dayClock: DayClock;
   readonly countSubscribers: (
     channel: Uint8Array,
     isSharded: boolean,
-    /** Without it, patterns are left out. */
+    /** Counts the work of matching patterns. If it is missing, patterns are not counted. */
     spend?: (work: number) => void,
   ) => number;
 }
 
 export interface RedisKeyspaceComponents {
   readonly random: Random;
-  /** For `redis.log`. */
+  /** The logger to which Lua scripts write with `redis.log`. */
   readonly logger?: Logger | undefined;
   readonly redisVersion?: string | undefined;
 }
@@ -72,10 +77,10 @@ interface LivingString extends StoredString {
   readonly lifetime: StoredLifetime | undefined;
 }
 
-/** Shows `RequestKeys` to the commands of `@dle/redis`, as far as the role of the caller allows. */
+/** Presents `RequestKeys` to the commands of `@dle/redis`, and checks the role of the caller. */
 export class RedisKeyspace implements Keyspace, CollectionStore {
   readonly keys: RequestKeys;
-  /** They name stored keys. */
+  /** The keyspace events of the steps. Their keys are stored keys, with the database prefix. */
   readonly events: KeyEvent[] = [];
   readonly hasRandom = true;
   database = 0;
@@ -83,9 +88,11 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
   hasRunWrite = false;
   hits = 0;
   misses = 0;
-  /** The stored key at which `clear` begins. Set to the next one if one step cannot delete all. */
+  /**
+   * The stored key at which `clear` begins. If one step cannot delete all, it says where to resume.
+   */
   clearsFrom: Uint8Array | undefined;
-  /** Whether `clear` deletes only what one entry can, because the disk is full. */
+  /** Whether `clear` deletes only as many keys as fit into one entry, because the disk is full. */
   clearsLittle = false;
   hasCleared = false;
   readonly #role: Permissions | undefined;
@@ -97,9 +104,9 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
   #strings: StringStore | undefined;
   /** The `reports` of the step that is running. */
   #reports = 0;
-  /** When the last key that it has found expires. A pop looks no further than its key. */
+  /** The expiry time of the last key that was found. For a pop, that is the key it took from. */
   #lastExpiry: number | undefined;
-  /** The keys that it may have changed, as it has named and as they are stored. */
+  /** The keys that the step may have changed, as pairs of the client's name and the stored key. */
   #touched: (readonly [Uint8Array, Uint8Array])[] | undefined;
 
   constructor(
@@ -229,7 +236,9 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
     return this.keys.count(this.database);
   }
 
-  /** Cache libraries send `FLUSHDB`, so it leaves the queues and machines. */
+  /**
+   * Runs `FLUSHDB`. It spares queues and state machines, because cache libraries send it routinely.
+   */
   clear(): void {
     this.requireFlush();
     this.#clear(databaseRanges(this.database, ALL_KEYS), (key) => this.#isNative(key));
@@ -272,7 +281,7 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
   }
 
   allows(access: 'read' | 'write', key: Uint8Array = EMPTY_BYTES): boolean {
-    // Only a grant for all keys covers the empty one.
+    // The default, an empty key, asks about all keys: only a grant for all keys covers it.
     return this.#permissions()?.allowsKey(access, key, 0, key.length) ?? true;
   }
 
@@ -286,7 +295,7 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
 
   script(sha: string): Uint8Array | undefined {
     const source = this.keys.scripts.get(sha);
-    // A leader of 0.2.0 has the sources of `EVAL_RO` in its memory.
+    // A follower that lacks the script asks the leader: one of 0.2.0 may have it in memory only.
     if (source === undefined && this.#leader === undefined) throw NEEDS_LEADER;
     return source;
   }
@@ -318,7 +327,7 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
   }
 
   reportFlush(command: string): void {
-    // A port of 0.2.0 would publish it.
+    // No note is attached in a cluster with old formats: a port of 0.2.0 would publish it.
     if (this.keepsOldFormats) return;
     this.#notes().addFlush(command);
   }
@@ -327,7 +336,7 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
     if (this.#reports & REPORTS_CALLS) this.#notes().addCall(this.database, words);
   }
 
-  /** A key that the step has put and deleted again leaves no record. */
+  /** Reports the written keys. A key that the step has put and deleted again does not count. */
   #noteWritten(touched: readonly (readonly [Uint8Array, Uint8Array])[]): void {
     const { keys } = this;
     for (const [key, stored] of touched) {
@@ -353,7 +362,7 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
   #isNative(stored: Uint8Array): boolean {
     return isNativeKey(stored, (key) => {
       const { value, collection, lifetime } = this.keys.get(key) ?? {};
-      // Only Redis clients make collections, and expiry by the time of day.
+      // A collection, or a key with a Redis expiry, cannot be a record of a queue or machine.
       const expires = lifetime && 'due' in lifetime && lifetime.expiresAt !== undefined;
       return collection !== undefined || expires ? undefined : value;
     });
@@ -367,7 +376,7 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
     return stored;
   }
 
-  /** Reports the key if it is new. */
+  /** Returns the stored key for a put, and emits the event `new` if the key does not exist yet. */
   #keyToPut(key: Uint8Array): Uint8Array {
     const stored = this.#storedKey('write', key);
     const isAsked = this.#flags() !== '' && this.#flags().includes('n');
@@ -399,7 +408,7 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
     while (this.clearsFrom !== undefined && goesOn());
   }
 
-  /** Deletes as many keys as one entry can. */
+  /** Deletes as many keys as fit into one entry. */
   #clearSome(ranges: readonly KeyBounds[], stays?: (key: Uint8Array) => boolean): void {
     const from = this.clearsFrom ?? EMPTY_BYTES;
     const rest = ranges

@@ -16,7 +16,10 @@ export class StepsRehearsal {
     this.#seed = components.random.nextUint32();
   }
 
-  /** For each later run of the call. `SPOP` then picks the members whose pages were loaded. */
+  /**
+   * Returns components with the same random seed for each run of the call, so that `SPOP` picks the
+   * members whose pages were prefetched.
+   */
   components(): RedisKeyspaceComponents {
     const { logger, redisVersion } = this.#components;
     return { random: new SeededRandom(this.#seed), logger, redisVersion };
@@ -34,7 +37,8 @@ export class StepsRehearsal {
     const keyspace = new RedisKeyspace(keys, undefined, components, leader);
     const [first] = steps;
     if (first?.isTransaction === false && isFlush(first.commands[0]![0]!)) {
-      // Absent keys cannot lead a flush astray, and it needs the records of all keys at once.
+      // A flush is rehearsed without the limit for work: it needs the records of all keys at once,
+      // and treating cold keys as absent cannot mislead it.
       keys.beginStep();
       keys.work.whenLong = undefined;
       keyspace.run(first, protocol);

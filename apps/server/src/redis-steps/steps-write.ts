@@ -36,7 +36,7 @@ import { type LeaderParts, RedisKeyspace } from './redis-keyspace.js';
 import { StepsRehearsal } from './rehearse-steps.js';
 import { watchedBy } from './watched-keys.js';
 
-/** The replies in a slot are the value of a record. */
+/** The replies that a slot stores must fit into the value of one record. */
 const MAX_KEPT_BYTES = MAX_VALUE_BYTES - 4 * 1024;
 
 const REPLY_LOST = errorReply(
@@ -58,13 +58,18 @@ export interface StepsCall {
   readonly from: Uint8Array | undefined;
   /** Whether a large read has to run here and at once, because its own node cannot slice it. */
   readonly readsWhole?: boolean | undefined;
-  /** The memory of the member that has forwarded the call. Each reply has to fit there. */
+  /** The memory scale of the member that has forwarded the call. Each reply must fit its limit. */
   readonly memberScale?: MemoryScale | undefined;
-  /** Whether the steps are those of several clients. None of them waits for the disk here. */
+  /**
+   * Whether group commit has merged the steps of several clients. The call is then refused instead
+   * of waiting for the disk.
+   */
   readonly isGroup?: boolean | undefined;
-  /** The call in front of this one, if that has no answer yet. See `CallChains`. */
+  /** The previous call of the connection, if it has no answer yet. See `CallChains`. */
   readonly after?: EarlierCall | undefined;
-  /** The leader sets it for each attempt. Undefined if no call can follow this one. */
+  /**
+   * The link of this call, which the leader sets for each attempt. Undefined if none can follow.
+   */
   link?: ChainLink | undefined;
   readonly countSubscribers: LeaderParts['countSubscribers'];
   /** Called at the leader when the steps have run, before their entry is committed. */
@@ -74,33 +79,36 @@ export interface StepsCall {
 export interface StepsResult {
   /** The replies of the first steps. The other steps have not run. */
   readonly replies: readonly Uint8Array[];
-  /** Without a reply: the key from which `FLUSHALL` goes on in the next call. */
+  /** Set instead of a reply if `FLUSHALL` is unfinished: the key at which the next call resumes. */
   readonly rest?: Uint8Array | undefined;
-  /** Without a reply: the first step is a large read, which the node of the client runs in slices. */
+  /**
+   * Set instead of a reply if the first step is a large read, which the client's node must slice.
+   */
   readonly isLargeRead?: boolean | undefined;
   /** Whether the steps have only read the applied state of this node. */
   readonly isLocal?: boolean | undefined;
-  /** The rest of the reply of such a read. */
+  /** The remaining slices of the reply of a large read. */
   readonly slices?: ReplyRest | undefined;
 }
 
 /** Called once, with a result or with an error. */
 export type SettleSteps = (error: DleError | undefined, result?: StepsResult) => void;
 
-/** Steps that have run on a keyspace. */
+/** The result of running steps on a keyspace. */
 export interface Run extends StepsResult {
-  /** Undefined if none of its changes may take effect. */
+  /** The keyspace with the changes of the steps. Undefined if none of them may take effect. */
   readonly keyspace: RedisKeyspace | undefined;
   /** The number of steps up to the last one that has changed something. */
   readonly changing: number;
 }
 
 /**
- * Runs the first of `steps`, at least one and as many as are worth one entry and one turn. A
- * refused step gets an error reply and leaves the others alone. `begin` returns a fresh keyspace.
- * `haveFitted`: the steps have just run within one turn, and all run again.
+ * Runs the first steps of a call: at least one, and as many as fit into one entry and one
+ * event-loop turn. A refused step gets an error reply and does not affect the others. `begin`
+ * returns a fresh keyspace. `haveFitted` says that these steps have just fitted into one turn, so
+ * all of them run again.
  *
- * @throws DleError if the first step should be tried again, or at another node
+ * @throws DleError if the first step should be retried, here or at another node
  */
 export function runSteps(
   call: Pick<StepsCall, 'steps' | 'protocol' | 'call' | 'from' | 'readsWhole' | 'memberScale'>,
@@ -125,7 +133,7 @@ export function runSteps(
     if (at > 0 && !haveFitted && isFull(keys, bytes)) break;
     if (call.call !== undefined && bytes > thresholds.earlierReplyBytes && !isReadOnly(step)) break;
     keys.beginStep();
-    // A node loads Lua for its first script, and cold code takes far longer than its work says.
+    // A script may block for longer than its work suggests: the first one loads Lua, unoptimized.
     if (hasScript(step)) keys.work.renew(false);
     let reply: Uint8Array;
     try {
@@ -135,7 +143,8 @@ export function runSteps(
         checkReplyFits(reply.length, call.memberScale);
       }
       if (keyspace.clearsFrom !== undefined) {
-        // The next part runs the step again, so it must do nothing else.
+        // An unfinished flush continues by running the step again, so the step must do nothing
+        // else.
         if (at > 0 || !isLoneFlush(step)) throw tooManyToClear();
         keys.work.whenLong = undefined;
         return { replies, rest: keyspace.clearsFrom, keyspace, changing };
@@ -148,7 +157,8 @@ export function runSteps(
       const isPassing = error.retryable || isUnreadable(error);
       const isChanged = keys.version !== version || keyspace.clearsFrom !== undefined;
       if ((isPassing || isChanged) && at > 0) {
-        // The changes of the step cannot be told from the others, which have taken little time.
+        // The changes of the failed step cannot be separated from those of the earlier steps, so
+        // these run again on a fresh keyspace. They have taken little time.
         const before = runSteps({ ...call, steps: steps.slice(0, at) }, begin, state, true);
         const isFinal = !isPassing && keyspace.clearsFrom === undefined;
         if (!isFinal || before.replies.length < at) return before;
@@ -189,7 +199,7 @@ function refused(error: DleError): Run {
   return { replies: [errorReply(error)], keyspace: undefined, changing: 0 };
 }
 
-/** Runs the first steps of a call at the leader, after the writes that wait already. */
+/** Queues a call at the leader, behind the writes that are already waiting. */
 export function writeAtLeader(call: StepsCall, parts: WriteParts, settle: SettleSteps): void {
   parts.push(new StepsWrite(call, parts, settle));
 }
@@ -217,7 +227,7 @@ class StepsWrite implements Write {
     try {
       this.#evaluate(batch);
     } catch (thrown) {
-      // The node of a group then sends the steps of each client alone.
+      // A merged call is refused at a cold record. Its node then sends each client's steps alone.
       const isRefused = thrown !== NOT_IN_MEMORY || (this.#call.isGroup && !this.#call.isRetry);
       if (!isRefused) throw thrown;
       this.#call.evaluated?.();
@@ -242,7 +252,8 @@ class StepsWrite implements Write {
     const { caller, call, from, after } = this.#call;
     this.#link?.begin(after, batch.term);
     const slot = call && slotOf(batch.state, call);
-    // Before the caller is checked: the steps have run, even if its token was revoked meanwhile.
+    // Stored replies are returned before the caller is checked: the steps have run, even if the
+    // token was revoked since.
     if (slot?.kept !== undefined) {
       const replies = readReplies(slot.kept.outcome);
       if (replies.length > 0 && equalBytes(replies.at(-1)!, REPLY_LOST)) {
@@ -261,12 +272,12 @@ class StepsWrite implements Write {
     const { steps, call } = this.#call;
     if (error !== undefined) this.#link?.break();
     const isDiskFull = error?.code === 'DLE_DISK_FULL' && error.effect === 'none';
-    // The node of a call with a slot sends it again without one.
+    // On a full disk, a call with a slot fails, and its node sends it again without a slot.
     if (!isDiskFull || call !== undefined) this.#settle(error, this.#result);
     else if (steps.length === 1 && (this.#clearsLittle || !this.#hasCleared)) {
       this.#settle(undefined, refused(error));
     } else {
-      // A step that only deletes can still succeed, and so can a part of a flush.
+      // The first step is retried alone: a delete can still succeed, and so can a part of a flush.
       this.#clearsLittle = steps.length === 1;
       this.#keepFirstStep();
       this.#components.push(this);
@@ -313,13 +324,15 @@ class StepsWrite implements Write {
     const { call, isRetry } = this.#call;
     // A key that was put and deleted again has no record, but `WATCH` needs an entry to see it.
     const hasChanges = !draft.isEmpty || (run.keyspace?.keys.changed ?? 0) > 0;
-    // Without a change, the slot only keeps an earlier copy of the call from running later.
+    // The slot is written after a change, and for a retry, so that a delayed earlier copy of the
+    // call cannot run later.
     const isKept = slot !== undefined && (isRetry || hasChanges);
     if (isKept) {
       if (this.#call.after !== undefined) this.#keepEarlierCalls(draft, state);
       const kept = keptOf(run);
       const last = kept.length - 1;
-      // What a pop or `GETDEL` returns is nowhere else.
+      // A reply too large for the slot is stored separately: what a pop or `GETDEL` returns is
+      // nowhere else.
       if (kept[last] === REPLY_LOST && draft instanceof LargeDraft && !batch.isDiskFull) {
         keepOverflow(draft, call!, run.replies[last]!);
       }
@@ -327,7 +340,7 @@ class StepsWrite implements Write {
     }
     if (!draft.isEmpty) batch.add(draft);
     this.isRead = run.keyspace?.hasRunWrite === false;
-    // The pops of blocked clients at this node then join the queue, and so the same batch.
+    // Blocked clients at this node are woken now, so that their pops join the same batch.
     const announce = this.#components.observed.announcerOf(draft.open);
     if (announce !== undefined) batch.evaluateNext({ evaluate: announce, settle: () => {} });
     if (!hasBlocked(this.#call.steps, run.replies)) {
@@ -350,7 +363,9 @@ class StepsWrite implements Write {
   }
 }
 
-/** Returns the replies that a retried call gets. Its other steps have changed nothing and run again. */
+/**
+ * Returns the replies to store for a retry. The later steps have changed nothing, and run again.
+ */
 function keptOf({ replies, changing }: Run): Uint8Array[] {
   const kept = replies.slice(0, changing);
   let bytes = 0;

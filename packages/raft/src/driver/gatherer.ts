@@ -3,25 +3,31 @@ import type { AppendRequest, Heartbeat, NodeId } from '../core/types.js';
 import type { RaftConfig } from './raft-config.js';
 import type { SpareFollowers } from './spare-followers.js';
 
-/** A request of this size is worth a message of its own, in bytes. */
+/** A request with this many bytes of entries is sent at once, without waiting for more. */
 const ENOUGH_BYTES = 16 * 1024;
-/** The same for a spare follower, for which it is worth a flush. */
+/**
+ * The same limit for a spare follower. It is higher, because each request costs that follower a
+ * flush.
+ */
 const SPARE_BYTES = 256 * 1024;
-/** A log keeps only its last batches in memory, so a spare waits for no more than these. */
+/**
+ * A spare follower is sent its entries after this many batches at the latest, because the log keeps
+ * only its newest batches in memory.
+ */
 const SPARE_BATCHES = 12;
 
 interface GathererComponents {
   readonly clock: Clock;
   readonly spares: Pick<SpareFollowers, 'has'>;
   readonly sender: { send(request: AppendRequest): void };
-  /** Send a message that may have been held, unless it is outdated. */
+  /** These callbacks send a message that may have been held back, unless it has become outdated. */
   readonly sendAppend: (request: AppendRequest) => void;
   readonly sendHeartbeat: (heartbeat: Heartbeat) => void;
 }
 
 /**
- * Joins the messages of a leader that need not leave at once. To the core, this is a delay in the
- * network.
+ * Batches the messages of a leader that need not be sent at once. To the core, this looks like
+ * network delay.
  *
  * - Entries that arise while the leader flushes wait for its next flush anyway, so the followers
  *   get them as one request when that flush begins.
@@ -44,7 +50,7 @@ export class Gatherer {
     this.#intervalMs = spareIntervalMs;
   }
 
-  /** Takes a request with new entries. `bytes`: their size, or more. */
+  /** Sends or holds back a request with new entries. `bytes` is at least their size. */
   add(request: AppendRequest, bytes: number, isFlushing: boolean, now: number): void {
     const { spares, sendAppend } = this.#components;
     const line = this.#lineOf(this.#appends, request.to, sendAppend);
@@ -72,7 +78,10 @@ export class Gatherer {
     this.#components.sender.send(request);
   }
 
-  /** A heartbeat replaces the one that is held: the answer to a round confirms all earlier ones. */
+  /**
+   * Sends or holds back a heartbeat. It replaces a held heartbeat, because the answer to a round
+   * confirms all earlier rounds.
+   */
   addHeartbeat(heartbeat: Heartbeat, now: number): void {
     const { spares, sendHeartbeat } = this.#components;
     const line = this.#lineOf(this.#heartbeats, heartbeat.to, sendHeartbeat);

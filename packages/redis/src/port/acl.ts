@@ -43,7 +43,10 @@ export function aclCommand(commands: () => CommandList): PortCommand {
   };
 }
 
-/** A cluster without tokens is like a Redis with only its default user. */
+/**
+ * Returns a subcommand that works only in a cluster without tokens, which behaves like a Redis with
+ * only its default user.
+ */
 function withoutTokens(name: string, arity: number, run: PortCommand['run']): PortCommand {
   return portCommand(name, arity, (words, client) =>
     client.port.backend.anonymous === undefined ? HAS_TOKENS : run(words, client),

@@ -42,16 +42,16 @@ const ABORTED = errorMessage(
 );
 
 const OWN_TIME = portCommand('time', 1, ownTime);
-/** Waits until the node knows whether its cluster has a clock. */
+/** The `TIME` of a starting node: it first waits until the node knows its cluster version. */
 const LATER_TIME = portCommand('time', 1, (words, client) => async () => {
   const { backend } = client.port;
   await backend.catchUp?.();
   return backend.hasClock ? client.runOne(stepOf(words, client.database)) : ownTime();
 });
 
-/** These run at once, although a transaction has begun. */
+/** These commands run at once inside `MULTI`, and are not queued. */
 const UNQUEUED = new Set(['multi', 'exec', 'discard', 'watch', 'quit', 'reset']);
-/** What a subscriber may send in RESP2, where a reply could be taken for a message. */
+/** The commands that a RESP2 subscriber may send. Other replies could be mistaken for messages. */
 const SUBSCRIBER_COMMANDS = new Set([
   'subscribe',
   'unsubscribe',
@@ -63,9 +63,15 @@ const SUBSCRIBER_COMMANDS = new Set([
   'quit',
   'reset',
 ]);
-/** The commands of the port that wait during a pause. An administrator can still end it. */
+/**
+ * The port's own commands that wait during `CLIENT PAUSE`, by mode. `CLIENT UNPAUSE` is not among
+ * them, so an administrator can still end the pause.
+ */
 const PAUSED = { write: /^s?publish$/, all: /^(ping|echo|info|s?publish)$/ };
-/** What web browsers send: the connection ends, so that no page can send commands. */
+/**
+ * These words begin lines of HTTP requests. They close the connection, so that a web page cannot
+ * make a browser send commands.
+ */
 const BROWSER_WORDS = new Set(['post', 'host:']);
 
 /** Decides how to answer a command. */
@@ -104,10 +110,10 @@ function decide(words: Command, client: PortClient): Answer {
     if (!hasArity(command, words)) return refuse(client, wrongArity(name).reply);
   }
   client.lastCommand = name;
-  // The backend checks the commands that it runs.
+  // The token is validated here only for the port's own commands. The backend checks the rest.
   const isKnown = isKeyCommand(command) ? client.caller !== undefined : client.mayRead();
   if (!isKnown && !command.flags.includes(NO_AUTH)) {
-    // The backend has counted a password that is no longer valid.
+    // Only a missing password is counted here. The backend has counted a revoked one.
     const isMissing = client.caller === undefined;
     return refuse(client, isMissing ? client.unauthenticated(NO_PASSWORD) : NO_PASSWORD);
   }
@@ -155,7 +161,8 @@ function queue(command: AnyCommand, words: Command, client: PortClient): Uint8Ar
   const database = command.name === 'select' ? parseInteger(words[1]!) : Number.NaN;
   const selects = Number.isNaN(database) ? undefined : database;
   if (selects !== undefined) {
-    // In Redis, the commands after a wrong `SELECT` would run in the database before it.
+    // A refused `SELECT` aborts the transaction. In Redis, the later commands would run in the
+    // previous database.
     const refusal = refusalOfDatabase(selects, client);
     if (refusal !== undefined) client.databaseRefusal = refusal;
     if (refusal !== undefined) return refuse(client, refusal);
@@ -180,7 +187,7 @@ async function scan(words: Command, client: PortClient): Promise<Uint8Array> {
   return withCursor(await client.runOne(step), client);
 }
 
-/** A transaction with a refused command does not run. */
+/** Counts a refused command and returns `error`. An open transaction is aborted by its `EXEC`. */
 function refuse(client: PortClient, error: Uint8Array): Uint8Array {
   client.transaction?.break();
   if (client.stats !== undefined) client.stats.rejected++;
@@ -193,7 +200,10 @@ function refuseDropped({ name, isOversized, size }: Dropped, client: PortClient)
   return refuse(client, isOversized ? tooLarge(size) : errorReply(client.link.memory.shortage()));
 }
 
-/** A node with little memory takes less than Redis does, and says so. */
+/**
+ * Returns the error for a command that is too large. If the limit is below that of Redis because
+ * the node has little memory, the error says so.
+ */
 function tooLarge(size: number): Uint8Array {
   const advice = commandAdvice(size);
   if (advice === '') return TOO_LONG.reply;
@@ -201,7 +211,7 @@ function tooLarge(size: number): Uint8Array {
   return errorMessage(`${text}: a command can have ${MAX_COMMAND_BYTES} bytes${advice}`);
 }
 
-/** After a wrong `EXEC`, the transaction is over. */
+/** Discards the transaction after an `EXEC` with the wrong number of arguments. */
 function abort(client: PortClient): Uint8Array {
   client.transaction = undefined;
   client.unwatch();

@@ -3,19 +3,24 @@ import type { Sliced } from '@dle/common/internal';
 import type { Step } from '../backend.js';
 import { errorReply } from '../protocol/errors.js';
 
-/** What follows when all earlier commands of the client have been answered. */
+/** A function that produces a reply. It is called once all earlier commands have been answered. */
 export type Later = () => Uint8Array | Promise<Uint8Array>;
 
-/** As `Later`, for long work. Its connection runs it, and also waits for a promise that it yields. */
+/**
+ * Like `Later`, for long work in time slices. The connection runs the generator, and waits for any
+ * promise that it yields.
+ */
 export type PortWork<Result = Uint8Array> = Sliced<Result, Promise<void>>;
 
 /**
- * A message to subscribers, or a question to the other nodes. It leaves when the steps in front of
- * it have run. Several of them can be on their way at once.
+ * A message to subscribers, or a question to the other nodes. It is sent when the earlier steps of
+ * its connection have run. Several messages can be in flight at once.
  */
 export class Message {
   readonly send: () => Promise<Uint8Array>;
-  /** Whether later writes wait for its reply, so that their key-space events cannot pass it. */
+  /**
+   * Whether later writes wait for this message, so that their keyspace events cannot overtake it.
+   */
   readonly holdsWrites: boolean;
 
   constructor(send: () => Promise<Uint8Array>, holdsWrites: boolean = false) {
@@ -36,7 +41,7 @@ export function failure(error: unknown): Uint8Array {
   return errorReply(DleError.from(error));
 }
 
-/** Whether the answer has to wait for those of all earlier commands. */
+/** Whether the answer has to wait until all earlier commands have been answered. */
 export function isLater(answer: Answer): answer is Later | PortWork {
   return typeof answer === 'function' || 'next' in answer;
 }
@@ -49,7 +54,7 @@ export function* workOf(answer: Answer): PortWork {
   return reply instanceof Uint8Array ? reply : yield* waitFor(reply);
 }
 
-/** What `await` is in an async function. */
+/** Waits for a promise inside `PortWork`, as `await` does in an async function. */
 export function* waitFor<Result>(promise: Promise<Result>): PortWork<Result> {
   let settled: (() => Result) | undefined;
   yield promise.then(

@@ -12,7 +12,7 @@ import { NAME_OVERHEAD } from './names.js';
 import { BACKOFF_MS } from './returns.js';
 import { Waiter } from './waiters.js';
 
-/** All keys of a command are noted in one turn of the event loop. */
+/** The number of keys is limited, because a command registers them all in one event-loop turn. */
 const MAX_KEYS = 10_000;
 const TOO_MANY_KEYS = errorMessage(`ERR DLE_LIMIT a command can wait for ${MAX_KEYS} keys at most`);
 const NOT_SUPPORTED = errorMessage('ERR DLE_UNSUPPORTED this store has no blocking commands');
@@ -20,8 +20,9 @@ const NOT_SUPPORTED = errorMessage('ERR DLE_UNSUPPORTED this store has no blocki
 const MAX_TIMER_MS = 2 ** 30;
 
 /**
- * Answers a blocking command outside a transaction. In a pipeline it is an ordinary step at first,
- * so that the commands around it share its commit. It must not pass clients that wait already.
+ * Answers a blocking command outside a transaction. In a pipeline, it is first tried as an ordinary
+ * step, so that it shares a commit with its neighbours, unless it would overtake clients that are
+ * already waiting.
  */
 export function block(words: Command, wait: Wait, client: PortClient): Answer {
   const { link, port, database } = client;
@@ -31,7 +32,8 @@ export function block(words: Command, wait: Wait, client: PortClient): Answer {
   const attempt = waitFor(step, wait, client);
   if (!link.isInPipeline || port.backend.enqueue === undefined) return attempt;
   if (port.waiters.hasAny(wait.keys, database)) {
-    // They learn of the pushes of this pipeline when their node has applied these.
+    // The waiting clients go first: they learn of this pipeline's pushes once the node has applied
+    // them.
     return async () => {
       await port.backend.catchUp?.().catch(() => {});
       await nextTurn(link.host);
@@ -88,16 +90,16 @@ export async function withWaiter(
   }
 }
 
-/** The commands behind this one must not run, because it gets no reply. */
+/** Ends the connection without a reply, so that the commands behind the blocking one do not run. */
 function leave(client: PortClient): Uint8Array {
   client.isLeaving = true;
   return EMPTY_BYTES;
 }
 
 /**
- * Attempts a command until it has a result. The backend keeps nothing about a wait, so a new leader
- * needs nothing. The call does not depend on the turns of its connection: a client that reads no
- * replies must not hold up the waiters behind it.
+ * Retries a blocking command until it has a result. The backend keeps no state about a wait, so the
+ * wait survives a change of leader. The attempts run independently of the connection, because a
+ * client that reads no replies must not hold up the waiters behind it.
  */
 class BlockingCall {
   readonly #client: PortClient;

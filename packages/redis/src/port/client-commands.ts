@@ -63,7 +63,7 @@ const SUBCOMMANDS = new CommandTable([
   ...TRACKING_COMMANDS,
 ]);
 
-/** `CLIENT` and what follows it. */
+/** The command `CLIENT` with its subcommands. */
 export const CLIENT_COMMAND: PortCommand = {
   ...portCommand('client', -2, () => SYNTAX_ERROR),
   subcommands: SUBCOMMANDS,
@@ -192,7 +192,7 @@ async function tellAll(
   return (await countEverywhere(client, name, words)) >= ports ? OK : NOT_EVERYWHERE;
 }
 
-/** Lets all ports act on their clients, and adds up how many they have found. */
+/** Sends a request to all ports, and returns the total number of clients that it has affected. */
 async function countEverywhere(
   client: PortClient,
   name: PeerRequestName,

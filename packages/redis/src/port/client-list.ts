@@ -47,7 +47,7 @@ function flagsOf(client: PortClient): string {
   return flags || 'N';
 }
 
-/** Returns the lines about the clients, in parts. */
+/** Returns the lines of `CLIENT LIST` for the matching clients, in several pieces. */
 export function* listClients(clients: Clients, filter: Command): Sliced<Command> {
   const parts: Uint8Array[] = [];
   for (const some of matching(clients, filter)) {
@@ -57,7 +57,10 @@ export function* listClients(clients: Clients, filter: Command): Sliced<Command>
   return parts;
 }
 
-/** Ends the connections. Returns their number. `asker`: the id of the client that gets the reply. */
+/**
+ * Closes the matching connections, and returns their number. The client `asker`, which sent the
+ * command, still gets its reply.
+ */
 export function* killClients(clients: Clients, asker: number, filter: Command): Sliced<Command> {
   let count = 0;
   for (const some of matching(clients, filter)) {

@@ -49,19 +49,21 @@ export interface PortState {
   readonly waiters: Waiters;
   readonly clients: Map<number, PortClient>;
   readonly subscriptions: Subscriptions;
-  /** The connections that may have changes of subscriptions behind commands that run. */
+  /**
+   * The connections that may have a `SUBSCRIBE` or `UNSUBSCRIBE` queued behind running commands.
+   */
   readonly queued: Set<QueuedSubscriptions>;
   readonly masters: Masters;
   readonly returns: Returns;
   readonly cursors: ScanCursors;
-  /** What clients have set for the encodings of Redis. */
+  /** The encoding settings that clients have set with `CONFIG SET`. They have no effect. */
   readonly encodings: Map<string, string>;
   readonly totals: Totals;
   readonly pause: Pause;
   readonly tracking: TrackingTable;
   readonly slowLog: SlowLog;
   readonly monitors: Monitors;
-  /** Joins the slices of large reads, one reply at a time: each can take much memory. */
+  /** Joins the slices of large reads into whole replies, one at a time, to limit the memory. */
   readonly wholeReads: SlicedQueue;
 }
 
@@ -73,7 +75,7 @@ export interface Addresses {
   readonly descriptor: number;
 }
 
-/** What waits in a connection. */
+/** The state of the input and output buffers of a connection. */
 export interface Buffers {
   readonly receivedBytes: number;
   readonly unsentBytes: number;
@@ -81,7 +83,7 @@ export interface Buffers {
   readonly isReading: boolean;
 }
 
-/** What commands need of their connection. */
+/** The interface through which commands use their connection. */
 export interface Link {
   readonly host: PortHost;
   readonly memory: ConnectionMemory;
@@ -91,44 +93,49 @@ export interface Link {
   readonly isGone: boolean;
   /** Whether the client has sent a command as a line of text. */
   readonly hasSentInline: boolean;
-  /** Whether other commands are in front of the newest one, or have arrived behind it. */
+  /**
+   * Whether the newest command is part of a pipeline: others precede it, or have arrived behind it.
+   */
   readonly isInPipeline: boolean;
   /** Called whenever a blocking command begins to wait. */
   beginWait(): void;
-  /** Called whenever it goes on. The time before does not count in the metrics. */
+  /** Called when a blocking command stops waiting. The metrics leave out the time of the wait. */
   endWait(): void;
   /**
-   * Resolves when the commands that are in flight now have their replies written, or wait for
-   * something else than the backend. Undefined if there are none.
+   * Resolves when the commands now in flight have their replies written, or wait for something
+   * other than the backend. Returns undefined if none are in flight.
    */
   whenAnswered(): Promise<void> | undefined;
   /** Closes the connection at once. */
   close(): void;
-  /** Sends what the client has not asked for. */
+  /** Sends a push message, such as a published message or an invalidation. */
   push(message: Uint8Array): void;
-  /** Lets what is pushed from now on wait for the next replies. */
+  /** Holds back further push messages until the next replies have been written. */
   holdMessages(): void;
   /**
-   * Lets all replies and messages from now on wait for `ready`. If it rejects, the connection ends
-   * without them. Meanwhile only subscriptions change, and commands run that need no wait.
+   * Holds back all further replies and messages until `ready` resolves. If it rejects, the
+   * connection ends without them. Meanwhile, the connection only changes subscriptions, and runs
+   * commands that need not wait.
    */
   delayOutput(ready: Promise<unknown>): void;
   /** Returns an error reply if there is no memory for `bytes` more. */
   refusalOf(bytes: number): Uint8Array | undefined;
 }
 
-/** Follows the steps of calls. One listener serves many, so that a call needs no closures. */
+/** Is told the progress of calls. One listener serves many calls, so a call needs no closures. */
 export interface CallListener<Call> {
-  /** Called when the backend has answered. The replies may still have messages and notes. */
+  /**
+   * Called when the backend has answered. Messages and notes may still be attached to the replies.
+   */
   ran?(call: Call, replies: readonly Uint8Array[], rest: ReplyRest | undefined): void;
-  /** Called directly afterwards, whenever the messages of `count` more steps are in the outbox. */
+  /** Called right after `ran`, each time the messages of `count` more steps are in the outbox. */
   passed?(call: Call, count: number): void;
   /**
-   * Takes what has to happen directly before the replies of `done` are written. Without this
-   * method, they must be the next replies of the connection.
+   * Registers an action to run just before the replies of `done` are written. A listener without
+   * this method must write those replies next.
    */
   beforeReplies?(call: Call, action: () => void): void;
-  /** Called when the replies may be sent. With `rest`, the last one is only the beginning of one. */
+  /** Called when the replies may be sent. If `rest` is set, it continues the last reply. */
   done(call: Call, replies: readonly Uint8Array[], rest?: ReplyRest): void;
 }
 
@@ -151,17 +158,17 @@ export const DEFAULT_USER = 'default';
 export class PortClient implements Subscriber, Popper {
   protocol: Protocol = 2;
   name = '';
-  /** The name that the client has given with its password. Only the password gives it rights. */
+  /** The user name from `AUTH` or `HELLO`. Permissions depend only on the password, a token. */
   user: string = DEFAULT_USER;
   /** Set by `CLIENT SETINFO`. */
   libraryName = '';
   libraryVersion = '';
-  /** Set by `CLIENT NO-EVICT` and `NO-TOUCH`. They hold anyway: nothing is evicted. */
+  /** Set by `CLIENT NO-EVICT` and `NO-TOUCH`. They have no effect, because dle evicts nothing. */
   noEvict = false;
   noTouch = false;
   /** The name of the last command, with its subcommand. */
   lastCommand = 'NULL';
-  /** When it has last sent a command or got a message, by the clock of the host. */
+  /** When the client last sent a command or got a message, on the clock of the host. */
   activeAt: number;
   readonly connectedAt: number;
   /** Undefined until the client has given its password. */
@@ -172,23 +179,26 @@ export class PortClient implements Subscriber, Popper {
   /** Set by `CLIENT REPLY`. The reply of that command itself makes `willSkip` become `skip`. */
   replyMode: 'on' | 'off' | 'willSkip' | 'skip' = 'on';
   database = 0;
-  /** The error of the last `SELECT`. Some clients ignore it, so commands on keys get it as well. */
+  /**
+   * The error of the last `SELECT`, if it failed. Commands on keys then fail with it too, because
+   * some clients ignore the reply of `SELECT`.
+   */
   databaseRefusal: Uint8Array | undefined;
-  /** Whether a `WATCH` has failed. Some clients do not look at its reply. */
+  /** Whether a `WATCH` has failed. `EXEC` then aborts, because some clients ignore that error. */
   hasLostWatch = false;
   /** Whether the connection ends after the present replies. */
   isLeaving = false;
   /** What the last command counts as in the metrics. */
   kind: CommandKind = 'other';
-  /** Where `INFO` counts it. Undefined if it was refused. */
+  /** The statistics of `INFO` in which the last command counts. Undefined if it was refused. */
   stats: CommandStats | undefined;
-  /** For how long the present command has run, if the port answers it later. */
+  /** How long the current command has run, if it is one that the port answers later. */
   readonly work: { runMs: number } = { runMs: 0 };
   /** Set by `CLIENT TRACKING ON`. */
   tracker: Tracker | undefined;
   /** The memory of the commands that are running, without the received bytes. */
   runningBytes = 0;
-  /** The memory of the subscriptions when the command that is running has added its own. */
+  /** The memory reserved for subscriptions, including those that the running command will add. */
   reservedBytes = 0;
   subscriptionCount = 0;
   subscriptionBytes = 0;
@@ -208,7 +218,7 @@ export class PortClient implements Subscriber, Popper {
   readonly id: number;
   readonly addresses: Addresses;
   readonly link: Link;
-  /** Sends what the client has not asked for. */
+  /** Sends a push message to the client. */
   readonly push: (message: Uint8Array) => void;
   #watches: Watch[] = [];
   #outbox: Outbox | undefined;
@@ -267,7 +277,7 @@ export class PortClient implements Subscriber, Popper {
     return error;
   }
 
-  /** Returns those of the next replies that the client wants to get. */
+  /** Returns the replies that the client wants to get, according to `CLIENT REPLY`. */
   wanted(replies: readonly Uint8Array[]): readonly Uint8Array[] {
     const mode = this.replyMode;
     if (mode === 'on' || replies.length === 0) return replies;
@@ -280,7 +290,7 @@ export class PortClient implements Subscriber, Popper {
     this.#watches.push(watch);
   }
 
-  /** The watches go over to the step of a transaction. */
+  /** Removes and returns the watches, which now belong to the step of a transaction. */
   takeWatches(): readonly Watch[] {
     const watches = this.#watches;
     this.#watches = [];
@@ -315,7 +325,7 @@ export class PortClient implements Subscriber, Popper {
     while (this.unsubscribeSome());
   }
 
-  /** Back to the state of a new connection. */
+  /** Resets the client to the state of a new connection. */
   reset(): void {
     this.transaction = undefined;
     this.unwatch();
@@ -333,7 +343,7 @@ export class PortClient implements Subscriber, Popper {
     this.caller = this.port.backend.anonymous;
   }
 
-  /** Puts back what steps have popped. The client does not get their replies. */
+  /** Puts back the elements that steps have popped, if the client will not get their replies. */
   readonly giveBack = (
     steps: readonly Step[],
     caller: Caller,
@@ -350,10 +360,13 @@ export class PortClient implements Subscriber, Popper {
   }
 
   readonly #isGone = (): boolean => this.link.isGone;
-  /** A client that has closed only its side may still wait for its replies, as `nc` does. */
+  /** Whether replies can no longer be sent. A half-closed client, such as `nc`, may still read. */
   readonly #isLost = (): boolean => !this.link.isOpen;
 
-  /** Runs steps, closes their watches, and calls `done` with the replies. Some may be left. */
+  /**
+   * Runs steps, closes their watches, and calls `done` with the replies. If there are fewer replies
+   * than steps, the remaining steps have not run.
+   */
   run(steps: readonly Step[], done: (replies: readonly Uint8Array[]) => void): void {
     const listener: CallListener<undefined> = {
       done: (_, replies, rest) => {
@@ -365,7 +378,7 @@ export class PortClient implements Subscriber, Popper {
     this.enqueue(steps, undefined, listener, undefined);
   }
 
-  /** Does the same behind the call `after`: see `Backend.enqueue`. `listener` gets `call`. */
+  /** Like `run`, ordered after the call `after`: see `Backend.enqueue`. `listener` gets `call`. */
   enqueue<Call>(
     steps: readonly Step[],
     after: QueuedCall | undefined,
@@ -373,7 +386,8 @@ export class PortClient implements Subscriber, Popper {
     call: Call,
   ): QueuedCall | undefined {
     const { subscriptions, backend } = this.port;
-    // A subscriber that came first gets the events of this write, so its revision must be earlier.
+    // A write waits until earlier subscribers of keyspace events know their starting revision, so
+    // that they get its events.
     const { starting } = subscriptions;
     if (starting === undefined || !mayCauseEvents(backend) || steps.every(isReadOnly)) {
       return this.#run(steps, after, listener, call);
@@ -394,13 +408,13 @@ export class PortClient implements Subscriber, Popper {
   ): QueuedCall | undefined {
     const { protocol, caller, tracker } = this;
     const { monitors, backend, pause } = this.port;
-    // When the replies come, the steps have left the caches of the CPU.
+    // The steps are inspected now, because they have left the CPU cache when the replies arrive.
     let isPlain = tracker === undefined;
     let isGone = this.waiter === undefined ? this.#isLost : this.#isGone;
     for (const step of steps) {
       const pops = isPop(step);
       if (pops) step.popNumber = ++this.#pops;
-      // An older leader would not know the flags.
+      // The flags in `reports` are set only if the leader is new enough to know them.
       if (pops && backend.hasClock) step.reports = REPORTS_EXPIRY;
       else if (monitors.isOn && backend.hasClock && hasScript(step)) step.reports = REPORTS_CALLS;
       if (hasWatchOrFlush(step)) isPlain = false;
@@ -436,7 +450,8 @@ export class PortClient implements Subscriber, Popper {
     listener.ran?.(call, replies, rest);
     const notes: StepNote[] = [];
     const pass = (bare: readonly Uint8Array[]): void => {
-      // A reply that the client does not want cannot be left out in slices.
+      // The slices are joined if the client has turned replies off: only a whole reply can be
+      // skipped.
       if (rest === undefined || this.replyMode === 'on') listener.done(call, bare, rest);
       else void this.#join(bare, rest).then((whole) => listener.done(call, whole));
     };
@@ -498,7 +513,10 @@ function hasFailed(reply: Uint8Array): boolean {
 
 const NO_WATCHES: readonly Watch[] = [];
 
-/** No literal: V8 may copy that in its runtime for good, once `runMs` has held a fraction. */
+/**
+ * A step of one command. It is a class because V8 may permanently fall back to a slow path for an
+ * object literal once `runMs` has held a fraction.
+ */
 class LoneStep implements Step {
   readonly commands: readonly Command[];
   readonly isTransaction = false;

@@ -49,7 +49,7 @@ export function docsOf({ name, categories, subcommands }: Listed, protocol: Prot
   return mapReply(items, protocol);
 }
 
-/** Takes tokens up to the end of a choice. */
+/** Parses the tokens up to the end of one alternative. */
 function parseSequence(tokens: string[]): readonly Argument[] {
   const parts: Argument[] = [];
   while (tokens.length > 0 && !'])|'.includes(tokens[0]!)) {
@@ -61,7 +61,7 @@ function parseSequence(tokens: string[]): readonly Argument[] {
   return parts;
 }
 
-/** Takes tokens up to the closing bracket, and the bracket. */
+/** Parses the alternatives up to and including the closing bracket. */
 function parseChoices(tokens: string[]): Argument {
   const choices: Argument[] = [];
   do choices.push(join('block', parseSequence(tokens)));

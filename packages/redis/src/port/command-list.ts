@@ -31,9 +31,9 @@ const TOPICS = new Map(
     transaction: /^(discard|exec|multi|unwatch|watch)$/,
   }),
 );
-/** These describe the commands of Redis, and would say nothing true of dle. */
+/** These categories describe how Redis implements its commands, and do not apply to dle. */
 const UNKNOWN_CATEGORIES = ['admin', 'dangerous', 'fast', 'slow'];
-/** A backend runs these, but they use no key of their own. */
+/** The backend runs these commands, but they are in neither category `read` nor `write`. */
 const NOT_ON_KEYS = /^(eval|script|time|memory\|(?!usage))|\|help$/;
 const HELP = Buffer.from('help');
 
@@ -50,7 +50,7 @@ export interface Listed {
 
 /** All commands with their subcommands and categories. */
 export class CommandList {
-  /** Without the subcommands. */
+  /** The top-level commands. Each one lists its subcommands. */
   readonly commands: readonly Listed[];
   readonly #byName: ReadonlyMap<string, Listed>;
 

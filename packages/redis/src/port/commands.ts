@@ -29,7 +29,7 @@ import { SENTINEL_COMMAND } from './sentinel-commands.js';
 import { SERVER_COMMANDS } from './server-commands.js';
 import { TRANSACTION_COMMANDS } from './transaction.js';
 
-/** `COMMAND` and what follows it: what there is, for clients and people. */
+/** The command `COMMAND` with its subcommands, which describe the available commands. */
 const COMMAND_COMMAND: PortCommand = {
   ...portCommand('command', -1, info),
   subcommands: new CommandTable([

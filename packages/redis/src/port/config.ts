@@ -28,7 +28,7 @@ const NO_FILE = errorMessage('ERR The server is running without a config file');
 const NO_INTEGER = "argument couldn't be parsed into an integer";
 const UNKNOWN_FLAG = "Invalid event class character. Use 'Ag$lshzxeKEtmdn'.";
 
-/** After a lower limit for the tracking table, later reads evict the other keys. */
+/** Lowering the limit of the tracking table evicts this many keys. Later reads evict the rest. */
 const EVICTED_AT_ONCE = 1_000;
 
 const CATCH_UP = peerRequest('catchUp', []);
@@ -49,7 +49,7 @@ const ENCODINGS: Readonly<Record<string, string>> = {
   'zset-max-listpack-value': '64',
 };
 
-/** `CONFIG` and what follows it. */
+/** The command `CONFIG` with its subcommands. */
 export const CONFIG_COMMAND: PortCommand = {
   ...portCommand('config', -2, () => SYNTAX_ERROR),
   subcommands: new CommandTable([
@@ -60,7 +60,7 @@ export const CONFIG_COMMAND: PortCommand = {
   ]),
 };
 
-/** What tools ask for, in the words of Redis. */
+/** Returns the settings that tools ask for, under their Redis names. */
 function settingsOf({
   backend,
   encodings,
@@ -155,10 +155,11 @@ function changeSettings(words: Command, client: PortClient): Answer {
     if (numbers.size > 0) await setNumbers(numbers, client);
     for (const [name, value] of changed) encodings.set(name, value);
     if (flags === undefined) return OK;
-    // Another node may have changed them a moment ago.
+    // The node catches up first, because another node may have just changed the flags.
     await backend.catchUp?.();
     if (flags === backend.eventFlags) return OK;
-    // All nodes then send the events so far by the old flags, and the next ones without delay.
+    // All nodes catch up before the change, so that earlier events follow the old flags, and again
+    // after it, so that the new flags apply at once.
     await backend.ask(CATCH_UP);
     await backend.setEventFlags(flags, client.caller!);
     await Promise.all([backend.catchUp?.(), backend.ask(CATCH_UP)]);
@@ -166,7 +167,7 @@ function changeSettings(words: Command, client: PortClient): Answer {
   };
 }
 
-/** The slow log is set at all nodes that run, and the tracking table at this one. */
+/** Applies the settings of the slow log at all running nodes, and that of tracking at this node. */
 async function setNumbers(numbers: ReadonlyMap<string, number>, client: PortClient): Promise<void> {
   const { backend, slowLog, tracking } = client.port;
   backend.requireAdmin?.(client.caller!);

@@ -5,7 +5,9 @@ import type { Backend } from '../backend.js';
 const ALL = 'g$lshzxetd';
 /** The order in which Redis returns the flags. */
 const ORDER = `A${ALL}nKEm`;
-/** Flags may repeat. Reading megabytes of them would hold up the node. */
+/**
+ * The length of the flags is limited: flags may repeat, and megabytes of them would block the node.
+ */
 const MAX_FLAGS = 256;
 
 /** The names of events by their flag. Others, such as `del`, have the flag `g`. */
@@ -39,7 +41,7 @@ export function normalizeFlags(text: string): string | undefined {
   return [...ORDER].filter((flag) => flags.has(flag)).join('');
 }
 
-/** Beside `A`, Redis follows the flag `n` but does not show it. */
+/** Returns the flags as Redis shows them: next to `A`, the flag `n` is in effect but hidden. */
 export function shownFlags(flags: string): string {
   return flags.replace('An', 'A');
 }
@@ -50,7 +52,7 @@ export function includesEvent(flags: string, event: string): boolean {
   return flags.includes('A') || flags.includes(FLAG_OF_EVENT.get(event) ?? 'g');
 }
 
-/** Whether writes may cause key-space events. They may if the backend cannot read the setting. */
+/** Whether writes may cause keyspace events. Also true if the backend cannot read the setting. */
 export function mayCauseEvents(backend: Pick<Backend, 'eventFlags'>): boolean {
   try {
     return backend.eventFlags !== '';
@@ -60,7 +62,9 @@ export function mayCauseEvents(backend: Pick<Backend, 'eventFlags'>): boolean {
   }
 }
 
-/** Whether a subscriber could get the events of later writes before a message on this channel. */
+/**
+ * Whether a subscriber of `channel` may also get keyspace events, which could overtake a message.
+ */
 export function mayMeetEvents(backend: Backend, channel: Uint8Array, isSharded: boolean): boolean {
   return (backend.isHeardWithEvents?.(channel, isSharded) ?? true) && mayCauseEvents(backend);
 }

@@ -37,13 +37,13 @@ const NO_HELLO = errorMessage(
 const BAD_NAME = errorMessage(
   'ERR Client names cannot contain spaces, newlines or special characters.',
 );
-/** `CLIENT LIST` shows the names of all clients in one reply. */
+/** Client names are limited, because `CLIENT LIST` shows all of them in one reply. */
 export const MAX_NAME_BYTES = 1_024;
 const LONG_NAME = errorMessage(`ERR Client names have at most ${MAX_NAME_BYTES} characters.`);
-/** `CLIENT LIST` shows so many characters of a user. */
+/** `CLIENT LIST` shows this many characters of a user name. */
 const SHOWN_USER = 128;
 
-/** How connections begin and end. */
+/** The commands with which a connection begins and ends. */
 export const GREETING_COMMANDS: readonly PortCommand[] = [
   portCommand('hello', -1, hello, NO_AUTH, NOT_IN_TRANSACTION),
   portCommand('auth', -2, authenticate, NO_AUTH, NOT_IN_TRANSACTION),
@@ -110,7 +110,7 @@ function authenticate(words: Command, client: PortClient): Answer {
   return async () => (await enter(client, user, password)) ?? OK;
 }
 
-/** Returns an error reply if the password is wrong. */
+/** Authenticates the client. Returns an error reply if the password is wrong. */
 async function enter(
   client: PortClient,
   user: string,
@@ -125,7 +125,7 @@ async function enter(
   } catch (thrown) {
     const error = DleError.from(thrown);
     if (error.code !== 'DLE_UNAUTHENTICATED') return errorReply(error);
-    // A backend counts the passwords that it has checked.
+    // The backend has already counted the failure, unless it has no passwords to check.
     return backend.anonymous === undefined
       ? WRONG_PASSWORD
       : client.unauthenticated(WRONG_PASSWORD);
@@ -137,7 +137,7 @@ function utf8(word: Uint8Array): string {
   return Buffer.from(word.buffer, word.byteOffset, word.length).toString();
 }
 
-/** Returns an error reply if the name is not allowed. */
+/** Sets the name of the client. Returns an error reply if the name is not allowed. */
 function rename(client: PortClient, name: Uint8Array): Uint8Array | undefined {
   if (name.length > MAX_NAME_BYTES) return LONG_NAME;
   if (!isPrintable(name)) return BAD_NAME;

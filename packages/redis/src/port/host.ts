@@ -16,7 +16,7 @@ export interface PortHost extends TimeBudget {
   open(connection: HostedConnection): ConnectionMemory;
   /** Counts commands that were answered after `ms` milliseconds. */
   count(kind: CommandKind, outcome: Outcome, commands: number, ms: number): void;
-  /** Counts a command that the port has refused for its password, without asking the backend. */
+  /** Counts a command that the port itself has refused for a missing or wrong password. */
   countAuthFailure(): void;
   /** Logs why the port has closed the connection with `remote`. */
   logClosed(remote: string, reason: DleError): void;
@@ -27,26 +27,30 @@ export interface PortHost extends TimeBudget {
 /** A connection, as its host sees it. */
 export interface HostedConnection {
   readonly isAuthenticated: boolean;
-  /** Whether the client has to send or receive data before memory is freed. */
+  /**
+   * Whether the memory of the connection is freed only once the client sends or reads more data.
+   */
   readonly isWaiting: boolean;
   /** Closes the connection at once. The client is told why, unless replies wait for it. */
   fail(reason: DleError): void;
-  /** Goes on after memory was short. */
+  /** Resumes the connection after a shortage of memory. */
   retry(): void;
 }
 
-/** The part of one connection in the memory of all clients. */
+/** One connection's share of the memory that all clients may use. */
 export interface ConnectionMemory {
   readonly bytes: number;
   /** Set whenever the client has sent or received data. */
   hasMoved: boolean;
-  /** A negative number frees memory. */
+  /** Accounts for `bytes` more memory. A negative number frees memory. */
   add(bytes: number): void;
-  /** Whether `bytes` more are available. `isFirst`: they are the only reply that waits. */
+  /**
+   * Whether `bytes` more are available. `isFirst` says that they are for the only pending reply.
+   */
   hasRoom(bytes: number, isFirst: boolean): boolean;
   /** Returns the error for a command that is refused for lack of memory. */
   shortage(): DleError;
-  /** Frees everything. */
+  /** Frees all memory of the connection. */
   close(): void;
 }
 

@@ -34,7 +34,7 @@ export function refusalOfLong(
   if (name !== 'subscribe' && name !== 'psubscribe' && name !== 'ssubscribe') return undefined;
   const bytes = words.reduce((sum, { length }) => sum + length + NAME_OVERHEAD, 0);
   const refusal = client.link.refusalOf(bytes);
-  // It takes several turns to add them, and other clients must not get their memory meanwhile.
+  // The memory is reserved now, because adding the subscriptions takes several event-loop turns.
   if (refusal === undefined) client.reservedBytes = client.subscriptionBytes + bytes;
   return refusal;
 }

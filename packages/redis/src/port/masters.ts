@@ -4,7 +4,10 @@ import type { Backend, Command, Endpoint } from '../backend.js';
 import { bytesOf, numberIn, numberWord, peerRequest, tell } from './peer-request-words.js';
 
 const CHANNEL = bytesOf('+switch-master');
-/** A silent master is lost if it is missing in so many reviews in a row. A pause moves no client. */
+/**
+ * A silent master counts as lost after this many reviews in a row, so a brief pause moves no
+ * client.
+ */
 const MISSED_REVIEWS = 3;
 /** How many names of masters a port remembers, and how long they may be. */
 const MAX_NAMES = 64;
@@ -15,7 +18,7 @@ export interface Master extends Endpoint {
   readonly node: number;
   /** Rises with each change of the master. */
   readonly epoch: number;
-  /** The time of day. It decides only between two nodes that have chosen in the same epoch. */
+  /** When the master was chosen, as a time of day. It only breaks ties within one epoch. */
   readonly chosenAt: number;
 }
 
@@ -31,7 +34,7 @@ export interface MastersComponents {
 /**
  * Agrees with the other ports on one master, and publishes `+switch-master` when it changes.
  *
- * Every node takes every command, so no data depends on the master, and it is not in the log. The
+ * Every node accepts every command, so no data depends on the master, and it is not in the log. The
  * ports tell each other their newest choice. A port chooses only after it has reached the leader,
  * and if no other port sees the master. Nothing happens until a client asks for a master.
  */
@@ -39,10 +42,10 @@ export class Masters {
   readonly #components: MastersComponents;
   readonly #backend: Backend;
   readonly #names = new Set<string>();
-  /** The other nodes that have said that they are cut off, are degraded or stop. */
+  /** The other nodes that have reported that they are cut off, degraded or stopping. */
   readonly #absent = new Set<number>();
   #master: Master | undefined;
-  /** False if the others may have chosen while this node did not listen. */
+  /** False if the other nodes may have chosen a master without this node hearing of it. */
   #isCurrent = false;
   #reviewedAt: number;
   #missed = 0;
@@ -92,7 +95,7 @@ export class Masters {
     else tell(this.#backend, this.#request);
   }
 
-  /** Makes this node the master in place of another one, if it may be that. */
+  /** Makes this node the master in place of the current master, if this node is eligible. */
   claim(): void {
     const { node } = this.#backend;
     if (this.#master === undefined || this.#master.node === node || !this.#serves(node)) return;
@@ -102,7 +105,7 @@ export class Masters {
     tell(this.#backend, this.#request);
   }
 
-  /** What this node tells the other ports. */
+  /** Returns this node's state and its view of the master, for the other ports. */
   report(): Command {
     const { node } = this.#backend;
     const { epoch = 0, chosenAt = 0, node: master = 0, host = '', port = 0 } = this.#master ?? {};
@@ -123,8 +126,8 @@ export class Masters {
   }
 
   /**
-   * Answers a node of 0.2.0, which names itself as the master. The answer has no names, so that it
-   * publishes nothing when this node is lost.
+   * Answers a node of 0.2.0, which always names itself as the master. The answer contains no master
+   * names, so that the old node publishes no switch when this node is lost.
    */
   hearOutdated([node, isCutOff, ...names]: Command): Command {
     this.#note(numberIn(node), numberIn(isCutOff) === 0, names.map(latin1));
@@ -144,7 +147,7 @@ export class Masters {
     return !this.#isCurrent || this.#master === undefined || this.#isGone(this.#master.node);
   }
 
-  /** Resolves with whether this node has reached its cluster. */
+  /** Agrees with the other ports on the master. Resolves with false if no leader can be reached. */
   #agree(): Promise<boolean> {
     this.#agreeing ??= this.#askAndChoose().finally(() => {
       this.#agreeing = undefined;
@@ -166,16 +169,16 @@ export class Masters {
     return true;
   }
 
-  /** Resolves with whether another node sees the master. */
+  /** Exchanges reports with the other ports. Resolves with whether any of them sees the master. */
   async #exchange(): Promise<boolean> {
     const reports = await this.#backend.ask(this.#request);
     return reports.map((report) => this.hear(report)).includes(true);
   }
 
   /**
-   * A node of 0.2.0 comes first: it names itself in any case. Then the highest priority decides,
-   * and then the leader, where a write costs least. Nodes that choose at the same time thus choose
-   * the same.
+   * Chooses a new master. A node of 0.2.0 is preferred, because it names itself anyway. Next comes
+   * the highest priority, and then the leader, where writes are cheapest. With this fixed order,
+   * nodes that choose at the same time choose the same master.
    */
   #choose(): unknown {
     const { own, others } = this.#backend.endpoints();
@@ -191,7 +194,7 @@ export class Masters {
     return this.#adopt({ node: node!, host, port, epoch, chosenAt });
   }
 
-  /** Resolves when the subscribers of this node have been told. */
+  /** Adopts a master, and publishes `+switch-master` at this node if its address has changed. */
   #adopt(master: Master): Promise<unknown> | undefined {
     const old = this.#master;
     this.#master = master;
@@ -210,7 +213,7 @@ export class Masters {
     return !isSeen && (this.#isGone(node) || this.#missed >= MISSED_REVIEWS);
   }
 
-  /** Whether there is no reason to wait for the master. */
+  /** Whether the master is known to be unfit or down, so that waiting for it is pointless. */
   #isGone(node: number): boolean {
     if (node === this.#backend.node) return this.#hasMoved || this.#backend.isDegraded === true;
     return this.#absent.has(node) || this.#backend.isDown?.(node) === true;
@@ -239,7 +242,7 @@ export class Masters {
   #note(node: number, serves: boolean, names: readonly string[]): void {
     if (serves) this.#absent.delete(node);
     else this.#absent.add(node);
-    // A name of another node displaces none, or full lists would never settle.
+    // Names from another node never evict local names, or full lists would keep changing.
     for (const name of names) if (this.#names.size < MAX_NAMES) this.#names.add(name);
   }
 

@@ -4,10 +4,10 @@ import type { Backend, Command } from '../backend.js';
 import { bytesOf, numberIn, numberWord, peerRequest, tell } from './peer-request-words.js';
 import { shownWords } from './shown-words.js';
 
-/** So much of a command is shown. Escaping more would hold up the node. */
+/** `MONITOR` shows at most this much of a command. Escaping more would block the node. */
 const MAX_WORDS = 256;
 const MAX_LINE_BYTES = 64 * 1024;
-/** With so many bytes waiting for other nodes, their monitors lose their connections. */
+/** If this many bytes of lines wait for other nodes, the monitors there are disconnected. */
 const MAX_UNSENT_BYTES = 4 * 1024 * 1024;
 /** ioredis fails if the first line arrives together with the reply to `MONITOR`. */
 const FIRST_LINE_MS = 20;
@@ -35,7 +35,7 @@ export class Monitors {
   readonly #clock: Clock;
   /** The other nodes that have monitors. */
   readonly #nodes = new Set<number>();
-  /** Undefined after there were too many. */
+  /** The lines that wait to be sent to other nodes. Undefined after an overflow. */
   #unsent: string | undefined = '';
   #isSending = false;
 
@@ -48,7 +48,7 @@ export class Monitors {
     return this.clients.size > 0 || this.#nodes.size > 0;
   }
 
-  /** Shows the commands from now on. `reply` precedes them, when the other nodes send theirs. */
+  /** Adds a monitor. It gets `reply` once the other nodes have begun to forward their commands. */
   add(client: Monitor, reply: Uint8Array): void {
     this.clients.add(client);
     const announced = this.#backend.ask(this.#announcement);
@@ -57,7 +57,9 @@ export class Monitors {
     client.link.delayOutput(announced.then(() => sleep(this.#clock, FIRST_LINE_MS)));
   }
 
-  /** Tells nodes that have started since, and ends monitors that have lost their role. */
+  /**
+   * Announces the monitors to newly started nodes, and closes those that have lost the admin role.
+   */
   review(): void {
     if (this.clients.size > 0) tell(this.#backend, this.#announcement);
     for (const client of this.clients) if (!client.isAdmin) client.link.close();
@@ -67,7 +69,7 @@ export class Monitors {
     this.#nodes.add(node);
   }
 
-  /** `source`: the address of the client, or `lua`. */
+  /** Shows a command to all monitors. `source` is the address of the client, or `lua`. */
   show(database: number, source: string, words: Command): void {
     const maxBytes = Math.floor(MAX_LINE_BYTES / Math.min(words.length, MAX_WORDS));
     const quoted = shownWords(words, MAX_WORDS, maxBytes).map(quote).join(' ');
@@ -78,7 +80,10 @@ export class Monitors {
     if (!this.#isSending) void this.#send();
   }
 
-  /** Without `lines`, some are lost. Returns the number of monitors. */
+  /**
+   * Sends lines to this node's monitors, and returns their number. If `lines` is undefined, lines
+   * were lost, and the monitors are disconnected.
+   */
   hear(lines: Uint8Array | undefined): number {
     // The bytes of another node are a view of a buffer that may be used again.
     const copy = lines && bytesOf(latin1(lines));

@@ -1,7 +1,7 @@
 /** What a subscription or a watched key takes in memory in addition to its name, in bytes. */
 export const NAME_OVERHEAD = 384;
 
-/** Channels, patterns or keys that a client holds, and their memory. A character is one byte. */
+/** A set of channels, patterns or keys of a client, as Latin-1 text, that tracks its memory. */
 export class Names extends Set<string> {
   /** The length of all names together. */
   length = 0;

@@ -5,9 +5,9 @@ const NUMBERS = 2 ** 32;
 const NODES = 2 ** 21;
 
 /**
- * Rising numbers for the clients or the cursors of one port. Other nodes hear of them, so each
- * contains the number of its node. They begin at a random point: after a restart, a number from
- * before must not name something else.
+ * Generates rising ids for the clients or the cursors of one port. Each id contains the number of
+ * its node, because other nodes see the ids too. The sequence starts at a random point, so that an
+ * id from before a restart does not name something else.
  */
 export class NodeNumbers {
   readonly #node: number;
@@ -16,7 +16,7 @@ export class NodeNumbers {
   /** Without `random`, the numbers begin at 1. */
   constructor(node: number, random: Random | undefined) {
     this.#node = nodeInNumbers(node);
-    // At least half of the numbers are left before they begin again.
+    // The start is in the lower half, so at least 2^31 ids are left before they wrap around.
     this.#last = (random?.nextUint32() ?? 0) >>> 1;
   }
 
@@ -26,7 +26,7 @@ export class NodeNumbers {
     return this.#node * NUMBERS + this.#last;
   }
 
-  /** Whether `number` is one of this node. */
+  /** Whether this node has generated `number`. */
   owns(number: number): boolean {
     return nodeOf(number) === this.#node;
   }

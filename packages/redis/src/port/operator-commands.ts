@@ -12,7 +12,7 @@ import type { SlowCall, SlowCalls, SlowLogRequest } from './slow-log.js';
 
 const BAD_COUNT = errorMessage('ERR count should be greater than or equal to -1');
 
-/** How operators see what the clients of all nodes do. */
+/** The commands with which operators see what the clients of all nodes do. */
 export const OPERATOR_COMMANDS: readonly PortCommand[] = [
   portCommand('monitor', 1, monitor, NOT_IN_TRANSACTION),
   {
@@ -45,7 +45,10 @@ function listSlowCalls(words: Command, client: PortClient): Answer {
   return ask(client, request, ({ calls }) => arrayReply(calls.map(replyOf)));
 }
 
-/** The calls show keys and values, so only administrators get those of other tokens. */
+/**
+ * Queries the slow logs of all nodes. Entries show keys and values, so only administrators see
+ * those of other tokens.
+ */
 function ask(
   client: PortClient,
   request: SlowLogRequest,
@@ -58,7 +61,10 @@ function ask(
   };
 }
 
-/** Clients expect six fields, so the token follows the name, which has no spaces. */
+/**
+ * Encodes an entry of the slow log. Clients expect six fields, so the token is appended to the
+ * client name, which contains no spaces.
+ */
 function replyOf({ id, micros, words, address, name, token }: SlowCall): Uint8Array {
   const text = (one: string): Uint8Array => bulkReply(bytesOf(one));
   return arrayReply([

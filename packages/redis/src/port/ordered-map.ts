@@ -1,9 +1,10 @@
 /**
- * A map that finds its oldest key in constant time on average.
+ * A map that finds its oldest key in amortized constant time.
  *
- * A new iterator passes all deleted entries again, so the map keeps one. But an iterator that
- * stands still keeps every table that the map has outgrown, with all its values. So the map drops
- * the iterator after as many deletions as it has keys, which pay for the next one.
+ * A new iterator has to skip all deleted entries again, so the map reuses one iterator. But an idle
+ * iterator keeps alive every hash table that the map has outgrown, with all its values. So the map
+ * drops the iterator after as many deletions as it has keys, which amortizes the cost of creating
+ * the next iterator.
  */
 export class OrderedMap<Key, Value> extends Map<Key, Value> {
   #rest: Iterator<Key, undefined> | undefined;

@@ -2,14 +2,20 @@ import { joinReplies } from '../protocol/replies.js';
 import type { PortSocket } from './port-socket.js';
 import type { Totals } from './totals.js';
 
-/** Up to this size, replies are copied into one array: the socket has a cost for each. */
+/**
+ * Replies up to this total size are copied into one buffer, because each socket write has a cost.
+ */
 const MAX_JOINED = 64 * 1024;
-/** What a write that waits takes in memory in addition to its bytes. */
+/** The memory overhead of one pending socket write, in bytes. */
 const WRITE_OVERHEAD = 256;
-/** Shorter messages count for each subscriber, which takes less time than to share them. */
+/**
+ * A shorter message counts toward the memory of each subscriber, which is faster than sharing it.
+ */
 const MIN_SHARED = 1_024;
 
-/** The outputs that still have to send a message. Its bytes count only for the first one. */
+/**
+ * For each shared message, the outputs that have not sent it yet. Only the first is charged for it.
+ */
 const SENDERS = new WeakMap<Uint8Array, Set<Output>>();
 
 /** Writes to the socket of a client, and knows the memory of what is not sent yet. */
@@ -21,9 +27,9 @@ export class Output {
   readonly #taken: () => void;
   readonly #grown: () => void;
   #writes = 0;
-  /** The unsent bytes that count for other connections. */
+  /** The unsent bytes of shared messages that are charged to other connections. */
   #sharedBytes = 0;
-  /** The writes behind the last call of `delayUntil`. */
+  /** The writes that the last call of `delayUntil` holds back. */
   #delayed: Uint8Array[] | undefined;
   #delayedBytes = 0;
 
@@ -55,8 +61,8 @@ export class Output {
   }
 
   /**
-   * Lets the writes from now on wait for `ready`, and for earlier delays. If it rejects, the
-   * connection ends in their place.
+   * Holds back further writes until `ready` and all earlier delays have ended. If `ready` rejects,
+   * the connection ends without these writes.
    */
   delayUntil(ready: Promise<unknown>): void {
     const socket = this.#socket;

@@ -4,10 +4,13 @@ import type { Command } from '../backend.js';
 import { decodeWords, encodeWords } from '../protocol/steps.js';
 import type { Topics } from './subscriptions.js';
 
-/** So many names are one word of an answer. A word for each name would be encoded in one piece. */
+/** This many names are packed into one word, because encoding a word per name could not yield. */
 const NAMES_PER_WORD = 256;
 
-/** Returns the names for another port. Two empty words come first: a plain list has no name twice. */
+/**
+ * Packs the names for another port. Two empty words mark the packed format, because a plain list
+ * never has a name twice.
+ */
 export function* packTopics(topics: Topics): Sliced<Command> {
   const words: Uint8Array[] = [EMPTY_BYTES, EMPTY_BYTES];
   const names: Uint8Array[] = [];

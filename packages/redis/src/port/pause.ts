@@ -4,7 +4,7 @@ import { isReadOnly } from '../commands/run-step.js';
 import { errorMessage } from '../protocol/replies.js';
 
 const STOPPING = errorMessage('LOADING the node stops while its clients are paused');
-/** A longer pause counts as this one, in milliseconds: timers have 31 bits. */
+/** The longest pause, in milliseconds, because timers have 31 bits. Longer pauses are capped. */
 const MAX_MS = 2 ** 31 - 1;
 
 type Call = Parameters<Backend['run']>;
@@ -32,7 +32,10 @@ export class Pause {
     this.#clock = clock;
   }
 
-  /** Resolves when the running steps are answered. The longer and the stricter of two pauses hold. */
+  /**
+   * Begins a pause, and resolves when the running steps are answered. Overlapping pauses combine to
+   * the later end and the stricter mode.
+   */
   async begin(ms: number, isAll: boolean): Promise<void> {
     const now = this.#clock.now();
     this.mode = isAll || this.mode === 'all' ? 'all' : 'write';
@@ -58,7 +61,7 @@ export class Pause {
     this.#release();
   }
 
-  /** The node stops. Steps that the pause concerns are refused instead of held. */
+  /** Called when the node stops. From then on, paused steps are refused instead of held. */
   stop(): void {
     this.#isStopping = true;
     this.#release();
@@ -77,7 +80,7 @@ export class Pause {
       else this.#held.push(() => this.run(steps, options, done));
       return undefined;
     }
-    // The port sends the steps without a reply again.
+    // Only the steps before the first paused step run now. The port sends the rest again.
     const end = this.mode === undefined ? -1 : steps.findIndex((step) => this.#concerns(step));
     const part = end < 0 ? steps : steps.slice(0, end);
     const backend = this.#backend;

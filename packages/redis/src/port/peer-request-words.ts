@@ -44,7 +44,7 @@ export function numberWord(value: number): Uint8Array {
   return bytesOf(`${value}`);
 }
 
-/** The text has one character a byte. */
+/** Encodes Latin-1 text, with one byte for each character. */
 export function bytesOf(text: string): Uint8Array {
   return Buffer.from(text, 'latin1');
 }

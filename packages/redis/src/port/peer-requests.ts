@@ -36,7 +36,7 @@ export function answerRequest(
     case 'channels':
     case 'shardChannels':
     case 'patterns':
-      // Older releases do not say that they can unpack.
+      // A request without words is from an older release, which needs the plain list.
       if (words.length === 0) return Array.from(subscriptions[name].all, ({ bytes }) => bytes);
       return run(packTopics(subscriptions[name]));
     case 'position': {
@@ -89,11 +89,12 @@ export function answerRequest(
   }
 }
 
-/** Answers within the time budget. */
+/** Answers a request of another port, and spreads long work over several event-loop turns. */
 export function answerInTurns(request: Command, state: PortState): Command | Promise<Command> {
   const answer = answerRequest(request, state, (work) => inTurns(state, work));
   if (!ABOUT_SUBSCRIPTIONS.has(latin1(request[0]!))) return answer;
-  // A client that has seen a subscription in `PUBSUB` relies on it as on a confirmed one.
+  // The answer waits until the leader has counted the subscriptions, because a client that sees a
+  // subscription in `PUBSUB` relies on it as if it were confirmed.
   return Promise.resolve(answer).then(async (words) => {
     await state.backend.whenCounted?.();
     return words;

@@ -13,47 +13,53 @@ import type { Tally } from './tally.js';
 const SMALL_REPLY_BYTES = 4_096;
 /** Takes the place of a reply that is not known yet. */
 const PENDING = new Uint8Array(0);
-/** It stays empty: see `pushed`. */
+/** A shared empty array. Nothing is ever added to it: see `pushed`. */
 const NONE: never[] = [];
 
 /** What a pipeline needs of its connection. */
 export interface PipelineOwner {
   /** Whether there is memory for replies of this size. */
   hasRoomFor(bytes: number): boolean;
-  /** Called when replies have become known. `isStuck`: the backend has left all steps of a call. */
+  /**
+   * Called when replies have become known. `isStuck` says that the backend ran no step of a call.
+   */
   answered(isStuck: boolean): void;
 }
 
 /** Commands that have arrived together. Their steps go to the backend in one call. */
 export class Burst {
-  /** The position in the received bytes from which its words keep these in memory. */
+  /** The position in the received bytes from which the words of this burst keep them in memory. */
   readonly from: number;
   beganAt: number;
-  /** Its memory beside the received bytes. */
+  /** The memory of the burst in addition to the received bytes. */
   bytes = 0;
   replies: Uint8Array[] = NONE;
-  /** For each reply, what gives it. Undefined if the port has answered the command at once. */
+  /**
+   * For each reply, the step or message that produces it. Undefined if the port answered at once.
+   */
   sources: (Step | Message | undefined)[] = NONE;
   /** The steps that have not run. */
   steps: Step[] = NONE;
   hasMessages = false;
-  /** Whether it ends with a message that has `Message.holdsWrites`. */
+  /** Whether the burst ends with a message that has `Message.holdsWrites`. */
   holdsWrites = false;
-  /** Whether its messages may leave. */
+  /** Whether the burst has started, so that its messages may be sent. */
   isStarted = false;
-  /** So many of its commands have run, and so many have their replies written. */
+  /** How many commands of the burst have run (`passed`), and how many replies are written. */
   passed = 0;
   written = 0;
-  /** The number of calls and messages among those that have run whose replies are not known yet. */
+  /** The number of calls and messages of this burst that have run but have no final replies yet. */
   awaited = 0;
-  /** Of its last call: the position of the first step, and how many steps have their replies. */
+  /** For the last call: the position of its first step, and how many of its steps have replies. */
   firstRun = 0;
   finalReplies = 0;
-  /** So many of these steps still have to pass. */
+  /** The number of those steps that are not counted in `passed` yet. */
   unpassed = 0;
   /** See `PipelineOwner.answered`. */
   isStuck = false;
-  /** The rest of a reply, and the number of replies up to that one. */
+  /**
+   * The rest of a reply that is sent in slices, and the number of replies up to and including it.
+   */
   sliced: { readonly rest: ReplyRest; readonly end: number } | undefined;
   /** See `CallListener.beforeReplies`. */
   beforeReplies: (() => void) | undefined;
@@ -65,7 +71,7 @@ export class Burst {
     this.beganAt = now;
   }
 
-  /** Whether it takes another command. */
+  /** Whether another command can join the burst. */
   get isOpen(): boolean {
     return this.replies.length < thresholds.stepsAtOnce && !this.holdsWrites;
   }
@@ -84,24 +90,25 @@ export class Burst {
 }
 
 /**
- * The commands of a connection, from the parser until their replies are written. A burst goes to
- * the backend while earlier ones are in flight, if the backend keeps their order. A message leaves
- * when the steps in front of it have run, and the steps behind it do not wait for it. Only writes
- * whose events a subscriber could get before the message do.
+ * Holds the commands of a connection from parsing until their replies are written. A burst goes to
+ * the backend while earlier bursts are in flight, if the backend keeps their order. A published
+ * message is sent when the steps before it have run. Later steps do not wait for the message,
+ * except for writes whose keyspace events could overtake it.
  *
- * If the backend leaves steps, or a blocking command finds nothing, the pipeline is **cut**: the
- * backend runs none of the later calls. They are sent again when all earlier replies are written.
+ * If the backend runs only some steps of a call, or a blocking command finds nothing, the pipeline
+ * is **cut**: the backend runs none of the later calls. They are sent again when all earlier
+ * replies are written.
  */
 export class Pipeline implements CallListener<Burst> {
-  /** The memory of the bursts, beside the received bytes. */
+  /** The memory of the bursts in addition to the received bytes. */
   bytes = 0;
   readonly #client: PortClient;
   readonly #tally: Tally;
   readonly #owner: PipelineOwner;
   readonly #bursts: Burst[] = [];
-  /** So many bursts have gone to the backend. */
+  /** The number of bursts that have gone to the backend. */
   #sent = 0;
-  /** The number of calls in flight, and the newest one if another may follow it. */
+  /** The number of calls in flight, and the newest call if another may be chained to it. */
   #calls = 0;
   #lastCall: QueuedCall | undefined;
   /** The sum of `Burst.awaited`. */
@@ -109,7 +116,10 @@ export class Pipeline implements CallListener<Burst> {
   /** The number of bursts with `holdsWrites`. */
   #holders = 0;
   #isCut = false;
-  /** How often it was cut since a call has run whole. Calls behind one that is cut are wasted. */
+  /**
+   * How often the pipeline was cut since a call last ran completely. After two cuts, calls stop
+   * overlapping, because the calls behind a cut are wasted.
+   */
   #cuts = 0;
   #blocked: Step | undefined;
 
@@ -244,7 +254,7 @@ export class Pipeline implements CallListener<Burst> {
     this.#arrive(burst, burst.isStuck);
   }
 
-  /** Gives `blocked` its reply. An empty one ends the connection, and nothing may follow it. */
+  /** Gives `blocked` its reply. An empty reply ends the connection, so nothing runs after it. */
   unblock(reply: Uint8Array): void {
     const burst = this.#bursts[0]!;
     this.#blocked = undefined;
@@ -254,14 +264,14 @@ export class Pipeline implements CallListener<Burst> {
     if (reply.length > 0) this.#pass(0);
   }
 
-  /** The time so far was no work of the node. */
+  /** Restarts the latency measurement of all bursts, so that a blocked wait is not counted. */
   restart(now: number): void {
     for (const burst of this.#bursts) burst.beganAt = now;
   }
 
   /**
-   * Removes and returns the replies that can be written. If the last one goes on, `takeRest` gets
-   * its rest, and no further reply may be taken before the end of that.
+   * Removes and returns the replies that can be written. If the last reply continues in slices,
+   * `takeRest` gets its rest, and no further reply may be taken until that has been sent.
    */
   takeReplies(takeRest: (rest: ReplyRest) => void): readonly Uint8Array[] {
     const bursts = this.#bursts;
@@ -329,7 +339,9 @@ export class Pipeline implements CallListener<Burst> {
     this.#blocked = undefined;
   }
 
-  /** The commands that are left may wait for long: for their client, or for an element. */
+  /**
+   * Resolves `whenAnswered` early: the remaining commands may wait long for the client or a push.
+   */
   #endWaits(): void {
     for (const burst of this.#bursts) {
       burst.answered?.resolve();
@@ -337,7 +349,10 @@ export class Pipeline implements CallListener<Burst> {
     }
   }
 
-  /** Passes `count` steps that have run, and all messages and replies of the port up to the next step. */
+  /**
+   * Marks `count` more steps as run, and advances to the next step that has not run. The messages
+   * on the way are published.
+   */
   #pass(count: number): void {
     let left = count;
     for (const burst of this.#bursts) {
@@ -380,7 +395,7 @@ export class Pipeline implements CallListener<Burst> {
   }
 }
 
-/** Most bursts have one command, and the first `push` would make room for 17. */
+/** Appends an item. Most bursts have one command, for which `push` would allocate room for 17. */
 function pushed<Item>(items: Item[], item: Item): Item[] {
   if (items.length === 0) return [item];
   items.push(item);

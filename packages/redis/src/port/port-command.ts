@@ -21,7 +21,7 @@ export function isKeyCommand(command: AnyCommand): command is KeyCommand {
 /** Flags of a command, in the words of Redis. */
 export const NO_AUTH = 'no_auth';
 export const NOT_IN_TRANSACTION = 'no_multi';
-/** In a transaction, the command runs before those on keys. Only subcommands have this flag. */
+/** In a transaction, a subcommand with this flag runs before the commands on keys. */
 export const BEFORE_KEYS = 'before_keys';
 
 export function portCommand(
@@ -33,7 +33,7 @@ export function portCommand(
   return { name, arity, keys: NO_KEYS, flags: ['loading', 'stale', ...flags], run };
 }
 
-/** Returns the subcommand `HELP`, which the error for an unknown one suggests, if `word` names it. */
+/** Returns the subcommand `HELP` if `word` names it. Errors for unknown subcommands refer to it. */
 export function helpFor(command: PortCommand, word: Uint8Array): PortCommand | undefined {
   if (!isWord(word, 'help')) return undefined;
   const names = command.subcommands!.rows.map(({ name }) => name.toUpperCase());

@@ -12,7 +12,7 @@ import type { Later } from './answers.js';
 import type { PortClient } from './client.js';
 import type { Totals } from './totals.js';
 
-/** What clients and load balancers look for at a node that cannot serve. */
+/** The `INFO` fields by which clients and load balancers recognize a node that cannot serve. */
 const OUT: Sections = {
   Persistence: () => ({ loading: 1, loading_eta_seconds: 1 }),
   Replication: () => ({ role: 'slave', master_link_status: 'down' }),
@@ -23,23 +23,23 @@ export function info(words: Command, client: PortClient): Later {
   const sections = sectionsIn(words);
   const { backend } = client.port;
   return async () => {
-    // The checks below would wait for a long script, which the client may have come to kill. A
-    // client that tracks keys relies on them.
+    // While the leader is busy, the checks below are skipped: they would wait for the long script,
+    // which the client may want to kill. A client that tracks keys still needs them.
     if (backend.isLeaderBusy && client.tracker === undefined) {
       return infoReply(sections, client.protocol, sectionsOf(client));
     }
     const serves = (await backend.problem?.(client.link.hasSentInline)) === undefined;
-    // Clients ask whenever they connect. Without a leader, they get the keys that this node has.
+    // Clients send `INFO` whenever they connect, so without a leader they get the local counts.
     if (sections.includes('Keyspace') && serves && !backend.isCutOff) {
       await backend.catchUp?.().catch(() => {});
-      // A client that tracks keys has then heard of all writes that were acknowledged before.
+      // After this wait, a tracking client has the invalidations of all earlier writes.
       if (client.tracker !== undefined) await client.port.tracking.caughtUp().catch(() => {});
     }
     return infoReply(sections, client.protocol, { ...sectionsOf(client), ...(!serves && OUT) });
   };
 }
 
-/** None of this may look at each client: thousands connect at once. */
+/** Returns the sections of `INFO`. None may loop over the clients, as thousands connect at once. */
 function sectionsOf({ port, link }: PortClient): Sections {
   const { backend, clients, subscriptions, totals, waiters, tracking } = port;
   const { stats, limits } = backend;

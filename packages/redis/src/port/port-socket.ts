@@ -12,7 +12,10 @@ export interface PortSocket {
    * their number. The rest needs `write`.
    */
   writeNow?(bytes: Uint8Array, length: number): number;
-  /** Passes received bytes to `borrow` in place of `data`, when it can. They change after the call. */
+  /**
+   * Passes received bytes to `borrow` instead of the `data` event where possible. The buffer is
+   * reused after the call.
+   */
   lend?(borrow: (bytes: Uint8Array, length: number) => void): void;
   /** Collects writes until `uncork`, which passes them on together. */
   cork(): void;

@@ -11,7 +11,7 @@ import type { PortClient } from './client.js';
 export function answerAtPort(name: string, words: Command, client: PortClient): Later | undefined {
   if (words.length !== 2) return undefined;
   const { backend } = client.port;
-  // As a step, it would wait for the script that it is to end.
+  // `SCRIPT KILL` is no step, because a step would wait behind the script that it should end.
   if (name === 'script' && isWord(words[1]!, 'kill')) {
     return async () => {
       backend.requireAdmin?.(client.caller!);

@@ -13,10 +13,10 @@ interface Publisher {
   readonly subscriptions: Subscriptions;
 }
 
-/** Messages that wait for those in front of them. */
+/** Messages that wait until earlier messages of the client have been delivered. */
 interface Waiting {
   readonly messages: readonly StepMessage[];
-  /** So many of them have left. */
+  /** The number of these messages that have been sent. */
   sent: number;
   readonly resolve: (count: Promise<number>) => void;
 }
@@ -31,7 +31,9 @@ export class Outbox {
     this.#port = port;
   }
 
-  /** Resolves when all nodes have the messages, with the number of subscribers of the last one. */
+  /**
+   * Resolves when all nodes have the messages, with the number of receivers of the last message.
+   */
   send(messages: readonly StepMessage[]): Promise<number> {
     const fits = this.#sending + messages.length <= thresholds.messagesAtOnce;
     if (fits && this.#waiting.length === 0) return this.#sendPart(messages);
@@ -97,7 +99,7 @@ export async function publishAttached(
     if (detached !== undefined) {
       bare[at] = detached.reply;
       detached.notes.forEach(noted);
-      // Longer channels have no subscribers, and take too long to match with patterns.
+      // Channels above the limit cannot have subscribers, and would be slow to match with patterns.
       const messages = detached.messages.filter((one) => one.channel.length <= MAX_BYTES.channels);
       const fail = (thrown: unknown): void => {
         const { code, message } = DleError.from(thrown);

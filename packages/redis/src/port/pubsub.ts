@@ -58,7 +58,7 @@ export const PUBSUB_COMMANDS: readonly PortCommand[] = [
 function ping(words: Command, client: PortClient): Answer {
   if (words.length > 2) return wrongArity('ping').reply;
   const text = words[1];
-  // Clients of RESP2 tell replies from messages by their shape.
+  // A RESP2 subscriber gets an array, because its client expects replies shaped like messages.
   if (client.protocol === 2 && client.subscriptionCount > 0) {
     return arrayReply([textReply('pong'), bulkReply(text ?? Buffer.alloc(0))]);
   }
@@ -74,11 +74,12 @@ function subscribeTo(kind: Kind, name: string): PortCommand['run'] {
   function* subscribe(topics: Command, client: PortClient): PortWork {
     const { backend, subscriptions } = client.port;
     if (!subscriptions.eventsAfter.has(client) && topics.some((one) => hasEvents(kind, one))) {
-      // A node that is behind still has to apply old writes. Their events are not for this client.
+      // The subscriber gets only the events after the current revision, and not those of old writes
+      // that a lagging node has yet to apply.
       const revision = backend.catchUp?.() ?? Promise.resolve(0);
       subscriptions.startEvents(client, revision);
-      // A failure ends the connection: libraries then subscribe again, but not after an error.
-      // The node may also have hung up meanwhile, and a confirmation would promise events in vain.
+      // A failure closes the connection, because libraries resubscribe after a disconnect but not
+      // after an error. If the node has hung up meanwhile, no confirmation is sent either.
       client.link.delayOutput(revision.then(() => client.isLeaving && Promise.reject()));
     }
     return yield* confirmEach(client, topics, (word) => {
@@ -111,8 +112,9 @@ function unsubscribeFrom(kind: Kind, name: string): PortCommand['run'] {
 }
 
 /**
- * Makes changes at once, because some clients do not wait for their confirmations. These are sent
- * when scripts count the changes, and the messages follow them.
+ * Changes subscriptions at once, because some clients do not wait for the confirmations. The
+ * confirmations are sent once the leader has counted the changes for scripts, and messages follow
+ * the confirmations.
  */
 function* confirmEach<T>(
   client: PortClient,

@@ -2,7 +2,10 @@ import type { Clock } from '@dle/common';
 import { withResolvers } from '@dle/common/internal';
 import type { RequestParser } from '../protocol/request-parser.js';
 
-/** A write without a leader can take long. Messages wait for it at most so many milliseconds. */
+/**
+ * A message waits at most this many milliseconds for a queued subscription, because a write in
+ * front of the subscription can take long without a leader.
+ */
 const MAX_WAIT_MS = 2_000;
 
 /**
@@ -14,7 +17,7 @@ const CHANGE =
 /** The longest text that `CHANGE` looks at. */
 const CHANGE_BYTES = 32;
 
-/** Ends when the connection has run its commands up to the position `until`. */
+/** A wait that ends when the connection has run its commands up to the position `until`. */
 interface Wait {
   readonly until: number;
   readonly done: Promise<void>;
@@ -22,14 +25,16 @@ interface Wait {
 }
 
 /**
- * The changes of subscriptions that one connection has received behind commands that still run.
- * Redis would have made them already. They cannot pass these commands, whose own messages and
- * events they must not get. So the later messages of other connections wait for them.
+ * Tracks the changes of subscriptions that one connection has received behind commands that are
+ * still running. Redis would have made these changes already. Here they cannot overtake the running
+ * commands, because the new subscription must not get the messages and events of those commands. So
+ * later messages of other connections wait until the changes are made.
  *
- * A connection looks at its bytes only when another one is about to publish, and at each byte once.
+ * The received bytes are searched only when another connection is about to publish, and each byte
+ * only once.
  */
 export class QueuedSubscriptions {
-  /** Those of the port that have waits, or bytes to look at. */
+  /** All instances of the port that have waits, or received bytes to search. */
   readonly #all: Set<QueuedSubscriptions>;
   readonly #parser: RequestParser;
   readonly #clock: Clock;
@@ -45,9 +50,10 @@ export class QueuedSubscriptions {
   }
 
   /**
-   * Call it whenever the connection has stopped. `isWorking`: it goes on by itself, and waits
-   * neither for its client nor for a key. `isChangeTaken`: a change has left the parser, and has
-   * not run yet. Returns false if it needs no further call until commands wait again.
+   * Call this whenever the connection stops running commands. `isWorking` says that it will resume
+   * by itself, and waits neither for its client nor for a key. `isChangeTaken` says that a change
+   * of subscriptions is parsed but has not run. Returns false if no further call is needed until
+   * commands queue up again.
    */
   update(isWorking: boolean, isChangeTaken: boolean): boolean {
     const { position, waitingBytes } = this.#parser;
@@ -62,7 +68,10 @@ export class QueuedSubscriptions {
     return isQueued;
   }
 
-  /** Resolves when the other connections have made their changes. Undefined if they have none. */
+  /**
+   * Resolves when the other connections have made their queued changes. Undefined if there are
+   * none.
+   */
   ofOthers(): Promise<unknown> | undefined {
     // Two connections must not wait for each other.
     if (this.#waits !== undefined) return undefined;

@@ -29,7 +29,7 @@ import { Totals } from './totals.js';
 import { TrackingTable } from './tracking-table.js';
 import { Waiters } from './waiters.js';
 
-/** `reviewWaits` looks at so many connections. */
+/** One call of `reviewWaits` checks this many connections. */
 const REVIEWED_AT_ONCE = 500;
 const NO_LIMIT: TimeBudget = { hasTime: () => true, postpone: (work) => work() };
 
@@ -42,7 +42,7 @@ export interface RedisPortOptions {
   readonly clock?: Clock;
   /** The time between two calls of `reviewNodes`, in milliseconds. Default: 500. */
   readonly reviewMs?: number;
-  /** For an owner that adds the calls of other ports. Default: one of its own. */
+  /** The slow log, if the owner shares it with other ports. Default: a new one. */
   readonly slowLog?: SlowLog;
 }
 
@@ -54,8 +54,9 @@ export class RedisPort {
   #isFinishing = false;
   #hadLeader = true;
   /**
-   * The connections that `reviewWaits` has not reached in its present round. An iterator that
-   * stands still keeps every table that its map has outgrown, so there is none between rounds.
+   * The connections that `reviewWaits` has not reached in its present round. The iterator is
+   * dropped between rounds, because an idle iterator keeps alive every hash table that its map has
+   * outgrown.
    */
   #unreviewed: Iterator<Connection> | undefined;
 
@@ -119,7 +120,7 @@ export class RedisPort {
     if (this.hasSubscribers) void this.report([{ name: event, key, database, revision: Infinity }]);
   }
 
-  /** Passes on key-space events in order. Resolves when they are sent: wait for it before the next. */
+  /** Passes on keyspace events in order. Wait for the result before the next call. */
   async report(changes: Iterable<KeyChange>): Promise<void> {
     const { backend, subscriptions } = this.#state;
     await subscriptions.report(changes, backend.eventFlags);
@@ -153,8 +154,8 @@ export class RedisPort {
   }
 
   /**
-   * Looks whether the master is lost, and tells clients with `+switch-master`. Call it about twice
-   * a second: a silent node is lost if it is missing three times in a row.
+   * Checks whether the master is lost, and tells clients with `+switch-master`. Call it about twice
+   * a second: a silent node counts as lost after three checks in a row.
    */
   reviewNodes(): Promise<void> {
     return this.#state.masters.review();
@@ -186,7 +187,7 @@ export class RedisPort {
       const { done, value } = unreviewed.next();
       if (done) return;
       const { waiter, database } = value.client;
-      // The attempt gets the error.
+      // A waiter that has lost its permission is woken, and its next attempt gets the error.
       if (waiter?.isBlocked && !value.client.mayRead(waiter.wait.keys[0], database)) waiter.wake();
     }
     this.#unreviewed = unreviewed;
@@ -219,22 +220,22 @@ export class RedisPort {
     return known && { node: known.node, epoch: known.epoch };
   }
 
-  /** Names this node as the master, if another one is it, and tells the subscribers. */
+  /** Makes this node the master in place of the current master, and tells the subscribers. */
   claimMaster(): void {
     this.#state.masters.claim();
   }
 
-  /** Names another node as the master, if this one is it, and tells the subscribers. */
+  /** For a node that stops: if it is the master, names another node and tells the subscribers. */
   handOver(): Promise<void> {
     return this.#state.masters.handOver();
   }
 
-  /** Does the same for a node that goes on serving. Call it when `Backend.isDegraded` is set. */
+  /** Like `handOver`, for a node that keeps serving. Call it when `Backend.isDegraded` is set. */
   giveUpMaster(): Promise<void> {
     return this.#state.masters.giveUp();
   }
 
-  /** Resolves when the elements are back whose pops have reached no client. */
+  /** Resolves when all popped elements whose replies reached no client have been put back. */
   whenReturned(): Promise<void> {
     return this.#state.returns.whenEmpty();
   }

@@ -20,17 +20,17 @@ const RETRY_MS = 100;
 /** Timers cannot be longer than about 24 days. */
 const MAX_TIMER_MS = 2 ** 30;
 
-/** The rounds that the commands of a pipeline share, while they begin in one loop. */
+/** For each client, the round that its pipelined `WAIT` commands share if they begin together. */
 const OPEN_ROUNDS = new WeakMap<PortClient, ReplicaRound>();
 
-/** `WAIT`. */
+/** Answers `WAIT`. */
 export function waitForReplicas(words: Command, client: PortClient): Answer {
   const wanted = parseInteger(words[1]!);
   if (Number.isNaN(wanted)) return NOT_AN_INTEGER;
   return refusalOfTimeout(words[2]!) ?? count(client, wanted, words[2]!, integerReply);
 }
 
-/** `WAITAOF`. A node has a write only when it has flushed it. */
+/** Answers `WAITAOF`. It counts as `WAIT` does, because a node confirms only flushed writes. */
 export function waitForDisks(words: Command, client: PortClient): Answer {
   const local = parseInteger(words[1]!);
   if (Number.isNaN(local)) return NOT_AN_INTEGER;
@@ -47,7 +47,10 @@ export function refusalOfTimeout(word: Uint8Array): Uint8Array | undefined {
   return timeoutMs < 0 ? NEGATIVE_TIMEOUT : undefined;
 }
 
-/** A majority has each acknowledged write, so only a wish for more has to wait. */
+/**
+ * Counts the replicas that have the writes so far. A majority has every acknowledged write, so the
+ * command waits only if it asks for more.
+ */
 function count(
   client: PortClient,
   wanted: number,
@@ -63,7 +66,7 @@ function count(
   if (others.length <= certain) return replyOf(certain);
   const timeoutMs = parseInteger(timeout) || Number.POSITIVE_INFINITY;
   const needNotBlock = wanted <= others.length && others.every(({ isAnswering }) => isAnswering);
-  // Later commands do not wait for it. Only their replies do.
+  // As a `Message`, this `WAIT` delays only the replies of later commands, not their execution.
   if (needNotBlock && link.isInPipeline) {
     return new Message(async () => replyOf(await countInPipeline(client, wanted, timeoutMs)));
   }
@@ -87,7 +90,7 @@ async function countInPipeline(
   wanted: number,
   timeoutMs: number,
 ): Promise<number> {
-  // This runs before the round asks, so no command joins one that has begun.
+  // This microtask runs before the round's own, so no command joins a round that has begun.
   if (!OPEN_ROUNDS.has(client)) queueMicrotask(() => OPEN_ROUNDS.delete(client));
   const round = OPEN_ROUNDS.get(client) ?? new ReplicaRound(client);
   OPEN_ROUNDS.set(client, round);
@@ -100,16 +103,18 @@ async function countInPipeline(
   return round.replicas;
 }
 
-/** Asks all nodes whether they have the writes so far, for as long as a command follows that. */
+/**
+ * Asks all nodes whether they have the writes so far, for as long as any `WAIT` needs the answer.
+ */
 class ReplicaRound {
   readonly #certain: number;
   readonly #followers = new Set<{ readonly wanted: number; readonly end: () => void }>();
-  /** One node stands for the master. */
+  /** The count starts at -1, because one of the nodes counts as the master and not as a replica. */
   #confirmed = -1;
 
   constructor(client: PortClient) {
     this.#certain = client.port.backend.replicas ?? 0;
-    // Writes that are answered until then count too.
+    // The round begins in a microtask, so that it also covers writes that are answered until then.
     queueMicrotask(() => this.#ask(client));
   }
 
@@ -117,7 +122,9 @@ class ReplicaRound {
     return Math.max(this.#certain, this.#confirmed);
   }
 
-  /** Calls `end` when `wanted` replicas have confirmed, or no more will. Returns what stops that. */
+  /**
+   * Calls `end` when `wanted` replicas have confirmed, or no more will. Returns a cancel function.
+   */
   follow(wanted: number, end: () => void): () => void {
     const follower = { wanted, end };
     this.#followers.add(follower);
@@ -152,7 +159,7 @@ async function confirms(node: number, port: PortState, isWanted: () => boolean):
       if (other === undefined) return false;
       if (other.isAnswering) [answer] = await backend.ask(CATCH_UP, node).catch(() => []);
     }
-    // It runs an older release.
+    // An empty answer means that the node runs an older release.
     if (answer?.length === 0) return false;
     if (numberIn(answer?.[0]) === 1) return true;
   }

@@ -7,7 +7,10 @@ import { isError } from '../protocol/replies.js';
 
 /** The backoff after an attempt that the cluster could not serve, in milliseconds. */
 export const BACKOFF_MS = 250;
-/** A `WAIT` behind a pop can take forever. The pop waits at most so many milliseconds. */
+/**
+ * Putting back a pop waits at most this many milliseconds for the later commands of its client,
+ * because a `WAIT` among them can take forever.
+ */
 const MAX_ORDER_WAIT_MS = 30_000;
 
 type Replies = readonly Uint8Array[];
@@ -34,9 +37,9 @@ interface Pop {
 }
 
 /**
- * Puts back the elements of pops whose replies reach no client. The last pop of a client goes back
- * first, so that a list has its order again. So a failed pop waits for the calls that were in
- * flight behind it, which may fail as well.
+ * Puts back the elements of pops whose replies reach no client. The last pop of a client is undone
+ * first, so that a list regains its order. A failed pop therefore waits for the later calls in
+ * flight, which may fail as well.
  */
 export class Returns {
   /** Set when the backend has stopped. */
@@ -44,7 +47,7 @@ export class Returns {
   readonly #backend: Backend;
   readonly #clock: Clock;
   readonly #pending = new Set<Promise<void>>();
-  /** The pops of each client that have not begun to go back. */
+  /** For each client, the failed pops that are not being put back yet. */
   readonly #open = new Map<Popper, { readonly all: FailedPops[]; readonly done: Promise<void> }>();
 
   constructor(backend: Backend, clock: Clock) {
@@ -52,7 +55,9 @@ export class Returns {
     this.#clock = clock;
   }
 
-  /** Resolves when the elements are back, or lost. */
+  /**
+   * Puts back the elements of `pops`. Resolves when they are back in their keys, or lost for good.
+   */
   add(client: Popper, pops: FailedPops): Promise<void> {
     const open = this.#open.get(client);
     if (open !== undefined) {
@@ -102,7 +107,8 @@ export class Returns {
     const { database } = pop;
     const step = { commands: [words], isTransaction: false, watches: [], database, isReturn: true };
     let reply = await this.#run(step, caller);
-    // The client's own caller comes first, because an older leader knows no other.
+    // If the client has lost its permission, the node puts the element back in its own name. That
+    // comes second, because an older leader accepts only the client's token.
     const { ownCaller } = this.#backend;
     if (ownCaller !== undefined && isDenial(reply)) reply = await this.#run(step, ownCaller);
     if (isError(reply)) client.logLoss(latin1(reply.subarray(1, -2)));
@@ -125,7 +131,7 @@ export class Returns {
   }
 }
 
-/** Whether the step was refused for its token or role. */
+/** Whether the step was refused because of its token or role. */
 function isDenial(reply: Uint8Array): boolean {
   return /^-(NOAUTH|NOPERM) /.test(latin1(reply.subarray(0, 8)));
 }

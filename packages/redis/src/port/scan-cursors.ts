@@ -5,18 +5,21 @@ import { NodeNumbers } from './node-numbers.js';
 /** How many positions a port remembers, and how many bytes they may take. */
 const MAX_POSITIONS = 65_536;
 const MAX_BYTES = 16 * 1024 * 1024;
-/** To remove an element from the front moves a whole list. */
+/**
+ * Old positions are removed in batches of this size, because each removal shifts the whole array.
+ */
 const REMOVED_AT_ONCE = 1_024;
 
 /**
- * Positions by cursor. The oldest ones are forgotten. A node that serves scans has all of them, and
- * two lists take an eighth of the memory of a map of byte arrays. Lookups begin at the end.
+ * Maps the cursors of `SCAN` to positions, and forgets the oldest ones. A busy node fills this
+ * table, and two arrays take an eighth of the memory of a map of byte arrays. Lookups start at the
+ * newest cursor.
  */
 class Positions {
   readonly #cursors: number[] = [];
-  /** One character a byte. */
+  /** The positions, as Latin-1 text. */
   readonly #positions: string[] = [];
-  /** The number of forgotten ones at the front of the lists. */
+  /** The number of forgotten entries at the front of both arrays. */
   #forgotten = 0;
   #bytes = 0;
 

@@ -8,13 +8,13 @@ import type { PortClient } from './client.js';
 import { nodeOf } from './node-numbers.js';
 import { numberWord, peerRequest, tell } from './peer-request-words.js';
 
-/** Backends answer this position with an error. */
+/** Stands in for the position of an unknown cursor. Backends answer it with an error. */
 const NO_POSITION = new Uint8Array(0);
 const CURSOR = /^[0-9]{1,20}$/;
 
 /**
- * Clients know `SCAN` with numbers for cursors, and backends with positions. Returns the command
- * for the backend.
+ * Returns the `SCAN` command for the backend, with the client's numeric cursor replaced by the
+ * position that it stands for.
  */
 export async function withPosition(words: Command, client: PortClient): Promise<Command> {
   const [name, cursor, ...options] = words;
@@ -39,7 +39,7 @@ async function findPosition(text: string, { port }: PortClient): Promise<Uint8Ar
   const { backend, cursors } = port;
   const known = cursors.find(cursor);
   if (known !== undefined) return known;
-  // This node has started after the cursor was returned, or has forgotten it.
+  // The cursor is unknown here, because this node has restarted or forgotten it. Others are asked.
   const request = peerRequest('position', [numberWord(cursor)]);
   const node = nodeOf(cursor);
   const [answer] = cursors.owns(cursor) ? [[]] : await backend.ask(request, node);

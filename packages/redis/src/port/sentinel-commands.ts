@@ -16,7 +16,7 @@ import { type PortCommand, portCommand } from './port-command.js';
 const NO_MASTER = errorMessage('ERR No such master with that name');
 const DEFAULT_NAME = 'dle';
 
-/** All nodes name one master, whatever clients call it: see `Masters`. */
+/** The command `SENTINEL`. All nodes name the same master under any name: see `Masters`. */
 export const SENTINEL_COMMAND: PortCommand = {
   ...portCommand('sentinel', -2, () => SYNTAX_ERROR),
   subcommands: new CommandTable([

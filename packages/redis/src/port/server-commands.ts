@@ -23,7 +23,7 @@ import { type PortCommand, portCommand } from './port-command.js';
 import { info } from './port-info.js';
 import { waitForDisks, waitForReplicas } from './replica-wait.js';
 
-/** Programs compare the whole text before they fall back on one server, so it has no advice. */
+/** This error has no advice, because programs match its whole text to detect a single server. */
 const NO_CLUSTER = errorMessage('ERR This instance has cluster support disabled');
 const CLUSTER_HELP = errorMessage(
   'ERR dle has no cluster mode: each node takes all keys. Connect to one, or use them as sentinels',
@@ -37,13 +37,14 @@ const REWRITING = statusReply('Background append only file rewriting started');
 const NO_EVENTS = 'dle records no latency events. See SLOWLOG GET, and the metrics of the node.\n';
 const MASTER = 'master';
 
-/** What clients ask about the server and its cluster. */
+/** The commands with which clients ask about the server and its cluster. */
 export const SERVER_COMMANDS: readonly PortCommand[] = [
   portCommand('info', -1, info),
   portCommand('wait', 3, waitForReplicas),
   portCommand('waitaof', 4, waitForDisks),
   portCommand('lastsave', 1, () => integerReply(lastSave())),
-  // Each acknowledged write is on disk already, and the log is compacted all the time.
+  // These commands have nothing to do: every acknowledged write is on disk, and compaction is
+  // automatic.
   portCommand('save', 1, () => OK),
   portCommand('bgsave', -1, saveInBackground),
   portCommand('bgrewriteaof', 1, () => REWRITING),
@@ -56,7 +57,7 @@ export const SERVER_COMMANDS: readonly PortCommand[] = [
   portCommand('asking', 1, () => NO_CLUSTER),
   portCommand('readonly', 1, () => NO_CLUSTER),
   portCommand('readwrite', 1, () => NO_CLUSTER),
-  // Tools show these beside the keys. There are no modules, and no latency monitor.
+  // GUI tools call these commands. dle has no modules and no latency monitor.
   {
     ...portCommand('module', -2, () => SYNTAX_ERROR),
     subcommands: new CommandTable([portCommand('list', 2, () => EMPTY_ARRAY)]),
@@ -74,7 +75,7 @@ export const SERVER_COMMANDS: readonly PortCommand[] = [
   },
   {
     ...portCommand('function', -2, () => SYNTAX_ERROR),
-    // There are none. The tests of Redis begin with it.
+    // dle has no Redis functions. The test suite of Redis begins with `FUNCTION FLUSH`.
     subcommands: new CommandTable([
       portCommand('flush', -2, () => OK),
       portCommand('list', -2, () => EMPTY_ARRAY),
@@ -82,7 +83,7 @@ export const SERVER_COMMANDS: readonly PortCommand[] = [
   },
 ];
 
-/** Each bucket has the calls that took at most so many microseconds. */
+/** Answers `LATENCY HISTOGRAM`. Each bucket counts the calls up to its bound in microseconds. */
 function histograms(words: Command, { port, protocol }: PortClient): Uint8Array {
   const asked = new Set(words.slice(2).map(nameIn));
   const items = [...port.totals.byCommand].flatMap(([name, { calls, buckets }]) => {
@@ -108,7 +109,7 @@ function follow(words: Command): Uint8Array {
   return isWord(words[1]!, 'no') && isWord(words[2]!, 'one') ? OK : NO_REPLICA;
 }
 
-/** Without the art, as Redis answers for a version that has none. */
+/** Answers `LOLWUT` with the version only, as Redis does for a version without artwork. */
 function showVersion(words: Command, { protocol, port }: PortClient): Uint8Array {
   const { redisVersion = VERSION } = port.backend;
   const hasVersion = words.length > 2 && isWord(words[1]!, 'version');

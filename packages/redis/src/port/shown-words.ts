@@ -8,7 +8,7 @@ const SECRET_SETTING = /pass|auth|masteruser/i;
 
 /**
  * Returns a command as operators see it: without secrets, and with at most `maxWords` words of
- * `maxBytes` bytes. The texts have one character a byte.
+ * `maxBytes` bytes. The words are Latin-1 text.
  */
 export function shownWords(words: Command, maxWords: number, maxBytes: number): string[] {
   const count = words.length > maxWords ? maxWords - 1 : words.length;

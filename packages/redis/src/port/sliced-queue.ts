@@ -1,9 +1,9 @@
 import { inTurns, type Sliced, type TurnComponents } from '@dle/common/internal';
 
-/** Runs one piece of long work after the other. */
+/** Runs pieces of long, time-sliced work one after another. */
 export class SlicedQueue {
   readonly #time: TurnComponents;
-  /** Settles when all work is done. Undefined if it is. */
+  /** Settles when all queued work is done. Undefined while the queue is empty. */
   #last: Promise<unknown> | undefined;
 
   constructor(time: TurnComponents) {

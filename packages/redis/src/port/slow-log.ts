@@ -4,10 +4,10 @@ import type { Backend, Command } from '../backend.js';
 import { bytesOf, peerRequest } from './peer-request-words.js';
 import { shownWords } from './shown-words.js';
 
-/** So much of a command is kept, as in Redis. */
+/** The slow log keeps at most this much of a command, as in Redis. */
 const MAX_WORDS = 32;
 const MAX_WORD_BYTES = 128;
-/** Whatever `slowlog-max-len` says. A call takes up to 5 KB. */
+/** The hard limit for entries, whatever `slowlog-max-len` says. An entry takes up to 5 KB. */
 const MAX_CALLS = 1_024;
 
 /** The client of a call in the slow log. */
@@ -20,19 +20,21 @@ export interface CallSource {
 }
 
 export interface SlowCall extends CallSource {
-  /** Its end, in microseconds since 1970. So the ids of all nodes rise together. */
+  /** The time at which the call ended, in microseconds since 1970, so ids sort across nodes. */
   readonly id: number;
-  /** For how long it has run, in microseconds. Waiting for others or for the disk does not count. */
+  /**
+   * How long the call has run, in microseconds. Waiting for others or for the disk does not count.
+   */
   readonly micros: number;
-  /** With one character a byte. */
+  /** The words of the command, as Latin-1 text. */
   readonly words: readonly string[];
   readonly node: number;
 }
 
-/** What is asked of the slow logs of all nodes. Without `token`, it concerns the calls of all. */
+/** A query to the slow logs of all nodes. Without `token`, it covers the calls of all tokens. */
 export interface SlowLogRequest {
   readonly token?: string | undefined;
-  /** So many of the newest calls are wanted. */
+  /** The number of newest calls to return. */
   readonly count?: number;
   readonly reset?: boolean;
   readonly thresholdMicros?: number | undefined;

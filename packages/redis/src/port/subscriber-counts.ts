@@ -4,19 +4,19 @@ import { GlobMatch, matchesGlob, STEPS_PER_SLICE } from '../commands/glob.js';
 import { bytesOf, numberIn, numberWord } from './peer-request-words.js';
 import { hasEvents } from './subscriptions.js';
 
-/** A topic is the name of a channel or pattern behind this letter. */
+/** A topic is the name of a channel or pattern, prefixed with the letter of its kind. */
 const LETTERS: Readonly<Record<TopicKind, string>> = {
   channels: 'c',
   patterns: 'p',
   shardChannels: 's',
 };
-/** A match is charged for so many attempts at once. */
+/** Pattern matching reports its work once per this many backtracking attempts. */
 const RETRIES = 16;
 
 /** How many subscribers the channels and patterns of one port have. */
 export class SubscriberCounts {
   readonly #counts = new Map<string, number>();
-  /** By topic. */
+  /** The bytes of each pattern, by its topic. */
   readonly #patterns = new Map<string, Uint8Array>();
   /** The topics that can get key-space events. */
   readonly #ofEvents = new Set<string>();
@@ -29,7 +29,9 @@ export class SubscriberCounts {
     return this.#counts.keys();
   }
 
-  /** Returns the topic. `name` has one character a byte. */
+  /**
+   * Changes the count of a channel or pattern by `by`, and returns its topic. `name` is Latin-1.
+   */
   add(kind: TopicKind, name: string, by: number): string {
     const topic = LETTERS[kind] + name;
     this.#set(topic, (this.#counts.get(topic) ?? 0) + by);

@@ -8,16 +8,19 @@ import { SlicedQueue } from './sliced-queue.js';
 
 export type Kind = TopicKind;
 
-/** Later messages wait while a pattern is matched, which can take the product of these lengths. */
+/**
+ * The maximum lengths of names. They are limited because a pattern match can take the product of
+ * both lengths, and later messages wait meanwhile.
+ */
 export const MAX_BYTES: Readonly<Record<Kind, number>> = {
   channels: 65_536,
   patterns: 8_192,
   shardChannels: 65_536,
 };
-/** How many bytes of messages of other nodes may wait, and what each counts beyond its content. */
+/** The limit for queued messages from other nodes, and the memory overhead of each message. */
 const MAX_BACKLOG_BYTES = memoryScale.ofBuffers(64 * 1024 * 1024);
 const MESSAGE_OVERHEAD = 1024;
-/** A write to a socket takes as long as so many comparisons of bytes. */
+/** The cost of one socket write, measured in byte comparisons. */
 const SEND_STEPS = 4_000;
 
 const MESSAGE = textReply('message');
@@ -41,7 +44,7 @@ interface Topic {
   readonly since: Map<Subscriber, number>;
 }
 
-/** Channels, or patterns of channels, with their subscribers. The names have one character a byte. */
+/** Channels, or patterns of channels, with their subscribers. The names are Latin-1 text. */
 export class Topics {
   readonly #topics = new Map<string, Topic>();
 
@@ -74,9 +77,9 @@ export class Topics {
 interface Delivery {
   readonly channel: Uint8Array;
   readonly message: Uint8Array;
-  /** The number of the last subscription before the message. Later ones do not get it. */
+  /** The number of the last subscription before the message. Later subscriptions do not get it. */
   readonly last: number;
-  /** What an event is about. */
+  /** The change of a key, if the message is a keyspace event. */
   readonly change: KeyChange | undefined;
 }
 
@@ -87,9 +90,11 @@ export class Subscriptions {
   readonly shardChannels: Topics = new Topics();
   /** The subscribers of key-space events, each with the revision after which it gets them. */
   readonly eventsAfter: WeakMap<Subscriber, number> = new WeakMap();
-  /** Resolves when the subscribers so far have that revision. Undefined if they all have it. */
+  /** Resolves when all current subscribers know that revision. Undefined if they already do. */
   starting: Promise<void> | undefined;
-  /** Messages do not wait for events, which come by the thousand. */
+  /**
+   * Messages have their own queue, so that they do not wait behind thousands of keyspace events.
+   */
   readonly #messages: SlicedQueue;
   readonly #events: SlicedQueue;
   readonly #overflow: () => void;
@@ -140,7 +145,7 @@ export class Subscriptions {
       this.#overflow();
       return 0;
     }
-    // The words are views of a buffer of the network, which may be used again.
+    // The words are copied, because they are views of a network buffer that may be reused.
     const count = this.publish(Buffer.from(channel), Buffer.from(message), isSharded);
     if (typeof count === 'number') return count;
     this.#backlogBytes += bytes;
@@ -186,7 +191,7 @@ export class Subscriptions {
     let steps = 0;
     for (const topic of this.patterns.all) {
       const { bytes } = topic;
-      // The worst case. Most matches end at one of the first bytes.
+      // This is the worst case of the match. Most matches fail at one of the first bytes.
       const most = (bytes.length + 1) * (channel.length + 1);
       const isMatch =
         most > STEPS_PER_SLICE

@@ -13,10 +13,10 @@ const NO_WORDS: Command = [];
 /** A command that has no reply yet. The objects are used again. */
 interface Call {
   kind: CommandKind;
-  /** Undefined if it was refused. */
+  /** The statistics of the command. Undefined if the command was refused. */
   stats: CommandStats | undefined;
   words: Command;
-  /** What knows for how long it has run. Undefined if it was answered at once. */
+  /** The object that measures the run time of the command. Undefined if it was answered at once. */
   timed: Pick<Step, 'runMs'> | undefined;
 }
 
@@ -64,7 +64,7 @@ export class Tally {
     call.timed = timed;
   }
 
-  /** Counts the oldest commands, which have got these replies. `hasRest`: the last one goes on. */
+  /** Counts the oldest commands, which got `replies`. With `hasRest`, the last reply continues. */
   answered(replies: readonly Uint8Array[], hasRest: boolean, beganAt: number): void {
     const host = this.#host;
     const { totals } = this.#client.port;
@@ -81,7 +81,7 @@ export class Tally {
       else others++;
       if (hasRest && this.#first === last) this.#sliced = { ...call };
       else this.#ran(call);
-      // The words keep the received bytes in memory.
+      // The words are released, because they keep the received bytes in memory.
       call.words = NO_WORDS;
       call.timed = undefined;
     }

@@ -1,4 +1,4 @@
-/** What has a rate. */
+/** The counters for which `INFO` also shows a rate per second. */
 interface Traffic {
   readonly commands: number;
   readonly receivedBytes: number;
@@ -10,14 +10,14 @@ export interface CommandStats {
   calls: number;
   /** For how long the calls have run, in milliseconds. */
   ms: number;
-  /** They were refused before they ran, and are not among the calls. */
+  /** The number of commands that were refused before they ran. They are not counted in `calls`. */
   rejected: number;
   failed: number;
-  /** The calls by the number of bits that their time in microseconds has. */
+  /** A histogram of the calls, indexed by the bit length of their duration in microseconds. */
   readonly buckets: Float64Array;
 }
 
-/** Scripts can make up codes of errors. Further ones are not counted by code. */
+/** Only this many different error codes are counted, because scripts can invent codes. */
 const MAX_ERROR_CODES = 128;
 const NONE: Traffic = { commands: 0, receivedBytes: 0, sentBytes: 0 };
 
@@ -67,7 +67,8 @@ export class Totals implements Traffic {
   }
 
   reset(): void {
-    // Running commands count in the objects that they have, also `CONFIG RESETSTAT` itself.
+    // The statistics are reset in place, because running commands, including this one, refer to
+    // them.
     const { byCommand } = this;
     for (const stats of byCommand.values()) Object.assign(stats, noCalls());
     Object.assign(this, new Totals(), { byCommand });

@@ -17,7 +17,9 @@ import { bytesOf, numberIn, numberWord, peerRequest } from './peer-request-words
 import type { Subscriber } from './subscriptions.js';
 import type { Cache, TrackingTable } from './tracking-table.js';
 
-/** A client is disconnected if so many keys wait for the node of its redirection. */
+/**
+ * A client is disconnected if this many invalidated keys wait to be sent to its `REDIRECT` node.
+ */
 const MAX_UNSENT_KEYS = 100_000;
 
 const INVALIDATE = textReply('invalidate');
@@ -41,16 +43,20 @@ interface CachingClient extends Subscriber {
 /** The steps of a client, from when they go to the backend until their replies are written. */
 export interface Flight {
   readonly steps: readonly Step[];
-  /** Whether no other call of the client may be in flight beside it. */
+  /** Whether no other call of the client may be in flight at the same time. */
   readonly isAlone: boolean;
-  /** The keys that they name in reads, and at their end also those that scripts have read. */
+  /**
+   * The keys that the steps read: those named in commands, and finally those that scripts report.
+   */
   readonly reads: Set<string>;
-  /** Whether they have a script whose keys stay unknown, and may be cached: with `BCAST`. */
+  /**
+   * Whether the steps include a script in `BCAST` mode, whose keys stay unknown but may be cached.
+   */
   readonly readsAny: boolean;
-  /** The invalidations, which must follow the replies. Undefined for all keys. */
+  /** The invalidations that must follow the replies. Undefined if all keys must be invalidated. */
   held: (readonly string[])[] | undefined;
   heldKeys: number;
-  /** How often each key has changed meanwhile, if the steps report their keys. */
+  /** How often each key has changed during the flight, if the steps report their keys. */
   readonly changes: Map<string, number> | undefined;
 }
 
@@ -60,7 +66,7 @@ export class Tracker implements Cache {
   noLoop = false;
   /** The id of the client that gets the messages, or 0. */
   redirect = 0;
-  /** What `Backend.scopeOfIds` has given for the node of `redirect`. */
+  /** The result of `Backend.scopeOfIds` for the node of `redirect`, when tracking began. */
   redirectScope: object | undefined;
   isBroken = false;
   addedKeys = 0;
@@ -71,11 +77,13 @@ export class Tracker implements Cache {
   isException = false;
   /** Whether the reads of the newest command are tracked. */
   tracksReads = true;
-  /** Undefined when it is off: the table may hold this object for long. */
+  /**
+   * Undefined once tracking is off, to free the client: the table may hold this tracker for long.
+   */
   #client: CachingClient | undefined;
-  /** The same as `tracksReads`, for the earlier commands of a pipeline. */
+  /** The value of `tracksReads` for each earlier step of a pipeline. */
   readonly #choices = new WeakMap<Step, boolean>();
-  /** The oldest one first. */
+  /** The calls in flight, oldest first. */
   readonly #flights: Flight[] = [];
   #unsentKeys = 0;
 
@@ -104,7 +112,9 @@ export class Tracker implements Cache {
     return !this.#flights[0]?.isAlone && !this.#goesAlone(steps);
   }
 
-  /** Only a write with an entry of its own can be told from those of other clients. */
+  /**
+   * With `NOLOOP`, a write runs alone: only in its own entry can it be told from others' writes.
+   */
   #goesAlone(steps: readonly Step[]): boolean {
     return this.noLoop && !steps.every(isReadOnly);
   }
@@ -136,8 +146,8 @@ export class Tracker implements Cache {
   }
 
   /**
-   * Calls `reply` when the steps can be answered. A client that has written must find its own cache
-   * invalidated when it has the reply, also at a node that applies the write later.
+   * Calls `reply` when the steps can be answered. After a write, that is once this node has applied
+   * the write, so that the client gets the invalidation of its own cache together with the reply.
    */
   end(flight: Flight, notes: readonly StepNote[], reply: () => void): void {
     const finish = (): void => {
@@ -160,7 +170,8 @@ export class Tracker implements Cache {
     if (flights.every(({ changes }) => changes === undefined)) {
       client.port.tracking.witnesses.delete(this.#witness);
     }
-    // A change just before a read has taken its key from the table. The client may keep the value.
+    // The keys are tracked again, because a change just before a read has removed its key from the
+    // table, and the client may cache the value.
     if (flight.held?.length !== 0) this.#track(flight.reads);
     client.link.holdMessages();
     for (const keys of flight.held ?? [undefined]) this.#send(keys);
@@ -168,7 +179,8 @@ export class Tracker implements Cache {
 
   invalidate(keys?: readonly string[], database?: number): void {
     const client = this.#client;
-    // The keys of that name in its own databases have not changed. A revoked token gets a flush.
+    // A change in a database that the client may not use does not concern its cache, so the keys
+    // stay tracked. A client with a revoked token gets a flush instead.
     if (client?.mayRead(undefined, database) === false && client.mayRead()) {
       this.#track(keys!);
       return;
@@ -192,7 +204,9 @@ export class Tracker implements Cache {
     }
   };
 
-  /** Tracks the keys that scripts have read. With `NOLOOP`, drops the own changes. */
+  /**
+   * Tracks the keys that scripts have read. With `NOLOOP`, drops the invalidations of own writes.
+   */
   #takeNotes(flight: Flight, notes: readonly StepNote[]): void {
     const { changes, steps, reads } = flight;
     const isComplete = changes !== undefined && changes.size <= thresholds.heldKeys;
@@ -200,7 +214,7 @@ export class Tracker implements Cache {
     for (const { kind, word, step } of notes) {
       const isTracked = this.#choices.get(steps[step]!) ?? this.tracksReads;
       const key = latin1(word);
-      // A second change is that of another client.
+      // A key that has changed more than once was also written by another client.
       if (kind === 'written' && this.noLoop && isComplete && changes.get(key) === 1) own.add(key);
       if (kind === 'tooManyKeys' && isTracked) hold(flight, undefined);
       if (kind !== 'read' || !isTracked) continue;
@@ -222,7 +236,7 @@ export class Tracker implements Cache {
     const client = this.#client;
     if (client === undefined) return;
     let keys = changed?.map(bytesOf).filter((key) => client.mayRead(key));
-    // The role has lost the right to a key that the client has cached.
+    // If the role may no longer read a cached key, the whole cache is invalidated without names.
     if (keys?.length !== changed?.length && this.mode !== 'bcast') keys = undefined;
     if (keys?.length === 0) return;
     const { redirect, redirectScope } = this;
@@ -230,7 +244,7 @@ export class Tracker implements Cache {
     if (redirect === 0) {
       if (client.protocol === 3) pushInvalidation(client, keys);
     } else if (redirectScope && redirectScope !== backend.scopeOfIds?.(nodeOf(redirect))) {
-      // The id may name another client by now.
+      // The other node may have restarted, so the id of the redirection may name another client.
       client.link.close();
     } else if (nodeOf(redirect) !== nodeOf(client.id)) {
       const count = keys?.length ?? 1;
@@ -239,7 +253,7 @@ export class Tracker implements Cache {
       const request = peerRequest('invalidate', [numberWord(redirect), ...(keys ?? [])]);
       void backend.ask(request, nodeOf(redirect)).then(([answer]) => {
         this.#unsentKeys -= count;
-        // The other node may have lost the message, and its client would not know.
+        // Without an answer, the invalidation may be lost, and only a disconnect tells the client.
         if (answer === undefined) client.link.close();
         else if (numberIn(answer[0]) === 0) this.#break(client);
       });
@@ -264,7 +278,7 @@ function hold(flight: Flight, keys: readonly string[] | undefined): void {
 export function redirectTo(target: CachingClient | undefined, keys: Command | undefined): boolean {
   if (target === undefined) return false;
   if (target.protocol === 2 && target.subscriptionCount === 0) return true;
-  // Its role may be another one.
+  // The target may have another role. If it may not read a key, all keys are invalidated.
   pushInvalidation(target, keys?.every((key) => target.mayRead(key)) ? keys : undefined);
   return true;
 }
@@ -274,7 +288,7 @@ function pushInvalidation({ protocol, push }: CachingClient, keys: Command | und
   push(pushReply([...(protocol === 3 ? [INVALIDATE] : CHANNEL), named], protocol));
 }
 
-/** A script reports the keys that it has read itself. */
+/** Returns the keys that a read command names. Scripts report their keys themselves. */
 function keysReadBy(words: Command): Command {
   const command = KEY_COMMANDS.find(words[0]!);
   if (command === undefined || command.isWrite || command.name.startsWith('eval')) return [];

@@ -21,7 +21,7 @@ import { bytesOf, numberWord, peerRequest } from './peer-request-words.js';
 import { BEFORE_KEYS, type PortCommand, portCommand } from './port-command.js';
 import { Tracker } from './tracker.js';
 
-/** Each new prefix of a client is compared with its others. */
+/** The number of prefixes is limited, because each new prefix is compared with all others. */
 const MAX_PREFIXES = 1_000;
 const MAX_PREFIX_BYTES = 1_024;
 const SWITCHES = ['bcast', 'optin', 'optout', 'noloop'] as const;
@@ -49,7 +49,8 @@ function setTracking(words: Command, client: PortClient): Answer {
     const isOn = isWord(words[2]!, 'on');
     const { backend } = client.port;
     if (isOn && backend.isStarting) await backend.catchUp?.();
-    // The changes count from now on, and not only when another node has answered.
+    // Tracking starts at once, so that no change is missed while the target of `REDIRECT` is
+    // checked.
     const early = isOn && client.tracker === undefined ? turnOn(options, client) : undefined;
     if (options.redirect !== undefined && !(await exists(options.redirect, client))) {
       if (early !== undefined) client.stopTracking();
@@ -101,7 +102,7 @@ function turnOn(options: Options, client: PortClient): Uint8Array {
   }
   const refusal = refusalOfMode(options, client.tracker) ?? refusalOfPrefixes(prefixes, client);
   if (refusal !== undefined) return refusal;
-  // The connection has closed meanwhile, and nothing would end the tracking.
+  // If the connection has closed meanwhile, tracking must not start, because nothing would end it.
   if (!client.link.isOpen) return OK;
   client.tracker ??= new Tracker(client);
   const { tracker } = client;

@@ -8,26 +8,26 @@ import {
 import type { Backend, ChangedKey, Following } from '../backend.js';
 import { OrderedMap } from './ordered-map.js';
 
-/** The memory of the table, and what each key of a client takes beside its bytes. */
+/** The memory limit of the table, and the overhead of each pair of a key and a client. */
 const MAX_BYTES = memoryScale.ofHeap(64 * 1024 * 1024);
 const KEY_OVERHEAD = 128;
-/** A message for a prefix names at most so many keys. */
+/** A message for a prefix names at most this many keys. */
 const KEYS_AT_ONCE = 1_000;
-/** So many lookups are one slice. */
+/** The table yields to the event loop after this many lookups. */
 const SLICE_LOOKUPS = 2_000;
 
-/** A client that caches keys. They have one character a byte. */
+/** A client that caches keys. Keys are Latin-1 text. */
 export interface Cache {
-  /** How often the table has added a key for it. */
+  /** How many keys the table has added for this client in total. */
   addedKeys: number;
-  /** Without keys: all of them. `database`: where they have changed, if they have. */
+  /** Invalidates `keys`, or all keys if undefined. `database` is set if they have changed there. */
   invalidate(keys?: readonly string[], database?: number): void;
 }
 
 /**
- * Which clients of this port have to hear of which keys. As in Redis, a key stands for that name in
- * all databases, and is forgotten when it has changed. The table follows the changes of the backend
- * while any client tracks keys.
+ * Records which clients of this port must be told when a key changes. As in Redis, a key stands for
+ * its name in all databases, and is forgotten once it has changed. The table follows the changes of
+ * the backend while any client tracks keys.
  */
 export class TrackingTable {
   /** `tracking-table-max-keys`. With 0, only the memory is limited. */
@@ -35,14 +35,14 @@ export class TrackingTable {
   /** The number of pairs of a key and a client. */
   itemCount = 0;
   readonly caches: Set<Cache> = new Set();
-  /** Those that want each change for a while: see `Tracker`. */
+  /** Listeners that are told of every changed key while a call is in flight: see `Tracker`. */
   readonly witnesses: Set<(key: string) => void> = new Set();
   readonly #backend: Backend;
   readonly #time: TurnComponents;
   #following: Following | undefined;
   #keys = new OrderedMap<string, Set<Cache>>();
   #bytes = 0;
-  /** At most so many pairs belong to clients that have left since the last sweep began. */
+  /** An upper bound for the pairs of clients that have left since the last sweep began. */
   #orphans = 0;
   readonly #prefixes = new Map<string, Set<Cache>>();
   /** How many prefixes have each length. */
@@ -66,7 +66,10 @@ export class TrackingTable {
     this.#following ??= this.#backend.follow!((keys) => inTurns(this.#time, this.#changed(keys)));
   }
 
-  /** Its keys stay until such keys may be half of the table, which pays for a sweep. */
+  /**
+   * Removes a client. Its keys stay until such orphans may be half of the table, which amortizes
+   * the cost of a sweep.
+   */
   remove(cache: Cache, prefixes: Iterable<string>): void {
     for (const prefix of prefixes) {
       const caches = this.#prefixes.get(prefix)!;
@@ -95,11 +98,14 @@ export class TrackingTable {
     cache.addedKeys++;
     this.itemCount++;
     this.#bytes += KEY_OVERHEAD + key.length;
-    // After a lower limit, each new key evicts some more.
+    // Evicting two keys for each new key shrinks the table gradually after its limit was lowered.
     this.evict(2);
   }
 
-  /** Invalidates the oldest keys while the table is too large: for `maxKeys`, at most `most`. */
+  /**
+   * Invalidates the oldest keys while the table is too large. For the limit `maxKeys`, it evicts at
+   * most `most` keys.
+   */
   evict(most: number): void {
     const isOver = (): boolean => this.maxKeys > 0 && this.#keys.size > this.maxKeys;
     for (let left = most; this.#bytes > MAX_BYTES || (left > 0 && isOver()); left--) {
@@ -113,13 +119,13 @@ export class TrackingTable {
     await this.#following?.caughtUp();
   }
 
-  /** For when any key may have changed. */
+  /** Invalidates the caches of all clients, for when any key may have changed. */
   invalidateAll(): void {
     void inTurns(this.#time, this.#changed([undefined]));
   }
 
   *#changed(keys: Iterable<ChangedKey | undefined>): Sliced {
-    /** The database is the first character of the names. */
+    /** The changed keys by prefix. The first character of each map key is the database number. */
     const byPrefix = new Map<string, Set<string>>();
     let lookups = 0;
     for (const change of keys) {

@@ -28,7 +28,7 @@ export class TransactionQueue {
   #size = 0;
   #words = 0;
 
-  /** Whether a command was refused. `EXEC` then runs none, so none is kept. */
+  /** Whether a command was refused. `EXEC` then runs nothing, so the commands are not kept. */
   get isBroken(): boolean {
     return this.#isBroken;
   }

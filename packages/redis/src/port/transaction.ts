@@ -35,9 +35,11 @@ const MAX_WATCHED_BYTES = 16 * 1024 * 1024;
 const TOO_MANY_KEYS = errorMessage(
   `ERR a connection can watch ${MAX_WATCHED_KEYS} keys with 16 MiB in all: watch fewer keys`,
 );
-/** The backend gets at most so many keys to watch at once. */
+/** The backend gets at most this many keys to watch at once. */
 const KEYS_AT_ONCE = 1_000;
-/** The slot of a step stores its messages with its reply. */
+/**
+ * A longer message is not made part of a step, whose slot would have to store it with the reply.
+ */
 const MAX_LOGGED_MESSAGE_BYTES = 4_096;
 
 export const TRANSACTION_COMMANDS: readonly PortCommand[] = [
@@ -71,10 +73,10 @@ function watch(words: Command, client: PortClient): Answer {
 
 function* watchAll(words: Command, client: PortClient): PortWork {
   const hadLostWatch = client.hasLostWatch;
-  // It stays so if anything fails.
+  // The flag is set in advance, so that it stays set if anything fails.
   client.hasLostWatch = true;
   const { watchedKeys, database } = client;
-  // No byte has this code.
+  // The database is encoded as a character above 255, which cannot occur in a Latin-1 key.
   const mark = database === 0 ? '' : String.fromCharCode(256 + database);
   for (let at = 1; at < words.length; at += KEYS_AT_ONCE) {
     const part = words.slice(at, at + KEYS_AT_ONCE);
@@ -86,7 +88,7 @@ function* watchAll(words: Command, client: PortClient): PortWork {
     if (isTooMany || watchedKeys.length + length > MAX_WATCHED_BYTES) return TOO_MANY_KEYS;
     const refusal = client.link.refusalOf(length + names.length * NAME_OVERHEAD);
     if (refusal !== undefined) return refusal;
-    // Copies, because a word keeps all bytes in memory that have arrived with it.
+    // The keys are copied, because a word keeps all bytes in memory that have arrived with it.
     const keys = names.map(
       (name) => new Uint8Array(Buffer.from(name.slice(mark.length), 'latin1')),
     );
@@ -125,9 +127,10 @@ function execute(_words: Command, client: PortClient): Answer {
 }
 
 /**
- * Makes messages a part of the step, so that the transaction can share a commit with the commands
- * around it. Long ones stay out of the log, unless they would then follow those of a later script.
- * So do those that the events of later commands could pass.
+ * Makes the `PUBLISH` commands of a transaction part of its step, so that the transaction can share
+ * a commit with its neighbours. The port sends the messages itself if one is too long for the log,
+ * or could be overtaken by later keyspace events. With a script in the transaction, they always
+ * join the step, to keep their order with the script's messages.
  */
 function withMessagesInOrder(queued: readonly Queued[], { port }: PortClient): readonly Queued[] {
   const isMessage = ({ words, answer }: Queued): boolean =>
@@ -167,7 +170,7 @@ function* executeMixed(
   const reply = yield* waitFor(client.runOne({ commands, isTransaction: true, watches, database }));
   const replies = splitArray(reply);
   if (replies instanceof Uint8Array) return reply;
-  // The commands of the port run after the others.
+  // The port's own commands run after the commands of the backend.
   const all: Uint8Array[] = [];
   let size = reply.length;
   let next = 0;

@@ -3,15 +3,19 @@ import type { Backend } from '../backend.js';
 import type { Wait } from '../commands/command.js';
 
 /**
- * An attempt takes a round of consensus, so a large push is served in waves. If the last waiter of
- * a wave gets something, the next wave follows. Most pushes have few elements, so they begin small.
+ * The sizes of the waves in which waiters are woken. Each attempt takes a round of consensus, so a
+ * large push wakes several waiters at once. If the last waiter of a wave gets an element, the next
+ * wave follows. The waves start small, because most pushes have few elements.
  */
 const WAVES = [1, 1, 1, 1, 16, 128];
 
-/** So many waiters of a line can follow their pushes into the log. The others come in waves. */
+/**
+ * This many waiters of a line can attempt their pop before the push is committed. The others are
+ * woken in waves.
+ */
 const EARLY_WAITERS = 16;
 
-/** `WAIT` has no keys, and so no type. */
+/** A wait whose type may be missing: `WAIT` has no keys, and so no type. */
 type AnyWait = Omit<Wait, 'type'> & Partial<Wait>;
 
 /** A blocking command, from before its first attempt to its reply. */
@@ -21,17 +25,19 @@ export class Waiter {
   isBlocked = false;
   /** Whether a key has changed since the last attempt began. */
   isWoken = false;
-  /** The lines that have woken it since an attempt has found nothing. Their keys may have more. */
+  /**
+   * The lines that have woken this waiter since its last empty attempt. Their keys may hold more.
+   */
   readonly wokenIn: Set<string> = new Set();
   /** The reply with which the wait ends, unless an attempt in flight succeeds. */
   end: Uint8Array | undefined;
-  /** Rises in the order of arrival. */
+  /** The position of the waiter in the order of arrival. */
   number = 0;
-  /** The position in `WAVES` of the wave that it ends. 0 unless it is the last of a wave. */
+  /** If this waiter is the last of a wave, the index of that wave in `WAVES`. Otherwise 0. */
   wave = 0;
-  /** Begins its next attempt within the call. */
+  /** Begins the next attempt synchronously, so that it can follow an uncommitted push. */
   attemptNow: (() => void) | undefined;
-  /** Whether that attempt is in flight. */
+  /** Whether an attempt from `attemptNow` is in flight. */
   isEarly = false;
   #resume: (() => void) | undefined;
 
@@ -39,7 +45,7 @@ export class Waiter {
     this.wait = wait;
   }
 
-  /** Whether it has no attempt in flight, and none is due. */
+  /** Whether the waiter has no attempt in flight, and none is due. */
   get isAsleep(): boolean {
     return this.#resume !== undefined;
   }
@@ -69,7 +75,7 @@ export class Waiter {
 export class Waiters {
   /** The number of waiters that an attempt has left without a result. */
   blockedCount = 0;
-  /** Those of them with a timeout. */
+  /** The number of blocked waiters that have a timeout. */
   timedCount = 0;
   /** Whether a further blocking command ends its connection. */
   isClosed = false;
@@ -96,7 +102,7 @@ export class Waiters {
     return this.#keys.size > 0 && keys.some((key) => this.#keys.has(nameOf(key, database)));
   }
 
-  /** Call it before the first attempt. A change between that and the wait is then not missed. */
+  /** Registers a waiter. Call it before the first attempt, so that no later change is missed. */
   add(waiter: Waiter, database: number): void {
     const { keys, type, group, isReady } = waiter.wait;
     const kind = group === undefined ? type : `${type} ${group.length} ${latin1(group)}`;
@@ -132,15 +138,18 @@ export class Waiters {
     if (waiter.wokenIn.size > 0 && !waiter.wait.wakesAll) this.#wakeWaveAfter(waiter);
   }
 
-  /** To be called when the backend has failed an attempt. Those in front may have failed too. */
+  /**
+   * Wakes a waiter whose attempt has failed, or the first of its line, which may have failed too.
+   */
   retry(waiter: Waiter): void {
     if (waiter.wait.wakesAll || waiter.wokenIn.size === 0) waiter.wake();
     else for (const line of waiter.wokenIn) this.#lines.first(line)?.wake(line);
   }
 
   /**
-   * Lets the first waiter that has nothing yet follow a write that is not committed. An early
-   * attempt at a list or sorted set finds its element, so the next waiter does not pass it.
+   * Lets the first idle waiter attempt its command right behind a write that is not committed yet.
+   * Waiters with an early attempt at a list or sorted set are skipped: they will get their elements
+   * first.
    */
   #wakeEarly(line: string): void {
     for (const waiter of this.#lines.front(line, EARLY_WAITERS)) {
@@ -158,7 +167,7 @@ export class Waiters {
     const next = [...wokenIn]
       .flatMap((line) => this.#lines.front(line, WAVES[wave]!).map((waiter) => ({ line, waiter })))
       .sort((one, other) => one.waiter.number - other.waiter.number);
-    // One that is awake belongs to the same wave as the one that has left.
+    // Only a sleeping waiter ends the new wave. An awake one still belongs to the previous wave.
     const last = next.at(-1)?.waiter;
     if (last?.isAsleep) last.wave = wave;
     for (const { line, waiter } of next) waiter.wake(line);
