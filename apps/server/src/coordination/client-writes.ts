@@ -29,7 +29,9 @@ import { BACKUP_KEY, EVENT_FLAGS_KEY, NOOP_KEY } from '../state/system-keys.js';
 import { lifetimeRecord } from '../time/lifetimes.js';
 import type { Evaluator } from './evaluator.js';
 
-/** The lane of all writes without an order mark. Their connections may keep them in order. */
+/**
+ * The lane of all writes without an order mark, whose clients may rely on the connection's order.
+ */
 const UNMARKED = 'unmarked';
 
 export interface PlainWriteParts {
@@ -93,9 +95,11 @@ export class TransactionsRequest {
       this.#failed++;
       const { turn } = this.caller;
       turn?.failed(error);
-      // The first error is the reason for the later ones.
+      // The first error is kept, because it causes the later ones. An unknown outcome takes
+      // priority.
       if (this.#error === undefined || error.effect === 'unknown') this.#error = error;
-      // Later writes pass one for which the disk is full, so it must not be sent again.
+      // An ordered write that a full disk refused must not be retried, because later writes
+      // overtake it.
       const isFinal = turn !== undefined && error.code === 'DLE_DISK_FULL';
       this.#outcomes[place] = isFinal ? refusedOutcome(error) : retryableOutcome(error);
     }
@@ -159,8 +163,8 @@ function refusedOutcome(refusal: DleError): EncodedOutcome {
 }
 
 /**
- * Plain puts that have to be authorized, that arrived while other writes were waiting, that end a
- * lifetime, or that replace cold records.
+ * Returns the write for plain puts that cannot be proposed directly: they must be authorized,
+ * arrived while other writes were waiting, end a lifetime, or replace cold records.
  */
 export function putsWrite(
   request: PutRequest,
@@ -230,7 +234,7 @@ function draftsOf(
     return Array.from(puts, ({ key, value }, place) => {
       const draft = new EntryDraft();
       const checksum = puts.checksumAt(place);
-      // The first put of a key has ended its lifetime.
+      // A repeated key needs only the put, because its first put has ended the lifetime.
       if (seen.has(latin1(key))) draft.put(key, value, checksum);
       else {
         seen.add(latin1(key));
@@ -246,8 +250,8 @@ function draftsOf(
 }
 
 /**
- * A put or delete replaces a damaged record. The lifetime of the key then stays in the store. It
- * has no effect without the value that it was written with.
+ * Ignores an error about a damaged record, so that a put or delete can replace that record. The
+ * key's lifetime then stays in the store, but has no effect without the value it was written with.
  */
 function ignoreDamage(thrown: unknown): undefined {
   if (!isDleError(thrown, 'DLE_CORRUPT', 'DLE_FORMAT')) throw thrown;

@@ -49,8 +49,8 @@ import { canStillBeMet, findFailedCondition, firstKeyIn } from './conditions.js'
 import { expectKeysOf } from './expected-keys.js';
 
 /**
- * Refusals that answer the call. If an earlier copy of the request may still arrive, they are
- * stored in the slot of the call.
+ * The errors that count as the final outcome of a call. If an earlier copy of the request may still
+ * arrive, they are stored in the slot of the call.
  */
 const REFUSALS = [
   'DLE_INVALID_ARGUMENT',
@@ -59,7 +59,7 @@ const REFUSALS = [
   'DLE_UNAUTHENTICATED',
   'DLE_FORBIDDEN',
 ] as const;
-/** A longer value is not taken for a number. */
+/** A longer value is not parsed as a number. */
 const MAX_NUMBER_LENGTH = 100;
 
 export interface EvaluatorComponents {
@@ -177,7 +177,8 @@ export class Evaluator {
       return condition !== undefined && canStillBeMet(condition) ? condition : undefined;
     } catch (thrown) {
       const refusal = this.#refusalFor(thrown);
-      // `evaluate` may be able to read the record, and would not wait.
+      // The error is thrown here, because `evaluate` might succeed in reading, and then would not
+      // wait.
       if (isDleError(refusal, 'DLE_UNAVAILABLE')) throw refusal;
       return undefined;
     }
@@ -221,7 +222,8 @@ export class Evaluator {
         keys.write(batch, draft);
         return { failed, results };
       }
-      // The entry now gets another index, which is a part of its new keys.
+      // Deleting the expired keys has added an entry. The transaction runs again, because its entry
+      // has a new index, which is part of the keys that it appends.
       keys.forgetChanges();
     }
   }
@@ -285,7 +287,10 @@ export class Evaluator {
     }
   }
 
-  /** Keys from a dump can have the revision already. The new key then comes right behind them. */
+  /**
+   * Returns the key for an `append`. If keys from a loaded dump already use this revision, the new
+   * key sorts right behind them.
+   */
   #appendedKey(start: Uint8Array, evaluation: Evaluation): Uint8Array {
     const serial = this.#components.jobs.appendedSerial(start, evaluation);
     if (serial !== undefined) return concatBytes([start, toBytes(serial)]);
@@ -374,7 +379,7 @@ export class Evaluator {
 }
 
 /**
- * `checkChangedOnce` cannot know the keys that `move` finds.
+ * Refuses a second change of a key. `checkChangedOnce` cannot, if `move` has found the key.
  *
  * @throws DleError `DLE_INVALID_ARGUMENT`
  */
@@ -436,13 +441,16 @@ function mustKeepOutcome(
   const [first] = whenMet;
   // Closing the session also deletes the slot.
   if (first?.type === 'closeSession') return false;
-  // A retried release finds the lock released, so a release needs no disk space. If the call only
-  // gives up waiting, its outcome is stored: the request that waits for the lock may arrive again.
+  // A successful release stores no outcome, and so needs no disk space: its retry finds the lock
+  // released. A release that only cancels a wait is stored, because the waiting request may arrive
+  // again.
   if (first?.type === 'release') return results?.[0] !== true;
   return isNeeded;
 }
 
-/** The results of its calls are deleted with the session. */
+/**
+ * Returns the error for a retry after the session has ended, with which its outcomes were deleted.
+ */
 function outcomeUnknown(cause: DleError): DleError {
   const message = 'the session has ended, so it is unknown whether the call took effect';
   return new DleError('DLE_OUTCOME_UNKNOWN', message, { effect: 'unknown', cause });

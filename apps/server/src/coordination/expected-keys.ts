@@ -5,7 +5,7 @@ import { expectSessionEnd } from '../sessions/session-end.js';
 import { expectSlot } from '../sessions/slots.js';
 import { clientKeysIn, lockKey, ownedKey } from '../state/system-keys.js';
 
-/** The calls behind a `move` usually take the next keys of its queue. */
+/** A `move` prefetches this many keys, because the following calls usually take the next ones. */
 const MOVED_AHEAD = 16;
 
 /** The rehearsal of a transaction: expects the keys that it names, in both of its branches. */
@@ -24,7 +24,7 @@ export function expectKeysOf(transaction: Transaction, keys: RequestKeys): void 
       const range = { gte: operation.from, lt: prefixEnd(operation.from) };
       for (const key of keys.list(clientKeysIn(range), MOVED_AHEAD)) keys.expect(key, true);
     } else if (operation.type === 'get') {
-      // The value of a paged string is in further records.
+      // The value of a paged string is in further records, which must be prefetched too.
       keys.describe(keys.stored(operation.key));
     } else if (operation.type === 'putJob') {
       const { queue, id } = operation;

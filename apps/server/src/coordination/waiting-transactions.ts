@@ -45,13 +45,13 @@ interface Waiter extends WaitingCall {
   readonly bytes: number;
   /** The session and slot of the transaction, if it has one. */
   readonly slot: string | undefined;
-  /** Whether a change has woken it, and it has not been evaluated since. */
+  /** Whether a change has woken the transaction, and it has not been evaluated since. */
   isWoken: boolean;
 }
 
 /**
- * Keeps transactions until their conditions are met, in one line for each condition. They are only
- * in the memory of the leader, and clients retry them at the next one.
+ * Holds transactions until their conditions are met, in one line for each condition. They exist
+ * only in the memory of the leader, and clients retry them at the next leader.
  */
 export class WaitingTransactions {
   readonly #components: WaitingTransactionsComponents;
@@ -108,7 +108,11 @@ export class WaitingTransactions {
     settle.wait?.();
   }
 
-  /** The client waits only for the last request of a slot. @throws DleError `DLE_INVALID_ARGUMENT` */
+  /**
+   * Fails the earlier request of a slot, because the client waits only for the newest request.
+   *
+   * @throws DleError `DLE_INVALID_ARGUMENT`
+   */
   #endEarlier(slot: string, { transaction }: WaitingCall): void {
     const earlier = this.#bySlot.get(slot);
     if (earlier === undefined) return;
@@ -116,7 +120,9 @@ export class WaitingTransactions {
     this.fail(earlier, unavailable('a later request of this session has replaced this one'));
   }
 
-  /** The client sends the transaction again, to the same node. */
+  /**
+   * Answers with a retryable refusal, so that the client sends the transaction again to this node.
+   */
   #askAgain(waiter: Waiter, reason: DleError): void {
     const outcome = retryableOutcome(reason);
     this.#remove(waiter);
@@ -178,7 +184,7 @@ export class WaitingTransactions {
   }
 
   #observe({ gte, lt }: KeyBounds, changed: () => void): { close(): void } {
-    // Copies, because a key keeps all bytes in memory that have arrived with it.
+    // The bounds are copied, because a key keeps all bytes in memory that have arrived with it.
     const range = { gte: new Uint8Array(gte), lt: lt && new Uint8Array(lt) };
     const node = this.#ranges.add(range, changed);
     const applied = this.#components.observed.observe(range, changed);
@@ -216,7 +222,8 @@ class Attempt implements Write {
   }
 
   evaluate(batch: Batch): void {
-    // A full disk has refused the batch, with the write that had met the conditions.
+    // This is a second evaluation, after a full disk has refused the batch. That batch may have
+    // held the write that met the conditions.
     if (this.#write !== undefined && this.#waiting.awaited(this.#waiter, batch) !== undefined) {
       throw unavailable('the conditions are not met yet; try again');
     }
@@ -229,7 +236,8 @@ class Attempt implements Write {
       isCold = thrown === NOT_IN_MEMORY;
       throw thrown;
     } finally {
-      // After a wait for the disk, its conditions may no longer be met.
+      // At a cold record the transaction stays a waiter, because its conditions must be checked
+      // again.
       if (!isCold) {
         this.#write = write;
         this.#waiting.leave(this.#waiter);
@@ -271,7 +279,7 @@ function slotNameOf({ session, slot }: SessionCall): string {
 /** Returns the same text for the same condition. */
 function nameOf(condition: Condition): string {
   const { gte, lt } = rangeOf(condition);
-  // A hash, because a line may exist for longer than its transactions.
+  // The value is hashed, so that a line which outlives its transactions does not retain the value.
   const hash =
     condition.type === 'value' ? createHash('sha256').update(condition.value).digest() : undefined;
   return [condition.type, gte, lt, hash]

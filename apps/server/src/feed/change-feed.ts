@@ -7,16 +7,16 @@ import { type ChangeCursor, Changes } from './changes.js';
 /** The open replica of the node. */
 export interface FeedSource {
   readonly store: Pick<LogStore, 'log' | 'appliedIndex' | 'apply' | 'cold'>;
-  /** Hears from the store which keys come and go. */
+  /** Is told by the store which keys are added and deleted. */
   readonly counts?: Pick<KeyCounts, 'count' | 'applied'> | undefined;
   /** Keeps more of the log for a subscriber that is far behind. */
   readonly retention?: { watched(revision: number): void } | undefined;
 }
 
 /**
- * The changes that this node applies, for all that follow them: counts, watches, waiting calls and
- * Redis clients. An entry is decoded once, as it is applied, and subscribers that keep up share the
- * result. For those that are behind, the log is the backlog. The feed outlasts the replica.
+ * The stream of changes that this node applies, for counts, watches, waiting calls and Redis
+ * clients. An entry is decoded once, as it is applied, and all subscribers that keep up share the
+ * result. A subscriber that is behind reads from the log. The feed outlives a replaced replica.
  */
 export class ChangeFeed {
   readonly #clock: Clock;
@@ -25,7 +25,7 @@ export class ChangeFeed {
   #isAnnouncing = false;
   /** The changes that the listeners are about to hear of. */
   #next: Changes | undefined;
-  /** Those that they have heard of last. */
+  /** The changes that the listeners were last notified of. */
   #latest: Changes | undefined;
 
   constructor(components: { readonly clock: Clock }) {
@@ -55,7 +55,8 @@ export class ChangeFeed {
       try {
         this.#decode(store, index);
       } catch {
-        // The store reports damage by itself, and the subscribers meet it when they read.
+        // The error is ignored: the store reports damage itself, and subscribers meet it when they
+        // read.
         this.#next = undefined;
       }
     }
@@ -87,8 +88,8 @@ export class ChangeFeed {
   }
 
   /**
-   * Loads the entries that `read` would wait for. Returns undefined if there are none. Afterwards,
-   * `read` must follow without another call: an entry that cannot be read stays cold.
+   * Prefetches the entries for which `read` would wait, or returns undefined if there are none. The
+   * caller must then `read` without loading again, because an unreadable entry stays cold forever.
    */
   load(after: number, last: number): Promise<void> | undefined {
     const { log, cold } = this.#source!.store;
@@ -110,7 +111,10 @@ export class ChangeFeed {
     });
   }
 
-  /** Not at once: entries are applied in the middle of a step of consensus. */
+  /**
+   * Notifies the listeners later in this turn, because entries are applied while Raft handles an
+   * event.
+   */
   #announceSoon(): void {
     if (this.#listeners.size === 0) this.#latest = undefined;
     if (this.#listeners.size === 0 || this.#isAnnouncing) return;
@@ -130,7 +134,7 @@ export class ChangeFeed {
 
 type Log = Pick<LogStore['log'], 'bytesFrom'>;
 
-/** Returns the entry with which a read from the entry `from` on has `bytes`. At most `last`. */
+/** Returns the entry at which a read that starts at `from` reaches `bytes`, or else `last`. */
 export function endOfRead(log: Log, from: number, last: number, bytes: number): number {
   return lowest(from, last, (to) => bytesBetween(log, from, to) >= bytes);
 }

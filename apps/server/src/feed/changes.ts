@@ -18,7 +18,7 @@ export const ChangeKind = {
   string: 2,
   /** The value names the key-space events of the entry. */
   events: 3,
-  /** The entry is a piece of a step, and more pieces follow. */
+  /** The entry belongs to an atomic entry group, and is not its last entry. */
   piece: 4,
   /** The entry is a `FLUSHDB` or `FLUSHALL`, or a part of one. */
   flush: 5,
@@ -67,7 +67,7 @@ function addRow(rows: number[], batch: EntryBatch, record: RecordView): void {
   const skipped = kind === ChangeKind.string ? TAG_BYTES : 0;
   const last = rows.length - ROW;
   if (skipped > 0 && rows[last] === index) {
-    // A paged string without a base has a label as its value, just before its head.
+    // The put of the label just before the head is dropped: it is not the value of the string.
     const before = bytes.subarray(rows[last + 3], rows[last + 3]! + rows[last + 4]!);
     if (equalBytes(before, record.key.subarray(skipped))) rows.length = last;
   }
@@ -96,7 +96,7 @@ function changeKindOf(record: RecordView): number | undefined {
   return isLifetime && kindOfLifetime(record.value) === 'string' ? ChangeKind.string : undefined;
 }
 
-/** Shows one change after the other. Keys are as they are stored: see `databaseKey`. */
+/** Iterates over changes. Keys are in their stored form: see `databaseKey`. */
 export class ChangeCursor {
   /** The last revision that the cursor reaches. */
   readonly through: number;
@@ -127,12 +127,12 @@ export class ChangeCursor {
     return this.bytes.subarray(start, start + this.#valueLength);
   }
 
-  /** Whether this is a change of a key, and not a remark about its entry. */
+  /** Whether this is a change of a key, and not a marker such as `events`, `piece` or `flush`. */
   get isOfKey(): boolean {
     return this.kind <= ChangeKind.string;
   }
 
-  /** Whether clients of dle see the key: it is in Redis database 0. */
+  /** Whether native clients see the key, which is so for Redis database 0. */
   get isNative(): boolean {
     return this.keyLength < TAG_BYTES - 1 || !isSystemKey(this.bytes, this.keyStart);
   }

@@ -8,7 +8,7 @@ import { type ChangeCursor, ChangeKind } from './changes.js';
 import { RangeIndex } from './range-index.js';
 import { Subscription, type SubscriptionComponents } from './subscription.js';
 
-/** A scan can pause after it has compared so many changes and observers. */
+/** A scan can yield to the event loop after this many comparisons of changes with observers. */
 const SLICE_WORK = 5_000;
 
 export interface ObservedKeysComponents extends NodeTurns, SubscriptionComponents {
@@ -24,7 +24,7 @@ interface Observer {
 
 /**
  * Tells waiting transactions and blocked Redis clients when this node applies a change of their
- * keys. Without new entries they cost nothing. No leader is needed.
+ * keys. Observers cost nothing while no entries are applied, and need no leader.
  */
 export class ObservedKeys {
   readonly #observers = new Set<Observer>();
@@ -42,14 +42,16 @@ export class ObservedKeys {
     });
   }
 
-  /** Calls `changed` after changes in a range of stored keys, and whenever the node is in doubt. */
+  /**
+   * Calls `changed` after changes in a range of stored keys, and when changes may have been missed.
+   */
   observe(
     { gte, lt }: KeyBounds,
     changed: Observer['changed'],
     pending?: () => void,
   ): { close(): void } {
     const observer = { changed, pending };
-    // Copies, because a key keeps all bytes in memory that have arrived with it.
+    // The bounds are copied, because a key keeps all bytes in memory that have arrived with it.
     const node = this.#ranges.add(
       { gte: new Uint8Array(gte), lt: lt && new Uint8Array(lt) },
       observer,
@@ -63,7 +65,10 @@ export class ObservedKeys {
     return { close };
   }
 
-  /** Returns what tells the observers of these records that they are pending, if there are any. */
+  /**
+   * Returns a function that tells the observers of these puts that they are pending, if there are
+   * any.
+   */
   announcerOf(records: readonly DraftRecord[]): (() => void) | undefined {
     if (this.#observers.size === 0 || records.length > SLICE_WORK) return undefined;
     let found: Set<Observer> | undefined;

@@ -8,21 +8,21 @@ export interface SubscriptionComponents {
   readonly feed: ChangeFeed;
 }
 
-/** It gets nothing further until a promise that it returns has settled. */
+/** A receiver of changes. It gets nothing more until a promise that it has returned has settled. */
 export interface Subscriber {
   take(changes: ChangeCursor): void | Promise<void>;
   /** Any key may have changed up to `revision`: a snapshot has replaced entries, or they are damaged. */
   lost(revision: number): void | Promise<void>;
 }
 
-/** Brings the changes of the feed to a subscriber, in order and as fast as it takes them. */
+/** Delivers the changes of the feed to a subscriber, in order and as fast as it takes them. */
 export class Subscription {
   readonly #components: SubscriptionComponents;
   readonly #subscriber: Subscriber;
   /** The subscriber has got the changes up to this revision. Undefined while it is stopped. */
   #position: number | undefined;
   #isTaking = false;
-  /** The position before the changes that it is taking. */
+  /** The position before the changes that the subscriber is processing now. */
   #taken = 0;
   /** The position after which entries were last loaded from the disk. */
   #loadedAfter: number | undefined;

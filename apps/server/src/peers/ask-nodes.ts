@@ -19,7 +19,7 @@ const GRACE_MS = 250;
 
 export interface AskOptions {
   readonly signal: AbortSignal;
-  /** What the node learns about this one. */
+  /** The information about this node that is sent with the request. */
   readonly caller: NodeInfo;
 }
 
@@ -83,7 +83,9 @@ export async function askNodes(
   throw DleError.from((answers[0] as PromiseRejectedResult).reason);
 }
 
-/** Returns the IP addresses of a host name. Returns none for an address, and if none is known. */
+/**
+ * Returns the IP addresses of a host name. The list is empty for an IP address or a failed lookup.
+ */
 async function hostsOf(
   sockets: Sockets,
   clock: Clock,
@@ -92,7 +94,7 @@ async function hostsOf(
 ): Promise<readonly string[]> {
   // Both addresses of localhost lead to one node.
   if (isIP(host) !== 0 || host === 'localhost' || sockets.addressesOf === undefined) return [];
-  // The attempt to connect reports the reason.
+  // A failed lookup is ignored here, because the attempt to connect reports it.
   const found = sockets.addressesOf(host).catch((): readonly string[] => []);
   // A name server may take much longer to respond than this node can wait.
   const late = sleep(clock, IDENTIFY_TIMEOUT_MS, signal).then((): readonly string[] => []);

@@ -3,19 +3,19 @@ import { type Histogram, noCounts, quantile } from '../metrics/instruments.js';
 /** What can keep a node from answering in time, in milliseconds. */
 export interface Timing {
   readonly electionTimeoutMs?: number | undefined;
-  /** Its longest recent flush of the log, if that was long. */
+  /** The node's longest recent flush of the log, if that was long. */
   readonly flushMs?: number | undefined;
-  /** The longest recent block of its event loop, if that was long. */
+  /** The longest recent block of the node's event loop, if that was long. */
   readonly pauseMs?: number | undefined;
 }
 
-/** The long delays of one kind. */
+/** Remembers the recent long delays of one kind. */
 export class Delays {
   readonly #recent: { readonly at: number; readonly ms: number }[] = [];
   readonly #longMs: number;
   readonly #keptMs: number;
 
-  /** A delay counts from `longMs` on, and for `keptMs`. */
+  /** A delay is remembered if it is at least `longMs`, and is forgotten after `keptMs`. */
   constructor(longMs: number, keptMs: number) {
     this.#longMs = longMs;
     this.#keptMs = keptMs;
@@ -34,7 +34,7 @@ export class Delays {
   }
 }
 
-/** Returns a function that tells about the longest duration since its last call, or 0. */
+/** Returns a function that gives the approximate longest duration since its last call, or 0. */
 export function longestSince(
   histogram: Pick<Histogram, 'addTo' | 'sum'> | undefined,
 ): () => number {

@@ -1,17 +1,19 @@
 import type { Timing } from './delays.js';
 
-/** A delay of this part of the election timeout can spoil an election, which has several steps. */
+/**
+ * A delay of this fraction of the election timeout can spoil an election, which has several steps.
+ */
 export const LONG_PART = 0.25;
 
 /** What this node knows about a member, or about itself. */
 export interface MemberTiming extends Timing {
   readonly id: number;
   readonly usualRoundTripMs?: number | undefined;
-  /** It neither answers nor refuses connections. */
+  /** Whether the member neither answers nor refuses connections. */
   readonly isSilent?: boolean | undefined;
 }
 
-/** The delays, each with its words and its remedy apart from a longer timeout. */
+/** For each kind of delay: its field, its description, and a remedy other than a longer timeout. */
 const DELAYS = [
   ['usualRoundTripMs', 'a round trip to node ID takes', ''],
   ['flushMs', 'an fsync at node ID took about', 'use a faster disk, or '],
@@ -25,7 +27,7 @@ const DELAYS = [
 export function causesIn(members: readonly MemberTiming[], timeoutMs: number): Map<string, string> {
   const causes = new Map<string, string>();
   const setting = `electionTimeoutMs is ${timeoutMs}`;
-  // A delay that is much shorter than another one would only distract.
+  // Delays far below the longest delay are left out, because they would only distract.
   const all = members.flatMap((member) => DELAYS.map(([kind]) => member[kind] ?? 0));
   const longMs = LONG_PART * Math.max(timeoutMs, ...all);
   for (const [kind, words, remedy] of DELAYS) {

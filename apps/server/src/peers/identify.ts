@@ -18,7 +18,7 @@ import { isMemberList, type Member } from '../shared/member.js';
 import type { NamedMaster } from '../shared/named-master.js';
 import type { Timing } from './delays.js';
 
-/** The memory of this process, if it lowers any limit. */
+/** The memory of this process, if it is so small that limits are lowered. Otherwise undefined. */
 const SMALL_MEMORY = memoryScale.ofHeap(1) < 1 ? { ...memoryScale.memory } : undefined;
 
 /** Lane for requests between nodes that may not be in the same cluster yet. */
@@ -42,7 +42,7 @@ export interface NodeInfo extends Member {
   readonly retired?: readonly number[] | undefined;
   /** The nodes with which this node would form a cluster, itself included. See `metOf`. */
   readonly met: readonly string[];
-  /** The empty nodes that it has met, itself included. Only from a node without a cluster. */
+  /** The empty nodes that the node has met, itself included. Only from a node without a cluster. */
   readonly nodes?: readonly Member[] | undefined;
   /** The node waits until it is added to a cluster, and does not form one. */
   readonly joins?: boolean | undefined;
@@ -52,17 +52,17 @@ export interface NodeInfo extends Member {
   readonly replaced?: readonly string[] | undefined;
   /** The port for Redis clients, if the node has one. */
   readonly redisPort?: number | undefined;
-  /** `host:port` for Redis clients, if that is not its own host and `redisPort`. */
+  /** The `host:port` for Redis clients, if it differs from the node's own host and `redisPort`. */
   readonly redisAddress?: string | undefined;
-  /** The node that its Redis port names as the master. */
+  /** The master that the node's Redis port names. */
   readonly master?: NamedMaster | undefined;
   /** `host:port` of its console, metrics and health checks, if the node serves them. */
   readonly http?: string | undefined;
-  /** Its time of day. Only from a member. */
+  /** The node's time of day. Only from a member. */
   readonly time?: number | undefined;
-  /** What its monotonic clock shows. Only from a member. */
+  /** The reading of the node's monotonic clock. Only from a member. */
   readonly monotonic?: number | undefined;
-  /** Free space on its disk. Only from a member. */
+  /** Free space on the node's disk. Only from a member. */
   readonly freeBytes?: number | undefined;
   readonly timing?: Timing | undefined;
   /** Only from a member that runs Raft and is not stopping. */
@@ -104,7 +104,10 @@ export function identifyingClient(
   );
 }
 
-/** Peers often do not answer while a cluster is forming. The caller logs the result. */
+/**
+ * Returns a logger that lowers warnings to debug level, because peers often do not answer while a
+ * cluster is forming. The caller logs the result.
+ */
 function withoutWarnings(logger: Logger): Logger {
   const debug = (fields: object, message: string): void => logger.debug(fields, message);
   const error = (fields: object, message: string): void => logger.error(fields, message);
@@ -172,7 +175,7 @@ export function answerClock(info: ClockInfo): Answer {
       redisAddress,
       http,
       freeBytes,
-      // Only an earlier release leaves the field out.
+      // `false` is sent instead of nothing, because a missing field identifies an earlier release.
       health: health ?? false,
       memory: SMALL_MEMORY,
       ...timing,

@@ -7,14 +7,17 @@ import { Delays, longestSince, type Timing } from './delays.js';
 import { causesIn, LONG_PART, type MemberTiming, unknownCause } from './election-causes.js';
 import type { Peer } from './peer.js';
 
-/** So many leaders, lost within `windowMs` although they were connected, are no accident. */
+/** This many leaders lost within `windowMs`, without a lost connection, indicate a problem. */
 const MANY_LOSSES = 3;
-/** A flush does not count if the event loop was blocked for this part of it. Its time is rounded up. */
+/**
+ * A slow flush is not blamed on the disk if the event loop was blocked for this fraction of it. The
+ * fraction is low because the measured time of a flush is rounded up.
+ */
 const BLOCKED_PART = 0.5;
 
 /**
- * One tick of so many comes after a short time. A process that gets the CPU about once in each
- * interval would otherwise never seem late.
+ * Every sixth tick uses a short delay. Otherwise a process that gets the CPU about once per
+ * interval would never appear late.
  */
 const SHORT_TICK = { every: 6, ms: 12 };
 
@@ -24,9 +27,12 @@ function periodsOf(timeoutMs: number) {
     tickMs: LONG_PART * timeoutMs,
     /** How long lost leaders and delays are remembered. */
     windowMs: Math.max(60_000, 120 * timeoutMs),
-    /** An election takes far less, also after a restart of all nodes or a few split votes. */
+    /**
+     * How long the node may lack a leader before that is reported. An election takes far less time,
+     * even after a restart of all nodes or a few split votes.
+     */
     leaderlessMs: Math.max(4_000, 8 * timeoutMs),
-    /** A leader that has led for this time has ended the time without one. */
+    /** A period without a leader ends when a leader has lasted for this time. */
     settledMs: 4 * timeoutMs,
   } as const;
 }
@@ -44,15 +50,15 @@ export interface Tick {
 export interface LeaderWatchComponents {
   readonly clock: Clock;
   readonly logger: Logger;
-  /** A step blocks the event loop too, but causes no election. */
+  /** The time of long steps is excluded: they block the event loop too, but cause no election. */
   readonly busy: Pick<BusySections, 'blockedMs'>;
   readonly metrics?: Pick<NodeMetrics, 'flushes'> | undefined;
   readonly peers: () => readonly Pick<Peer, 'member' | 'report' | 'isAnswering' | 'isSilent'>[];
 }
 
 /**
- * Notices in the messages of Raft that this node gets no leader or loses one after the other, and
- * says why. A transfer of leadership and a node that stops or crashes do not count.
+ * Detects from the Raft messages that this node finds no leader, or keeps losing leaders, and
+ * reports the likely cause. Transfers of leadership, and nodes that stop or crash, do not count.
  */
 export class LeaderWatch {
   readonly #components: LeaderWatchComponents;
@@ -71,11 +77,11 @@ export class LeaderWatch {
   /** The first and the last election of this node since it had a settled leader. */
   #elections: { since: number; lastAt: number } | undefined;
   readonly #losses: number[] = [];
-  /** When something has last happened that explains a lost leader. */
+  /** The time of the last event that explains a lost leader, such as a closed connection. */
   #explainedAt = Number.NEGATIVE_INFINITY;
   /** When a member has last failed to answer. */
   #absentAt = Number.NEGATIVE_INFINITY;
-  /** The kinds of the causes in the log. */
+  /** The kinds of causes that are currently reported in the log. */
   readonly #reported = new Set<string>();
   #instability: string | undefined;
   #lastLateMs = 0;
@@ -98,7 +104,7 @@ export class LeaderWatch {
     this.#tickLater();
   }
 
-  /** What is wrong and why, in words that follow the name of this node. Usually undefined. */
+  /** The symptom and its causes, as a clause that follows this node's name. Usually undefined. */
   get instability(): string | undefined {
     return this.#instability;
   }
@@ -173,7 +179,10 @@ export class LeaderWatch {
     }, delayMs);
   }
 
-  /** A flush seems to last until the event loop sees its end, before or after a late tick. */
+  /**
+   * Records a flush, unless a blocked event loop explains its duration: a flush appears to last
+   * until the event loop sees its end, which can be before or after a late tick.
+   */
   #noteFlush(now: number, ms: number, lateMs: number): void {
     const isExplained = lateMs + this.#lastLateMs >= BLOCKED_PART * ms;
     this.#flushes.note(now, isExplained ? 0 : ms);
@@ -191,7 +200,8 @@ export class LeaderWatch {
       if (!peer.isSilent) down++;
     }
     const isSettled = now - (this.#ledSince ?? now) >= settledMs;
-    // It is no news that there is no leader while half of the members are down.
+    // Elections are not reported while at least half of the members are down, as that explains
+    // them.
     if (isSettled || 2 * down > peers.length) this.#elections = undefined;
   }
 
@@ -209,7 +219,7 @@ export class LeaderWatch {
       return;
     }
     const causes = causesIn(this.#members(), this.#timeoutMs);
-    // Members that have just come back still have to elect a leader.
+    // An unknown cause is not reported just after members have returned: they need time to elect.
     if (causes.size === 0 && (isLosing || now - this.#absentAt >= leaderlessMs)) {
       causes.set('unknown', unknownCause(this.#timeoutMs));
     }

@@ -20,7 +20,7 @@ export interface MemberFinderOptions {
   /** What this node says about itself. */
   readonly nodeInfo: () => NodeInfo;
   readonly replaced: () => readonly ReplacedCluster[];
-  /** Called with the error when a node says that this one is no longer wanted. */
+  /** Called with the error if a node refuses this node, as after its removal. */
   readonly refused: (reason: DleError) => void;
 }
 
@@ -29,8 +29,9 @@ export interface MemberFinderOptions {
  * the addresses in the option `peers` and in the configuration for their identity, but only while a
  * member is unreachable.
  *
- * If the cluster has replaced another one, it also asks where that one was, for as long as it runs.
- * A node of the old cluster that has been started again then learns that it is no longer wanted.
+ * If the cluster has replaced an older cluster, the finder also keeps asking at the addresses of
+ * the older cluster. A node of the old cluster that has been started again then learns that it is
+ * no longer wanted.
  */
 export class MemberFinder {
   readonly #components: IdentifyComponents;

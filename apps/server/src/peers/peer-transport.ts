@@ -41,7 +41,7 @@ export interface PeerTransportOptions {
   readonly self: Member;
   readonly cluster: string;
   readonly hints: readonly PeerHint[];
-  /** Two election timeouts. */
+  /** The timeout for connecting to a member. It equals two election timeouts. */
   readonly connectTimeoutMs: number;
   /**
    * How long the connections to a removed member stay open, in milliseconds, so that it can learn
@@ -76,7 +76,10 @@ export class PeerTransport implements Transport {
    * know the address of the leader until it has received the configuration, and answers on these.
    */
   readonly #inbound = new Set<Rpc>();
-  /** Their numbers in the order of arrival, and by member the highest one that has had a question. */
+  /**
+   * The arrival number of each inbound connection, and for each member the highest number on which
+   * it has sent a question.
+   */
   readonly #numbers = new WeakMap<Rpc, number>();
   readonly #newestAsker = new Map<number | undefined, number>();
   #accepted = 0;
@@ -158,7 +161,7 @@ export class PeerTransport implements Transport {
   }
 
   send(message: Message, entries?: Uint8Array): void {
-    // After a restart, a follower asks for pre-votes without an election.
+    // The pre-votes that a restarted follower asks for are no election, and are not noted.
     if (message.type !== 'preVoteRequest' || this.#components.core()?.role === 'preCandidate') {
       this.leaderWatch.note(message);
     }
@@ -189,7 +192,7 @@ export class PeerTransport implements Transport {
     };
   }
 
-  /** Answers the thread of a busy leader. @throws DleError */
+  /** Answers the heartbeat thread of a busy leader, which asks for the term. @throws DleError */
   answerThread({ op }: Control): Answer {
     if (op !== TERM) {
       const message = `connections of the lane '${BEAT_LANE}' can only send '${TERM}' requests`;
@@ -200,7 +203,7 @@ export class PeerTransport implements Transport {
     return { control: { term: core.term } };
   }
 
-  /** Returns the newest connection that the thread of member `id` has opened, if there is one. */
+  /** Returns the newest connection from the heartbeat thread of member `id`, if there is one. */
   threadOf(id: number): Rpc | undefined {
     return this.#inboundOf(id, BEAT_LANE);
   }
@@ -212,10 +215,10 @@ export class PeerTransport implements Transport {
   }
 
   /**
-   * Keeps the questions of a member in order, and with them its published messages. The network can
-   * still deliver on a connection that the member has given up.
+   * Refuses a question on an outdated connection, which keeps a member's questions and published
+   * messages in order. The network can still deliver on a connection that the member has given up.
    *
-   * @throws DleError `DLE_UNAVAILABLE` if a later connection has had a question
+   * @throws DleError `DLE_UNAVAILABLE` if a newer connection has already carried a question
    */
   requireNewest(rpc: Rpc): void {
     const number = this.#numbers.get(rpc) ?? 0;
@@ -242,8 +245,9 @@ export class PeerTransport implements Transport {
   }
 
   /**
-   * Returns the newest open connection of a member on a lane. After a partition, one that the
-   * member has given up can arrive last. When that closes, the one before it serves again.
+   * Returns the newest open connection from a member on a lane. After a partition, a connection
+   * that the member has given up can arrive last. When it closes, the previous connection is used
+   * again.
    */
   #inboundOf(id: number, lane: Lane): Rpc | undefined {
     let newest: Rpc | undefined;

@@ -19,10 +19,10 @@ const LANES: readonly Lane[] = ['control', 'log', 'forward'];
 /** Lane that is open only during the transfer of a snapshot. */
 export const SNAPSHOT_LANE = 'snapshot';
 
-/** Lane that the thread for beats opens. Each message on it says that its sender is busy. */
+/** Lane that the heartbeat thread opens. Each message on it says that its sender is busy. */
 export const BEAT_LANE = 'beat';
 
-/** Short enough to reach a restarted member well within an election timeout. */
+/** The backoff for reconnecting. It reaches a restarted member well within an election timeout. */
 const BACKOFF = { minMs: 20, maxMs: 400 };
 
 /**
@@ -163,7 +163,9 @@ export class Peer {
     return this.#snapshotClient;
   }
 
-  /** To be called for each beat of the member. Its silence on the other lanes is explained. */
+  /**
+   * To be called for each busy heartbeat of the member. It keeps the silent lanes from timing out.
+   */
   heardBeat(): void {
     this.#beatAt = this.#clock.now();
     for (const rpc of this.#rpcs()) rpc.markAlive();
@@ -180,7 +182,7 @@ export class Peer {
     return this.#clock.now() - this.#beatAt < this.#beatValidMs;
   }
 
-  /** The last known address of the member comes first. */
+  /** The addresses of the member, with the last known address first. */
   get addresses(): readonly string[] {
     return this.#addresses;
   }
@@ -216,7 +218,7 @@ export class Peer {
     return this.reachable && (this.#probe.isAnswering || this.isBusy);
   }
 
-  /** Whether it neither answers nor refuses connections: it hangs, or the network does. */
+  /** Whether the member neither answers nor refuses connections: it hangs, or the network does. */
   get isSilent(): boolean {
     if (this.reachable) return !this.isAnswering;
     return !this.isBusy && this.#lanes.get('control')?.lastError?.code === 'DLE_TIMEOUT';
@@ -227,7 +229,10 @@ export class Peer {
     return this.#probe.report;
   }
 
-  /** Whether `report` is not from an earlier process than that at the end of the lane `forward`. */
+  /**
+   * Whether `report` was requested after the lane `forward` connected, and so is not from an
+   * earlier process of the member.
+   */
   get isReportCurrent(): boolean {
     const { report } = this.#probe;
     return report !== undefined && report.askedAt >= this.#forwardOpenedAt;

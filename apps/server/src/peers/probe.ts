@@ -11,10 +11,13 @@ import { CLOCK } from './identify.js';
 export const PROBE_EVERY_MS = 400;
 /** A member does not answer if it is later than its usual round trip by this many milliseconds. */
 export const PATIENCE_MS = 600;
-/** Recent round trips that differ by this much show lost packets, which more probes measure sooner. */
+/**
+ * If recent round trips differ by this much, packets are being lost, and probes become more
+ * frequent.
+ */
 const UNEVEN_MS = 150;
 const UNEVEN_EVERY_MS = 100;
-/** The usual round trip is the shortest of so many. */
+/** The usual round trip is the shortest of this many recent round trips. */
 const RECENT_ROUND_TRIPS = 5;
 
 /** The last answer of a member. Fields that its release does not send are undefined. */
@@ -22,29 +25,29 @@ export interface PeerReport extends Timing {
   readonly roundTripMs: number;
   /** The shortest recent round trip. Unlike the last one, it does not grow when a node pauses. */
   readonly usualRoundTripMs: number;
-  /** How far its time of day is ahead of that of this node, in milliseconds. */
+  /** How far the member's time of day is ahead of this node's, in milliseconds. */
   readonly clockOffsetMs: number | undefined;
-  /** What its monotonic clock has shown, before `receivedAt` by that of this node. */
+  /** The member's monotonic clock, read before this node's clock showed `receivedAt`. */
   readonly monotonic: number | undefined;
   readonly askedAt: number;
   readonly receivedAt: number;
-  /** The time by which keys expire, as it has read it. */
+  /** The member's reading of the cluster clock, by which keys expire. */
   readonly reading: ClockReading | undefined;
   readonly health: HealthReport | undefined;
   /** False for a release that never reports its health. */
   readonly knowsHealth: boolean;
   readonly version: string | undefined;
-  /** Free space on its disk. */
+  /** Free space on the member's disk. */
   readonly freeBytes: number | undefined;
-  /** Undefined if it has enough memory for all limits. */
+  /** Undefined if the member has enough memory for the full limits. */
   readonly memoryScale: MemoryScale | undefined;
-  /** `host:port` of its console, metrics and health checks, if it serves them. */
+  /** The `host:port` of the member's console, metrics and health checks, if it serves them. */
   readonly http: string | undefined;
-  /** Its port for Redis clients, if it has one. */
+  /** The member's port for Redis clients, if it has one. */
   readonly redisPort: number | undefined;
-  /** `host:port` for Redis clients, if that is not its own host and `redisPort`. */
+  /** The `host:port` for Redis clients, if it differs from the member's host and `redisPort`. */
   readonly redisAddress: string | undefined;
-  /** The node that its Redis port names as the master. */
+  /** The master that the member's Redis port names. */
   readonly master?: NamedMaster | undefined;
 }
 
@@ -65,7 +68,7 @@ export class Probe {
   readonly #roundTrips: number[] = [];
   #report: PeerReport | undefined;
   #isAnswering = false;
-  /** Changes whenever the pending request or timer stops to matter. */
+  /** Rises whenever the pending request or timer becomes obsolete. */
   #round = 0;
   #cancelTimer: () => void = () => {};
   #isClosed = false;
@@ -111,7 +114,9 @@ export class Probe {
     });
   }
 
-  /** A step has taken `ms`, here or at the member. That says nothing about the network. */
+  /**
+   * Excludes `ms` from the round trip, because a long step here or at the member took that time.
+   */
   excuse(ms: number): void {
     this.#excusedMs += ms;
   }
@@ -149,7 +154,8 @@ export class Probe {
     this.#isAnswering = isAnswering;
     const spreadMs = Math.max(...this.#roundTrips) - Math.min(...this.#roundTrips);
     const everyMs = isAnswering && spreadMs > UNEVEN_MS ? UNEVEN_EVERY_MS : PROBE_EVERY_MS;
-    // The clock readings in an answer that has waited for a step may be old.
+    // An answer that a step has delayed may have stale clock readings, so the next probe goes at
+    // once.
     this.#askLater(isAnswering && this.#excusedMs > 0 ? 0 : everyMs);
     this.#components.probed();
   }
@@ -157,7 +163,7 @@ export class Probe {
   #read(answer: Control, askedAt: number): void {
     const tookMs = this.#components.clock.now() - askedAt;
     const { time, version, http, redisPort, redisAddress } = answer;
-    // The last measurements stay if a step has spoiled this one.
+    // The previous measurements are kept if a long step has distorted this measurement.
     const earlier = this.#excusedMs > 0 ? this.#report : undefined;
     const roundTripMs = earlier?.roundTripMs ?? Math.max(0, tookMs - this.#excusedMs);
     if (this.#roundTrips.push(roundTripMs) > RECENT_ROUND_TRIPS) this.#roundTrips.shift();

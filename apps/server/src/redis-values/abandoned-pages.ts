@@ -2,8 +2,8 @@ import type { Subtree } from '@dle/redis/internal';
 import { DROPPED, droppedKey, ID_BYTES } from '../state/system-keys.js';
 
 /*
- * The record that names the pages which a large trim has cut off a collection. Its key is that for
- * the deleted collection, and the index of the entry. Its value lists the roots of subtrees.
+ * The record that lists the pages which a large trim has cut off a collection. Its key is
+ * `droppedKey` followed by the index of the entry. Its value lists the roots of the subtrees.
  */
 
 const NUMBER_BYTES = 6;
@@ -15,7 +15,7 @@ export function abandonedKey(id: Uint8Array, index: number): Uint8Array {
   return Buffer.concat([droppedKey(id), place]);
 }
 
-/** Tells such a key from that for a deleted collection. */
+/** Whether `key` is from `abandonedKey`, and not the `droppedKey` of a deleted collection. */
 export function isAbandonedKey(key: Uint8Array): boolean {
   return idInAbandoned(key).length === ID_BYTES;
 }

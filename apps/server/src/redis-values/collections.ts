@@ -21,9 +21,11 @@ export interface ExpectingState extends Pick<ReadAhead, 'walking'> {
 export interface CollectionsHost extends Pick<CollectionHost, 'spend' | 'changing'> {
   view(key: Uint8Array): Uint8Array | undefined;
   readonly state: ExpectingState;
-  /** A leader of release 0.2.0 would misread the record of abandoned pages, and patches. */
+  /**
+   * Whether to write only the formats of 0.2.0, which knows neither abandoned pages nor patches.
+   */
   readonly keepsOldFormats: boolean;
-  /** A patch frees nothing, so a full disk gets whole pages. */
+  /** Whether the disk is full. Whole pages are then written, because a patch frees no space. */
   readonly isDiskFull: boolean;
 }
 
@@ -35,7 +37,7 @@ export interface CollectionsHost extends Pick<CollectionHost, 'spend' | 'changin
 export class Collections {
   readonly #host: CollectionsHost;
   readonly #cache: PageCache | undefined;
-  /** By `latin1` the id. */
+  /** The open collections, keyed by their id as Latin-1 text. */
   readonly #open = new Map<string, Collection>();
   #moved: Set<string> | undefined;
   #writes = 0;
@@ -68,7 +70,7 @@ export class Collections {
     return collection;
   }
 
-  /** Lets go of the objects that it has opened. Changed ones live on in their changes. */
+  /** Releases the opened collections. Changed collections stay alive in the request's changes. */
   forget(): void {
     this.#open.clear();
   }
@@ -94,7 +96,7 @@ export class Collections {
       else draft.putFreeing(pageKey(id, number), page);
     });
     const { cached } = collection.host as PagesHost;
-    // A large step must not hold its pages until its end.
+    // The pages of a large step are not cached, because they would stay in memory until it ends.
     if (cached !== undefined && draft.bytes <= MAX_CALL_BYTES) {
       draft.whenPending((index) =>
         collection.keepPages(this.#cache!.advance(cached.name, cached.index, index)),
@@ -131,7 +133,7 @@ class PagesHost implements CollectionHost {
   readonly id: Uint8Array | undefined;
   readonly readAhead: ReadAhead | undefined;
   keptPages: KeptPages | undefined;
-  /** Set if its pages go into the cache: its name there, and the entry that has written its head. */
+  /** Set if the pages are cached: the collection's name in the cache, and the entry of its head. */
   cached: { readonly name: string; readonly index: number } | undefined;
   readonly #view: CollectionsHost['view'];
 
@@ -159,7 +161,10 @@ function idOf({ host }: Collection): Uint8Array | undefined {
   return (host as PagesHost).id;
 }
 
-/** A command that opens very many collections can get a second object for one of them. */
+/**
+ * Whether two objects stand for the same collection. A command that opens very many collections can
+ * get a second object for one of them.
+ */
 export function isSameCollection(one: Collection, other: Collection): boolean {
   if (one === other) return true;
   const [id, otherId] = [idOf(one), idOf(other)];
@@ -167,8 +172,8 @@ export function isSameCollection(one: Collection, other: Collection): boolean {
 }
 
 /**
- * Adds what frees the pages of a collection whose head the entry deletes. Returns about how many
- * bytes that leaves to `PageSweeper`.
+ * Adds the records that free the pages of a collection whose head the entry deletes. Returns about
+ * how many bytes are left for `PageSweeper` to free.
  */
 export function dropPages(batch: Batch, draft: EntryDraft, { id, head }: StoredCollection): number {
   const { lastPage, pageCount, mayHavePatches } = Collection.summaryOf(head);

@@ -24,9 +24,9 @@ import {
 
 /** Interval at which the leader looks for deleted strings that no watch needs, in milliseconds. */
 const STRINGS_MS = 5_000;
-/** Watches get the last revisions of a deleted string for this time or twice that, in milliseconds. */
+/** Watches can read the last revisions of a deleted string for one to two times this many ms. */
 const HISTORY_MS = 300_000;
-/** So many of the next pages of a trim are loaded from the disk at once. */
+/** This many abandoned pages are prefetched at once. */
 const LOADED_PAGES = 256;
 
 type Range = { gte: Uint8Array; lt: Uint8Array };
@@ -42,8 +42,8 @@ export interface PageSweeperComponents {
 
 /**
  * Deletes the pages of deleted collections and strings, and those that trims have cut off, one
- * entry at a time. Runs on the leader. The record that names them is deleted last, so the next
- * leader goes on with it.
+ * entry at a time. Runs on the leader. The record that lists the pages is deleted last, so the next
+ * leader can continue the work.
  */
 export class PageSweeper {
   readonly #components: PageSweeperComponents;
@@ -56,7 +56,7 @@ export class PageSweeper {
     this.#components = components;
   }
 
-  /** After a failure, the next call tries again. */
+  /** Sweeps whatever is due. After a failure, the next call tries again. */
   async review(signal: AbortSignal): Promise<void> {
     const { clock, counts } = this.#components;
     const hasStrings = counts.endedStrings > 0 && clock.now() >= this.#stringsAt;
@@ -75,7 +75,9 @@ export class PageSweeper {
     }
   }
 
-  /** Returns the first revision for which watches get a deleted string. A full disk keeps none. */
+  /**
+   * Returns the first revision whose deleted strings are kept for watches. A full disk keeps none.
+   */
   #firstWatched(): number {
     const { clock, raft, store } = this.#components;
     const [now, next] = [clock.now(), store.appliedIndex + 1];
@@ -138,7 +140,10 @@ export class PageSweeper {
     } while (left.length > 0);
   }
 
-  /** Applying a delete reads the old record, and every read waits for that. */
+  /**
+   * Prefetches the records to delete, because applying a delete reads them and would delay all
+   * reads.
+   */
   #load(keys: readonly Uint8Array[], isWhole: boolean): Promise<void> | undefined {
     const { disk } = this.#components;
     for (const key of keys) disk.cold.expect(key, isWhole);
@@ -156,7 +161,7 @@ export class PageSweeper {
   }
 }
 
-/** Adds an entry that deletes pages, up to a cold one. Returns the subtrees that are left. */
+/** Adds an entry that deletes pages, and stops at a cold page. Returns the remaining subtrees. */
 function deleteSomeSubtrees(batch: Batch, record: Uint8Array): Subtree[] {
   const value = batch.state.view(record);
   if (value === undefined) return [];

@@ -10,12 +10,14 @@ import {
   scriptKey,
 } from '../state/system-keys.js';
 
-/** So many scripts of `EVAL` are stored. Some applications make a new source for each call. */
+/**
+ * This many scripts of `EVAL` are stored. Some applications generate a new source for each call.
+ */
 const MAX_UNLOADED_SCRIPTS = 4_096;
-/** `SCRIPT LOAD` fails at about so many scripts: those of entries that are not applied do not count. */
+/** `SCRIPT LOAD` fails at about this many scripts. Scripts in unapplied entries are not counted. */
 const MAX_SCRIPTS = 3 * MAX_UNLOADED_SCRIPTS;
 const MAX_SCRIPT_BYTES: number = 1024 * 1024;
-/** More than a cluster can have. */
+/** A limit for listing that exceeds the number of scripts that a cluster can have. */
 const LISTED_AT_MOST = 2 * MAX_SCRIPTS;
 /** Holds the number that the next script of `EVAL` gets. */
 const NEXT_KEY = scriptAgeKey('');
@@ -23,21 +25,27 @@ const NEXT_KEY = scriptAgeKey('');
 type State = Pick<LatestState, 'view' | 'keysInOrder' | 'scriptCount'>;
 
 /**
- * The sources of Lua scripts, as one request sees and changes them. They are records.
+ * The stored sources of Lua scripts, as one request sees and changes them.
  *
- * Scripts of `EVAL` are numbered, and each takes a place in a ring from the oldest one. A script
- * that is still used gets a new number before that. Those of `SCRIPT LOAD` have none, and stay.
+ * Scripts of `EVAL` are numbered and kept in a ring, in which each new script replaces the oldest.
+ * A script that is still in use gets a new number before it would be replaced. Scripts of `SCRIPT
+ * LOAD` have no number, and stay.
  */
 export class StoredScripts {
-  /** `EVAL` then stores nothing, so that a new script can delete keys. */
+  /**
+   * On a full disk, `EVAL` does not store its script, so that a new script can still delete keys.
+   */
   isDiskFull = false;
   readonly #state: State;
   readonly #hasRing: boolean;
-  /** By `latin1` the key. A delete has no value. */
+  /** The changed records, by their key as Latin-1 text. A delete has no value. */
   readonly #changes = new Map<string, { key: Uint8Array; value: Uint8Array | undefined }>();
   /** The change of the number of scripts. */
   #added = 0;
-  /** Steps often run the same script, and each read verifies the whole source. */
+  /**
+   * The last script that was read. Steps often repeat a script, and each read verifies its
+   * checksum.
+   */
   #last: { readonly sha: string; readonly source: Uint8Array | undefined } | undefined;
 
   /** `hasRing`: whether all nodes that can lead keep the ring. */

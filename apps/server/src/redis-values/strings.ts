@@ -9,9 +9,11 @@ import { KEPT_BASE, STRING_LABEL, valueOfString } from '../state/string-records.
 import { endedStringKey, isSystemKey, stringId, stringPageKey } from '../state/system-keys.js';
 import type { ExpectingState } from './collections.js';
 
-/** Every member has so much of the log, unless it was told otherwise: see `LogRetention`. */
+/**
+ * Every member keeps at least this much of the log, unless configured otherwise (`LogRetention`).
+ */
 const RECENT_BYTES: number = memoryScale.ofBuffers(32 * 1024 * 1024);
-/** An entry of this size keeps no further base. */
+/** Once an entry has this size, it copies no further base of a string for watches. */
 const MAX_KEEPING_BYTES: number = 12 * 1024 * 1024;
 
 /** What strings need of the keys of a request. */
@@ -51,7 +53,7 @@ export class PagedEntry {
 /** The paged strings that one request has opened or created. */
 export class Strings {
   readonly #host: StringsHost;
-  /** By `latin1` the id. */
+  /** The open strings, keyed by their id as Latin-1 text. */
   readonly #open = new Map<string, PagedString>();
   readonly #places = new Map<PagedString, Place>();
   readonly #written = new Set<PagedString>();
@@ -73,7 +75,9 @@ export class Strings {
     return string;
   }
 
-  /** Returns the same object each time. `value`: that of the record of the key. */
+  /**
+   * Opens a stored string, and returns the same object each time. `value` is the key's own record.
+   */
   open(key: Uint8Array, value: Uint8Array, { id, baseIndex, head }: StoredPages): PagedString {
     const name = latin1(id);
     let string = this.#open.get(name);
@@ -100,7 +104,8 @@ export class Strings {
     const place = this.#places.get(string)!;
     const baseIndex = equalBytes(place.baseKey, key) ? place.baseIndex : 0;
     if (baseIndex === 0 && string.baseBytes > 0) {
-      // The base has to be written anyway.
+      // The base must be rewritten anyway, so a string that has not grown much becomes a plain
+      // value.
       if (string.length <= Math.min(MAX_VALUE_BYTES, 2 * string.baseBytes)) {
         draft.put(key, string.read(0, string.length));
         return undefined;
@@ -133,9 +138,10 @@ export class Strings {
 }
 
 /**
- * Adds what frees the paged string in `record`, the lifetime record of a key that the entry
- * replaces or deletes. Watches may still ask for its last revisions, so its pages stay for a while,
- * and its base is copied unless they find it in the log. `goesOn`: the string has another key now.
+ * Adds the records that free a paged string whose key the entry replaces or deletes. `record` is
+ * the key's lifetime record. Watches may still ask for the string's last revisions, so its pages
+ * stay for a while, and its base is copied unless the log still has it. `goesOn` says that the
+ * string lives on under another key.
  */
 export function endString(
   batch: Batch,

@@ -37,7 +37,9 @@ export interface LocksComponents {
   readonly failed: (error: DleError) => void;
 }
 
-/** A call stays in the line without its client, which may come back on another connection. */
+/**
+ * A call that waits for a lock. It keeps its place after a disconnect, so the client can return.
+ */
 interface Waiter extends LockCall, LongPoll {
   readonly caller: Caller;
   /** Undefined after the call was answered without the lock. The client may retry it. */
@@ -47,7 +49,7 @@ interface Waiter extends LockCall, LongPoll {
 
 /**
  * Grants locks. The store contains the holders. The waiting calls are only in the memory of the
- * leader, and clients retry them at the next one.
+ * leader, and clients retry them at the next leader.
  */
 export class Locks {
   readonly #components: LocksComponents;
@@ -62,7 +64,7 @@ export class Locks {
     isLeadersOnly: true,
     expire: (waiter) => {
       if (waiter.settle === undefined) this.#remove(waiter);
-      // From now on, because a step may have delayed this answer.
+      // The time for a retry counts from now, because a long step may have delayed this answer.
       waiter.until = this.#components.clock.now() + ABANDONED_AFTER_MS;
       answer(waiter);
     },
@@ -148,8 +150,8 @@ export class Locks {
       return;
     }
     if (known !== undefined) this.#cancelEarlierCall(call.key, call.call);
-    // Calls for free locks have as many places of their own. Otherwise waiting calls could keep a
-    // holder from taking the second lock that it needs to finish.
+    // A call for a free lock gets twice the limit. Otherwise waiting calls could keep a holder from
+    // taking the second lock that it needs to finish.
     const isFree = this.#lines.count(name) === 0 && state.read(lockKey(call.key)) === undefined;
     const waiter = { ...call, settle, until, bytes: call.key.length + (call.value?.length ?? 0) };
     this.#components.polls.add(this.#kind, waiter, isFree ? 2 * MAX_POLLS : MAX_POLLS);
@@ -182,7 +184,7 @@ export class Locks {
       }
       this.#kind.fail(waiter, error);
     }
-    // Each call is a write of its own, because thousands may belong to a session that has ended.
+    // The next waiter gets a separate write, because thousands may belong to an ended session.
     batch.evaluateNext(new GrantLock(this, name));
     return undefined;
   }
@@ -274,7 +276,8 @@ class AcquireLock implements Write {
       const message = `the name of a lock must be a key of at most ${MAX_OWNED_KEY_BYTES} bytes`;
       throw new DleError('DLE_INVALID_ARGUMENT', message);
     }
-    // The grant follows at once, and cannot wait for the disk.
+    // The old record is required now, because the grant follows at once and cannot wait for the
+    // disk.
     if (value !== undefined && batch.state.looksAhead) batch.state.requireOldRecords([{ key }]);
     this.#locks.enqueue(batch.state, this.#call, this.#settle);
     batch.evaluateNext(new GrantLock(this.#locks, key));

@@ -19,8 +19,10 @@ import {
 const MAX_SESSIONS = 10_000;
 /** Maximum number of slots of all sessions together. Each slot has a record in the store. */
 const MAX_SLOTS = 100_000;
-/** Maximum step of the session clock in milliseconds, so that a pause or a long step ends no
- * session. Steady long steps still end that of a dead client. */
+/**
+ * The session clock advances by at most this many milliseconds at a time, so that a pause or a long
+ * step ends no session. Under constant long steps, the session of a dead client still ends.
+ */
 const MAX_ADVANCE_MS = 1_000;
 
 const UNKNOWN_END: number = Number.POSITIVE_INFINITY;
@@ -28,7 +30,7 @@ const NO_USAGE = { slots: 0, keys: 0, bytes: 0 };
 
 interface LiveSession {
   readonly id: Uint8Array;
-  /** By the session clock. `UNKNOWN_END` until the record of the session has been read. */
+  /** The end of the session on the session clock. `UNKNOWN_END` until its record has been read. */
   endsAt: number;
   ttlMs: number;
   slots: number;
@@ -76,7 +78,7 @@ export class Sessions {
   async load(signal: AbortSignal): Promise<void> {
     this.#hasLoadFailed = false;
     this.#advancedAt = this.#clock.now();
-    // An earlier call may have failed halfway.
+    // The counts are reset, because an earlier call may have failed halfway.
     for (const session of this.#live.values()) Object.assign(session, NO_USAGE);
     this.#slots = 0;
     // All three iterators show the current state. Later changes are counted when they happen.
@@ -182,7 +184,7 @@ export class Sessions {
     );
   }
 
-  /** If the session is overdue, the thread for beats renews it no more. */
+  /** Whether the time to live of a session is over. The heartbeat thread then stops renewing it. */
   isOverdue(id: Uint8Array): boolean {
     const text = latin1(id);
     const session = this.#live.get(text);

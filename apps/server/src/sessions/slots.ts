@@ -16,7 +16,7 @@ import type { Sessions } from './sessions.js';
 /** Maximum size of a stored outcome, in bytes. A longer one is stored without its results. */
 const MAX_KEPT_BYTES = 1_024;
 const HEADER_BYTES = 12;
-/** An overflow is stored in records of this size. One byte numbers them. */
+/** An overflow (a reply too large for its slot) is stored in records of this size, at most 256. */
 const OVERFLOW_PART_BYTES = 4 * 1024 * 1024;
 
 /** The slot of a call. `kept` is the stored outcome if the call has already been executed. */
@@ -47,8 +47,9 @@ export function slotOf(state: LatestState, call: SessionCall): Slot {
 }
 
 /**
- * Returns the slot of a call whose session lives. Undefined if a later call has used it, or if it
- * has `bytes` of this call already: several connections can follow one group.
+ * Returns the slot of a call whose session is alive, if the slot still lacks the call's replies.
+ * Returns undefined if a later call has used the slot, or if it already holds `bytes` of this call:
+ * the calls of several connections can follow one merged call.
  */
 export function slotLacking(
   state: LatestState,
@@ -82,7 +83,9 @@ export function keepOutcome(
   keepBytes(sessions, draft, slot, call, kept);
 }
 
-/** Does the same for an outcome in any form. It must be the last record of the entry. */
+/**
+ * Like `keepOutcome`, for an outcome that is already encoded. It must be the entry's last record.
+ */
 export function keepBytes(
   sessions: Sessions,
   draft: EntryDraft,
@@ -94,7 +97,7 @@ export function keepBytes(
   draft.putBeside(key, recordOf(call, kept));
 }
 
-/** Stores what is too large for the slot of `call`. The records end with the session, as slots do. */
+/** Stores a reply that is too large for the slot of `call`. Its records end with the session. */
 export function keepOverflow(draft: EntryDraft, call: SessionCall, bytes: Uint8Array): void {
   for (let part = 0; part * OVERFLOW_PART_BYTES < bytes.length; part++) {
     const start = part * OVERFLOW_PART_BYTES;
@@ -103,7 +106,7 @@ export function keepOverflow(draft: EntryDraft, call: SessionCall, bytes: Uint8A
   }
 }
 
-/** Returns what `keepOverflow` has stored for `call`. Further parts may be those of an earlier call. */
+/** Returns what `keepOverflow` has stored for `call`. Leftovers of an earlier call are ignored. */
 export function overflowOf(state: LatestState, call: SessionCall): Uint8Array | undefined {
   const parts: Uint8Array[] = [];
   for (;;) {

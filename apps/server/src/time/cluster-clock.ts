@@ -14,7 +14,10 @@ import { DayClock } from './day-clock.js';
 
 /** Maximum age of the newest stamp while keys have deadlines, in milliseconds. */
 const MAX_STAMP_AGE_MS = 10_000;
-/** A stamp is rounded down, and this much has passed when it is applied, in milliseconds. */
+/**
+ * The least time that counts as passed since a stamp when it is applied, in milliseconds. A stamp
+ * is rounded down.
+ */
 const SINCE_STAMP_MS = 0.001;
 
 /** A time of the cluster, and when this node saw it by its own monotonic clock. */
@@ -25,18 +28,18 @@ export interface Seen {
 
 /**
  * The time by which keys expire. The leader writes it into the log as a stamp. Each member notes
- * when it has seen the newest stamp, and continues from there when it becomes the leader. So no
- * step of a time of day changes it, and no difference between the times of day of the members.
+ * when it saw the newest stamp, and continues from there when it becomes the leader. So neither a
+ * jump of the time of day nor a difference between the members' times of day affects it.
  *
- * It has two hands. The slow one never runs faster than real time, and stands still while the
- * cluster is down. The real one runs at the speed of the leader's clock, and counts downtime by the
- * time of day.
+ * It consists of two clocks. The conservative clock (`slow`) never runs faster than real time, and
+ * stands still while the cluster is down. The real-time clock (`real`) runs at the speed of the
+ * leader's clock, and counts downtime by the time of day.
  *
- * The newest stamp counts, not the highest time: the leader that wrote the newest stamp has set its
- * deadlines by the same clock.
+ * The newest stamp counts, and not the highest time, because the leader that wrote the newest stamp
+ * has set its deadlines by the same clock.
  */
 export class ClusterClock {
-  /** The speed of the slow hand. */
+  /** The speed of the conservative clock, relative to real time. */
   readonly slowness: number;
   /** The time of day that Redis clients read. No key expires by it. */
   readonly day: DayClock;
@@ -45,13 +48,13 @@ export class ClusterClock {
   readonly #drift: number;
   /** The newest applied stamp, with the index of its entry. */
   #stamp: Seen & { readonly index: number };
-  /** Whether a key has used the real hand. Until then, stamps leave it out. */
+  /** Whether a key has used the real-time clock. Until then, stamps leave that clock out. */
   #hasRealHand = false;
-  /** Whether a leader has counted the downtime: this node, or one that the others have heard of. */
+  /** Whether the downtime has been counted, by this node as a leader or by an earlier leader. */
   #isRunning = false;
   /** The last reading of another member. */
   #heard: (Seen & { readonly index: number }) | undefined;
-  /** Slow time of the last stamp that this node wrote as the leader. */
+  /** The conservative time of the last stamp that this node wrote as the leader. */
   #stampedAt = Number.NEGATIVE_INFINITY;
   #stampedReal = 0;
   /** The applied index at which `mayHaveNewStamp` has last returned true. */
@@ -74,7 +77,7 @@ export class ClusterClock {
     return this.#after(this.#stamp.time, this.#clock.now() - this.#stamp.seenAt, this.#day());
   }
 
-  /** Returns what the clock of the leader shows now, from what it has shown earlier. */
+  /** Estimates the leader's current time from an earlier reading. */
   estimate({ time, seenAt }: Seen): Moment {
     const ms = this.#clock.now() - seenAt;
     return this.#after(time, ms, time.day && Math.floor(time.day + ms));
@@ -92,7 +95,7 @@ export class ClusterClock {
 
   /** Returns the latest time that the leader's clock can show now, if it showed `time` after `askedAt`. */
   latest(time: Moment, askedAt: number): Moment {
-    // The leader has rounded its time down.
+    // Two milliseconds are added, because the leader has rounded its time down.
     const ms = (this.#clock.now() - askedAt) * (1 + 2 * this.#drift) + 2;
     return this.#after(time, ms, undefined);
   }
@@ -103,16 +106,16 @@ export class ClusterClock {
   }
 
   /**
-   * Returns when a key expires by the slow hand that is written now. The caller must pass the draft
-   * of the entry to `stampDeadline`.
+   * Returns the deadline, on the conservative clock, of a key that is written now. The caller must
+   * pass the draft of the entry to `stampDeadline`.
    */
   deadline(ttlMs: number): number {
     return Math.ceil(this.now().slow + ttlMs);
   }
 
   /**
-   * Adds a stamp to an entry that contains a deadline, unless the log has one of this millisecond.
-   * So no member that has the deadline is behind the time from which it counts.
+   * Adds a stamp to an entry that contains a deadline, unless the log has a stamp of this
+   * millisecond. So a member that has the deadline also has the time from which it was computed.
    */
   stampDeadline(draft: EntryDraft, isReal: boolean): void {
     if (isReal && !this.#hasRealHand) {
@@ -137,8 +140,8 @@ export class ClusterClock {
   }
 
   /**
-   * Whether a regular review should read the stamp now. A new one is in memory, so an old one that
-   * has become cold can wait for the next review, while the disk reads it.
+   * Whether a periodic review should read the stamp now. A new stamp is in memory. A cold stamp
+   * must be old, so it is prefetched and left for the next review.
    */
   mayHaveNewStamp(): boolean {
     const { appliedIndex, cold } = this.#store;
@@ -164,7 +167,9 @@ export class ClusterClock {
     this.#stamp = this.#heard?.index === index ? this.#heard : read;
   }
 
-  /** What this node tells the other members. Undefined while it may have missed downtime. */
+  /**
+   * The reading that this node sends to the others. Undefined while it may have missed downtime.
+   */
   get reading(): ClockReading | undefined {
     if (!this.#isRunning) return undefined;
     const { slow, real } = this.#after(
@@ -176,8 +181,8 @@ export class ClusterClock {
   }
 
   /**
-   * Sets the clock of a follower by that of the leader, or at first by that of any member. A stamp
-   * does not say how old it is when a node starts or catches up.
+   * Sets a follower's clock from a reading of the leader, or at first of any member. A node that
+   * starts or catches up needs this, because a stamp does not say how old it is.
    */
   hear({ stamp: index, slow, real }: ClockReading, isOfLeader: boolean): void {
     if (this.#isRunning && !isOfLeader) return;

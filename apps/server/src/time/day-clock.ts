@@ -5,22 +5,24 @@ import { decodeNumber, encodeNumber, TIME_LIMIT_KEY } from '../state/system-keys
 
 /** The limit in the log is this far ahead when it is written, in microseconds. */
 const RESERVED_US = 100_000;
-/** The speed while the clock is ahead of the time of day. That lets the time of day catch up. */
+/**
+ * The speed of this clock while it is ahead of the time of day, so that the time of day catches up.
+ */
 const SPEED = 0.95;
-/** A clock that is further ahead follows a wrong date, and is set back: a week, in microseconds. */
+/** A clock that is more than a week ahead has followed a wrong date, and is set back. */
 const MAX_AHEAD_US = 7 * 86_400e6;
 
 /**
  * The clock behind `TIME` of Redis, at the leader. It shows the time of day in microseconds, and
- * never the same time twice. The log has a limit for all times that were read, and the next leader
- * goes on from there, even if its own time of day is behind.
+ * never the same time twice. The log stores an upper limit for all times that were read, and the
+ * next leader continues from there, even if its own time of day is behind.
  */
 export class DayClock {
   readonly #clock: Clock;
   /** The last time, and when it was read by the monotonic clock. */
   #time = 0;
   #readAt: number;
-  /** Whether `reserve` has to look at the limit. */
+  /** Whether the time has been read since the last `reserve`, which must then check the limit. */
   #isRead = false;
 
   constructor(clock: Clock) {

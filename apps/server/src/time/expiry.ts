@@ -19,9 +19,12 @@ import {
 import type { ClusterClock } from './cluster-clock.js';
 import { type Lifetimes, lifetimeRecord } from './lifetimes.js';
 
-/** Each value is read to see that it is the one that expires. One entry reads about so many bytes. */
+/**
+ * One entry that deletes expired keys reads about this many bytes. Each key's record is read, to
+ * check that it holds the value that expires.
+ */
 const MAX_READ_BYTES: number = 16 * 1024 * 1024;
-/** One entry waits for about so many cold records, because reads of expired keys wait for it. */
+/** One entry waits for about this many cold records, because reads of expired keys wait for it. */
 const MAX_COLD_RECORDS = 32;
 
 export interface ExpiryComponents {
@@ -87,12 +90,13 @@ export class Expiry {
   }
 
   /**
-   * Resolves with a time that is not before the call. It waits for the deletes of one entry at
-   * most: if more keys have expired, a stamp keeps any later leader from going back behind that
-   * time.
+   * Resolves with a time, no earlier than this call, up to which keys have expired for good. It
+   * waits for one entry of deletes at most. If more keys have expired, a stamp keeps any later
+   * leader from going back before that time.
    */
   async settle(signal: AbortSignal): Promise<SettledTime> {
-    // This round has read the clock before the call. Its error goes to its own callers.
+    // A running round read the clock before this call, so it is only awaited, and its error
+    // ignored.
     if (this.#round !== undefined) await this.#round.catch(() => {});
     const time = this.#components.clock.now();
     return this.isIdle(time) ? { time, hasBacklog: false } : this.#joinRound(signal);
@@ -113,7 +117,7 @@ export class Expiry {
     }
     signal.throwIfAborted();
     const hasBacklog = CLOCK_NAMES.some(isBehind);
-    // A full disk takes only deletes, and those must go on.
+    // A full disk refuses the stamp, but the deletes must continue.
     if (hasBacklog) await this.#stamp().catch(ignoreFullDisk);
     return { time, hasBacklog };
   }
@@ -146,7 +150,9 @@ export class Expiry {
     }
   }
 
-  /** Loads the cold records of the first deadlines, and removes the other deadlines. */
+  /**
+   * Prefetches the cold records of the first deadlines, and cuts the other deadlines off the list.
+   */
   #load(deadlines: Uint8Array[]): Promise<void> | undefined {
     const { disk } = this.#components;
     const { cold } = disk;
@@ -165,7 +171,9 @@ export class Expiry {
     return evaluated(this.#components.push, evaluate);
   }
 
-  /** Returns how many of the deadlines it has dealt with. */
+  /**
+   * Adds the deletes for the first of the deadlines, and returns how many deadlines it has handled.
+   */
   #expire(batch: Batch, deadlines: readonly Uint8Array[]): number {
     const { state } = batch;
     const draft = new EntryDraft();
@@ -214,7 +222,7 @@ export function deleteExpired(
     lifetimes.replace(draft, key, record, undefined);
     const collection = collectionIn(record.value);
     if (collection !== undefined) dropPages(batch, draft, collection);
-    // A later plain put has replaced the value and does not expire.
+    // If a later plain put has replaced the value, the key does not expire.
     const isSame = batch.state.read(key)?.index === keyIndexOf(record);
     if (!isSame) continue;
     draft.delete(key);

@@ -2,10 +2,12 @@
 export class KeyStats {
   hits = 0;
   misses = 0;
-  /** Only the leader deletes expired keys. */
+  /** The number of expired keys that this node has deleted. Only a leader deletes them. */
   expiredKeys = 0;
 
-  /** Call it once for steps that have run, and not for attempts that are repeated. */
+  /**
+   * Adds the hits and misses of steps. Call it once for each final run, and not for repeated runs.
+   */
   addLookups(steps: Pick<KeyStats, 'hits' | 'misses'> | undefined): void {
     if (steps === undefined) return;
     this.hits += steps.hits;

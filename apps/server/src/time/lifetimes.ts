@@ -35,7 +35,7 @@ export interface LifetimesComponents {
     keyRemoved(session: Uint8Array, key: Uint8Array): void;
   };
   readonly keyStats: KeyStats;
-  /** Whether all members know the real hand of the clock. */
+  /** Whether all members support the real-time clock. */
   readonly hasRealHand: () => boolean;
   /** Called for each deadline that was written. */
   readonly deadlineSet: (deadline: Deadline) => void;
@@ -72,14 +72,16 @@ export class Lifetimes {
 
   /** Returns the time to live of a key that has not expired, in whole milliseconds: at least 1. */
   remainingMs({ clock, due, expiresAt }: Deadline, now: Moment): number {
-    // Such a deadline was shortened, so that the slow hand reaches it on time.
+    // A Redis deadline on the conservative clock was shortened, so that this clock reaches it on
+    // time.
     const speed = clock === 'slow' && expiresAt !== undefined ? this.#components.clock.slowness : 1;
     return Math.max(1, Math.floor((due - now[clock]) / speed));
   }
 
   /**
-   * Adds the lifetime `after` to the entry that puts or deletes `key`, and removes the stored one.
-   * `collection`, `string`: what the entry makes of the key, if it is one of these.
+   * Adds the lifetime `after` to the entry that puts or deletes `key`, and removes the stored
+   * lifetime. `collection` or `string` is set if the entry makes the key a collection or a paged
+   * string.
    *
    * @throws DleError `DLE_LIMIT`, `DLE_UNAVAILABLE`
    */
@@ -112,7 +114,9 @@ export class Lifetimes {
     });
   }
 
-  /** Adds an entry with the time. Keys that have expired by now stay so at later leaders. */
+  /**
+   * Adds an entry with a time stamp, so that keys expired by now stay expired under later leaders.
+   */
   stamp(batch: Batch): void {
     const draft = new EntryDraft();
     this.#components.clock.stamp(draft);
@@ -144,7 +148,7 @@ export class Lifetimes {
   }
 }
 
-/** Returns the record with the lifetime of `key`. It may be that of an earlier value. */
+/** Returns the lifetime record of `key`. The record may belong to an earlier value of the key. */
 export function lifetimeRecord(
   state: Pick<LatestState, 'read'>,
   key: Uint8Array,
@@ -152,7 +156,10 @@ export function lifetimeRecord(
   return key.length > MAX_OWNED_KEY_BYTES ? undefined : state.read(lifetimeLookupKey(key));
 }
 
-/** A stored lifetime applies only to the value that was written by the same entry, or to its base. */
+/**
+ * Returns the lifetime of a value. A stored lifetime applies only to the value that the same entry
+ * has written, or to the base of its paged string.
+ */
 export function lifetimeOf(
   found: Pick<StoredValue, 'index'>,
   record: StoredValue | undefined,

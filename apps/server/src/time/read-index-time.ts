@@ -3,14 +3,13 @@ import type { Moment } from '../state/system-keys.js';
 
 /** What the leader knows of expiry at one moment. */
 export interface LeaderMoment extends Moment {
-  /** The state at this index has no key that has expired by then. Undefined if it knows none. */
+  /** A log index at which the state has no key that has expired by this moment, if one is known. */
   readonly cleanAt: number | undefined;
 }
 
 /**
- * Lets the time of the leader travel with each read index. That time is later than the beginning
- * of the reads that the index confirms, so a follower needs no further question for a key with a
- * later deadline.
+ * Sends the leader's time with each read index. That time is later than the start of the reads that
+ * the index confirms, so a follower need not ask again about a key with a later deadline.
  */
 export class ReadIndexTime {
   readonly #timeOfLeader: () => LeaderMoment | undefined;
@@ -21,7 +20,9 @@ export class ReadIndexTime {
     this.#timeOfLeader = timeOfLeader;
   }
 
-  /** Returns the message to send. */
+  /**
+   * Returns `message`, with the leader's time added if it is the response to a read index request.
+   */
   addTo(message: Message): Message {
     const time = message.type === 'readIndexResponse' ? this.#timeOfLeader() : undefined;
     return time === undefined ? message : Object.assign({ time }, message);
@@ -38,7 +39,9 @@ export class ReadIndexTime {
     if (!isOlder) this.#newest = { term, time: time! };
   }
 
-  /** Undefined if the leader of `term` has sent no time, as one of an earlier release. */
+  /**
+   * Returns the newest time from the leader of `term`. A leader of an earlier release sends none.
+   */
   in(term: number): LeaderMoment | undefined {
     return this.#newest?.term === term ? this.#newest.time : undefined;
   }

@@ -50,7 +50,7 @@ export interface AdmissionOptions {
 const TCP_KEEPALIVE_MS = 60_000;
 /** A refused client has this long to read the reason, in milliseconds. */
 const LINGER_MS = 1_000;
-/** Limit for connections without a slot. It allows for many clients that reconnect at once. */
+/** Limit for connections without a slot. It leaves room for many clients that reconnect at once. */
 const MAX_WITHOUT_SLOT = 16_384;
 /** Limit for the connections of a port for probes. */
 const MAX_PROBES = 256;
@@ -79,9 +79,10 @@ interface Entry {
  * The one way into a process: all its ports listen through it. It applies TLS, TCP keep-alive and
  * the deadline to authenticate, and shares file descriptors, memory and time among all clients.
  *
- * Each client needs one of `maxConnections` slots, and keeps it. All other connections are closed
- * when newer ones need their descriptors: TLS handshakes, probes, and those that found no free
- * slot. A small reserve of descriptors is theirs, so members and probes get through a full node.
+ * Each client needs one of `maxConnections` slots, and keeps its slot until it disconnects. All
+ * other connections are closed when newer ones need their descriptors: TLS handshakes, probes, and
+ * those that found no free slot. These share a small reserve of descriptors, so that members and
+ * probes can still reach a full node.
  */
 export class Admission {
   /** The time that all work for clients may take of each turn of the event loop. */
@@ -132,7 +133,7 @@ export class Admission {
         this.#admit(handshakes.get(carrier) ?? this.#enter(port, socket), socket);
         this.#makeRoom(port);
       },
-      // Existing connections are not affected.
+      // A failure to accept is only logged. Existing connections are not affected.
       failed: (error) => {
         const message = `a connection could not be accepted: ${error.message}`;
         this.faults.report('accept', message, DleError.from(error));
@@ -245,7 +246,10 @@ export class Admission {
     this.#usedSlots++;
   }
 
-  /** A socket that is closed with unread data is reset, and the client may lose the reason. */
+  /**
+   * Sends the reason for a refusal, and closes the socket later. Closing a socket with unread data
+   * would reset it, and the client could lose the reason.
+   */
   #refuseWithReply(entry: Entry, socket: Socket, error: DleError, reason: Uint8Array): void {
     const { name } = entry.port;
     const remote = remoteOf(socket);
@@ -259,8 +263,8 @@ export class Admission {
   }
 
   /**
-   * Closes the oldest connection without a slot if there are too many. It takes it from the port
-   * that has the most, so a flood at one port does not close those of the others.
+   * Closes the oldest connection without a slot if there are too many. The port with the most such
+   * connections loses one, so a flood at one port does not affect the other ports.
    */
   #makeRoom(port: Port): void {
     let fullest = port;
@@ -274,7 +278,7 @@ export class Admission {
     else if (all <= Math.max(this.#reserve, freeSlots)) return;
     const [oldest] = fullest.withoutSlot;
     count(oldest!, 'limit');
-    // The `close` event is emitted in a later turn.
+    // The connection stops counting now, because its `close` event comes only in a later turn.
     this.#leave(oldest!);
     oldest!.socket.destroy();
   }

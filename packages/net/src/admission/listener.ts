@@ -30,18 +30,20 @@ export type Listener = {
 /** A new connection. */
 export interface Admitted {
   readonly socket: Socket;
-  /** Whether it has one of the slots that `maxConnections` limits. */
+  /** Whether the connection has one of the slots that `maxConnections` limits. */
   readonly hasSlot: boolean;
   /**
    * @throws DleError if a client may not connect without TLS, or with this certificate;
    *   `DLE_OVERLOADED` if no slot is free
    */
   admitClient(): void;
-  /** Gives it a slot, even if none is free. The listener has checked its certificate. */
+  /**
+   * Gives the connection a slot, even if none is free. The listener has checked its certificate.
+   */
   admitMember(): void;
 }
 
-/** Whether a connection has authenticated. Undefined: ask again after the same time. */
+/** Whether a connection has authenticated. Undefined means: check again after the same time. */
 export type Verdict = boolean | undefined;
 
 /** A connection that a listener serves. */

@@ -149,7 +149,7 @@ export class Connection {
     if (this.#closedReason === undefined) this.#outbox.put(FrameKind.ping, 0);
   }
 
-  /** Counts for the keep-alive as if data had been received. */
+  /** Resets the keep-alive, as if data had been received. */
   markAlive(): void {
     this.#keepalive.received();
   }
@@ -228,7 +228,7 @@ export class Connection {
       this.#socket.pause();
       return;
     }
-    // Not immediately: a handler may call this while it is in the middle of something.
+    // Reading resumes later, because a handler may call this method while it is still running.
     if (this.#turns === undefined) this.#clock.defer(() => this.#resume());
     else this.yield();
   }
@@ -340,15 +340,18 @@ export class Connection {
     this.fail(lost(`${this.remote} closed the connection: ${why}`, refusal), refusal);
   }
 
-  /** Any queued frame is as good as a pong, and a flood of pings must not fill the outbox. */
+  /**
+   * Sends a pong only if nothing is queued: any frame serves as a pong, and a flood of pings must
+   * not fill the outbox.
+   */
   #pong(): void {
     if (this.#outbox.bufferedBytes === 0) this.send(FrameKind.pong, 0);
   }
 
   #progress(): void {
     this.memory.hasMoved = true;
-    // Only counts while this side does not read. The operating system accepts some data even if the
-    // peer is dead.
+    // Sent bytes count as a sign of life only while this side does not read, because the operating
+    // system accepts some data even if the peer is dead.
     if (!this.#reading) this.#keepalive.received();
     if (this.#closedReason === undefined) this.#user.progress?.();
   }

@@ -27,8 +27,8 @@ export class DeferredAnswer {
   #bytes = 0;
 
   /**
-   * Says that the request waits for others, which may arrive much later on the same connection. It
-   * no longer keeps the connection from reading them. The handler must limit such requests.
+   * Marks the request as a long poll, which may wait for later requests on the same connection. It
+   * then no longer counts toward backpressure, so the handler must limit such requests itself.
    */
   wait(): void {
     if (this.#isWaiting || this.#isSettled) return;
@@ -51,14 +51,17 @@ export class DeferredAnswer {
     if (this.#isSettled) outcome(this.#error, this.#answer);
   }
 
-  /** `bytes`: the size of the request. One function can serve all requests. */
+  /**
+   * Calls `changed` with the request's size `bytes` when it begins to wait, and with `-bytes` when
+   * it ends. The size is passed along so that one function can serve all requests.
+   */
   onWaiting(changed: WaitingChanged, bytes: number): void {
     this.#waitingChanged = changed;
     this.#bytes = bytes;
     if (this.#isWaiting && !this.#isSettled) changed(bytes);
   }
 
-  /** Calls `observer` as well when the request ends. One function can serve all requests. */
+  /** Calls `observer` when the request ends. It gets `beganAt`, so one function can serve all. */
   onEnded(observer: Observer, beganAt: number): void {
     this.#observer = observer;
     this.#beganAt = beganAt;

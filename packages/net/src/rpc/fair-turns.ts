@@ -26,7 +26,9 @@ export class FairTurns {
   #count = 0;
   /** When the share of the postponed work that is running ends. Undefined if none is running. */
   #shareEndsAt: number | undefined;
-  /** Whether that work has asked for time. It always gets some, so that it makes progress. */
+  /**
+   * Whether the running work has called `hasTime`. The first call returns true, to ensure progress.
+   */
   #hasAsked = false;
   readonly #endTurn = (): void => this.#next();
 

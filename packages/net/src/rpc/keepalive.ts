@@ -56,7 +56,9 @@ export class Keepalive {
     this.#hasSent = true;
   }
 
-  /** While this side does not read because its handlers are busy, silence has no meaning. */
+  /**
+   * Suspends the detection while this side is too busy to read, because silence then means nothing.
+   */
   setPaused(isBusy: boolean): void {
     this.#isPaused = isBusy;
   }

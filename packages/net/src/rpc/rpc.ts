@@ -118,7 +118,7 @@ export class Rpc {
   readonly gone: Promise<DleError> = this.#gone.promise;
   /** The size of all requests in progress. */
   #handlingBytes = 0;
-  /** The part of it that waits for other requests. */
+  /** The part of `#handlingBytes` that belongs to long polls. */
   #waitingBytes = 0;
   readonly #waitingChanged = (bytes: number): void => {
     this.#waitingBytes += bytes;
@@ -170,7 +170,7 @@ export class Rpc {
     return this.#silence?.ms ?? 0;
   }
 
-  /** As `silentMs`, without the time that a slow network needs for the bytes sent since then. */
+  /** Like `silentMs`, minus the time that a slow network needs for the bytes sent meanwhile. */
   get unexplainedSilentMs(): number {
     return this.#silence?.unexplainedMs ?? 0;
   }
@@ -353,8 +353,8 @@ export class Rpc {
       this.#respond(id, answer.control, answer.raw);
       if (isLarge(answer.raw)) this.#connection.yield();
     } catch (error) {
-      // The answer is too large, or the queue is full. The handler has run nevertheless,
-      // and similar requests would cost as much.
+      // The answer is too large, or the queue is full. The connection still yields, because the
+      // handler has done its work, and the next requests may cost as much.
       this.#connection.yield();
       const { code, message, retryable } = DleError.from(error);
       answer.undo?.();

@@ -56,7 +56,7 @@ export class Silence {
     return isSilent ? this.#silentChecks * CHECK_MS : 0;
   }
 
-  /** As `ms`, without the time that a slow network needs for the bytes sent since then. */
+  /** Like `ms`, minus the time that a slow network needs for the bytes sent meanwhile. */
   get unexplainedMs(): number {
     const bytes = this.#components.connection.takenBytes - this.#takenBytes;
     return Math.max(0, this.ms - bytes / MIN_BYTES_PER_MS);

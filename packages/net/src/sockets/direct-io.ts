@@ -5,12 +5,13 @@ import type { Borrower, DirectIo } from './shortcuts.js';
 
 /*
  * The streams of Node cost a third of a small request: 64 KiB of new memory for each read, and an
- * object and a callback for each write. The functions here pass them by while a socket flows, and
- * leave everything else to the stream: backpressure, errors and the end.
+ * object and a callback for each write. The functions here bypass the stream while a socket flows,
+ * and leave everything else to the stream: backpressure, errors and the end.
  *
  * They use parts of a socket that Node does not document. Where one is missing, the socket is left
  * as it is. Bun and Deno have their own sockets. An application that observes a socket, with its
- * own `write` or `data` listener, still sees all bytes. `DLE_DIRECT_IO=0` switches them off.
+ * own `write` or `data` listener, still sees all bytes. `DLE_DIRECT_IO=0` switches the shortcuts
+ * off.
  */
 
 const isNode = process.versions.bun === undefined && process.versions.deno === undefined;
@@ -52,13 +53,14 @@ export function withDirectIo(socket: Socket): Socket {
 function writeNow(this: Inner, bytes: Uint8Array, length: number): number {
   if (this.writableLength > 0 || !this.writable || this.connecting) return 0;
   if (this.write !== Socket.prototype.write) return 0;
-  // The number is read each time: after a close it may belong to another file.
+  // The descriptor is read each time, because after a close its number may belong to another file.
   const descriptor = this._handle?.fd ?? -1;
   if (descriptor < 0) return 0;
   try {
     return writeSync(descriptor, bytes, 0, length);
   } catch (error) {
-    // The stream retries after other errors. The tests of an application may have replaced `fs`.
+    // Other errors leave the write to the stream. For example, an application's tests may mock
+    // `fs`.
     if (LOST.has((error as NodeJS.ErrnoException).code)) this.destroy(error as Error);
     return 0;
   }
@@ -79,15 +81,16 @@ function lend(this: Inner, borrow: Borrower): void {
     borrow(bytes, length);
     return true;
   };
-  // With `onread`, Node stops reading at once. A paused socket would not notice that it has closed.
+  // The plain stream methods are restored: with `onread`, Node's own `pause` stops reading at once,
+  // and a paused socket would not notice that it has closed.
   this.pause = Readable.prototype.pause as Inner['pause'];
   this.resume = Readable.prototype.resume as Inner['resume'];
-  // Node would also start reading again with each `read`, however many chunks wait.
+  // Node's own `read` is replaced too, because it resumes reading however many chunks are buffered.
   this.read = Readable.prototype.read;
   handle.useUserBuffer(shared);
 }
 
-/** The copy is not pooled: a few bytes that wait would keep the whole pool in memory. */
+/** Copies outside the pool, because a few buffered bytes would keep the whole pool in memory. */
 function copyOf(bytes: Buffer, length: number): Buffer {
   const copy = Buffer.allocUnsafeSlow(length);
   bytes.copy(copy, 0, 0, length);

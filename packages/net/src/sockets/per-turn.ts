@@ -2,8 +2,8 @@ import type { Socket } from 'node:net';
 import { systemClock } from '@dle/common';
 
 /*
- * Node does most of the work for handshakes and for closing in later callbacks, where `FairTurns`
- * cannot measure it. This work is therefore limited by number.
+ * Rate limits for TLS handshakes and for closing connections. Node does most of this work in later
+ * callbacks, where `FairTurns` cannot measure it, so it is limited by count per turn.
  */
 
 /**

@@ -61,9 +61,11 @@ export interface Socket extends DirectIo {
 export interface Arrivals {
   /** The connection can be used. `carrier` is the socket that was passed to `opened`, if any. */
   arrived(socket: Socket, carrier?: Socket): void;
-  /** A connection was accepted that arrives later or never, because it may begin with TLS. */
+  /** A connection was accepted that may begin with TLS. `arrived` follows later, or never. */
   opened?(carrier: Socket): void;
-  /** Whether such a connection arrives without TLS if it sends nothing. Default: it is closed. */
+  /**
+   * Whether a connection that sends nothing arrives as one without TLS. By default it is closed.
+   */
   readonly keepsSilent?: boolean;
   /** A connection could not be accepted, for example because there are no free file descriptors. */
   failed(error: Error): void;
@@ -119,8 +121,8 @@ const BACKLOG = 65_535;
 const dial = ({ host, port }: Address) => withDirectIo(connect({ host, port, noDelay: true }));
 
 /**
- * `localhost` may mean an IPv4 or an IPv6 address. The resolver would occupy a thread of the pool,
- * which file operations need.
+ * The addresses of `localhost`. They are fixed, because the resolver would occupy a thread of the
+ * pool that file operations need.
  */
 const LOCALHOST: readonly string[] = ['127.0.0.1', '::1'];
 

@@ -70,8 +70,8 @@ export async function dial(components: DialComponents, options: DialOptions): Pr
     signal.addEventListener('abort', abort);
     try {
       connection.send(FrameKind.hello, 0, hello as unknown as Control);
-      // If thousands of clients connect in one turn, each would otherwise keep a buffer until the
-      // turn ends.
+      // The hello is flushed at once, so that thousands of connecting clients do not each hold a
+      // buffer until the turn ends.
       connection.flush();
     } catch (error) {
       connection.fail(DleError.from(error));

@@ -78,8 +78,8 @@ export class IncomingConnection implements Served {
   }
 
   /**
-   * A client that still sends requests stays, and each of them is refused with the reason. If its
-   * connection were closed, it could not tell whether its last writes have taken effect.
+   * A client without a valid token stays connected while it sends requests, and each is refused
+   * with the reason. After a disconnect, it could not tell whether its last writes took effect.
    */
   async #checkToken(rpc: Rpc): Promise<Verdict> {
     const verdict = await this.#acceptor.isAuthenticated(rpc.hello);

@@ -4,7 +4,7 @@ import type { MemoryAccount } from './shared-memory.js';
 /** The least size of the buffer for an incomplete body. */
 const LEAST_BYTES = 64 * 1024;
 /**
- * The buffer is at most so many times as large as the received data. A peer that announces 64 MiB
+ * The buffer is at most this many times as large as the received data. A peer that announces 64 MiB
  * and sends little uses little memory, and a body of 1 MiB gets its final buffer with the first
  * full chunk.
  */

@@ -25,7 +25,7 @@ import type { Control } from './types.js';
 
 const NO_BYTES: ViewedBytes = viewed(EMPTY_BYTES);
 
-/** The bytes that were borrowed last. All sockets lend the same ones. */
+/** A cached view of the last borrowed buffer. All sockets lend the same buffer. */
 let lastBorrowed: ViewedBytes = NO_BYTES;
 
 /**

@@ -132,7 +132,7 @@ export class Outbox {
     return this.#queuedBytes + this.#writingBytes;
   }
 
-  /** The bytes of responses among them. */
+  /** The part of `bufferedBytes` that belongs to responses. */
   get bufferedAnswerBytes(): number {
     return this.#queuedAnswerBytes + this.#writingAnswerBytes;
   }
@@ -174,7 +174,7 @@ export class Outbox {
     if (this.#scheduled) this.#flush();
   }
 
-  /** Only for `TurnEnd`. */
+  /** Flushes at the end of the event-loop turn. Only `TurnEnd` calls it. */
   endTurn(): void {
     this.#scheduled = false;
     this.#hasWrittenEarly = false;

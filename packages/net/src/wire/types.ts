@@ -90,7 +90,7 @@ export interface TlsMaterial {
   readonly ca?: string | Uint8Array | readonly (string | Uint8Array)[] | undefined;
 }
 
-/** The same for a node, which also accepts connections. */
+/** The certificates and keys of a node, which also accepts connections. */
 export interface NodeTlsMaterial extends TlsMaterial {
   /** Further authorities, only for accepted connections. */
   readonly clientCa?: readonly string[] | undefined;

@@ -24,7 +24,7 @@ export function errorFrom(value: unknown): DleError {
 
 /**
  * Returns the control part of a refusal: the reason why this side closes the connection, and how
- * many requests it has taken from it.
+ * many requests it has read from the connection.
  */
 export function refusalOf(error: DleError, taken?: number): Control {
   return {

@@ -1,10 +1,14 @@
-/* The requests on the connections that carry beats. */
+/* The requests on the connections that carry busy heartbeats. */
 
-/** The thread of a busy leader asks another member for its term. */
+/** The heartbeat thread of a busy leader asks another member for its term. */
 export const TERM = 'term';
 
-/** A member asks the thread of its busy leader to renew a session. The raw part is its id. */
+/**
+ * A member asks the heartbeat thread of its leader to renew the session whose id is the raw part.
+ */
 export const RENEW = 'renew';
 
-/** A member asks the thread of a busy one to end its script. The answer has `killed`. */
+/**
+ * A member asks the heartbeat thread of a busy member to kill its script. The answer has `killed`.
+ */
 export const KILL = 'kill';

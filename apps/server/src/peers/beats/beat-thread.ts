@@ -3,9 +3,9 @@ import type { MemberTls } from '../../security/credentials.js';
 import type { BusyCounters } from '../../shared/busy.js';
 import type { Waits } from '../../shared/waits.js';
 
-/* What the main thread of a node and its thread for beats tell each other. */
+/* The messages between the main thread of a node and its heartbeat thread. */
 
-/** What never changes while the thread runs. */
+/** The settings of the heartbeat thread, which never change while it runs. */
 export interface BeatSettings extends BusyCounters, Pick<Waits, 'beatMs' | 'maxBusyMs'> {
   readonly hello: Hello;
   readonly connectTimeoutMs: number;
@@ -16,19 +16,21 @@ export interface BeatTarget {
   readonly id: number;
   readonly instance: string;
   readonly addresses: readonly string[];
-  /** Changes when the main thread has lost its connection, so the thread opens a new one too. */
+  /**
+   * Rises when the main thread loses its connection, so that the heartbeat thread reconnects too.
+   */
   readonly losses: number;
 }
 
 export interface BeatState {
   readonly targets: readonly BeatTarget[];
-  /** The Raft message that serves as a beat, without its receiver. Undefined without Raft. */
+  /** The Raft message that serves as a busy heartbeat, without `to`. Undefined without Raft. */
   readonly beat: (Control & { readonly term: number }) | undefined;
   /** A quorum is a majority of each of these lists. */
   readonly voters: readonly (readonly number[])[];
 }
 
-/** From the main thread. Ids of sessions are text in Latin-1. */
+/** A message from the main thread to the heartbeat thread. Session ids are Latin-1 text. */
 export type BeatOrder =
   | { readonly type: 'state'; readonly state: BeatState }
   | { readonly type: 'tls'; readonly tls: MemberTls }
@@ -37,7 +39,10 @@ export type BeatOrder =
   | { readonly type: 'noSessions' }
   | { readonly type: 'wake' };
 
-/** From the thread: the id of a session that it has renewed, or the members that beats can reach. */
+/**
+ * A message from the heartbeat thread: the id of a session that it has renewed, or the members that
+ * it is connected to.
+ */
 export type BeatNews = string | { readonly linked: readonly number[] };
 
 /** One end of the channel between the two threads. */
@@ -50,7 +55,7 @@ export interface ThreadPort<In, Out> {
   drain(): void;
 }
 
-/** The thread as the main thread sees it. */
+/** The heartbeat thread as the main thread sees it. */
 export interface BeatThread extends ThreadPort<BeatNews, BeatOrder> {
   stop(): Promise<void>;
 }

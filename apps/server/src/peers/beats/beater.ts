@@ -21,9 +21,14 @@ import type {
   ThreadPort,
 } from './beat-thread.js';
 
-/** A member that starts during a step gets beats before its first election timeout. */
+/**
+ * The backoff for reconnecting is short, so that a member that starts during a step gets busy
+ * heartbeats before its first election timeout.
+ */
 const BACKOFF = { minMs: 20, maxMs: 400 };
-/** After this time without a section, the thread sleeps until the next one, in milliseconds. */
+/**
+ * After this many milliseconds without a busy section, the thread sleeps until the next section.
+ */
 const CALM_MS = 1_000;
 
 export interface BeaterComponents {
@@ -35,8 +40,8 @@ export interface BeaterComponents {
 }
 
 /**
- * Runs in a thread of its own, and speaks for a node whose main thread is blocked by a step. It
- * sends beats to the other members, renews sessions for a leader, and kills scripts.
+ * Runs in the heartbeat thread, and acts for a node whose main thread is blocked by a step. It
+ * sends busy heartbeats to the other members, renews sessions for a leader, and kills scripts.
  */
 export class Beater {
   readonly #components: BeaterComponents;
@@ -46,7 +51,7 @@ export class Beater {
   readonly #sessions = new Set<string>();
   #state: BeatState = { targets: [], beat: undefined, voters: [] };
   #tls: TlsSockets | undefined;
-  /** The counters at the last look, and since when the mark has had its value. */
+  /** The values of the shared counters at the last check, and when `mark` last changed. */
   #mark = 0;
   #turns = 0;
   #markedAt = 0;
@@ -86,7 +91,8 @@ export class Beater {
     const { clock } = this.#components;
     const { beatMs, maxBusyMs } = this.#settings;
     const isCalm = !isInSection(this.#mark) && clock.now() - this.#markedAt > CALM_MS;
-    // Set before the mark is read. A section changes the mark first, so one thread sees the other.
+    // `asleep` is set before `mark` is read, and a section changes `mark` before it reads `asleep`.
+    // So at least one thread sees the other's write, and no wake-up is lost.
     if (isCalm) Atomics.store(this.#settings.asleep, 0, 1);
     const mark = Atomics.load(this.#settings.mark, 0);
     this.#isAsleep = isCalm && mark === this.#mark;
@@ -105,7 +111,7 @@ export class Beater {
     if (beat === undefined) return;
     for (const to of this.#links.keys()) {
       const rpc = this.#rpcOf(to);
-      // A member that does not read needs no more beats than it has.
+      // No further heartbeat is queued for a member that has not read the earlier ones.
       if (rpc?.bufferedBytes === 0) rpc.send({ ...beat, to });
     }
   }
@@ -144,20 +150,21 @@ export class Beater {
     const { hello, connectTimeoutMs, maxBusyMs } = this.#settings;
     const handler = { request: (control: Control, raw: Uint8Array) => this.#answer(control, raw) };
     const client = new TcpClient(
-      // The main thread meets the same faults on its own connections, and logs them.
+      // Nothing is logged here: the main thread meets the same faults, and logs them.
       { clock, random, sockets, handler, logger: silentLogger },
       {
         addresses: target.addresses,
         hello: () => ({ ...hello, target: target.id }),
         connectTimeoutMs,
-        // The member may be busy itself. The main thread notices a dead connection earlier.
+        // The keep-alive is long, because the member may be busy itself. The main thread notices a
+        // dead connection sooner.
         keepaliveMs: maxBusyMs,
         backoff: BACKOFF,
       },
     );
     client.onConnected(this.#reportLinks);
     client.onDisconnected(this.#reportLinks);
-    // The client goes on to connect after this call has timed out.
+    // The client keeps connecting in the background after this call has timed out.
     client.connect({ timeoutMs: 1 }).catch(() => {});
     return { target, client };
   }
@@ -170,9 +177,10 @@ export class Beater {
   }
 
   /**
-   * Renews a session. After the answer, it lives for its time to live from the request on:
-   * - This leader does not end it earlier. The main thread first says that a session is over, and
-   *   then reads the renewals. This thread does the reverse, so one sees the other's message.
+   * Renews a session. Once the answer is sent, the session lives for its full time to live, counted
+   * from the request:
+   * - This leader does not end it earlier. The main thread first announces that a session is over,
+   *   and then reads the renewals. This thread does the reverse, so one sees the other's message.
    * - A later leader does not either. A quorum was still in this term after the request, and a new
    *   leader gives each session its full time.
    */

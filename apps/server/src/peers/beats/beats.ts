@@ -13,11 +13,14 @@ import type { BeatNews, BeatState, BeatThread, StartBeatThread } from './beat-th
 
 /** A thread that has failed is started again after this time, in milliseconds. */
 const RESTART_MS = 10_000;
-/** After a restart, the thread starts so long after there is a leader, or for the first step that may be long. */
+/**
+ * After a restart, the thread starts this many milliseconds after a leader is known, or earlier for
+ * the first step that may be long.
+ */
 const SETTLED_MS = 200;
 const SUBJECT = 'the thread for beats';
 
-/** What beats need to know of Raft. */
+/** The part of Raft's state that busy heartbeats need. */
 export type CoreView = Pick<
   RaftCore,
   'id' | 'role' | 'term' | 'leader' | 'lostData' | 'isFull' | 'configuration'
@@ -27,7 +30,7 @@ export interface BeatsComponents {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly busy: BusySections;
-  /** Undefined if there can be no thread. */
+  /** Undefined if no heartbeat thread can run. */
   readonly startBeatThread?: StartBeatThread | undefined;
   readonly peers: () => Iterable<Peer>;
   /** Undefined while Raft does not run. */
@@ -44,8 +47,9 @@ export interface BeatsOptions {
 }
 
 /**
- * Starts the thread that sends beats while a step blocks this node, and keeps it up to date. Only
- * Redis clients bring long steps, and a node alone has nobody to tell.
+ * Starts the thread that sends busy heartbeats while a step blocks this node, and keeps its state
+ * up to date. The thread runs only in a cluster of several nodes with a Redis port, because only
+ * Redis clients bring long steps.
  */
 export class Beats implements SessionMirror {
   readonly #components: BeatsComponents;
@@ -54,19 +58,23 @@ export class Beats implements SessionMirror {
   readonly #sessions = new Set<string>();
   readonly #renewed = new Set<string>();
   readonly #stopListening: () => void;
-  /** Undefined if there can be no thread. */
+  /** Undefined if no heartbeat thread can run. */
   #startThread: StartBeatThread | undefined;
   #thread: BeatThread | undefined;
-  /** What the thread has been told. */
+  /** The state and the certificates that were last sent to the thread. */
   #told: { state?: BeatState; text?: string; tls?: MemberTls | undefined } = {};
   #notBefore = Number.NEGATIVE_INFINITY;
   #isNeeded = false;
   #settledAt = Number.POSITIVE_INFINITY;
-  /** Whether a step has come that may be long. The probe may not have found its port yet. */
+  /**
+   * Whether a step has arrived that may be long, perhaps before a probe has found its Redis port.
+   */
   #hasSteps = false;
   /** The members that the thread has reached. Undefined until it runs. */
   #linked: readonly number[] | undefined;
-  /** Whether a step that begins now has beats, or would wait for them in vain. */
+  /**
+   * Whether a step may begin now: busy heartbeats would reach a quorum, or waiting is pointless.
+   */
   #isReady = false;
   /** Whether steps have waited for the thread as long as they can. */
   #isOverdue = false;
@@ -87,19 +95,19 @@ export class Beats implements SessionMirror {
     this.#stopListening = components.busy.onBlocked((ms) => this.#warnOfSilence(ms));
   }
 
-  /** Whether a member of this cluster can be busy, and has others to tell. */
+  /** Whether the thread is needed: the cluster has several members, and one of them can be busy. */
   get isNeeded(): boolean {
     return this.#isNeeded;
   }
 
-  /** Whether steps have to use `whenReady`. Short ones only keep their place behind others. */
+  /** Whether steps must wait with `whenReady`. Short steps wait only behind other waiting steps. */
   holdsBack(steps: readonly Step[]): boolean {
     return this.#waiting.length > 0 || (!this.#isReady && !steps.every(isShort));
   }
 
   /**
-   * Starts the thread, and calls `begin` when beats would reach a quorum. A thread has to load and
-   * to connect, which on a slow machine takes longer than an election timeout.
+   * Starts the thread, and calls `begin` when busy heartbeats would reach a quorum. On a slow
+   * machine, loading and connecting the thread takes longer than an election timeout.
    */
   whenReady(begin: () => void): void {
     this.#waiting.push(begin);
@@ -136,7 +144,7 @@ export class Beats implements SessionMirror {
     this.#told = { state, text, tls };
   }
 
-  /** To be called with each response to a heartbeat. A later beat must not contradict it. */
+  /** To be called with each heartbeat response, so that no later busy heartbeat contradicts it. */
   responded({ lostData, isFull }: Pick<CoreView, 'lostData' | 'isFull'>): void {
     const beat = this.#told.state?.beat;
     if (beat !== undefined && (beat.lostData !== lostData || beat.isFull !== isFull)) this.review();
@@ -198,11 +206,15 @@ export class Beats implements SessionMirror {
     }
   }
 
-  /** Starting a thread takes a third of the time of a start, which the first write should not wait for. */
+  /**
+   * Whether the thread may start now. It starts late, because it takes a third of a node's start-up
+   * time, which the first write should not wait for.
+   */
   get #mayStart(): boolean {
     const now = this.#components.clock.now();
     const core = this.#components.core();
-    // A new cluster has to wait for its first election anyway.
+    // In a new cluster, the thread starts at once, because writes wait for the first election
+    // anyway.
     if (core !== undefined && core.term <= 1) this.#settledAt = now;
     else if (core?.leader) this.#settledAt = Math.min(this.#settledAt, now + SETTLED_MS);
     return now >= Math.max(this.#settledAt, this.#notBefore);
@@ -223,7 +235,8 @@ export class Beats implements SessionMirror {
   }
 
   #failed(thrown: unknown): void {
-    // Clients rely on the renewals that the thread has answered.
+    // The last messages are read first, because clients rely on the renewals that the thread
+    // answered.
     this.#thread?.drain();
     void this.#thread?.stop();
     this.#thread = undefined;
@@ -250,7 +263,9 @@ export class Beats implements SessionMirror {
   }
 }
 
-/** A bundler has left out the file of the thread. That matters only if a step takes long. */
+/**
+ * Whether a bundler has left out the file of the thread. That matters only if a step takes long.
+ */
 function isMissingFile(thrown: unknown): boolean {
   return /MODULE_NOT_FOUND$/.test((thrown as NodeJS.ErrnoException | undefined)?.code ?? '');
 }
@@ -283,8 +298,8 @@ export function votersOf(core: CoreView | undefined): readonly (readonly number[
 }
 
 /**
- * A beat is a message that every release of Raft knows. Round 0 confirms no read and starts no
- * lease, and commit 0 commits nothing.
+ * Returns the busy heartbeat: an ordinary Raft message that every release knows. Round 0 confirms
+ * no read and starts no lease, and commit 0 commits nothing.
  */
 function beatOf({ id: from, role, term, lostData, isFull }: CoreView): BeatState['beat'] {
   return role === 'leader'

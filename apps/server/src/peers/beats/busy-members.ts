@@ -13,7 +13,7 @@ export interface BusyMembersComponents {
   readonly core: () => CoreView | undefined;
 }
 
-/** Takes the time of steps, here and at other members, out of the timeouts of this node. */
+/** Extends the timeouts of this node by the time of long steps, here and at other members. */
 export class BusyMembers {
   readonly #components: BusyMembersComponents;
   readonly #waits: Waits;
@@ -31,7 +31,7 @@ export class BusyMembers {
     });
   }
 
-  /** To be called for each beat, after Raft has handled it. */
+  /** To be called for each busy heartbeat, after Raft has handled it. */
   heard(sender: Peer): void {
     const { peers, patientClock } = this.#components;
     sender.heardBeat();
@@ -46,13 +46,16 @@ export class BusyMembers {
     this.#heldUpUntil = now;
   }
 
-  /** The time without the steps of this node, which have been counted already. */
+  /** The current time minus the time of this node's own steps, which extend timeouts separately. */
   get #awakeNow(): number {
     const { clock, busy } = this.#components;
     return clock.now() - busy.blockedMs;
   }
 
-  /** Returns the time that a beat stands for: since the last one, or since the step began. */
+  /**
+   * Returns the busy time that one heartbeat accounts for: the time since the previous heartbeat,
+   * or one interval if it is the first of a step.
+   */
   #busyMs(lastAt: number | undefined, now: number): number {
     const { beatMs, beatValidMs } = this.#waits;
     const sinceMs = Math.max(0, now - (lastAt ?? Number.NEGATIVE_INFINITY));

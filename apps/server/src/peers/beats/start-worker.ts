@@ -3,7 +3,7 @@ import { DleError } from '@dle/common';
 import type { BeatNews, BeatOrder, StartBeatThread } from './beat-thread.js';
 import { threadPortOf } from './message-port.js';
 
-/** The thread allocates next to nothing. */
+/** The thread gets a small young generation, because it allocates next to nothing. */
 const THREAD_LIMITS = { maxYoungGenerationSizeMb: 1 };
 
 /**
@@ -32,8 +32,8 @@ function start(...[settings, failed]: Parameters<StartBeatThread>): ReturnType<S
   worker.on('error', end);
   worker.on('exit', (code) => end(new DleError('DLE_INTERNAL', `it has ended with code ${code}`)));
   const threadPort = threadPortOf<BeatNews, BeatOrder>(own);
-  // A process may end without closing its node. This must follow the listeners, because listening
-  // for messages keeps the process alive.
+  // The thread must not keep the process alive if the node is never closed. `unref` has to follow
+  // the listeners, because adding a listener keeps the process alive again.
   worker.unref();
   own.unref();
   const stop = async (): Promise<void> => {
