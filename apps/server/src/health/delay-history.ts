@@ -4,14 +4,15 @@ const RECENT = 10;
 const REMEMBERED = 120;
 
 /**
- * The measures by which a node is judged. Each is compared with a measure of the other nodes, which
- * rises earlier: a delay that all nodes share has reached the others before it counts against any.
+ * The measures by which a node is judged. Each is compared with a more sensitive measure of the
+ * other nodes, so a delay that all nodes share shows at the others before it counts against any one
+ * node.
  *
- * - `steady`, the least delay of the last five periods, is compared with `recent`, the second
+ * - `steady`, the shortest delay of the last five periods, is compared with `recent`, the second
  *   longest of ten.
  * - `frequent`, the fourth longest of ten, is compared with `rare`, which also looks at the third
- *   longest of all. Network disks have latency spikes, and by chance one node has four while the
- *   others have none.
+ *   longest of all. Network disks have latency spikes, and by chance one node can have four while
+ *   the others have none.
  * - `latest`, the longest of three, shows that a fault has ended.
  */
 export type Measure = 'steady' | 'frequent' | 'recent' | 'rare' | 'latest';
@@ -62,7 +63,7 @@ export class DelayHistory {
     measures.latest = ranked(measured, LATEST, 1);
   }
 
-  /** Keeps only the latest periods. The measures follow at the end of the next one. */
+  /** Forgets all but the latest periods. The measures are updated at the end of the next period. */
   forget(): void {
     this.#measured.splice(LATEST);
     this.#unexplained.splice(LATEST);
@@ -72,7 +73,7 @@ export class DelayHistory {
 /** The highest values that `ranked` has seen, the highest one first. */
 const highest = new Float64Array(5);
 
-/** Returns the value at `rank` among the first `count`, from 1 for the highest. 0 if they are few. */
+/** Returns the `rank`-th highest of the first `count` values, or 0 if there are fewer values. */
 function ranked(values: readonly number[], count: number, rank: number): number {
   for (let place = 0; place < rank; place++) highest[place] = 0;
   for (let at = Math.min(count, values.length) - 1; at >= 0; at--) {

@@ -3,7 +3,7 @@ import type { Delays } from '../shared/health-report.js';
 import type { PatientClock } from '../shared/patient-clock.js';
 import { DelayHistory, type Measure } from './delay-history.js';
 
-/** A process that uses this share of a core is late because of its work. */
+/** A process that uses at least this share of a core is late because of its own work. */
 const WORKING_SHARE = 0.2;
 
 export interface DelayMeterComponents {
@@ -37,7 +37,9 @@ export class DelayMeter {
     this.#periodMs = periodMs;
   }
 
-  /** The delay of the network is that to the farthest of the `nearest` voters. */
+  /**
+   * Returns the delays by `measure`. The network delay is to the farthest of the `nearest` voters.
+   */
   delays(measure: Measure, voters: readonly number[], nearest: number): Delays {
     let network = Number.POSITIVE_INFINITY;
     for (const id of voters) {
@@ -51,12 +53,14 @@ export class DelayMeter {
     };
   }
 
-  /** The delays of a fault that has ended must not excuse the next fault of another node. */
+  /**
+   * Forgets the delays of a fault that has ended, so they do not excuse a fault of another node.
+   */
   forgetFault(): void {
     for (const history of [this.#cpu, this.#disk, ...this.#links.values()]) history.forget();
   }
 
-  /** Does the same for the fault of another member, which has delayed its answers. */
+  /** Forgets the delays that the fault of another member has caused on the link to it. */
   forgetFaultOf(member: number): void {
     this.#links.get(member)?.forget();
   }
@@ -67,7 +71,7 @@ export class DelayMeter {
     link.note(ms);
   }
 
-  /** A member that cannot be reached must not count as near. */
+  /** Forgets the link to a member that cannot be reached, so that it does not count as near. */
   forgetLink(member: number): void {
     this.#links.delete(member);
   }
@@ -85,10 +89,11 @@ export class DelayMeter {
     const hadStep = next.heldUpMs !== last.heldUpMs;
     const isWorking = next.cpuMs - last.cpuMs >= WORKING_SHARE * (now - last.at);
     const pauseMs = this.#cpu.longestMs;
-    // A flush or a round trip lasts until the event loop sees its end. Work can block that between
-    // two ticks without making one late.
+    // A flush or a round trip lasts until the event loop sees its end. So the time for which work
+    // may have blocked the loop is excused, including work between two ticks that made no tick
+    // late.
     const blockedMs = hadStep ? Number.POSITIVE_INFINITY : pauseMs + (isWorking ? intervalMs : 0);
-    // A long pause takes the time of the next period too.
+    // A long pause counts twice, because it takes up the time of the next period too.
     const weight = pauseMs >= this.#periodMs / 2 ? 2 : 1;
     this.#cpu.endPeriod(hadStep || isWorking ? pauseMs : 0, weight);
     this.#disk.endPeriod(blockedMs, weight);
@@ -103,7 +108,9 @@ export class DelayMeter {
     return count;
   }
 
-  /** A flush that hangs has no duration yet. */
+  /**
+   * Returns for how long an entry has been unflushed, because a hanging flush reports no duration.
+   */
   #unflushedMs(now: number, log: LogProgress | undefined): number {
     if (log === undefined || log.durableIndex >= log.lastIndex) this.#unflushed = undefined;
     else if (this.#unflushed === undefined || log.durableIndex >= this.#unflushed.index) {

@@ -15,20 +15,22 @@ import type { Waits } from '../shared/waits.js';
 import type { Measure } from './delay-history.js';
 import { DelayMeter, type DelayMeterComponents, type LogProgress } from './delay-meter.js';
 
-/** A delay is much worse than another one from this multiple of it, plus `LEAST_MS`. */
+/** A delay counts as much worse than another if it exceeds this multiple of it plus `LEAST_MS`. */
 const FACTOR = 3;
 const LEAST_MS = 25;
-/** Each measure of this node, with that of the others. */
+/** The pairs of a measure of this node and the measure of the others that it is compared with. */
 const COMPARED = [
   ['steady', 'recent'],
   ['frequent', 'rare'],
 ] as const;
-/** The report of a member that does not answer holds for so many periods. */
+/** The last report of a member that does not answer stays valid for this many periods. */
 const REPORT_PERIODS = 3;
-/** A node stays degraded for so many good periods. Each relapse doubles them, up to the most. */
+/**
+ * A node stays degraded for this many good periods. Each relapse doubles that, up to the maximum.
+ */
 const GOOD_PERIODS = 5;
 const MOST_GOOD_PERIODS = 640;
-/** After so many good periods, the next degradation is no relapse. */
+/** After this many good periods, the next degradation does not count as a relapse. */
 const FORGOTTEN_PERIODS = 3_600;
 
 /** Why a node is degraded. With `lag`, it applies no entries while other members do. */
@@ -63,14 +65,14 @@ export interface NodeHealthComponents extends DelayMeterComponents {
   readonly peers: () => Iterable<Peer>;
   /** Undefined while Raft does not run. */
   readonly progress: () => RaftProgress | undefined;
-  /** The part of it that each tick needs. */
+  /** Returns only the progress of the log, which each tick needs. */
   readonly log: () => LogProgress | undefined;
 }
 
 /**
  * Judges whether this node is degraded: much slower than a healthy majority of the voters, for some
- * seconds. Equally slow nodes are not degraded, and at most a minority is. A node that is blocked
- * for good cannot judge, and the others notice that it does not answer.
+ * seconds. Equally slow nodes are not degraded, and at most a minority is. A node that hangs cannot
+ * judge itself, but the others notice that it does not answer.
  */
 export class NodeHealth {
   readonly priority: number;
@@ -91,7 +93,7 @@ export class NodeHealth {
   /** Set while another member has applied more, and this node makes no progress. */
   #standstill: { readonly progress: number; readonly since: number } | undefined;
   #isStuck = false;
-  /** Whether it is stuck, and no snapshot is on its way. */
+  /** Whether this node is stuck, and is not receiving a snapshot. */
   #isLagging = false;
   #logged: Degradation | undefined;
   /** The delays of the reports in this period. */
@@ -164,7 +166,7 @@ export class NodeHealth {
 
   tick(tick: Tick): void {
     const hasEnded = this.#meter.tick(tick, this.#components.log());
-    // The rest needs less precision, and would be a twentieth of the work of an idle node.
+    // The rest runs less often: it needs less precision, and would be 5 % of an idle node's work.
     if (!hasEnded && tick.now - this.#reviewedAt < this.#components.waits.cutOffMs / 15) return;
     this.#reviewedAt = tick.now;
     const progress = this.#components.progress();
@@ -177,7 +179,9 @@ export class NodeHealth {
     if (hasEnded) this.#judged.notify();
   }
 
-  /** A late answer may be the fault of this node, so the last one holds for a while. */
+  /**
+   * Returns a member's report. It stays valid for a while, as this node may cause a late answer.
+   */
   #reportOf({ report, reachable, isAnswering }: Peer, now: number): HealthReport | undefined {
     if (!reachable || report === undefined) return undefined;
     const since = now - REPORT_PERIODS * this.#components.waits.healthPeriodMs;
@@ -194,7 +198,7 @@ export class NodeHealth {
     if (raft?.hasLeader !== true || applied <= raft.appliedIndex) {
       this.#standstill = undefined;
     } else {
-      // The entries of a large step are flushed one by one, and applied together.
+      // Flushes count as progress too, because an atomic entry group is applied only at its end.
       const progress = raft.appliedIndex + (raft.loadedRecords ?? raft.durableIndex);
       if (progress !== this.#standstill?.progress) this.#standstill = { progress, since: now };
     }
@@ -207,7 +211,8 @@ export class NodeHealth {
     const healthy = this.#healthyAmong(progress?.voters ?? [], now);
     this.#hasHealthyMajority = progress !== undefined && healthy.length >= majorityOf(progress);
     if (progress === undefined || !this.#hasHealthyMajority) {
-      // The cluster needs this node, for example because the next one has become slow.
+      // Without a healthy majority, the cluster needs this node, so a recovering node is healthy at
+      // once.
       if (this.#isRecovering) this.#endSlowness();
       return;
     }
@@ -237,8 +242,9 @@ export class NodeHealth {
   }
 
   /**
-   * If too many nodes are degraded, one whose fault lasts stays so before one that recovers, and
-   * then the one with the lower id.
+   * Returns the reports of the other voters that count as healthy. If too many nodes are degraded,
+   * a node whose fault persists stays degraded before a recovering node, and then the lower id
+   * does.
    */
   #healthyAmong(voters: readonly number[], now: number): HealthReport[] {
     const staysAbove = this.#hasHealthyMajority && this.#slowness ? this.#id : Infinity;
@@ -259,7 +265,7 @@ export class NodeHealth {
     return healthy;
   }
 
-  /** Compares the delays of this node with those within which a majority of the others stays. */
+  /** Compares this node's delays with the delay that a majority of the others stays within. */
   #compare(progress: RaftProgress, healthy: readonly HealthReport[]): Slowness | undefined {
     const own = {
       steady: this.#delays('steady', progress),
@@ -300,7 +306,7 @@ export class NodeHealth {
   }
 }
 
-/** An earlier release reports only long delays. Otherwise it counts as being as fast as `model`. */
+/** Estimates the report of an earlier release, which reports only long delays, from `model`. */
 function guessed({ flushMs = 0, pauseMs = 0 }: Timing, model: HealthReport): HealthReport {
   const atLeast = ({ cpu, disk, network }: Delays): Delays => ({
     cpu: Math.max(cpu, pauseMs),

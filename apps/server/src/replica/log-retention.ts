@@ -2,7 +2,9 @@ import type { Clock } from '@dle/common';
 import { quickNow } from '@dle/common/internal';
 import type { LogStore } from '@dle/storage';
 
-/** A snapshot also has a fixed cost, and watches that resume need some history. */
+/**
+ * The least amount of log that is kept: a snapshot has a fixed cost, and watches need some history.
+ */
 const MIN_RETAINED_BYTES = 32 * 1024 * 1024;
 /** A member catches up faster from a snapshot than from a log this many times its size. */
 const LOG_PER_LIVE_BYTE = 2;
@@ -46,12 +48,15 @@ export class LogRetention {
     return isLong ? Number.POSITIVE_INFINITY : this.#forData;
   }
 
-  /** How much of the log the other members keep, which do not know the watches of this one. */
+  /** How much of the log all members keep. The other members do not know this node's watches. */
   get commonBytes(): number {
     return this.#forData;
   }
 
-  /** A watch asks for the changes after `revision`. No snapshot can replace them. */
+  /**
+   * Notes that a watch asks for the changes after `revision`. If it is far behind, more log is
+   * kept, because no snapshot can replace those changes.
+   */
   watched(revision: number): void {
     const { clock, store } = this.#components;
     const { log } = store;

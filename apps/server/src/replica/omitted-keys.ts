@@ -29,7 +29,9 @@ interface Finding {
   readonly fate: 'expired' | 'collection' | Deadline;
 }
 
-/** Takes keys out of a range by their lifetime records, in the state at its creation. */
+/**
+ * Filters keys out of a range by their lifetime records, on a snapshot from the start of the range.
+ */
 export class OmittedKeys {
   /** How many collections were left out so far. */
   collections = 0;

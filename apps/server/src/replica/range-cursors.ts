@@ -61,7 +61,7 @@ interface Cursor {
   caller: Caller;
   /** When the last page was requested or read. `Infinity` while a page is being read. */
   usedAt: number;
-  /** A new range may end this one after it has been idle for this time. */
+  /** A new range may evict this range once it has been idle for this time. */
   evictableAfterMs: number;
   /** A page that was read and could not be sent. */
   unsent: ReadPage | undefined;
@@ -172,7 +172,8 @@ export class RangeCursors {
   }
 
   async #readPage(id: string, cursor: Cursor, maxBytes: number): Promise<ReadPage> {
-    // Must happen before the first `await`, so that a second request for the same page is refused.
+    // The page number rises before the first `await`, so that a second request for this page is
+    // refused.
     cursor.page++;
     const { unsent, reader } = cursor;
     if (unsent !== undefined) {

@@ -36,7 +36,7 @@ const MAX_KEPT_BYTES: number = 64 * 1024;
 
 /** Reads the entries of clients in a range, in key order, as they were at its creation. */
 export class RangeReader {
-  /** Log index of the state that it shows. */
+  /** The log index of the state that this reader shows. */
   readonly index: number;
   /** Iterators over the remaining parts of the range, in order. All show the same state. */
   readonly #parts: StoreIterator<StoredKey>[];
@@ -46,7 +46,7 @@ export class RangeReader {
   #read: RangePage[] = [];
   readonly #strings: RangeStrings | undefined;
   readonly #omitted: OmittedKeys | undefined;
-  /** Whether a page may be empty. Otherwise it waits for entries behind all omitted keys. */
+  /** Whether a page may be empty. Otherwise the reader continues until it finds a key to return. */
   readonly #mayBeEmpty: boolean;
   readonly #hasDeadlines: boolean;
 

@@ -5,7 +5,7 @@ import { keyIndexOf, type StoredPages, stringIn } from '../state/lifetime-record
 import { KEPT_BASE, readString, STRING_LABEL, valueOfString } from '../state/string-records.js';
 import { keyInLifetime, lifetimeKey, pagedKey, stringPageKey } from '../state/system-keys.js';
 
-/** Entries of a range. One that is a paged string has to be assembled first, and is alone. */
+/** Some entries of a range. A paged string is a page by itself, and must be assembled first. */
 export interface RangePage extends PackedPage {
   readonly paged?: {
     /** About the size of the assembled entry. */
@@ -24,7 +24,7 @@ export class RangeStrings {
     this.#snapshot = store.snapshot();
   }
 
-  /** Returns the same entries. A page can name many large strings, so it assembles none yet. */
+  /** Splits the pages so that each paged string is alone. None is assembled yet, to save memory. */
   async separate(pages: readonly PackedPage[]): Promise<RangePage[]> {
     const parts: RangePage[] = [];
     for (const page of pages) {
@@ -59,7 +59,7 @@ export class RangeStrings {
       const entries = new PackedEntries();
       entries.push({ key, value, index: record.index });
       const [page] = entries.pages as [PackedPage];
-      // A small entry must not keep the memory of a page.
+      // A small entry is copied, so that it does not keep the memory of a whole page.
       return page.bytes.length < 1_024 ? { bytes: page.bytes.slice(), count: 1 } : page;
     };
     const { length } = stored.head;
@@ -68,7 +68,7 @@ export class RangeStrings {
     return { bytes: own, count: 1, paged: { bytes: size, assemble } };
   }
 
-  /** An ordered read lets the disk load cold pages together, and does not stop the thread. */
+  /** Assembles a paged string with one ordered read, which loads cold pages without blocking. */
   async #valueOf(stored: StoredPages, base: Uint8Array): Promise<Uint8Array> {
     const { id, head } = stored;
     if (head.length > MAX_VALUE_BYTES) return STRING_LABEL;
@@ -93,7 +93,7 @@ export class RangeStrings {
   }
 }
 
-/** Returns the lowest and the highest key of some packed entries, as `keyOf` turns them. */
+/** Returns the lowest and the highest key of some packed entries, each mapped by `keyOf`. */
 export function boundsOf(
   bytes: Uint8Array,
   keyOf: (key: Uint8Array) => Uint8Array,

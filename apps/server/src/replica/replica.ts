@@ -73,7 +73,7 @@ class ReportingLog extends RaftLog {
 
 export interface StoreMachineComponents {
   readonly store: LogStore;
-  /** Its source must be `store`. */
+  /** The feed, whose source must be `store`. */
   readonly feed: Pick<ChangeFeed, 'apply'> & { readonly isAwaited?: boolean };
   readonly retention?: LogRetention | undefined;
   readonly busy?: Busy;
@@ -103,7 +103,7 @@ export class StoreMachine implements StateMachine {
     return this.#components.feed.isAwaited;
   }
 
-  /** Applying an entry reads the old records of its keys. */
+  /** Returns how far entries can be applied without waiting for the old records of their keys. */
   readyUpTo(index: number, retry: () => void): number {
     const { store, clock } = this.#components;
     const ready = store.cold.readyUpTo(store.log.entries, store.appliedIndex, index);
@@ -121,8 +121,8 @@ export class StoreMachine implements StateMachine {
   }
 
   /**
-   * The entries may be the pieces of a large step. They are applied within one call, so that no
-   * reader sees a part, but one by one, so that the memory holds only one.
+   * Applies entries that may be an atomic entry group. All are applied within one call, so that no
+   * reader sees a part of the group, but one by one, so that only one is in memory at a time.
    */
   #applyMarked(index: number): void {
     const { store, feed, busy } = this.#components;
@@ -202,7 +202,7 @@ export class Replica {
     this.#feed.source = this;
     this.ranges = new RangeCursors({ ...components, store });
     this.backups = new BackupExports({ ...components, store });
-    // What still waits for the disk on this thread counts as a long step.
+    // A read that still blocks this thread on the disk counts as a long step.
     store.cold.onWait = () => components.busy.renew();
     store.log.onSubmitted(() => options.appended?.(store.log.lastIndex));
     store.log.onFlushed(() => options.flushed?.(store.log.flushMs));

@@ -1,10 +1,13 @@
 /**
- * The leader's view of the committed entries that a follower has not applied yet. While they exceed
- * their limit, the follower gets no further entries. If the others make a quorum, it falls behind
- * like a member with a slow network. Otherwise writes go on as fast as it applies them.
+ * The leader's view of a follower's backlog: the committed entries that it has not applied yet.
+ * While the backlog exceeds its limit, the follower gets no further entries. If the other members
+ * form a quorum, this follower falls behind like a member with a slow network. Otherwise writes
+ * proceed as fast as it applies them.
  */
 export class Backlog {
-  /** 0 while it is within the usual limit, which the follower checks. */
+  /**
+   * The reported backlog. It is 0 while within the usual limit, which the follower itself checks.
+   */
   #bytes = 0;
   /** 0 unless `allow` has raised the limit. */
   #allowedBytes = 0;
@@ -20,9 +23,9 @@ export class Backlog {
 
   /**
    * Lets the backlog grow by the `bytes` that the follower lacks, because no commit is possible
-   * without it. Otherwise the loss of another member would stop all writes until this one has
-   * applied everything that it has missed. The limit rises a second time only for a follower that
-   * `lacksCommitted` entries, so it cannot rise with each write.
+   * without this follower. Otherwise the loss of another member would stop all writes until the
+   * follower has applied everything that it missed. The limit rises again only if the follower
+   * lacks committed entries, so that it cannot rise with each write.
    */
   allow(bytes: number, lacksCommitted: boolean): void {
     if (lacksCommitted || this.#allowedBytes === 0) this.#allowedBytes = this.#bytes + bytes;

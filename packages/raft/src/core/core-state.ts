@@ -239,7 +239,10 @@ export class CoreState {
     else this.heldMessages.hold(write, message);
   }
 
-  /** Raises the commit index, which never rests within a group. A lower `index` has no effect. */
+  /**
+   * Raises the commit index, which never ends inside an atomic entry group. It ignores a lower
+   * index.
+   */
   advanceCommit(index: number): void {
     assert(index <= this.log.lastIndex, `entry ${index} is committed but not in the log`);
     this.#commit = Math.max(this.#commit, this.log.groups.endAtOrBefore(index));

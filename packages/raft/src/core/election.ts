@@ -28,12 +28,15 @@ export class Election {
   readonly #lostData = new Set<NodeId>();
   /** This node withholds its vote until this time. */
   #withheldUntil = Number.NEGATIVE_INFINITY;
-  /** What an earlier process with a longer timeout may have promised, and its last term. */
+  /**
+   * The promise not to vote that an earlier process of this node may have made with a longer
+   * timeout, and that process's last term.
+   */
   #inherited: { readonly until: number; readonly term: number } | undefined;
   #deadline = 0;
   /** The deadline after a pause that the leader has announced. Later entries do not shorten it. */
   #pausedUntil = Number.NEGATIVE_INFINITY;
-  /** Exists from a restart until there is a leader. */
+  /** Detects that all voters have restarted. It exists from a restart until there is a leader. */
   #poll: RestartPoll | undefined;
 
   constructor(
@@ -75,7 +78,10 @@ export class Election {
     else if (isPollDue && this.#canCampaign()) this.#askForPreVotes();
   }
 
-  /** This node was blocked for `ms`. The promise to withhold its vote stays as it is. */
+  /**
+   * Extends the timeouts after this node was blocked for `ms`. Its promise not to vote is
+   * unchanged.
+   */
   excuse(ms: number): void {
     this.#deadline += ms;
     this.#pausedUntil += ms;
@@ -89,7 +95,7 @@ export class Election {
     this.#keepInheritedPromise();
   }
 
-  /** A node that campaigns votes for itself, so that waits too. */
+  /** Withholds votes until the inherited promise ends. Campaigning waits too, as it is a vote. */
   #keepInheritedPromise(): void {
     if (this.#inherited === undefined) return;
     const { random, options } = this.#state;
@@ -154,7 +160,7 @@ export class Election {
     const state = this.#state;
     this.resetTimeout();
     if (!this.#canCampaign()) {
-      // The leader is silent, and this node cannot replace it.
+      // The leader is silent, but this node may not campaign, so it only forgets the leader.
       state.become('follower', state.term, 0);
       return;
     }
@@ -216,7 +222,8 @@ export class Election {
     const { id: from, lostData } = state;
     const to = message.from;
     state.sendAfterFlush({ type: 'preVoteResponse', from, to, term, granted, lostData }, 0);
-    // Of three voters, the leader is silent and the other one cannot win. No vote can be split.
+    // With three voters, a silent leader and a requester that cannot win, this node is the only
+    // possible winner. It campaigns at once, because no vote can be split.
     const isOnlyChoice = isNewer && !granted && state.leader !== 0 && state.leader !== to;
     const hasTimedOut = state.options.eagerElections && state.now >= this.#pausedUntil;
     if (isOnlyChoice && hasTimedOut && this.#otherVoters().length === 2) this.startPreVote();

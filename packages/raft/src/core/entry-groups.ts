@@ -1,4 +1,4 @@
-/** Consecutive entries that are committed together, or not at all. */
+/** An atomic entry group: consecutive entries that are committed together, or not at all. */
 export interface Group {
   readonly first: number;
   /** The entry that ends the group. It may not be in the log yet. */
@@ -14,7 +14,7 @@ export function groupMs(bytes: number): number {
 }
 
 /**
- * The groups of a log. Each entry of a group except the last one says that more follow.
+ * The atomic entry groups of a log. Each entry of a group except the last one says that more follow.
  *
  *     … 14 │ 15 more  16 more  17 │ 18 │ 19 more  20 more
  *          └─────── a group ──────┘    └─── unfinished ───
@@ -58,7 +58,7 @@ export class EntryGroups {
     while ((this.#groups[0]?.last ?? Number.POSITIVE_INFINITY) <= index) this.#groups.shift();
   }
 
-  /** Nearly all calls ask about the end of the log. */
+  /** Returns the group that continues after `index`. Most calls ask about the end of the log. */
   #openAt(index: number): Group | undefined {
     for (let at = this.#groups.length - 1; at >= 0; at--) {
       const group = this.#groups[at]!;

@@ -21,8 +21,9 @@ interface PendingRequest {
 /**
  * Linearizable reads on a follower (dissertation 6.4). The follower asks the leader for the read
  * index, and serves the read when its own state has reached that index. A read that allows a lease
- * asks at once, so it takes one round trip. Of the others, one request is in progress at a time,
- * and reads that arrive meanwhile share the next one. An answer also confirms earlier requests.
+ * is sent at once, so it takes one round trip. For other reads, one request is in progress at a
+ * time, and reads that arrive meanwhile share the next one. An answer also confirms earlier
+ * requests.
  *
  * The follower retries an unanswered request with the heartbeats. Request numbers start with a
  * random prefix that is drawn at each start, so that the follower ignores answers to requests from
@@ -33,7 +34,7 @@ export class FollowerReads {
   #lastRequest = 0;
   #waiting: number[] = [];
   #waitingByLease: number[] = [];
-  /** Oldest first. All are for the same leader and term. */
+  /** The unanswered requests, oldest first. All are for the same leader and term. */
   #requests: PendingRequest[] = [];
   #pending = 0;
 
@@ -72,7 +73,9 @@ export class FollowerReads {
     this.#sendNext();
   }
 
-  /** Retries the requests that no later one can confirm, at most once per heartbeat interval. */
+  /**
+   * Retries the requests that no later request can confirm, at most once per heartbeat interval.
+   */
   onHeartbeat(): void {
     const { now, options } = this.#state;
     for (const pending of this.#requests) {
@@ -81,7 +84,7 @@ export class FollowerReads {
     }
   }
 
-  /** The leader could not answer for `ms`, and was known to be alive. */
+  /** Extends the timeouts by `ms`, during which the leader was known to be alive but busy. */
   excuse(ms: number): void {
     for (const pending of this.#requests) pending.until += ms;
   }

@@ -39,8 +39,9 @@ const CONFIGURATION_BYTES = 256;
 const KEEP_LOG_TIMEOUTS = 20;
 
 /**
- * Followers learn of a commit with the next entries. If none are proposed for so many milliseconds,
- * those that have asked get a message of their own. A client that writes in a loop is sooner.
+ * Followers learn of a commit with the next entries. If none are proposed for this many
+ * milliseconds, followers that await the commit get a separate message. A client that writes in a
+ * loop proposes sooner than that.
  */
 const ANNOUNCE_COMMIT_MS = 2;
 
@@ -72,8 +73,8 @@ export class Leader {
    * Appends an empty entry of the new term at once (paper section 8). Committing it also commits
    * all earlier entries and allows linearizable reads.
    *
-   * The entry replaces an unfinished group. A leader has all committed entries, and a group is
-   * committed as a whole, so no part of that one is.
+   * The entry replaces an unfinished atomic entry group. No entry of such a group can be committed,
+   * because a group is committed as a whole, and a leader has all committed entries.
    */
   constructor(state: CoreState) {
     this.#state = state;
@@ -184,7 +185,8 @@ export class Leader {
     const { term, log, commit, options } = this.#state;
     const uncommitted = log.bytesBetween(commit + 1, log.lastIndex);
     const proposed = sizes.reduce((sum, bytes) => sum + bytes, 0);
-    // A group may be larger than the limit, and would never find a busy log empty.
+    // The size of an atomic entry group is not counted. It may exceed the limit by itself, and
+    // would then be refused for as long as the log is busy.
     const isTooMuch = uncommitted + (isGroup ? 0 : proposed) > options.maxUncommittedBytes;
     if (uncommitted > 0 && isTooMuch) return 'overloaded';
     assert(sizes.length > 0, 'a proposal needs at least one entry');
@@ -212,7 +214,9 @@ export class Leader {
     this.#sendHeartbeats();
   }
 
-  /** This node was blocked for `ms`. That extends no lease. */
+  /**
+   * Excuses the members' silence during the `ms` for which this node was blocked. No lease grows.
+   */
   excuse(ms: number): void {
     for (const peer of this.#peers) peer.lastHeard = Math.min(peer.lastHeard + ms, this.#state.now);
   }
@@ -358,7 +362,8 @@ export class Leader {
   }
 
   hasLease(now: number): boolean {
-    // The only voter that is left elects itself at once after a restart.
+    // A removed leader has no lease, because a sole remaining voter elects itself right after a
+    // restart.
     if (this.#changes.isRemoved) return false;
     const { hasCommittedInTerm, commit } = this.#state;
     return hasCommittedInTerm && commit > this.#transfer.askedAt && this.#lease.isValidAt(now);
@@ -416,7 +421,10 @@ export class Leader {
     }
   }
 
-  /** Unlike a heartbeat, this also serves a follower that is still flushing the entries. */
+  /**
+   * Sends the commit index in an empty append request, which, unlike a heartbeat, also works for a
+   * follower that is still flushing the entries.
+   */
   #announceCommit(): void {
     this.#announceAt = Number.POSITIVE_INFINITY;
     for (const peer of this.#peers) {

@@ -103,7 +103,7 @@ export class LeadershipTransfer {
   transferNow(): void {
     const successor = this.#mostUpToDateVoter();
     if (successor === 0 || this.#isTargetAsked) return;
-    // Two candidates would split the votes.
+    // Only one voter is asked, because two candidates would split the votes.
     this.#isTargetAsked = true;
     this.#sendTimeoutNow(successor);
   }
@@ -161,7 +161,8 @@ export class LeadershipTransfer {
     const { id: from, term, log } = this.#state;
     const { lastIndex } = log;
     const { match, makesPromises } = this.#peers.get(to)!;
-    // A receiver that lacks entries of this leader may have more of an earlier one.
+    // The request is limited to `lastIndex` only if the receiver has all entries of this leader.
+    // Otherwise its log may be longer, with entries of an earlier leader.
     const isLimited = match === lastIndex && makesPromises;
     this.#askedAt = isLimited ? Math.max(this.#askedAt, lastIndex) : Number.POSITIVE_INFINITY;
     this.#state.send({ type: 'timeoutNow', from, to, term, ...(isLimited && { lastIndex }) });

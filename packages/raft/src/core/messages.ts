@@ -71,7 +71,10 @@ export interface AppendResponse extends MessageBase {
   readonly hintIndex: number;
   readonly hintTerm: number;
   readonly round: number;
-  /** Something waits at the follower, so a commit should not wait for the next heartbeat. */
+  /**
+   * Whether something at the follower waits for a commit, which then should not wait for a
+   * heartbeat.
+   */
   readonly awaitsCommit?: boolean;
   /** The size of the committed entries that the follower has not applied, if it is large. */
   readonly backlog?: number;
@@ -84,7 +87,9 @@ export interface Heartbeat extends MessageBase {
    */
   readonly commit: number;
   readonly round: number;
-  /** The leader may be silent for so many milliseconds. The election timeout begins after that. */
+  /**
+   * The leader may be silent for this many milliseconds. The election timeout begins after that.
+   */
   readonly pauseMs?: number;
 }
 
@@ -100,8 +105,8 @@ export interface HeartbeatResponse extends MessageBase {
   /** The round of the heartbeat, or 0 if this message is not an answer but reports a change. */
   readonly round: number;
   /**
-   * The follower votes for no other node during so many milliseconds after the heartbeat. Without
-   * it, the answer does not count for a lease.
+   * The follower votes for no other node for this many milliseconds after the heartbeat. Without
+   * this field, the answer does not count for a lease.
    */
   readonly promiseMs?: number;
   /** See `AppendResponse`. */
@@ -112,8 +117,8 @@ export interface HeartbeatResponse extends MessageBase {
 export interface TimeoutNow extends MessageBase {
   readonly type: 'timeoutNow';
   /**
-   * The receiver ignores the message if its log goes beyond this index: the leader has given up the
-   * transfer. Every release that sends `promiseMs` does so.
+   * The receiver ignores the message if its log goes beyond this index, which shows that the leader
+   * has given up the transfer. Every release that sends `promiseMs` does this check.
    */
   readonly lastIndex?: number;
 }

@@ -30,7 +30,9 @@ export class Progress {
   ackedRound = 0;
   /** Until this time of the leader, the follower votes for no other node; see `Lease`. */
   leaseEnd: number = Number.NEGATIVE_INFINITY;
-  /** Whether its release knows `HeartbeatResponse.promiseMs` and `TimeoutNow.lastIndex`. */
+  /**
+   * Whether the follower's release knows `HeartbeatResponse.promiseMs` and `TimeoutNow.lastIndex`.
+   */
   makesPromises = false;
   /**
    * Whether the follower may lack entries that it acknowledged in earlier terms. Undefined until

@@ -179,7 +179,7 @@ export class RaftCore {
     return this.canRebuild(id);
   }
 
-  /** The groups of entries in the log. See `Proposal.isGroup`. */
+  /** The atomic entry groups in the log. See `Proposal.isGroup`. */
   get groups(): Pick<EntryGroups, 'endAtOrAfter' | 'endAtOrBefore' | 'between'> {
     return this.#state.log.groups;
   }
@@ -189,7 +189,7 @@ export class RaftCore {
     return this.#state.writes.durableIndex;
   }
 
-  /** Whether the disk is full, according to the last `room` event. */
+  /** Whether the disk is full, according to the last `diskSpace` event. */
   get isFull(): boolean {
     return this.#state.isFull;
   }
@@ -287,14 +287,19 @@ export class RaftCore {
     return this.#state.takeEffects();
   }
 
-  /** A node that was blocked could not hear the other members or its disk. */
+  /**
+   * Extends timeouts after long steps: a blocked node cannot hear the other members or its disk.
+   */
   #excuse(blockedMs: number, heldUpMs: number): void {
     (this.#leader ?? this.#election).excuse(blockedMs);
     this.#state.writes.excuse(blockedMs, this.#state.now);
     this.#followerReads.excuse(heldUpMs);
   }
 
-  /** Tells the leader at once, because it accepts entries that this node must store. */
+  /**
+   * Reports a change of disk space to the leader at once, because the leader accepts entries for
+   * it.
+   */
   #onDiskSpace(isFull: boolean): void {
     if (isFull === this.isFull) return;
     this.#state.isFull = isFull;

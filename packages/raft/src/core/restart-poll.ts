@@ -3,19 +3,22 @@ import type { CoreState } from './core-state.js';
 import type { NodeId, PreVoteRequest } from './types.js';
 
 /**
- * Finds out that all voters have restarted, so that no leader relies on their promises.
+ * Detects that all voters have restarted, so that no leader relies on their promises not to vote,
+ * and an election can begin at once.
  *
- * Only the leader of the last entry of this node matters. Earlier leases ended before its election,
- * and a later leader with a lease has committed an entry without which this node cannot win. If
- * that leader asks for pre-votes with an entry of its term, it has stopped leading. If it is no
- * voter of the committed configuration, it has stepped down.
+ * Only the leader that wrote this node's last entry matters. Earlier leases ended before its
+ * election, and a later leader with a lease has committed an entry without which this node cannot
+ * win. If that leader asks for pre-votes with an entry of its term, it has stopped leading. If it
+ * is not a voter of the committed configuration, it has stepped down.
  */
 export class RestartPoll {
   readonly #state: CoreState;
   readonly #term: number;
-  /** The voters that have asked, and whether this node is the better candidate. */
+  /**
+   * The voters that have asked for pre-votes, each with whether this node is the better candidate.
+   */
   readonly #askers = new Map<NodeId, boolean>();
-  /** Afterwards, the usual pre-votes tell the others. */
+  /** When the polling ends. After that, the ordinary pre-votes tell the others of the restart. */
   readonly #endsAt: number;
   #nextAt: number;
 
@@ -36,7 +39,10 @@ export class RestartPoll {
     this.#nextAt = this.#state.now + this.#state.options.heartbeatIntervalMs;
   }
 
-  /** Returns whether this node should campaign at once. With equal logs, the lowest id does. */
+  /**
+   * Notes a pre-vote request, and returns whether this node should campaign at once. With equal
+   * logs, the node with the lowest id campaigns.
+   */
   hear({ from, term, lastIndex, lastTerm }: PreVoteRequest): boolean {
     const { id, log, commit } = this.#state;
     if (term !== this.#term + 1 || this.#state.term !== this.#term) return false;

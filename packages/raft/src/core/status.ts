@@ -12,20 +12,20 @@ export interface PeerStatus {
   /** @deprecated Use `isRemoved`. */
   readonly isParting: boolean;
   /**
-   * Whether it responds and has all entries, except for those that it gets within an election
-   * timeout.
+   * Whether the follower responds and has all entries, except for those that it gets within an
+   * election timeout.
    */
   readonly isCaughtUp: boolean;
-  /** Whether it may lack entries that it acknowledged in earlier terms. */
+  /** Whether the follower may lack entries that it acknowledged in earlier terms. */
   readonly lostData: boolean;
   readonly state: ProgressState;
-  /** The last index that it has acknowledged in this term. */
+  /** The last index that the follower has acknowledged in this term. */
   readonly match: number;
   /** The index of the next entry to send. */
   readonly next: number;
   readonly inflightAppends: number;
   readonly inflightBytes: number;
-  /** Milliseconds since its last answer. */
+  /** Milliseconds since the follower's last answer. */
   readonly silentMs: number;
 }
 

@@ -29,7 +29,7 @@ export interface EntryBatch {
   bytesAt(index: number): number;
   /** The configurations in this batch. */
   readonly configurations: readonly IndexedConfiguration[];
-  /** The entries after which more of their group follow, in order. Default: none. */
+  /** The indexes of the entries after which their atomic entry group continues. Default: none. */
   readonly continued?: readonly number[] | undefined;
 }
 
@@ -209,8 +209,8 @@ export type CoreEffect =
       readonly term: number;
     }
   /**
-   * Appends the empty entry of a new leader (paper section 8), or of one whose transfer has failed.
-   * With `replaces`, it replaces the entries of an unfinished group.
+   * Appends the empty entry of a new leader (paper section 8), or of a leader whose transfer has
+   * failed. With `replaces`, it replaces the entries of an unfinished atomic entry group.
    */
   | {
       readonly type: 'appendNoop';
@@ -337,8 +337,9 @@ export interface CoreOptions {
    */
   readonly leaseReads: boolean;
   /**
-   * Limits leases, and a restarted node keeps its vote for at least so long. With the same value at
-   * each start, a node may restart with a shorter `electionTimeoutMs`. Default: that timeout.
+   * The upper limit for a lease. A restarted node withholds its vote for at least this long, so a
+   * node may restart with a shorter `electionTimeoutMs` if this value stays the same. Default:
+   * `electionTimeoutMs`.
    */
   readonly maxLeaseMs?: number;
   /**

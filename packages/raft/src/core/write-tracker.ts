@@ -35,12 +35,17 @@ export class WriteTracker {
     return this.#times[0]!.at;
   }
 
-  /** Gives the unflushed writes `ms` longer, because the last one is large and shares their flush. */
+  /**
+   * Gives the unflushed writes `ms` more time, because the last write is large and shares their
+   * flush.
+   */
   allow(ms: number): void {
     this.#times = this.#times.map(({ write, at }) => ({ write, at: at + ms }));
   }
 
-  /** Makes the unflushed writes `ms` younger: this node could not hear of their flush. */
+  /**
+   * Takes `ms` off the age of the unflushed writes, as a blocked node cannot notice their flush.
+   */
   excuse(ms: number, now: number): void {
     const excused = (at: number): number => Math.max(at, Math.min(at + ms, now));
     this.#times = this.#times.map(({ write, at }) => ({ write, at: excused(at) }));
@@ -49,7 +54,7 @@ export class WriteTracker {
   /** Returns the number of a new write that contains no entries. */
   add(now: number): number {
     const write = ++this.#last;
-    // A write behind a large one shares its later time.
+    // A write behind a large write shares the extended time of the large one.
     const last = this.#times.at(-1);
     if (last === undefined || last.at < now) this.#times.push({ write, at: now });
     return write;

@@ -1,4 +1,4 @@
-/** Entries that hold the bytes of an application, for a state machine of its own. */
+/** Log entries that hold an application's own commands, for a state machine of that application. */
 
 import { bytesOf, DleError, equalBytes, MAX_VALUE_BYTES, toBytes } from '@dle/common';
 import type { LogStore } from '@dle/storage';
@@ -30,8 +30,8 @@ export function commandProposal(command: Uint8Array | string): LogProposal {
 
 export interface CommandMachineOptions {
   /**
-   * Gets each committed command once, in order, with the index of its entry. The bytes are its
-   * own. It is synchronous and deterministic. If it throws, the node stops.
+   * Gets each committed command once, in order, with the index of its entry. It may keep the bytes.
+   * It must be synchronous and deterministic. If it throws, the node stops.
    */
   readonly apply: (command: Uint8Array, index: number) => void;
   /** For a state on disk: the index of the last command that it contains. Default 0. */

@@ -7,8 +7,9 @@ const MORE = toBytes(MORE_KEY);
 const MORE_BYTES = recordBytes(MORE.length, 0);
 
 /**
- * A proposal of any size: several entries, its pieces, that are committed together or not at all.
- * Each piece is encoded when it is added, so the proposal must be submitted in the same turn.
+ * An atomic entry group: a proposal of any size, whose entries (its pieces) are committed together
+ * or not at all. Each piece is encoded when it is added, so the proposal must be submitted in the
+ * same turn.
  */
 export class GroupProposal implements LogProposal {
   readonly isGroup = true;

@@ -6,7 +6,7 @@ import { decodeConfiguration } from './configuration-codec.js';
 /** Keys of the entries that consensus writes, in the namespace `consensus`. */
 export const NOOP_KEY = 'noop';
 export const CONFIGURATION_KEY = 'configuration';
-/** The key of the record that ends each entry of a group, except the last one. */
+/** The key of the record that ends each entry of an atomic entry group, except the last entry. */
 export const MORE_KEY = 'more';
 
 /** Stored entries in the form that the core needs. The bytes are not copied. */

@@ -24,7 +24,7 @@ export interface RaftStore {
   reserve(bytes: number, need: WriteNeed): void;
 }
 
-/** Errors after which the log stays as it is and is purged another time. */
+/** The transient errors of a purge. The log then stays as it is, and is purged another time. */
 const PASSING_ERRORS = ['DLE_DISK_FULL', 'DLE_IO', 'DLE_STORAGE_POISONED', 'DLE_CLOSED'] as const;
 
 const NOOP = toBytes(NOOP_KEY);
@@ -69,7 +69,8 @@ export class RaftLog implements LogPort<LogProposal> {
       bytesAt: (index) => log.bytesAt(index),
       ...(await this.#marksAfter(base.index)),
     };
-    // A store that has failed while it applied a group knows only that a part is committed.
+    // After a failure in the middle of applying an atomic entry group, the stored commit index can
+    // lie inside the group. The whole group is committed, so the index is raised to its end.
     let { commit } = log;
     for (const index of entries.continued!) if (index === commit) commit++;
     log.setCommit(commit);
@@ -94,7 +95,7 @@ export class RaftLog implements LogPort<LogProposal> {
     return (await this.#marksAfter(base.index)).configurations.at(-1) ?? base.configuration;
   }
 
-  /** Returns the last index of the log without an unfinished group. */
+  /** Returns the last index of the log, not counting an unfinished atomic entry group. */
   async lastWholeIndex(): Promise<number> {
     const { continued } = await this.#marksAfter(this.#base.index);
     let { lastIndex } = this.#log;
@@ -189,7 +190,7 @@ export class RaftLog implements LogPort<LogProposal> {
   }
 
   listen(flushed: (ticket: number) => void, failed: (error: DleError) => void): void {
-    // An earlier node on this log has stopped.
+    // The listeners of an earlier node on this log, which has stopped, are removed.
     for (const end of this.#stopListening) end();
     this.#stopListening = [this.#log.onFlushed(flushed), this.#log.onFailed(failed)];
     this.#failed = failed;
@@ -203,7 +204,7 @@ export class RaftLog implements LogPort<LogProposal> {
     try {
       this.#store.reserve(0, 'vital');
     } catch {
-      // The first write reports the error.
+      // The error is ignored here, because the first write reports it.
     }
   }
 
@@ -220,7 +221,7 @@ export class RaftLog implements LogPort<LogProposal> {
       try {
         await this.#store.setFloor(this.floorOf(base));
       } catch (thrown) {
-        // After a passing error, the entries stay until the next purge. If the log has failed, it
+        // After a transient error, the entries stay until the next purge. If the log has failed, it
         // reports that itself.
         if (!isDleError(thrown, ...PASSING_ERRORS)) this.#failed(DleError.from(thrown));
       }
