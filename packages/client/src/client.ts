@@ -120,7 +120,7 @@ export class Client implements AsyncDisposable {
   /** Roles and tokens of the cluster. */
   readonly access: Access;
   readonly #calls: Calls;
-  /** Puts and transactions share it, so that no write overtakes an earlier one. */
+  /** Shared by puts and transactions, so that no write overtakes an earlier one. */
   readonly #writeBatcher: Batcher;
   readonly #gate: WriteGate;
   readonly #puts: Puts;
@@ -173,7 +173,7 @@ export class Client implements AsyncDisposable {
     this.#gate = gate;
     const sessions = new Sessions({ calls, transactions, gate, openConnections, states });
     this.#sessions = sessions;
-    // A run on virtual time must not depend on its process.
+    // A run on virtual time must not depend on the host name or the process id.
     const holder = clock === systemClock ? nameOfProcess() : undefined;
     this.#locks = new Locks({ calls, sessions, holder });
     this.#puts = new Puts(components, this.#writeBatcher);
@@ -231,7 +231,7 @@ export class Client implements AsyncDisposable {
     }
   }
 
-  /** A closure in `put` would cost each call an allocation. */
+  /** A separate method, because a closure in `put` would cost each call an allocation. */
   #putLater(put: Put, limits: CallLimits): Promise<Written> {
     return this.#gate.pass(limits, ({ timeoutMs, signal }) =>
       this.#puts.add(put, timeoutMs, signal),
@@ -249,7 +249,7 @@ export class Client implements AsyncDisposable {
     checkWriteOptions(options, WRITE_OPTIONS, 'del');
     const envelope = delRequest(bytesOf(key, 'key'));
     const send = ({ timeoutMs, signal }: CallLimits) => {
-      // A plain delete has a request of its own, behind those of earlier writes.
+      // A plain delete is sent in its own request, after the requests of earlier writes.
       this.#writeBatcher.flush();
       const { components } = this.#calls;
       return perform(components, {

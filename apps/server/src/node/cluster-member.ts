@@ -53,7 +53,7 @@ export interface ClusterMemberComponents extends NodeComponents {
   readonly feed: ChangeFeed;
   readonly observed: ObservedKeys;
   readonly slowLog: SlowLog;
-  /** See `BeatsComponents`. */
+  /** See `BeatsComponents.tls`. */
   readonly tls: () => MemberTls | undefined;
   /** The members that this node knows. */
   readonly roster: Roster;
@@ -137,7 +137,7 @@ export class ClusterMember {
     );
     this.transport.onProbed((peer) => this.#setClockBy(peer));
     const peers = (): Iterable<Peer> => this.transport.peers;
-    // Work takes none of the time of another clock.
+    // On a virtual clock, CPU work takes no time.
     const cpuMs = components.clock === systemClock ? processCpuMs : () => 0;
     const progress = (): RaftProgress | undefined => this.#progress();
     const raft = (): Consensus['raft'] | undefined => this.consensus?.raft;
@@ -259,7 +259,7 @@ export class ClusterMember {
     }
   }
 
-  /** Adds to a failure message when the node tries again, if it does. */
+  /** Adds the time of the next retry to a failure message, if the node will retry. */
   withRetryTime(failure: string): string {
     const { retryTime } = this.#reopener;
     return retryTime === undefined ? failure : `${failure}; ${retryTime}`;
@@ -318,7 +318,8 @@ export class ClusterMember {
   #entered(state: MemberState): void {
     const { metrics, roster } = this.#components;
     // After a snapshot, the applied index can be beyond a configuration that the old log had and
-    // that was never committed. The roster must forget it before anything asks what is committed.
+    // that was never committed. The roster must forget that configuration before anything asks what
+    // is committed.
     const core = this.consensus?.raft.core;
     if (core !== undefined) roster.update(core.configuration, core.commit);
     this.transport.beats.review();

@@ -7,9 +7,9 @@ import type { ClusterMember } from './cluster-member.js';
 
 /** The states in the life of a node, with what exists in each. Requests get `refusal`, if any. */
 export type LifeState =
-  /** It opens its data. */
+  /** The node opens its data. */
   | { readonly name: 'opening' }
-  /** Its data is damaged, and it waits until the leader permits it to replace the data. */
+  /** The node's data is damaged, and the node waits for the leader's permit to replace it. */
   | {
       readonly name: 'waitingForRepair';
       readonly wait: RepairWait;
@@ -17,24 +17,24 @@ export type LifeState =
       /** Set if Raft has run on the data before. */
       readonly member?: ClusterMember;
     }
-  /** It looks for its cluster in its data. */
+  /** The node looks for its cluster in its data. */
   | { readonly name: 'opened'; readonly opened: OpenedReplica }
-  /** It asks around whether it may take part in its cluster. */
+  /** The node asks the other members whether it may take part in its cluster. */
   | {
       readonly name: 'returning';
       readonly opened: OpenedReplica;
       readonly cluster: string;
       readonly refusal?: DleError;
     }
-  /** It belongs to no cluster, and looks for one. */
+  /** The node belongs to no cluster, and looks for one. */
   | { readonly name: 'forming'; readonly opened: OpenedReplica; readonly formation: Formation }
-  /** It starts Raft. `formation` has found its cluster. */
+  /** The node starts Raft. `formation` has found its cluster. */
   | { readonly name: 'starting'; readonly member: ClusterMember; readonly formation?: Formation }
-  /** It takes part in its cluster. */
+  /** The node takes part in its cluster. */
   | (MemberState & { readonly member: ClusterMember })
-  /** The cluster has removed it or was replaced. */
+  /** The node was removed from its cluster, or the cluster was replaced. */
   | { readonly name: 'removed'; readonly refusal: DleError }
-  /** It closes what exists, step by step. Until its step, each part goes on as in `last`. */
+  /** The node closes its parts step by step. Until it is closed, each part works as in `last`. */
   | { readonly name: 'stopping'; readonly step: ClosingStep; readonly last: LifeState };
 
 export type StateName = LifeState['name'];
@@ -87,7 +87,7 @@ export const NEXT_STATES: Readonly<
   stopping: {},
 };
 
-/** Everything that can exist. */
+/** All parts that a node can have in any state. */
 export interface Parts {
   readonly name?: StateName;
   readonly wait?: RepairWait;
@@ -124,7 +124,7 @@ export class Life {
     return this.#parts;
   }
 
-  /** Does nothing after the node was removed or has begun to stop, except for the next step. */
+  /** Enters a state. A removed or stopping node ignores all states but the next closing step. */
   enter(next: LifeState): void {
     const { name } = this.#state;
     const isStep = next.name === 'stopping';

@@ -33,7 +33,7 @@ import type { Credentials } from '../security/credentials.js';
 import { outdated } from '../shared/level.js';
 import type { NodeState } from './node-state.js';
 
-/** So many addresses of other members are in a welcome, which has to be small. */
+/** Maximum number of addresses of other members in a welcome, which has to be small. */
 const MAX_OTHERS = 4;
 
 export interface NodeAcceptorComponents {
@@ -42,7 +42,9 @@ export interface NodeAcceptorComponents {
   readonly credentials: Pick<Credentials, 'checkPeer'>;
   readonly access: Access;
   readonly availability: Pick<Availability, 'notifyIfUnfit'>;
-  /** Called with what a node says about itself when it asks this one at `address`. */
+  /**
+   * Called when another node has reached this node at `address`, and asks for its identity.
+   */
   readonly asked: (caller: NodeInfo, address: string) => void;
 }
 
@@ -59,7 +61,7 @@ export class NodeAcceptor implements Acceptor {
   hello(hello: Hello, _remote = '', tls?: PeerTls): Welcome {
     const { node, credentials, api } = this.#components;
     const { self } = node;
-    // The admission has checked clients.
+    // Clients need no check here: `Admission` has checked their certificates.
     if (hello.role === 'member') credentials.checkPeer(hello, tls, this.#hostOf(hello));
     const cluster = node.parts.member?.cluster;
     if (hello.target !== undefined && hello.target !== self.id) {
@@ -80,7 +82,10 @@ export class NodeAcceptor implements Acceptor {
     return { ...welcome, cluster, ...(others.length > 0 && { others }) };
   }
 
-  /** Returns whom a client can ask while this node is busy. Like the status, that needs a token. */
+  /**
+   * Returns the addresses of members that a client can ask while this node is busy. As for the
+   * status, the client needs a valid token if the cluster requires tokens.
+   */
   #othersFor({ level, token }: Hello): readonly string[] {
     const { node, access } = this.#components;
     if (level === undefined || node.parts.member?.transport.beats.isNeeded !== true) return [];
@@ -148,7 +153,10 @@ export class NodeAcceptor implements Acceptor {
     };
   }
 
-  /** A node that is behind does not know new tokens, so it refuses one only when it has caught up. */
+  /**
+   * Checks the token of a client. A node that is behind may not know a new token, so it catches up
+   * before it refuses a token.
+   */
   async isAuthenticated({ role, token }: Hello): Promise<Verdict> {
     const { access, node } = this.#components;
     if (role === 'member' || !access.isOn) return true;
@@ -198,8 +206,8 @@ export class NodeAcceptor implements Acceptor {
   }
 
   /**
-   * Two nodes that start at the same time must not overlook each other, so the answer waits for
-   * what the files of this node say.
+   * Two nodes that start at the same time must not overlook each other, so the answer waits until
+   * this node has read its own files.
    */
   async #answerCaller(control: Control, caller: NodeInfo): Promise<Answer> {
     const { node, asked } = this.#components;
@@ -253,7 +261,10 @@ export class NodeAcceptor implements Acceptor {
     return roster.isRemoved(node, commit) ? refused('DLE_MEMBER_REMOVED', message) : undefined;
   }
 
-  /** Refuses a node with data of `cluster` if it must not use them any more. */
+  /**
+   * Refuses a node whose data belongs to `cluster`, if the node was removed or the cluster
+   * replaced.
+   */
   #refuseUnwanted(node: number, cluster: unknown): void {
     this.#refuseReplaced(cluster);
     // A node that has left the cluster still knows who left before.

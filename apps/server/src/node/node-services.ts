@@ -20,7 +20,7 @@ export interface NodeServices {
   readonly access: Access;
   readonly metrics: NodeMetrics;
   readonly credentials: Credentials;
-  /** All ports listen through it. */
+  /** Admits the connections of all ports. */
   readonly admission: Admission;
   /** The time that all work for clients may take of each turn of the event loop. */
   readonly turns: FairTurns;

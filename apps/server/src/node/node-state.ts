@@ -19,7 +19,7 @@ export type NodeInternals = Pick<
   'busy' | 'cluster' | 'consensus' | 'failure' | 'handled' | 'isWaiting' | 'store'
 >;
 
-/** What the other parts of a node read about it. */
+/** The state of a node, as its parts read it. */
 export class NodeState {
   /** The port for Redis clients, if the node has one. */
   redisPort: number | undefined;
@@ -75,13 +75,13 @@ export class NodeState {
     return state.name === 'following' || state.name === 'leading' ? state.consensus : undefined;
   }
 
-  /** Whether another node leads, and a step blocks it. */
+  /** Whether another node is the leader, and is busy with a long Redis step. */
   get isLeaderBusy(): boolean {
     const { running } = this;
     return running?.transport.peer(running.raft.core.leader)?.isBusy === true;
   }
 
-  /** Rises with each request of a client, and with each applied entry. */
+  /** A counter that rises with each request of a client, and with each applied entry. */
   get handled(): number {
     return (this.requests?.total ?? 0) + (this.openReplica?.store.appliedIndex ?? 0);
   }
@@ -124,7 +124,7 @@ export class NodeState {
   }
 
   /**
-   * The replica, for requests that ask no other node.
+   * The replica, for requests that this node answers without asking another node.
    *
    * @throws DleError `DLE_UNAVAILABLE` while the replica lacks data that this node had before
    */

@@ -72,7 +72,9 @@ export class DleNode {
   readonly #monitored: Pick<MonitoredNode, 'usage' | 'commands' | 'slowCalls' | 'availability'>;
   #redis: RedisService | undefined;
   readonly #startedAt: number;
-  /** Aborts when the node does not lead any more, or cannot hand over the leadership. */
+  /**
+   * Aborts while the node stops, once it has transferred the leadership or has given up on that.
+   */
   readonly #stopping: AbortController;
   #joining: Promise<void> = Promise.resolve();
   #closing: Promise<void> | undefined;
@@ -95,7 +97,7 @@ export class DleNode {
     const roster = new Roster();
     const services = await openServices(components, options, () => roster.wantsTokens);
     const { sockets = services.credentials.sockets } = components;
-    // A real thread cannot use another network than that of this machine.
+    // A real thread can use only the network of this machine, not injected sockets.
     const { startBeatThread = components.sockets ? undefined : startBeatWorker } = components;
     const parts = { ...components, startBeatThread, ...(sockets && { sockets }) };
     const life = new Life(components);
@@ -209,7 +211,8 @@ export class DleNode {
     const isStopping = unavailable('this node is stopping; ask another node');
     this.#closingSteps = {
       answerRedisClients: () => {
-        // Installing a snapshot would end the calls in progress. It resumes after a start.
+        // Installing a snapshot would end the calls in progress. The transfer resumes after a
+        // restart.
         state.parts.member?.receiver.refuse();
         return this.#redis?.finish();
       },
@@ -224,7 +227,7 @@ export class DleNode {
       finishWrites: () => (isAlone(state.consensus) ? server.close() : api.finishForwarded()),
       stopRaft: () => state.parts.member?.raftRunner.stop(),
       closeServer: async () => {
-        // Joining uses the log, so the log is closed after it.
+        // Joining uses the log, so it must end before the log is closed.
         await this.#joining;
         await Promise.all([server.close(), this.#redis?.close()]);
       },
@@ -363,7 +366,7 @@ export class DleNode {
         if (state.name === 'returning') life.enter({ ...state, refusal });
       },
     });
-    // The closing steps would not know of a member that is created now.
+    // The closing steps would miss a member that is created now.
     if (life.state.name === 'removed' || this.#state.isStopping) return;
     await this.#startMember(cluster, opened);
   }
@@ -405,7 +408,9 @@ export class DleNode {
     if (code === 'DLE_MEMBER_REMOVED') this.#leave(message);
   }
 
-  /** Notices what another node says about itself. Its cluster may have replaced this one. */
+  /**
+   * Handles what another node says about itself. Its cluster may have replaced this node's cluster.
+   */
   #handleCaller(caller: NodeInfo, address: string): void {
     const { cluster, parts } = this.#state;
     const { cluster: other, replaced } = caller;
@@ -426,7 +431,10 @@ export class DleNode {
     void this.#closeRemoved();
   }
 
-  /** The other members still answer for a moment, so the calls in progress get their outcomes. */
+  /**
+   * Closes a removed node once its calls in progress have their outcomes. The other members still
+   * answer it for a moment.
+   */
   async #closeRemoved(): Promise<void> {
     const { member } = this.#state.parts;
     member?.raftRunner.stop();

@@ -93,9 +93,15 @@ export interface NodeOptions {
    * meanwhile. One that takes longer is stopped, and changes nothing. Default 10,000.
    */
   readonly stepTimeoutMs?: number;
-  /** How many keys it may change, 10,000 to 8,388,608. Default 1,048,576. */
+  /**
+   * How many keys a Redis command, transaction or script may change, 10,000 to 8,388,608. Default
+   * 1,048,576.
+   */
   readonly maxStepKeys?: number;
-  /** How many bytes it may write, 16 MiB to 1 GiB. It needs three times that memory. Default 256 MiB. */
+  /**
+   * How many bytes a Redis command, transaction or script may write, 16 MiB to 1 GiB. The node
+   * needs three times as much memory. Default 256 MiB.
+   */
   readonly maxStepBytes?: number;
   /**
    * Whether connections are encrypted: `off`, `required`, or `optional`. `optional` accepts both
@@ -135,7 +141,8 @@ export interface NodeOptions {
   readonly redisAdvertise?: string | undefined;
   /**
    * The version of Redis that the node reports, such as `7.4.0` for the caches of redis-py and
-   * Jedis. It adds no command. Scripts get that of the node that runs them. Default: `7.2.4`.
+   * Jedis. It adds no command. Scripts see the version of the node that runs them. Default:
+   * `7.2.4`.
    */
   readonly redisVersion?: string;
 }
@@ -198,7 +205,7 @@ function integerBetween(min: number, max: number, what = ''): z.ZodNumber {
 /** Options whose values must not appear in error messages. */
 const SECRETS: ReadonlySet<string> = new Set(['adminToken']);
 
-/** A new cluster has one node more. */
+/** A new cluster has at most this many peers, and the node itself. */
 const MAX_PEERS = 31;
 const PEERS = "a list of addresses, such as ['localhost:9002', 'localhost:9003']";
 const HOST_NAMES = "a list of host names without scheme, port or path, such as ['dle.example.com']";

@@ -19,7 +19,7 @@ import type { NodeState } from './node-state.js';
 
 type Parts = NodeState['parts'];
 
-/** Raft knows the roles that are missing here. */
+/** The role in the status for each state. In the other states, the role is that of Raft. */
 const ROLES: Readonly<Partial<Record<StateName, NodeRole>>> = {
   opening: 'forming',
   waitingForRepair: 'failed',

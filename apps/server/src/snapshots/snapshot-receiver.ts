@@ -121,7 +121,7 @@ export class SnapshotReceiver {
     return { control: await this.#dispatch(request, rpc.hello.node ?? 0) };
   }
 
-  /** Begins and installs no snapshot from now on. */
+  /** Refuses to begin or install a snapshot from now on. */
   refuse(): void {
     this.#closed = true;
   }

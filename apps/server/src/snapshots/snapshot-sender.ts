@@ -190,7 +190,7 @@ export class SnapshotSender {
     } catch (thrown) {
       const error = DleError.from(thrown);
       this.#components.damaged(error);
-      // A code that `isTemporary` does not retry, because the error is local.
+      // `isTemporary` is false for this code, so that a local error is not retried.
       throw new DleError(
         'DLE_ABORTED',
         `the data for the snapshot cannot be read: ${error.message}`,

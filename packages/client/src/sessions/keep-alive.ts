@@ -23,7 +23,7 @@ export function keepAliveMs({ ttlMs }: Pick<KeptSession, 'ttlMs'>): number {
 
 /**
  * Renews a session, and resolves with the time from which its time to live counts. While the leader
- * is busy, another member can do that.
+ * is busy, another member (a witness) can accept the keep-alive.
  */
 export function sendKeepAlive(
   connections: CallComponents,
@@ -35,7 +35,7 @@ export function sendKeepAlive(
   let witness: NodeConnection | undefined;
   const pick = (now: number): NodeConnection | undefined => {
     const usual = pool.leaderRoute.pick(now);
-    // A witness refuses unless the leader is busy, so the two take turns.
+    // A witness refuses unless the leader is busy, so attempts alternate between the two.
     const isUsual = usual !== undefined && (usual.isHealthy(now) || witness !== undefined);
     witness = isUsual ? undefined : pool.witnesses.find();
     return witness ?? usual;

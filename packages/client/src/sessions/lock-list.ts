@@ -16,7 +16,7 @@ export function nameOfProcess(): Uint8Array {
   return toBytes(`${hostname()} pid ${process.pid}`).subarray(-MAX_HOLDER_BYTES);
 }
 
-/** Returns the locks that are held, by name. Each page is from another moment. */
+/** Returns the locks that are held, by name. Each page is read at a different moment. */
 export async function* listLocks(
   calls: Calls,
   range: KeyRange,

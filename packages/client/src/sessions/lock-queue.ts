@@ -14,9 +14,9 @@ interface Candidates {
 }
 
 /**
- * Limits how many calls of a client wait for locks in the cluster. A call waits in the client only
- * if others wait in the cluster for the same lock: they get it first anyway. So a call never waits
- * for a call that wants another lock, whose holder may wait for this one.
+ * Limits how many calls of a client wait for locks in the cluster. A call is queued in the client
+ * only if other calls wait in the cluster for the same lock, which they get first anyway. So a call
+ * never waits for a call that wants another lock, which could cause a deadlock.
  */
 export class LockQueue {
   readonly #clock: Clock;
@@ -28,8 +28,8 @@ export class LockQueue {
   }
 
   /**
-   * Resolves with true when the call may ask the cluster for the lock. It then has to `leave` when
-   * it has the lock or gives up. Resolves with false if the time is over or the signal aborts.
+   * Resolves with true when the call may ask the cluster for the lock. The caller must call `leave`
+   * when it has the lock or gives up. Resolves with false on a timeout, or if the signal aborts.
    */
   async enter(lock: string, { timeoutMs, signal }: CallLimits): Promise<boolean> {
     const candidates = this.#locks.get(lock) ?? { waiting: 0, queued: new Set() };
@@ -43,11 +43,11 @@ export class LockQueue {
     const turn = new Notifier(this.#clock);
     queued.add(turn);
     await turn.wait(timeoutMs, signal);
-    // `leave` has removed the call if it is its turn.
+    // `leave` removes a call from `queued` when it lets the call proceed.
     return !queued.delete(turn);
   }
 
-  /** Gives the place to the next call for the same lock. */
+  /** Ends the wait of a call in the cluster, and lets the next call for the same lock proceed. */
   leave(lock: string): void {
     const candidates = this.#locks.get(lock)!;
     for (const next of candidates.queued) {

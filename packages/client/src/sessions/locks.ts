@@ -50,15 +50,15 @@ interface LockCall {
   readonly key: StoredBytes;
   /** The key as text. */
   readonly name: string;
-  /** Stored under the key while the lock is held. */
+  /** The value that is stored under the key while the lock is held. */
   readonly value: Uint8Array | undefined;
-  /** Whether the call does not wait for a lock that is taken. */
+  /** Whether the call gives up at once if the lock is taken. */
   readonly ifFree: boolean;
-  /** Time of the clock, in milliseconds. */
+  /** The time of the client's clock until which the call waits, in milliseconds. */
   readonly deadline: number;
-  /** How long the cluster may take to answer after that, in milliseconds. */
+  /** How long the cluster may take to answer after `deadline`, in milliseconds. */
   readonly answerMs: number;
-  /** How long it may take to open a session for the lock. */
+  /** The timeout and signal for opening a session for the lock. */
   readonly limits: CallLimits;
 }
 
@@ -152,7 +152,7 @@ export class Locks {
     return this.#take(key, undefined, options, true);
   }
 
-  /** Resolves with `undefined` if the lock is taken until the time is over. */
+  /** Resolves with `undefined` if the lock is still taken at the deadline. */
   async #take(
     key: Uint8Array,
     value: Uint8Array | undefined,
@@ -223,7 +223,7 @@ export class Locks {
       if (signal?.aborted === true) throw thrown;
       if (session.signal.aborted || isDleError(thrown, 'DLE_SESSION_ENDED')) {
         if (session === owner || owner.signal.aborted) throw owner.signal.reason ?? thrown;
-        // Only a further session has ended.
+        // Only an additional session for locks has ended, not `owner`, so try again.
         session.markEnded(DleError.from(thrown));
         return this.#takeInSlot(owner, call);
       }
@@ -258,7 +258,9 @@ export class Locks {
     return letExit;
   }
 
-  /** Resolves with the fencing token. Undefined if the lock is taken until the time is over. */
+  /**
+   * Resolves with the fencing token, or with undefined if the lock is still taken at the deadline.
+   */
   async #wait(
     { session, slot }: LockSlot,
     call: LockCall,
@@ -285,7 +287,7 @@ export class Locks {
         if (!isDleError(thrown, 'DLE_TIMEOUT')) throw thrown;
       }
     }
-    // The leader answers a waiting request at once when it gets another copy of it.
+    // When the leader gets a second copy of a waiting request, it answers the first copy at once.
     const copy = { ...request, waitMs: 0 };
     const ask = () => calls.askLeader(copy, parseLockResult, { timeoutMs: call.answerMs, signal });
     return (await Promise.race([ask(), ask()])).token;
@@ -295,7 +297,7 @@ export class Locks {
     return Math.min(deadline - this.#components.calls.components.clock.now(), NO_TIMEOUT_MS);
   }
 
-  /** Warns once about a call that may wait for itself. It has waited for ten seconds. */
+  /** Warns once if a call has waited ten seconds for a lock that this client holds itself. */
   #warnIfHeld({ name, key }: LockCall): void {
     if (this.#hasWarned || !this.#held.has(name)) return;
     this.#hasWarned = true;

@@ -4,14 +4,14 @@ import { MAX_SLOTS, type SessionCall } from '@dle/protocol';
 import type { CallLimits } from '../base/client-options.js';
 import { Slots } from './slots.js';
 
-/** Slots from here on are for locks, the ones before for all other calls. */
+/** Slots from this number on are for locks. The lower slots are for all other calls. */
 const FIRST_LOCK_SLOT: number = MAX_SLOTS / 2;
-/** Reserved for the call that ends the session, so that it never has to wait. */
+/** This slot is reserved for the call that ends the session, so that the call never has to wait. */
 const LAST_SLOT: number = MAX_SLOTS - 1;
 
 /**
- * Marks the sessions of all copies of this package, such as `dle` beside `@dle/client`. Change the
- * number with the internal members of `Session`.
+ * Marks the sessions of all copies of this package, such as `dle` beside `@dle/client`. Increase
+ * the number when you change the internal members of `Session`.
  */
 const BRAND: symbol = Symbol.for('dle.session.1');
 
@@ -122,7 +122,7 @@ export class Session implements AsyncDisposable {
     return { session: this.id, slot, sequence, random: this.#components.random.nextUint32() };
   }
 
-  /** Ends the session on this side. @internal */
+  /** Marks the session as ended in the client, without telling the cluster. @internal */
   markEnded(reason: DleError): void {
     if (this.signal.aborted) return;
     this.#forCalls.end(reason);

@@ -19,8 +19,8 @@ const DEFAULT_TTL_MS = 30_000;
  */
 const CHECK_MS = 500;
 /**
- * After a call has waited for a session, its remaining time is rounded up to a multiple of this.
- * Calls with the same remaining time are sent together.
+ * After a call has waited for a session, its remaining time is rounded up to a multiple of this
+ * many milliseconds. Calls with the same remaining time are sent together.
  */
 const ROUNDING_MS = 100;
 /** Timeout of one attempt to release a lock, in milliseconds. */
@@ -65,7 +65,7 @@ export class Sessions {
   /** Sessions with a keep-alive request in progress. */
   readonly #renewing = new Set<Session>();
   readonly #own: SharedSession;
-  /** Further sessions, for the locks for which a session has no slot. */
+  /** Additional sessions, which hold the locks for which a session has no free slot. */
   readonly #lockSessions = new WeakMap<Session, SharedSession[]>();
   #connections: CallComponents | undefined;
   #isCheckScheduled = false;
@@ -88,10 +88,10 @@ export class Sessions {
   }
 
   /**
-   * Calls `work` with `owner`, or with the client's own session. The first call after a freeze of
-   * the process comes before the timer that would end the session, and would be sent in vain. So it
-   * waits for that decision. `mayRepeat`: whether `work` is called again if the client's own
-   * session has ended.
+   * Calls `work` with `owner`, or with the client's own session. After a freeze of the process, the
+   * first call comes before the timer that would end an expired session, and would be sent in vain.
+   * So the call first waits for the expiry check. `mayRepeat`: whether `work` is called again if
+   * the client's own session has ended.
    */
   use<Result>(
     owner: Session | 'own',
@@ -148,8 +148,8 @@ export class Sessions {
   }
 
   /**
-   * Returns a free slot for a lock in `owner`, or in a further session that ends with it. So a call
-   * that holds a lock never waits for a slot that others hold.
+   * Returns a free slot for a lock in `owner`, or in an additional session that ends with `owner`.
+   * So a call that holds a lock never waits for a slot that other locks occupy.
    *
    * @throws DleError `DLE_SESSION_ENDED`, and those of `open`
    */
@@ -163,7 +163,7 @@ export class Sessions {
       further[at] ??= this.#shared(owner.ttlMs, owner);
       const session = await further[at]!.get(limits);
       if (owner.signal.aborted) throw owner.signal.reason;
-      // It was closed in the meantime, because the others did not need it any more.
+      // The session was closed in the meantime, because no other lock needed it any more.
       if (session.signal.aborted) continue;
       const free = session.takeLockSlot();
       if (free !== undefined) return { session, slot: free };
@@ -189,14 +189,14 @@ export class Sessions {
     this.releaseLockSlot(owner, lockSlot);
   }
 
-  /** Frees the slot, and closes a further session that no call needs any more. */
+  /** Frees the slot, and closes an additional session that no lock needs any more. */
   releaseLockSlot(owner: Session, { session, slot }: LockSlot): void {
     session.releaseLockSlot(slot);
     // If this fails, the session ends after its time to live.
     if (session !== owner && session.isWithoutLocks) session.close().catch(() => {});
   }
 
-  /** `owner`: the session that ends the new one at its own end. */
+  /** Returns a session that opens on first use, and is closed when `owner` ends. */
   #shared(ttlMs: number, owner?: Session): SharedSession {
     const { clock, pool } = this.#components.calls.components;
     const open = async (limits: CallLimits): Promise<Session> => {
@@ -241,7 +241,7 @@ export class Sessions {
         if (renewedAt !== undefined) return this.#addSession(id, ttlMs, renewedAt);
         if (clock.now() >= deadline) throw notOpenedError(timeoutMs);
       } catch (thrown) {
-        // If the cluster has opened the session after all, it ends by itself.
+        // If the cluster has opened the session after all, the session expires by itself.
         if (isDleError(thrown, 'DLE_ABORTED')) throw closedError(false, signal);
         if (!isDleError(thrown, 'DLE_OUTCOME_UNKNOWN')) throw thrown;
         if (pool.closed) throw closedError(true, signal);
@@ -251,9 +251,9 @@ export class Sessions {
   }
 
   /**
-   * The client counts the time to live from its request. After a slow opening, little of it is
-   * left, so this renews the session first. Returns when it was renewed, or undefined if it has
-   * ended.
+   * Renews a new session whose opening was slow: the client counts the time to live from its
+   * request, so little of that time is left. Returns the time of the renewal, or undefined if the
+   * session has ended.
    */
   async #confirm(
     id: Uint8Array,
@@ -267,7 +267,7 @@ export class Sessions {
       renewedAt = clock.now();
       if (renewedAt >= deadline) return undefined;
       try {
-        // Over the connections of the calls, which keep the process running.
+        // Uses the connections of ordinary calls, because they keep the process running.
         renewedAt = await sendKeepAlive(
           this.#components.calls.components,
           { id, ttlMs, signal },
@@ -328,7 +328,9 @@ export class Sessions {
     await Promise.all(further.map((one) => one?.close()));
   }
 
-  /** The end of a lock or a session follows the writes that rely on it. */
+  /**
+   * Sends the release of a lock or the end of a session after the earlier writes, which rely on it.
+   */
   #sendInOrder(content: TransactionContent, options: SendOptions): Promise<void> {
     const { gate, transactions } = this.#components;
     return gate.hold(gate.nextNumber(), options, ({ timeoutMs }, leave) =>
@@ -339,7 +341,7 @@ export class Sessions {
   #scheduleCheck(): void {
     this.#isCheckScheduled = true;
     const { clock } = this.#components.calls.components;
-    // After a pause of the process, the answers that have arrived meanwhile count first.
+    // Deferred, so that after a pause of the process the answers that have arrived are read first.
     clock.setTimer(() => clock.defer(() => this.#check()), CHECK_MS);
   }
 
@@ -381,7 +383,7 @@ export class Sessions {
     if (this.#isCheckScheduled) this.#scheduleCheck();
   }
 
-  /** A request that fails is sent again after the next check. */
+  /** Renews a session. A keep-alive request that fails is retried after the next check. */
   async #keepAlive(session: Session): Promise<void> {
     const leftMs =
       session.renewedAt + session.ttlMs - this.#components.calls.components.clock.now();

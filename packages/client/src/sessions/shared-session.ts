@@ -11,7 +11,9 @@ export interface SharedSessionComponents {
   readonly open: (limits: CallLimits) => Promise<Session>;
 }
 
-/** A session for all calls that need one. The first call opens it, and again after it has ended. */
+/**
+ * A session that several calls share. The first call opens it, and reopens it after it has ended.
+ */
 export class SharedSession {
   readonly #components: SharedSessionComponents;
   #session: Session | undefined;
@@ -47,7 +49,7 @@ export class SharedSession {
       const over = new AbortController();
       const waiting = pool.closing.wait(remainingMs, linkSignal(over.signal, signal).signal);
       const failure = await Promise.race([failed, waiting]);
-      // For a lock without a timeout, the wait would stay in memory for weeks.
+      // Ends the wait. For a lock without a timeout, it would otherwise stay in memory for weeks.
       over.abort();
       if (this.current !== undefined) return this.current;
       // The call that started to open the session may have had less time, or was aborted.

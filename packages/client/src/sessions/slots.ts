@@ -3,13 +3,13 @@ import type { CallLimits } from '../base/client-options.js';
 import { describeDuration } from '../base/duration.js';
 import { CallQueue, ONE_CALL } from '../transport/call-queue.js';
 
-/** A group of slots of a session. If no slot is free, calls wait in order. */
+/** A range of the slots of a session. If no slot is free, calls wait in order. */
 export class Slots {
   readonly #free: number[];
   readonly #queue: CallQueue;
   #ended: DleError | undefined;
 
-  /** The slots `from <= slot < to`. */
+  /** Covers the slots with `from <= slot < to`. */
   constructor(clock: Clock, from: number, to: number) {
     this.#free = Array.from({ length: to - from }, (_, at) => to - 1 - at);
     this.#queue = new CallQueue({ clock }, to - from);
@@ -36,7 +36,8 @@ export class Slots {
   }
 
   /**
-   * Frees a slot. `isAnswered`: the cluster has answered the call, so waiting calls get more time.
+   * Frees a slot. `isAnswered`: the cluster has answered the call, which extends the timeouts of
+   * the waiting calls.
    */
   release(slot: number, isAnswered: boolean): void {
     this.#free.push(slot);

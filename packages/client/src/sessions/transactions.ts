@@ -60,7 +60,7 @@ export interface SendOptions {
   readonly signal: AbortSignal | undefined;
   /** The cluster waits until this time for the conditions to be met. */
   readonly waitUntil?: number | undefined;
-  /** Set for a write that keeps its order. Called when it has joined its request. */
+  /** Set for a write that keeps its order. Called when the write has been added to a request. */
   readonly leave?: Leave | undefined;
 }
 
@@ -129,16 +129,16 @@ type SendBatch = (batch: TransactionBatch, isEndOfTurn: boolean) => void;
 
 /** Transactions that are sent in one request. */
 class TransactionBatch implements Batch {
-  /** Those of the first transaction. */
+  /** The options of the first transaction. */
   readonly options: SendOptions;
   /**
-   * Whether nodes of earlier releases refuse the request. It then contains no transactions that
-   * they accept.
+   * Whether nodes of earlier releases refuse the request. Such a batch contains no transaction that
+   * those nodes would accept.
    */
   readonly isRecent: boolean;
   waiting: PendingCall[] = [];
   bytes = 0;
-  /** Undefined if the transactions keep no order. */
+  /** The place of the request in the `WriteLine`. Undefined if the transactions keep no order. */
   place: Place | undefined;
   readonly #send: SendBatch;
 
@@ -252,7 +252,7 @@ export class Transactions {
     perform(this.#components, {
       name,
       envelope: envelopeOf(),
-      // The time to wait is that of the moment when the request is sent.
+      // The remaining time to wait is computed each time the request is sent.
       renewed: waitUntil === undefined ? undefined : envelopeOf,
       waitMs: waitUntil && MAX_WAIT_MS,
       operations: batch.waiting.length,
@@ -285,7 +285,7 @@ export class Transactions {
     const { options, waiting } = batch;
     const { session, signal } = options;
     const retries: PendingCall[] = [];
-    // Without a session, a second evaluation could take effect after a later write.
+    // Without a session, a retry could take effect after a later write, so it is not allowed.
     const isFinal = session === undefined && (batch.place?.sequence ?? 0) > 0;
     const lastDone = isFinal ? outcomes.findLastIndex((one) => !isUnavailable(one)) : -1;
     for (let at = 0; at < waiting.length; at++) {

@@ -5,22 +5,25 @@ import { CallQueue, ONE_CALL } from '../transport/call-queue.js';
 import type { Session } from './session.js';
 import { closedError } from './shared-session.js';
 
-/** Lets the next call in. `session`: the session in which the write will be sent. */
+/** Lets the next write into the gate. `session`: the session in which this write will be sent. */
 export type Leave = (session?: Session) => void;
 
 /**
- * Lets writes join their requests in the order of their calls. While one waits for a session or a
- * slot, the later ones wait here. `WriteLine` keeps the order of the requests.
+ * Adds writes to their requests in the order of their calls. While one write waits for a session or
+ * a slot, later writes wait at this gate. `WriteLine` keeps the order of the requests.
  */
 export class WriteGate {
   readonly #clock: Clock;
   readonly #queue: CallQueue;
-  /** The calls that are in the gate or wait for it. */
+  /** The number of calls that are in the gate or wait for it. */
   #calls = 0;
   #lastNumber = 0;
-  /** The newest write that is in the gate or waits for it. */
+  /** The number of the newest write that is in the gate or waits for it. */
   #lastWaiting = 0;
-  /** The newest write that has left, its session, and the newest write outside that session. */
+  /**
+   * The number of the newest write that has left the gate, the session of that write, and the
+   * number of the newest write outside that session.
+   */
   #newest = 0;
   #newestSession: Session | undefined;
   #newestOther = 0;
@@ -37,14 +40,17 @@ export class WriteGate {
     return ++this.#lastNumber;
   }
 
-  /** For a write that needs no session: returns true if it may join its request at once. */
+  /** Returns true if a write that needs no session may be added to its request at once. */
   tryPass(): boolean {
     if (this.#calls > 0) return false;
     this.#note(this.nextNumber(), undefined);
     return true;
   }
 
-  /** Calls `send` after all earlier writes. It must add its write to a request before it returns. */
+  /**
+   * Calls `send` after all earlier writes. `send` must add its write to a request before it
+   * returns.
+   */
   pass<Result>(limits: CallLimits, send: (limits: CallLimits) => Promise<Result>): Promise<Result> {
     return this.hold(this.nextNumber(), limits, (remaining, leave) => {
       const sent = send(remaining);
@@ -54,7 +60,7 @@ export class WriteGate {
   }
 
   /**
-   * Calls `work` after all earlier writes. Later ones wait until it leaves or settles.
+   * Calls `work` after all earlier writes. Later writes wait until `work` calls `leave` or settles.
    *
    * @throws DleError `DLE_TIMEOUT`, `DLE_ABORTED`, `DLE_CLOSED`
    */
@@ -72,7 +78,7 @@ export class WriteGate {
     const since = this.#clock.now();
     return new Promise((resolve, reject) => {
       const run = (): void => {
-        // The time counts in which no earlier write has got on.
+        // Only the time since an earlier write last made progress counts towards the timeout.
         const waitedMs = this.#clock.now() - Math.max(since, this.#leftAt);
         const remainingMs = Math.max(1, timeoutMs - 100 * Math.floor(waitedMs / 100));
         resolve(this.#run(number, { timeoutMs: remainingMs, signal }, work));
@@ -87,8 +93,8 @@ export class WriteGate {
   }
 
   /**
-   * Whether a write that was refused because `session` has ended may enter again: all later ones
-   * are in that session too, so they follow it.
+   * Whether a write that was refused because `session` has ended may be retried. It may if all
+   * later writes are in that session too, because they are then retried after it.
    */
   mayRepeat(number: number, session: Session): boolean {
     if (this.#calls > 0 && this.#lastWaiting > number) return false;

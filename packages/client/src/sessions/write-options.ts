@@ -100,7 +100,7 @@ export function checkSession(session: Session | undefined): Session | undefined 
 }
 
 /**
- * `usual`: the lifetime if the options name none.
+ * Returns the lifetime that the options name, or `usual` if they name none.
  *
  * @throws DleError `DLE_INVALID_ARGUMENT`
  */

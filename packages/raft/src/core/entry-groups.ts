@@ -14,7 +14,7 @@ export function groupMs(bytes: number): number {
 }
 
 /**
- * The atomic entry groups of a log. Each entry of a group except the last one says that more follow.
+ * The atomic entry groups of a log. Each entry of a group but the last says that more follow.
  *
  *     … 14 │ 15 more  16 more  17 │ 18 │ 19 more  20 more
  *          └─────── a group ──────┘    └─── unfinished ───

@@ -15,9 +15,9 @@ export const KEYS_AND_VALUES: KeyPositions = [1, -1, 2];
 
 /** What `COMMAND` says about a command. */
 export interface CommandFacts {
-  /** In lower case. */
+  /** The name in lower case. */
   readonly name: string;
-  /** The number of words with the name; if negative, at least so many. */
+  /** The number of words, including the name. A negative number means at least that many. */
   readonly arity: number;
   readonly keys: KeyPositions;
   readonly flags: readonly string[];
@@ -28,9 +28,9 @@ export interface CommandFacts {
 /** A command on keys. */
 export interface KeyCommand extends CommandFacts {
   readonly isWrite: boolean;
-  /** Whether clients send a cursor, and the backend gets a position. */
+  /** Whether clients send a cursor, which the port turns into a position for the backend. */
   readonly hasCursor: boolean;
-  /** Runs the command and gives its reply. The number of words is right. @throws Refusal */
+  /** Runs the command and gives its reply. The caller has checked the arity. @throws Refusal */
   readonly run: (words: Command, keyspace: Keyspace, to: Receiver) => Replied;
   /** Gives the reply of `run`, and yields wherever it can pause. See `sliced`. */
   readonly slices?: (words: Command, keyspace: Keyspace, to: Receiver) => Iterable<unknown>;
@@ -40,30 +40,32 @@ export interface KeyCommand extends CommandFacts {
    * block, or are wrong, so that `run` gives the reply.
    */
   readonly waits?: (words: Command) => Wait | undefined;
-  /** Returns the error for a wrong subcommand or its arity. It aborts a transaction. */
+  /**
+   * Returns the error for an unknown subcommand or a wrong arity. The error aborts a transaction.
+   */
   readonly checkSubcommand?: (words: Command) => Refusal | undefined;
 }
 
 /** What a blocking command waits for. */
 export interface Wait {
-  /** Some of the words themselves, not copies. */
+  /** The keys, as the same objects that are among the words of the command, not as copies. */
   readonly keys: readonly Uint8Array[];
   /** While the command waits, a key of another type counts as absent. */
   readonly type: CollectionType;
-  /** `Infinity` for no limit. */
+  /** The timeout, or `Infinity` for no limit. */
   readonly timeoutMs: number;
   /** Whether a change serves all waiting commands, and not only the first. */
   readonly wakesAll?: boolean;
-  /** Commands with different groups do not compete: a change serves the first of each group. */
+  /** The consumer group. A change serves the first waiting command of each consumer group. */
   readonly group?: Uint8Array;
   /**
-   * Whether a woken command has a reply, also an error for a key that is gone. If not, it does not
-   * run: it would write, and so wake the others in turn.
+   * Whether a woken command would have a reply, which can be an error for a deleted key. If not,
+   * the command does not run: it would write, and so wake the other waiting commands in turn.
    */
   readonly isReady?: (keyspace: Keyspace) => boolean;
   /**
-   * For words whose meaning must be fixed when the command begins, such as the id `$`: commands
-   * that only read, and a function from their replies to the words to wait with.
+   * Resolves arguments whose meaning is fixed when the command begins, such as the stream id `$`.
+   * `commands` only read, and `words` turns their replies into the command that waits.
    */
   readonly pin?: {
     readonly commands: readonly Command[];
@@ -81,7 +83,7 @@ export function write(name: string, arity: number, keys: KeyPositions, run: Run)
   return { name, arity, keys, flags: ['write', 'denyoom'], isWrite: true, hasCursor: false, run };
 }
 
-/** Whether the number of words fits. */
+/** Whether the number of words matches the arity of the command. */
 export function hasArity({ arity }: CommandFacts, words: Command): boolean {
   return arity >= 0 ? words.length === arity : words.length >= -arity;
 }

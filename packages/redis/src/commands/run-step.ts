@@ -124,12 +124,15 @@ export function isBasic({ commands, database = 0 }: Step): boolean {
   return database === 0;
 }
 
-/** A command or transaction of fewer parts cannot end a node by its size alone. */
+/** A step with no more commands, words or payload bytes cannot crash a node by its size alone. */
 const MANY_PARTS = 1_000;
-/** Their work depends on the data, and not on their words. So does that on several collections. */
+/**
+ * Commands whose work depends on the stored data rather than on their arguments. The same holds for
+ * commands on several collections: see `isUnboundedCommand`.
+ */
 const UNBOUNDED_COMMANDS = new Set(['eval', 'evalsha', 'sort', 'copy', 'lcs', 'bitop', 'swapdb']);
 
-/** Whether the step can take any time or memory, and so may be why a leader was lost. */
+/** Whether the step can take unlimited time or memory, and so may have crashed a lost leader. */
 export function isUnbounded({ commands, isWoken }: Step): boolean {
   return !isWoken && (commands.length > MANY_PARTS || commands.some(isUnboundedCommand));
 }
@@ -145,7 +148,7 @@ function isUnboundedCommand(words: Command): boolean {
 const MAX_SHORT_BYTES = 64 * 1024;
 const SHORT_COMMANDS = new Set(['get', 'set', 'setex', 'psetex', 'setnx', 'incr', 'del', 'exists']);
 
-/** Whether the step is a plain use of a few keys, which is short whatever these contain. */
+/** Whether the step is a simple command on a few keys, which is quick whatever the keys contain. */
 export function isShort({ commands }: Step): boolean {
   const words = commands.length === 1 ? commands[0]! : [];
   if (words.length === 0 || words.length > MANY_PARTS) return false;
@@ -177,7 +180,7 @@ export function isOnPart({ commands, isTransaction }: Step): boolean {
   return !isTransaction && PATCHING_COMMANDS.has(KEY_COMMANDS.find(commands[0]![0]!)?.name ?? '');
 }
 
-/** Whether the last of `replies` is that of a step with `mayBlock` that has to wait. */
+/** Whether the last of `replies` says that a blocking command (`mayBlock`) has to wait. */
 export function hasBlocked(steps: readonly Step[], replies: readonly Uint8Array[]): boolean {
   const last = replies.length - 1;
   return last >= 0 && steps[last]?.mayBlock === true && isNull(replies[last]!);
@@ -199,8 +202,9 @@ export function* keysToRead({ commands }: Step): Generator<Uint8Array> {
 }
 
 /**
- * Calls `visit` with each key of a single command until it returns false. Returns whether it has
- * seen all keys that the step can read or change: not for a transaction, or for `FLUSHALL`.
+ * Calls `visit` with each key of a single command until `visit` returns false. Returns whether it
+ * has visited all keys that the step can read or change, which is never the case for a transaction
+ * or for `FLUSHALL`.
  */
 export function visitKeys(step: Step, visit: (key: Uint8Array) => boolean): boolean {
   const words = step.commands[0];

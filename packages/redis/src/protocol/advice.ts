@@ -23,7 +23,10 @@ const ADVICE: readonly (readonly [RegExp, string])[] = [
   [/^shutdown$/, 'send SIGTERM to stop a node of dle'],
 ];
 
-/** Returns what follows an error for an unknown command, subcommand or setting: `fcall`, `acl|log`. */
+/**
+ * Returns the advice to append to the error for an unknown command, subcommand or setting. `name`
+ * is like `fcall` or `acl|log`.
+ */
 export function adviceFor(name: string): string {
   const lowerCase = name.toLowerCase();
   const advice = ADVICE.find(([names]) => names.test(lowerCase))?.[1];

@@ -1,7 +1,7 @@
 import { StoredBytes } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
 
-/** What a chunk that waits takes in memory in addition to its bytes. */
+/** The memory that a queued chunk takes in addition to its bytes. */
 const CHUNK_OVERHEAD = 256;
 /** Small chunks are joined up to this size. */
 const MIN_JOINED = 64 * 1024;
@@ -17,18 +17,23 @@ export class ByteQueue {
   at = 0;
   /** The position of `buffer` among all bytes of the client. */
   bufferFrom = 0;
-  /** Of `buffer`: to ask for them each time takes longer than the rest of `take`. */
+  /**
+   * Cached from `buffer`: reading its properties each time takes longer than the rest of `take`.
+   */
   #memory: ArrayBufferLike = NO_MEMORY;
   #start = 0;
   #chunks: Buffer[] = [];
-  /** The bytes of `#chunks`. */
+  /** The total length of `#chunks`. */
   #later = 0;
 
   get length(): number {
     return this.buffer.length - this.at + this.#later;
   }
 
-  /** Returns the memory of the bytes from the position `from` on, which is not after `buffer`. */
+  /**
+   * Returns the memory that the bytes from position `from` on occupy. `from` must not lie after the
+   * start of `buffer`.
+   */
   bytesFrom(from: number): number {
     const end = this.bufferFrom + this.buffer.length + this.#later;
     return end - from + this.#chunks.length * CHUNK_OVERHEAD;
@@ -86,7 +91,7 @@ export class ByteQueue {
     }
   }
 
-  /** Returns the unused bytes from the position `from` on, one character a byte. They stay. */
+  /** Returns the unread bytes from position `from` on as Latin-1 text, without consuming them. */
   peek(from: number): string {
     let skipped = Math.max(this.at, from - this.bufferFrom);
     let text = '';
@@ -104,7 +109,7 @@ export class ByteQueue {
     return view;
   }
 
-  /** `buffer` begins with the next byte. */
+  /** Switches to `buffer`, which begins with the next unread byte. */
   #use(buffer: Buffer): void {
     this.bufferFrom += this.at;
     this.buffer = buffer;

@@ -1,4 +1,4 @@
-/** Redis prints all digits of an integer up to here. */
+/** Redis prints all digits of an integer up to this value. */
 const MAX_PLAIN_INTEGER = 2 ** 62;
 
 /** Returns the text that Redis has for a double: the fewest digits that suffice. */
@@ -21,7 +21,7 @@ export function printDouble(value: number): string {
 function shortest(value: number): string {
   const text = value.toExponential();
   if (text.length < 18 || !Number.isInteger(value * 2 ** 18)) return text;
-  // Between two that are equally near, JavaScript takes the even one, and Redis the greater one.
+  // Of two equally near decimals, JavaScript takes the even one, and Redis the greater one.
   const roundedUp = value.toExponential(text.indexOf('e') - 2);
   return Number(roundedUp) === value ? roundedUp : text;
 }

@@ -6,7 +6,7 @@ import { errorMessage, isError } from './replies.js';
 
 /** Thrown to end a command with an error reply. The other commands of its step go on. */
 export class Refusal {
-  /** It begins with a code, such as `ERR`, and has no line breaks. */
+  /** The message begins with a code, such as `ERR`, and has no line breaks. */
   readonly message: string;
   readonly reply: Uint8Array;
 
@@ -16,7 +16,7 @@ export class Refusal {
   }
 }
 
-/** `message` has no code in front. */
+/** Returns a refusal with the code `ERR`, which `message` does not include. */
 export function refusal(message: string): Refusal {
   return new Refusal(`ERR ${message}`);
 }
@@ -33,7 +33,7 @@ export const TOO_LONG: Refusal = refusal(
 export const SYNTAX_ERROR: Uint8Array = BAD_SYNTAX.reply;
 export const NOT_AN_INTEGER: Uint8Array = BAD_INTEGER.reply;
 
-/** So many bytes of the arguments appear in the error for an unknown command. */
+/** How many bytes of the arguments appear in the error for an unknown command. */
 const SHOWN_ARGUMENTS = 128;
 
 export function wrongArity(name: string): Refusal {
@@ -97,7 +97,7 @@ function codeOf({ code, effect, retryable }: DleError): string {
   return CODES[code] ?? `${retryable ? 'LOADING' : 'ERR'} ${code}`;
 }
 
-/** Returns what `errorReply` has made this reply of. Undefined for the refusals of commands. */
+/** Returns the error from which `errorReply` made this reply. Undefined for any other reply. */
 export function failureOf(reply: Uint8Array): DleError | undefined {
   return isError(reply) ? failures.get(reply) : undefined;
 }

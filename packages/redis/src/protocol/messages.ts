@@ -3,19 +3,26 @@ import { latin1 } from '@dle/common/internal';
 import { decodeWords, encodeWords } from './steps.js';
 
 /*
- * A script can publish messages. They must wait until its step is committed, and a step may be
- * evaluated twice. So they travel in front of its reply, and the port of the client publishes them.
+ * Messages that a script publishes must wait until its step is committed, and a step may be
+ * evaluated twice. So the messages are sent in front of the step's reply, and the Redis port of the
+ * client publishes them.
  */
 
-/** No reply begins with this byte. The length of the messages follows, in four bytes. */
+/**
+ * Marks a reply with messages: no RESP reply begins with this byte. The length of the messages
+ * follows, in four bytes.
+ */
 const MARK = 0;
 const HEADER_BYTES = 5;
 const MAX_BYTES = 64 * 1024 * 1024;
-/** A message takes about so much memory and time beside its bytes. */
+/** The overhead of a message in memory and time, counted as bytes. */
 const MESSAGE_BYTES = 64;
 const SHARDED = Buffer.from('s');
 const PLAIN = Buffer.from('p');
-/** What else the port learns of a step. Each kind has a letter in place of those of messages. */
+/**
+ * The kinds of notes, which tell the port what a step has done. The letter of a note takes the
+ * place of `SHARDED` or `PLAIN`.
+ */
 const NOTES = {
   flush: 102,
   read: 114,
@@ -27,7 +34,7 @@ const NOTES = {
 const KINDS = new Map(
   Object.entries(NOTES).map(([kind, letter]) => [letter as number, kind as NoteKind]),
 );
-/** The limit for the keys among the notes of a step, and that for its calls. */
+/** Size limit for the keys in the notes of a step. The calls have a separate limit of this size. */
 const MAX_NOTE_BYTES = 1024 * 1024;
 
 type NoteKind = keyof typeof NOTES;
@@ -36,7 +43,7 @@ export interface StepNote {
   readonly kind: NoteKind;
   /** The name of a flush command, a key, a Unix time, or the `encodeWords` of a database and a call. */
   readonly word: Uint8Array;
-  /** The place of its step in the run. */
+  /** The index of the note's step among the steps that ran together. */
   readonly step: number;
 }
 
@@ -83,7 +90,9 @@ export class StepMessages {
     else if (this.#noteOnce(kind, key)) this.#keyBytes += key.length + MESSAGE_BYTES;
   }
 
-  /** Notes a command of a script for `REPORTS_CALLS`. Those beyond the limit are left out. */
+  /**
+   * Notes a command of a script for `REPORTS_CALLS`. Commands beyond the size limit are left out.
+   */
   addCall(database: number, words: readonly Uint8Array[]): void {
     for (const { length } of words) this.#callBytes += length + MESSAGE_BYTES;
     if (this.#callBytes > MAX_NOTE_BYTES) return;
@@ -111,7 +120,10 @@ export function hasMessages(reply: Uint8Array): boolean {
   return reply[0] === MARK;
 }
 
-/** Takes the reply of a step apart. Returns undefined if it has no messages. */
+/**
+ * Splits the reply of a step into messages, notes and the RESP reply. Returns undefined if the
+ * reply has no messages or notes.
+ */
 export function detachMessages(bytes: Uint8Array, step: number = 0): Detached | undefined {
   if (!hasMessages(bytes)) return undefined;
   const end = HEADER_BYTES + new DataView(bytes.buffer, bytes.byteOffset).getUint32(1, true);

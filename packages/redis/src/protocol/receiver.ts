@@ -17,7 +17,7 @@ export const REPLIED: Replied = { isReplied: true };
 export interface Receiver {
   /** A few replies have another layout in RESP3. The receiver adapts the types by itself. */
   readonly protocol: Protocol;
-  /** For a receiver from `newList`: the number of its items that are not inside of others. */
+  /** For a receiver from `newList`: the number of its top-level items. */
   readonly count: number;
   /** About how many bytes the items have. */
   readonly length: number;

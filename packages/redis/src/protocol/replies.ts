@@ -3,13 +3,13 @@ import { memoryScale } from '@dle/common/internal';
 import type { Protocol } from '../backend.js';
 import { copyBytes } from './copy-bytes.js';
 
-/** A run of steps ends when its replies have this size, in bytes. */
+/** No further step of a call runs once the replies have this size, in bytes. */
 export const MAX_RUN_BYTES: number = 4 * 1024 * 1024;
 export const FULL_REPLY_BYTES: number = 256 * 1024 * 1024;
-/** The longest reply that is made at once. One in slices can have any size. */
+/** The longest reply that is built in one piece. A reply in slices can have any size. */
 export const MAX_REPLY_BYTES: number = memoryScale.ofHeap(FULL_REPLY_BYTES);
 
-/** Ends the message for a larger reply, which has at least so many bytes. */
+/** Returns the advice for a reply that is too large. The reply has at least `bytes` bytes. */
 export function replyAdvice(bytes: number): string {
   return memoryScale.advice(MAX_REPLY_BYTES, FULL_REPLY_BYTES, bytes);
 }
@@ -31,7 +31,7 @@ const MINUS = 45;
 const ZERO = 48;
 const DOLLAR = 36;
 const COLON = 58;
-/** Integers from 0 to here need no string. */
+/** Integers from 0 to this value are encoded without creating a string. */
 const MAX_QUICK_INTEGER = 2 ** 31 - 1;
 
 /** The reply for an absent value. */
@@ -98,7 +98,7 @@ export function arrayReply(items: readonly Uint8Array[]): Uint8Array {
   return joined(`*${items.length}\r\n`, items);
 }
 
-/** `items` are keys and values by turns. RESP2 has no maps, so its clients get an array. */
+/** `items` are keys and values in alternation. RESP2 has no maps, so its clients get an array. */
 export function mapReply(items: readonly Uint8Array[], protocol: Protocol): Uint8Array {
   return protocol === 2 ? arrayReply(items) : joined(`%${items.length / 2}\r\n`, items);
 }
@@ -108,7 +108,7 @@ export function setReply(items: readonly Uint8Array[], protocol: Protocol): Uint
   return protocol === 2 ? arrayReply(items) : joined(`~${items.length}\r\n`, items);
 }
 
-/** What the client has not asked for, such as a message. RESP2 sends it as an array. */
+/** Returns a push reply, such as a Pub/Sub message. RESP2 sends it as an array. */
 export function pushReply(items: readonly Uint8Array[], protocol: Protocol): Uint8Array {
   return protocol === 2 ? arrayReply(items) : joined(`>${items.length}\r\n`, items);
 }

@@ -2,7 +2,7 @@ import { DleError } from '@dle/common';
 import type { MemoryScale } from '@dle/common/internal';
 import { FULL_REPLY_BYTES, MAX_REPLY_BYTES, replyAdvice } from './replies.js';
 
-/** An encoded item of a reply has at most so many bytes beside its string. */
+/** Maximum overhead of an encoded item of a reply, in bytes. */
 export const ITEM_BYTES = 32;
 
 /** @throws DleError `DLE_LIMIT` */
@@ -13,7 +13,8 @@ export function checkReplyLength(length: number): void {
 }
 
 /**
- * Does the same at the leader, for the node with `scale` that has forwarded the command.
+ * Checks the length of a reply at the leader, against the limit of the node that has forwarded the
+ * command. `scale` belongs to that node.
  *
  * @throws DleError `DLE_LIMIT`
  */

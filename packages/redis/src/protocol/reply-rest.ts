@@ -5,7 +5,8 @@ import { errorReply } from './errors.js';
 import { checkReplyLength } from './reply-limits.js';
 
 /**
- * Returns the replies of a run with the whole last one, for a caller that cannot take it in slices.
+ * Returns `replies` with the last reply completed from `rest`, for a caller that cannot take a
+ * reply in slices.
  */
 export function* withRest(
   replies: readonly Uint8Array[],

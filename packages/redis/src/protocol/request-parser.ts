@@ -24,33 +24,37 @@ export const WORD_OVERHEAD = 64;
 export const WORD_MEMORY = 112;
 /** Longer than the name of every command. */
 const MAX_NAME_BYTES = 32;
-/** Only strings and payloads can be longer than a value of the store. */
+/** The commands whose words may be longer than a value of the store: a string or a payload. */
 const LONG_WRITES = 'set setex psetex setnx mset msetnx getset append setrange restore'.split(' ');
-/** A word that is too long counts so much that no memory would be enough. */
+/** The size that counts for a word that is too long. No amount of memory allows this size. */
 const TOO_LONG_SIZE = 2 ** 29;
-/** What a client may send before it has given its password. */
+/** Limits for a client that has not authenticated yet. */
 const STRANGER_WORDS = 10;
 const STRANGER_WORD_BYTES = 16_384;
 
-/** Stands for a command that has more words than one call reads. The next call continues it. */
+/**
+ * Returned for a command with more words than one call of `next` reads. The next call continues it.
+ */
 export const UNFINISHED: Command = [];
 
 /** Stands for a command whose bytes were read and dropped. It has no words. */
 export class Dropped extends Array<Uint8Array> {
   /** The first word. Empty if it had not arrived. */
   name: Uint8Array = EMPTY_BYTES;
-  /** Whether the command is too large. Otherwise there was no memory for it. */
+  /** Whether the command is too large. Otherwise there was no memory for the command. */
   isOversized = false;
-  /** What it counts against the limit. */
+  /** The size of the command, as it counts against `MAX_COMMAND_BYTES`. */
   size = 0;
 }
 
-/** The bytes of a client are no commands. It gets this message, and the connection ends. */
+/**
+ * A client has sent bytes that are not valid RESP. It gets this message, and the connection ends.
+ */
 export class ProtocolError extends Error {}
 
 /**
- * Finds the commands in the bytes of a client. Chunks wait here until their commands are asked for,
- * and the words are views of them.
+ * Parses the commands in the bytes of a client. Chunks are queued until their commands are asked
+ * for, and the words are views of the chunks.
  */
 export class RequestParser {
   /** Whether the client has given its password, or needs none. */
@@ -68,9 +72,9 @@ export class RequestParser {
   #size = 0;
   /** Set if the present command is dropped. */
   #dropped: Dropped | undefined;
-  /** So many bytes of its present word are still to be dropped. */
+  /** How many bytes of the dropped command's current word remain to be skipped. */
   #unwanted = 0;
-  /** The position of the memory that the first of `#words` points to. */
+  /** The position in the client's bytes at which the buffer of the first of `#words` begins. */
   #wordsFrom = 0;
 
   /** How many bytes wait here. */
@@ -83,23 +87,25 @@ export class RequestParser {
     return this.#input.bufferFrom + this.#input.at;
   }
 
-  /** The position from which on the bytes of the client are in memory here. */
+  /** The position of the first byte of the client that the parser keeps in memory. */
   get keptFrom(): number {
     return this.#words.length > 0 ? this.#wordsFrom : this.#input.bufferFrom;
   }
 
-  /** The memory that is used here. */
+  /** The memory that the parser uses. */
   get bytes(): number {
     return this.bytesFrom(this.keptFrom);
   }
 
-  /** As `bytes`, with the bytes from `position` on, which earlier words keep in memory. */
+  /**
+   * Like `bytes`, but includes the bytes from `position` on, which earlier commands keep in memory.
+   */
   bytesFrom(position: number): number {
     const received = this.#input.bytesFrom(Math.min(position, this.keptFrom));
     return received + this.#words.length * WORD_MEMORY;
   }
 
-  /** Drops the command that has arrived in part. Returns whether there is one. */
+  /** Drops the command that has partly arrived. Returns whether there was such a command. */
   drop(): boolean {
     if (this.#missing === 0 || this.#dropped !== undefined) return false;
     this.#drop(false);
@@ -109,8 +115,8 @@ export class RequestParser {
   }
 
   /**
-   * Returns the waiting bytes from the position `from` on, one character a byte. The name of a
-   * command that was read in part is in front of them, as in an inline command.
+   * Returns the unread bytes from position `from` on as Latin-1 text. If a command was partly read,
+   * its name comes first, as in an inline command.
    */
   peek(from: number): string {
     const name = this.#words[0]?.subarray(0, MAX_NAME_BYTES);

@@ -48,14 +48,14 @@ export class RespWriter implements Receiver {
   readonly protocol: Protocol;
   count = 0;
   readonly #isSliced: boolean;
-  /** The items that the open arrays and maps still lack. */
+  /** The number of items that the open arrays and maps still lack. */
   #missing = 0;
   /** The bytes that the string from `beginText` still lacks. */
   #missingBytes = 0;
-  /** What is in front of the buffer. */
+  /** The finished parts of the reply, which come before `#buffer`. */
   #parts: (Uint8Array | string)[] | undefined = undefined;
   #partBytes = 0;
-  /** It can be a constant reply. That has no room, so nothing is written to it. */
+  /** The buffer can be a shared constant reply, which is full, so that nothing is written to it. */
   #buffer: Uint8Array = EMPTY_BYTES;
   #end = 0;
 
@@ -209,7 +209,7 @@ export class RespWriter implements Receiver {
     return this.#endLine();
   }
 
-  /** `inner`: the number of items that belong to this one. */
+  /** Writes the first line of an item. `inner`: the number of items nested in it. */
   #head(sign: number, number: number, inner: number): Replied {
     this.#countItem();
     this.#missing += inner;
@@ -221,7 +221,7 @@ export class RespWriter implements Receiver {
   #beginString(length: number): void {
     this.#countItem();
     const size = digitsOf(length) + 5 + (length < LONG_BYTES ? length : 0);
-    // Mostly the string is the whole reply, which then needs no second view of its buffer.
+    // Usually the string is the whole reply. A buffer of the exact size then saves a second view.
     if (this.#buffer.length === 0) this.#buffer = Buffer.allocUnsafe(size);
     else this.#makeRoom(size);
     this.#end = writeLine(this.#buffer, this.#end, DOLLAR, length);

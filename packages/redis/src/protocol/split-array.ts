@@ -2,8 +2,8 @@ import { parseInteger } from './integers.js';
 import { isNull } from './replies.js';
 
 /*
- * Replies come from the leader in the encoding of their client, and slots store them so. This file
- * is the one reader of that encoding, for the few commands that their port has to complete.
+ * Replies come from the leader in the RESP encoding of their client, and slots store them that way.
+ * This file is the only parser of replies, for the few commands that the port has to complete.
  */
 
 const LF = 10;
@@ -19,7 +19,7 @@ const ARRAYS = new Map([
 const STAR = 42;
 const COMMA = 44;
 
-/** Returns the items of an encoded array, or the reply itself if it is none. */
+/** Returns the items of an encoded array, or the reply itself if it is not an array. */
 export function splitArray(reply: Uint8Array): Uint8Array[] | Uint8Array {
   return reply[0] === STAR && !isNull(reply) ? itemsOf(reply) : reply;
 }

@@ -15,7 +15,7 @@ const MAY_BLOCK = TRANSACTION + WOKEN;
 const REPORTS = 0x1000_0000;
 const DATABASE = 0x0100_0000;
 
-/** The watches stay behind: they belong to the node that has made them. */
+/** Leaves out the watches of the steps: they are valid only at the node that has made them. */
 export function encodeSteps(steps: readonly Step[]): Uint8Array {
   let length = 0;
   for (const { commands } of steps) {
@@ -52,7 +52,7 @@ function writeNumber(bytes: Uint8Array, offset: number, value: number): number {
   return offset + NUMBER_BYTES;
 }
 
-/** Returns the words of a request or an answer in the same form. */
+/** Encodes the words of a request or an answer like those of a command. */
 export function encodeWords(words: Command): Uint8Array {
   const parts = words.flatMap((word) => [numberBytes(word.length), word]);
   return concatBytes([numberBytes(words.length), ...parts]);
@@ -109,7 +109,7 @@ function readWord(reader: Reader): Uint8Array {
 
 class Reader {
   readonly #bytes: Uint8Array;
-  /** To ask `#bytes` for them each time would take longer than to make a view. */
+  /** Cached from `#bytes`: reading its properties each time takes longer than making a view. */
   readonly #memory: ArrayBufferLike;
   readonly #start: number;
   #offset = 0;

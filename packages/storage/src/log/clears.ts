@@ -6,10 +6,10 @@ import { RecordKind, RecordView } from './record.js';
 import type { SegmentHeader } from './segment-header.js';
 import { scanSegment } from './segment-scan.js';
 
-/** An entry that deletes all keys of a range. The records of earlier entries do not count. */
+/** An entry that deletes all keys of a range. Earlier records of these keys no longer count. */
 export interface Clear extends KeySpan {
   readonly index: number;
-  /** Id of the segment that was begun for it. */
+  /** Id of the segment that was begun for this entry. */
   readonly segment: number;
 }
 

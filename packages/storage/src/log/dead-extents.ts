@@ -3,7 +3,7 @@ import type { EntryBatch } from './entry-batch.js';
 /** A range of bytes in a segment that holds only replaced entries. */
 export interface Extent {
   readonly from: number;
-  /** Excluded. A frame ends there. */
+  /** The end, which is excluded. A frame ends there. */
   readonly to: number;
 }
 

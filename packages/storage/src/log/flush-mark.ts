@@ -168,7 +168,7 @@ export class FlushMark {
   /** Offset of the next write. Never overwrites the only valid copy. */
   #offset: number;
   #recorded: number;
-  /** The last frame that both copies have on the disk; -1 if unknown. */
+  /** The last frame that both copies record on the disk; -1 if unknown. */
   #synced = -1;
 
   private constructor(file: VfsFile, mark: FoundMark) {

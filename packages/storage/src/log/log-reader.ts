@@ -106,8 +106,9 @@ export class LogReader {
 }
 
 /**
- * Groups the extents that one read can cover. Other records separate the entries of each flush, and
- * a read for each would take a turn of the event loop: minutes for a follower of a slow leader.
+ * Groups the extents that one read can cover. Frame headers and other records separate the entries
+ * of each flush. A read for each extent would take a turn of the event loop, which adds up to
+ * minutes for a follower of a slow leader.
  */
 function neighborsOf(extents: readonly Extent[]): Extent[][] {
   const groups: Extent[][] = [];

@@ -313,11 +313,14 @@ export class LogWriter {
     this.#write();
     if (!flushes || this.#failure !== undefined) return;
     void this.#flush();
-    // The check takes no time from the write, which waits for the disk.
+    // Checked after the flush has begun, so that the check does not delay the write.
     this.#checkInPlace();
   }
 
-  /** A file takes writes without an error when it, or its directory, was deleted or replaced. */
+  /**
+   * Fails the log if an open segment or its directory was deleted or replaced. Writes to such a
+   * file would succeed without an error.
+   */
   #checkInPlace(): void {
     if (this.#failure !== undefined) return;
     this.#checkedAt = quickNow(this.#clock);

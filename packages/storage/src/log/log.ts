@@ -345,7 +345,10 @@ export class Log {
     this.#writer.fail(thrown);
   }
 
-  /** Whether the log can hold a clear. The headers of such segments promise a flush mark. */
+  /**
+   * Whether the log can hold a clear. That needs a flush mark, which the header of the clear's
+   * segment promises.
+   */
   get canClear(): boolean {
     return this.#writer.marks.exists;
   }
@@ -408,7 +411,7 @@ export class Log {
     return this.#writer.checkFlushMark();
   }
 
-  /** A file was added outside of the log, so the milestone must move on. */
+  /** Notes that a file was added outside of the log, so that the milestone is moved. */
   noteChange(): void {
     this.#writer.marks.noteChange();
   }

@@ -52,7 +52,10 @@ export class MarkKeeper {
     this.#hasChanged = this.#options.hasMilestone;
   }
 
-  /** Moves the milestone if the log has not been idle for long. */
+  /**
+   * Called after each flush. Moves the milestone if a log that is never idle has delayed that for
+   * too long.
+   */
   flushed(): void {
     if (!this.#hasChanged || !this.#options.hasMilestone) return;
     if (this.#components.clock.now() - this.#movedAt > MOVE_MS) void this.sync();

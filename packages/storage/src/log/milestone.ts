@@ -11,9 +11,9 @@ const NAME = /^([0-9a-f]{16})-([0-9a-f]{8})-([0-9a-f]{32})\.milestone$/;
 export type Milestone = Pick<FoundMark, 'lastSequence' | 'lastChecksum' | 'storeId'>;
 
 /*
- * Users copy the files of an older state over those of a store. The flush mark is then the old one,
- * but newer segments and the manifest stay, and the store could not tell this from a power failure:
- * the mark is not flushed with the log.
+ * A milestone detects that a user has copied the files of an older state over those of a store. The
+ * flush mark is then the old one, but newer segments and the manifest stay. Without a milestone
+ * this looks like a power failure, because the mark is not flushed with the log.
  *
  * A milestone is an empty file that has the newest flushed state of the mark in its name. The store
  * renames it when it has added files, so older files never replace it. It is never ahead of the
@@ -77,7 +77,7 @@ export async function moveMilestone(
   await vfs.syncDirectory(directory);
 }
 
-/** For a new flush mark that may be behind the old one. */
+/** Removes all milestones, for a new flush mark that may be behind the old mark. */
 export async function removeMilestones(vfs: Vfs, directory: string): Promise<void> {
   const present = (await vfs.list(directory)).filter(isMilestoneName);
   for (const name of present) await vfs.unlink(join(directory, name));
