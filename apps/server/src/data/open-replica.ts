@@ -32,7 +32,7 @@ export interface OpenReplicaOptions extends ReplicaOptions {
   ) => Promise<boolean>;
 }
 
-/** What a running node knows of files that were deleted or replaced under it. */
+/** What a running node knows of its files after they were deleted or replaced. */
 export interface LostData {
   readonly identity: Identity;
   /** The sequence number of the last flushed frame. */
@@ -42,7 +42,7 @@ export interface LostData {
 export interface EarlierRepairs {
   /** The number of earlier calls of `awaitRepair`. */
   readonly attempts: number;
-  /** Whether the last one has reset the store, so that the damage is in a new, empty one. */
+  /** Whether the last call has reset the store, so that the damage is in the new, empty store. */
   readonly wasReset: boolean;
 }
 

@@ -4,7 +4,7 @@ import type { RaftRunner } from '../consensus/raft-runner.js';
 import type { IdentityKeeper } from '../data/identity.js';
 import type { Replica } from '../replica/replica.js';
 
-/** What it takes to replace the replica. */
+/** The components that are needed to replace the replica. */
 export interface ReplacementComponents {
   readonly raftRunner: RaftRunner;
   readonly identity: IdentityKeeper;

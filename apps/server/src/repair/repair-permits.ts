@@ -85,7 +85,7 @@ export class RepairPermits {
     }
     const isFree = this.#components.clock.now() >= this.#freeAt || this.#holder === id;
     if (!isFree) return refusal('another member may be repairing its data');
-    // The other member may have the only intact copy of what is damaged here.
+    // The asking member may have the only intact copy of the data that is damaged on the leader.
     if (this.#components.isDamaged()) return refusal('the data of the leader is damaged as well');
     if (!raft.core.canRebuild(id)) {
       return refusal('too few other members are up, caught up and undamaged');

@@ -43,8 +43,8 @@ export interface RepairsOptions {
 }
 
 /**
- * A node that waits for a permit still votes and acknowledges entries, because the majority may
- * depend on its copy.
+ * The phase of a repair. A node that waits for a permit still votes and acknowledges entries,
+ * because the majority may depend on its copy.
  */
 type Phase =
   /** No damage is known. */

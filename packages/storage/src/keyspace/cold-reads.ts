@@ -14,13 +14,18 @@ export const NOT_IN_MEMORY: DleError = new DleError(
   { retryable: true },
 );
 
-/** `isLikely` holds for this time after a cold record, and after a start, in milliseconds. */
+/**
+ * `isLikely` stays true for this long after a cold record was met or after a start, in
+ * milliseconds.
+ */
 const LIKELY_MS = 300_000;
-/** Entries wait for about so many records at a time, so that a long backlog is applied in steps. */
+/**
+ * Entries wait for about this many records at a time, so that a long backlog is applied in steps.
+ */
 const MAX_CHANGED_RECORDS = 256;
-/** One call looks at about so many bytes of entries. */
+/** One call of `readyUpTo` looks at about this many bytes of entries. */
 const MAX_LOOKED_BYTES = 8 * 1024 * 1024;
-/** `delaysEntries` holds for a second after entries have waited so many milliseconds. */
+/** `delaysEntries` stays true for a second after entries have waited this many milliseconds. */
 const SLOW_LOAD_MS = 10;
 const DELAYING_MS = 1_000;
 
@@ -41,17 +46,19 @@ export type Missing = ReadonlyMap<Position | KeysRead, boolean>;
 export interface Readiness {
   /** The entries up to this one can be applied without waiting for the disk. */
   readonly index: number;
-  /** Resolves when another call gets further. Undefined if it can be made at once. */
+  /** Resolves when another call would get further. Undefined if it can be made at once. */
   readonly loaded?: Promise<void> | undefined;
 }
 
 /**
- * Keeps the thread of a node from waiting for records that the page cache lacks: cold records. The
- * node lets a read fail instead, says which other keys it expects to need, has the missing records
- * loaded, and reads again.
+ * Keeps the thread of a node from waiting for cold records, which are not in the page cache. The
+ * node lets such a read fail instead, names the other keys that it expects to need, loads the
+ * missing records asynchronously, and retries the read.
  */
 export class ColdReads {
-  /** Whether a synchronous read of a cold record throws `NOT_IN_MEMORY`. It notes the record. */
+  /**
+   * Whether a synchronous read of a cold record adds it to `missing` and throws `NOT_IN_MEMORY`.
+   */
   refuses = false;
   /** Called before the thread waits for a cold record. */
   onWait: (() => void) | undefined;
@@ -64,7 +71,7 @@ export class ColdReads {
   /** The entries up to this one were just loaded from their files. */
   #loadedIndex = 0;
   #loading: Promise<void> | undefined;
-  /** When entries last began to wait, and until when the last long wait counts. */
+  /** When entries last began to wait for a load, and until when `delaysEntries` stays true. */
   #loadingSince = 0;
   #delaysUntil = Number.NEGATIVE_INFINITY;
 
@@ -72,7 +79,7 @@ export class ColdReads {
     this.#components = components;
   }
 
-  /** Lets the synchronous reads look at the page cache. An embedded store saves that time. */
+  /** Makes synchronous reads check the page cache. An embedded store does not, to save the time. */
   turnOn(): void {
     this.#isOn = true;
     this.#components.native?.lookup.checkPageCache();
@@ -83,7 +90,9 @@ export class ColdReads {
     return this.#isOn;
   }
 
-  /** Whether it pays to look for cold records that only a later step will read. */
+  /**
+   * Whether cold records are likely, so that it pays to look for those that a later step will read.
+   */
   get isLikely(): boolean {
     const { clock, native } = this.#components;
     if (native?.maps.isRandom) return true;
@@ -93,7 +102,7 @@ export class ColdReads {
     return false;
   }
 
-  /** Whether entries wait for the disk so long that a read which waits for them would notice. */
+  /** Whether applying entries waits for the disk so long that it would noticeably delay reads. */
   get delaysEntries(): boolean {
     if (this.#loading === undefined && this.#delaysUntil === Number.NEGATIVE_INFINITY) return false;
     const now = quickNow(this.#components.clock);
@@ -120,7 +129,7 @@ export class ColdReads {
     this.#missing.set(read, true);
   }
 
-  /** Whether a read of `key`, or without `isWhole` a change of it, would wait for the disk. */
+  /** Whether a read (`isWhole`) or a change (not `isWhole`) of `key` would wait for the disk. */
   isCold(key: Uint8Array, isWhole: boolean): boolean {
     return this.#find(key, isWhole, undefined);
   }
@@ -130,7 +139,9 @@ export class ColdReads {
     return this.#find(key, isWhole, this.#missing);
   }
 
-  /** The records that were noted. They must be taken in the same turn: compaction moves them. */
+  /**
+   * The cold records found so far. Take them in the same turn, because compaction moves records.
+   */
   get missing(): Missing {
     return this.#missing;
   }
@@ -191,7 +202,8 @@ export class ColdReads {
     ) {
       to = Math.floor((from + to) / 2);
     }
-    // Entries that wait can leave the page cache. The next change of a key reads its entry there.
+    // While entries wait, they can leave the page cache. They are loaded again, because the next
+    // change of a key reads the key's earlier entry.
     if (from > this.#loadedIndex && (!entries.isInMemory(from) || this.delaysEntries)) {
       const loaded = loader.loadSpans(entries.spansOf(from, to), { isUrgent: true });
       if (loaded !== undefined) {

@@ -27,8 +27,9 @@ interface ClearedParts {
 }
 
 /**
- * `LogStore.clear`. A clear decides what to write and joins the log within the call, so that it has
- * its place among the other writes. It is one log entry: a batch of deletes, or a clear record.
+ * Implements `LogStore.clear`. A clear decides what to write and appends it within the call, so
+ * that it keeps its order among the other writes. A clear is one log entry: a batch of deletes, or
+ * a clear record.
  */
 export class Clears {
   readonly #parts: ClearedParts & { readonly log: Log };
@@ -92,7 +93,7 @@ export class Clears {
     const first = reverse
       ? distinct.slice(Math.max(0, distinct.length - limit))
       : distinct.slice(0, limit);
-    // Without a write, the result is certain once the writes that it depends on are.
+    // Nothing to write. The result is certain once the writes that it depends on have succeeded.
     if (first.length === 0) await Promise.all(earlier);
     else {
       const covering = { from: first[0]!, to: keyAfter(first.at(-1)!) };

@@ -65,7 +65,7 @@ export class DependentWrites {
       areMet = conditions.every((condition) => this.#isMet(condition, seen));
       return areMet;
     });
-    // Without a write, the answer is certain once the writes that it depends on are.
+    // If nothing was written, the answer is certain once the writes that it depends on succeed.
     await (written ?? Promise.all(seen));
     return areMet;
   }

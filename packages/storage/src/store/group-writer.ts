@@ -73,7 +73,8 @@ class WriteGroup {
 }
 
 /**
- * Collects the writes of a standalone store in groups, and resolves each group when it is durable.
+ * Group commit for a standalone store: collects its writes in groups, and resolves the promise of
+ * each group when the group is durable.
  */
 export class GroupWriter {
   readonly #log: Log;
@@ -287,7 +288,7 @@ export class GroupWriter {
     return group.outcome.promise;
   }
 
-  /** Uses the time of the flush for the oldest group that waits for it. */
+  /** Prepares the oldest waiting group for `apply` while the flush runs. */
   #prepare(): void {
     const batch = this.#groups[0]?.batch;
     if (batch !== undefined) this.#keys.prepare(batch);
@@ -353,7 +354,7 @@ function withoutType(at: number, type: unknown): DleError {
   return new DleError('DLE_INVALID_ARGUMENT', message);
 }
 
-/** An unknown field would have no effect. */
+/** Returns the error for an unknown field, which would otherwise be ignored silently. */
 function unknownField(at: number, field: string): DleError {
   const advice =
     field === 'durability' || field === 'if'

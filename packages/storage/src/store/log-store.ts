@@ -179,7 +179,7 @@ export class LogStore {
     return this.#parts.log;
   }
 
-  /** @internal For a node, whose thread must not wait for the disk. */
+  /** @internal Lets a node, whose thread must not wait for the disk, load records in advance. */
   get cold(): ColdReads {
     return this.#parts.keys.cold;
   }

@@ -175,7 +175,7 @@ export class LogTailer {
     this.#countedBytes = 0;
   }
 
-  /** If that fails, all reads fail, because the state would be incomplete. */
+  /** Applies a frame. If that fails, all reads fail, because the state would be incomplete. */
   #apply(frame: ScannedFrame): void {
     const { log, keys } = this.#parts;
     try {

@@ -23,7 +23,7 @@ interface Entry {
   gone: Promise<void> | undefined;
 }
 
-/** What a shared store tells the list. */
+/** The calls with which a shared store reports its closing to the list of shared stores. */
 export interface Share {
   /** Counts a `close`. Returns whether it is the last one. */
   leave(): boolean;

@@ -212,7 +212,7 @@ export class StoreSpace<Value> {
   };
 
   #rangeOf(options: SpaceIteratorOptions): IteratorOptions {
-    // The store reports what is not a range.
+    // Passes invalid options on, so that the store reports them.
     if (typeof options !== 'object' || options === null) return options;
     const range: Record<string, unknown> = { ...options };
     for (const name of BOUNDS) {

@@ -110,8 +110,9 @@ export class Start {
   }
 
   /**
-   * An entry of a later segment must be applied as well. Only then does the manifest list all
-   * replaced entries of this one, which matters if its key file turns out to be damaged.
+   * Returns the checkpoint of a segment above the floor, if an entry of a later segment is applied
+   * too. Only then does the manifest list all replaced entries of this segment, which matters if
+   * its key file turns out to be damaged.
    */
   async #appliedEndOf(segment: number): Promise<SegmentEnd | undefined> {
     const { floor } = this.manifest ?? {};
@@ -151,7 +152,7 @@ export class Start {
   async #restore(ends: readonly SegmentEnd[], found: readonly Clear[]): Promise<void> {
     const { keyFiles, keys } = this.#components;
     const { gaps = [], sorted = [], clears = [], storeId } = this.manifest ?? {};
-    // A clear can be in both.
+    // A clear can be both in the manifest and in the log.
     for (const clear of [...clears, ...found].sort((a, b) => a.index - b.index)) {
       keys.clears.add(clear);
     }

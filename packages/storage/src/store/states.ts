@@ -31,7 +31,8 @@ export class StoreStates {
   }
 
   /**
-   * Moves on to the present state. Calls `show` if that has other parts. Rejects as `open` does.
+   * Advances to the present state of the store. Calls `show` if the store had to be reopened for
+   * that. Rejects as `open` does.
    */
   refresh(show: (current: StoreParts) => void): Promise<void> {
     this.#next ??= this.#refreshes.run(async () => {

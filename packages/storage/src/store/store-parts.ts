@@ -116,7 +116,7 @@ async function connectParts(
   checkBytes('keyCacheBytes', keyCacheBytes);
   const files = new SegmentFiles(vfs, directory);
   const keys = createKeyState({ files, random, clock }, segmentSize);
-  /** Least size of a segment at the speed at which the last one was filled. Only in a node. */
+  /** The minimum segment size for the rate at which the last segment was filled. Only in a node. */
   let forSpeed = 0;
   const segmentBytes = (): number => {
     const segments = opened?.counters.bytes ?? 0;

@@ -70,7 +70,7 @@ export interface LogStoreOptions {
 
 /** Compaction frees the space of overwritten and deleted records. */
 export interface CompactionOptions {
-  /** Whether it runs automatically. `compact()` always works. Default true. */
+  /** Whether compaction runs automatically. `compact()` always works. Default true. */
   readonly automatic?: boolean;
   /**
    * Limit for its reads and writes together, so that other reads and writes stay fast; 0 for no
@@ -84,7 +84,7 @@ export interface CompactionOptions {
  * The scrub reads all flushed data in the background to find damage before a read needs the data.
  */
 export interface ScrubbingOptions {
-  /** Whether it runs automatically. `scrub()` always works. Default true. */
+  /** Whether the scrub runs automatically. `scrub()` always works. Default true. */
   readonly automatic?: boolean;
   /**
    * Limit for its reads; 0 for no limit. Default: fast enough to read the whole store once a day,
