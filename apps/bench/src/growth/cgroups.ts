@@ -71,5 +71,7 @@ export class Cgroups {
 /** Takes the files below `directory` out of the page cache, unless a process has them mapped. */
 export function dropCaches(directory: string): void {
   const drop = ['dd', 'if={}', 'iflag=nocache', 'count=0', 'status=none', ';'];
-  execFileSync('find', [directory, '-type', 'f', '-size', '+1M', '-exec', ...drop]);
+  // Compaction may delete a file meanwhile.
+  const files = [directory, '-ignore_readdir_race', '-type', 'f', '-size', '+1M'];
+  execFileSync('find', [...files, '-exec', ...drop], { stdio: 'ignore' });
 }

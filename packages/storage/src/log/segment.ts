@@ -30,6 +30,11 @@ export function stepBytes(capacity: number): number {
 const FILL_STEP_BYTES = 256 * 1024;
 const LARGE_WRITE_BYTES = 32 * 1024;
 const ZEROS: Uint8Array = new Uint8Array(FILL_STEP_BYTES);
+/**
+ * A write to a part of a block waits until the disk has read the rest, unless the page cache has
+ * it. The zeros may have left the cache by then, so a write fills each block that it begins.
+ */
+const BLOCK_BYTES = 4_096;
 
 /**
  * The segment file that the log is writing. Its space is allocated before it is needed. So an
@@ -131,7 +136,10 @@ export class Segment {
 
   #fill(end: number): void {
     if (end - this.#filled < LARGE_WRITE_BYTES) {
-      const length = Math.min(FILL_STEP_BYTES, this.#reserved - this.#filled);
+      const length = Math.min(
+        FILL_STEP_BYTES - (this.#filled % BLOCK_BYTES),
+        this.#reserved - this.#filled,
+      );
       this.#file.writeSync([ZEROS.subarray(0, length)], this.#filled);
       this.#filled += length;
     } else {
@@ -140,8 +148,8 @@ export class Segment {
   }
 
   /**
-   * Writes into allocated space. A copy-on-write file system may have no space even for that. Then
-   * `makeRoom` frees reserved space, and the write is retried.
+   * Writes behind all earlier data, into allocated space. A copy-on-write file system may have no
+   * space even for that. Then `freeSpace` frees reserved space, and the write is retried.
    */
   write(
     parts: readonly Uint8Array[],
@@ -150,12 +158,21 @@ export class Segment {
   ): void {
     const end = parts.reduce((sum, part) => sum + part.length, position);
     assert(end <= this.#filled, `segment ${this.id} was not reserved up to ${end}`);
+    const padding = this.#paddingOf(position, end);
+    const padded = padding === 0 ? parts : [...parts, ZEROS.subarray(0, padding)];
     try {
-      this.#file.writeSync(parts, position);
+      this.#file.writeSync(padded, position);
     } catch (thrown) {
       if (!isDleError(thrown, 'DLE_DISK_FULL') || !freeSpace()) throw thrown;
-      this.#file.writeSync(parts, position);
+      this.#file.writeSync(padded, position);
     }
+  }
+
+  /** Returns the number of zeros that complete the last block of a write. See `BLOCK_BYTES`. */
+  #paddingOf(position: number, end: number): number {
+    const used = end % BLOCK_BYTES;
+    if (used === 0 || end - used < position || this.#file.descriptor === undefined) return 0;
+    return end - used + BLOCK_BYTES <= this.#filled ? BLOCK_BYTES - used : 0;
   }
 
   datasync(): Promise<void> {

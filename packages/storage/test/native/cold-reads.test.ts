@@ -151,6 +151,27 @@ describe.runIf(canDrop).each([
     expect(store.cold.loadEntries(entries, KEYS + 1, KEYS + 100)).toBeUndefined();
   });
 
+  it('appends small entries without reading the zeros that they replace', async () => {
+    const readBytes = (): number =>
+      Number(/read_bytes: (\d+)/.exec(readFileSync('/proc/thread-self/io', 'utf8'))![1]);
+    const write = async (count: number): Promise<void> => {
+      for (const n of numbers.slice(0, count)) {
+        append([[n, Buffer.alloc(1_500, n)]]);
+        await store.flush();
+      }
+    };
+    await write(1);
+    dropCaches();
+    const before = readBytes();
+    await write(60);
+    // The first write continues in a block that has data.
+    expect(readBytes() - before).toBeLessThan(40_000);
+    await store.close();
+    store = await LogStore.open(directory, OPTIONS);
+    store.apply(KEYS + 61);
+    expect(Buffer.alloc(1_500, 59).equals(store.getSync(keyOf(59))!)).toBe(true);
+  });
+
   it.each<[string, () => Promise<(Uint8Array | undefined)[]>]>([
     ['get', () => Promise.all(COLD.map((n) => store.get(keyOf(n))))],
     ['getMany', () => store.getMany(COLD.map(keyOf))],
