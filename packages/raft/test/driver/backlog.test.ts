@@ -76,3 +76,24 @@ it.each(['the other follower', 'the leader'])(
     expect(backlog).toBeLessThan(first.backlog + 50);
   },
 );
+
+it('a follower that has fallen behind the log of the leader gets a snapshot', async () => {
+  await cluster.stop();
+  cluster = await TestCluster.start({
+    ...CONFIG,
+    logRetentionBytes: 4_000,
+    maxLogBytes: 16_000,
+    maxUncommittedBytes: 8_000,
+  });
+  leader = await cluster.settledLeader();
+  [slow] = cluster.followers(leader) as [TestNode];
+  slow.applyMs = CONFIG.electionTimeoutMs;
+  const { store } = slow;
+  for (let round = 0; round < 40 && slow.store === store; round++) {
+    await cluster.answered(Promise.all(Array.from({ length: 10 }, () => leader.put('key', VALUE))));
+  }
+  slow.applyMs = 0;
+  await cluster.answered(leader.put('key', 'last'));
+  await cluster.clock.run(3 * CONFIG.electionTimeoutMs);
+  expect([slow.store === store, slow.get('key')]).toEqual([false, 'last']);
+});
