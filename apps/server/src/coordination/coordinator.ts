@@ -21,14 +21,10 @@ import { AccessWrite, type AccessWriteOptions } from '../access/access-write.js'
 import type { ObservedKeys } from '../feed/observed-keys.js';
 import { JobScheduler } from '../jobs/job-scheduler.js';
 import { Jobs } from '../jobs/jobs.js';
+import type { KeyState, KnownTime } from '../keyspace/key-state.js';
 import { type RehearseOnKeys, rehearse } from '../keyspace/rehearsal.js';
-import {
-  type KeyState,
-  type KnownTime,
-  RequestKeys,
-  type RequestKeysComponents,
-  type RequestKeysOf,
-} from '../keyspace/request-keys.js';
+import { RequestKeys, type RequestKeysOf } from '../keyspace/request-keys.js';
+import type { StoredKeysComponents } from '../keyspace/stored-keys.js';
 import { PageSweeper } from '../redis-values/page-sweeper.js';
 import { Locks } from '../sessions/locks.js';
 import { endSession, expectSessionEnd } from '../sessions/session-end.js';
@@ -134,7 +130,7 @@ export class Coordinator {
   readonly #applied: AppliedState;
   readonly #writes: WriteQueue;
   readonly #sessions: Sessions;
-  readonly #requestKeysParts: RequestKeysComponents;
+  readonly #requestKeysParts: StoredKeysComponents;
   readonly #locks: Locks;
   readonly #expiry: Expiry;
   readonly #sweeper: PageSweeper;

@@ -4,12 +4,9 @@ import type { StoredValue } from '@dle/storage';
 import type { ColdReads } from '@dle/storage/internal';
 import { thresholds } from '../shared/thresholds.js';
 import { isPageKey } from '../state/system-keys.js';
-import {
-  type KeyState,
-  type KnownTime,
-  RequestKeys,
-  type RequestKeysComponents,
-} from './request-keys.js';
+import type { KeyState, KnownTime } from './key-state.js';
+import { RequestKeys } from './request-keys.js';
+import type { StoredKeysComponents } from './stored-keys.js';
 
 /** The work limit of a rehearsal doubles with each round of a request, at most this many times. */
 const MAX_DOUBLINGS = 4;
@@ -25,7 +22,7 @@ export type RehearseOnKeys = (round: number, request: (keys: RequestKeys) => voi
  * the request goes on to its other keys. That can lead it astray, so its work is limited.
  */
 export function rehearse(
-  components: RequestKeysComponents & { readonly cold: ColdReads },
+  components: StoredKeysComponents & { readonly cold: ColdReads },
   { state, time }: { readonly state: KeyState; readonly time: KnownTime },
   round: number,
   request: (keys: RequestKeys) => void,

@@ -1,153 +1,37 @@
-import { type Clock, compareBytes, type DleError, equalBytes } from '@dle/common';
-import { isLatin1Of, latin1, timeOfDayOn } from '@dle/common/internal';
+import { compareBytes } from '@dle/common';
+import { latin1 } from '@dle/common/internal';
 import {
   checkKeyLength,
   checkValueLength,
-  type FoundEntry,
   type KeyBounds,
   MAX_CALL_BYTES,
   MAX_CALL_KEYS,
   MAX_OWNED_KEY_BYTES,
 } from '@dle/protocol';
-import { Collection, type CollectionType } from '@dle/redis';
+import type { Collection, CollectionType } from '@dle/redis';
 import type { PagedString } from '@dle/redis/internal';
 import type { StoredValue } from '@dle/storage';
-import { Collections, type CollectionsHost, dropPages } from '../redis-values/collections.js';
 import { StoredScripts } from '../redis-values/stored-scripts.js';
-import { endString, PagedEntry, Strings } from '../redis-values/strings.js';
-import { unavailable } from '../shared/errors.js';
-import { LARGE_STEPS_LEVEL } from '../shared/level.js';
 import { type StepLimits, tooManyBytes, tooManyKeys } from '../shared/step-limits.js';
 import { thresholds } from '../shared/thresholds.js';
-import { KEY_WORK, LIST_WORK, type WorkComponents, WorkMeter } from '../shared/work-meter.js';
+import { KEY_WORK, LIST_WORK } from '../shared/work-meter.js';
 import { type Batch, EntryDraft, tooManyChanges } from '../state/batch.js';
 import { addEvents, eventFlagsIn, type KeyEvent } from '../state/key-events.js';
 import { LargeDraft } from '../state/large-draft.js';
-import { isWithin, type LatestState, successor } from '../state/latest-state.js';
-import {
-  collectionIn,
-  decodeLifetime,
-  isDue,
-  keyIndexOf,
-  kindOfLifetime,
-  type StoredCollection,
-  type StoredLifetime,
-  stringIn,
-} from '../state/lifetime-records.js';
-import type { PageCache } from '../state/page-cache.js';
+import { isWithin, type LatestState } from '../state/latest-state.js';
+import type { StoredLifetime } from '../state/lifetime-records.js';
 import { STRING_LABEL } from '../state/string-records.js';
-import {
-  type Deadline,
-  databaseOf,
-  isSystemKey,
-  lifetimeLookupKey,
-  type Moment,
-  refuseSystemKey,
-} from '../state/system-keys.js';
+import { databaseOf, refuseSystemKey } from '../state/system-keys.js';
 import { deleteExpired } from '../time/expiry.js';
-import { checkOwnedKey, type Lifetimes, lifetimeOf, lifetimeRecord } from '../time/lifetimes.js';
-import { Changes, type Packing } from './changes.js';
+import { checkOwnedKey } from '../time/lifetimes.js';
+import { Changes } from './changes.js';
+import { type Change, PACKING, type Put } from './key-change.js';
+import type { KeyEntry, KeyState, KnownTime } from './key-state.js';
+import { StoredKeys, type StoredKeysComponents, stillExpiring } from './stored-keys.js';
+import { writeChanges } from './write-changes.js';
 
 /** What the objects of a changed paged string take in memory. It counts against the limit. */
 const STRING_BYTES = 4_096;
-/** A longer value is not remembered: without the addon, it is a copy. */
-const MAX_FOUND_BYTES = 1_024;
-export const ABSENT: FoundEntry = { value: undefined, revision: 0, ttlMs: undefined };
-
-/** The applied state, or the state after the last entry of the log. */
-export interface KeyState {
-  read(key: Uint8Array): StoredValue | undefined;
-  /** Does the same as `read`, faster and without the index. */
-  view(key: Uint8Array): Uint8Array | undefined;
-  /** Returns the first `limit` keys of a range. Some may not exist. */
-  keysInOrder(range: KeyBounds, limit: number): Uint8Array[];
-  /** Whether a key from `keysInOrder` is being deleted. */
-  isDeleted(key: Uint8Array): boolean;
-  /** Number of keys in a Redis database. @throws DleError `DLE_UNAVAILABLE` */
-  keyCount(database: number): number;
-  /** Only the state of the leader's writes has one. */
-  readonly pageCache?: PageCache;
-  /** Set for a rehearsal or a read in slices. See `ColdReads.expect`. */
-  expect?(key: Uint8Array, isWhole: boolean): boolean;
-  /** Set for a read in slices. See `ReadAhead`. */
-  walking?(walk: object, lookAhead: () => void): void;
-  readonly scriptCount: number;
-  /** False if no key has a time to live, an owner or members. */
-  readonly mayHaveLifetimes: boolean;
-}
-
-/** What a node knows about the time of the leader. */
-export interface KnownTime {
-  /** The best estimate. Remaining times count from here. */
-  readonly now: Moment;
-  /** Keys with a later deadline have not expired. */
-  readonly latest: Moment;
-  /** Whether the other keys count as expired without a word of the leader in the log. */
-  readonly isSettled: boolean;
-}
-
-/** A key of a client that exists. */
-export interface KeyEntry {
-  readonly value: Uint8Array;
-  /** 0 for a value that is not in the log yet. */
-  readonly index: number;
-  readonly lifetime: StoredLifetime | undefined;
-  /** Set if the key is a Redis collection. `value` is then its label. */
-  readonly collection: Collection | undefined;
-  /** Set if the key is a string with pages. Reading `value` then assembles it. */
-  readonly paged?: PagedString | undefined;
-}
-
-interface Put extends KeyEntry {
-  readonly key: Uint8Array;
-  readonly checksum: number | undefined;
-  /** Whether the key is known to exist in the state. */
-  readonly isStored: boolean;
-  /** The stored lifetime record of the key, once it is read. Null if there is none. */
-  record: StoredValue | null | undefined;
-  collection: Collection | undefined;
-  /** Stands for `collection` while that is not in use. */
-  parked: Uint8Array | undefined;
-}
-
-/** What a request has found under a key without pages. */
-interface Found {
-  readonly entry: KeyEntry | undefined;
-  readonly record: StoredValue | undefined;
-}
-
-/** A put, or a delete without a value. */
-type Change = Put | (Omit<Put, 'value'> & { readonly value: undefined });
-
-const PACKING: Packing<Change> = {
-  plainOf: (change) => {
-    const { lifetime, collection, checksum } = change;
-    const isPlain = (collection ?? checksum) === undefined && !(lifetime && 'session' in lifetime);
-    if (!isPlain || change.paged !== undefined) return undefined;
-    const { key, value, isStored, parked } = change;
-    const isParked = parked !== undefined;
-    return { key, value: parked ?? value, lifetime: lifetime as Deadline, isStored, isParked };
-  },
-  changeOf: ({ key, value, lifetime, isStored, isParked }) =>
-    ({
-      key,
-      value: isParked ? Collection.labelOf(value!) : value,
-      index: 0,
-      lifetime,
-      collection: undefined,
-      paged: undefined,
-      checksum: undefined,
-      isStored,
-      record: undefined,
-      parked: isParked ? value : undefined,
-    }) as Change,
-};
-
-export interface RequestKeysComponents extends WorkComponents {
-  readonly lifetimes: Lifetimes;
-  /** Returns the cluster version. */
-  readonly level: () => number;
-}
 
 /** Returns the keys for one write at the leader. */
 export type RequestKeysOf = (state: LatestState) => RequestKeys;
@@ -162,21 +46,32 @@ export type RequestKeysOf = (state: LatestState) => RequestKeys;
  * - A put replaces the lifetime of the key: its deadline, or its owner.
  * - A Redis collection is replaced, deleted and expired as a whole, with its pages.
  * - The changes take effect as a whole, with limits for their size and for the time to make them.
+ *
+ * This class keeps the changes, and shows them on top of the `StoredKeys`. `writeChanges` turns
+ * them into records. A request goes through these states, of which a read needs only the first:
+ *
+ * | state   | begins with     | what holds                                                       |
+ * | ------- | --------------- | ---------------------------------------------------------------- |
+ * | reading | the constructor | `#changes` is undefined. `forgetChanges` returns to this state.  |
+ * | changed | a put or delete | Only this object has the changes, so dropping it undoes them.    |
+ * | cleaned | `deleteExpired` | The batch deletes the expired keys that the request has met.     |
+ * | written | `write`         | The draft has the changes. After a large step, they are freed.   |
+ *
+ * Invariants:
+ *
+ * - `#changes` has the last change of each key, which `get`, `list`, `exists` and `count` prefer.
+ * - A changed collection is either an object (`collection`) or bytes (`parked`), never both.
+ * - Once `#created` exists, it has exactly the keys that a change puts and the state lacks.
+ * - `#maxBytes` is finite exactly in Redis steps. Each step moves both limits up by what is used.
+ * - A change is recorded before a limit refuses it, so the request must not be written then.
  */
-export class RequestKeys {
-  readonly work: WorkMeter;
-  /** Whether nodes below `LARGE_STEPS_LEVEL` may have to read what the request writes. */
-  readonly keepsOldFormats: boolean;
-  /** For a Redis step on a full disk: see `EntryDraft.weigh`. */
-  weighs = false;
+export class RequestKeys extends StoredKeys {
   /** The size of the keys and values of all changes. */
   bytes = 0;
   /** Rises with each change. */
   version = 0;
   /** Whether the request has asked for the number of keys. */
   hasCounted = false;
-  /** Whether the request may use the keys from `databaseKey`. */
-  hasDatabases = false;
   readonly stepLimits: StepLimits;
   /** The limits for `changed` and `#valueBytes`. A call has its limit for bytes in its entry. */
   #maxKeys: number = MAX_CALL_KEYS;
@@ -187,68 +82,30 @@ export class RequestKeys {
   #otherBytes = 0;
   /** The keys that the request has put and the state lacks. Undefined until it lists keys. */
   #created: Map<string, Uint8Array> | undefined;
-  readonly #clock: Clock;
-  readonly #lifetimes: Lifetimes;
-  readonly #state: KeyState;
-  #time: KnownTime | (() => KnownTime);
   #changes: Changes<Change> | undefined;
-  /** These maps are by `latin1` the key. Most requests need none of them. */
-  #large: Map<string, StoredValue> | undefined;
-  /** Keys that were taken as expired, although the time is not settled. */
-  #expired: Map<string, Uint8Array> | undefined;
-  /** Set if a step has met more expired keys than it deletes: the events of those it changes. */
-  #leftToExpiry: KeyEvent[] | undefined;
-  /** The stored collections and paged strings that it has read, with their lifetime records. */
-  #opened: Map<string, KeyEntry & { readonly record: StoredValue }> | undefined;
-  /** The same for other keys, also absent ones. Undefined unless `rememberKeys` was called. */
-  #found: Map<string, Found> | undefined;
-  #collections: Collections | undefined;
   /** About how many changes have a collection as an object. */
   #unparked = 0;
   #parksAt = thresholds.openCollections;
-  #strings: Strings | undefined;
   #scripts: StoredScripts | undefined;
-  #lastKey: Uint8Array | undefined;
-  #lastText = '';
 
   /** A function for `time` is called once, if the request needs the time. */
   constructor(
-    components: RequestKeysComponents,
+    components: StoredKeysComponents,
     state: KeyState,
     time: KnownTime | (() => KnownTime),
   ) {
-    this.#clock = components.clock;
-    this.#lifetimes = components.lifetimes;
-    this.#state = state;
-    this.#time = time;
-    this.work = new WorkMeter(components);
+    super(components, state, time);
     this.stepLimits = components.stepLimits;
-    this.keepsOldFormats = components.level() < LARGE_STEPS_LEVEL;
-  }
-
-  get time(): KnownTime {
-    if (typeof this.#time === 'function') this.#time = this.#time();
-    return this.#time;
-  }
-
-  /** That of the leader, as far as this node knows it. */
-  get timeOfDay(): number {
-    return this.time.now.day ?? timeOfDayOn(this.#clock);
-  }
-
-  /** Whether the request has taken a key as expired that only the leader can declare so. */
-  get hasExpired(): boolean {
-    return this.#expired !== undefined;
   }
 
   get scripts(): StoredScripts {
-    this.#scripts ??= new StoredScripts(this.#state, !this.keepsOldFormats);
+    this.#scripts ??= new StoredScripts(this.state, !this.keepsOldFormats);
     return this.#scripts;
   }
 
   /** The changes that Redis clients want to hear of. Empty for none. */
   get eventFlags(): string {
-    return eventFlagsIn(this.#state);
+    return eventFlagsIn(this.state);
   }
 
   /** Begins a Redis step. It has its limits to itself, whatever the steps before it have changed. */
@@ -256,14 +113,6 @@ export class RequestKeys {
     this.work.beginStep();
     this.#maxKeys = this.changed + this.stepLimits.maxStepKeys;
     this.#maxBytes = this.#valueBytes + this.#otherBytes / 2 + this.stepLimits.maxStepBytes;
-  }
-
-  /**
-   * Lets `get` look up each key once. That pays if keys are read again, or written. Only for a
-   * request during which the state stands still until `deleteExpired`.
-   */
-  rememberKeys(): void {
-    this.#found ??= new Map();
   }
 
   /** Returns the draft for the changes of Redis steps. */
@@ -282,20 +131,9 @@ export class RequestKeys {
     return this.#changeOf(key) !== undefined;
   }
 
-  /** In a rehearsal: says that the request will read `key`, or without `isWhole` replace it. */
-  expect(key: Uint8Array, isWhole: boolean): void {
-    this.#state.expect?.(key, isWhole);
-    if (key.length <= MAX_OWNED_KEY_BYTES) this.#state.expect?.(lifetimeLookupKey(key), true);
-  }
-
   /** Does the same for the keys that the request has changed. */
   expectChanged(): void {
     for (const { key } of this.#changes?.values() ?? []) this.expect(key, false);
-  }
-
-  /** Reads a key as it was before the changes of this request. */
-  stored(key: Uint8Array): KeyEntry | undefined {
-    return this.#isHidden(key) ? undefined : this.#stored(key, this.#record(key));
   }
 
   /** Reads a key with the changes of this request. The index may be 0. */
@@ -306,68 +144,7 @@ export class RequestKeys {
       if (change.parked !== undefined) return this.#unpark(change as Put);
       return change.value === undefined ? undefined : change;
     }
-    if (this.#isHidden(key)) return undefined;
-    const opened = this.#opened?.get(this.#latin1(key));
-    if (opened !== undefined) return opened;
-    const all = this.#found;
-    if (all === undefined) return this.#lookUp(key, this.#record(key));
-    const found = all.get(this.#latin1(key));
-    if (found !== undefined) {
-      this.work.spendOnValue(found.entry?.value);
-      return found.entry;
-    }
-    const record = this.#record(key);
-    const entry = this.#lookUp(key, record);
-    // An absent key with a record may have expired, which `deleteExpired` must notice.
-    if (entry === undefined ? record === undefined : isSmallAndPlain(entry)) {
-      if (all.size === thresholds.foundKeys) all.clear();
-      all.set(this.#latin1(key), { entry, record });
-    }
-    return entry;
-  }
-
-  /** Whether the stored key has expired. Reads its value only if its deadline is over. */
-  isExpired(key: Uint8Array, record: StoredValue | undefined = this.#record(key)): boolean {
-    if (record === undefined || !this.#isDue(decodeLifetime(record.value))) return false;
-    const found = this.#state.read(key);
-    this.work.spend(KEY_WORK + (found?.value.length ?? 0));
-    return found !== undefined && this.#live(key, found, record) === undefined;
-  }
-
-  /** Returns what clients get for `found`, a value with the record of its lifetime. */
-  entryOf(key: Uint8Array, found: StoredValue | undefined, record?: StoredValue): FoundEntry {
-    this.work.spend(KEY_WORK + (found?.value.length ?? 0));
-    return this.describe(found && this.#live(key, found, record));
-  }
-
-  describe(entry: KeyEntry | undefined): FoundEntry {
-    if (entry === undefined) return ABSENT;
-    return { value: entry.value, revision: entry.index, ttlMs: this.ttlMs(entry) };
-  }
-
-  /** Returns the lifetime that a put with the option `keep` gives the key. */
-  lifetimeOf(key: Uint8Array): StoredLifetime | undefined {
-    const record = this.#record(key);
-    return record && this.#stored(key, record)?.lifetime;
-  }
-
-  /** Returns the session that owns the stored key. */
-  ownerOf(key: Uint8Array): Uint8Array | undefined {
-    const record = this.#record(key);
-    const found = record && this.#state.read(key);
-    const lifetime = found && lifetimeOf(found, record);
-    return lifetime !== undefined && 'session' in lifetime ? lifetime.session : undefined;
-  }
-
-  /** Returns the deadline of a Redis key that expires in `ttlMs`, at the time of day `expiresAt`. */
-  exactlyAfter(ttlMs: number, expiresAt: number): StoredLifetime {
-    return this.#lifetimes.exactlyAfter(ttlMs, expiresAt, this.time.now);
-  }
-
-  /** Returns the remaining time to live. Undefined if the key has no deadline. */
-  ttlMs({ lifetime }: Pick<KeyEntry, 'lifetime'>): number | undefined {
-    if (lifetime === undefined || !('due' in lifetime)) return undefined;
-    return this.#lifetimes.remainingMs(lifetime, this.time.now);
+    return this.find(key);
   }
 
   /** Returns the first `limit` keys of ranges that are in order. `exists` tells which count. */
@@ -375,7 +152,7 @@ export class RequestKeys {
     let keys: Uint8Array[] = [];
     for (const part of ranges) {
       if (keys.length < limit)
-        keys = keys.concat(this.#state.keysInOrder(part, limit - keys.length));
+        keys = keys.concat(this.state.keysInOrder(part, limit - keys.length));
     }
     this.work.spend(LIST_WORK + keys.length * KEY_WORK);
     if (this.#changes === undefined) return keys;
@@ -397,31 +174,20 @@ export class RequestKeys {
     this.work.spend(KEY_WORK);
     const change = this.#changeOf(listed);
     if (change !== undefined) return change.value !== undefined;
-    return !this.#state.isDeleted(listed) && !this.isExpired(listed);
-  }
-
-  /** Returns the first stored key of a range from `key` on that has not expired. */
-  firstFrom(key: Uint8Array, { lt }: KeyBounds): Uint8Array | undefined {
-    if (!this.isExpired(key)) return key;
-    for (let gte = successor(key); ; ) {
-      const keys = this.#state.keysInOrder({ gte, lt }, thresholds.expiredKeys);
-      const first = keys.find((one) => !this.#state.isDeleted(one) && !this.isExpired(one));
-      if (first !== undefined || keys.length < thresholds.expiredKeys) return first;
-      gte = successor(keys.at(-1)!);
-    }
+    return !this.state.isDeleted(listed) && !this.isExpired(listed);
   }
 
   /** Returns the number of keys in a Redis database, with expired ones that are not deleted yet. */
   count(database: number): number {
-    let keyCount = this.#state.keyCount(database);
+    let keyCount = this.state.keyCount(database);
     this.hasCounted = true;
     for (const { key, value } of this.#changes?.values() ?? []) {
       this.work.spend(KEY_WORK);
       if (databaseOf(key) !== database) continue;
-      if (this.#state.view(key) !== undefined) keyCount--;
+      if (this.state.view(key) !== undefined) keyCount--;
       if (value !== undefined) keyCount++;
     }
-    for (const [text, key] of this.#expired ?? []) {
+    for (const [text, key] of this.expired ?? []) {
       if (databaseOf(key) === database && !this.#changes?.get(text, key)) keyCount--;
     }
     return keyCount;
@@ -439,7 +205,7 @@ export class RequestKeys {
 
   /** Returns a collection that belongs to no key yet. */
   createCollection(type: CollectionType): Collection {
-    return this.#openCollections().create(type);
+    return this.openCollections().create(type);
   }
 
   /** Does the same as `put`. A collection can be under one key only. */
@@ -451,7 +217,7 @@ export class RequestKeys {
   createString(key: Uint8Array, value: Uint8Array): PagedString | undefined {
     if (this.keepsOldFormats || key.length > MAX_OWNED_KEY_BYTES) return undefined;
     const index = value.length === 0 || this.hasChanged(key) ? 0 : this.stored(key)!.index;
-    return this.#openStrings().create(key, value, index);
+    return this.openStrings().create(key, value, index);
   }
 
   /** Does the same as `put`. A paged string can be under one key only. */
@@ -464,8 +230,8 @@ export class RequestKeys {
   delete(key: Uint8Array): boolean {
     // `get` would open each collection.
     const isAmongMany = this.changed > MAX_CALL_KEYS && !this.hasChanged(key);
-    if (isAmongMany && !this.#isHidden(key)) {
-      return this.#state.view(key) !== undefined && this.deleteListed(key);
+    if (isAmongMany && !this.isHidden(key)) {
+      return this.state.view(key) !== undefined && this.deleteListed(key);
     }
     if (this.get(key) === undefined) return false;
     this.#remove(key);
@@ -492,7 +258,7 @@ export class RequestKeys {
     this.#unparked = 0;
     for (const change of objects.values()) {
       if (change.collection === undefined) continue;
-      change.parked = this.#collections!.park(change.collection);
+      change.parked = this.collections!.park(change.collection);
       if (change.parked === undefined) this.#unparked++;
       else change.collection = undefined;
     }
@@ -509,32 +275,29 @@ export class RequestKeys {
 
   /** Adds the entries that delete the expired keys which the request has met, if there are any. */
   deleteExpired(batch: Batch): boolean {
-    if (this.#changes !== undefined && this.#state.mayHaveLifetimes) {
+    if (this.#changes !== undefined && this.state.mayHaveLifetimes) {
       const note = (key: Uint8Array, record?: StoredValue): void => {
-        if (!this.isExpired(key, record) || this.#expired?.has(this.#latin1(key))) return;
-        if (this.eventFlags !== '') this.#leftToExpiry?.push({ name: 'expired', key });
+        if (!this.isExpired(key, record) || this.expired?.has(this.textOf(key))) return;
+        if (this.eventFlags !== '') this.leftToExpiry?.push({ name: 'expired', key });
       };
       for (const { key, isStored } of this.#changes.packed()) if (!isStored) note(key);
       for (const [text, change] of this.#changes.objects) {
-        const found = this.#opened?.get(text) ?? this.#found?.get(text);
-        change.record = (found === undefined ? this.#record(change.key) : found.record) ?? null;
+        const found = this.remembered(text);
+        change.record = (found === undefined ? this.recordOf(change.key) : found.record) ?? null;
         if (found === undefined && change.record) note(change.key, change.record);
       }
     }
-    if (this.#expired === undefined) return false;
-    const keys = [...this.#expired.values()];
-    this.#expired = undefined;
-    this.#large = undefined;
-    this.#found = undefined;
+    if (this.expired === undefined) return false;
+    const keys = this.takeExpired();
     for (const change of this.#changes?.objects.values() ?? []) change.record = undefined;
     for (let at = 0; at < keys.length; at += thresholds.expiredKeys) {
       const draft = new EntryDraft();
-      deleteExpired(this.#lifetimes, batch, draft, keys.slice(at, at + thresholds.expiredKeys));
+      deleteExpired(this.lifetimes, batch, draft, keys.slice(at, at + thresholds.expiredKeys));
       batch.add(draft);
     }
-    if (this.#leftToExpiry !== undefined) {
+    if (this.leftToExpiry !== undefined) {
       if (batch.isDiskFull) throw stillExpiring();
-      this.#lifetimes.stamp(batch);
+      this.lifetimes.stamp(batch);
     }
     return true;
   }
@@ -549,83 +312,16 @@ export class RequestKeys {
     this.#scripts?.write(draft);
     if (this.#changes === undefined) return;
     draft.maxKeys = this.#maxKeys;
-    let replaced: StoredCollection[] | undefined;
-    let ended: [Uint8Array, StoredValue][] | undefined;
     const isLarge = this.bytes > MAX_CALL_BYTES && draft instanceof LargeDraft;
     // The draft encodes as it goes, and the memory must not hold everything twice.
-    for (const change of isLarge ? this.#changes.drain() : this.#changes.values()) {
-      const { key, value, lifetime, checksum, isStored, parked, paged } = change;
-      const collection = parked ? this.#collections!.unpark(parked) : change.collection;
-      const record = change.record === null ? undefined : (change.record ?? this.#record(key));
-      const before = record && collectionIn(record.value);
-      const after = collection && this.#collections!.write(batch, draft, collection);
-      const isSame = before !== undefined && after !== undefined && equalBytes(before.id, after.id);
-      if (collection !== undefined && !isSame) this.#collections!.noteMoved(collection);
-      const string = paged && this.#strings!.write(batch, draft, key, paged);
-      if (
-        record &&
-        kindOfLifetime(record.value) === 'string' &&
-        string?.baseIndex !== keyIndexOf(record)
-      ) {
-        ended ??= [];
-        ended.push([key, record]);
-      }
-      if (paged !== undefined) {
-        // `Strings` has written the key.
-      } else if (isSame && !collection!.hasGrown) draft.putFreeing(key, value!);
-      else if (value !== undefined) draft.put(key, value, checksum);
-      else if (isStored || batch.state.has(key)) draft.delete(key);
-      // The request has put the key and deleted it again.
-      else batch.state.noteDelete(key, batch.index);
-      if ((record ?? lifetime ?? after ?? string) === undefined) continue;
-      this.#lifetimes.replace(draft, key, record, lifetime, after, string);
-      if (before === undefined || isSame) continue;
-      replaced ??= [];
-      replaced.push(before);
-    }
-    for (const [key, record] of ended ?? []) {
-      endString(batch, draft, key, record, this.#strings?.isWritten(stringIn(record.value)!));
-    }
-    let swept = 0;
-    for (const stored of replaced ?? []) {
-      if (this.#collections?.isMoved(stored) !== true) swept += dropPages(batch, draft, stored);
-    }
+    const changes = isLarge ? this.#changes.drain() : this.#changes.values();
+    const swept = writeChanges(this, changes, batch, draft);
     if (this.weighs) draft.weigh(batch.state, swept);
-    if (events !== undefined) addEvents(batch, draft, this.#leftToExpiry?.concat(events) ?? events);
+    if (events !== undefined) addEvents(batch, draft, this.leftToExpiry?.concat(events) ?? events);
   }
 
-  #openCollections(): Collections {
-    this.#collections ??= new Collections(this.#pagesHost(), this.#state.pageCache);
-    return this.#collections;
-  }
-
-  #openStrings(): Strings {
-    this.#strings ??= new Strings(this.#pagesHost());
-    return this.#strings;
-  }
-
-  #pagesHost(): CollectionsHost {
-    return {
-      view: (key) => this.#state.view(key),
-      state: this.#state,
-      spend: (work) => this.work.spend(work),
-      changing: (bytes) => this.noteChange(bytes),
-      keepsOldFormats: this.keepsOldFormats,
-      isDiskFull: this.weighs,
-    };
-  }
-
-  #isStep(): boolean {
+  protected isStep(): boolean {
     return Number.isFinite(this.#maxBytes);
-  }
-
-  #isHidden(key: Uint8Array): boolean {
-    return isSystemKey(key) && !(this.hasDatabases && databaseOf(key) !== undefined);
-  }
-
-  /** Needs the time only for a deadline. */
-  #isDue(lifetime: StoredLifetime | undefined): boolean {
-    return lifetime !== undefined && isDue(lifetime, this.time.latest);
   }
 
   #put(
@@ -638,7 +334,7 @@ export class RequestKeys {
   ): void {
     checkKeyLength(key.length);
     checkValueLength(value.length);
-    if (this.#isHidden(key)) refuseSystemKey(key);
+    if (this.isHidden(key)) refuseSystemKey(key);
     if (lifetime !== undefined || collection !== undefined) checkOwnedKey(key);
     this.work.spend(KEY_WORK + value.length);
     this.#change({
@@ -675,21 +371,21 @@ export class RequestKeys {
     this.#changes ??= new Changes(PACKING);
     const changes = this.#changes;
     const bytes = change.key.length + (change.value?.length ?? 0);
-    const before = changes.set(this.#latin1(change.key), change);
+    const before = changes.set(this.textOf(change.key), change);
     this.#valueBytes += before ? bytes - before.key.length - (before.value?.length ?? 0) : bytes;
     if (change.collection !== undefined && before?.collection === undefined) this.#unparked++;
     if (change.paged !== undefined && before?.paged === undefined) this.#otherBytes += STRING_BYTES;
     if (this.#created !== undefined) this.#noteCreated(change);
     this.#grow(bytes);
     if (changes.size <= this.#maxKeys) return;
-    throw this.#isStep() ? tooManyKeys(this.stepLimits.maxStepKeys) : tooManyChanges(this.#maxKeys);
+    throw this.isStep() ? tooManyKeys(this.stepLimits.maxStepKeys) : tooManyChanges(this.#maxKeys);
   }
 
   #unpark(change: Put): Put {
-    const collection = this.#collections!.unpark(change.parked!);
+    const collection = this.collections!.unpark(change.parked!);
     this.work.spend(change.parked!.length);
     const open = { ...change, collection, parked: undefined };
-    this.#changes!.set(this.#latin1(change.key), open);
+    this.#changes!.set(this.textOf(change.key), open);
     this.#unparked++;
     return open;
   }
@@ -703,89 +399,13 @@ export class RequestKeys {
   }
 
   #noteCreated({ key, value }: Change): void {
-    const text = this.#latin1(key);
+    const text = this.textOf(key);
     this.work.spend(KEY_WORK);
     if (value === undefined) this.#created!.delete(text);
-    else if (this.#state.view(key) === undefined) this.#created!.set(text, key);
+    else if (this.state.view(key) === undefined) this.#created!.set(text, key);
   }
 
   #changeOf(key: Uint8Array): Change | undefined {
-    return this.#changes?.get(this.#latin1(key), key);
+    return this.#changes?.get(this.textOf(key), key);
   }
-
-  /** A command usually names one key several times, and the next one often has it too. */
-  #latin1(key: Uint8Array): string {
-    if (key !== this.#lastKey) {
-      if (!isLatin1Of(this.#lastText, key)) this.#lastText = latin1(key);
-      this.#lastKey = key;
-    }
-    return this.#lastText;
-  }
-
-  #record(key: Uint8Array): StoredValue | undefined {
-    return this.#state.mayHaveLifetimes ? lifetimeRecord(this.#state, key) : undefined;
-  }
-
-  #lookUp(key: Uint8Array, record: StoredValue | undefined): KeyEntry | undefined {
-    if (record !== undefined || this.#large !== undefined) return this.#stored(key, record);
-    const value = this.#state.view(key);
-    this.work.spendOnValue(value);
-    if (value === undefined) return undefined;
-    if (value.length > thresholds.largeValueBytes) this.#large = new Map();
-    return { value, index: 0, lifetime: undefined, collection: undefined };
-  }
-
-  #stored(key: Uint8Array, record: StoredValue | undefined): KeyEntry | undefined {
-    const found = this.#large?.get(this.#latin1(key)) ?? this.#state.read(key);
-    this.work.spendOnValue(found?.value);
-    if (found === undefined) return undefined;
-    if (found.value.length > thresholds.largeValueBytes) {
-      this.#large ??= new Map();
-      // Without the native addon, each value is a copy.
-      if (this.#large.size === 4) this.#large.clear();
-      this.#large.set(this.#latin1(key), found);
-    }
-    return this.#live(key, found, record);
-  }
-
-  #live(key: Uint8Array, found: StoredValue, record?: StoredValue): KeyEntry | undefined {
-    const lifetime = lifetimeOf(found, record);
-    if (this.#isDue(lifetime)) {
-      if (!this.time.isSettled) this.#noteExpired(key);
-      return undefined;
-    }
-    const { value, index } = found;
-    const head = record && keyIndexOf(record) === index ? record.value : undefined;
-    const stored = head && collectionIn(head);
-    const string = head && stringIn(head);
-    if (head !== undefined && this.#opened?.size === thresholds.openCollections) {
-      this.#opened.clear();
-      this.#collections?.forget();
-    }
-    const collection = stored && this.#openCollections().open(stored, index);
-    if (collection === undefined && string === undefined) {
-      return { value, index, lifetime, collection };
-    }
-    const entry = string
-      ? new PagedEntry(this.#openStrings().open(key, value, string), lifetime, record!)
-      : { value, index, lifetime, collection, record: record! };
-    this.#opened ??= new Map();
-    this.#opened.set(this.#latin1(key), entry);
-    return entry;
-  }
-
-  #noteExpired(key: Uint8Array): void {
-    this.#expired ??= new Map();
-    if (this.#expired.size < 2 * MAX_CALL_KEYS) this.#expired.set(this.#latin1(key), key);
-    else if (this.#isStep()) this.#leftToExpiry ??= [];
-    else throw stillExpiring();
-  }
-}
-
-function isSmallAndPlain(entry: KeyEntry): boolean {
-  return (entry.collection ?? entry.paged) === undefined && entry.value.length <= MAX_FOUND_BYTES;
-}
-
-function stillExpiring(): DleError {
-  return unavailable('many of these keys have expired and are being deleted; try again');
 }

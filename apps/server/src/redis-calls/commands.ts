@@ -31,7 +31,8 @@ import {
 } from '../api/forwarded-requests.js';
 import type { Consensus } from '../consensus/raft-runner.js';
 import { waitForReadIndex } from '../consensus/read-index.js';
-import type { KeyState, RequestKeys } from '../keyspace/request-keys.js';
+import type { KeyState } from '../keyspace/key-state.js';
+import type { RequestKeys } from '../keyspace/request-keys.js';
 import { OUT_OF_ORDER } from '../redis-steps/call-chains.js';
 import { readReplies, readSteps, writeReplies, writeSteps } from '../redis-steps/encoding.js';
 import { NEEDS_LEADER, RedisKeyspace } from '../redis-steps/redis-keyspace.js';

@@ -2,7 +2,7 @@ import { type Clock, DleError, type Logger, SeededRandom } from '@dle/common';
 import { latin1, timeOfDayOn } from '@dle/common/internal';
 import { compileAhead, compiled, isError } from '@dle/redis/internal';
 import type { Coordinator } from '../coordination/coordinator.js';
-import type { KeyState } from '../keyspace/request-keys.js';
+import type { KeyState } from '../keyspace/key-state.js';
 import { RedisKeyspace } from '../redis-steps/redis-keyspace.js';
 
 /** The start of a node spends about this many milliseconds at most on the warm-up. */

@@ -1,0 +1,51 @@
+import type { KeyBounds } from '@dle/protocol';
+import type { Collection } from '@dle/redis';
+import type { PagedString } from '@dle/redis/internal';
+import type { StoredValue } from '@dle/storage';
+import type { StoredLifetime } from '../state/lifetime-records.js';
+import type { PageCache } from '../state/page-cache.js';
+import type { Moment } from '../state/system-keys.js';
+
+/** The applied state, or the state after the last entry of the log. */
+export interface KeyState {
+  read(key: Uint8Array): StoredValue | undefined;
+  /** Does the same as `read`, faster and without the index. */
+  view(key: Uint8Array): Uint8Array | undefined;
+  /** Returns the first `limit` keys of a range. Some may not exist. */
+  keysInOrder(range: KeyBounds, limit: number): Uint8Array[];
+  /** Whether a key from `keysInOrder` is being deleted. */
+  isDeleted(key: Uint8Array): boolean;
+  /** Number of keys in a Redis database. @throws DleError `DLE_UNAVAILABLE` */
+  keyCount(database: number): number;
+  /** Only the state of the leader's writes has one. */
+  readonly pageCache?: PageCache;
+  /** Set for a rehearsal or a read in slices. See `ColdReads.expect`. */
+  expect?(key: Uint8Array, isWhole: boolean): boolean;
+  /** Set for a read in slices. See `ReadAhead`. */
+  walking?(walk: object, lookAhead: () => void): void;
+  readonly scriptCount: number;
+  /** False if no key has a time to live, an owner or members. */
+  readonly mayHaveLifetimes: boolean;
+}
+
+/** What a node knows about the time of the leader. */
+export interface KnownTime {
+  /** The best estimate. Remaining times count from here. */
+  readonly now: Moment;
+  /** Keys with a later deadline have not expired. */
+  readonly latest: Moment;
+  /** Whether the other keys count as expired without a word of the leader in the log. */
+  readonly isSettled: boolean;
+}
+
+/** A key of a client that exists. */
+export interface KeyEntry {
+  readonly value: Uint8Array;
+  /** 0 for a value that is not in the log yet. */
+  readonly index: number;
+  readonly lifetime: StoredLifetime | undefined;
+  /** Set if the key is a Redis collection. `value` is then its label. */
+  readonly collection: Collection | undefined;
+  /** Set if the key is a string with pages. Reading `value` then assembles it. */
+  readonly paged?: PagedString | undefined;
+}

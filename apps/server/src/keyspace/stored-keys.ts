@@ -1,0 +1,330 @@
+import type { Clock, DleError } from '@dle/common';
+import { isLatin1Of, latin1, timeOfDayOn } from '@dle/common/internal';
+import { type FoundEntry, type KeyBounds, MAX_CALL_KEYS, MAX_OWNED_KEY_BYTES } from '@dle/protocol';
+import type { StoredValue } from '@dle/storage';
+import { Collections, type CollectionsHost } from '../redis-values/collections.js';
+import { PagedEntry, Strings } from '../redis-values/strings.js';
+import { unavailable } from '../shared/errors.js';
+import { LARGE_STEPS_LEVEL } from '../shared/level.js';
+import { thresholds } from '../shared/thresholds.js';
+import { KEY_WORK, type WorkComponents, WorkMeter } from '../shared/work-meter.js';
+import type { KeyEvent } from '../state/key-events.js';
+import { successor } from '../state/latest-state.js';
+import {
+  collectionIn,
+  decodeLifetime,
+  isDue,
+  keyIndexOf,
+  type StoredLifetime,
+  stringIn,
+} from '../state/lifetime-records.js';
+import { databaseOf, isSystemKey, lifetimeLookupKey } from '../state/system-keys.js';
+import { type Lifetimes, lifetimeOf, lifetimeRecord } from '../time/lifetimes.js';
+import type { KeyEntry, KeyState, KnownTime } from './key-state.js';
+
+/** A longer value is not remembered: without the addon, it is a copy. */
+const MAX_FOUND_BYTES = 1_024;
+export const ABSENT: FoundEntry = { value: undefined, revision: 0, ttlMs: undefined };
+
+/** What a request has found under a key without pages. */
+interface Found {
+  readonly entry: KeyEntry | undefined;
+  readonly record: StoredValue | undefined;
+}
+
+export interface StoredKeysComponents extends WorkComponents {
+  readonly lifetimes: Lifetimes;
+  /** Returns the cluster version. */
+  readonly level: () => number;
+}
+
+/**
+ * The keys of clients as a request finds them in the state: without expired keys and those of the
+ * cluster, and with collections and paged strings as objects. `RequestKeys` adds the changes.
+ *
+ * Invariants:
+ *
+ * - The time is read at most once, so a key does not expire in the middle of a request.
+ * - While the time is not settled, each key that was taken as expired is in `expired`. Only a Redis
+ *   step may meet more than that holds, which `leftToExpiry` then shows.
+ * - `#large`, `#opened` and `#found` are bounded caches of the state. They never hold a change.
+ */
+export abstract class StoredKeys {
+  readonly work: WorkMeter;
+  /** Whether nodes below `LARGE_STEPS_LEVEL` may have to read what the request writes. */
+  readonly keepsOldFormats: boolean;
+  /** For a Redis step on a full disk: see `EntryDraft.weigh`. */
+  weighs = false;
+  /** Whether the request may use the keys from `databaseKey`. */
+  hasDatabases = false;
+  readonly lifetimes: Lifetimes;
+  /** These two are undefined until the request meets a key with pages. */
+  collections: Collections | undefined;
+  strings: Strings | undefined;
+  protected readonly state: KeyState;
+  /** Keys that were taken as expired, although the time is not settled. */
+  protected expired: Map<string, Uint8Array> | undefined;
+  /** Set if a step has met more expired keys than it deletes: the events of those it changes. */
+  protected leftToExpiry: KeyEvent[] | undefined;
+  readonly #clock: Clock;
+  #time: KnownTime | (() => KnownTime);
+  /** The last large values. All maps are by `textOf` the key, and most requests need none. */
+  #large: Map<string, StoredValue> | undefined;
+  /** The stored collections and paged strings that it has read, with their lifetime records. */
+  #opened: Map<string, KeyEntry & { readonly record: StoredValue }> | undefined;
+  /** The same for other keys, also absent ones. Undefined unless `rememberKeys` was called. */
+  #found: Map<string, Found> | undefined;
+  #lastKey: Uint8Array | undefined;
+  #lastText = '';
+
+  constructor(
+    components: StoredKeysComponents,
+    state: KeyState,
+    time: KnownTime | (() => KnownTime),
+  ) {
+    this.#clock = components.clock;
+    this.lifetimes = components.lifetimes;
+    this.state = state;
+    this.#time = time;
+    this.work = new WorkMeter(components);
+    this.keepsOldFormats = components.level() < LARGE_STEPS_LEVEL;
+  }
+
+  /** Collections and paged strings call it before they change. */
+  abstract noteChange(bytes: number): void;
+
+  /** Whether the request consists of Redis steps. */
+  protected abstract isStep(): boolean;
+
+  get time(): KnownTime {
+    if (typeof this.#time === 'function') this.#time = this.#time();
+    return this.#time;
+  }
+
+  /** That of the leader, as far as this node knows it. */
+  get timeOfDay(): number {
+    return this.time.now.day ?? timeOfDayOn(this.#clock);
+  }
+
+  /** Whether the request has taken a key as expired that only the leader can declare so. */
+  get hasExpired(): boolean {
+    return this.expired !== undefined;
+  }
+
+  /**
+   * Lets `get` look up each key once. That pays if keys are read again, or written. Only for a
+   * request during which the state stands still until `deleteExpired`.
+   */
+  rememberKeys(): void {
+    this.#found ??= new Map();
+  }
+
+  /** In a rehearsal: says that the request will read `key`, or without `isWhole` replace it. */
+  expect(key: Uint8Array, isWhole: boolean): void {
+    this.state.expect?.(key, isWhole);
+    if (key.length <= MAX_OWNED_KEY_BYTES) this.state.expect?.(lifetimeLookupKey(key), true);
+  }
+
+  /** Reads a key as it was before the changes of this request. */
+  stored(key: Uint8Array): KeyEntry | undefined {
+    return this.isHidden(key) ? undefined : this.#stored(key, this.recordOf(key));
+  }
+
+  /** Whether the stored key has expired. Reads its value only if its deadline is over. */
+  isExpired(key: Uint8Array, record: StoredValue | undefined = this.recordOf(key)): boolean {
+    if (record === undefined || !this.#isDue(decodeLifetime(record.value))) return false;
+    const found = this.state.read(key);
+    this.work.spend(KEY_WORK + (found?.value.length ?? 0));
+    return found !== undefined && this.#live(key, found, record) === undefined;
+  }
+
+  /** Returns what clients get for `found`, a value with the record of its lifetime. */
+  entryOf(key: Uint8Array, found: StoredValue | undefined, record?: StoredValue): FoundEntry {
+    this.work.spend(KEY_WORK + (found?.value.length ?? 0));
+    return this.describe(found && this.#live(key, found, record));
+  }
+
+  describe(entry: KeyEntry | undefined): FoundEntry {
+    if (entry === undefined) return ABSENT;
+    return { value: entry.value, revision: entry.index, ttlMs: this.ttlMs(entry) };
+  }
+
+  /** Returns the lifetime that a put with the option `keep` gives the key. */
+  lifetimeOf(key: Uint8Array): StoredLifetime | undefined {
+    const record = this.recordOf(key);
+    return record && this.#stored(key, record)?.lifetime;
+  }
+
+  /** Returns the session that owns the stored key. */
+  ownerOf(key: Uint8Array): Uint8Array | undefined {
+    const record = this.recordOf(key);
+    const found = record && this.state.read(key);
+    const lifetime = found && lifetimeOf(found, record);
+    return lifetime !== undefined && 'session' in lifetime ? lifetime.session : undefined;
+  }
+
+  /** Returns the deadline of a Redis key that expires in `ttlMs`, at the time of day `expiresAt`. */
+  exactlyAfter(ttlMs: number, expiresAt: number): StoredLifetime {
+    return this.lifetimes.exactlyAfter(ttlMs, expiresAt, this.time.now);
+  }
+
+  /** Returns the remaining time to live. Undefined if the key has no deadline. */
+  ttlMs({ lifetime }: Pick<KeyEntry, 'lifetime'>): number | undefined {
+    if (lifetime === undefined || !('due' in lifetime)) return undefined;
+    return this.lifetimes.remainingMs(lifetime, this.time.now);
+  }
+
+  /** Returns the first stored key of a range from `key` on that has not expired. */
+  firstFrom(key: Uint8Array, { lt }: KeyBounds): Uint8Array | undefined {
+    if (!this.isExpired(key)) return key;
+    for (let gte = successor(key); ; ) {
+      const keys = this.state.keysInOrder({ gte, lt }, thresholds.expiredKeys);
+      const first = keys.find((one) => !this.state.isDeleted(one) && !this.isExpired(one));
+      if (first !== undefined || keys.length < thresholds.expiredKeys) return first;
+      gte = successor(keys.at(-1)!);
+    }
+  }
+
+  /** Does the same as `stored`, and remembers what it finds. The index may be 0. */
+  protected find(key: Uint8Array): KeyEntry | undefined {
+    if (this.isHidden(key)) return undefined;
+    const opened = this.#opened?.get(this.textOf(key));
+    if (opened !== undefined) return opened;
+    const all = this.#found;
+    if (all === undefined) return this.#lookUp(key, this.recordOf(key));
+    const found = all.get(this.textOf(key));
+    if (found !== undefined) {
+      this.work.spendOnValue(found.entry?.value);
+      return found.entry;
+    }
+    const record = this.recordOf(key);
+    const entry = this.#lookUp(key, record);
+    // An absent key with a record may have expired, which `deleteExpired` must notice.
+    if (entry === undefined ? record === undefined : isSmallAndPlain(entry)) {
+      if (all.size === thresholds.foundKeys) all.clear();
+      all.set(this.textOf(key), { entry, record });
+    }
+    return entry;
+  }
+
+  /** Returns what `find` remembers of a key. */
+  protected remembered(text: string): { readonly record: StoredValue | undefined } | undefined {
+    return this.#opened?.get(text) ?? this.#found?.get(text);
+  }
+
+  /** Empties `expired`, whose keys are about to be deleted, and forgets the cached values. */
+  protected takeExpired(): Uint8Array[] {
+    const keys = [...this.expired!.values()];
+    this.expired = undefined;
+    this.#large = undefined;
+    this.#found = undefined;
+    return keys;
+  }
+
+  protected openCollections(): Collections {
+    this.collections ??= new Collections(this.#pagesHost(), this.state.pageCache);
+    return this.collections;
+  }
+
+  protected openStrings(): Strings {
+    this.strings ??= new Strings(this.#pagesHost());
+    return this.strings;
+  }
+
+  #pagesHost(): CollectionsHost {
+    return {
+      view: (key) => this.state.view(key),
+      state: this.state,
+      spend: (work) => this.work.spend(work),
+      changing: (bytes) => this.noteChange(bytes),
+      keepsOldFormats: this.keepsOldFormats,
+      isDiskFull: this.weighs,
+    };
+  }
+
+  protected isHidden(key: Uint8Array): boolean {
+    return isSystemKey(key) && !(this.hasDatabases && databaseOf(key) !== undefined);
+  }
+
+  /** Needs the time only for a deadline. */
+  #isDue(lifetime: StoredLifetime | undefined): boolean {
+    return lifetime !== undefined && isDue(lifetime, this.time.latest);
+  }
+
+  /** A command usually names one key several times, and the next one often has it too. */
+  protected textOf(key: Uint8Array): string {
+    if (key !== this.#lastKey) {
+      if (!isLatin1Of(this.#lastText, key)) this.#lastText = latin1(key);
+      this.#lastKey = key;
+    }
+    return this.#lastText;
+  }
+
+  /** Returns the lifetime record of a stored key. */
+  recordOf(key: Uint8Array): StoredValue | undefined {
+    return this.state.mayHaveLifetimes ? lifetimeRecord(this.state, key) : undefined;
+  }
+
+  #lookUp(key: Uint8Array, record: StoredValue | undefined): KeyEntry | undefined {
+    if (record !== undefined || this.#large !== undefined) return this.#stored(key, record);
+    const value = this.state.view(key);
+    this.work.spendOnValue(value);
+    if (value === undefined) return undefined;
+    if (value.length > thresholds.largeValueBytes) this.#large = new Map();
+    return { value, index: 0, lifetime: undefined, collection: undefined };
+  }
+
+  #stored(key: Uint8Array, record: StoredValue | undefined): KeyEntry | undefined {
+    const found = this.#large?.get(this.textOf(key)) ?? this.state.read(key);
+    this.work.spendOnValue(found?.value);
+    if (found === undefined) return undefined;
+    if (found.value.length > thresholds.largeValueBytes) {
+      this.#large ??= new Map();
+      // Without the native addon, each value is a copy.
+      if (this.#large.size === 4) this.#large.clear();
+      this.#large.set(this.textOf(key), found);
+    }
+    return this.#live(key, found, record);
+  }
+
+  #live(key: Uint8Array, found: StoredValue, record?: StoredValue): KeyEntry | undefined {
+    const lifetime = lifetimeOf(found, record);
+    if (this.#isDue(lifetime)) {
+      if (!this.time.isSettled) this.#noteExpired(key);
+      return undefined;
+    }
+    const { value, index } = found;
+    const head = record && keyIndexOf(record) === index ? record.value : undefined;
+    const stored = head && collectionIn(head);
+    const string = head && stringIn(head);
+    if (head !== undefined && this.#opened?.size === thresholds.openCollections) {
+      this.#opened.clear();
+      this.collections?.forget();
+    }
+    const collection = stored && this.openCollections().open(stored, index);
+    if (collection === undefined && string === undefined) {
+      return { value, index, lifetime, collection };
+    }
+    const entry = string
+      ? new PagedEntry(this.openStrings().open(key, value, string), lifetime, record!)
+      : { value, index, lifetime, collection, record: record! };
+    this.#opened ??= new Map();
+    this.#opened.set(this.textOf(key), entry);
+    return entry;
+  }
+
+  #noteExpired(key: Uint8Array): void {
+    this.expired ??= new Map();
+    if (this.expired.size < 2 * MAX_CALL_KEYS) this.expired.set(this.textOf(key), key);
+    else if (this.isStep()) this.leftToExpiry ??= [];
+    else throw stillExpiring();
+  }
+}
+
+function isSmallAndPlain(entry: KeyEntry): boolean {
+  return (entry.collection ?? entry.paged) === undefined && entry.value.length <= MAX_FOUND_BYTES;
+}
+
+export function stillExpiring(): DleError {
+  return unavailable('many of these keys have expired and are being deleted; try again');
+}
