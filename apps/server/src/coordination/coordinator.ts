@@ -80,7 +80,7 @@ const REVIEW_MS = 500;
 
 export interface CoordinatorComponents extends WorkComponents {
   readonly random: Random;
-  /** For `redis.log`. */
+  /** The logger to which Lua scripts write with `redis.log`. */
   readonly logger?: Logger | undefined;
   readonly redisVersion?: string | undefined;
   readonly counts: KeyCounts;
@@ -100,11 +100,11 @@ export interface CoordinatorComponents extends WorkComponents {
   readonly slowLog: SlowLog;
 }
 
-/** What a write that is defined elsewhere needs of the coordinator. */
+/** The parts of the coordinator that writes of other modules, such as Redis steps, need. */
 export interface WriteParts {
   readonly sessions: Sessions;
   readonly random: Random;
-  /** For `redis.log`. */
+  /** The logger to which Lua scripts write with `redis.log`. */
   readonly logger?: Logger | undefined;
   readonly redisVersion?: string | undefined;
   readonly requestKeysOf: RequestKeysOf;
@@ -112,7 +112,7 @@ export interface WriteParts {
   readonly dayClock: DayClock;
   readonly keyStats: KeyStats;
   readonly observed: Pick<ObservedKeys, 'announcerOf'>;
-  /** Evaluates the write, after those that wait already. */
+  /** Queues a write, to be evaluated after the writes that are already waiting. */
   readonly push: (write: Write) => void;
 }
 
@@ -265,7 +265,9 @@ export class Coordinator {
     this.#writes.push(new DeleteWrite(request, caller, this.#plainParts(), settle));
   }
 
-  /** `isRetry`: the client may have sent the request before. */
+  /**
+   * Queues the transactions of a request. `isRetry` says that the client may have sent it before.
+   */
   transact(
     transactions: readonly Transaction[],
     { isRetry, caller }: { readonly isRetry: boolean; readonly caller: Caller },
@@ -284,7 +286,7 @@ export class Coordinator {
     }
   }
 
-  /** Does the same as `transact` when the conditions are met, or after some time. */
+  /** Like `transact`, but waits until the conditions are met or the call's `waitMs` has passed. */
   wait(call: WaitingCall, settle: Settle): void {
     this.#waiting.add(call, settle);
   }
@@ -316,7 +318,9 @@ export class Coordinator {
     return this.#timeNow(false);
   }
 
-  /** Undefined until this node leads, and has taken over the deadlines. */
+  /**
+   * Returns the leader's time for a read index. Undefined until it has taken over the deadlines.
+   */
   leaderMoment(): LeaderMoment | undefined {
     if (this.#leadership === undefined) return undefined;
     const now = this.clock.now();
@@ -372,7 +376,7 @@ export class Coordinator {
    * @throws DleError `DLE_SESSION_ENDED`, `DLE_UNAVAILABLE`
    */
   keepAlive(session: Uint8Array): void {
-    // The call may have waited for the disk since then.
+    // The role is checked again, because the call may have waited for the disk since.
     if (!this.#components.raft.isLeader) throw unavailable('the leader has changed; try again');
     const key = sessionKey(session);
     const found = this.#state.read(key);
@@ -529,14 +533,17 @@ export class Coordinator {
     rehearse(components, { state, time: this.ownTime() }, round, request);
   }
 
-  /** Notes a new stamp of the leader at once, so that this node's clock is not late. */
+  /**
+   * Reads a new time stamp of the leader at once, so that this follower's cluster clock does not
+   * lag.
+   */
   #readStamp(): void {
     const { counts } = this.#components;
     if (this.#leadership !== undefined || !counts.mayHaveDeadlines || !this.isEnabled) return;
     try {
       this.clock.update();
     } catch {
-      // The next review reports the error.
+      // The error is ignored here. The next review reports it.
     }
   }
 

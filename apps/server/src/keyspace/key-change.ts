@@ -13,7 +13,7 @@ export interface Put extends KeyEntry {
   /** The stored lifetime record of the key, once it is read. Null if there is none. */
   record: StoredValue | null | undefined;
   collection: Collection | undefined;
-  /** Stands for `collection` while that is not in use. */
+  /** The encoded form of `collection`, while the collection is not in use. */
   parked: Uint8Array | undefined;
 }
 

@@ -9,7 +9,7 @@ import type { Moment } from '../state/system-keys.js';
 /** The applied state, or the state after the last entry of the log. */
 export interface KeyState {
   read(key: Uint8Array): StoredValue | undefined;
-  /** Does the same as `read`, faster and without the index. */
+  /** Like `read`, but faster and without the index. */
   view(key: Uint8Array): Uint8Array | undefined;
   /** Returns the first `limit` keys of a range. Some may not exist. */
   keysInOrder(range: KeyBounds, limit: number): Uint8Array[];
@@ -17,24 +17,28 @@ export interface KeyState {
   isDeleted(key: Uint8Array): boolean;
   /** Number of keys in a Redis database. @throws DleError `DLE_UNAVAILABLE` */
   keyCount(database: number): number;
-  /** Only the state of the leader's writes has one. */
+  /** The cache of collection pages. Only the state for the leader's writes has one. */
   readonly pageCache?: PageCache;
   /** Set for a rehearsal or a read in slices. See `ColdReads.expect`. */
   expect?(key: Uint8Array, isWhole: boolean): boolean;
   /** Set for a read in slices. See `ReadAhead`. */
   walking?(walk: object, lookAhead: () => void): void;
   readonly scriptCount: number;
-  /** False if no key has a time to live, an owner or members. */
+  /** False if no key has a time to live, an owning session, or pages. */
   readonly mayHaveLifetimes: boolean;
 }
 
 /** What a node knows about the time of the leader. */
 export interface KnownTime {
-  /** The best estimate. Remaining times count from here. */
+  /** The best estimate of the leader's time. Remaining times to live count from it. */
   readonly now: Moment;
-  /** Keys with a later deadline have not expired. */
+  /**
+   * The latest time that the leader's clock can show. Keys with a later deadline have not expired.
+   */
   readonly latest: Moment;
-  /** Whether the other keys count as expired without a word of the leader in the log. */
+  /**
+   * Whether keys past their deadline count as expired without the leader recording that in the log.
+   */
   readonly isSettled: boolean;
 }
 

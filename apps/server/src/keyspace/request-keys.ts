@@ -30,7 +30,7 @@ import type { KeyEntry, KeyState, KnownTime } from './key-state.js';
 import { StoredKeys, type StoredKeysComponents, stillExpiring } from './stored-keys.js';
 import { writeChanges } from './write-changes.js';
 
-/** What the objects of a changed paged string take in memory. It counts against the limit. */
+/** The memory that the objects of a changed paged string take. It counts against `maxStepBytes`. */
 const STRING_BYTES = 4_096;
 
 /** Returns the keys for one write at the leader. */
@@ -68,27 +68,30 @@ export type RequestKeysOf = (state: LatestState) => RequestKeys;
 export class RequestKeys extends StoredKeys {
   /** The size of the keys and values of all changes. */
   bytes = 0;
-  /** Rises with each change. */
+  /** A counter that rises with each change. */
   version = 0;
   /** Whether the request has asked for the number of keys. */
   hasCounted = false;
   readonly stepLimits: StepLimits;
-  /** The limits for `changed` and `#valueBytes`. A call has its limit for bytes in its entry. */
+  /**
+   * The limits for the number and the size of the changes. Only Redis steps have a byte limit here:
+   * the limit of a native call is checked in its entry.
+   */
   #maxKeys: number = MAX_CALL_KEYS;
   #maxBytes = Number.POSITIVE_INFINITY;
-  /** The size of the last value of each changed key, with the key. */
+  /** The total size of the changed keys and their last values. */
   #valueBytes = 0;
-  /** The same for everything else, such as members. It is an estimate that can be twice too high. */
+  /** The size of all other changes, such as members. This estimate can be twice too high. */
   #otherBytes = 0;
   /** The keys that the request has put and the state lacks. Undefined until it lists keys. */
   #created: Map<string, Uint8Array> | undefined;
   #changes: Changes<Change> | undefined;
-  /** About how many changes have a collection as an object. */
+  /** The approximate number of changes whose collection is an object rather than bytes. */
   #unparked = 0;
   #parksAt = thresholds.openCollections;
   #scripts: StoredScripts | undefined;
 
-  /** A function for `time` is called once, if the request needs the time. */
+  /** If `time` is a function, it is called once, when the request first needs the time. */
   constructor(
     components: StoredKeysComponents,
     state: KeyState,
@@ -103,12 +106,12 @@ export class RequestKeys extends StoredKeys {
     return this.#scripts;
   }
 
-  /** The changes that Redis clients want to hear of. Empty for none. */
+  /** The flags of `notify-keyspace-events`: the changes that Redis clients are told of. */
   get eventFlags(): string {
     return eventFlagsIn(this.state);
   }
 
-  /** Begins a Redis step. It has its limits to itself, whatever the steps before it have changed. */
+  /** Begins a Redis step, which gets the full limits, whatever earlier steps have changed. */
   beginStep(): void {
     this.work.beginStep();
     this.#maxKeys = this.changed + this.stepLimits.maxStepKeys;
@@ -131,12 +134,12 @@ export class RequestKeys extends StoredKeys {
     return this.#changeOf(key) !== undefined;
   }
 
-  /** Does the same for the keys that the request has changed. */
+  /** Calls `expect` for each key that the request has changed. */
   expectChanged(): void {
     for (const { key } of this.#changes?.values() ?? []) this.expect(key, false);
   }
 
-  /** Reads a key with the changes of this request. The index may be 0. */
+  /** Reads a key, including the changes of this request. The `index` of the result may be 0. */
   get(key: Uint8Array): KeyEntry | undefined {
     const change = this.#changeOf(key);
     if (change !== undefined) {
@@ -147,7 +150,7 @@ export class RequestKeys extends StoredKeys {
     return this.find(key);
   }
 
-  /** Returns the first `limit` keys of ranges that are in order. `exists` tells which count. */
+  /** Returns the first `limit` keys of sorted ranges. Use `exists` to check each listed key. */
   list(ranges: readonly KeyBounds[], limit: number): Uint8Array[] {
     let keys: Uint8Array[] = [];
     for (const part of ranges) {
@@ -169,7 +172,7 @@ export class RequestKeys extends StoredKeys {
     return keys.sort(compareBytes).slice(0, limit);
   }
 
-  /** Whether a key from a list of the state exists. Its value is not read. */
+  /** Whether a key that `list` has returned exists. Its value is not read. */
   exists(listed: Uint8Array): boolean {
     this.work.spend(KEY_WORK);
     const change = this.#changeOf(listed);
@@ -208,19 +211,22 @@ export class RequestKeys extends StoredKeys {
     return this.openCollections().create(type);
   }
 
-  /** Does the same as `put`. A collection can be under one key only. */
+  /** Like `put`, for a collection. A collection can be stored under one key only. */
   putCollection(key: Uint8Array, collection: Collection, lifetime?: StoredLifetime): void {
     this.#put(key, collection.label, lifetime, undefined, collection);
   }
 
-  /** Returns a string for `key` with `value`, its present one. Undefined if it can have no pages. */
+  /**
+   * Returns a paged string for `key`, whose current value is `value`. Undefined if the key cannot
+   * have pages.
+   */
   createString(key: Uint8Array, value: Uint8Array): PagedString | undefined {
     if (this.keepsOldFormats || key.length > MAX_OWNED_KEY_BYTES) return undefined;
     const index = value.length === 0 || this.hasChanged(key) ? 0 : this.stored(key)!.index;
     return this.openStrings().create(key, value, index);
   }
 
-  /** Does the same as `put`. A paged string can be under one key only. */
+  /** Like `put`, for a paged string. A paged string can be stored under one key only. */
   putString(key: Uint8Array, string: PagedString, lifetime?: StoredLifetime): void {
     checkOwnedKey(key);
     this.#put(key, STRING_LABEL, lifetime, undefined, undefined, string);
@@ -228,7 +234,7 @@ export class RequestKeys extends StoredKeys {
 
   /** Returns whether the key existed. @throws DleError `DLE_LIMIT` */
   delete(key: Uint8Array): boolean {
-    // `get` would open each collection.
+    // Among many changes, avoid `get`, because it would open each collection.
     const isAmongMany = this.changed > MAX_CALL_KEYS && !this.hasChanged(key);
     if (isAmongMany && !this.isHidden(key)) {
       return this.state.view(key) !== undefined && this.deleteListed(key);
@@ -238,20 +244,23 @@ export class RequestKeys extends StoredKeys {
     return true;
   }
 
-  /** Does the same as `delete` for a key from a list of the state, without reading its value. */
+  /** Like `delete`, for a key that `list` has returned. Does not read the value. */
   deleteListed(key: Uint8Array): boolean {
     if (!this.exists(key)) return false;
     this.#remove(key);
     return true;
   }
 
-  /** To be called for each change beside puts and deletes. @throws DleError `DLE_LIMIT` */
+  /** Counts a change other than a put or delete against the limits. @throws DleError `DLE_LIMIT` */
   noteChange(bytes: number): void {
     this.#otherBytes += bytes;
     this.#grow(bytes);
   }
 
-  /** Turns the changed collections into bytes, if there are many. None may be in use. */
+  /**
+   * Encodes the changed collections as bytes if there are many, to save memory. No collection may
+   * be in use.
+   */
   parkCollections(): void {
     const objects = this.#changes?.objects;
     if (objects === undefined || this.#unparked < this.#parksAt) return;
@@ -263,7 +272,7 @@ export class RequestKeys extends StoredKeys {
       else change.collection = undefined;
     }
     this.#changes!.pack();
-    // Each call looks at the objects that stay, so the calls become rarer as these grow.
+    // Each call scans the remaining objects, so the calls become rarer as their number grows.
     this.#parksAt = this.#unparked + thresholds.openCollections + objects.size / 4;
   }
 
@@ -304,7 +313,8 @@ export class RequestKeys extends StoredKeys {
 
   /**
    * Adds the changes to `draft`, which must be the next entry of `batch`. Call `deleteExpired`
-   * before. `events`: what Redis clients hear of the entry, if its puts and deletes do not tell.
+   * before. `events`: the keyspace events of the entry, if they cannot be derived from its puts and
+   * deletes.
    *
    * @throws DleError `DLE_LIMIT`, `DLE_UNAVAILABLE`
    */
@@ -313,7 +323,7 @@ export class RequestKeys extends StoredKeys {
     if (this.#changes === undefined) return;
     draft.maxKeys = this.#maxKeys;
     const isLarge = this.bytes > MAX_CALL_BYTES && draft instanceof LargeDraft;
-    // The draft encodes as it goes, and the memory must not hold everything twice.
+    // The draft encodes each change at once, so draining them avoids holding everything twice.
     const changes = isLarge ? this.#changes.drain() : this.#changes.values();
     const swept = writeChanges(this, changes, batch, draft);
     if (this.weighs) draft.weigh(batch.state, swept);

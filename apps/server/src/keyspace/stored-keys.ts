@@ -22,7 +22,7 @@ import { databaseOf, isSystemKey, lifetimeLookupKey } from '../state/system-keys
 import { type Lifetimes, lifetimeOf, lifetimeRecord } from '../time/lifetimes.js';
 import type { KeyEntry, KeyState, KnownTime } from './key-state.js';
 
-/** A longer value is not remembered: without the addon, it is a copy. */
+/** Longer values are not cached in `#found`, because without the addon each value is a copy. */
 const MAX_FOUND_BYTES = 1_024;
 export const ABSENT: FoundEntry = { value: undefined, revision: 0, ttlMs: undefined };
 
@@ -58,21 +58,28 @@ export abstract class StoredKeys {
   /** Whether the request may use the keys from `databaseKey`. */
   hasDatabases = false;
   readonly lifetimes: Lifetimes;
-  /** These two are undefined until the request meets a key with pages. */
+  /** `collections` and `strings` are undefined until the request meets a key with pages. */
   collections: Collections | undefined;
   strings: Strings | undefined;
   protected readonly state: KeyState;
   /** Keys that were taken as expired, although the time is not settled. */
   protected expired: Map<string, Uint8Array> | undefined;
-  /** Set if a step has met more expired keys than it deletes: the events of those it changes. */
+  /**
+   * Set if a step has met more expired keys than it deletes. It holds the `expired` events of the
+   * keys among them that the step changes.
+   */
   protected leftToExpiry: KeyEvent[] | undefined;
   readonly #clock: Clock;
   #time: KnownTime | (() => KnownTime);
-  /** The last large values. All maps are by `textOf` the key, and most requests need none. */
+  /**
+   * The last large values that were read. All maps are keyed by `textOf`, and created on demand.
+   */
   #large: Map<string, StoredValue> | undefined;
-  /** The stored collections and paged strings that it has read, with their lifetime records. */
+  /** The stored collections and paged strings that were read, with their lifetime records. */
   #opened: Map<string, KeyEntry & { readonly record: StoredValue }> | undefined;
-  /** The same for other keys, also absent ones. Undefined unless `rememberKeys` was called. */
+  /**
+   * The other keys that were read, also absent ones. Undefined unless `rememberKeys` was called.
+   */
   #found: Map<string, Found> | undefined;
   #lastKey: Uint8Array | undefined;
   #lastText = '';
@@ -90,7 +97,7 @@ export abstract class StoredKeys {
     this.keepsOldFormats = components.level() < LARGE_STEPS_LEVEL;
   }
 
-  /** Collections and paged strings call it before they change. */
+  /** Called by collections and paged strings before they change. */
   abstract noteChange(bytes: number): void;
 
   /** Whether the request consists of Redis steps. */
@@ -101,25 +108,25 @@ export abstract class StoredKeys {
     return this.#time;
   }
 
-  /** That of the leader, as far as this node knows it. */
+  /** The leader's time of day, as far as this node knows it. */
   get timeOfDay(): number {
     return this.time.now.day ?? timeOfDayOn(this.#clock);
   }
 
-  /** Whether the request has taken a key as expired that only the leader can declare so. */
+  /** Whether the request has treated a key as expired, which only the leader may decide. */
   get hasExpired(): boolean {
     return this.expired !== undefined;
   }
 
   /**
-   * Lets `get` look up each key once. That pays if keys are read again, or written. Only for a
-   * request during which the state stands still until `deleteExpired`.
+   * Caches lookups, so that `get` looks up each key only once. That pays if keys are read again, or
+   * written. The state must not change from now until `deleteExpired`.
    */
   rememberKeys(): void {
     this.#found ??= new Map();
   }
 
-  /** In a rehearsal: says that the request will read `key`, or without `isWhole` replace it. */
+  /** In a rehearsal, announces that the request will read `key` (`isWhole`) or replace it. */
   expect(key: Uint8Array, isWhole: boolean): void {
     this.state.expect?.(key, isWhole);
     if (key.length <= MAX_OWNED_KEY_BYTES) this.state.expect?.(lifetimeLookupKey(key), true);
@@ -185,7 +192,7 @@ export abstract class StoredKeys {
     }
   }
 
-  /** Does the same as `stored`, and remembers what it finds. The index may be 0. */
+  /** Like `stored`, but caches what it finds. The `index` of the result may be 0. */
   protected find(key: Uint8Array): KeyEntry | undefined {
     if (this.isHidden(key)) return undefined;
     const opened = this.#opened?.get(this.textOf(key));
@@ -207,7 +214,7 @@ export abstract class StoredKeys {
     return entry;
   }
 
-  /** Returns what `find` remembers of a key. */
+  /** Returns what `find` has cached for a key. */
   protected remembered(text: string): { readonly record: StoredValue | undefined } | undefined {
     return this.#opened?.get(text) ?? this.#found?.get(text);
   }
@@ -246,12 +253,15 @@ export abstract class StoredKeys {
     return isSystemKey(key) && !(this.hasDatabases && databaseOf(key) !== undefined);
   }
 
-  /** Needs the time only for a deadline. */
+  /** Whether a lifetime is over. Reads the time only if the lifetime has a deadline. */
   #isDue(lifetime: StoredLifetime | undefined): boolean {
     return lifetime !== undefined && isDue(lifetime, this.time.latest);
   }
 
-  /** A command usually names one key several times, and the next one often has it too. */
+  /**
+   * Returns `key` as text for the maps. The last key is cached, because a command usually names one
+   * key several times, and the next command often names it too.
+   */
   protected textOf(key: Uint8Array): string {
     if (key !== this.#lastKey) {
       if (!isLatin1Of(this.#lastText, key)) this.#lastText = latin1(key);
