@@ -20,6 +20,11 @@ const MAX_WAIT_MS = 2;
  */
 const MAX_REPLY_WAIT_MS = 5;
 const MAX_CLIENT_WAIT_MS = 1;
+/**
+ * Up to this many clients share one batch: with two batches, each would wait for the commit of the
+ * other. More clients keep the processors busy only if they take turns.
+ */
+const MAX_UNITED_WRITES = 24;
 /** The size of the hash table of keys, a power of two. A collision only keeps two writes apart. */
 const PLACES = 32_768;
 
@@ -45,9 +50,9 @@ export interface RedisWrite {
  *
  * Each batch costs a round of consensus, which takes as much CPU time as dozens of writes. Clients
  * that were answered together send their next writes shortly after each other. So with several
- * clients, a batch stays open until the previous batch is answered, it has half as many writes, and
- * a turn adds no more. If a turn fills a batch, its remaining writes go at once, and share that
- * round.
+ * clients, a batch stays open until the previous batch is answered, the clients of that batch have
+ * written again (half of them, if they are many), and a turn adds no more. If a turn fills a batch,
+ * its remaining writes go at once, and share that round.
  *
  * Blocked clients that are woken together form a batch of their own, which keeps their order.
  */
@@ -73,6 +78,8 @@ export class WriteGroups {
    */
   #lastSize = 0;
   #seenSize = 0;
+  /** The size of the open batch when the clients of the previous batch count as back. */
+  #expectedSize = 0;
   #waitsUntil = 0;
   #endsWithTurn = false;
   /** The previous batch, while the open batch waits for its replies. */
@@ -128,7 +135,7 @@ export class WriteGroups {
     const { length } = this.#parts;
     if (length === 0 || length + this.#lastSize <= 2) return false;
     const now = this.#clock.now();
-    if (now < this.#heldUntil && (this.#running !== undefined || 2 * length < this.#lastSize)) {
+    if (now < this.#heldUntil && (this.#running !== undefined || length < this.#expectedSize)) {
       this.#cancelTimer ??= this.#clock.setTimer(
         () => this.flush(),
         Math.ceil(this.#heldUntil - now),
@@ -145,6 +152,8 @@ export class WriteGroups {
 
   #answered(): void {
     this.#running = undefined;
+    const all = this.#parts.length + this.#lastSize;
+    this.#expectedSize = all <= MAX_UNITED_WRITES ? all : this.#lastSize / 2;
     this.#heldUntil = this.#clock.now() + MAX_CLIENT_WAIT_MS;
     this.#stopTimer();
     if (this.#parts.length > 0) this.#schedule();

@@ -72,6 +72,17 @@ it('unites clients that have come in two groups', () => {
 });
 
 it.each([
+  [5, [5, 10]],
+  [25, [25, 25]],
+])('two halves of %i clients wait for each other only if they are many', (half, expected) => {
+  const { sizes, turn, answer } = setUp();
+  for (const clients of [half, 0, half, 0]) turn(clients);
+  answer();
+  for (const clients of [0, 0, 2, 0, half - 2, 0]) turn(clients);
+  expect(sizes).toEqual(expected);
+});
+
+it.each([
   ['that gets no answer', 5, false],
   ['whose clients do not come back', 1, true],
 ])('holds a write behind a group %s for %i ms', (_, ms, isAnswered) => {
