@@ -173,8 +173,8 @@ export interface Backend {
    */
   ask(request: Command, node?: number): Promise<readonly Command[]>;
   /**
-   * Does the same as `ask` for a message. It may leave out nodes that have confirmed no subscription
-   * to which the message would go. Default: `ask`.
+   * Does the same as `ask` for a message. It may leave out nodes that have confirmed no
+   * subscription to which the message would go. Default: `ask`.
    */
   publish?(request: Command, channel: Uint8Array, isSharded: boolean): Promise<readonly Command[]>;
   /**

@@ -19,11 +19,8 @@ import { waitForReadIndex } from '../consensus/read-index.js';
 import { type ObservedKeys, onlyKey } from '../feed/observed-keys.js';
 import type { Subscription, SubscriptionComponents } from '../feed/subscription.js';
 import type { Peer } from '../peers/peer.js';
-import {
-  CommandRunner,
-  type CommandRunnerComponents,
-  RETRY_MS,
-} from '../redis-calls/command-runner.js';
+import { type AttemptsComponents, RETRY_MS } from '../redis-calls/attempts.js';
+import { CommandRunner } from '../redis-calls/command-runner.js';
 import type { Commands } from '../redis-calls/commands.js';
 import { unavailable, upgradeNotFinished } from '../shared/errors.js';
 import { LARGE_STEPS_LEVEL, levelOf } from '../shared/level.js';
@@ -32,7 +29,7 @@ import { databaseKey } from '../state/system-keys.js';
 import { followKeys } from './changed-keys.js';
 import { PeerQuestions } from './peer-questions.js';
 
-export interface NodeBackendComponents extends CommandRunnerComponents, SubscriptionComponents {
+export interface NodeBackendComponents extends AttemptsComponents, SubscriptionComponents {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly access: Access;

@@ -38,9 +38,9 @@ export class LeadershipTransfer {
   }
 
   /**
-   * The longest log with which a receiver of `timeoutNow` may campaign, or 0. The message can arrive
-   * late, and no voter withholds its vote from that campaign. But it cannot win once a later entry
-   * is committed.
+   * The longest log with which a receiver of `timeoutNow` may campaign, or 0. The message can
+   * arrive late, and no voter withholds its vote from that campaign. But it cannot win once a later
+   * entry is committed.
    */
   get askedAt(): number {
     return this.#askedAt;

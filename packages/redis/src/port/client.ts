@@ -108,6 +108,8 @@ export interface Link {
   whenAnswered(): Promise<void> | undefined;
   /** Closes the connection at once. */
   close(): void;
+  /** Closes the connection at once, and logs the reason. */
+  fail(reason: DleError): void;
   /** Sends a push message, such as a published message or an invalidation. */
   push(message: Uint8Array): void;
   /** Holds back further push messages until the next replies have been written. */

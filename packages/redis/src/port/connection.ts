@@ -1,78 +1,56 @@
 import { DleError, EMPTY_BYTES } from '@dle/common';
-import { memoryScale, pooledBytes, sleep } from '@dle/common/internal';
-import type { Command, ReplyRest } from '../backend.js';
+import { pooledBytes } from '@dle/common/internal';
+import type { ReplyRest } from '../backend.js';
 import { hasScript, isReadOnly } from '../commands/run-step.js';
 import { errorReply } from '../protocol/errors.js';
-import { errorMessage } from '../protocol/replies.js';
-import {
-  ProtocolError,
-  RequestParser,
-  UNFINISHED,
-  WORD_MEMORY,
-} from '../protocol/request-parser.js';
 import { thresholds } from '../thresholds.js';
-import { answer } from './answer.js';
-import { type Answer, failure, isLater, isStep, type PortWork, workOf } from './answers.js';
+import { failure, type PortWork, workOf } from './answers.js';
 import { blockAfterAttempt } from './blocking.js';
 import type { Buffers, Link, PortClient } from './client.js';
+import { CommandReader } from './command-reader.js';
+import { ConnectionEnd } from './connection-end.js';
 import { mayCauseEvents } from './event-flags.js';
-import {
-  ALWAYS_ALLOWED_BYTES,
-  type ConnectionMemory,
-  type HostedConnection,
-  type PortHost,
-} from './host.js';
+import { type ConnectionState, FlowControl } from './flow-control.js';
+import type { ConnectionMemory, HostedConnection, PortHost } from './host.js';
 import { Output } from './output.js';
-import { Burst, Pipeline, type PipelineOwner } from './pipeline.js';
+import { Pipeline, type PipelineOwner } from './pipeline.js';
 import type { PortSocket } from './port-socket.js';
 import { QueuedSubscriptions } from './queued-subscriptions.js';
+import { ReplyWriter } from './reply-writer.js';
 import { Tally } from './tally.js';
-import type { TransactionQueue } from './transaction-queue.js';
 
-/** With so many received bytes waiting for commands that are running, the socket is not read. */
-const MAX_WAITING_BYTES = 1024 * 1024;
-/** The same while they wait for their turn. */
-const MAX_POSTPONED_BYTES = 16 * 1024;
-/** The same behind a blocked command, which then fails: a paused socket hides that it has closed. */
-const MAX_BLOCKED_BYTES = 16 * 1024 * 1024;
-const TOO_MUCH_BEHIND = errorMessage(
-  'ERR DLE_LIMIT the wait has ended, because too many commands are queued behind it: ' +
-    'use a separate connection for blocking commands',
-);
-/** With so many unsent bytes, no further commands run. */
-const MAX_UNSENT_BYTES = 1024 * 1024;
-/**
- * Some clients read only after they have sent a whole pipeline, so either its commands or its
- * replies have to wait here. Replies may take this share of the commands that wait: for writes,
- * they are much smaller.
- */
-const UNSENT_SHARE = 1 / 4;
-/** A subscriber that reads too slowly loses its connection, as in Redis. */
-const MAX_UNSENT_MESSAGES = 32 * 1024 * 1024;
-/** The clock is read after so many bytes of commands, and of replies of the port. */
-const BYTES_BETWEEN_CHECKS = 4_096;
-/** A step that has so much memory may use the second half of the limit, as a first reply may. */
-const LARGE_STEP_BYTES = memoryScale.ofBuffers(128 * 1024 * 1024);
 /** Closing an idle connection with less memory is not worth it, in bytes. */
 const NEGLIGIBLE_BYTES = 4_096;
 /** A loop copies so many bytes in the time that it takes to make a view of them. */
 const LOOP_BYTES = 192;
 
-/** After its last reply, a connection stays open until it was idle for so long, in milliseconds. */
-const LINGER_MS = 1_000;
-const MAX_LINGER_MS = 5_000;
-/** A client that has closed its socket answers data with a reset within this time, in milliseconds. */
-const RESET_MS = 50;
-
 /** The commands of the port that send messages or count subscribers, and can be `PortWork`. */
 const PUBLISHING_WORK = /^(s?publish|pubsub|exec)/;
 
-const NOWHERE = Number.POSITIVE_INFINITY;
-
 /**
- * Reads commands from a socket and writes their replies in the same order. Commands that have
- * arrived together enter the `Pipeline` together. One that the port answers from the state of the
- * cluster waits until the pipeline is empty. All this takes its time and memory from the host.
+ * Runs the commands of a socket, and answers them in their order. It decides what happens next, and
+ * takes the time for that from the host. Its parts do the work:
+ *
+ *     socket ─► CommandReader ─► Pipeline ─► ReplyWriter ─► Output ─► socket
+ *                    └─ work of the port ────────┘
+ *
+ * `FlowControl` limits the memory of all of them, and `ConnectionEnd` ends the connection.
+ *
+ * | state       | it waits for                                     | what calls `#advance`     |
+ * | ----------- | ------------------------------------------------ | ------------------------- |
+ * | `idle`      | commands, a client that reads, or memory         | the socket, or `retry`    |
+ * | `busy`      | calls in flight. Further bursts may begin        | `answered`                |
+ * |             | a promise (`#isSuspended`). Nothing begins       | that promise              |
+ * |             | replies to be written (`#isReplyDue`). The same  | the callback that does it |
+ * | `postponed` | a later turn of the event loop                   | the host                  |
+ * | `finished`  | the end of the socket                            | the socket                |
+ *
+ * Invariants:
+ *
+ * - Only `#advance` begins commands, and it is never entered twice.
+ * - Work of the port runs only while the pipeline is empty, so its reply is the next one.
+ * - A client that ends its side (`#hasEnded`) gets all replies. Only a wait for a key ends.
+ * - A closed connection (`#isClosed`) begins nothing. It keeps its memory while it is busy.
  */
 export class Connection implements HostedConnection, Link, PipelineOwner {
   readonly client: PortClient;
@@ -81,25 +59,14 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
   readonly #socket: PortSocket;
   readonly #output: Output;
   readonly #tally: Tally;
-  readonly #parser = new RequestParser();
+  readonly #reader: CommandReader;
+  readonly #writer: ReplyWriter;
+  readonly #flow: FlowControl;
+  readonly #end: ConnectionEnd;
   readonly #queued: QueuedSubscriptions;
   readonly #pipeline: Pipeline;
-  /** The commands that are being taken from the parser. */
-  #burst: Burst | undefined;
-  /** A command that runs when all before it are answered, and when it was taken. */
-  #work: PortWork | undefined;
-  #workBeganAt = 0;
   /** The wait of `Pipeline.blocked`. */
   #blocked: PortWork | undefined;
-  /** The rest of a reply whose beginning is sent. */
-  #rest: ReplyRest | undefined;
-  /** Messages that have to wait for the end of a reply. */
-  #held: { readonly messages: Uint8Array[]; bytes: number } | undefined;
-
-  /** Words are views of the received bytes. From these positions on, they keep them in memory. */
-  #workFrom = NOWHERE;
-  #transactionFrom = NOWHERE;
-  #transaction: TransactionQueue | undefined;
 
   #isAdvancing = false;
   /** Whether it waits for a promise, and begins nothing meanwhile. */
@@ -108,24 +75,11 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
   #isReplyDue = false;
   /** Whether it waits for a later turn of the event loop. */
   #isPostponed = false;
-  /** Whether the parser may have another command. */
-  #hasInput = false;
   /** Whether `#queued` may have changes or waits. */
   #hasQueued = false;
-  /** Whether the memory includes unsent bytes. */
-  #hasUnsent = false;
   /** Whether the client has sent its last command. */
   #hasEnded = false;
   #isClosed = false;
-  /** Set by `finish`. It is called when the commands that had begun are answered. */
-  #finished: (() => void) | undefined;
-  #finishing: Promise<void> | undefined;
-  /** Whether these are answered. No further command runs. */
-  #isFinished = false;
-  #isHungUp = false;
-  #hasDiscarded = false;
-  /** So many bytes of the next reply are written already. */
-  #sentBytes = 0;
 
   constructor(socket: PortSocket, host: PortHost, clientOf: (link: Link) => PortClient) {
     this.#socket = socket;
@@ -133,14 +87,21 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
     this.client = clientOf(this);
     this.memory = host.open(this);
     this.#tally = new Tally(host, this.client);
+    this.#reader = new CommandReader(this.client, host, this.#tally);
     this.#pipeline = new Pipeline(this.client, this.#tally, this);
     const { queued, clock } = this.client.port;
-    this.#queued = new QueuedSubscriptions(queued, this.#parser, clock);
+    this.#queued = new QueuedSubscriptions(queued, this.#reader.parser, clock);
     const taken = (): void => {
       this.memory.hasMoved = true;
-      if (this.#hasUnsent) this.#advance();
+      if (this.#flow.hasUnsent) this.#advance();
     };
     this.#output = new Output(socket, this.client.port.totals, taken, () => this.retry());
+    const { client, memory } = this;
+    const [reader, pipeline, output] = [this.#reader, this.#pipeline, this.#output];
+    const parts = { socket, client, memory, reader, pipeline, output };
+    this.#flow = new FlowControl(parts, () => this.#state());
+    this.#writer = new ReplyWriter(socket, client, output, this.#flow);
+    this.#end = new ConnectionEnd(socket, output, clock);
     socket.on('data', (chunk) => this.#receive(chunk as Buffer));
     socket.lend?.((bytes, length) => {
       // A pooled chunk keeps its pool in memory, so a connection has one at most. The pool of Node
@@ -177,11 +138,16 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
   }
 
   get hasSentInline(): boolean {
-    return this.#parser.hasSentInline;
+    return this.#reader.parser.hasSentInline;
   }
 
   get isInPipeline(): boolean {
-    return this.#pipeline.length + this.#burst!.replies.length + this.#parser.waitingBytes > 0;
+    return (
+      this.#pipeline.length +
+        this.#reader.burst!.replies.length +
+        this.#reader.parser.waitingBytes >
+      0
+    );
   }
 
   get isOpen(): boolean {
@@ -194,7 +160,7 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
 
   get buffers(): Buffers {
     return {
-      receivedBytes: this.#parser.waitingBytes,
+      receivedBytes: this.#reader.parser.waitingBytes,
       unsentBytes: this.#output.unsentBytes(),
       unsentWrites: this.#output.waitingWrites,
       isReading: !this.#socket.isPaused(),
@@ -203,14 +169,14 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
 
   beginWait(): void {
     // No reply is on its way that messages would have to follow.
-    if (this.#held !== undefined) this.#sendHeld();
+    this.#writer.releaseMessages();
     this.#noteQueued();
-    this.#regulate();
+    this.#flow.regulate();
   }
 
   endWait(): void {
-    this.#workBeganAt = this.host.now();
-    this.#pipeline.restart(this.#workBeganAt);
+    this.#reader.workBeganAt = this.host.now();
+    this.#pipeline.restart(this.#reader.workBeganAt);
   }
 
   whenAnswered(): Promise<void> | undefined {
@@ -218,7 +184,7 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
   }
 
   hasRoomFor(bytes: number): boolean {
-    return this.#hasRoom(bytes, true);
+    return this.#flow.hasRoom(bytes, true);
   }
 
   answered(isStuck: boolean): void {
@@ -252,28 +218,11 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
   }
 
   push(message: Uint8Array): void {
-    if (!this.#socket.writable || this.#sentBytes > 0) return;
-    const held = this.#held;
-    const unsent = this.#output.unsentBytes() + (held?.bytes ?? 0);
-    const isBehind = unsent > MAX_UNSENT_BYTES && !this.memory.hasRoom(0, true);
-    if (isBehind || unsent > MAX_UNSENT_MESSAGES) {
-      const message = `the subscriber reads too slowly: ${unsent} bytes are queued for it`;
-      this.fail(new DleError('DLE_OVERLOADED', message));
-      return;
-    }
-    if (held !== undefined) {
-      held.messages.push(message);
-      held.bytes += message.length;
-      return;
-    }
-    this.client.activeAt = this.host.now();
-    this.#output.writeShared(message);
-    // This check lets the host notice that memory is short.
-    if (this.#output.unsentBytes() > 0) this.#hasRoom(0, false);
+    this.#writer.push(message);
   }
 
   holdMessages(): void {
-    this.#held ??= { messages: [], bytes: 0 };
+    this.#writer.holdMessages();
   }
 
   delayOutput(ready: Promise<unknown>): void {
@@ -281,45 +230,27 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
   }
 
   refusalOf(bytes: number): Uint8Array | undefined {
-    return this.#hasRoom(bytes, false) ? undefined : errorReply(this.memory.shortage());
+    return this.#flow.hasRoom(bytes, false) ? undefined : errorReply(this.memory.shortage());
   }
 
   /** Begins no further command, and ends a wait. Resolves when the others have their replies. */
   finish(): Promise<void> {
-    this.#finishing ??= new Promise((resolve) => {
-      this.#finished = resolve;
+    return this.#end.begin(() => {
       this.client.isLeaving = true;
       this.client.waiter?.interrupt(EMPTY_BYTES);
-      if (!this.#isBusy && (!this.#isRunning() || !this.#socket.writable)) this.#endCommands();
+      if (!this.#isBusy && (!this.#isRunning() || !this.#socket.writable)) this.#end.complete();
     });
-    return this.#finishing;
   }
 
   /** Does the same as `finish`, and then ends the connection. */
   hangUp(): void {
-    if (this.#isHungUp) return;
-    this.#isHungUp = true;
-    void this.finish().then(() => this.#linger());
+    this.#end.hangUpAfter(this.finish());
   }
 
-  #endCommands(): void {
-    this.#isFinished = true;
-    this.#finished!();
-    this.#socket.resume();
-  }
-
-  /** Closing a socket that gets data resets the connection, and the client loses its last replies. */
-  async #linger(): Promise<void> {
-    const socket = this.#socket;
-    if (this.#output.delay !== undefined) await this.#output.delay;
-    if (socket.writable) socket.end();
-    for (let ms = 0; ms < MAX_LINGER_MS && !socket.destroyed; ms += LINGER_MS) {
-      this.#hasDiscarded = false;
-      const isSending = socket.writableLength > 0;
-      await sleep(this.client.port.clock, LINGER_MS);
-      if (!this.#hasDiscarded && !isSending) break;
-    }
-    socket.destroy();
+  #state(): ConnectionState {
+    if (this.#end.phase === 'finished') return 'finished';
+    if (this.#isPostponed) return 'postponed';
+    return this.#isBusy ? 'busy' : 'idle';
   }
 
   /** Whether it goes on by itself, when commands or messages have their replies. */
@@ -329,32 +260,17 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
 
   /** Whether commands were taken from the parser and are not answered yet. */
   #isRunning(): boolean {
-    const isAnswering = this.#pipeline.length > 0 || this.#rest !== undefined;
-    return isAnswering || this.#work !== undefined || this.#burst !== undefined;
-  }
-
-  /** Whether the memory is that of one command or transaction, and not of a pipeline. */
-  #isReceivingStep(): boolean {
-    return this.#socket.writableLength <= MAX_UNSENT_BYTES || this.client.transaction !== undefined;
-  }
-
-  /** Backpressure: whether the client reads its replies too slowly. */
-  #isFull(): boolean {
-    const unsent = this.#output.unsentBytes();
-    if (unsent <= ALWAYS_ALLOWED_BYTES) return false;
-    const most = Math.max(MAX_UNSENT_BYTES, this.#parser.waitingBytes * UNSENT_SHARE);
-    return unsent > most || this.client.caller === undefined || !this.#hasRoom(0, false);
+    const isAnswering = this.#pipeline.length > 0 || this.#writer.rest !== undefined;
+    return isAnswering || this.#reader.work !== undefined || this.#reader.burst !== undefined;
   }
 
   #receive(chunk: Buffer): void {
-    this.#hasDiscarded = this.#isFinished || !this.#socket.writable;
-    if (this.#hasDiscarded) return;
+    if (this.#end.discards()) return;
     this.memory.hasMoved = true;
-    this.#hasInput = true;
     const { totals } = this.client.port;
     totals.reads++;
     totals.receivedBytes += chunk.length;
-    this.#parser.push(chunk);
+    this.#reader.push(chunk);
     this.#advance();
   }
 
@@ -363,10 +279,15 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
     if (this.#isAdvancing) return;
     this.#isAdvancing = true;
     // Without a connection, the commands that are left must not run: `MULTI` is forgotten already.
-    while (!this.#isSuspended && !this.#isPostponed && this.#socket.writable && !this.#isFull()) {
-      if (this.#isFinished || this.#isReplyDue) break;
+    while (
+      !this.#isSuspended &&
+      !this.#isPostponed &&
+      this.#socket.writable &&
+      !this.#flow.isFull()
+    ) {
+      if (this.#end.phase === 'finished' || this.#isReplyDue) break;
       if (this.#pipeline.isBusy && !this.#canOverlap()) break;
-      if (!this.#hasInput && !this.#isRunning()) {
+      if (!this.#reader.hasInput && !this.#isRunning()) {
         if (this.#hasEnded && !this.#waitForOutput()) this.#socket.end();
         break;
       }
@@ -377,29 +298,31 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
     this.#isAdvancing = false;
     this.#noteQueued();
     if (this.#isClosed) this.#release();
-    else this.#regulate();
+    else this.#flow.regulate();
   }
 
   /** Whether further commands can begin while earlier ones are in flight. */
   #canOverlap(): boolean {
     const pipeline = this.#pipeline;
-    if (this.#rest !== undefined) return true;
-    if (this.#finished !== undefined) return false;
+    if (this.#writer.rest !== undefined) return true;
+    if (this.#end.phase !== 'serving') return false;
     if (pipeline.next !== undefined) return true;
-    if (!this.#hasInput || this.#work !== undefined || !pipeline.hasRoom) return false;
-    const bytes = this.#parser.position - pipeline.from;
-    return bytes < thresholds.bytesInFlight && this.#hasRoom(0, false);
+    if (!this.#reader.hasInput || this.#reader.work !== undefined || !pipeline.hasRoom)
+      return false;
+    const bytes = this.#reader.parser.position - pipeline.from;
+    return bytes < thresholds.bytesInFlight && this.#flow.hasRoom(0, false);
   }
 
   #proceed(now: number): void {
     const pipeline = this.#pipeline;
-    if (this.#rest !== undefined) {
-      this.#sendSlice(this.#rest, now);
+    if (this.#writer.rest !== undefined) {
+      this.#sendSlice(this.#writer.rest, now);
       return;
     }
     const { blocked } = pipeline;
-    if (blocked === undefined && pipeline.next === undefined && this.#work === undefined) {
-      this.#collect(now);
+    if (blocked === undefined && pipeline.next === undefined && this.#reader.work === undefined) {
+      const burst = this.#reader.collect(now);
+      if (burst.replies.length > 0) pipeline.add(burst);
       if (this.client.port.queued.size > 0 && this.#waitForSubscriptions()) return;
     }
     if (this.#output.delay !== undefined && !this.#passesDelay() && this.#waitForOutput()) return;
@@ -407,18 +330,23 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
       this.#blocked ??= workOf(blockAfterAttempt(blocked, this.client));
       this.#continue(this.#blocked, now);
     } else if (pipeline.next !== undefined) pipeline.start();
-    else if (this.#work !== undefined && pipeline.length === 0) {
-      this.#continue(this.#work, this.host.now());
+    else if (this.#reader.work !== undefined && pipeline.length === 0) {
+      this.#continue(this.#reader.work, this.host.now());
     }
   }
 
   #noteQueued(): void {
-    if (!this.#hasQueued && this.#work === undefined && this.#parser.waitingBytes === 0) return;
+    if (
+      !this.#hasQueued &&
+      this.#reader.work === undefined &&
+      this.#reader.parser.waitingBytes === 0
+    )
+      return;
     const { caller, waiter, lastCommand } = this.client;
     const goesOn = (this.#isBusy || this.#isPostponed) && waiter?.isBlocked !== true;
     this.#hasQueued = this.#queued.update(
       goesOn && caller !== undefined && !this.#isClosed,
-      this.#work !== undefined && lastCommand.endsWith('subscribe'),
+      this.#reader.work !== undefined && lastCommand.endsWith('subscribe'),
     );
   }
 
@@ -428,7 +356,7 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
     const { steps = [], hasMessages = false } = this.#pipeline.unsent ?? {};
     const mayPublish =
       hasMessages ||
-      (this.#work !== undefined && PUBLISHING_WORK.test(lastCommand)) ||
+      (this.#reader.work !== undefined && PUBLISHING_WORK.test(lastCommand)) ||
       steps.some(hasScript) ||
       (!steps.every(isReadOnly) && mayCauseEvents(port.backend));
     const done = mayPublish ? this.#queued.ofOthers() : undefined;
@@ -440,7 +368,7 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
   #passesDelay(): boolean {
     const { next, blocked, length } = this.#pipeline;
     if (next?.hasMessages || next?.steps.length || blocked || this.client.isLeaving) return false;
-    const isWork = length === 0 && this.#work !== undefined;
+    const isWork = length === 0 && this.#reader.work !== undefined;
     return !isWork || this.client.lastCommand.endsWith('subscribe');
   }
 
@@ -467,55 +395,12 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
     });
   }
 
-  /** Reads from the socket only while there is memory for it. */
-  #regulate(): void {
-    const parser = this.#parser;
-    const hasRoom = this.#hasRoom(0, false);
-    if (this.#isFinished) return;
-    let reads = true;
-    const { waiter } = this.client;
-    if (waiter?.isBlocked) {
-      // A shortage of memory alone ends no wait.
-      reads = parser.waitingBytes <= (hasRoom ? MAX_BLOCKED_BYTES : ALWAYS_ALLOWED_BYTES);
-      if (!reads) waiter.interrupt(TOO_MUCH_BEHIND);
-    } else if (this.#isPostponed) reads = parser.waitingBytes <= MAX_POSTPONED_BYTES;
-    else if (this.#isBusy) reads = hasRoom && parser.waitingBytes <= MAX_WAITING_BYTES;
-    else if (this.#isFull()) reads = hasRoom && this.client.caller !== undefined;
-    // The bytes are the beginning of a large command. To wait for memory could take forever.
-    else if (!hasRoom && parser.bytes > ALWAYS_ALLOWED_BYTES && parser.drop()) this.#count();
-    if (reads === this.#socket.isPaused()) {
-      if (reads) this.#socket.resume();
-      else this.#socket.pause();
-    }
-  }
-
-  #hasRoom(bytes: number, isFirst: boolean): boolean {
-    const used = this.#count();
-    if (used + bytes <= ALWAYS_ALLOWED_BYTES) return true;
-    return this.memory.hasRoom(
-      bytes,
-      isFirst || (used > LARGE_STEP_BYTES && this.#isReceivingStep()),
-    );
-  }
-
-  /** Tells the host how much memory the connection uses, and returns that. */
-  #count(): number {
-    const { client, memory } = this;
-    const pipeline = this.#pipeline;
-    const unsent = this.#output.bytes;
-    const from = Math.min(pipeline.from, this.#workFrom, this.#transactionFrom);
-    const bytes = this.#parser.bytesFrom(from) + pipeline.bytes + client.bytes + unsent;
-    this.#hasUnsent = unsent > 0;
-    if (bytes !== memory.bytes) memory.add(bytes - memory.bytes);
-    return bytes;
-  }
-
   /** Frees what a closed connection has used. The backend keeps commands until it has answered. */
   #release(): void {
     if (this.#isBusy || this.#isPostponed) return;
-    this.#rest?.close();
-    this.#rest = undefined;
-    this.#finished?.();
+    this.#writer.rest?.close();
+    this.#writer.rest = undefined;
+    this.#end.release();
     while (this.client.unsubscribeSome()) {
       if (this.host.hasTime(this.host.now())) continue;
       this.#postpone();
@@ -526,96 +411,16 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
     this.memory.close();
   }
 
-  /** Takes the next burst from the parser. A command that has to wait for it ends it. */
-  #collect(now: number): void {
-    const { client } = this;
-    const { keptFrom } = this.#parser;
-    const burst = new Burst(Math.min(keptFrom, this.#transactionFrom), now);
-    this.#burst = burst;
-    this.#workFrom = burst.from;
-    this.#workBeganAt = now;
-    this.#tally.begin(now);
-    client.activeAt = now;
-    this.#parse(burst);
-    this.#burst = undefined;
-    const { transaction } = client;
-    if (transaction === undefined || transaction.isBroken) this.#transactionFrom = NOWHERE;
-    else if (transaction !== this.#transaction) this.#transactionFrom = keptFrom;
-    this.#transaction = transaction;
-    if (this.#work === undefined) {
-      burst.bytes = client.runningBytes;
-      this.#endWork();
-    }
-    if (burst.replies.length > 0) this.#pipeline.add(burst);
-  }
-
-  #parse(burst: Burst): void {
-    const { client } = this;
-    const parser = this.#parser;
-    parser.isTrusted = client.caller !== undefined;
-    try {
-      // Port commands that take long either have long words or give long replies.
-      let checkAt = parser.position + BYTES_BETWEEN_CHECKS;
-      while (this.#work === undefined && burst.isOpen) {
-        const words = parser.next();
-        if (words === undefined) this.#hasInput = false;
-        if (words === undefined || words === UNFINISHED) return;
-        checkAt -= this.#take(words, burst);
-        if (parser.position < checkAt) continue;
-        if (!this.host.hasTime(this.host.now())) return;
-        checkAt = parser.position + BYTES_BETWEEN_CHECKS;
-      }
-    } catch (error) {
-      if (!(error instanceof ProtocolError)) throw error;
-      this.#tally.note('other');
-      this.#work = workOf(() => {
-        client.isLeaving = true;
-        return errorMessage(`ERR Protocol error: ${error.message}`);
-      });
-    }
-  }
-
-  /** Adds a command to the burst. Returns the size of its reply, if it has one already. */
-  #take(words: Command, burst: Burst): number {
-    const { client } = this;
-    let found: Answer;
-    try {
-      found = answer(words, client);
-    } catch (error) {
-      // An unexpected error concerns one command, and not the other connections of the process.
-      found = failure(error);
-    }
-    if (found instanceof Uint8Array) {
-      this.#tally.note(client.kind, client.stats, words);
-      burst.add(found);
-      return found.length;
-    }
-    const timed = isLater(found) ? client.work : undefined;
-    this.#tally.note(client.kind, client.stats, words, isStep(found) ? found : timed);
-    client.runningBytes += words.length * WORD_MEMORY;
-    if (isLater(found)) this.#work = workOf(found);
-    else burst.add(found);
-    if (timed !== undefined) timed.runMs = 0;
-    return 0;
-  }
-
-  #endWork(): void {
-    this.#work = undefined;
-    this.#workFrom = NOWHERE;
-    this.client.runningBytes = 0;
-    this.client.reservedBytes = 0;
-  }
-
   /** Writes the replies that the pipeline has. Pops go back if their client has left. */
   #reply(): void {
     const { client } = this;
     const pipeline = this.#pipeline;
-    if (this.#rest !== undefined) return;
+    if (this.#writer.rest !== undefined) return;
     const pops = this.isGone && client.replyMode === 'on' ? pipeline.unsentPops() : undefined;
     if (!pops?.steps.length) this.#writeReplies();
     // All go back together, which keeps their order.
     else if (!pipeline.isBusy) {
-      const asked = this.#beginReply(pipeline.firstReply).then((isReceived) => {
+      const asked = this.#writer.probe(pipeline.firstReply).then((isReceived) => {
         if (!isReceived) void client.giveBack(pops.steps, client.caller!, pops.replies);
         this.#writeReplies();
       });
@@ -633,27 +438,8 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
   }
 
   #writeReplies(): void {
-    const replies = this.#pipeline.takeReplies(this.#takeRest);
+    const replies = this.#pipeline.takeReplies(this.#writer.beginRest);
     if (replies.length > 0 || !this.#pipeline.isBusy) this.#send(replies);
-  }
-
-  readonly #takeRest = (rest: ReplyRest): void => {
-    this.#rest = rest;
-    this.holdMessages();
-  };
-
-  /**
-   * Resolves with whether a client that has ended its side still reads. Only a write tells: after
-   * the first byte, the second one fails if it has closed its socket. `#send` writes the rest.
-   */
-  async #beginReply(first: Uint8Array): Promise<boolean> {
-    const socket = this.#socket;
-    for (const waitMs of [RESET_MS, 1]) {
-      if (!socket.writable) return false;
-      this.#output.write(first.subarray(this.#sentBytes, ++this.#sentBytes));
-      await sleep(this.client.port.clock, waitMs);
-    }
-    return socket.writable;
   }
 
   /** After the first byte of a reply, only the end of the connection can report an error. */
@@ -678,9 +464,7 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
       this.#postpone();
       return;
     }
-    this.#rest = undefined;
-    slices.close();
-    this.#sendHeld();
+    this.#writer.endRest();
     this.#reply();
   }
 
@@ -701,39 +485,24 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
     if (work === this.#blocked) {
       this.#blocked = undefined;
       this.client.work.runMs = 0;
-      if (this.#work === undefined) this.#endWork();
+      if (this.#reader.work === undefined) this.#reader.endWork();
       this.#pipeline.unblock(reply);
       this.#reply();
       return;
     }
-    this.#endWork();
-    this.#tally.answered([reply], false, this.#workBeganAt);
+    this.#reader.endWork();
+    this.#tally.answered([reply], false, this.#reader.workBeganAt);
     this.#send([reply]);
-  }
-
-  #sendHeld(): void {
-    const { messages } = this.#held!;
-    this.#held = undefined;
-    for (const message of messages) this.#output.writeShared(message);
   }
 
   #send(replies: readonly Uint8Array[]): void {
     const socket = this.#socket;
     if (!socket.writable) return;
     this.memory.hasMoved = true;
-    const sent = this.#sentBytes;
-    this.#sentBytes = 0;
-    const wanted = this.client.wanted(replies);
-    const unsent = sent === 0 ? wanted : wanted.with(0, wanted[0]!.subarray(sent));
-    const held = this.#rest === undefined ? this.#held : undefined;
-    // One write: between two, the client could read from its cache what it has just replaced.
-    if (held !== undefined && this.client.tracker !== undefined) {
-      this.#output.writeAll([...unsent, ...held.messages.splice(0)]);
-    } else this.#output.writeAll(unsent);
-    if (held !== undefined) this.#sendHeld();
+    this.#writer.write(replies);
     // Anything that the client still sends is discarded.
-    if (this.#rest !== undefined || this.#pipeline.isBusy) return;
-    if (this.#finished !== undefined) this.#endCommands();
+    if (this.#writer.rest !== undefined || this.#pipeline.isBusy) return;
+    if (this.#end.phase !== 'serving') this.#end.complete();
     else if (this.client.isLeaving) socket.end(() => socket.destroy());
   }
 }

@@ -1,0 +1,50 @@
+import type { DleError } from '@dle/common';
+import type { EarlierCall, SessionCall } from '@dle/protocol';
+import type { StepsCall, StepsResult } from '../redis-steps/steps-write.js';
+import type { OrderedCall } from './ordered-call.js';
+import type { RedisWrite } from './write-groups.js';
+
+export type Call = OrderedCall<Run>;
+
+/**
+ * The steps of a connection, or of a group, from their first attempt to their replies.
+ *
+ * | state         | how to tell it                     | what follows                             |
+ * | ------------- | ---------------------------------- | ---------------------------------------- |
+ * | first attempt | no `failedAt`, no `outcome`        | the calls behind it may go ahead         |
+ * | ended         | `outcome`                          | it is handled when it is the oldest call |
+ * | refused       | `failedAt`, no `doubt`             | a retry, unless the client is gone       |
+ * | in doubt      | `doubt`, and with a slot `isRetry` | a retry, which gets what the slot holds  |
+ */
+export interface Run extends StepsCall {
+  call: SessionCall | undefined;
+  isRetry: boolean;
+  from: Uint8Array | undefined;
+  after: EarlierCall | undefined;
+  /** Whether the steps can change something, and so should run through a slot. */
+  readonly wantsSlot: boolean;
+  /** When the first attempt failed. */
+  failedAt: number | undefined;
+  /** When an attempt last found a leader, or else the same as `failedAt`. */
+  ledAt: number;
+  /** The error of an attempt that may have taken effect. */
+  doubt: DleError | undefined;
+  /** The term of the last attempt. */
+  term: number;
+  /** The term of the first leader that was lost with the steps. */
+  lostTerm: number | undefined;
+  readonly write: RedisWrite;
+  readonly isGone: RedisWrite['isGone'];
+  readonly late: RedisWrite['late'];
+  /** The writes of a group. */
+  readonly parts: readonly Call[] | undefined;
+  /** The same, or the one call of a connection. */
+  readonly calls: readonly Call[];
+  /** How its first attempt has ended, while that waits for the calls in front of it or behind it. */
+  outcome: DleError | StepsResult | undefined;
+}
+
+/** Whether another attempt can have another outcome. */
+export function mayRetry({ retryable, effect }: DleError): boolean {
+  return retryable || effect === 'unknown';
+}
