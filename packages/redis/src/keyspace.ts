@@ -14,11 +14,14 @@ export interface StoredString {
   readonly paged?: PagedString | undefined;
 }
 
-/** The part of a keyspace that stores large strings in pages. It treats them as collections. */
+/** The part of a keyspace that stores large strings in pages, like collections. */
 export interface StringStore {
   /** A string up to this length is written whole for each change. */
   readonly plainBytes: number;
-  /** Returns a string for `key` with `value`, its present one. Undefined if it can have no pages. */
+  /**
+   * Returns a paged string for `key`, whose current value is `value`. Undefined if the key cannot
+   * have pages.
+   */
   create(key: Uint8Array, value: Uint8Array | undefined): PagedString | undefined;
   /** Does the same as `Keyspace.set`, for a paged string. @throws DleError */
   put(key: Uint8Array, string: PagedString, expiresAt?: number, like?: StoredString): void;
@@ -33,7 +36,7 @@ export interface CollectionStore {
   create(type: CollectionType): Collection;
   /** Does the same as `Keyspace.set`, for a collection. @throws DleError */
   put(key: Uint8Array, collection: Collection, expiresAt?: number, like?: StoredString): void;
-  /** Puts the collection. If it is that of the key already, the key keeps its expiry. */
+  /** Stores the collection under `key`. If the key already holds it, the key keeps its expiry. */
   save(key: Uint8Array, collection: Collection): void;
 }
 
@@ -49,11 +52,11 @@ export interface Keyspace {
   readonly now: number;
   /** Returns Unix time in microseconds: a later one with each call. */
   microseconds(): number;
-  /** Set for each command: whether its calls of `get` are hits and misses in `INFO`. */
+  /** Set for each command: whether its calls of `get` count as hits and misses in `INFO`. */
   countsLookups: boolean;
-  /** Set when a command that can write has run, with or without effect. A script is not one. */
+  /** Set when a write command has run, with or without effect. A script itself does not count. */
   hasRunWrite: boolean;
-  /** The value is valid during the step. */
+  /** Returns the value of a key. It is valid until the step ends. */
   get(key: Uint8Array): StoredString | undefined;
   /**
    * Puts a key. Without `expiresAt`, the key does not expire. `like`: the result of `get` from which
@@ -69,7 +72,7 @@ export interface Keyspace {
    * exists, and those after it.
    */
   keysFrom(prefix: Uint8Array, from: Uint8Array, limit: number): readonly Uint8Array[];
-  /** `keysFrom` may return keys for which this is false. */
+  /** Whether a key from `keysFrom` exists. That method may also list keys that do not. */
   exists(listed: Uint8Array): boolean;
   /** Returns the number of keys. */
   count(): number;
@@ -84,13 +87,13 @@ export interface Keyspace {
    * @throws DleError if the step takes too long
    */
   spend(work: number): void;
-  /** Between these two calls, `SCRIPT KILL` can end the step. */
+  /** Between `beginScript` and `endScript`, `SCRIPT KILL` can end the step. */
   beginScript(): void;
   /** @throws DleError if the script was killed */
   endScript(): void;
   /** @throws DleError if the caller may not empty the database */
   requireFlush(): void;
-  /** Whether a key belongs to a queue or a machine of dle. `SWAPDB` leaves it, as `clear` does. */
+  /** Whether a key belongs to a queue or a machine of dle. `SWAPDB` and `clear` skip such keys. */
   isNative(key: Uint8Array): boolean;
   /** Called between the commands of a script or transaction. No collection is in use then. */
   nextCommand(): void;
@@ -104,7 +107,7 @@ export interface Keyspace {
   clearAll(): void;
   /** Whether the caller may use a key, or all keys if there is none. */
   allows(access: 'read' | 'write', key: Uint8Array | undefined): boolean;
-  /** See `Backend.redisVersion`. Scripts get this one. */
+  /** The version that scripts see. See `Backend.redisVersion`. */
   readonly redisVersion: string | undefined;
   /** Writes what a script says to the log of the server. */
   log(level: 'debug' | 'info' | 'warn', text: string): void;
@@ -132,6 +135,6 @@ export interface Keyspace {
   subscribersOf(channel: Uint8Array, isSharded: boolean): number;
   /** Tells the port of the client that a script has run `flushdb` or `flushall`. */
   reportFlush(command: string): void;
-  /** Does the same for each command that a script calls, if the step has `REPORTS_CALLS`. */
+  /** Tells the port of each command that a script calls, if the step has `REPORTS_CALLS`. */
   reportCall(words: readonly Uint8Array[]): void;
 }

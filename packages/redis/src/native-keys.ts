@@ -23,7 +23,7 @@ const FACT_VALUES: Readonly<Record<string, RegExp>> = {
   differs: /^\{"revision":\d+,"command":/,
   skip: /^\[\["\d{16}\/\d{16}",/,
 };
-/** So much of a value shows its form. */
+/** How many bytes at the start of a value are matched to recognize its form. */
 const FORM_BYTES = 1_024;
 const [Q, M] = [113, 109];
 

@@ -5,31 +5,41 @@
 export class Thresholds {
   /** A slice of a long reply has about this size. */
   sliceBytes: number = 64 * 1024;
-  /** A search pauses after so many items. */
+  /** A search pauses after this many items. */
   sliceItems = 512;
-  /** A search keeps so much of its reply while it counts. For a longer one, it runs twice. */
+  /**
+   * A search keeps this many bytes of its reply while it counts. For a longer reply, it runs twice.
+   */
   keptSearchBytes: number = 1024 * 1024;
-  /** A removal reads and frees items of the size of so many pages. The store frees the others later. */
+  /** A removal reads and frees this many pages of items itself. The store frees the rest later. */
   freedPages = 2_048;
-  /** About so many pages of a collection stay decoded. That takes twice their size. */
+  /** About this many pages of a collection stay decoded, which takes twice their stored size. */
   decodedPages = 32_768;
-  /** A collection with more pages in use stays an object: see `Collection.park`. */
+  /** A collection with more pages in use than this is not parked: see `Collection.park`. */
   parkedPages = 32;
-  /** A page of more than so many usual pages has one large item, and gets no patch. */
+  /** A page larger than this many usual pages holds one large item, and gets no patch. */
   patchedPages = 4;
-  /** After so many leaves, a built tree gets larger ones: a record costs more than its bytes. */
+  /**
+   * After this many leaves, a tree is built with larger leaves, because each record has an
+   * overhead.
+   */
   smallLeaves = 256;
-  /** A connection passes at most so many steps to the backend at once. */
+  /** A connection passes at most this many steps to the backend at once. */
   stepsAtOnce = 256;
-  /** A connection has at most so many calls in flight. */
+  /** A connection has at most this many calls in flight. */
   burstsInFlight = 32;
-  /** It begins no further one while these have so many bytes of commands. */
+  /**
+   * A connection begins no further call while its calls in flight have this many bytes of commands.
+   */
   bytesInFlight: number = 1024 * 1024;
-  /** A connection has at most so many messages on their way to the other nodes. */
+  /** A connection has at most this many published messages in flight to the other nodes. */
   messagesAtOnce = 256;
-  /** One call of the parser reads at most so many words or empty lines. */
+  /** One call of the parser reads at most this many words or empty lines. */
   wordsAtOnce = 4_096;
-  /** If more keys change during one command of a client, its whole cache is invalidated. */
+  /**
+   * If more keys than this change during one command of a tracking client, its whole cache is
+   * invalidated.
+   */
   heldKeys = 10_000;
 }
 

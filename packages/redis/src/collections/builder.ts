@@ -4,7 +4,10 @@ import type { Pages } from './pages.js';
 
 /** The work of adding an item, without its bytes. See `Keyspace.spend`. */
 const ITEM_WORK = 100;
-/** The size of a later leaf, in usual pages. Items that are added to one split it again. */
+/**
+ * The size of the leaves after the first `smallLeaves`, in usual pages. Such a leaf is split when
+ * items are added to it.
+ */
 const LARGE_LEAF = 4;
 
 /** Makes the pages of a tree from its items in order, and encodes each page when it is full. */
@@ -64,7 +67,7 @@ export class Builder {
     return above;
   }
 
-  /** With fewer than two children on a page, the levels would never end. */
+  /** Whether `page` takes another child. It takes at least two, or the levels would never end. */
   #takes(page: Page, bytes: number): boolean {
     return page.length < 2 || page.bytes + bytes <= this.#pages.host.pageBytes;
   }

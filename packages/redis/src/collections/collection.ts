@@ -108,7 +108,7 @@ export class Collection {
     return this.#index!;
   }
 
-  /** A few bytes in the head, for what a type knows beside its trees: the last id of a stream, or an order. */
+  /** A few bytes in the head for data outside the trees: the last id of a stream, or an order. */
   get facts(): string {
     return this.#facts;
   }
@@ -133,12 +133,15 @@ export class Collection {
     return Math.max(this.#pages.bytes, 0);
   }
 
-  /** What large removals have cut off. The store frees these pages, after writing the others. */
+  /**
+   * The subtrees that large removals have cut off. The store frees their pages after it has written
+   * the other pages.
+   */
   get abandoned(): readonly Subtree[] | undefined {
     return this.#pages.abandoned;
   }
 
-  /** Whether a member was added or made longer. A full disk takes the other changes. */
+  /** Whether a member was added or made longer. A full disk still accepts other changes. */
   get hasGrown(): boolean {
     return this.#pages.hasGrown;
   }
@@ -154,7 +157,7 @@ export class Collection {
 
   /**
    * Returns the head and the changed pages as bytes, which take a tenth of the memory of a small
-   * collection. Undefined if many pages are in use.
+   * collection as an object. Undefined if many pages are in use.
    */
   park(): Uint8Array | undefined {
     if (!this.#pages.canPark) return undefined;

@@ -20,7 +20,7 @@ export class Cursor {
   /** The path from the root to a leaf, and the slot in each of its pages. */
   readonly pages: Page[];
   readonly slots: number[];
-  /** How many leaves it has left. */
+  /** The number of leaves that the cursor has left behind. */
   leaves = 0;
   readonly #branches: Branches;
 

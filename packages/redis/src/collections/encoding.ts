@@ -7,7 +7,7 @@ import { latin1Between, pooledBytes } from '@dle/common/internal';
  * memory, a string has one character for each byte, so that strings compare like their bytes.
  */
 
-/** More bytes are copied by Node, and fewer faster in a loop. */
+/** Up to this length, a loop copies faster than a call into Node. */
 const LOOP_BYTES = 48;
 const MAX_NUMBER_BYTES = 8;
 const SCRATCH_BYTES = 16 * 1024;
@@ -119,7 +119,7 @@ export class Writer {
   }
 }
 
-/** Its methods throw `DLE_INTERNAL` at the end of the record. */
+/** Reads one record. Its methods throw `DLE_INTERNAL` beyond the end of the record. */
 export class Reader {
   readonly bytes: Uint8Array;
   /** The position of the next byte. */
@@ -154,7 +154,10 @@ export class Reader {
   }
 }
 
-/** Not `DLE_CORRUPT`: the checksums were right, so a repair would copy the same records. */
+/**
+ * Returns the error for a damaged collection. It is not `DLE_CORRUPT`: the checksums were right, so
+ * a repair would copy the same records.
+ */
 export function damaged(reason: string): DleError {
   const message = `a Redis collection is damaged (${reason}): delete its key, or restore a backup`;
   return new DleError('DLE_INTERNAL', message);

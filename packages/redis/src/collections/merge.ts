@@ -5,7 +5,10 @@ export interface Source {
   next(): unknown;
 }
 
-/** Walks through several sources in the order of their keys. Equal keys come in that of the sources. */
+/**
+ * Walks through several sources in the order of their keys. Equal keys come in the order of the
+ * sources.
+ */
 export class Merge {
   readonly #sources: readonly Source[];
   readonly #keys: string[];

@@ -8,7 +8,7 @@ export interface KeptPages {
   delete(number: number): void;
 }
 
-/** Has room for a usual page with its patch. */
+/** Size of a block, which has room for a usual page with its patch. */
 const BLOCK_BYTES = 1_024;
 /** A block begins with two floats: its owner and the number of its page. */
 const TAG_BYTES = 16;
@@ -17,9 +17,9 @@ const TAGS_PER_BLOCK = BLOCK_BYTES / Float64Array.BYTES_PER_ELEMENT;
 const SPREAD = 0.618_033_988_75;
 
 /**
- * Decoded pages in one buffer. As objects, they would take twice the memory, and following their
- * pointers would take as long as reading the records. Each page has one place, where it replaces
- * any other page.
+ * A direct-mapped cache of decoded pages in one buffer. As objects, they would take twice the
+ * memory, and following their pointers would take as long as reading the records. Each page has one
+ * place, where it replaces any other page.
  */
 export class PageImages {
   readonly #blocks: number;

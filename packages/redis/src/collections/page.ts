@@ -15,9 +15,9 @@ import { Patch } from './patch.js';
 
 /** The key and the value of an item together. Its page must be the value of a record. */
 const MAX_ITEM_BYTES: number = MAX_VALUE_BYTES - 1024;
-/** About the bytes of an item beside its strings. */
+/** The approximate overhead of an item in addition to its key and value, in bytes. */
 const ITEM_BYTES = 2;
-/** A page has room for so many more bytes and items, or it has to move. */
+/** Spare room of a page, in bytes and items. A page that grows by more is reallocated. */
 const SPARE_BYTES = 64;
 const SPARE_ITEMS = 2;
 /** The numbers of an image in front of its starts. */
@@ -51,11 +51,11 @@ export class Page {
   /** 0 for the root, which is a part of the head. */
   number = 0;
   isDirty = false;
-  /** Whether it was read from an image, and that is still up to date. */
+  /** Whether the page was read from an image that is still up to date. */
   isKept = false;
-  /** Whether its tree has given it the counts from the head. */
+  /** Whether the tree has applied its `#edgeCounts` to this page. */
   hasEdgeCounts = false;
-  /** Whether it was read with a patch. */
+  /** Whether the page was read with a patch. */
   isPatched = false;
   /** Undefined if the page has to be written whole. */
   patch: Patch | undefined;
@@ -65,7 +65,7 @@ export class Page {
   bytes = 0;
   /** The encoded items or children, and room for more. */
   #bytes: Uint8Array = EMPTY_BYTES;
-  /** Where each of them begins, and where the last one ends. Further numbers mean nothing. */
+  /** The offset of each item or child, and the end of the last. Further numbers mean nothing. */
   #starts: number[];
   /** `#bytes` as a string, of which keys and values are slices. */
   #text: string | undefined;
@@ -219,7 +219,7 @@ export class Page {
     const bytes = this.#bytes;
     if (at >= this.length || numberAt(bytes, this.#starts[at]!) !== key.length) return false;
     const start = this.#starts[at]! + numberBytes(key.length);
-    // Neighbours differ at their ends.
+    // Compares from the end, because neighbouring keys differ there.
     let left = key.length - 1;
     while (left >= 0 && bytes[start + left] === key.charCodeAt(left)) left--;
     return left < 0;
@@ -303,7 +303,7 @@ export class Page {
       putString(this.#bytes, start, value);
       return;
     }
-    // Of a score or a time, few bytes change.
+    // Patches only the bytes that differ, which are few for a score or a time.
     const bytes = this.#bytes;
     const from = start + numberBytes(length);
     let first = 0;
@@ -314,10 +314,13 @@ export class Page {
     for (; first < end; first++) bytes[from + first] = value.charCodeAt(first);
   }
 
-  /** Removes the items from `from` to below `to`, or those of them that go. Returns their bytes. */
+  /**
+   * Removes the items from `from` to below `to`, or only those for which `goes` is true. Returns
+   * their size.
+   */
   removeItems(from: number, to: number, goes?: ItemTest): number {
     let bytes = 0;
-    // Neighbours that go are removed together.
+    // Adjacent items are removed together.
     let run = 0;
     let at = from;
     for (let left = to - from; left > 0; left--) {
@@ -426,7 +429,10 @@ export class Page {
     if (length !== to - from) this.#shift(at + 1, length - (to - from));
   }
 
-  /** Puts room for `length` bytes in place of others. The caller fills it, and moves `#starts`. */
+  /**
+   * Replaces the bytes from `from` to `to` by room for `length` bytes. The caller fills that room,
+   * and updates `#starts`.
+   */
   #splice(from: number, to: number, length: number): void {
     const end = this.bytes;
     const size = end + length - (to - from);
@@ -463,7 +469,10 @@ export function itemBytes(key: string, value: string): number {
   return key.length + value.length + ITEM_BYTES;
 }
 
-/** Does the same for a new item. @throws DleError `DLE_VALUE_TOO_LARGE` */
+/**
+ * Returns the `itemBytes` of a new item, and checks its size. @throws DleError
+ * `DLE_VALUE_TOO_LARGE`
+ */
 export function checkedBytes(key: string, value: string): number {
   const bytes = itemBytes(key, value);
   if (bytes <= MAX_ITEM_BYTES) return bytes;

@@ -12,7 +12,9 @@ const EXPECT_WORK = 500;
 
 /** Lets a store whose pages may be on a disk read several of them at once. */
 export interface ReadAhead {
-  /** Says that a page or patch will be needed. Returns whether it is only on the disk. */
+  /**
+   * Announces that a page or patch will be needed. Returns whether it is cold (only on the disk).
+   */
   expect(number: number): boolean;
   /**
    * For a read in slices: gets a function that expects the next pages of `walk`. Without this
@@ -30,7 +32,7 @@ export interface CollectionHost {
   readonly sweeps?: boolean;
   /** Whether a small change may write a patch. Its record has the negative number of its page. */
   readonly takesPatches?: boolean;
-  /** As `keepPages` has left them for the present head. Needs `takesPatches`. */
+  /** The cached pages that `keepPages` has left for the current head. Needs `takesPatches`. */
   readonly keptPages?: KeptPages | undefined;
   readonly readAhead?: ReadAhead | undefined;
   /** Returns a stored page or patch. The bytes are not kept. @throws DleError */
@@ -38,8 +40,8 @@ export interface CollectionHost {
   /** See `Keyspace.spend`. */
   spend(work: number): void;
   /**
-   * Called before each change, with about the bytes that it adds to what must be written. If the
-   * step fails after that, the store must forget this object of the collection.
+   * Called before each change, with the approximate bytes that the change adds to the write. If the
+   * step fails afterwards, the store must discard this object of the collection.
    */
   changing(bytes: number): void;
 }
@@ -62,7 +64,7 @@ export class Pages {
   items = 0;
   /** Whether an item was added or made longer. */
   hasGrown = false;
-  /** What no tree refers to, and the store has to free. */
+  /** Subtrees that no tree refers to any more, and that the store has to free. */
   abandoned: Subtree[] | undefined;
   /** False if no page has a patch. */
   mayHavePatches = false;
@@ -89,8 +91,9 @@ export class Pages {
   }
 
   /**
-   * `keeps`: whether the page stays decoded. A walk has no use for that. `hasRanks`: false if its
-   * tree is known to have none. Its inner pages rarely change, so they have no patches to look for.
+   * Returns a page, or undefined if it is missing. `keeps`: whether the page stays decoded, which a
+   * walk does not need. `hasRanks`: false if the tree is known to have no ranks. The inner pages of
+   * such a tree rarely change, so they have no patches to look for.
    */
   find(number: number, keeps: boolean, hasRanks: boolean = true): Page | undefined {
     const decoded = this.#decoded?.get(number);
@@ -109,7 +112,7 @@ export class Pages {
     return readAhead !== undefined && readAhead.walking === undefined;
   }
 
-  /** Says that a page will be needed. Returns whether it or its patch is only on the disk. */
+  /** Announces that a page will be needed. Returns whether it or its patch is only on the disk. */
   expect(number: number): boolean {
     const { readAhead } = this.host;
     if (readAhead === undefined || this.#decoded?.has(number) || number > this.#lastStored) {
@@ -204,7 +207,10 @@ export class Pages {
     this.count--;
   }
 
-  /** Leaves subtrees with so many items to the store. Nobody has read them, so sizes are scaled. */
+  /**
+   * Leaves subtrees with `items` items for the store to free. They were not read, so the number of
+   * pages and the size are estimated by scaling.
+   */
   abandon(subtrees: readonly Subtree[], items: number): void {
     const share = 1 - items / this.items;
     this.abandoned = [...(this.abandoned ?? []), ...subtrees];
@@ -248,7 +254,7 @@ export class Pages {
     return this.abandoned === undefined && inUse <= thresholds.parkedPages;
   }
 
-  /** Writes what the head does not tell: the changes since the collection was opened. */
+  /** Writes what the head does not contain: the changes since the collection was opened. */
   park(parked: Writer): void {
     parked.number(Number(this.hasGrown));
     parked.number(this.#lastStored);

@@ -1,9 +1,9 @@
 import { pooledBytes } from '@dle/common/internal';
 import { copyBetween, damaged, numberAt, numberBytes, putNumber } from './encoding.js';
 
-/** About what a record costs beside its value, in bytes. */
+/** The approximate overhead of a record in addition to its value, in bytes. */
 const RECORD_BYTES = 52;
-/** About the bytes of a splice beside those that it inserts. */
+/** The approximate overhead of a splice in addition to the bytes that it inserts. */
 const SPLICE_BYTES = 3;
 /** What a splice removes: nothing, as much as it inserts, or a number of bytes that follows. */
 const NOTHING = 0;
@@ -114,7 +114,7 @@ export class Patch {
     const splices = this.#splices;
     let first = 0;
     while (first < splices.length && splices[first + 1]! < from) first += 3;
-    // It swallows the splices that it touches.
+    // The new splice absorbs the splices that it touches.
     let start = from;
     let end = to;
     let grown = 0;
@@ -146,8 +146,9 @@ export class Patch {
   }
 
   /**
-   * Whether to write the patch rather than the page, which has `pageBytes` now. A patch costs more
-   * with each splice. The mean is least if it ends when its writes have cost as much as the page.
+   * Whether to write the patch rather than the page, which has `pageBytes` now. A patch grows with
+   * each splice. The mean cost is lowest if the page is rewritten once the writes of its patch have
+   * cost as much as the page.
    */
   isWorthIt(pageBytes: number): boolean {
     const splices = this.#splices;

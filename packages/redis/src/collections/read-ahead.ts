@@ -4,7 +4,7 @@ import type { Pages } from './pages.js';
 
 /* Tells a store which pages of a tree a command will need, so that its disk reads them together. */
 
-/** A walk expects at most so many leaves. That is more than one slice of a reply has. */
+/** A walk reads ahead at most this many leaves, which is more than one slice of a reply has. */
 const MAX_LEAVES = 512;
 /** About the number of children of an inner page. */
 const CHILDREN = 32;
@@ -19,7 +19,10 @@ export function reaches(tree: Branches, pages: Pages, root: Page, key: string): 
   return true;
 }
 
-/** Expects the next leaves of a walk. In a rehearsal, their number grows with those behind it. */
+/**
+ * Announces the next leaves of a walk. In a rehearsal, their number grows with the number of leaves
+ * that the walk has passed.
+ */
 export function expectLeaves(tree: Branches, pages: Pages, cursor: Cursor, by: 1 | -1): void {
   const expect = (count: number): void => {
     let left = count;

@@ -16,13 +16,13 @@ export class Removal {
   /** The number and the size of the removed items, without those in `unread`. */
   items = 0;
   bytes = 0;
-  /** What was cut off as a whole. */
+  /** The subtrees that were cut off as a whole, without being read. */
   readonly unread: Subtree[] = [];
   readonly #pages: Pages;
   readonly #tree: Branches;
   readonly #goes: ItemTest | undefined;
 
-  /** Without `goes`, all items of the range go. */
+  /** Without `goes`, all items of the range are removed. */
   constructor(pages: Pages, tree: Branches, goes: ItemTest | undefined) {
     this.#pages = pages;
     this.#tree = tree;
@@ -30,8 +30,8 @@ export class Removal {
   }
 
   /**
-   * Removes the ranks from `from` to below `to` under a page, and returns how many items that are.
-   * An infinite `to` stands for the end, and needs no counts.
+   * Removes the ranks from `from` to below `to` under a page, and returns the number of removed
+   * items. An infinite `to` stands for the end, and needs no counts.
    */
   run(page: Page, height: number, from: number, to: number): number {
     if (page.isLeaf) return this.#inLeaf(page, from, Math.min(to, page.length));

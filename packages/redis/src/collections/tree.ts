@@ -32,11 +32,11 @@ export class Tree {
   readonly #hasRanks: boolean;
   #root: Page;
   /**
-   * The counts of pages at the two ends, by page. They are in the head and overrule the counts in
-   * the parents, so that a push or a pop writes one leaf at any size.
+   * The item counts of the pages at the two ends of the tree. They are in the head and overrule the
+   * counts in the parents, so that a push or a pop writes one leaf at any size.
    */
   #edgeCounts: Map<number, number> | undefined;
-  /** The length of the last path. An array that grows takes far more time and memory. */
+  /** The length of the last path, to preallocate the next one. Growing an array is far slower. */
   #levels = 1;
 
   constructor(pages: Pages, hasRanks: boolean, reader?: Reader) {
@@ -83,7 +83,7 @@ export class Tree {
   /** Returns the place of `key` for `insert` or `replace`. It may be behind the end of a leaf. */
   find(key: string): Cursor {
     if (!this.#skips(key)) return this.#find(key);
-    // The rehearsal goes on to its next member, and this one goes into a leaf outside of the tree.
+    // In a rehearsal, a member whose page is cold goes into a dummy leaf outside of the tree.
     return new Cursor(this, [new Page(true)], [0]);
   }
 
@@ -174,8 +174,9 @@ export class Tree {
   }
 
   /**
-   * Does the same as `set` or `delete` for many keys, but finds and mends each leaf once. `order`
-   * has the positions of the keys, so that they rise. @throws DleError `DLE_VALUE_TOO_LARGE`
+   * Does the same as `set` or `delete` for many keys, but finds and rebalances each leaf once.
+   * `order` has the positions of the keys in ascending order. @throws DleError
+   * `DLE_VALUE_TOO_LARGE`
    */
   update(keys: readonly string[], order: Uint32Array, change: Change): void {
     if (this.#pages.isRehearsal) for (const key of keys) this.#skips(key);
@@ -218,7 +219,10 @@ export class Tree {
     this.insert(this.seekRank(rank), '', value);
   }
 
-  /** Adds the values one by one at an end of a tree without keys, but mends it once for each leaf. */
+  /**
+   * Adds the values one by one at an end of a tree without keys, but rebalances it once for each
+   * leaf.
+   */
   push(values: readonly string[], isInFront: boolean): void {
     for (let next = 0; next < values.length; ) {
       this.insertAt(isInFront ? 0 : this.size, values[next++]!);
@@ -289,8 +293,8 @@ export class Tree {
   }
 
   /**
-   * Removes `count` items from `rank` on, or those of them that go. They must exist. In a tree
-   * without ranks, the range must be all items.
+   * Removes `count` items from `rank` on, or only those for which `goes` is true. The items must
+   * exist. In a tree without ranks, the range must be all items.
    */
   removeAt(rank: number, count: number, goes?: ItemTest): void {
     if (count <= 0) return;
@@ -409,8 +413,9 @@ export class Tree {
   }
 
   /**
-   * A queue grows at one end and leaves full leaves behind, and a large item is alone in its leaf.
-   * In both cases the new item begins a leaf, and its neighbour is not written again.
+   * Whether a new item gets its own leaf. A queue grows at one end and leaves full leaves behind,
+   * and a large item is alone in its leaf. In both cases the new item begins a leaf, and its
+   * neighbour is not written again.
    */
   #needsOwnLeaf(at: Cursor, bytes: number): boolean {
     const { leaf, slot } = at;
@@ -446,7 +451,10 @@ export class Tree {
     this.#mend(at, -count, false);
   }
 
-  /** Updates the pages above the last one of a path, which has `added` more items. */
+  /**
+   * Updates the ancestors of the last page of a path, which has `added` more items: their counts,
+   * and splits or removals of children.
+   */
   #mend(path: Cursor, added: number, mayOverflow: boolean): void {
     const side = sideOf(path);
     let isGrown = mayOverflow;
@@ -525,7 +533,9 @@ export class Tree {
     return this.#pages.host.pageBytes / (isLeaf ? 1 : 4);
   }
 
-  /** The page will be written, with the true counts of its children. */
+  /**
+   * Marks the page to be written, and drops the edge counts of its children, which it then holds.
+   */
   #touch(page: Page): void {
     this.#pages.touch(page);
     const edges = this.#edgeCounts;
