@@ -137,8 +137,8 @@ export class Faults {
   }
 
   /**
-   * Tests the end of the lease. The leader is cut off from all others, and one of them retries
-   * and again to replace it. The lease must have ended before that succeeds, even if the leader's
+   * Tests the end of the lease. The leader is cut off from all others, and one of them tries
+   * again and again to replace it. The lease must have ended before that succeeds, even if the leader's
    * clock is the slowest and theirs are the fastest.
    */
   #isolateLeader(): void {
@@ -150,6 +150,7 @@ export class Faults {
       [leader.id],
       others.map(({ id }) => id),
     );
+    if (leader.id === this.#plan.slowDisk) this.#replaceUnflushed(leader);
     // Several candidates would split the votes.
     const [candidate] = others
       .filter(({ isUp }) => isUp)
@@ -162,6 +163,18 @@ export class Faults {
         if (candidate.core.role === 'follower') this.#cluster.campaign(candidate);
       });
     }
+  }
+
+  /**
+   * Lets an isolated leader hear the others while its last write is on the way to its disk. The flush
+   * of that write must not count for the entries that the next leader puts in its place.
+   */
+  #replaceUnflushed(leader: TestNode): void {
+    const { electionTimeoutMs } = this.#plan.options;
+    const { links, nodes } = this.#cluster;
+    this.#cluster.stallDisk(leader, 3 * electionTimeoutMs);
+    links.heal();
+    for (const { id } of nodes) if (id !== leader.id) links.cut(leader.id, id);
   }
 
   /** The leader announces a pause, keeps it or overstays it, and ends it. */

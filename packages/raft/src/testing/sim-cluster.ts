@@ -71,6 +71,7 @@ export class SimCluster implements TestEnvironment {
   readonly #nextTicks = new Map<TestNode, number>();
   readonly #flushing = new Set<TestNode>();
   readonly #pausedUntil = new Map<TestNode, number>();
+  readonly #stalledUntil = new Map<TestNode, number>();
   readonly #latestSnapshots = new Map<string, SnapshotInTransit>();
   /** The latest messages to each node, including lost ones. */
   readonly #sentTo = new Map<NodeId, Delivery[]>();
@@ -172,6 +173,12 @@ export class SimCluster implements TestEnvironment {
     this.#pausedUntil.set(node, this.#now + forMs);
   }
 
+  /** The next flush of the node ends after `forMs`, and covers all writes except the newest. */
+  stallDisk(node: TestNode, forMs: number): void {
+    this.#log(node, `has a disk that stalls for ${forMs} ms`);
+    this.#stalledUntil.set(node, this.#now + forMs);
+  }
+
   /** A leader tells its followers that it may be silent for `pauseMs`. 0 ends that. */
   announcePause(node: TestNode, pauseMs: number): void {
     node.step({ type: 'pause', now: this.#clock(node), pauseMs });
@@ -207,6 +214,7 @@ export class SimCluster implements TestEnvironment {
   endFaults(): void {
     this.#isUndisturbed = true;
     this.links.heal();
+    this.#stalledUntil.clear();
     // The ticks of paused nodes were postponed.
     for (const node of this.#pausedUntil.keys()) {
       this.#nextTicks.delete(node);
@@ -351,7 +359,9 @@ export class SimCluster implements TestEnvironment {
 
   #flush(node: TestNode, write: number): void {
     this.#flushing.delete(node);
-    node.flush(this.#clock(node), write);
+    const hasStalled = this.#now >= (this.#stalledUntil.get(node) ?? Number.POSITIVE_INFINITY);
+    if (hasStalled) this.#stalledUntil.delete(node);
+    node.flush(this.#clock(node), hasStalled ? Math.max(write, node.log.lastWrite - 1) : write);
     if (node.log.unflushed > 0 && !this.#flushing.has(node)) this.#flushLater(node);
   }
 
@@ -385,7 +395,7 @@ export class SimCluster implements TestEnvironment {
     const latency = this.#duration(this.#chance(hangRate), maxMs);
     const write = node.log.lastWrite;
     this.#flushing.add(node);
-    this.#queue.schedule(this.#now + latency, {
+    this.#queue.schedule(Math.max(this.#now, this.#stalledUntil.get(node) ?? 0) + latency, {
       type: 'flush',
       node,
       incarnation: node.incarnation,
