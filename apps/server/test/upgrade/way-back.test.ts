@@ -12,6 +12,7 @@ const TIMEOUT_MS = 5 * START_TIMEOUT_MS;
 const RELEASES = [
   { release: 'c5d1cfb', version: '0.1.0', level: 3 },
   { release: 'ad45459', version: '0.2.0', level: 4 },
+  { release: '2027ef1', version: '0.2.0+1', level: 5 },
 ] as const;
 const OPTIONS = { timeout: TIMEOUT_MS };
 const ALL = /./;
