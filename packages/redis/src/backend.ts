@@ -121,8 +121,20 @@ export interface ReplyRest {
   close(): void;
 }
 
-/** The store behind the port, and the other nodes of its cluster. */
+/** About how many keys a database has. */
+export interface DatabaseSize {
+  readonly keyCount: number;
+  /** How many of the keys expire, and their average remaining time. */
+  readonly expiring?: { readonly keys: number; readonly averageTtlMs: number };
+}
+
+/**
+ * The store behind the port, and the other nodes of its cluster. Users of this package implement
+ * `MinimalBackend`, and the port adds the other members.
+ */
 export interface Backend {
+  /** Whether the store has its own version of a method whose default cannot do the whole job. */
+  provides(method: 'enqueue' | 'observe' | 'follow' | 'catchUp'): boolean;
   /**
    * Runs the steps in this order, each with `runStep` on the newest state. Other steps may run in
    * between. Calls `done` once, with the reply of each step, when all that they have written and
@@ -141,7 +153,7 @@ export interface Backend {
    * steps run. Returns undefined if no call can follow this one. Without this method, a connection
    * has one call at a time.
    */
-  enqueue?(
+  enqueue(
     steps: readonly Step[],
     options: RunOptions,
     done: (replies: readonly Uint8Array[], rest?: ReplyRest) => void,
@@ -155,7 +167,7 @@ export interface Backend {
    * A backend may also call `pending` for a write that is not durable yet, and leaves a value in
    * the key. Steps that the port passes to it within that call see the write, and share its commit.
    */
-  observe?(
+  observe(
     key: Uint8Array,
     database: number,
     changed: (mayExist: boolean) => void,
@@ -166,7 +178,7 @@ export interface Backend {
    * for all keys: after a flush, and whenever the backend is in doubt. The next call waits for the
    * result. `CLIENT TRACKING` needs this method.
    */
-  follow?(changed: (keys: Iterable<ChangedKey | undefined>) => void | Promise<void>): Following;
+  follow(changed: (keys: Iterable<ChangedKey | undefined>) => void | Promise<void>): Following;
   /**
    * Sends a request of this port to the ports of the other nodes, or to that of `node` alone.
    * Resolves with what `RedisPort.answer` returns there. Nodes that do not answer are left out.
@@ -176,31 +188,34 @@ export interface Backend {
    * Does the same as `ask` for a message. It may leave out nodes that have confirmed no
    * subscription to which the message would go. Default: `ask`.
    */
-  publish?(request: Command, channel: Uint8Array, isSharded: boolean): Promise<readonly Command[]>;
+  publish(request: Command, channel: Uint8Array, isSharded: boolean): Promise<readonly Command[]>;
   /**
    * For a node whose ids of clients begin at 1 again after each restart: stands for the present
    * connection to it. Its ids are valid only as long as this stays the same.
    */
-  scopeOfIds?(node: number): object | undefined;
+  scopeOfIds(node: number): object | undefined;
   /** Sends a request to all other nodes now, and does not wait for answers. Default: `ask`. */
-  tell?(request: Command): void;
+  tell(request: Command): void;
   /**
    * Resolves when this node has all writes that were acknowledged before the call, with a
    * revision that later writes exceed. Rejects if that takes too long. A single store needs none.
    */
-  catchUp?(): Promise<number>;
+  catchUp(): Promise<number>;
   /** The version of Redis that the port reports, such as `7.4.0`. Default: 7.2.4. */
-  readonly redisVersion?: string;
-  /** Whether its keyspaces have `microseconds`, and all of them know `TIME`. */
-  readonly hasClock?: boolean;
-  /** Whether `hasClock` may be false only because the node has not caught up since its start. */
-  readonly isStarting?: boolean;
+  readonly redisVersion: string;
+  /**
+   * Whether every node that may run a step supports cluster version 5. Steps can then have `TIME`,
+   * `PUBLISH` and `reports`, which `CLIENT TRACKING` and `MONITOR` need.
+   */
+  readonly supportsLevel5: boolean;
+  /** Whether `supportsLevel5` may be false only because the node has not caught up since its start. */
+  readonly isStarting: boolean;
   /** Notes a subscription (1) or its end (-1), for `Keyspace.publish`. */
-  countSubscriber?(kind: TopicKind, name: string, by: number): void;
+  countSubscriber(kind: TopicKind, name: string, by: number): void;
   /** Whether a node has subscribers of both this channel and key-space events. Default: true. */
-  isHeardWithEvents?(channel: Uint8Array, isSharded: boolean): boolean;
+  isHeardWithEvents(channel: Uint8Array, isSharded: boolean): boolean;
   /** Resolves when later steps and messages count the subscriptions so far. Undefined if they do already. */
-  whenCounted?(): Promise<void> | undefined;
+  whenCounted(): Promise<void> | undefined;
   /** Returns the caller with this password. @throws DleError if there is none */
   authenticate(user: string, password: string): Promise<Caller>;
   /**
@@ -209,17 +224,17 @@ export interface Backend {
    */
   mayRead(caller: Caller, key?: Uint8Array, database?: number): boolean;
   /** @throws DleError if the caller may not end the connections and waits of other clients */
-  requireAdmin?(caller: Caller): void;
+  requireAdmin(caller: Caller): void;
   /** Whether `requireAdmin` would accept it. Default: true. */
-  isAdmin?(caller: Caller): boolean;
+  isAdmin(caller: Caller): boolean;
   /** Returns a name for its password that is no secret. */
-  tokenOf?(caller: Caller): string | undefined;
+  tokenOf(caller: Caller): string | undefined;
   /** Ends the scripts that block other nodes. Resolves with whether there was one. */
-  killScripts?(): Promise<boolean>;
+  killScripts(): Promise<boolean>;
   /** The caller of a connection without a password. Undefined if a password is needed. */
   readonly anonymous: Caller | undefined;
   /** The caller that puts back a pop whose own caller has lost the right to it. */
-  readonly ownCaller?: Caller;
+  readonly ownCaller: Caller | undefined;
   /**
    * The number of this node in its cluster. Cursors of `SCAN` contain it. If it is 2^21 or more,
    * other nodes do not know the cursors of this one.
@@ -228,49 +243,49 @@ export interface Backend {
   /** About how many keys there are, for `INFO`, which clients ask for whenever they connect. */
   readonly keyCount: number;
   /** @throws DleError if clients cannot select other databases than 0 at present */
-  requireDatabases?(): void;
-  /** How many of them expire, and their average remaining time. */
-  readonly expiring?: { readonly keys: number; readonly averageTtlMs: number };
-  /** Both for one database. Default: all keys are in database 0. */
-  countsIn?(database: number): Pick<Backend, 'keyCount' | 'expiring'>;
+  requireDatabases(): void;
+  /** Counts the keys of one database. Default: all keys are in database 0. */
+  countsIn(database: number): DatabaseSize;
   /** How many nodes beside the leader have each acknowledged write, at least. Default: 0. */
-  readonly replicas?: number;
+  readonly replicas: number;
   /** The other nodes, also those that are down. `WAIT` asks them for more replicas. */
-  otherNodes?(): readonly { readonly node: number; readonly isAnswering: boolean }[];
+  otherNodes(): readonly { readonly node: number; readonly isAnswering: boolean }[];
   /** How many connections all clients of this node may have, and how much memory. */
-  readonly limits?: { readonly clients: number; readonly clientBytes: number };
+  readonly limits: { readonly clients: number; readonly clientBytes: number } | undefined;
   /** What this node has counted, for `INFO`. */
-  readonly stats?: {
-    /** Keys that reads have found, and not found. */
-    readonly hits: number;
-    readonly misses: number;
-    readonly expiredKeys: number;
-    readonly rejectedConnections: number;
-    /** The number of stored scripts. */
-    readonly scripts: number | undefined;
-    /** The memory that all clients use. */
-    readonly clientBytes: number;
-  };
+  readonly stats:
+    | {
+        /** Keys that reads have found, and not found. */
+        readonly hits: number;
+        readonly misses: number;
+        readonly expiredKeys: number;
+        readonly rejectedConnections: number;
+        /** The number of stored scripts. */
+        readonly scripts: number | undefined;
+        /** The memory that all clients use. */
+        readonly clientBytes: number;
+      }
+    | undefined;
   /** Lets those of `stats` that only rise begin at 0. */
-  resetStats?(): void;
+  resetStats(): void;
   /** The flags of `notify-keyspace-events`, which all nodes share. Reading them can throw a DleError. */
   readonly eventFlags: string;
   setEventFlags(flags: string, caller: Caller): Promise<void>;
   /** Whether this node can serve nothing, so that clients have to go to another one. */
   readonly isCutOff: boolean;
   /** Whether this node serves, but so much worse than another one that it must not be the master. */
-  readonly isDegraded?: boolean;
+  readonly isDegraded: boolean;
   /**
    * Says why this node cannot serve, for `PING` and `INFO`. An election is no reason. `isCheck`:
    * the command is inline, as from a load balancer, which can choose a better node.
    */
-  problem?(isCheck?: boolean): string | undefined | Promise<string | undefined>;
+  problem(isCheck?: boolean): string | undefined | Promise<string | undefined>;
   /** False during an election, and before the node is cut off. */
-  readonly hasLeader?: boolean;
+  readonly hasLeader: boolean;
   /** Whether a long step blocks the leader, which is another node. */
-  readonly isLeaderBusy?: boolean;
+  readonly isLeaderBusy: boolean;
   /** Whether another node has ended or was removed, and is not merely silent. */
-  isDown?(node: number): boolean;
+  isDown(node: number): boolean;
   /** This node, and the others that answer, as clients reach them. */
   endpoints(): { readonly own: Endpoint; readonly others: readonly Endpoint[] };
 }

@@ -1,8 +1,27 @@
-export * from './backend.js';
+export {
+  type Caller,
+  type ChangedKey,
+  type Command,
+  DATABASES,
+  type Endpoint,
+  type Following,
+  type KeyChange,
+  type Protocol,
+  type QueuedCall,
+  REPORTS_CALLS,
+  REPORTS_EXPIRY,
+  REPORTS_KEYS,
+  type ReplyRest,
+  type RunOptions,
+  type Step,
+  type TopicKind,
+  type Watch,
+} from './backend.js';
 export { Collection, type CollectionType, type HeadSummary } from './collections/collection.js';
 export type { CollectionHost } from './collections/pages.js';
 export { isReadOnly } from './commands/run-step.js';
 export type { CollectionStore, StoredString, StringStore } from './keyspace.js';
+export type { MinimalBackend as Backend } from './minimal-backend.js';
 export {
   type MinimalKeyspace as Keyspace,
   runStepWithDefaults as runStep,

@@ -1,5 +1,5 @@
 /** Tools for the other packages of this repository. They may change in any release. */
-export type { TopicKind } from './backend.js';
+export type { Backend, DatabaseSize, TopicKind } from './backend.js';
 export { type KeptPages, PageImages } from './collections/page-images.js';
 export type { ReadAhead, Subtree } from './collections/pages.js';
 export { keysOf } from './commands/command-keys.js';

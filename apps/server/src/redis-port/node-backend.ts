@@ -1,15 +1,8 @@
 import { type Clock, DleError, type Logger } from '@dle/common';
 import { type Address, type Admission, parseAddress } from '@dle/net';
-import type {
-  Backend,
-  Command,
-  Endpoint,
-  Following,
-  QueuedCall,
-  TopicKind,
-  Watch,
-} from '@dle/redis';
+import type { Command, Endpoint, Following, QueuedCall, TopicKind, Watch } from '@dle/redis';
 import { errorReply } from '@dle/redis';
+import type { Backend, DatabaseSize } from '@dle/redis/internal';
 import type { Access, Caller, ReadableState } from '../access/access.js';
 import type { Permissions } from '../access/permissions.js';
 import { killScripts } from '../api/busy-leader.js';
@@ -52,7 +45,7 @@ export interface NodeBackendOptions {
 }
 
 /** The store of a node and its cluster, as `@dle/redis` sees them. */
-export class NodeBackend implements Backend {
+export class NodeBackend implements Omit<Backend, 'provides'> {
   readonly node: number;
   readonly redisVersion: string;
   readonly #components: NodeBackendComponents;
@@ -64,7 +57,7 @@ export class NodeBackend implements Backend {
    * The number of rejected connections at the last `resetStats`. The metric itself is not reset.
    */
   #rejectedBefore = 0;
-  #hasClock = false;
+  #supportsLevel5 = false;
   #isDegraded = false;
   #caughtUpOn: Consensus | undefined;
 
@@ -134,9 +127,9 @@ export class NodeBackend implements Backend {
   }
 
   enqueue(
-    ...[steps, options, done, after]: Parameters<NonNullable<Backend['enqueue']>>
+    ...[steps, options, done, after]: Parameters<Backend['enqueue']>
   ): QueuedCall | undefined {
-    if (this.hasClock) return this.#runner.run(steps, options, done, after);
+    if (this.supportsLevel5) return this.#runner.run(steps, options, done, after);
     this.run(steps, options, done);
     return undefined;
   }
@@ -147,9 +140,7 @@ export class NodeBackend implements Backend {
     );
   }
 
-  observe(
-    ...[key, database, changed, pending]: Parameters<NonNullable<Backend['observe']>>
-  ): Watch {
+  observe(...[key, database, changed, pending]: Parameters<Backend['observe']>): Watch {
     const follow = (): void => {
       pending?.();
       this.#runner.flush();
@@ -208,13 +199,13 @@ export class NodeBackend implements Backend {
     return allows;
   }
 
-  get hasClock(): boolean {
+  get supportsLevel5(): boolean {
     // The result is cached, because the cluster version never falls, and a node that is replacing
     // its data has no configuration.
-    this.#hasClock ||=
+    this.#supportsLevel5 ||=
       levelOf(this.#components.consensus()?.raft.core.configuration?.configuration) >=
       LARGE_STEPS_LEVEL;
-    return this.#hasClock;
+    return this.#supportsLevel5;
   }
 
   /**
@@ -223,7 +214,8 @@ export class NodeBackend implements Backend {
    */
   get isStarting(): boolean {
     return (
-      !this.hasClock && !(this.#caughtUpOn && this.#caughtUpOn === this.#components.consensus())
+      !this.supportsLevel5 &&
+      !(this.#caughtUpOn && this.#caughtUpOn === this.#components.consensus())
     );
   }
 
@@ -308,7 +300,7 @@ export class NodeBackend implements Backend {
     return this.#components.consensus()?.replica.counts.keys ?? 0;
   }
 
-  countsIn(database: number): Pick<Backend, 'keyCount' | 'expiring'> {
+  countsIn(database: number): DatabaseSize {
     const consensus = this.#components.consensus();
     if (consensus === undefined) return { keyCount: 0 };
     const { counts } = consensus.replica;
@@ -327,7 +319,7 @@ export class NodeBackend implements Backend {
     return Math.floor((configuration?.voters.length ?? 0) / 2);
   }
 
-  otherNodes(): ReturnType<NonNullable<Backend['otherNodes']>> {
+  otherNodes(): ReturnType<Backend['otherNodes']> {
     const peers = [...(this.#components.consensus()?.transport.peers ?? [])];
     return peers.map(({ member, isAnswering }) => ({ node: member.id, isAnswering }));
   }

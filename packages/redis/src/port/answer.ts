@@ -45,8 +45,8 @@ const OWN_TIME = portCommand('time', 1, ownTime);
 /** The `TIME` of a starting node: it first waits until the node knows its cluster version. */
 const LATER_TIME = portCommand('time', 1, (words, client) => async () => {
   const { backend } = client.port;
-  await backend.catchUp?.();
-  return backend.hasClock ? client.runOne(stepOf(words, client.database)) : ownTime();
+  await backend.catchUp();
+  return backend.supportsLevel5 ? client.runOne(stepOf(words, client.database)) : ownTime();
 });
 
 /** These commands run at once inside `MULTI`, and are not queued. */
@@ -142,7 +142,7 @@ function decide(words: Command, client: PortClient): Answer {
 }
 
 function timeCommandFor({ port: { backend } }: PortClient): AnyCommand {
-  if (backend.hasClock) return TIME_COMMAND;
+  if (backend.supportsLevel5) return TIME_COMMAND;
   return backend.isStarting ? LATER_TIME : OWN_TIME;
 }
 

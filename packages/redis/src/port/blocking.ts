@@ -26,16 +26,16 @@ const MAX_TIMER_MS = 2 ** 30;
  */
 export function block(words: Command, wait: Wait, client: PortClient): Answer {
   const { link, port, database } = client;
-  if (port.backend.observe === undefined) return NOT_SUPPORTED;
+  if (!port.backend.provides('observe')) return NOT_SUPPORTED;
   if (wait.keys.length > MAX_KEYS) return TOO_MANY_KEYS;
   const step = stepOf(words, database);
   const attempt = waitFor(step, wait, client);
-  if (!link.isInPipeline || port.backend.enqueue === undefined) return attempt;
+  if (!link.isInPipeline || !port.backend.provides('enqueue')) return attempt;
   if (port.waiters.hasAny(wait.keys, database)) {
     // The waiting clients go first: they learn of this pipeline's pushes once the node has applied
     // them.
     return async () => {
-      await port.backend.catchUp?.().catch(() => {});
+      await port.backend.catchUp().catch(() => {});
       await nextTurn(link.host);
       return attempt();
     };

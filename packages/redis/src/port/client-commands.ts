@@ -198,7 +198,7 @@ async function countEverywhere(
   name: PeerRequestName,
   words: Command,
 ): Promise<number> {
-  client.port.backend.requireAdmin?.(client.caller!);
+  client.port.backend.requireAdmin(client.caller!);
   const answers = await askAll(client.port, peerRequest(name, words));
   return answers.reduce((sum, [count]) => sum + numberIn(count), 0);
 }

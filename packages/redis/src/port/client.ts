@@ -256,11 +256,11 @@ export class PortClient implements Subscriber, Popper {
   }
 
   get isAdmin(): boolean {
-    return this.caller !== undefined && (this.port.backend.isAdmin?.(this.caller) ?? true);
+    return this.caller !== undefined && this.port.backend.isAdmin(this.caller);
   }
 
   get source(): CallSource {
-    const token = this.caller && this.port.backend.tokenOf?.(this.caller);
+    const token = this.caller && this.port.backend.tokenOf(this.caller);
     return { address: this.addresses.remote, name: this.name, token };
   }
 
@@ -308,7 +308,7 @@ export class PortClient implements Subscriber, Popper {
   unsubscribe(kind: TopicKind, name: string): void {
     if (!this[kind].delete(name)) return;
     this.port.subscriptions[kind].delete(name, this);
-    this.port.backend.countSubscriber?.(kind, name, -1);
+    this.port.backend.countSubscriber(kind, name, -1);
   }
 
   /** Ends some subscriptions without a reply. Returns whether others are left. */
@@ -417,8 +417,9 @@ export class PortClient implements Subscriber, Popper {
       const pops = isPop(step);
       if (pops) step.popNumber = ++this.#pops;
       // The flags in `reports` are set only if the leader is new enough to know them.
-      if (pops && backend.hasClock) step.reports = REPORTS_EXPIRY;
-      else if (monitors.isOn && backend.hasClock && hasScript(step)) step.reports = REPORTS_CALLS;
+      if (pops && backend.supportsLevel5) step.reports = REPORTS_EXPIRY;
+      else if (monitors.isOn && backend.supportsLevel5 && hasScript(step))
+        step.reports = REPORTS_CALLS;
       if (hasWatchOrFlush(step)) isPlain = false;
       if (step.mayBlock) isGone = this.#isGone;
     }

@@ -156,13 +156,13 @@ function changeSettings(words: Command, client: PortClient): Answer {
     for (const [name, value] of changed) encodings.set(name, value);
     if (flags === undefined) return OK;
     // The node catches up first, because another node may have just changed the flags.
-    await backend.catchUp?.();
+    await backend.catchUp();
     if (flags === backend.eventFlags) return OK;
     // All nodes catch up before the change, so that earlier events follow the old flags, and again
     // after it, so that the new flags apply at once.
     await backend.ask(CATCH_UP);
     await backend.setEventFlags(flags, client.caller!);
-    await Promise.all([backend.catchUp?.(), backend.ask(CATCH_UP)]);
+    await Promise.all([backend.catchUp(), backend.ask(CATCH_UP)]);
     return OK;
   };
 }
@@ -170,7 +170,7 @@ function changeSettings(words: Command, client: PortClient): Answer {
 /** Applies the settings of the slow log at all running nodes, and that of tracking at this node. */
 async function setNumbers(numbers: ReadonlyMap<string, number>, client: PortClient): Promise<void> {
   const { backend, slowLog, tracking } = client.port;
-  backend.requireAdmin?.(client.caller!);
+  backend.requireAdmin(client.caller!);
   tracking.maxKeys = numbers.get(TRACKED_KEYS) ?? tracking.maxKeys;
   tracking.evict(EVICTED_AT_ONCE);
   const request = { thresholdMicros: numbers.get(SLOWER_THAN), maxLength: numbers.get(SLOW_CALLS) };
@@ -180,7 +180,7 @@ async function setNumbers(numbers: ReadonlyMap<string, number>, client: PortClie
 function resetStats(_words: Command, { port }: PortClient): Answer {
   return () => {
     port.totals.reset();
-    port.backend.resetStats?.();
+    port.backend.resetStats();
     return OK;
   };
 }

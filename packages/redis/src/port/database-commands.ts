@@ -22,7 +22,7 @@ function select(words: Command, client: PortClient): Uint8Array {
 export function refusalOfDatabase(database: number, { port }: PortClient): Uint8Array | undefined {
   if (database < 0 || database >= DATABASES) return NO_DATABASE;
   try {
-    if (database > 0) port.backend.requireDatabases?.();
+    if (database > 0) port.backend.requireDatabases();
     return undefined;
   } catch (thrown) {
     return errorReply(DleError.from(thrown));

@@ -66,5 +66,5 @@ export function mayCauseEvents(backend: Pick<Backend, 'eventFlags'>): boolean {
  * Whether a subscriber of `channel` may also get keyspace events, which could overtake a message.
  */
 export function mayMeetEvents(backend: Backend, channel: Uint8Array, isSharded: boolean): boolean {
-  return (backend.isHeardWithEvents?.(channel, isSharded) ?? true) && mayCauseEvents(backend);
+  return backend.isHeardWithEvents(channel, isSharded) && mayCauseEvents(backend);
 }

@@ -3,7 +3,6 @@ import { latin1 } from '@dle/common/internal';
 import type { Command } from '../backend.js';
 import { errorReply } from '../protocol/errors.js';
 import { parseInteger } from '../protocol/integers.js';
-import { VERSION } from '../protocol/redis-version.js';
 import {
   bulkReply,
   EMPTY_ARRAY,
@@ -89,7 +88,7 @@ function hello(words: Command, client: PortClient): Answer {
 function facts({ id, protocol, port }: PortClient): Uint8Array {
   const items = [
     ['server', textReply('redis')],
-    ['version', textReply(port.backend.redisVersion ?? VERSION)],
+    ['version', textReply(port.backend.redisVersion)],
     ['proto', integerReply(protocol)],
     ['id', integerReply(id)],
     ['mode', textReply('standalone')],

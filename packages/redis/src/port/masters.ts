@@ -1,7 +1,7 @@
 import type { Clock } from '@dle/common';
 import { latin1, timeOfDayOn } from '@dle/common/internal';
 import type { Backend, Command, Endpoint } from '../backend.js';
-import { bytesOf, numberIn, numberWord, peerRequest, tell } from './peer-request-words.js';
+import { bytesOf, numberIn, numberWord, peerRequest } from './peer-request-words.js';
 
 const CHANNEL = bytesOf('+switch-master');
 /**
@@ -68,7 +68,7 @@ export class Masters {
     if (!this.#isPresent) return undefined;
     const isNew = this.#addName(name);
     if (this.#isInDoubt) return (await this.#agree()) ? this.#master : undefined;
-    if (isNew) tell(this.#backend, this.#request);
+    if (isNew) this.#backend.tell(this.#request);
     return this.#master;
   }
 
@@ -76,7 +76,7 @@ export class Masters {
     const isInDoubt = this.#isInDoubt;
     this.#reviewedAt = this.#components.clock.now();
     if (this.#names.size === 0 && this.#master === undefined) return;
-    tell(this.#backend, this.#request);
+    this.#backend.tell(this.#request);
     this.#missed = this.#master && !this.#serves(this.#master.node) ? this.#missed + 1 : 0;
     const isDue = isInDoubt || this.#missed >= MISSED_REVIEWS;
     if (isDue && this.#isPresent) await this.#agree();
@@ -92,7 +92,7 @@ export class Masters {
   async giveUp(): Promise<void> {
     const isMaster = this.#master?.node === this.#backend.node && !this.#backend.isCutOff;
     if (isMaster) await Promise.all([this.#choose(), this.#exchange()]);
-    else tell(this.#backend, this.#request);
+    else this.#backend.tell(this.#request);
   }
 
   /** Makes this node the master in place of the current master, if this node is eligible. */
@@ -102,7 +102,7 @@ export class Masters {
     const { own, others } = this.#backend.endpoints();
     if (others.some(({ isOutdated }) => isOutdated === true)) return;
     void this.#name({ ...own, node });
-    tell(this.#backend, this.#request);
+    this.#backend.tell(this.#request);
   }
 
   /** Returns this node's state and its view of the master, for the other ports. */
@@ -143,7 +143,7 @@ export class Masters {
   get #isInDoubt(): boolean {
     const { clock, reviewMs } = this.#components;
     const hasPaused = clock.now() - this.#reviewedAt > 2 * reviewMs;
-    if (hasPaused || this.#backend.hasLeader === false) this.#isCurrent = false;
+    if (hasPaused || !this.#backend.hasLeader) this.#isCurrent = false;
     return !this.#isCurrent || this.#master === undefined || this.#isGone(this.#master.node);
   }
 
@@ -157,7 +157,7 @@ export class Masters {
 
   async #askAndChoose(): Promise<boolean> {
     try {
-      await this.#backend.catchUp?.();
+      await this.#backend.catchUp();
     } catch {
       return false;
     }
@@ -215,8 +215,8 @@ export class Masters {
 
   /** Whether the master is known to be unfit or down, so that waiting for it is pointless. */
   #isGone(node: number): boolean {
-    if (node === this.#backend.node) return this.#hasMoved || this.#backend.isDegraded === true;
-    return this.#absent.has(node) || this.#backend.isDown?.(node) === true;
+    if (node === this.#backend.node) return this.#hasMoved || this.#backend.isDegraded;
+    return this.#absent.has(node) || this.#backend.isDown(node);
   }
 
   /** Whether this node is the master, and has restarted with another address. */
@@ -235,7 +235,7 @@ export class Masters {
   /** Whether a node may be the master. */
   #serves(node: number): boolean {
     const backend = this.#backend;
-    if (node === backend.node) return this.#isPresent && backend.isDegraded !== true;
+    if (node === backend.node) return this.#isPresent && !backend.isDegraded;
     return !this.#absent.has(node) && backend.endpoints().others.some((one) => one.node === node);
   }
 

@@ -1,7 +1,7 @@
 import { type Clock, timeOfDay } from '@dle/common';
 import { latin1, sleep } from '@dle/common/internal';
 import type { Backend, Command } from '../backend.js';
-import { bytesOf, numberIn, numberWord, peerRequest, tell } from './peer-request-words.js';
+import { bytesOf, numberIn, numberWord, peerRequest } from './peer-request-words.js';
 import { shownWords } from './shown-words.js';
 
 /** `MONITOR` shows at most this much of a command. Escaping more would block the node. */
@@ -61,7 +61,7 @@ export class Monitors {
    * Announces the monitors to newly started nodes, and closes those that have lost the admin role.
    */
   review(): void {
-    if (this.clients.size > 0) tell(this.#backend, this.#announcement);
+    if (this.clients.size > 0) this.#backend.tell(this.#announcement);
     for (const client of this.clients) if (!client.isAdmin) client.link.close();
   }
 

@@ -30,7 +30,7 @@ export const OPERATOR_COMMANDS: readonly PortCommand[] = [
 function monitor(_words: Command, client: PortClient): Answer {
   const { backend, monitors } = client.port;
   return () => {
-    backend.requireAdmin?.(client.caller!);
+    backend.requireAdmin(client.caller!);
     if (monitors.clients.has(client)) return OK;
     monitors.add(client, client.replyMode === 'on' ? OK : EMPTY_BYTES);
     return EMPTY_BYTES;

@@ -83,15 +83,13 @@ export class Pause {
     // Only the steps before the first paused step run now. The port sends the rest again.
     const end = this.mode === undefined ? -1 : steps.findIndex((step) => this.#concerns(step));
     const part = end < 0 ? steps : steps.slice(0, end);
-    const backend = this.#backend;
     const running = this.#running;
     running.count++;
     const ended: Call[2] = (replies, rest) => {
       if (--running.count === 0) running.ended?.();
       done(replies, rest);
     };
-    if (backend.enqueue === undefined) backend.run(part, options, ended);
-    const call = backend.enqueue?.(part, options, ended, after);
+    const call = this.#backend.enqueue(part, options, ended, after);
     return end < 0 ? call : undefined;
   }
 

@@ -1,5 +1,5 @@
 import { latin1 } from '@dle/common/internal';
-import type { Backend, Command } from '../backend.js';
+import type { Command } from '../backend.js';
 
 /** What the ports of a cluster ask each other. Numbers are decimal text. */
 export type PeerRequestName =
@@ -28,12 +28,6 @@ export type PeerRequestName =
 
 export function peerRequest(name: PeerRequestName, words: Command): Command {
   return [bytesOf(name), ...words];
-}
-
-/** Sends a request whose answers do not matter. */
-export function tell(backend: Backend, request: Command): void {
-  if (backend.tell !== undefined) backend.tell(request);
-  else backend.ask(request).catch(() => {});
 }
 
 export function numberIn(word: Uint8Array | undefined): number {

@@ -49,11 +49,10 @@ export function answerRequest(
     case 'clients':
       return run(listClients(clients, words));
     case 'catchUp':
-      return (
-        backend.catchUp?.().then(
-          () => [numberWord(1)],
-          () => [numberWord(0)],
-        ) ?? []
+      if (!backend.provides('catchUp')) return [];
+      return backend.catchUp().then(
+        () => [numberWord(1)],
+        () => [numberWord(0)],
       );
     case 'kill':
     case 'killUser':
@@ -96,7 +95,7 @@ export function answerInTurns(request: Command, state: PortState): Command | Pro
   // The answer waits until the leader has counted the subscriptions, because a client that sees a
   // subscription in `PUBSUB` relies on it as if it were confirmed.
   return Promise.resolve(answer).then(async (words) => {
-    await state.backend.whenCounted?.();
+    await state.backend.whenCounted();
     return words;
   });
 }

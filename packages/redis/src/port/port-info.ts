@@ -28,10 +28,10 @@ export function info(words: Command, client: PortClient): Later {
     if (backend.isLeaderBusy && client.tracker === undefined) {
       return infoReply(sections, client.protocol, sectionsOf(client));
     }
-    const serves = (await backend.problem?.(client.link.hasSentInline)) === undefined;
+    const serves = (await backend.problem(client.link.hasSentInline)) === undefined;
     // Clients send `INFO` whenever they connect, so without a leader they get the local counts.
     if (sections.includes('Keyspace') && serves && !backend.isCutOff) {
-      await backend.catchUp?.().catch(() => {});
+      await backend.catchUp().catch(() => {});
       // After this wait, a tracking client has the invalidations of all earlier writes.
       if (client.tracker !== undefined) await client.port.tracking.caughtUp().catch(() => {});
     }
@@ -116,8 +116,8 @@ function commandStatsOf({ byCommand }: Totals): Facts {
 
 function keyspaceOf(backend: Backend): Facts {
   const lines: Record<string, string> = {};
-  for (let database = 0; database < (backend.countsIn ? DATABASES : 1); database++) {
-    const { keyCount, expiring } = backend.countsIn?.(database) ?? backend;
+  for (let database = 0; database < DATABASES; database++) {
+    const { keyCount, expiring } = backend.countsIn(database);
     if (keyCount === 0) continue;
     const averageTtl = Math.round(expiring?.averageTtlMs ?? 0);
     lines[`db${database}`] =

@@ -14,8 +14,8 @@ export function answerAtPort(name: string, words: Command, client: PortClient): 
   // `SCRIPT KILL` is no step, because a step would wait behind the script that it should end.
   if (name === 'script' && isWord(words[1]!, 'kill')) {
     return async () => {
-      backend.requireAdmin?.(client.caller!);
-      return (await backend.killScripts?.()) ? OK : NOT_BUSY.reply;
+      backend.requireAdmin(client.caller!);
+      return (await backend.killScripts()) ? OK : NOT_BUSY.reply;
     };
   }
   if (name !== 'memory' || !isWord(words[1]!, 'stats') || !client.mayRead()) return undefined;

@@ -78,7 +78,7 @@ async function publishEverywhere(
 ): Promise<number> {
   const own = subscriptions.publish(channel, message, isSharded);
   const request = peerRequest(isSharded ? 'spublish' : 'publish', [channel, message]);
-  const others = await (backend.publish?.(request, channel, isSharded) ?? backend.ask(request));
+  const others = await backend.publish(request, channel, isSharded);
   return others.reduce((sum, [count]) => sum + numberIn(count), await own);
 }
 

@@ -66,7 +66,7 @@ function ping(words: Command, client: PortClient): Answer {
     if (problem !== undefined) return errorMessage(`LOADING this node cannot serve: ${problem}`);
     return text === undefined ? PONG : bulkReply(text);
   };
-  const problem = client.port.backend.problem?.(client.link.hasSentInline);
+  const problem = client.port.backend.problem(client.link.hasSentInline);
   return problem instanceof Promise ? () => problem.then(replyFor) : replyFor(problem);
 }
 
@@ -76,7 +76,7 @@ function subscribeTo(kind: Kind, name: string): PortCommand['run'] {
     if (!subscriptions.eventsAfter.has(client) && topics.some((one) => hasEvents(kind, one))) {
       // The subscriber gets only the events after the current revision, and not those of old writes
       // that a lagging node has yet to apply.
-      const revision = backend.catchUp?.() ?? Promise.resolve(0);
+      const revision = backend.catchUp();
       subscriptions.startEvents(client, revision);
       // A failure closes the connection, because libraries resubscribe after a disconnect but not
       // after an error. If the node has hung up meanwhile, no confirmation is sent either.
@@ -84,7 +84,7 @@ function subscribeTo(kind: Kind, name: string): PortCommand['run'] {
     }
     return yield* confirmEach(client, topics, (word) => {
       const topic = latin1(word);
-      if (!client[kind].has(topic)) backend.countSubscriber?.(kind, topic, 1);
+      if (!client[kind].has(topic)) backend.countSubscriber(kind, topic, 1);
       client[kind].add(topic);
       subscriptions.add(kind, topic, client);
       return subscriptionReply(name, kind, bulkReply(word), client);
@@ -124,7 +124,7 @@ function* confirmEach<T>(
   const part: T[] = [];
   const changePart = (): Uint8Array => {
     const replies = part.splice(0).map(change);
-    const counted = client.port.backend.whenCounted?.();
+    const counted = client.port.backend.whenCounted();
     if (counted !== undefined) client.link.delayOutput(counted);
     return joinReplies(replies);
   };

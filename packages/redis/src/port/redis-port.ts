@@ -8,7 +8,8 @@ import {
   systemRandom,
 } from '@dle/common';
 import { atOnce, latin1, type TimeBudget } from '@dle/common/internal';
-import type { Backend, Command, KeyChange } from '../backend.js';
+import type { Command, KeyChange } from '../backend.js';
+import { BackendWithDefaults, type MinimalBackend } from '../minimal-backend.js';
 import { isWord } from '../protocol/words.js';
 import { PortClient, type PortState } from './client.js';
 import { Connection } from './connection.js';
@@ -60,7 +61,8 @@ export class RedisPort {
    */
   #unreviewed: Iterator<Connection> | undefined;
 
-  constructor(backend: Backend, options: RedisPortOptions = {}) {
+  constructor(given: MinimalBackend, options: RedisPortOptions = {}) {
+    const backend = new BackendWithDefaults(given);
     const {
       random = systemRandom,
       clock = systemClock,
@@ -178,8 +180,8 @@ export class RedisPort {
     const { backend, monitors, tracking, waiters } = this.#state;
     monitors.review();
     // A leader that this node does not hear may be changing keys.
-    if (this.#hadLeader && backend.hasLeader === false) tracking.invalidateAll();
-    this.#hadLeader = backend.hasLeader !== false;
+    if (this.#hadLeader && !backend.hasLeader) tracking.invalidateAll();
+    this.#hadLeader = backend.hasLeader;
     const unreviewed = this.#unreviewed ?? this.#connections.values();
     this.#unreviewed = undefined;
     if (waiters.blockedCount === 0) return;

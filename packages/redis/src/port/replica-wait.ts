@@ -59,10 +59,10 @@ function count(
 ): Answer {
   const { port, link } = client;
   const { backend } = port;
-  const certain = backend.replicas ?? 0;
+  const certain = backend.replicas;
   // No command blocks in a transaction.
   if (wanted <= certain || client.lastCommand === 'exec') return replyOf(certain);
-  const others = backend.otherNodes?.() ?? [];
+  const others = backend.otherNodes();
   if (others.length <= certain) return replyOf(certain);
   const timeoutMs = parseInteger(timeout) || Number.POSITIVE_INFINITY;
   const needNotBlock = wanted <= others.length && others.every(({ isAnswering }) => isAnswering);
@@ -113,7 +113,7 @@ class ReplicaRound {
   #confirmed = -1;
 
   constructor(client: PortClient) {
-    this.#certain = client.port.backend.replicas ?? 0;
+    this.#certain = client.port.backend.replicas;
     // The round begins in a microtask, so that it also covers writes that are answered until then.
     queueMicrotask(() => this.#ask(client));
   }
@@ -133,7 +133,7 @@ class ReplicaRound {
 
   #ask(client: PortClient): void {
     const { port, link } = client;
-    const nodes = [port.backend.node, ...port.backend.otherNodes!().map(({ node }) => node)];
+    const nodes = [port.backend.node, ...port.backend.otherNodes().map(({ node }) => node)];
     const isWanted = (): boolean => this.#followers.size > 0 && !link.isGone && !client.isLeaving;
     let unsettled = nodes.length;
     for (const node of nodes) {
@@ -155,7 +155,7 @@ async function confirms(node: number, port: PortState, isWanted: () => boolean):
     let answer: Command | undefined;
     if (node === backend.node) answer = await answerInTurns(CATCH_UP, port);
     else {
-      const other = backend.otherNodes!().find((one) => one.node === node);
+      const other = backend.otherNodes().find((one) => one.node === node);
       if (other === undefined) return false;
       if (other.isAnswering) [answer] = await backend.ask(CATCH_UP, node).catch(() => []);
     }

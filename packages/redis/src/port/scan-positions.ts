@@ -6,7 +6,7 @@ import { arrayReply, textReply } from '../protocol/replies.js';
 import { contentOf, splitArray } from '../protocol/split-array.js';
 import type { PortClient } from './client.js';
 import { nodeOf } from './node-numbers.js';
-import { numberWord, peerRequest, tell } from './peer-request-words.js';
+import { numberWord, peerRequest } from './peer-request-words.js';
 
 /** Stands in for the position of an unknown cursor. Backends answer it with an error. */
 const NO_POSITION = new Uint8Array(0);
@@ -28,7 +28,7 @@ export function withCursor(reply: Uint8Array, { port }: PortClient): Uint8Array 
   const position = contentOf(parts[0]!);
   if (position[0] === SCAN_START[0]) return reply;
   const cursor = port.cursors.add(position);
-  tell(port.backend, peerRequest('cursor', [numberWord(cursor), position]));
+  port.backend.tell(peerRequest('cursor', [numberWord(cursor), position]));
   return arrayReply([textReply(`${cursor}`), parts[1]!]);
 }
 

@@ -4,7 +4,6 @@ import { lastSave } from '../commands/info.js';
 import { CommandTable } from '../commands/table.js';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../protocol/errors.js';
 import { parseInteger } from '../protocol/integers.js';
-import { VERSION } from '../protocol/redis-version.js';
 import {
   arrayReply,
   EMPTY_ARRAY,
@@ -111,7 +110,7 @@ function follow(words: Command): Uint8Array {
 
 /** Answers `LOLWUT` with the version only, as Redis does for a version without artwork. */
 function showVersion(words: Command, { protocol, port }: PortClient): Uint8Array {
-  const { redisVersion = VERSION } = port.backend;
+  const { redisVersion } = port.backend;
   const hasVersion = words.length > 2 && isWord(words[1]!, 'version');
   if (hasVersion && Number.isNaN(parseInteger(words[2]!))) return NOT_AN_INTEGER;
   return verbatimReply(`dle ${DLE_VERSION}, as Redis ver. ${redisVersion}\n`, protocol);

@@ -243,7 +243,7 @@ export class Tracker implements Cache {
     const { backend, clients } = client.port;
     if (redirect === 0) {
       if (client.protocol === 3) pushInvalidation(client, keys);
-    } else if (redirectScope && redirectScope !== backend.scopeOfIds?.(nodeOf(redirect))) {
+    } else if (redirectScope && redirectScope !== backend.scopeOfIds(nodeOf(redirect))) {
       // The other node may have restarted, so the id of the redirection may name another client.
       client.link.close();
     } else if (nodeOf(redirect) !== nodeOf(client.id)) {

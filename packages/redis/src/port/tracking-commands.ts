@@ -48,7 +48,7 @@ function setTracking(words: Command, client: PortClient): Answer {
   return async () => {
     const isOn = isWord(words[2]!, 'on');
     const { backend } = client.port;
-    if (isOn && backend.isStarting) await backend.catchUp?.();
+    if (isOn && backend.isStarting) await backend.catchUp();
     // Tracking starts at once, so that no change is missed while the target of `REDIRECT` is
     // checked.
     const early = isOn && client.tracker === undefined ? turnOn(options, client) : undefined;
@@ -97,7 +97,7 @@ function turnOn(options: Options, client: PortClient): Uint8Array {
   const { switches, prefixes, redirect = 0 } = options;
   const { backend, tracking } = client.port;
   // An older leader cannot say which keys a script has read.
-  if (backend.follow === undefined || backend.hasClock !== true) {
+  if (!backend.provides('follow') || !backend.supportsLevel5) {
     return errorMessage('ERR DLE_UNSUPPORTED tracking needs newer nodes: finish the upgrade');
   }
   const refusal = refusalOfMode(options, client.tracker) ?? refusalOfPrefixes(prefixes, client);
@@ -110,7 +110,7 @@ function turnOn(options: Options, client: PortClient): Uint8Array {
     (['bcast', 'optin', 'optout'] as const).find((one) => switches.has(one)) ?? 'default';
   tracker.noLoop = switches.has('noloop');
   tracker.redirect = redirect;
-  tracker.redirectScope = client.port.backend.scopeOfIds?.(nodeOf(redirect));
+  tracker.redirectScope = client.port.backend.scopeOfIds(nodeOf(redirect));
   tracker.isBroken = false;
   tracker.tracksReads = tracker.mode === 'default' || tracker.mode === 'optout';
   for (const prefix of tracker.mode === 'bcast' && prefixes.length === 0 ? [''] : prefixes) {

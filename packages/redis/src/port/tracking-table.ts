@@ -63,7 +63,7 @@ export class TrackingTable {
 
   add(cache: Cache): void {
     this.caches.add(cache);
-    this.#following ??= this.#backend.follow!((keys) => inTurns(this.#time, this.#changed(keys)));
+    this.#following ??= this.#backend.follow((keys) => inTurns(this.#time, this.#changed(keys)));
   }
 
   /**

@@ -140,7 +140,7 @@ function withMessagesInOrder(queued: readonly Queued[], { port }: PortClient): r
     channel!.length + message!.length > MAX_LOGGED_MESSAGE_BYTES ||
     mayMeetEvents(port.backend, channel!, isWord(name!, 'spublish'));
   // A leader of 0.2.0 knows `PUBLISH` only in scripts.
-  if (!queued.some(isMessage) || !port.backend.hasClock) return queued;
+  if (!queued.some(isMessage) || !port.backend.supportsLevel5) return queued;
   const hasKeys = queued.some(({ answer }) => answer === undefined);
   if (!queued.some(isScript) && (!hasKeys || queued.filter(isMessage).some(staysOut)))
     return queued;

@@ -114,7 +114,7 @@ export class Waiters {
         const applied = (mayExist: boolean): void => {
           if (mayExist || isReady !== undefined) changed();
         };
-        const watch = this.#backend.observe!(key, database, applied, () => this.#wakeEarly(line));
+        const watch = this.#backend.observe(key, database, applied, () => this.#wakeEarly(line));
         this.#countLines(name, 1);
         const close = (): void => {
           watch.close();

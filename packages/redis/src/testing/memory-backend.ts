@@ -1,5 +1,6 @@
 import { DleError, timeOfDay } from '@dle/common';
-import type { Backend, Caller, Command, Endpoint, RunOptions, Step, Watch } from '../backend.js';
+import type { Caller, Command, Endpoint, RunOptions, Step, Watch } from '../backend.js';
+import type { MinimalBackend } from '../minimal-backend.js';
 import { errorReply } from '../protocol/errors.js';
 import { abortedReply, MAX_RUN_BYTES } from '../protocol/replies.js';
 import { MemoryKeyspace, type MemoryWatch, type Now } from './memory-keyspace.js';
@@ -19,7 +20,7 @@ export interface MemoryBackendOptions {
 }
 
 /** A store in the memory of this process, with one node. */
-export class MemoryBackend implements Backend {
+export class MemoryBackend implements MinimalBackend {
   readonly node = 0;
   eventFlags = '';
   /** The port of this backend. */

@@ -1,0 +1,228 @@
+import type {
+  Backend,
+  Caller,
+  Command,
+  DatabaseSize,
+  Following,
+  QueuedCall,
+  RunOptions,
+  Step,
+  TopicKind,
+  Watch,
+} from './backend.js';
+import { VERSION } from './protocol/redis-version.js';
+
+type Essential =
+  | 'run'
+  | 'watch'
+  | 'ask'
+  | 'authenticate'
+  | 'mayRead'
+  | 'anonymous'
+  | 'node'
+  | 'keyCount'
+  | 'eventFlags'
+  | 'setEventFlags'
+  | 'isCutOff'
+  | 'endpoints';
+type Done = Parameters<Backend['run']>[2];
+
+/** The backend that a user of this package implements. A single store needs few optional members. */
+export interface MinimalBackend
+  extends Pick<Backend, Essential>,
+    Partial<Omit<Backend, Essential | 'provides'>>,
+    DatabaseSize {
+  /** The earlier name of `supportsLevel5`. */
+  readonly hasClock?: boolean;
+}
+
+const NO_CHANGES: Following = { close: () => {}, caughtUp: () => Promise.resolve() };
+
+/** A view of a backend that has all members. */
+export class BackendWithDefaults implements Backend {
+  readonly #own: MinimalBackend;
+
+  constructor(own: MinimalBackend) {
+    this.#own = own;
+  }
+
+  provides(method: Parameters<Backend['provides']>[0]): boolean {
+    return this.#own[method] !== undefined;
+  }
+
+  run(steps: readonly Step[], options: RunOptions, done: Done): void {
+    this.#own.run(steps, options, done);
+  }
+
+  enqueue(
+    steps: readonly Step[],
+    options: RunOptions,
+    done: Done,
+    after: QueuedCall | undefined,
+  ): QueuedCall | undefined {
+    if (this.#own.enqueue !== undefined) return this.#own.enqueue(steps, options, done, after);
+    this.#own.run(steps, options, done);
+    return undefined;
+  }
+
+  watch(keys: readonly Uint8Array[], caller: Caller, database?: number): Promise<Watch> {
+    return this.#own.watch(keys, caller, database);
+  }
+
+  observe(...call: Parameters<Backend['observe']>): Watch {
+    return this.#own.observe?.(...call) ?? NO_CHANGES;
+  }
+
+  follow(changed: Parameters<Backend['follow']>[0]): Following {
+    return this.#own.follow?.(changed) ?? NO_CHANGES;
+  }
+
+  ask(request: Command, node?: number): Promise<readonly Command[]> {
+    return this.#own.ask(request, node);
+  }
+
+  publish(request: Command, channel: Uint8Array, isSharded: boolean): Promise<readonly Command[]> {
+    return this.#own.publish?.(request, channel, isSharded) ?? this.#own.ask(request);
+  }
+
+  scopeOfIds(node: number): object | undefined {
+    return this.#own.scopeOfIds?.(node);
+  }
+
+  tell(request: Command): void {
+    if (this.#own.tell !== undefined) this.#own.tell(request);
+    else this.#own.ask(request).catch(() => {});
+  }
+
+  catchUp(): Promise<number> {
+    return this.#own.catchUp?.() ?? Promise.resolve(0);
+  }
+
+  get redisVersion(): string {
+    return this.#own.redisVersion ?? VERSION;
+  }
+
+  get supportsLevel5(): boolean {
+    return this.#own.supportsLevel5 ?? this.#own.hasClock ?? false;
+  }
+
+  get isStarting(): boolean {
+    return this.#own.isStarting ?? false;
+  }
+
+  countSubscriber(kind: TopicKind, name: string, by: number): void {
+    this.#own.countSubscriber?.(kind, name, by);
+  }
+
+  isHeardWithEvents(channel: Uint8Array, isSharded: boolean): boolean {
+    return this.#own.isHeardWithEvents?.(channel, isSharded) ?? true;
+  }
+
+  whenCounted(): Promise<void> | undefined {
+    return this.#own.whenCounted?.();
+  }
+
+  authenticate(user: string, password: string): Promise<Caller> {
+    return this.#own.authenticate(user, password);
+  }
+
+  mayRead(caller: Caller, key?: Uint8Array, database?: number): boolean {
+    return this.#own.mayRead(caller, key, database);
+  }
+
+  requireAdmin(caller: Caller): void {
+    this.#own.requireAdmin?.(caller);
+  }
+
+  isAdmin(caller: Caller): boolean {
+    return this.#own.isAdmin?.(caller) ?? true;
+  }
+
+  tokenOf(caller: Caller): string | undefined {
+    return this.#own.tokenOf?.(caller);
+  }
+
+  killScripts(): Promise<boolean> {
+    return this.#own.killScripts?.() ?? Promise.resolve(false);
+  }
+
+  get anonymous(): Caller | undefined {
+    return this.#own.anonymous;
+  }
+
+  get ownCaller(): Caller | undefined {
+    return this.#own.ownCaller;
+  }
+
+  get node(): number {
+    return this.#own.node;
+  }
+
+  get keyCount(): number {
+    return this.#own.keyCount;
+  }
+
+  requireDatabases(): void {
+    this.#own.requireDatabases?.();
+  }
+
+  countsIn(database: number): DatabaseSize {
+    return this.#own.countsIn?.(database) ?? (database === 0 ? this.#own : { keyCount: 0 });
+  }
+
+  get replicas(): number {
+    return this.#own.replicas ?? 0;
+  }
+
+  otherNodes(): ReturnType<Backend['otherNodes']> {
+    return this.#own.otherNodes?.() ?? [];
+  }
+
+  get limits(): Backend['limits'] {
+    return this.#own.limits;
+  }
+
+  get stats(): Backend['stats'] {
+    return this.#own.stats;
+  }
+
+  resetStats(): void {
+    this.#own.resetStats?.();
+  }
+
+  get eventFlags(): string {
+    return this.#own.eventFlags;
+  }
+
+  setEventFlags(flags: string, caller: Caller): Promise<void> {
+    return this.#own.setEventFlags(flags, caller);
+  }
+
+  get isCutOff(): boolean {
+    return this.#own.isCutOff;
+  }
+
+  get isDegraded(): boolean {
+    return this.#own.isDegraded ?? false;
+  }
+
+  problem(isCheck?: boolean): ReturnType<Backend['problem']> {
+    return this.#own.problem?.(isCheck);
+  }
+
+  get hasLeader(): boolean {
+    return this.#own.hasLeader ?? true;
+  }
+
+  get isLeaderBusy(): boolean {
+    return this.#own.isLeaderBusy ?? false;
+  }
+
+  isDown(node: number): boolean {
+    return this.#own.isDown?.(node) ?? false;
+  }
+
+  endpoints(): ReturnType<Backend['endpoints']> {
+    return this.#own.endpoints();
+  }
+}
