@@ -137,8 +137,8 @@ export class Faults {
   }
 
   /**
-   * Tests the end of the lease. The leader is cut off from all others, and one of them tries
-   * again and again to replace it. The lease must have ended before that succeeds, even if the leader's
+   * Tests the end of the lease. The leader is cut off from all others, and one of them tries again
+   * and again to replace it. The lease must have ended before that succeeds, even if the leader's
    * clock is the slowest and theirs are the fastest.
    */
   #isolateLeader(): void {
@@ -166,8 +166,8 @@ export class Faults {
   }
 
   /**
-   * Lets an isolated leader hear the others while its last write is on the way to its disk. The flush
-   * of that write must not count for the entries that the next leader puts in its place.
+   * Lets an isolated leader hear the others while its last write is on the way to its disk. The
+   * flush of that write must not count for the entries that the next leader puts in its place.
    */
   #replaceUnflushed(leader: TestNode): void {
     const { electionTimeoutMs } = this.#plan.options;
