@@ -1,7 +1,8 @@
 import type { LogProposal, RaftNode, ReadLevel } from '@dle/raft';
 
 /**
- * The read levels that any member can serve. At the leader, they mean `linearizable` and `lease`.
+ * The consistency levels that any member can serve. At the leader, they mean `linearizable` and
+ * `lease`.
  */
 export type AnyMemberLevel = 'follower' | 'followerLease';
 

@@ -350,7 +350,7 @@ export class Connection {
 
   #progress(): void {
     this.memory.hasMoved = true;
-    // Sent bytes count as a sign of life only while this side does not read, because the operating
+    // Sent bytes count as a keep-alive only while this side does not read, because the operating
     // system accepts some data even if the peer is dead.
     if (!this.#reading) this.#keepalive.received();
     if (this.#closedReason === undefined) this.#user.progress?.();
