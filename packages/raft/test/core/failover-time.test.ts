@@ -11,6 +11,7 @@ const ELECTION_TIMEOUT_MS = 500;
 /** Only the leader fails. Messages take up to 2 ms and flushes up to 4 ms. */
 const HEALTHY: Omit<FaultPlan, 'voters'> = {
   extraNodes: 0,
+  hasGroups: false,
   options: {
     electionTimeoutMs: ELECTION_TIMEOUT_MS,
     heartbeatIntervalMs: 50,
