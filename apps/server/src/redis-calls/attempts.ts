@@ -25,11 +25,14 @@ export interface AttemptsComponents extends CallFenceComponents {
   readonly consensus: () => Consensus | undefined;
 }
 
-/** Hears of the first attempts through a slot, which the calls behind them can follow. */
+/** Is told of first attempts that have a slot, because later calls can be pipelined behind them. */
 export interface CallOrder {
-  /** The attempt of a call whose turn has come is on its way. */
+  /** Called when the first attempt of a connection's oldest call has been sent. */
   sent(run: Run): void;
-  /** To be answered with `succeed`, `fail` or `release`, now or when the call has its turn. */
+  /**
+   * Called when a first attempt has ended. The callee must call `succeed`, `fail` or `release`, now
+   * or once the call is the oldest of its connection.
+   */
   ended(run: Run, outcome: DleError | StepsResult): void;
 }
 
@@ -110,7 +113,7 @@ export class Attempts {
     this.#session.take(run.caller, this.#components.clock.now(), (call) => {
       if (!(call instanceof DleError)) run.call = call;
       else if (!isWithoutSlot(call)) {
-        // Whatever has become of the session, the steps have not run.
+        // Whatever has happened to the session, the steps have not run.
         this.#retry(run, new DleError(call.code, call.message, { retryable: mayRetry(call) }));
         return;
       }
@@ -119,7 +122,8 @@ export class Attempts {
   }
 
   send(run: Run, round?: ReadRound): void {
-    // Only a retry tells what a step of unknown outcome has popped.
+    // Give up if the client has left, unless the outcome is unknown: then only a retry tells what
+    // the steps have popped.
     if (run.failedAt !== undefined && run.doubt === undefined && run.isGone?.()) {
       this.#giveUp(run, unavailable('the client has left'));
       return;
@@ -172,14 +176,16 @@ export class Attempts {
     const hasEnded = error.code === 'DLE_SESSION_ENDED';
     if (run.parts !== undefined && run.doubt === undefined) {
       if (isWoken(run) && mayRetry(error)) {
-        // Retries of the parts could pass each other. The port begins again with the first client.
+        // Separate retries of the merged writes could overtake each other. So give up, and the port
+        // begins again with the first client.
         this.#giveUp(run, error);
         return;
       }
-      // The error may be that of one client, and must not fail the others.
+      // The error may concern only one client, so each merged write is retried alone.
       this.release(run, hasEnded);
       const now = this.#components.clock.now();
-      // A cold record is no failure: the write of a client that has left runs, as on warm data.
+      // A cold record does not count as a failure, so the write still runs if its client has left,
+      // as it would on warm data.
       const failedAt = error.message.includes(NOT_IN_MEMORY.message) ? undefined : now;
       for (const part of run.parts)
         this.attempt({ ...this.runOf(part, true), failedAt, ledAt: waitsSince(part, now) });
@@ -194,7 +200,7 @@ export class Attempts {
     else this.send(run);
   }
 
-  /** Frees the slot. `hasEnded`: the cluster does not know its session any more. */
+  /** Frees the slot. `hasEnded`: the cluster no longer knows the session of the slot. */
   release(run: Run, hasEnded?: boolean): void {
     const { call } = run;
     run.call = undefined;
@@ -216,7 +222,10 @@ export class Attempts {
     else this.#giveUp(run, error);
   }
 
-  /** An error that lasts may be that of the first step alone, so the others get their own attempt. */
+  /**
+   * Answers the steps with the error. A permanent error may concern only the first step, so the
+   * other steps then get no reply, and are sent again.
+   */
   #giveUp(run: Run, error: DleError): void {
     const hasEnded = error.code === 'DLE_SESSION_ENDED';
     if (run.doubt && run.call && !hasEnded && run.steps.some(movesElements)) this.#reportLate(run);
@@ -228,7 +237,10 @@ export class Attempts {
     );
   }
 
-  /** Ends a call whose first step would go to a third leader. Its other steps are sent again. */
+  /**
+   * Ends a call whose first step may have crashed two leaders, instead of sending that step to a
+   * third. The other steps are sent again.
+   */
   async #withhold(run: Run): Promise<void> {
     const waitMs = this.#components.waits.leaderMs;
     const replies = await this.#fence.outcomeOf(run, waitMs, RETRY_MS);
@@ -248,7 +260,10 @@ export class Attempts {
     return levelOf(configuration?.configuration) >= REDIS_LEVEL;
   }
 
-  /** The clients get an error now. The slot still tells what their pops have taken. */
+  /**
+   * Finds out in the background what the pops of a failed call have taken, by asking its slot. The
+   * clients get an error now.
+   */
   #reportLate(run: Run): void {
     const outcome = this.#fence.outcomeOf(run, SESSION_TTL_MS, 10 * RETRY_MS);
     void outcome.then(() => this.release(run));
@@ -262,12 +277,19 @@ export class Attempts {
   }
 }
 
-/** Without a leader, the calls of a connection do not add up their waits. */
+/**
+ * Returns since when a call has waited for a leader. After a failed call of its connection, the
+ * time in the queue counts, so that the timeouts of its calls do not add up.
+ */
 function waitsSince({ followsFailure, queuedAt }: Call, now: number): number {
   return followsFailure ? queuedAt : now;
 }
 
-/** Returns the first steps, as far as any leader can run them. @throws DleError if there are none */
+/**
+ * Returns the call with only its leading steps that a leader of any release can run.
+ *
+ * @throws DleError if there are none
+ */
 function basicPartOf(call: StepsCall): StepsCall {
   const end = call.steps.findIndex((step) => !isBasic(step));
   if (end === 0) throw upgradeNotFinished();
@@ -279,7 +301,10 @@ function movesElements(step: Step): boolean {
   return step.isReturn === true || isPop(step);
 }
 
-/** Whether the cluster has no room for a session or a slot. Deletes must work all the same. */
+/**
+ * Whether the cluster has no room for a session or a slot. The steps then run without a slot,
+ * because deletes must still work.
+ */
 function isWithoutSlot(error: DleError): boolean {
   return isDleError(error, 'DLE_DISK_FULL', 'DLE_LIMIT');
 }

@@ -6,7 +6,7 @@ import type { StepsResult } from '../redis-steps/steps-write.js';
 import { mayRetry, type Run } from './call-run.js';
 import type { Commands } from './commands.js';
 
-/** A step that changes nothing. Under the slot of a call, it keeps that call from running. */
+/** A step that changes nothing. Sent under the slot of a call, it keeps that call from running. */
 const FENCE: Step = { commands: [], isTransaction: true, watches: [] };
 
 export interface CallFenceComponents {
@@ -15,7 +15,7 @@ export interface CallFenceComponents {
   readonly commands: Commands;
 }
 
-/** Settles the outcome of a call that is in doubt, without running its steps. */
+/** Finds out the outcome of a call that may have taken effect, without running its steps. */
 export class CallFence {
   readonly #components: CallFenceComponents;
   #isClosed = false;
@@ -47,7 +47,7 @@ export class CallFence {
       );
     while (clock.now() < deadline && !this.#isClosed) {
       try {
-        // The first reply may be that of the fence itself. The second one is what the slot holds.
+        // The first answer may be the reply of the fence itself. The second is what the slot holds.
         await ask();
         return (await ask()).replies;
       } catch (thrown) {

@@ -25,22 +25,22 @@ export interface Run extends StepsCall {
   readonly wantsSlot: boolean;
   /** When the first attempt failed. */
   failedAt: number | undefined;
-  /** When an attempt last found a leader, or else the same as `failedAt`. */
+  /** When an attempt last found a leader. If none has, when the call began to wait for a leader. */
   ledAt: number;
   /** The error of an attempt that may have taken effect. */
   doubt: DleError | undefined;
   /** The term of the last attempt. */
   term: number;
-  /** The term of the first leader that was lost with the steps. */
+  /** The term of the first leader that was lost while it had these steps. */
   lostTerm: number | undefined;
   readonly write: RedisWrite;
   readonly isGone: RedisWrite['isGone'];
   readonly late: RedisWrite['late'];
-  /** The writes of a group. */
+  /** The calls that the group commit has merged into this run. Undefined for a single call. */
   readonly parts: readonly Call[] | undefined;
-  /** The same, or the one call of a connection. */
+  /** The merged calls, or the single call. */
   readonly calls: readonly Call[];
-  /** How its first attempt has ended, while that waits for the calls in front of it or behind it. */
+  /** The outcome of the first attempt, while it waits for the calls in front of it or behind it. */
   outcome: DleError | StepsResult | undefined;
 }
 

@@ -89,7 +89,7 @@ export class CommandRunner {
     return call;
   }
 
-  /** Sends the writes that wait for others of this turn. */
+  /** Sends the open batch of the group commit now. */
   flush(): void {
     this.#groups.flush();
   }
@@ -113,12 +113,15 @@ export class CommandRunner {
     for (const { next, attempt } of run.calls) if (attempt === run) this.#goAhead(next);
   }
 
-  /** Sends `first` and the calls behind it ahead of their turn, as far as that is possible. */
+  /**
+   * Pipelining: sends `first` and the calls behind it before the calls in front of them are
+   * answered, as far as that is possible.
+   */
   #goAhead(first: Call | undefined): void {
     for (let call = first; call !== undefined && call.attempt === undefined; call = call.next) {
       const consensus = this.#components.consensus();
       if (consensus === undefined) return;
-      // Behind reads alone, a read stays at this node.
+      // A read with only reads in front of it stays at this node, and asks for its read index now.
       if (call.isRead && !followsWrite(call)) {
         call.round ??= this.#components.commands.beginRound(consensus);
       } else if (!this.#sendAhead(call, consensus)) return;
@@ -150,7 +153,7 @@ export class CommandRunner {
     return true;
   }
 
-  /** Called when a call has become the oldest of its connection. */
+  /** Called when a call has become the oldest unanswered call of its connection. */
   readonly #takeTurn = (call: Call, mayRun: boolean): void => {
     const run = call.attempt;
     if (!mayRun || (run === undefined && call.hasLargeBacklog)) this.#leave(call);
@@ -161,7 +164,9 @@ export class CommandRunner {
     } else if (run.outcome !== undefined) this.#handle(run);
   };
 
-  /** Gives a call back to the port. The leader has refused its attempt, or will do so. */
+  /**
+   * Gives a call back to the port unanswered. The leader has refused its attempt, or will do so.
+   */
   #leave(call: Call): void {
     const run = call.attempt;
     if (run !== undefined && (run.outcome !== undefined || run.isRetry))
@@ -169,7 +174,7 @@ export class CommandRunner {
     call.done([]);
   }
 
-  /** Notes the end of a first attempt through a slot. */
+  /** Records the outcome of a first attempt that has a slot. */
   #ended(run: Run, outcome: DleError | StepsResult): void {
     let call = run.calls[0]!;
     if (call.attempt !== run) {
@@ -181,7 +186,7 @@ export class CommandRunner {
     if (call.attempt?.outcome !== undefined) this.#handle(call.attempt);
   }
 
-  /** Goes on with the oldest call, whose first attempt has ended. */
+  /** Handles the outcome of the first attempt of a connection's oldest call. */
   #handle(run: Run): void {
     const { outcome, after, calls } = run;
     const hasFailed = outcome instanceof DleError;
@@ -195,7 +200,7 @@ export class CommandRunner {
     }
     if (!hasFailed) this.#attempts.succeed(run, outcome!);
     else if (outcome.effect === 'unknown') this.#attempts.fail(run, outcome);
-    // The entry of a later call may have stored its replies.
+    // The call may have taken effect: the entry of a later call may have stored its replies.
     else if (isInDoubt) this.#attempts.fail(run, IN_DOUBT);
     else if (after === undefined) this.#attempts.fail(run, outcome);
     else {
@@ -222,7 +227,7 @@ export class CommandRunner {
   }
 }
 
-/** Whether a call in front of this one may change something. */
+/** Whether an earlier unanswered call of the connection may change something. */
 function followsWrite({ previous }: Call): boolean {
   for (let call = previous; call !== undefined; call = call.previous) {
     if (!call.isRead) return true;
@@ -230,7 +235,7 @@ function followsWrite({ previous }: Call): boolean {
   return false;
 }
 
-/** Whether an attempt of a call behind this one has not ended yet. */
+/** Whether an attempt of a later call of the connection has not ended yet. */
 function hasAttemptsBehind({ next }: Call): boolean {
   for (let call = next; call?.attempt !== undefined; call = call.next) {
     if (call.attempt.outcome === undefined && !call.attempt.isRetry) return true;

@@ -1,12 +1,15 @@
 import type { Step } from '@dle/redis';
 import { isUnbounded } from '@dle/redis/internal';
 
-/** Stands for a step that has not taken effect, and during which two leaders were lost. */
+/**
+ * In place of a term: the step has not taken effect, and two leaders were lost while they had it.
+ */
 export const FATAL: number = -1;
 
 /**
- * Remembers the steps that may have crashed a leader, while the port has them back to send them
- * again. Each has the term of the first leader that was lost with it, or `FATAL`.
+ * Remembers possible poison commands: steps that may have crashed a leader, and that the port has
+ * got back to send them again. Each has the term of the first leader that was lost with it, or
+ * `FATAL`.
  */
 export class Suspects {
   #terms: WeakMap<Step, number> | undefined;

@@ -21,8 +21,8 @@ const MAX_WAIT_MS = 2;
 const MAX_REPLY_WAIT_MS = 5;
 const MAX_CLIENT_WAIT_MS = 1;
 /**
- * Up to this many clients share one batch: with two batches, each would wait for the commit of the
- * other. More clients keep the processors busy only if they take turns.
+ * Up to this many clients share one batch, because with two batches each would wait for the commit
+ * of the other. More clients keep the processors busy only if their batches alternate.
  */
 const MAX_UNITED_WRITES = 24;
 /** The size of the hash table of keys, a power of two. A collision only keeps two writes apart. */
@@ -78,7 +78,7 @@ export class WriteGroups {
    */
   #lastSize = 0;
   #seenSize = 0;
-  /** The size of the open batch when the clients of the previous batch count as back. */
+  /** The size that the open batch has once the clients of the previous batch have written again. */
   #expectedSize = 0;
   #waitsUntil = 0;
   #endsWithTurn = false;

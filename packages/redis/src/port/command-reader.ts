@@ -14,20 +14,21 @@ import { Burst } from './pipeline.js';
 import type { Tally } from './tally.js';
 import type { TransactionQueue } from './transaction-queue.js';
 
-/** The clock is read after so many bytes of commands, and of replies of the port. */
+/** The time budget is checked after this many bytes of commands, and of replies of the port. */
 const BYTES_BETWEEN_CHECKS = 4_096;
 const NOWHERE = Number.POSITIVE_INFINITY;
 
 /**
  * Turns the received bytes of a connection into bursts. A command that the port answers only when
  * all earlier ones are answered ends its burst, and becomes `work`. No command is taken while there
- * is `work`, so it can change the state of the client: its password, its protocol or its tracking.
+ * is `work`, so `work` can change the state of the client: its password, its protocol or its
+ * tracking.
  */
 export class CommandReader {
   readonly parser: RequestParser = new RequestParser();
   /** Whether the parser may have another command. */
   hasInput = false;
-  /** The commands so far, during `collect`. */
+  /** The burst that is being collected, during `collect`. */
   burst: Burst | undefined;
   work: PortWork | undefined;
   /** When `work` was taken, or when its last wait for a key has ended. */
@@ -51,12 +52,15 @@ export class CommandReader {
     this.parser.push(chunk);
   }
 
-  /** Words are views of the received bytes. `work` and an open transaction keep these from here on. */
+  /**
+   * Returns the position from which the received bytes must stay in memory, because the words of
+   * `work` or of an open transaction are views of them.
+   */
   keptFrom(): number {
     return Math.min(this.#workFrom, this.#transactionFrom);
   }
 
-  /** Takes the next burst from the parser. A command that has to wait for it ends it. */
+  /** Takes the next burst from the parser. The burst ends at a command that has to wait for it. */
   collect(now: number): Burst {
     const client = this.#client;
     const { keptFrom } = this.parser;
@@ -119,7 +123,8 @@ export class CommandReader {
     try {
       found = answer(words, client);
     } catch (error) {
-      // An unexpected error concerns one command, and not the other connections of the process.
+      // An unexpected error must fail only this command, and not the other connections of the
+      // process.
       found = failure(error);
     }
     if (found instanceof Uint8Array) {

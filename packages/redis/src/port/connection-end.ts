@@ -3,12 +3,14 @@ import { sleep } from '@dle/common/internal';
 import type { Output } from './output.js';
 import type { PortSocket } from './port-socket.js';
 
-/** After its last reply, a connection stays open until it was idle for so long, in milliseconds. */
+/**
+ * After its last reply, a connection stays open until it has been idle for this many milliseconds.
+ */
 const LINGER_MS = 1_000;
 const MAX_LINGER_MS = 5_000;
 
 /**
- * Ends a connection at the wish of the node, so that the client loses no reply.
+ * Ends a connection on the node's initiative, so that the client loses no reply.
  *
  * | phase       | commands                               | received bytes |
  * | ----------- | -------------------------------------- | -------------- |
@@ -67,7 +69,10 @@ export class ConnectionEnd {
     void finished.then(() => this.#linger());
   }
 
-  /** Closing a socket that gets data resets the connection, and the client loses its last replies. */
+  /**
+   * Closes the socket once the client has stopped sending. Closing a socket that still receives
+   * data resets the connection, and the client would lose its last replies.
+   */
   async #linger(): Promise<void> {
     const socket = this.#socket;
     if (this.#output.delay !== undefined) await this.#output.delay;

@@ -21,7 +21,7 @@ import { Tally } from './tally.js';
 
 /** Closing an idle connection with less memory is not worth it, in bytes. */
 const NEGLIGIBLE_BYTES = 4_096;
-/** A loop copies so many bytes in the time that it takes to make a view of them. */
+/** Up to this many bytes, copying in a loop is faster than making a view of them. */
 const LOOP_BYTES = 192;
 
 /** The commands of the port that send messages or count subscribers, and can be `PortWork`. */
@@ -65,17 +65,17 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
   readonly #end: ConnectionEnd;
   readonly #queued: QueuedSubscriptions;
   readonly #pipeline: Pipeline;
-  /** The wait of `Pipeline.blocked`. */
+  /** The work that waits for a key on behalf of the blocking command in `Pipeline.blocked`. */
   #blocked: PortWork | undefined;
 
   #isAdvancing = false;
-  /** Whether it waits for a promise, and begins nothing meanwhile. */
+  /** Whether the connection waits for a promise, and begins no command meanwhile. */
   #isSuspended = false;
-  /** Whether replies that are known will be written by a callback. */
+  /** Whether a callback is pending that will write the replies that have arrived. */
   #isReplyDue = false;
-  /** Whether it waits for a later turn of the event loop. */
+  /** Whether the connection waits for a later turn of the event loop. */
   #isPostponed = false;
-  /** Whether `#queued` may have changes or waits. */
+  /** Whether `#queued` may hold subscription changes or waits of this connection. */
   #hasQueued = false;
   /** Whether the client has sent its last command. */
   #hasEnded = false;
@@ -104,8 +104,8 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
     this.#end = new ConnectionEnd(socket, output, clock);
     socket.on('data', (chunk) => this.#receive(chunk as Buffer));
     socket.lend?.((bytes, length) => {
-      // A pooled chunk keeps its pool in memory, so a connection has one at most. The pool of Node
-      // has 64 KiB from Node 24 on.
+      // A pooled chunk keeps its whole pool in memory, so a connection holds at most one such
+      // chunk. From Node 24 on, a pool has 64 KiB.
       const isPooled = this.memory.bytes === 0 && length < NEGLIGIBLE_BYTES;
       const chunk = isPooled
         ? (pooledBytes(length) as unknown as Buffer)
@@ -119,7 +119,7 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
       this.client.waiter?.interrupt(EMPTY_BYTES);
       this.#advance();
     });
-    // What follows a lost connection is the same as after its end: `close`.
+    // An error needs no handling: the event `close` follows, as after a normal end.
     socket.on('error', () => {});
     socket.on('close', () => {
       this.#isClosed = true;
@@ -168,7 +168,7 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
   }
 
   beginWait(): void {
-    // No reply is on its way that messages would have to follow.
+    // During a wait, no reply is in flight that messages would have to follow.
     this.#writer.releaseMessages();
     this.#noteQueued();
     this.#flow.regulate();
@@ -206,7 +206,7 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
     const socket = this.#socket;
     if (socket.destroyed) return;
     this.host.logClosed(this.client.addresses.remote, reason);
-    // The client would take the error for the reply of a command that may have run.
+    // While a command runs, send no error: the client would take it for that command's reply.
     if (socket.writable && this.#output.unsentBytes() === 0 && !this.#isRunning()) {
       socket.write(errorReply(reason));
     }
@@ -233,7 +233,10 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
     return this.#flow.hasRoom(bytes, false) ? undefined : errorReply(this.memory.shortage());
   }
 
-  /** Begins no further command, and ends a wait. Resolves when the others have their replies. */
+  /**
+   * Begins no further command, and ends a blocking wait. Resolves when the commands that have begun
+   * are answered.
+   */
   finish(): Promise<void> {
     return this.#end.begin(() => {
       this.client.isLeaving = true;
@@ -253,7 +256,9 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
     return this.#isBusy ? 'busy' : 'idle';
   }
 
-  /** Whether it goes on by itself, when commands or messages have their replies. */
+  /**
+   * Whether the connection will resume by itself, once pending commands or messages are answered.
+   */
   get #isBusy(): boolean {
     return this.#isSuspended || this.#isReplyDue || this.#pipeline.isBusy;
   }
@@ -278,7 +283,7 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
   #advance(): void {
     if (this.#isAdvancing) return;
     this.#isAdvancing = true;
-    // Without a connection, the commands that are left must not run: `MULTI` is forgotten already.
+    // After the socket has closed, the remaining commands must not run: their `MULTI` is forgotten.
     while (
       !this.#isSuspended &&
       !this.#isPostponed &&
@@ -350,7 +355,10 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
     );
   }
 
-  /** Lets commands that can publish wait for the subscriptions that have arrived before them. */
+  /**
+   * Makes commands that can publish wait for the subscriptions that other connections have received
+   * before them. Returns whether they have to wait.
+   */
   #waitForSubscriptions(): boolean {
     const { lastCommand, port } = this.client;
     const { steps = [], hasMessages = false } = this.#pipeline.unsent ?? {};
@@ -364,7 +372,10 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
     return done !== undefined;
   }
 
-  /** Changes of subscriptions take effect while earlier ones wait for their confirmations. */
+  /**
+   * Whether the next work may run although the output is delayed. Changes of subscriptions may, so
+   * they take effect while earlier changes wait for their confirmations.
+   */
   #passesDelay(): boolean {
     const { next, blocked, length } = this.#pipeline;
     if (next?.hasMessages || next?.steps.length || blocked || this.client.isLeaving) return false;
@@ -372,7 +383,7 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
     return !isWork || this.client.lastCommand.endsWith('subscribe');
   }
 
-  /** Returns false if the output is not delayed. */
+  /** Suspends the connection until the delay of its output ends. Returns false if there is none. */
   #waitForOutput(): boolean {
     const { delay } = this.#output;
     if (delay !== undefined) this.#wait(delay);
@@ -395,7 +406,10 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
     });
   }
 
-  /** Frees what a closed connection has used. The backend keeps commands until it has answered. */
+  /**
+   * Frees what a closed connection has used. This waits until the backend has answered, because the
+   * backend holds the commands until then.
+   */
   #release(): void {
     if (this.#isBusy || this.#isPostponed) return;
     this.#writer.rest?.close();
@@ -411,14 +425,16 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
     this.memory.close();
   }
 
-  /** Writes the replies that the pipeline has. Pops go back if their client has left. */
+  /**
+   * Writes the replies that the pipeline has. Popped elements are put back if the client has left.
+   */
   #reply(): void {
     const { client } = this;
     const pipeline = this.#pipeline;
     if (this.#writer.rest !== undefined) return;
     const pops = this.isGone && client.replyMode === 'on' ? pipeline.unsentPops() : undefined;
     if (!pops?.steps.length) this.#writeReplies();
-    // All go back together, which keeps their order.
+    // All pops are put back together, which keeps their order.
     else if (!pipeline.isBusy) {
       const asked = this.#writer.probe(pipeline.firstReply).then((isReceived) => {
         if (!isReceived) void client.giveBack(pops.steps, client.caller!, pops.replies);
@@ -442,7 +458,10 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
     if (replies.length > 0 || !this.#pipeline.isBusy) this.#send(replies);
   }
 
-  /** After the first byte of a reply, only the end of the connection can report an error. */
+  /**
+   * Sends the next slice of a long reply. After the first byte of a reply, an error can be reported
+   * only by closing the connection.
+   */
   #sendSlice(slices: ReplyRest, now: number): void {
     const loaded = slices.ready?.();
     if (loaded !== undefined) {
@@ -460,7 +479,8 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
     this.memory.hasMoved = true;
     if (slice !== undefined) {
       this.#output.writeAll([slice]);
-      // A write of another client needs several turns, so these must be short.
+      // Yield after each slice: a write of another client needs several turns, so turns must be
+      // short.
       this.#postpone();
       return;
     }
@@ -468,7 +488,7 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
     this.#reply();
   }
 
-  /** Does the next piece of a command of the port. */
+  /** Runs the next piece of a command that the port answers itself. */
   #continue(work: PortWork, now: number): void {
     let reply: Uint8Array;
     try {

@@ -7,25 +7,28 @@ import type { Output } from './output.js';
 import type { Pipeline } from './pipeline.js';
 import type { PortSocket } from './port-socket.js';
 
-/** With so many received bytes waiting for commands that are running, the socket is not read. */
+/** The socket is paused when this many received bytes wait behind commands that are running. */
 const MAX_WAITING_BYTES = 1024 * 1024;
-/** The same while they wait for their turn. */
+/** The socket is paused when this many received bytes wait for a later turn of the event loop. */
 const MAX_POSTPONED_BYTES = 16 * 1024;
-/** The same behind a blocked command, which then fails: a paused socket hides that it has closed. */
+/**
+ * A blocked command fails when this many received bytes wait behind it. Pausing the socket instead
+ * would hide that the client has closed it.
+ */
 const MAX_BLOCKED_BYTES = 16 * 1024 * 1024;
 const TOO_MUCH_BEHIND = errorMessage(
   'ERR DLE_LIMIT the wait has ended, because too many commands are queued behind it: ' +
     'use a separate connection for blocking commands',
 );
-/** With so many unsent bytes, no further commands run. */
+/** No further commands run while this many bytes of replies are unsent. */
 export const MAX_UNSENT_BYTES: number = 1024 * 1024;
 /**
  * Some clients read only after they have sent a whole pipeline, so either its commands or its
- * replies have to wait here. Replies may take this share of the commands that wait: for writes,
- * they are much smaller.
+ * replies have to wait here. Unsent replies may take this share of the size of the waiting
+ * commands: the replies of writes are much smaller.
  */
 const UNSENT_SHARE = 1 / 4;
-/** A step that has so much memory may use the second half of the limit, as a first reply may. */
+/** A step larger than this may use the second half of the memory limit, as a first reply may. */
 const LARGE_STEP_BYTES = memoryScale.ofBuffers(128 * 1024 * 1024);
 
 /** See `Connection`. */
@@ -42,7 +45,8 @@ interface FlowControlParts {
 
 /**
  * Counts the memory of a connection, and applies backpressure: it pauses the socket while too many
- * commands wait, and tells when too many replies do. Each check reports the memory to the host.
+ * commands wait, and reports when too many replies are unsent. Each check reports the memory to the
+ * host.
  */
 export class FlowControl {
   /** Whether the memory includes unsent bytes. */
@@ -73,7 +77,7 @@ export class FlowControl {
     return unsent > most || this.#client.caller === undefined || !this.hasRoom(0, false);
   }
 
-  /** Reads from the socket only while there is memory for it. */
+  /** Pauses or resumes the socket, so that it is read only while there is memory for its data. */
   regulate(): void {
     const parser = this.#reader.parser;
     const hasRoom = this.hasRoom(0, false);
@@ -82,13 +86,14 @@ export class FlowControl {
     let reads = true;
     const { waiter } = this.#client;
     if (waiter?.isBlocked) {
-      // A shortage of memory alone ends no wait.
+      // A shortage of memory alone does not end a blocking wait.
       reads = parser.waitingBytes <= (hasRoom ? MAX_BLOCKED_BYTES : ALWAYS_ALLOWED_BYTES);
       if (!reads) waiter.interrupt(TOO_MUCH_BEHIND);
     } else if (state === 'postponed') reads = parser.waitingBytes <= MAX_POSTPONED_BYTES;
     else if (state === 'busy') reads = hasRoom && parser.waitingBytes <= MAX_WAITING_BYTES;
     else if (this.isFull()) reads = hasRoom && this.#client.caller !== undefined;
-    // The bytes are the beginning of a large command. To wait for memory could take forever.
+    // The bytes are the beginning of a large command. Drop it: waiting for memory could take
+    // forever.
     else if (!hasRoom && parser.bytes > ALWAYS_ALLOWED_BYTES && parser.drop()) this.#count();
     if (reads === this.#socket.isPaused()) {
       if (reads) this.#socket.resume();
@@ -96,7 +101,10 @@ export class FlowControl {
     }
   }
 
-  /** `isFirst`: the bytes are for the first reply that waits, which may use more memory. */
+  /**
+   * Whether there is memory for `bytes` more. `isFirst`: they are for the first waiting reply,
+   * which may use more memory.
+   */
   hasRoom(bytes: number, isFirst: boolean): boolean {
     const used = this.#count();
     if (used + bytes <= ALWAYS_ALLOWED_BYTES) return true;

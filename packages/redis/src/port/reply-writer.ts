@@ -24,7 +24,7 @@ export class ReplyWriter {
   readonly #flow: FlowControl;
   /** Messages that have to wait for the end of a reply. */
   #held: { readonly messages: Uint8Array[]; bytes: number } | undefined;
-  /** So many bytes of the next reply are written already. */
+  /** How many bytes of the next reply `probe` has already written. */
   #sentBytes = 0;
 
   constructor(socket: PortSocket, client: PortClient, output: Output, flow: FlowControl) {
@@ -34,7 +34,7 @@ export class ReplyWriter {
     this.#flow = flow;
   }
 
-  /** Writes the replies that the client wants, and behind them the messages that were held. */
+  /** Writes the replies that the client wants, and then the messages that were held. */
   write(replies: readonly Uint8Array[]): void {
     const client = this.#client;
     const sent = this.#sentBytes;
@@ -42,7 +42,8 @@ export class ReplyWriter {
     const wanted = client.wanted(replies);
     const unsent = sent === 0 ? wanted : wanted.with(0, wanted[0]!.subarray(sent));
     const held = this.rest === undefined ? this.#held : undefined;
-    // One write: between two, the client could read from its cache what it has just replaced.
+    // Replies and invalidations share one write. Between two writes, the client could read from its
+    // cache a value that it has just replaced.
     if (held !== undefined && client.tracker !== undefined) {
       this.#output.writeAll([...unsent, ...held.messages.splice(0)]);
     } else this.#output.writeAll(unsent);
@@ -63,8 +64,9 @@ export class ReplyWriter {
   }
 
   /**
-   * Resolves with whether a client that has ended its side still reads. Only a write tells: after
-   * the first byte, the second one fails if it has closed its socket. `write` writes the rest.
+   * Resolves with whether a client that has ended its side still reads. Only writing tells: the
+   * first two bytes of the reply are written separately, and the second write fails if the client
+   * has closed its socket. `write` later writes the rest.
    */
   async probe(first: Uint8Array): Promise<boolean> {
     const socket = this.#socket;
