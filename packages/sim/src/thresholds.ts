@@ -14,8 +14,8 @@ type TinyValues<Thresholds> = Readonly<Record<keyof Thresholds, readonly number[
 const OF_SERVER: TinyValues<server.Thresholds> = {
   parcelPartBytes: [200, 1_000, 4_000],
   largeCallBytes: [100],
-  groupSteps: [1, 2],
-  groupBytes: [300],
+  groupCommitSteps: [1, 2],
+  groupCommitBytes: [300],
   crowdWrites: [1, 2],
   listingPageBytes: [1, 100],
   subscriberPartBytes: [1],

@@ -11,9 +11,9 @@ import type { Waits } from '../shared/waits.js';
 import { CallFence, type CallFenceComponents } from './call-fence.js';
 import { type Call, mayRetry, type Run } from './call-run.js';
 import type { ReadRound } from './commands.js';
+import { isWoken, type RedisWrite } from './group-commit.js';
 import { NodeSession, SESSION_TTL_MS } from './node-session.js';
 import { FATAL, Suspects } from './suspects.js';
-import { isWoken, type RedisWrite } from './write-groups.js';
 
 export const RETRY_MS = 25;
 

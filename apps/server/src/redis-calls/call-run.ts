@@ -1,8 +1,8 @@
 import type { DleError } from '@dle/common';
 import type { EarlierCall, SessionCall } from '@dle/protocol';
 import type { StepsCall, StepsResult } from '../redis-steps/steps-write.js';
+import type { RedisWrite } from './group-commit.js';
 import type { OrderedCall } from './ordered-call.js';
-import type { RedisWrite } from './write-groups.js';
 
 export type Call = OrderedCall<Run>;
 

@@ -6,10 +6,10 @@ import type { StepsResult } from '../redis-steps/steps-write.js';
 import { Attempts, type AttemptsComponents } from './attempts.js';
 import type { Call, Run } from './call-run.js';
 import { knowsChains } from './commands.js';
+import { GroupCommit, type RedisWrite } from './group-commit.js';
 import { LongStrings } from './long-strings.js';
 import { OrderedCall } from './ordered-call.js';
 import { FATAL } from './suspects.js';
-import { type RedisWrite, WriteGroups } from './write-groups.js';
 
 const TWO_LEADERS = errorReply(
   new DleError(
@@ -26,7 +26,7 @@ const IN_DOUBT = new DleError(
 
 /**
  * Runs the calls of the Redis clients of this node, and keeps the order of those of a connection.
- * `WriteGroups` joins the writes of different connections, and `Attempts` sends and retries them.
+ * `GroupCommit` joins the writes of different connections, and `Attempts` sends and retries them.
  *
  * | call       | how to tell it           | what it may do                                      |
  * | ---------- | ------------------------ | --------------------------------------------------- |
@@ -47,7 +47,7 @@ const IN_DOUBT = new DleError(
 export class CommandRunner {
   readonly #components: AttemptsComponents;
   readonly #attempts: Attempts;
-  readonly #groups: WriteGroups;
+  readonly #groupCommit: GroupCommit;
 
   constructor(components: AttemptsComponents) {
     this.#components = components;
@@ -56,7 +56,7 @@ export class CommandRunner {
       ended: (run, outcome) => this.#ended(run, outcome),
     });
     const strings = new LongStrings(() => components.consensus()?.replica);
-    this.#groups = new WriteGroups(
+    this.#groupCommit = new GroupCommit(
       components.clock,
       (write, parts) =>
         this.#attempts.attempt(this.#attempts.runOf(write, true, parts as Call[] | undefined)),
@@ -91,7 +91,7 @@ export class CommandRunner {
 
   /** Sends the open batch of the group commit now. */
   flush(): void {
-    this.#groups.flush();
+    this.#groupCommit.flush();
   }
 
   /** Stops asking for the outcomes of calls that have failed. */
@@ -105,7 +105,7 @@ export class CommandRunner {
     else if (call.isRead) {
       this.#attempts.send(this.#attempts.runOf(call, false), call.round);
       this.#goAhead(call.next);
-    } else if (lostTerm === undefined) this.#groups.add(call);
+    } else if (lostTerm === undefined) this.#groupCommit.add(call);
     else this.#attempts.attempt({ ...this.#attempts.runOf(call, true), isRetry: true, lostTerm });
   }
 

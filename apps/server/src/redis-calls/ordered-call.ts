@@ -3,7 +3,7 @@ import { hasBlocked } from '@dle/redis/internal';
 import type { Caller } from '../access/access.js';
 import { thresholds } from '../shared/thresholds.js';
 import { onlyReads, type ReadRound } from './commands.js';
-import type { RedisWrite } from './write-groups.js';
+import type { RedisWrite } from './group-commit.js';
 
 /**
  * The steps that a connection has passed to the node together, until they have their replies. The

@@ -13,9 +13,9 @@ export class Thresholds {
   /** Encoding a call of this size can take long, if its words are short. */
   largeCallBytes: number = 256 * 1024;
   /** Group commit adds no further write to a batch that has this many steps. */
-  groupSteps = 256;
+  groupCommitSteps = 256;
   /** Group commit adds no further write to a batch of this size. */
-  groupBytes: number = 256 * 1024;
+  groupCommitBytes: number = 256 * 1024;
   /**
    * After a batch of at least this many writes, group commit delays the next batch until the
    * replies have arrived and those clients can write again.

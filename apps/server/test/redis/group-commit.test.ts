@@ -1,7 +1,7 @@
 import { ManualClock } from '@dle/common/testing';
 import { expect, it } from 'vitest';
 import type { Caller } from '../../src/access/access.js';
-import { WriteGroups } from '../../src/redis-calls/write-groups.js';
+import { GroupCommit } from '../../src/redis-calls/group-commit.js';
 
 function setUp() {
   const clock = new ManualClock();
@@ -14,7 +14,7 @@ function setUp() {
     setTimer: (work: () => void, ms: number) => clock.setTimer(work, ms),
     defer: (work: () => void) => deferred.push(work),
   };
-  const groups = new WriteGroups(turns as unknown as ManualClock, ({ steps, done }) => {
+  const groupCommit = new GroupCommit(turns as unknown as ManualClock, ({ steps, done }) => {
     sizes.push(steps.length);
     running.push(() => done([]));
   });
@@ -24,7 +24,7 @@ function setUp() {
     for (let left = clients; left > 0; left--) {
       const commands = [['SET', `key${keys++}`, 'v'].map((word) => Buffer.from(word))];
       const steps = Array(pipeline).fill({ commands, isTransaction: false, watches: [] });
-      groups.add({ steps, protocol: 2, caller: {} as Caller, done: () => {} });
+      groupCommit.add({ steps, protocol: 2, caller: {} as Caller, done: () => {} });
     }
     clock.pass(ms);
     for (const work of deferred.splice(0)) work();

@@ -56,7 +56,7 @@ export interface RedisWrite {
  *
  * Blocked clients that are woken together form a batch of their own, which keeps their order.
  */
-export class WriteGroups {
+export class GroupCommit {
   readonly #clock: Clock;
   readonly #send: (write: RedisWrite, parts?: readonly RedisWrite[]) => void;
   readonly #isOnLongString: ((step: Step) => boolean) | undefined;
@@ -112,7 +112,8 @@ export class WriteGroups {
     this.#parts.push(write);
     this.#steps += write.steps.length;
     this.#bytes += bytes;
-    const isFull = this.#steps >= thresholds.groupSteps || this.#bytes >= thresholds.groupBytes;
+    const isFull =
+      this.#steps >= thresholds.groupCommitSteps || this.#bytes >= thresholds.groupCommitBytes;
     if (isFull || isWoken(write)) this.#endsWithTurn = true;
     if (isFull) this.flush();
     this.#schedule();
