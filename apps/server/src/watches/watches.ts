@@ -7,7 +7,7 @@ import { MIN_SLICE_MS, type NodeTurns } from '../shared/node-turns.js';
 import { thresholds } from '../shared/thresholds.js';
 import type { LongPolls, PollKind } from '../waiting/long-polls.js';
 import { Poll, type SettlePoll } from './poll.js';
-import { PollGroup } from './poll-group.js';
+import { PollSet } from './poll-set.js';
 import { type HistoryStore, type Reading, StringHistory } from './string-history.js';
 
 /**
@@ -40,15 +40,15 @@ type Query = Omit<WatchRequest, 'op'>;
  */
 export class Watches {
   readonly #components: WatchesComponents;
-  /** Polls that join a group in the next round of scans. */
+  /** Polls that join a poll set in the next round of scans. */
   readonly #arrived = new Set<Poll>();
   /** Polls that have seen all entries up to `#position`. */
-  readonly #synced: PollGroup;
+  readonly #synced: PollSet;
   #position = 0;
   /** Polls that are at most `thresholds.feedReadBytes` behind `#position`. */
-  readonly #near: PollGroup;
+  readonly #near: PollSet;
   /** Polls that are further behind. They need several scans. */
-  readonly #behind: PollGroup;
+  readonly #behind: PollSet;
   readonly #watches: PollKind<Poll> = {
     name: 'watches',
     advice: 'watch one larger range instead of many small ones',
@@ -79,9 +79,9 @@ export class Watches {
   constructor(components: WatchesComponents) {
     this.#components = components;
     this.#history = new StringHistory(components.store);
-    this.#synced = new PollGroup(components);
-    this.#near = new PollGroup(components);
-    this.#behind = new PollGroup(components);
+    this.#synced = new PollSet(components);
+    this.#near = new PollSet(components);
+    this.#behind = new PollSet(components);
   }
 
   /** Number of polls that have not been answered. */
@@ -108,7 +108,7 @@ export class Watches {
       settle: (error, answer) => {
         polls.remove(poll);
         this.#arrived.delete(poll);
-        for (const group of [this.#synced, this.#near, this.#behind]) group.remove(poll);
+        for (const polls of [this.#synced, this.#near, this.#behind]) polls.remove(poll);
         const groups = answer && this.#groupsBetween(after + 1, answer.through);
         settle(error, groups?.length ? { ...answer!, groups } : answer);
       },
@@ -160,26 +160,26 @@ export class Watches {
   /**
    * Scans once from the lowest position of these polls, and advances those that the scan reaches.
    */
-  *#advance(group: PollGroup): Reading {
-    if (!canScan(group)) return;
-    const to = yield* this.#scan(group, group.lowestPosition, this.#position);
-    const isMoving = this.#groupAt(to) !== group;
-    for (const poll of group) {
+  *#advance(polls: PollSet): Reading {
+    if (!canScan(polls)) return;
+    const to = yield* this.#scan(polls, polls.lowestPosition, this.#position);
+    const isMoving = this.#pollSetAt(to) !== polls;
+    for (const poll of polls) {
       if (poll.position > to) continue;
       poll.position = to;
       if (!isMoving) continue;
-      group.remove(poll);
+      polls.remove(poll);
       this.#place(poll);
       yield;
     }
   }
 
-  /** Adds a poll to the group for its position, or answers it if it need not wait. */
+  /** Adds a poll to the poll set for its position, or answers it if it need not wait. */
   #place(poll: Poll): void {
-    const group = this.#groupAt(poll.position);
-    const isOver = group === this.#synced && poll.deadline <= this.#components.clock.now();
+    const polls = this.#pollSetAt(poll.position);
+    const isOver = polls === this.#synced && poll.deadline <= this.#components.clock.now();
     if (isOver) poll.answer(poll.position, EMPTY_BYTES);
-    else group.add(poll);
+    else polls.add(poll);
   }
 
   /**
@@ -187,36 +187,36 @@ export class Watches {
    * there. Returns the revision that the scan has reached. If the entries must first be read from
    * the disk, it returns `from`, so that the other sets of polls need not wait.
    */
-  *#scan(group: PollGroup, from: number, last: number): Reading<number> {
+  *#scan(polls: PollSet, from: number, last: number): Reading<number> {
     const { log } = this.#components.store;
     const start = Math.max(from + 1, log.firstIndex);
     this.#scannedGroups = this.#components.groups?.between(0, log.lastIndex);
     try {
-      if (start <= last && this.#waitsForDisk(group, start, last)) return from;
+      if (start <= last && this.#waitsForDisk(polls, start, last)) return from;
       const changes = start <= last ? this.#components.feed.read(start - 1, last) : undefined;
       // The log may have purged entries that some polls have not seen.
-      for (const poll of start > from + 1 ? group : []) {
+      for (const poll of start > from + 1 ? polls : []) {
         const position = Math.max(poll.position, from);
         if (position + 1 < start) poll.fail(historyGone(position, start));
         yield;
       }
-      if (changes !== undefined) return yield* group.scan(changes, this.#history);
+      if (changes !== undefined) return yield* polls.scan(changes, this.#history);
     } catch (thrown) {
-      for (const poll of group) poll.fail(DleError.from(thrown));
+      for (const poll of polls) poll.fail(DleError.from(thrown));
     } finally {
       this.#scannedGroups = undefined;
     }
     return last;
   }
 
-  #waitsForDisk(group: PollGroup, from: number, last: number): boolean {
-    if (group.load?.isDone === false) return true;
-    const isLoaded = group.load?.from === from;
-    group.load = undefined;
+  #waitsForDisk(polls: PollSet, from: number, last: number): boolean {
+    if (polls.load?.isDone === false) return true;
+    const isLoaded = polls.load?.from === from;
+    polls.load = undefined;
     const loaded = isLoaded ? undefined : this.#components.feed.load(from - 1, last);
     if (loaded === undefined) return false;
     const load = { from, isDone: false };
-    group.load = load;
+    polls.load = load;
     void loaded.then(() => {
       load.isDone = true;
       if (this.size > 0) this.#schedule();
@@ -235,7 +235,7 @@ export class Watches {
     return lowest(first, log.lastIndex, (index) => this.#bytesAfter(index) <= bytes);
   }
 
-  #groupAt(position: number): PollGroup {
+  #pollSetAt(position: number): PollSet {
     if (position >= this.#position) return this.#synced;
     if (position + 1 < this.#components.store.log.firstIndex) return this.#behind;
     const bytes = this.#bytesAfter(position) - this.#bytesAfter(this.#position);
@@ -248,8 +248,8 @@ export class Watches {
   }
 }
 
-function canScan(group: PollGroup): boolean {
-  return group.size > 0 && group.load?.isDone !== false;
+function canScan(polls: PollSet): boolean {
+  return polls.size > 0 && polls.load?.isDone !== false;
 }
 
 function historyGone(after: number, firstIndex: number): DleError {

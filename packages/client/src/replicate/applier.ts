@@ -11,7 +11,7 @@ import {
 } from '@dle/common';
 import { withResolvers } from '@dle/common/internal';
 import { commandError, stoppedError, tooOldError } from './copy-errors.js';
-import { type Group, type Head, isPlace, type Place, revisionOf, START } from './layout.js';
+import { type CommandGroup, type Head, isPlace, type Place, revisionOf, START } from './layout.js';
 import {
   ANSWER_UNKNOWN,
   type CommandContext,
@@ -20,7 +20,7 @@ import {
 } from './machine.js';
 import { partsOf } from './snapshot-parts.js';
 
-export interface LoggedGroup extends Group {
+export interface LoggedGroup extends CommandGroup {
   readonly place: Place;
 }
 
@@ -42,7 +42,7 @@ export interface ApplierComponents<Command> {
    * Called before a group is applied. For a group of this copy, it returns the function that takes
    * the answers, each a result or a `Thrown`.
    */
-  readonly claim: (group: Group) => ((answers: readonly unknown[]) => void) | undefined;
+  readonly claim: (group: CommandGroup) => ((answers: readonly unknown[]) => void) | undefined;
   /** Called when the state has reached `place`, with the answers to that group if they are known. */
   readonly observe: (place: Place, answers: readonly unknown[] | undefined, isOwn: boolean) => void;
 }

@@ -175,7 +175,7 @@ function parsed<Value>(bytes: StoredBytes, isRight: (value: Value) => boolean): 
 }
 
 /** The commands that one copy has sent in one transaction. */
-export interface Group {
+export interface CommandGroup {
   /** A random number that identifies the copy. */
   readonly sender: number;
   /** Counts the groups of the sender. */
@@ -189,7 +189,7 @@ const HEADER_BYTES = 28;
 /** A length precedes each command, and each chunk of a snapshot. */
 export const LENGTH_BYTES = 4;
 
-export function encodeGroup({ sender, number, now, version, commands }: Group): Uint8Array {
+export function encodeGroup({ sender, number, now, version, commands }: CommandGroup): Uint8Array {
   let length = HEADER_BYTES;
   for (const command of commands) length += LENGTH_BYTES + command.length;
   const bytes = new Uint8Array(length);
@@ -208,7 +208,7 @@ export function encodeGroup({ sender, number, now, version, commands }: Group): 
 }
 
 /** @throws DleError `DLE_COPY_STOPPED` */
-export function decodeGroup(value: Uint8Array): Group {
+export function decodeGroup(value: Uint8Array): CommandGroup {
   const bytes = storedView(value);
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   const commands: Uint8Array[] = [];

@@ -5,7 +5,7 @@ import { closedError } from '../sessions/shared-session.js';
 import { outcomeUnknown } from '../transport/call-errors.js';
 import { Thrown } from './applier.js';
 import { changedKeysError, lateError, resultLostError } from './copy-errors.js';
-import { encodeGroup, type Group, type Place } from './layout.js';
+import { type CommandGroup, encodeGroup, type Place } from './layout.js';
 import type { MachineLog } from './machine-log.js';
 
 /** Limits of a group. A larger command is a group by itself. */
@@ -101,7 +101,7 @@ export class Sender {
   }
 
   /** See `ApplierComponents`. */
-  claim({ sender, number }: Group): ((answers: readonly unknown[]) => void) | undefined {
+  claim({ sender, number }: CommandGroup): ((answers: readonly unknown[]) => void) | undefined {
     const group = sender === this.#id ? this.#sent.get(number) : undefined;
     if (group === undefined) return undefined;
     group.state = 'logged';

@@ -1,5 +1,5 @@
 /** An atomic entry group: consecutive entries that are committed together, or not at all. */
-export interface Group {
+export interface EntryGroup {
   readonly first: number;
   /** The entry that ends the group. It may not be in the log yet. */
   last: number;
@@ -21,7 +21,7 @@ export function groupMs(bytes: number): number {
  */
 export class EntryGroups {
   /** In log order. */
-  readonly #groups: Group[] = [];
+  readonly #groups: EntryGroup[] = [];
 
   /** Notes that more entries of its group follow the one at `index`, the last in the log. */
   continueAfter(index: number): void {
@@ -42,7 +42,7 @@ export class EntryGroups {
   }
 
   /** Returns the groups that have an entry from `first` to `last`. */
-  between(first: number, last: number): readonly Readonly<Group>[] {
+  between(first: number, last: number): readonly Readonly<EntryGroup>[] {
     return this.#groups.filter((group) => group.last >= first && group.first <= last);
   }
 
@@ -59,7 +59,7 @@ export class EntryGroups {
   }
 
   /** Returns the group that continues after `index`. Most calls ask about the end of the log. */
-  #openAt(index: number): Group | undefined {
+  #openAt(index: number): EntryGroup | undefined {
     for (let at = this.#groups.length - 1; at >= 0; at--) {
       const group = this.#groups[at]!;
       if (group.last <= index) return undefined;

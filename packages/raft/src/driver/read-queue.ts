@@ -6,7 +6,7 @@ import { CallsByIndex, type Settle } from './waiting-calls.js';
 const MAX_WAITING_READS = 65_536;
 
 /** The reads of one event-loop turn that have the same level. */
-interface Group {
+interface ReadBatch {
   readonly id: number;
   readonly level: ReadLevel;
   settles: Settle[];
@@ -21,8 +21,8 @@ interface Group {
  * 3. The read waits until the read index is applied.
  */
 export class ReadQueue {
-  #queued: Group[] = [];
-  readonly #confirming = new Map<number, Group>();
+  #queued: ReadBatch[] = [];
+  readonly #confirming = new Map<number, ReadBatch>();
   readonly #confirmed: CallsByIndex = new CallsByIndex();
   #lastId = 0;
   /** Number of reads in steps 1 and 2. */
@@ -40,8 +40,8 @@ export class ReadQueue {
       return new DleError('DLE_OVERLOADED', message, { retryable: true });
     }
     this.#unconfirmed++;
-    const group = this.#queued.find((queued) => queued.level === level);
-    if (group !== undefined) group.settles.push(settle);
+    const batch = this.#queued.find((queued) => queued.level === level);
+    if (batch !== undefined) batch.settles.push(settle);
     else this.#queued.push({ id: ++this.#lastId, level, settles: [settle], since: 0 });
     return undefined;
   }
@@ -51,9 +51,9 @@ export class ReadQueue {
     const taken = this.#queued;
     if (taken.length === 0) return [];
     this.#queued = [];
-    for (const group of taken) {
-      group.since = now;
-      this.#confirming.set(group.id, group);
+    for (const batch of taken) {
+      batch.since = now;
+      this.#confirming.set(batch.id, batch);
     }
     return taken;
   }
@@ -91,12 +91,12 @@ export class ReadQueue {
 
   /** Removes and returns the reads of an id that the core has answered. */
   #remove(id: number): readonly Settle[] {
-    const group = this.#confirming.get(id);
-    if (group === undefined) return [];
-    const { settles } = group;
+    const batch = this.#confirming.get(id);
+    if (batch === undefined) return [];
+    const { settles } = batch;
     // The array is released by hand, because the discarded hash tables of a `Map` keep their
     // entries alive until the next full garbage collection.
-    group.settles = [];
+    batch.settles = [];
     this.#confirming.delete(id);
     this.#unconfirmed -= settles.length;
     return settles;

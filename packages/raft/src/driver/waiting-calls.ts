@@ -4,7 +4,7 @@ import type { DleError } from '@dle/common';
 export type Settle = (error: DleError | undefined, index: number) => void;
 
 /** Calls that were added together. */
-interface Group {
+interface CallBatch {
   readonly settles: readonly Settle[];
   readonly index: number;
   /**
@@ -21,7 +21,7 @@ interface Group {
  * hundred, so they are stored in batches and nothing is allocated per call.
  */
 export class CallsByIndex {
-  #groups: Group[] = [];
+  #batches: CallBatch[] = [];
   /** The position of the first waiting batch, and how many of its calls are answered. */
   #head = 0;
   #answered = 0;
@@ -51,7 +51,7 @@ export class CallsByIndex {
    * all indexes for which other calls wait.
    */
   addRun(
-    { settles, offsets, bytes }: Pick<Group, 'settles' | 'offsets' | 'bytes'>,
+    { settles, offsets, bytes }: Pick<CallBatch, 'settles' | 'offsets' | 'bytes'>,
     firstIndex: number,
     now: number,
   ): void {
@@ -78,9 +78,9 @@ export class CallsByIndex {
   }
 
   failAll(error: DleError): void {
-    const waiting = this.#groups.slice(this.#head).flatMap(({ settles }) => settles);
+    const waiting = this.#batches.slice(this.#head).flatMap(({ settles }) => settles);
     const settles = waiting.slice(this.#answered);
-    this.#groups = [];
+    this.#batches = [];
     this.#head = 0;
     this.#answered = 0;
     this.#size = 0;
@@ -89,30 +89,30 @@ export class CallsByIndex {
   }
 
   #lastIndex(): number {
-    const last = this.#groups.at(-1);
+    const last = this.#batches.at(-1);
     return last === undefined ? 0 : last.index + (last.offsets?.at(-1) ?? 0);
   }
 
-  #add(group: Group): void {
-    if (group.settles.length === 0) return;
-    this.#groups.push(group);
-    this.#size += group.settles.length;
-    this.#bytes += group.bytes;
+  #add(batch: CallBatch): void {
+    if (batch.settles.length === 0) return;
+    this.#batches.push(batch);
+    this.#size += batch.settles.length;
+    this.#bytes += batch.bytes;
   }
 
   /** Returns the batch of the next call to answer. */
-  #next(): Group | undefined {
-    const group = this.#groups[this.#head];
-    if (group === undefined || this.#answered < group.settles.length) return group;
+  #next(): CallBatch | undefined {
+    const batch = this.#batches[this.#head];
+    if (batch === undefined || this.#answered < batch.settles.length) return batch;
     this.#answered = 0;
-    this.#bytes -= group.bytes;
+    this.#bytes -= batch.bytes;
     this.#head++;
     // Under constant load the list never becomes empty, so answered batches are removed here.
-    if (this.#head * 2 > this.#groups.length) {
-      this.#groups.splice(0, this.#head);
+    if (this.#head * 2 > this.#batches.length) {
+      this.#batches.splice(0, this.#head);
       this.#head = 0;
     }
-    return this.#groups[this.#head];
+    return this.#batches[this.#head];
   }
 }
 

@@ -14,7 +14,7 @@ const MAX_CHANGES = 1_000_000;
 const MAX_BYTES = 16 * 1024 * 1024;
 
 /** Polls that are answered from the same scan of the log. */
-export class PollGroup {
+export class PollSet {
   /** The disk read of the entries that these polls need next. It stays set until the next scan. */
   load: { readonly from: number; isDone: boolean } | undefined;
   readonly #ranges: RangeIndex<Poll>;
@@ -36,14 +36,14 @@ export class PollGroup {
     this.#nodes.set(poll, this.#ranges.add(poll.range, poll));
   }
 
-  /** Returns whether `poll` was in the group. */
+  /** Returns whether `poll` was in the set. */
   remove(poll: Poll): boolean {
     const node = this.#nodes.get(poll);
     if (node !== undefined) this.#ranges.remove(node);
     return this.#nodes.delete(poll);
   }
 
-  /** The lowest position of a poll in the group. The group must not be empty. */
+  /** The lowest position of a poll in the set. The set must not be empty. */
   get lowestPosition(): number {
     let lowest = Number.POSITIVE_INFINITY;
     for (const { position } of this) lowest = Math.min(lowest, position);
