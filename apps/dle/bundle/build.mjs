@@ -38,7 +38,7 @@ const INNER_ENTRIES = {
   'code-cache': 'dist/modules/code-cache.js',
   lua: `${PACKAGES}/lua/dist/index.js`,
   'background-worker': `${PACKAGES}/storage/dist/compaction/background-worker.js`,
-  'beat-worker': '../server/dist/peers/beats/beat-worker.js',
+  'beat-worker': '../server/dist/peers/busy-heartbeats/beat-worker.js',
   'lock-watchdog': `${PACKAGES}/client/dist/cli/lock-watchdog.js`,
 };
 /**
@@ -59,10 +59,11 @@ const GROUPS = Object.entries({
   client: /\/packages\/(?:net|protocol|client)\/dist\/(?!cli\/)/,
   storage: /\/packages\/storage\/dist\/(?!cli\/|compaction\/background-worker)/,
   'cli-kit': /\/packages\/cli-kit\/dist\//,
-  // What the thread for beats loads must not bring the whole server with it.
-  beats: /\/apps\/server\/dist\/(?:peers\/beats\/(?:beat-requests|message-port)|shared\/busy)\.js/,
+  // What the thread for busy heartbeats loads must not bring the whole server with it.
+  beats:
+    /\/apps\/server\/dist\/(?:peers\/busy-heartbeats\/(?:thread-requests|message-port)|shared\/busy)\.js/,
   server:
-    /\/(?:packages\/(?:raft|redis|console)|apps\/server)\/dist\/(?!cli\/|main\.js|peers\/beats\/beat(?:er|-worker))/,
+    /\/(?:packages\/(?:raft|redis|console)|apps\/server)\/dist\/(?!cli\/|main\.js|peers\/busy-heartbeats\/(?:heartbeat-sender|beat-worker))/,
 }).map(([name, pattern], place, all) => ({
   name,
   test: (/** @type {string} */ path) => pattern.test(path.replaceAll('\\', '/')),

@@ -68,7 +68,7 @@ it('dle get loads neither the store, the server nor the layout of the help', asy
 it('dle-store loads neither the client nor the server', () =>
   expectToLoad(['bin/dle-store.js', newFolder(), 'put', 'key', 'value'], ['storage'], 1_150));
 
-it('the thread for beats does not load the server', () => {
+it('the thread for busy heartbeats does not load the server', () => {
   for (const file of ['beat-worker.js', 'beats.part.js']) {
     expect(readFileSync(join(PACKAGE, 'dist', file), 'utf8')).not.toContain('server.part.js');
   }

@@ -2,7 +2,7 @@ import type { Answer } from '@dle/net';
 import type { KeepAliveRequest } from '@dle/protocol';
 import type { Caller } from '../access/access.js';
 import type { Consensus } from '../consensus/raft-runner.js';
-import { KILL, RENEW } from '../peers/beats/beat-requests.js';
+import { KILL, RENEW } from '../peers/busy-heartbeats/thread-requests.js';
 import { unavailable } from '../shared/errors.js';
 
 /* A follower uses these functions to serve clients while a long step blocks its leader. */

@@ -193,7 +193,7 @@ export class RaftRunner {
         freeBytesAt,
         patientClock,
         waits: this.#components.waits,
-        mirror: transport.beats,
+        mirror: transport.busyHeartbeats,
         random,
         logger,
         redisVersion: this.#options.redisVersion,

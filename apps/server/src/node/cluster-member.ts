@@ -19,7 +19,7 @@ import { NodeHealth, type RaftProgress } from '../health/node-health.js';
 import { membershipOf } from '../membership/membership.js';
 import type { Roster } from '../membership/roster.js';
 import type { NodeMetrics } from '../metrics/node-metrics.js';
-import type { CoreView } from '../peers/beats/beats.js';
+import type { CoreView } from '../peers/busy-heartbeats/busy-heartbeats.js';
 import type { NodeInfo } from '../peers/identify.js';
 import type { Peer } from '../peers/peer.js';
 import { PeerTransport } from '../peers/peer-transport.js';
@@ -53,7 +53,7 @@ export interface ClusterMemberComponents extends NodeComponents {
   readonly feed: ChangeFeed;
   readonly observed: ObservedKeys;
   readonly slowLog: SlowLog;
-  /** See `BeatsComponents.tls`. */
+  /** See `BusyHeartbeatsComponents.tls`. */
   readonly tls: () => MemberTls | undefined;
   /** The members that this node knows. */
   readonly roster: Roster;
@@ -322,7 +322,7 @@ export class ClusterMember {
     // is committed.
     const core = this.consensus?.raft.core;
     if (core !== undefined) roster.update(core.configuration, core.commit);
-    this.transport.beats.review();
+    this.transport.busyHeartbeats.review();
     this.leaderChoice.roleChanged(state.name === 'leading' ? core?.term : undefined);
     this.#options.entered(state);
     switch (state.name) {

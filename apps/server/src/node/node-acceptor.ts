@@ -27,7 +27,7 @@ import {
   FORMING_LANE,
   type NodeInfo,
 } from '../peers/identify.js';
-import { BEAT_LANE, SNAPSHOT_LANE } from '../peers/peer.js';
+import { BUSY_HEARTBEAT_LANE, SNAPSHOT_LANE } from '../peers/peer.js';
 import { REPAIR_PERMIT } from '../repair/repair-permits.js';
 import type { Credentials } from '../security/credentials.js';
 import { outdated } from '../shared/level.js';
@@ -88,7 +88,8 @@ export class NodeAcceptor implements Acceptor {
    */
   #othersFor({ level, token }: Hello): readonly string[] {
     const { node, access } = this.#components;
-    if (level === undefined || node.parts.member?.transport.beats.isNeeded !== true) return [];
+    if (level === undefined || node.parts.member?.transport.busyHeartbeats.isNeeded !== true)
+      return [];
     try {
       const { hash } = access.callerWith(token);
       if (access.isOn && !access.knows(hash, node.completeReplica.state)) return [];
@@ -133,7 +134,7 @@ export class NodeAcceptor implements Acceptor {
       return { request: (control, raw) => receiver.handle(control, raw, rpc), closed: left };
     }
     const toRaft = member?.transport.handler();
-    if (lane === BEAT_LANE && member !== undefined) {
+    if (lane === BUSY_HEARTBEAT_LANE && member !== undefined) {
       const { transport } = member;
       const request = (control: Control): Answer => transport.answerThread(control);
       return { ...toRaft, request, closed: left };

@@ -15,7 +15,7 @@ import type { MonitoredNode } from '../http/monitoring.js';
 import { replacement } from '../membership/membership.js';
 import { Roster } from '../membership/roster.js';
 import { Usage } from '../metrics/usage.js';
-import { startBeatWorker } from '../peers/beats/start-worker.js';
+import { startHeartbeatWorker } from '../peers/busy-heartbeats/start-worker.js';
 import type { NodeInfo } from '../peers/identify.js';
 import { CommandRunner } from '../redis-calls/command-runner.js';
 import { Commands } from '../redis-calls/commands.js';
@@ -98,7 +98,7 @@ export class DleNode {
     const services = await openServices(components, options, () => roster.wantsTokens);
     const { sockets = services.credentials.sockets } = components;
     // A real thread can use only the network of this machine, not injected sockets.
-    const { startBeatThread = components.sockets ? undefined : startBeatWorker } = components;
+    const { startBeatThread = components.sockets ? undefined : startHeartbeatWorker } = components;
     const parts = { ...components, startBeatThread, ...(sockets && { sockets }) };
     const life = new Life(components);
     const stopping = new AbortController();

@@ -14,7 +14,7 @@ import type { LogStoreOptions } from '@dle/storage';
 import { absolutePath, type Vfs } from '@dle/storage/internal';
 import { z } from 'zod';
 import type { CoreTuning } from '../consensus/raft-runner.js';
-import type { StartBeatThread } from '../peers/beats/beat-thread.js';
+import type { StartBeatThread } from '../peers/busy-heartbeats/heartbeat-thread.js';
 import { type CredentialOptions, type TlsMode, TOKEN_PATTERN } from '../security/credentials.js';
 import { isWildcard } from '../security/hosts.js';
 import type { PeerHint } from '../shared/member.js';

@@ -15,13 +15,16 @@ import { unavailable } from '../shared/errors.js';
 import type { Member, PeerHint } from '../shared/member.js';
 import type { PatientClock } from '../shared/patient-clock.js';
 import type { Waits } from '../shared/waits.js';
-import { TERM } from './beats/beat-requests.js';
-import { Beats, type BeatsComponents } from './beats/beats.js';
-import { BusyMembers } from './beats/busy-members.js';
+import {
+  BusyHeartbeats,
+  type BusyHeartbeatsComponents,
+} from './busy-heartbeats/busy-heartbeats.js';
+import { BusyMembers } from './busy-heartbeats/busy-members.js';
+import { TERM } from './busy-heartbeats/thread-requests.js';
 import { answerIdentify, type IdentifyComponents, type NodeInfo } from './identify.js';
 import { LeaderWatch, type LeaderWatchComponents } from './leader-watch.js';
 import { MemberFinder } from './member-finder.js';
-import { BEAT_LANE, type Lane, Peer } from './peer.js';
+import { BUSY_HEARTBEAT_LANE, type Lane, Peer } from './peer.js';
 
 /**
  * A member that reconnects within this time, in milliseconds, has restarted. That is not logged.
@@ -31,7 +34,7 @@ const RESTART_MS = 3_000;
 export interface PeerTransportComponents
   extends IdentifyComponents,
     Pick<LeaderWatchComponents, 'metrics'>,
-    Pick<BeatsComponents, 'busy' | 'startBeatThread' | 'core' | 'tls'> {
+    Pick<BusyHeartbeatsComponents, 'busy' | 'startBeatThread' | 'core' | 'tls'> {
   readonly patientClock: PatientClock;
 }
 
@@ -64,7 +67,7 @@ export interface PeerTransportOptions {
  */
 export class PeerTransport implements Transport {
   readonly leaderWatch: LeaderWatch;
-  readonly beats: Beats;
+  readonly busyHeartbeats: BusyHeartbeats;
   readonly #busyMembers: BusyMembers;
   readonly #components: PeerTransportComponents;
   readonly #options: PeerTransportOptions;
@@ -99,9 +102,12 @@ export class PeerTransport implements Transport {
       { ...components, peers },
       { self: options.self.id, electionTimeoutMs: options.connectTimeoutMs / 2 },
     );
-    this.beats = new Beats({ ...components, peers }, { ...options, hello: this.#hello(BEAT_LANE) });
+    this.busyHeartbeats = new BusyHeartbeats(
+      { ...components, peers },
+      { ...options, hello: this.#hello(BUSY_HEARTBEAT_LANE) },
+    );
     this.#busyMembers = new BusyMembers({ ...components, peers: this.#peers }, options.waits);
-    this.onProbed(() => this.beats.review());
+    this.onProbed(() => this.busyHeartbeats.review());
   }
 
   onMessage(receive: (message: Message, entries: Uint8Array) => void): void {
@@ -152,7 +158,7 @@ export class PeerTransport implements Transport {
       if (!this.#peers.has(id)) this.#peers.set(id, this.#connect(member));
     }
     this.#memberFinder.search();
-    this.beats.review();
+    this.busyHeartbeats.review();
   }
 
   /** Checks all connections again after the cluster version may have changed. */
@@ -165,7 +171,7 @@ export class PeerTransport implements Transport {
     if (message.type !== 'preVoteRequest' || this.#components.core()?.role === 'preCandidate') {
       this.leaderWatch.note(message);
     }
-    if (message.type === 'heartbeatResponse') this.beats.responded(message);
+    if (message.type === 'heartbeatResponse') this.busyHeartbeats.responded(message);
     // All append requests use one lane, also those without entries. On another lane such a request
     // could overtake the entries before it. The follower would reject it, and the leader would send
     // all entries in flight again.
@@ -195,7 +201,7 @@ export class PeerTransport implements Transport {
   /** Answers the heartbeat thread of a busy leader, which asks for the term. @throws DleError */
   answerThread({ op }: Control): Answer {
     if (op !== TERM) {
-      const message = `connections of the lane '${BEAT_LANE}' can only send '${TERM}' requests`;
+      const message = `connections of the lane '${BUSY_HEARTBEAT_LANE}' can only send '${TERM}' requests`;
       throw new DleError('DLE_INVALID_ARGUMENT', message);
     }
     const core = this.#components.core();
@@ -205,7 +211,7 @@ export class PeerTransport implements Transport {
 
   /** Returns the newest connection from the heartbeat thread of member `id`, if there is one. */
   threadOf(id: number): Rpc | undefined {
-    return this.#inboundOf(id, BEAT_LANE);
+    return this.#inboundOf(id, BUSY_HEARTBEAT_LANE);
   }
 
   /** Adds a connection that a member has opened to this node. */
@@ -235,7 +241,7 @@ export class PeerTransport implements Transport {
   async close(): Promise<void> {
     this.leaderWatch.close();
     this.#busyMembers.close();
-    const stopped = this.beats.close();
+    const stopped = this.busyHeartbeats.close();
     for (const cancel of this.#cancelDisconnect.values()) cancel();
     await this.#memberFinder.close();
     await Promise.all([...this.#peers.values()].map((peer) => peer.close()));
@@ -305,7 +311,7 @@ export class PeerTransport implements Transport {
       connectTimeoutMs,
       refused,
       level,
-      waits: { beatValidMs },
+      waits: { busyHeartbeatValidMs },
     } = this.#options;
     const hello = (lane: Lane): Hello => this.#hello(lane);
     const components = { ...this.#components, handler: this.handler(), faults: this.#faults };
@@ -318,7 +324,7 @@ export class PeerTransport implements Transport {
       member,
       hello,
       connectTimeoutMs,
-      beatValidMs,
+      busyHeartbeatValidMs,
       refused,
       lost,
       probed,
@@ -339,10 +345,10 @@ export class PeerTransport implements Transport {
     }
     this.leaderWatch.note(message);
     this.#receive(message, raw);
-    if (rpc.hello.lane === BEAT_LANE) this.#heardBeat(message.from);
+    if (rpc.hello.lane === BUSY_HEARTBEAT_LANE) this.#heardBusyHeartbeat(message.from);
   }
 
-  #heardBeat(id: number): void {
+  #heardBusyHeartbeat(id: number): void {
     for (const rpc of this.#inbound) if (rpc.hello.node === id) rpc.markAlive();
     const peer = this.#peers.get(id);
     if (peer !== undefined) this.#busyMembers.heard(peer);

@@ -12,7 +12,12 @@ import { type PeerReport, Probe } from './probe.js';
  * A connection for one kind of traffic. Separate connections keep heartbeats and client requests
  * from waiting behind megabytes of log entries.
  */
-export type Lane = 'control' | 'log' | 'forward' | typeof SNAPSHOT_LANE | typeof BEAT_LANE;
+export type Lane =
+  | 'control'
+  | 'log'
+  | 'forward'
+  | typeof SNAPSHOT_LANE
+  | typeof BUSY_HEARTBEAT_LANE;
 
 const LANES: readonly Lane[] = ['control', 'log', 'forward'];
 
@@ -20,7 +25,7 @@ const LANES: readonly Lane[] = ['control', 'log', 'forward'];
 export const SNAPSHOT_LANE = 'snapshot';
 
 /** Lane that the heartbeat thread opens. Each message on it says that its sender is busy. */
-export const BEAT_LANE = 'beat';
+export const BUSY_HEARTBEAT_LANE = 'beat';
 
 /** The backoff for reconnecting. It reaches a restarted member well within an election timeout. */
 const BACKOFF = { minMs: 20, maxMs: 400 };
@@ -51,8 +56,8 @@ export class Peer {
   /** The client of the last snapshot. */
   #snapshotClient: TcpClient | undefined;
   readonly #clock: Clock;
-  readonly #beatValidMs: number;
-  #beatAt = Number.NEGATIVE_INFINITY;
+  readonly #busyHeartbeatValidMs: number;
+  #busyHeartbeatAt = Number.NEGATIVE_INFINITY;
   #losses = 0;
   #forwardOpenedAt = Number.POSITIVE_INFINITY;
 
@@ -70,7 +75,7 @@ export class Peer {
       readonly hello: (lane: Lane) => Hello;
       readonly connectTimeoutMs: number;
       /** See `Waits`. */
-      readonly beatValidMs: number;
+      readonly busyHeartbeatValidMs: number;
       /** Called with the reason each time the member refuses the connection of this node. */
       readonly refused: (reason: DleError) => void;
       /** Called when the connection of the lane `control` is lost. */
@@ -86,7 +91,7 @@ export class Peer {
     this.member = member;
     this.#refused = refused;
     this.#clock = components.clock;
-    this.#beatValidMs = options.beatValidMs;
+    this.#busyHeartbeatValidMs = options.busyHeartbeatValidMs;
     this.#level = options.level;
     this.#logger = components.logger;
     this.#faults = components.faults;
@@ -166,8 +171,8 @@ export class Peer {
   /**
    * To be called for each busy heartbeat of the member. It keeps the silent lanes from timing out.
    */
-  heardBeat(): void {
-    this.#beatAt = this.#clock.now();
+  heardBusyHeartbeat(): void {
+    this.#busyHeartbeatAt = this.#clock.now();
     for (const rpc of this.#rpcs()) rpc.markAlive();
   }
 
@@ -179,7 +184,7 @@ export class Peer {
 
   /** Whether a step blocks the member, or has done so a moment ago. */
   get isBusy(): boolean {
-    return this.#clock.now() - this.#beatAt < this.#beatValidMs;
+    return this.#clock.now() - this.#busyHeartbeatAt < this.#busyHeartbeatValidMs;
   }
 
   /** The addresses of the member, with the last known address first. */

@@ -336,11 +336,11 @@ export class Commands implements MemberCommands {
       if (result instanceof Promise) result.then(succeed, fail);
       else succeed(result);
     };
-    const { beats } = consensus.transport;
+    const { busyHeartbeats } = consensus.transport;
     const confirmed = (error: DleError | undefined): void => {
       if (error !== undefined) settle(error);
-      else if (!beats.holdsBack(call.steps)) whenTime(this.#components, attempt);
-      else beats.whenReady(() => whenTime(this.#components, attempt));
+      else if (!busyHeartbeats.holdsBack(call.steps)) whenTime(this.#components, attempt);
+      else busyHeartbeats.whenReady(() => whenTime(this.#components, attempt));
     };
     if (round !== undefined) round.whenConfirmed(confirmed);
     else raft.read(confirmed, 'followerLease');

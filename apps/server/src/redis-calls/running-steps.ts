@@ -40,11 +40,11 @@ export class RunningSteps {
 
   /** Like `writeAtLeader`, with poison detection. `node` is the member that forwarded the call. */
   write(consensus: Consensus, call: StepsCall, settle: SettleSteps, node?: number): void {
-    const { beats } = consensus.transport;
+    const { busyHeartbeats } = consensus.transport;
     const { call: slot, isRetry, after } = call;
     call.link = slot && !isRetry ? this.#chains.add(node ?? 0, slot, after) : undefined;
-    if (beats.holdsBack(call.steps))
-      beats.whenReady(() => this.#write(consensus, call, settle, node));
+    if (busyHeartbeats.holdsBack(call.steps))
+      busyHeartbeats.whenReady(() => this.#write(consensus, call, settle, node));
     else this.#write(consensus, call, settle, node);
   }
 

@@ -189,7 +189,7 @@ export class Sessions {
     const text = latin1(id);
     const session = this.#live.get(text);
     if (session === undefined || session.endsAt > this.#now) return false;
-    // In this order, no renewal is missed: see `Beater`.
+    // In this order, no renewal is missed: see `BusyHeartbeatSender`.
     this.#mirror.delete(text);
     this.#takeRenewals();
     return session.endsAt <= this.#now;

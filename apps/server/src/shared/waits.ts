@@ -14,7 +14,7 @@ export interface Waits {
   /** How long a step that may be long waits for the heartbeat thread to start and to connect. */
   readonly threadMs: number;
   /** A member counts as busy for this time after its last busy heartbeat. */
-  readonly beatValidMs: number;
+  readonly busyHeartbeatValidMs: number;
   /**
    * How long the other members wait for a busy node, from the start of a step or of a phase of it.
    * The margin above `stepTimeoutMs` allows for a native call that cannot be interrupted.
@@ -47,7 +47,7 @@ export function waitsOf({ electionTimeoutMs, stepTimeoutMs }: WaitSettings): Wai
   return {
     beatMs: Math.min(50, electionTimeoutMs / 10),
     threadMs: Math.max(4_000, 8 * electionTimeoutMs),
-    beatValidMs: 600,
+    busyHeartbeatValidMs: 600,
     maxBusyMs: stepTimeoutMs + Math.max(stepTimeoutMs / 2, 10 * electionTimeoutMs),
     leaderMs: 5 * electionTimeoutMs,
     unknownOutcomeMs: 40 * electionTimeoutMs,

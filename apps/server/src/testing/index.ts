@@ -1,4 +1,4 @@
-export type { BeatSettings, StartBeatThread } from '../peers/beats/beat-thread.js';
+export type { BeatSettings, StartBeatThread } from '../peers/busy-heartbeats/heartbeat-thread.js';
 export { type CertificateOptions, Certificates } from './certificates.js';
 export { audit } from './history/audit.js';
 export { History, type Intent, type Operation, type Outcome } from './history/history.js';

@@ -1,12 +1,12 @@
 import type { Clock, Random } from '@dle/common';
 import type { Sockets } from '@dle/net';
+import { BusyHeartbeatSender } from '../peers/busy-heartbeats/heartbeat-sender.js';
 import type {
-  BeatNews,
-  BeatOrder,
+  BusyHeartbeatNews,
+  BusyHeartbeatOrder,
   StartBeatThread,
   ThreadPort,
-} from '../peers/beats/beat-thread.js';
-import { Beater } from '../peers/beats/beater.js';
+} from '../peers/busy-heartbeats/heartbeat-thread.js';
 
 /** Another thread of a process on virtual time. */
 export interface VirtualThread {
@@ -18,13 +18,13 @@ export interface VirtualThread {
   end(): void;
 }
 
-/** Runs the thread for beats on virtual time. `clock` is that of the main thread. */
+/** Runs the thread for busy heartbeats on virtual time. `clock` is that of the main thread. */
 export function virtualBeatThread(clock: Clock, newThread: () => VirtualThread): StartBeatThread {
   return (settings) => {
     const { components, end } = newThread();
-    const orders = new Inbox<BeatOrder>(components.clock);
-    const news = new Inbox<BeatNews>(clock);
-    new Beater({ ...components, port: portOf(orders, news) }, settings);
+    const orders = new Inbox<BusyHeartbeatOrder>(components.clock);
+    const news = new Inbox<BusyHeartbeatNews>(clock);
+    new BusyHeartbeatSender({ ...components, port: portOf(orders, news) }, settings);
     return { ...portOf(news, orders), stop: async () => end() };
   };
 }

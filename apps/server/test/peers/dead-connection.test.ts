@@ -64,7 +64,7 @@ it('a node reconnects to a member whose connections have died silently', async (
       member: { id: 2, instance: INSTANCE, address: endpointOf(2) },
       hello: (lane) => ({ protocol: [1, 1], role: 'member', lane, node: 1 }),
       connectTimeoutMs: 100,
-      beatValidMs: 600,
+      busyHeartbeatValidMs: 600,
       refused: () => {},
       lost: () => {},
       probed: () => {},

@@ -33,7 +33,7 @@ async function start(stepTimeoutMs: number, options: ProcessClusterOptions) {
     return redis.on('error', () => {});
   };
   const heardBusy = (id: number) =>
-    eventually(`a beat at node ${id}`, async () => {
+    eventually(`a busy heartbeat at node ${id}`, async () => {
       const status = await cluster.status(id);
       return status?.members.find((member) => member.id === leader)?.busy;
     });

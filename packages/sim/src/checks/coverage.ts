@@ -113,7 +113,7 @@ const EVENTS = [
   'redis: script run',
   'redis: script on many keys run',
   'redis: step in pieces committed',
-  'redis: beat sent',
+  'redis: busy heartbeat sent',
   'redis: tree of three levels',
   'redis: page with a patch',
   'redis: pages swept',

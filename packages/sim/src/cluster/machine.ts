@@ -7,7 +7,7 @@ import type { Vfs } from '@dle/storage/internal';
 import { MemVfs } from '@dle/storage/testing';
 import type { VirtualTime } from '@dle/virtual';
 import { addressOf, Life, type VirtualNetwork } from '@dle/virtual';
-import { withCheckedBeats } from '../checks/beats.js';
+import { withCheckedBusyHeartbeats } from '../checks/busy-heartbeats.js';
 import { FileRemoval, type FileRemovalComponents } from '../checks/file-removal.js';
 import { loggerFor, type RunHistory } from '../checks/run-history.js';
 import type { Plan } from '../plan.js';
@@ -123,7 +123,7 @@ export class Machine {
     this.#dropCachesSoon(life);
     const random = new SeededRandom(dice.random.nextUint32());
     const sockets = network.socketsOf(life, this.id);
-    const startBeatThread = this.#beatThreadOf(life, random);
+    const startBeatThread = this.#heartbeatThreadOf(life, random);
     const vfs = this.removal.watch(wrapDisk(this.vfs));
     createNode(
       {
@@ -200,7 +200,7 @@ export class Machine {
   }
 
   /**
-   * Runs a step that takes `stepMs`: the node handles nothing meanwhile, and only beats leave. Then
+   * Runs a step that takes `stepMs`: meanwhile the node sends only busy heartbeats. Then
    * it hangs for `hangMs`.
    */
   step(stepMs: number, hangMs: number): void {
@@ -251,7 +251,7 @@ export class Machine {
     });
   }
 
-  #beatThreadOf(life: Life, random: Random): StartBeatThread {
+  #heartbeatThreadOf(life: Life, random: Random): StartBeatThread {
     const { network } = this.#components;
     return (settings, failed) => {
       const thread = life.thread();
@@ -259,7 +259,7 @@ export class Machine {
       const components = {
         clock: thread.clock,
         random: new SeededRandom(random.nextUint32()),
-        sockets: withCheckedBeats(this.#components, this.name, sockets, settings),
+        sockets: withCheckedBusyHeartbeats(this.#components, this.name, sockets, settings),
       };
       const end = (): void => {
         thread.end();

@@ -5,7 +5,7 @@ const STEP_OF_SECONDS =
   'A client renews its session through another member only in a step of seconds, and simulated ' +
   'steps are shorter. apps/server/test/coordination/beside-a-step.test.ts runs it on virtual time.';
 const REAL_THREAD =
-  'It starts a real thread. The simulation runs the same Beater as a virtual one.';
+  'It starts a real thread. The simulation runs the same BusyHeartbeatSender as a virtual one.';
 const REAL_PROCESS = 'It reports figures of the real process, which no seed can repeat.';
 
 /** Why no seed runs a kind of message, or a file or folder of `apps/server/src`. */
@@ -32,9 +32,9 @@ export const REASONS: Readonly<Record<string, string>> = {
   'peers/ask-nodes.ts':
     'Most of it serves host names with several addresses, and virtual hosts have one. ' +
     'apps/server/test/formation/shared-name.test.ts runs that.',
-  'peers/beats/beat-worker.ts': REAL_THREAD,
-  'peers/beats/message-port.ts': REAL_THREAD,
-  'peers/beats/start-worker.ts': REAL_THREAD,
+  'peers/busy-heartbeats/beat-worker.ts': REAL_THREAD,
+  'peers/busy-heartbeats/message-port.ts': REAL_THREAD,
+  'peers/busy-heartbeats/start-worker.ts': REAL_THREAD,
   'security/': 'TLS needs real sockets.',
   'shared/process-cpu.ts': REAL_PROCESS,
   'shared/size.ts': 'It parses and prints sizes for flags and messages.',

@@ -1,5 +1,5 @@
 import { type MessagePort, receiveMessageOnPort } from 'node:worker_threads';
-import type { ThreadPort } from './beat-thread.js';
+import type { ThreadPort } from './heartbeat-thread.js';
 
 /** Returns one end of a channel between two real threads. */
 export function threadPortOf<In, Out>(port: MessagePort): ThreadPort<In, Out> {

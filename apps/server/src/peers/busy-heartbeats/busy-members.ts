@@ -3,7 +3,7 @@ import type { BusySections } from '../../shared/busy.js';
 import type { PatientClock } from '../../shared/patient-clock.js';
 import type { Waits } from '../../shared/waits.js';
 import type { Peer } from '../peer.js';
-import { type CoreView, votersOf } from './beats.js';
+import { type CoreView, votersOf } from './busy-heartbeats.js';
 
 export interface BusyMembersComponents {
   readonly clock: Clock;
@@ -34,7 +34,7 @@ export class BusyMembers {
   /** To be called for each busy heartbeat, after Raft has handled it. */
   heard(sender: Peer): void {
     const { peers, patientClock } = this.#components;
-    sender.heardBeat();
+    sender.heardBusyHeartbeat();
     const now = this.#awakeNow;
     const isHeldUp = this.#holdsUpCluster(sender);
     for (const peer of isHeldUp ? peers.values() : [sender]) {
@@ -57,9 +57,9 @@ export class BusyMembers {
    * or one interval if it is the first of a step.
    */
   #busyMs(lastAt: number | undefined, now: number): number {
-    const { beatMs, beatValidMs } = this.#waits;
+    const { beatMs, busyHeartbeatValidMs } = this.#waits;
     const sinceMs = Math.max(0, now - (lastAt ?? Number.NEGATIVE_INFINITY));
-    return sinceMs < beatValidMs ? sinceMs : beatMs;
+    return sinceMs < busyHeartbeatValidMs ? sinceMs : beatMs;
   }
 
   /** Whether the member leads, or a quorum is lacking only because members are busy. */

@@ -11,15 +11,15 @@ import {
 } from '@dle/net';
 import type { MemberTls } from '../../security/credentials.js';
 import { killScript } from '../../shared/busy.js';
-import { KILL, RENEW, TERM } from './beat-requests.js';
 import type {
-  BeatNews,
-  BeatOrder,
   BeatSettings,
-  BeatState,
-  BeatTarget,
+  BusyHeartbeatNews,
+  BusyHeartbeatOrder,
+  BusyHeartbeatState,
+  BusyHeartbeatTarget,
   ThreadPort,
-} from './beat-thread.js';
+} from './heartbeat-thread.js';
+import { KILL, RENEW, TERM } from './thread-requests.js';
 
 /**
  * The backoff for reconnecting is short, so that a member that starts during a step gets busy
@@ -31,25 +31,28 @@ const BACKOFF = { minMs: 20, maxMs: 400 };
  */
 const CALM_MS = 1_000;
 
-export interface BeaterComponents {
+export interface BusyHeartbeatSenderComponents {
   readonly clock: Clock;
   readonly random: Random;
   /** Default: the network of this machine. */
   readonly sockets?: Sockets | undefined;
-  readonly port: ThreadPort<BeatOrder, BeatNews>;
+  readonly port: ThreadPort<BusyHeartbeatOrder, BusyHeartbeatNews>;
 }
 
 /**
  * Runs in the heartbeat thread, and acts for a node whose main thread is blocked by a step. It
  * sends busy heartbeats to the other members, renews sessions for a leader, and kills scripts.
  */
-export class Beater {
-  readonly #components: BeaterComponents;
+export class BusyHeartbeatSender {
+  readonly #components: BusyHeartbeatSenderComponents;
   readonly #settings: BeatSettings;
-  readonly #links = new Map<number, { readonly target: BeatTarget; readonly client: TcpClient }>();
+  readonly #links = new Map<
+    number,
+    { readonly target: BusyHeartbeatTarget; readonly client: TcpClient }
+  >();
   /** The sessions that the main thread will not end before it has read this thread's messages. */
   readonly #sessions = new Set<string>();
-  #state: BeatState = { targets: [], beat: undefined, voters: [] };
+  #state: BusyHeartbeatState = { targets: [], beat: undefined, voters: [] };
   #tls: TlsSockets | undefined;
   /** The values of the shared counters at the last check, and when `mark` last changed. */
   #mark = 0;
@@ -57,14 +60,14 @@ export class Beater {
   #markedAt = 0;
   #isAsleep = false;
 
-  constructor(components: BeaterComponents, settings: BeatSettings) {
+  constructor(components: BusyHeartbeatSenderComponents, settings: BeatSettings) {
     this.#components = components;
     this.#settings = settings;
     components.port.listen((order) => this.#obey(order));
     this.#look();
   }
 
-  #obey(order: BeatOrder): void {
+  #obey(order: BusyHeartbeatOrder): void {
     switch (order.type) {
       case 'state':
         this.#state = order.state;
@@ -103,10 +106,10 @@ export class Beater {
     if (mark !== this.#mark) this.#markedAt = clock.now();
     this.#mark = mark;
     this.#turns = turns;
-    if (isBlocked && clock.now() - this.#markedAt < maxBusyMs) this.#beat();
+    if (isBlocked && clock.now() - this.#markedAt < maxBusyMs) this.#sendHeartbeats();
   };
 
-  #beat(): void {
+  #sendHeartbeats(): void {
     const { beat } = this.#state;
     if (beat === undefined) return;
     for (const to of this.#links.keys()) {
@@ -127,7 +130,7 @@ export class Beater {
     else this.#tls = new TlsSockets(material, isOptional ? nodeSockets : undefined);
   }
 
-  #connect(targets: readonly BeatTarget[]): void {
+  #connect(targets: readonly BusyHeartbeatTarget[]): void {
     const wanted = new Set(targets.map((target) => JSON.stringify(target)));
     for (const [id, { target, client }] of this.#links) {
       if (wanted.has(JSON.stringify(target))) continue;
@@ -145,7 +148,7 @@ export class Beater {
     this.#components.port.post({ linked });
   };
 
-  #open(target: BeatTarget): { target: BeatTarget; client: TcpClient } {
+  #open(target: BusyHeartbeatTarget): { target: BusyHeartbeatTarget; client: TcpClient } {
     const { clock, random, sockets = this.#tls } = this.#components;
     const { hello, connectTimeoutMs, maxBusyMs } = this.#settings;
     const handler = { request: (control: Control, raw: Uint8Array) => this.#answer(control, raw) };

@@ -12,7 +12,7 @@ export interface BeatSettings extends BusyCounters, Pick<Waits, 'beatMs' | 'maxB
 }
 
 /** Another member, and where to reach it. */
-export interface BeatTarget {
+export interface BusyHeartbeatTarget {
   readonly id: number;
   readonly instance: string;
   readonly addresses: readonly string[];
@@ -22,8 +22,8 @@ export interface BeatTarget {
   readonly losses: number;
 }
 
-export interface BeatState {
-  readonly targets: readonly BeatTarget[];
+export interface BusyHeartbeatState {
+  readonly targets: readonly BusyHeartbeatTarget[];
   /** The Raft message that serves as a busy heartbeat, without `to`. Undefined without Raft. */
   readonly beat: (Control & { readonly term: number }) | undefined;
   /** A quorum is a majority of each of these lists. */
@@ -31,8 +31,8 @@ export interface BeatState {
 }
 
 /** A message from the main thread to the heartbeat thread. Session ids are Latin-1 text. */
-export type BeatOrder =
-  | { readonly type: 'state'; readonly state: BeatState }
+export type BusyHeartbeatOrder =
+  | { readonly type: 'state'; readonly state: BusyHeartbeatState }
   | { readonly type: 'tls'; readonly tls: MemberTls }
   | { readonly type: 'sessionsLive'; readonly ids: readonly string[] }
   | { readonly type: 'sessionOver'; readonly id: string }
@@ -43,7 +43,7 @@ export type BeatOrder =
  * A message from the heartbeat thread: the id of a session that it has renewed, or the members that
  * it is connected to.
  */
-export type BeatNews = string | { readonly linked: readonly number[] };
+export type BusyHeartbeatNews = string | { readonly linked: readonly number[] };
 
 /** One end of the channel between the two threads. */
 export interface ThreadPort<In, Out> {
@@ -56,12 +56,15 @@ export interface ThreadPort<In, Out> {
 }
 
 /** The heartbeat thread as the main thread sees it. */
-export interface BeatThread extends ThreadPort<BeatNews, BeatOrder> {
+export interface BusyHeartbeatThread extends ThreadPort<BusyHeartbeatNews, BusyHeartbeatOrder> {
   stop(): Promise<void>;
 }
 
-/** Starts a thread that runs a `Beater`. If it ends by itself, `failed` is called later. */
+/**
+ * Starts a thread that runs a `BusyHeartbeatSender`. If the thread ends by itself, `failed` is
+ * called later.
+ */
 export type StartBeatThread = (
   settings: BeatSettings,
   failed: (thrown: unknown) => void,
-) => BeatThread;
+) => BusyHeartbeatThread;

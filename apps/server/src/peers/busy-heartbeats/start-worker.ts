@@ -1,6 +1,6 @@
 import { MessageChannel, Worker } from 'node:worker_threads';
 import { DleError } from '@dle/common';
-import type { BeatNews, BeatOrder, StartBeatThread } from './beat-thread.js';
+import type { BusyHeartbeatNews, BusyHeartbeatOrder, StartBeatThread } from './heartbeat-thread.js';
 import { threadPortOf } from './message-port.js';
 
 /** The thread gets a small young generation, because it allocates next to nothing. */
@@ -10,7 +10,7 @@ const THREAD_LIMITS = { maxYoungGenerationSizeMb: 1 };
  * Starts the real thread. Undefined if the code does not run from built modules: a CommonJS bundle
  * has no `import.meta.url`.
  */
-export const startBeatWorker: StartBeatThread | undefined =
+export const startHeartbeatWorker: StartBeatThread | undefined =
   import.meta.url?.endsWith('.js') === true ? start : undefined;
 
 function start(...[settings, failed]: Parameters<StartBeatThread>): ReturnType<StartBeatThread> {
@@ -31,7 +31,7 @@ function start(...[settings, failed]: Parameters<StartBeatThread>): ReturnType<S
   };
   worker.on('error', end);
   worker.on('exit', (code) => end(new DleError('DLE_INTERNAL', `it has ended with code ${code}`)));
-  const threadPort = threadPortOf<BeatNews, BeatOrder>(own);
+  const threadPort = threadPortOf<BusyHeartbeatNews, BusyHeartbeatOrder>(own);
   // The thread must not keep the process alive if the node is never closed. `unref` has to follow
   // the listeners, because adding a listener keeps the process alive again.
   worker.unref();

@@ -2,7 +2,7 @@ import { DleError } from '@dle/common';
 import { hasScript } from '@dle/redis/internal';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { StartBeatThread } from '../../src/peers/beats/beat-thread.js';
+import type { StartBeatThread } from '../../src/peers/busy-heartbeats/heartbeat-thread.js';
 import { RedisKeyspace } from '../../src/redis-steps/redis-keyspace.js';
 import { waitsOf } from '../../src/shared/waits.js';
 import { virtualBeatThread } from '../../src/testing/virtual-beat-thread.js';
@@ -173,7 +173,7 @@ describe('a leader in a step is replaced as fast as any other', () => {
   });
 });
 
-describe('beats', () => {
+describe('busy heartbeats', () => {
   it('extend no lease', async () => {
     const { cluster } = await start();
     const over = cluster.step(1, 3_000);
@@ -321,7 +321,9 @@ describe('the thread', () => {
     await world.sleep(12_000);
     await cluster.step(1, 2_000);
     await world.sleep(100);
-    const warnings = cluster.logOf(1).filter(({ message }) => message.includes('for beats'));
+    const warnings = cluster
+      .logOf(1)
+      .filter(({ message }) => message.includes('for busy heartbeats'));
     expect(warnings).toMatchObject([{ message: expect.stringContaining('out of the bundle') }]);
     expect(failures[0]).toHaveLength(1);
   });
@@ -332,7 +334,7 @@ describe('the thread', () => {
     const { term } = cluster.node(leader).status();
     failures[leader - 1]![0]!(new Error('out of memory'));
     const { message } = cluster.logOf(leader).at(-1)!;
-    expect(message).toContain('the thread for beats has failed: out of memory');
+    expect(message).toContain('the thread for busy heartbeats has failed: out of memory');
     await cluster.client.put('key', 'value');
     await world.sleep(12_000);
     await cluster.step(leader, STEP_MS);

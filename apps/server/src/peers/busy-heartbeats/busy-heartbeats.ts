@@ -9,7 +9,12 @@ import type { BusySections } from '../../shared/busy.js';
 import type { SessionMirror } from '../../shared/session-mirror.js';
 import type { Waits } from '../../shared/waits.js';
 import type { Peer } from '../peer.js';
-import type { BeatNews, BeatState, BeatThread, StartBeatThread } from './beat-thread.js';
+import type {
+  BusyHeartbeatNews,
+  BusyHeartbeatState,
+  BusyHeartbeatThread,
+  StartBeatThread,
+} from './heartbeat-thread.js';
 
 /** A thread that has failed is started again after this time, in milliseconds. */
 const RESTART_MS = 10_000;
@@ -18,7 +23,7 @@ const RESTART_MS = 10_000;
  * the first step that may be long.
  */
 const SETTLED_MS = 200;
-const SUBJECT = 'the thread for beats';
+const SUBJECT = 'the thread for busy heartbeats';
 
 /** The part of Raft's state that busy heartbeats need. */
 export type CoreView = Pick<
@@ -26,7 +31,7 @@ export type CoreView = Pick<
   'id' | 'role' | 'term' | 'leader' | 'lostData' | 'isFull' | 'configuration'
 >;
 
-export interface BeatsComponents {
+export interface BusyHeartbeatsComponents {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly busy: BusySections;
@@ -39,7 +44,7 @@ export interface BeatsComponents {
   readonly tls: () => MemberTls | undefined;
 }
 
-export interface BeatsOptions {
+export interface BusyHeartbeatsOptions {
   readonly waits: Waits;
   readonly hello: Hello;
   readonly connectTimeoutMs: number;
@@ -51,18 +56,18 @@ export interface BeatsOptions {
  * up to date. The thread runs only in a cluster of several nodes with a Redis port, because only
  * Redis clients bring long steps.
  */
-export class Beats implements SessionMirror {
-  readonly #components: BeatsComponents;
-  readonly #options: BeatsOptions;
+export class BusyHeartbeats implements SessionMirror {
+  readonly #components: BusyHeartbeatsComponents;
+  readonly #options: BusyHeartbeatsOptions;
   readonly #faults: FaultLog;
   readonly #sessions = new Set<string>();
   readonly #renewed = new Set<string>();
   readonly #stopListening: () => void;
   /** Undefined if no heartbeat thread can run. */
   #startThread: StartBeatThread | undefined;
-  #thread: BeatThread | undefined;
+  #thread: BusyHeartbeatThread | undefined;
   /** The state and the certificates that were last sent to the thread. */
-  #told: { state?: BeatState; text?: string; tls?: MemberTls | undefined } = {};
+  #told: { state?: BusyHeartbeatState; text?: string; tls?: MemberTls | undefined } = {};
   #notBefore = Number.NEGATIVE_INFINITY;
   #isNeeded = false;
   #settledAt = Number.POSITIVE_INFINITY;
@@ -81,7 +86,7 @@ export class Beats implements SessionMirror {
   readonly #waiting: (() => void)[] = [];
   #cancelWait: (() => void) | undefined;
 
-  constructor(components: BeatsComponents, options: BeatsOptions) {
+  constructor(components: BusyHeartbeatsComponents, options: BusyHeartbeatsOptions) {
     this.#components = components;
     this.#options = options;
     this.#startThread = components.startBeatThread;
@@ -198,7 +203,7 @@ export class Beats implements SessionMirror {
     });
   }
 
-  #hear(news: BeatNews): void {
+  #hear(news: BusyHeartbeatNews): void {
     if (typeof news === 'string') this.#renewed.add(news);
     else {
       this.#linked = news.linked;
@@ -284,11 +289,11 @@ function isHeardBy(
   );
 }
 
-function stateOf(core: CoreView | undefined, peers: readonly Peer[]): BeatState {
+function stateOf(core: CoreView | undefined, peers: readonly Peer[]): BusyHeartbeatState {
   const targets = peers.map(({ member: { id, instance }, addresses, losses }) => {
     return { id, instance, addresses, losses };
   });
-  return { targets, beat: core && beatOf(core), voters: votersOf(core) };
+  return { targets, beat: core && busyHeartbeatOf(core), voters: votersOf(core) };
 }
 
 /** Returns the lists of voters of which a quorum needs a majority each. */
@@ -301,7 +306,13 @@ export function votersOf(core: CoreView | undefined): readonly (readonly number[
  * Returns the busy heartbeat: an ordinary Raft message that every release knows. Round 0 confirms
  * no read and starts no lease, and commit 0 commits nothing.
  */
-function beatOf({ id: from, role, term, lostData, isFull }: CoreView): BeatState['beat'] {
+function busyHeartbeatOf({
+  id: from,
+  role,
+  term,
+  lostData,
+  isFull,
+}: CoreView): BusyHeartbeatState['beat'] {
   return role === 'leader'
     ? { type: 'heartbeat', from, term, commit: 0, round: 0 }
     : { type: 'heartbeatResponse', from, term, round: 0, lostData, isFull };
