@@ -7,10 +7,10 @@ import type { Vfs } from '@dle/storage/internal';
 import type { MemVfs } from '@dle/storage/testing';
 import { isolated, type VirtualSocket } from '@dle/virtual';
 import { Coverage } from './checks/coverage.js';
-import { checkParcelIds } from './checks/parcel-ids.js';
 import { RunHistory } from './checks/run-history.js';
 import { contentOf } from './checks/state.js';
 import { statusProblems } from './checks/status-problems.js';
+import { checkTransferIds } from './checks/transfer-ids.js';
 import { isOfPlainClients, writeProblems } from './checks/write-problems.js';
 import { Operator } from './clients/operator.js';
 import { Workload } from './clients/workload.js';
@@ -186,7 +186,7 @@ class Simulation {
     };
     const hasRedis = options.redis === true || hasRedisClients(seed);
     this.thresholds = drawThresholds(new Dice(seed, 3));
-    const hasParcels = hasRedis && this.thresholds.server.parcelPartBytes !== undefined;
+    const hasChunkedTransfers = hasRedis && this.thresholds.server.transferChunkBytes !== undefined;
     this.#plan = hasRedis
       ? withRedisClients(plan, new Dice(seed, 2), this.thresholds.server)
       : plan;
@@ -198,7 +198,8 @@ class Simulation {
     network.onConnect = (socket) => {
       if (socket.remotePort === REDIS_PORT) return;
       options.onConnect?.(socket);
-      if (hasParcels && socket.host <= machines.length) checkParcelIds({ coverage, fail }, socket);
+      if (hasChunkedTransfers && socket.host <= machines.length)
+        checkTransferIds({ coverage, fail }, socket);
     };
     this.#history = new History({ now: () => time.now });
   }

@@ -12,7 +12,7 @@ export interface ThresholdPlan {
 type TinyValues<Thresholds> = Readonly<Record<keyof Thresholds, readonly number[]>>;
 
 const OF_SERVER: TinyValues<server.Thresholds> = {
-  parcelPartBytes: [200, 1_000, 4_000],
+  transferChunkBytes: [200, 1_000, 4_000],
   largeCallBytes: [100],
   groupCommitSteps: [1, 2],
   groupCommitBytes: [300],

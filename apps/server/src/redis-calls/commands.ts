@@ -54,14 +54,19 @@ import { isUnreadable } from '../state/latest-state.js';
 import { PinnedState } from '../state/pinned-state.js';
 import { databaseKey } from '../state/system-keys.js';
 import type { Leave } from '../waiting/large-writes.js';
+import {
+  type AskHolder,
+  ChunkedTransfers,
+  fetchInChunks,
+  sendInChunks,
+} from './chunked-transfers.js';
 import { RedisListings } from './listings.js';
-import { type AskHolder, fetchParcel, Parcels, sendParcel } from './parcels.js';
 import { RUNNING, RunningSteps } from './running-steps.js';
 import { SharedSubscribers, SUBSCRIBERS } from './shared-subscribers.js';
 import { SlicedRead } from './sliced-read.js';
 
 /** The largest call for a leader without chunked transfers, which must get it in one frame. */
-const MAX_UNPARCELED_BYTES = 24 * 1024 * 1024;
+const MAX_UNCHUNKED_BYTES = 24 * 1024 * 1024;
 
 /**
  * A read index that was requested in advance. The read runs when the index is confirmed and the
@@ -84,7 +89,7 @@ export class Commands implements MemberCommands {
   readonly #components: ApiParts;
   readonly #listings: RedisListings;
   readonly #oldLeaderMs: number;
-  readonly #parcels: Parcels;
+  readonly #chunkedTransfers: ChunkedTransfers;
 
   constructor(components: ApiParts) {
     this.#components = components;
@@ -92,7 +97,11 @@ export class Commands implements MemberCommands {
     const { clock, random, runningConsensus: consensus } = components;
     this.subscribers = new SharedSubscribers({ clock, consensus });
     this.#oldLeaderMs = waitsOf(components).oldLeaderMs;
-    this.#parcels = new Parcels({ clock, random, term: () => consensus()?.raft.core.term });
+    this.#chunkedTransfers = new ChunkedTransfers({
+      clock,
+      random,
+      term: () => consensus()?.raft.core.term,
+    });
     this.running = new RunningSteps(components);
     this.#listings = new RedisListings(components);
   }
@@ -147,7 +156,7 @@ export class Commands implements MemberCommands {
     const steps =
       parcel === undefined
         ? readSteps(request.raw)
-        : this.#whileBusy(() => readSteps(this.#parcels.take(rpc, parcel)));
+        : this.#whileBusy(() => readSteps(this.#chunkedTransfers.take(rpc, parcel)));
     const settle: SettleSteps = (error, result) => {
       if (result === undefined || error !== undefined) {
         this.#components.responder.fail(later, error);
@@ -156,11 +165,11 @@ export class Commands implements MemberCommands {
       const replies = writeReplies(result.replies, steps);
       let bytes = 0;
       for (const { length } of replies) bytes += length;
-      if (bytes <= thresholds.parcelPartBytes || isOutdated) {
+      if (bytes <= thresholds.transferChunkBytes || isOutdated) {
         later.answer(commandsResult(replies, result.rest, result));
         return;
       }
-      const id = this.#parcels.offer(rpc, replies);
+      const id = this.#chunkedTransfers.offer(rpc, replies);
       later.answer(commandsResult([], undefined, { parcel: { id, bytes } }));
     };
     const consensus = this.#consensus();
@@ -185,7 +194,7 @@ export class Commands implements MemberCommands {
   hear(control: Control, raw: Uint8Array, rpc: Rpc): Answer | undefined {
     if (control.op === RUNNING) return this.running.hear(control);
     if (control.op === SUBSCRIBERS) return this.subscribers.hear(control, raw, rpc);
-    return this.#parcels.answer(control, raw, rpc);
+    return this.#chunkedTransfers.answer(control, raw, rpc);
   }
 
   /** Answers the port of another member. */
@@ -458,39 +467,39 @@ export class Commands implements MemberCommands {
     if (after !== undefined && !isCurrent) throw OUT_OF_ORDER;
     const steps = isCurrent ? stepsCall.steps : upToBlocking(stepsCall.steps);
     const isOutdated = stepsCall.from !== undefined && isLeaderOutdated(consensus, REDIS_LEVEL);
-    const hasParcels = !isLeaderOutdated(consensus, LARGE_STEPS_LEVEL);
+    const hasChunkedTransfers = !isLeaderOutdated(consensus, LARGE_STEPS_LEVEL);
     const { forwardedRequests } = this.#components;
     // The leader is looked up before encoding. Encoding a large call stops the clock for timeouts,
     // so retries without a leader would otherwise hardly time out.
     const connection = leaderConnection(consensus);
     const isLarge = bytesOf(stepsCall) > thresholds.largeCallBytes;
     const raw = isLarge ? this.#whileBusy(() => writeSteps(steps)) : writeSteps(steps);
-    if (!hasParcels && raw.length > MAX_UNPARCELED_BYTES) throw upgradeNotFinished();
-    const isParcel = hasParcels && raw.length > thresholds.parcelPartBytes;
+    if (!hasChunkedTransfers && raw.length > MAX_UNCHUNKED_BYTES) throw upgradeNotFinished();
+    const isChunked = hasChunkedTransfers && raw.length > thresholds.transferChunkBytes;
     const ask: AskHolder = (control, part) =>
       forwardedRequests.ask(consensus, connection, control, part);
-    const sent = isParcel ? await sendParcel(ask, raw) : undefined;
-    if (isParcel && leaderConnection(consensus).rpc !== connection.rpc) throw leaderChanged();
+    const sent = isChunked ? await sendInChunks(ask, raw) : undefined;
+    if (isChunked && leaderConnection(consensus).rpc !== connection.rpc) throw leaderChanged();
     const request: CommandsRequest = {
       op: 'commands',
-      raw: isParcel ? EMPTY_BYTES : raw,
+      raw: isChunked ? EMPTY_BYTES : raw,
       resp3: protocol === 3,
       call,
       repeated: isRetry,
       from: isOutdated ? undefined : stepsCall.from,
       parcel: sent,
-      readsWhole: hasParcels ? stepsCall.readsWhole : undefined,
+      readsWhole: hasChunkedTransfers ? stepsCall.readsWhole : undefined,
       isGroup: stepsCall.isGroup && isCurrent,
       after,
       forwarded: false,
     };
-    const waitMs = hasParcels ? 0 : this.#oldLeaderMs;
+    const waitMs = hasChunkedTransfers ? 0 : this.#oldLeaderMs;
     const answer = await forwardedRequests.forward(consensus, request, caller, waitMs);
     const { rest, isLargeRead, parcel } = parseCommandsResult(answer.control);
     const replies =
       parcel === undefined
         ? (answer.raw as Uint8Array)
-        : await fetchParcel(ask, parcel).catch(replyLost);
+        : await fetchInChunks(ask, parcel).catch(replyLost);
     return { replies: readReplies(replies, steps), rest, isLargeRead };
   }
 

@@ -9,7 +9,7 @@ export class Thresholds {
   // Redis calls between members
 
   /** Larger commands and replies travel as a chunked transfer, in chunks of this size. */
-  parcelPartBytes: number = 4 * 1024 * 1024;
+  transferChunkBytes: number = 4 * 1024 * 1024;
   /** Encoding a call of this size can take long, if its words are short. */
   largeCallBytes: number = 256 * 1024;
   /** Group commit adds no further write to a batch that has this many steps. */

@@ -1,7 +1,7 @@
 import type { Redis } from 'ioredis';
 import { expect } from 'vitest';
 
-/** The last size needs a parcel, as a command and as a reply. */
+/** The last size needs a chunked transfer, as a command and as a reply. */
 const SIZES = [10, 300_000, 4_500_000];
 const CLIENTS = 4;
 

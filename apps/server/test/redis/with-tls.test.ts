@@ -16,7 +16,7 @@ const OPTIONS = { timeout: 3 * PATIENCE_MS };
 
 /** Starts a cluster that requires TLS and tokens. Its clients have the keys `own/`. */
 async function start() {
-  const directory = mkdtempSync(join(tmpdir(), 'dle-parcels-'));
+  const directory = mkdtempSync(join(tmpdir(), 'dle-chunks-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const files = new Certificates(directory);
   files.authority();

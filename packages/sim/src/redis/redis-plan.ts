@@ -12,10 +12,11 @@ export function hasRedisClients(seed: number): boolean {
 
 /**
  * Adds Redis clients to a plan. They take the place of most other clients. A `tiny` threshold
- * gets the clients that pass it: with parcels, many calls are on their way as the leadership moves.
+ * gets the clients that pass it: with chunked transfers, many calls are on their way as the
+ * leadership moves.
  */
 export function withRedisClients(plan: Plan, dice: Dice, tiny: ThresholdPlan['server'] = {}): Plan {
-  const hasParcels = tiny.parcelPartBytes !== undefined;
+  const hasChunkedTransfers = tiny.transferChunkBytes !== undefined;
   const strings: readonly OwnedType[] = tiny.plainStringBytes === undefined ? [] : ['string'];
   const { options, tuning, network, workload, operator, coordination } = plan;
   const more: readonly Fault[] = dice.pick([[], ['changeLeaders'], ['fillDisk', 'fillDisk']]);
@@ -28,7 +29,7 @@ export function withRedisClients(plan: Plan, dice: Dice, tiny: ThresholdPlan['se
   };
   return {
     ...plan,
-    operator: dice.chance(hasParcels ? 0.9 : 0.2) ? transfers : operator,
+    operator: dice.chance(hasChunkedTransfers ? 0.9 : 0.2) ? transfers : operator,
     tuning: { ...tuning, pieceBytes: dice.pick([128, 512, 2_048]) },
     // The Redis protocol has no frames to shuffle, and no checksums.
     network: { ...network, doubled: 0, overtaken: 0 },
@@ -52,7 +53,7 @@ export function withRedisClients(plan: Plan, dice: Dice, tiny: ThresholdPlan['se
       queues: dice.pick([['BLPOP'], [dice.pick(TAKES)], TAKES]),
       consumers: dice.between(1, 4),
       tellers: dice.between(0, 2),
-      writers: dice.pick(hasParcels ? [3, 6] : [0, 0, 1, 4]),
+      writers: dice.pick(hasChunkedTransfers ? [3, 6] : [0, 0, 1, 4]),
       hasInspector: dice.chance(0.4),
       maxMemberBytes: dice.pick([150, 600, 1_000]),
       maxRestMs: Math.ceil(options.electionTimeoutMs * dice.pick([0.05, 0.2, 0.5])),

@@ -6,7 +6,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { exchangeOwnValues } from '../redis/own-values.js';
 import { MixedCluster, START_TIMEOUT_MS } from './mixed-cluster.js';
 
-/** More than one part of a parcel. */
+/** More than one chunk of a chunked transfer. */
 const VALUE_BYTES = 4_500_000;
 
 it('large commands and replies pass between nodes of 2027ef1 and new ones', {

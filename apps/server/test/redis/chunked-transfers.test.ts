@@ -2,7 +2,7 @@ import { SeededRandom } from '@dle/common';
 import type { Control, Reply, Rpc } from '@dle/net';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { Parcels } from '../../src/redis-calls/parcels.js';
+import { ChunkedTransfers } from '../../src/redis-calls/chunked-transfers.js';
 import * as encoding from '../../src/redis-steps/encoding.js';
 import { Thresholds, thresholds } from '../../src/shared/thresholds.js';
 import type { VirtualCluster } from '../support/virtual-cluster.js';
@@ -11,32 +11,42 @@ import { startRedisCluster } from './redis-cluster.js';
 
 onVirtualTime();
 
-const PART_BYTES = 1_000;
+const CHUNK_BYTES = 1_000;
 
 function useTinyParts(): void {
-  thresholds.parcelPartBytes = PART_BYTES;
+  thresholds.transferChunkBytes = CHUNK_BYTES;
   onTestFinished(() => void Object.assign(thresholds, new Thresholds()));
 }
 
-/** Gives the parcels of each node the ids 1, 2, 3 and so on, as older releases do. */
+/** Gives the transfers of each node the ids 1, 2, 3 and so on, as older releases do. */
 function countIdsFromOne(): void {
-  const ids = new Map<Parcels, unknown[]>();
-  const shown = (parcels: Parcels, id: unknown): number => {
-    const known = ids.get(parcels) ?? [];
-    ids.set(parcels, known);
+  const ids = new Map<ChunkedTransfers, unknown[]>();
+  const shown = (transfers: ChunkedTransfers, id: unknown): number => {
+    const known = ids.get(transfers) ?? [];
+    ids.set(transfers, known);
     return known.indexOf(id) + 1 || known.push(id);
   };
-  const real = (parcels: Parcels, id: unknown): number =>
-    Number(ids.get(parcels)?.[Number(id) - 1] ?? 0);
-  const { offer, take, answer } = Parcels.prototype;
+  const real = (transfers: ChunkedTransfers, id: unknown): number =>
+    Number(ids.get(transfers)?.[Number(id) - 1] ?? 0);
+  const { offer, take, answer } = ChunkedTransfers.prototype;
   const spies = [
-    vi.spyOn(Parcels.prototype, 'offer').mockImplementation(function (this: Parcels, ...given) {
+    vi.spyOn(ChunkedTransfers.prototype, 'offer').mockImplementation(function (
+      this: ChunkedTransfers,
+      ...given
+    ) {
       return shown(this, offer.apply(this, given));
     }),
-    vi.spyOn(Parcels.prototype, 'take').mockImplementation(function (this: Parcels, rpc, id) {
+    vi.spyOn(ChunkedTransfers.prototype, 'take').mockImplementation(function (
+      this: ChunkedTransfers,
+      rpc,
+      id,
+    ) {
       return take.call(this, rpc, real(this, id));
     }),
-    vi.spyOn(Parcels.prototype, 'answer').mockImplementation(function (this: Parcels, ...given) {
+    vi.spyOn(ChunkedTransfers.prototype, 'answer').mockImplementation(function (
+      this: ChunkedTransfers,
+      ...given
+    ) {
       const [control, raw, rpc] = given;
       const named = control.parcel ? { ...control, parcel: real(this, control.parcel) } : control;
       const answered = answer.call(this, named, raw, rpc);
@@ -81,18 +91,18 @@ async function moveLeadership(cluster: VirtualCluster, to: number): Promise<void
   await world.until('a follower that knows the leader', () => core.leader === to || undefined);
 }
 
-// In each test, two leaders hold their first parcel, each for another client of node 3.
+// In each test, two leaders hold their first transfer, each for another client of node 3.
 describe.each([
   ['of this release', () => {}],
-  ['that count their parcels from 1', countIdsFromOne],
+  ['that count their transfers from 1', countIdsFromOne],
 ])('with leaders %s', (_, prepare) => {
-  const [a, b] = ['a'.repeat(1.5 * PART_BYTES), 'b'.repeat(1.5 * PART_BYTES)];
+  const [a, b] = ['a'.repeat(1.5 * CHUNK_BYTES), 'b'.repeat(1.5 * CHUNK_BYTES)];
 
   it('a large command does not run as that of another client', async () => {
     useTinyParts();
     prepare();
     const { cluster, connect, redis } = await startRedisCluster(3);
-    const lastPart = holdNext(cluster, 1, 'answer', ({ at }) => at === PART_BYTES);
+    const lastPart = holdNext(cluster, 1, 'answer', ({ at }) => at === CHUNK_BYTES);
     const first = connect(3).rpush('list', a);
     const goOn = await lastPart;
     await moveLeadership(cluster, 2);
@@ -158,13 +168,13 @@ describe('a reply that is too large for its slot', { tags: 'long' }, () => {
   });
 });
 
-describe('the id of a parcel', () => {
+describe('the id of a chunked transfer', () => {
   const rpc = {} as Rpc;
   const bytes = Buffer.from('ab');
-  const nodeWith = (seed: number, term = () => 1): Parcels =>
-    new Parcels({ clock: world.clock, random: new SeededRandom(seed), term });
-  const put = (parcels: Parcels, size = bytes.length): number =>
-    Number(parcels.answer({ op: 'putPart', bytes: size, at: 0 }, bytes, rpc)!.control.parcel);
+  const nodeWith = (seed: number, term = () => 1): ChunkedTransfers =>
+    new ChunkedTransfers({ clock: world.clock, random: new SeededRandom(seed), term });
+  const put = (transfers: ChunkedTransfers, size = bytes.length): number =>
+    Number(transfers.answer({ op: 'putPart', bytes: size, at: 0 }, bytes, rpc)!.control.parcel);
 
   // A member of an older release sends an id to the node that leads by then.
   it('names nothing at another node, and neither does that of an older release', () => {
@@ -181,11 +191,11 @@ describe('the id of a parcel', () => {
 
   it('runs no commands of an earlier term, no incomplete ones, and no replies', () => {
     let term = 1;
-    const parcels = nodeWith(1, () => term);
-    const early = put(parcels);
+    const transfers = nodeWith(1, () => term);
+    const early = put(transfers);
     term++;
-    for (const id of [early, put(parcels, 3), parcels.offer(rpc, [bytes])]) {
-      expect(() => parcels.take(rpc, id)).toThrow('dropped');
+    for (const id of [early, put(transfers, 3), transfers.offer(rpc, [bytes])]) {
+      expect(() => transfers.take(rpc, id)).toThrow('dropped');
     }
   });
 });

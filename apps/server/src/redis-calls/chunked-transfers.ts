@@ -15,7 +15,7 @@ import { thresholds } from '../shared/thresholds.js';
  */
 
 /** The largest command or reply, with room for the lengths of its words. */
-const MAX_PARCEL_BYTES = 384 * 1024 * 1024;
+const MAX_TRANSFER_BYTES = 384 * 1024 * 1024;
 /** A transfer is dropped when its member has not asked about it for this time, in milliseconds. */
 const IDLE_MS = 60_000;
 const REVIEW_MS = 1_000;
@@ -25,7 +25,7 @@ const FIRST_ID = 2 ** 52;
 const PUT = 'putPart';
 const GET = 'getPart';
 
-export interface ParcelsComponents {
+export interface ChunkedTransfersComponents {
   readonly clock: Clock;
   readonly random: Random;
   /** The term of this node, if it takes part in the cluster. */
@@ -47,23 +47,23 @@ interface Incoming extends Held {
 /** Replies that wait to be fetched. They outlive a change of leader, so the member can finish. */
 interface Outgoing extends Held {
   /** The bytes that the member has not fetched yet. */
-  readonly parts: Uint8Array[];
+  readonly pending: Uint8Array[];
 }
 
 /** The chunked transfers in progress at the leader. Each belongs to one member's connection. */
-export class Parcels {
-  readonly #components: ParcelsComponents;
+export class ChunkedTransfers {
+  readonly #components: ChunkedTransfersComponents;
   readonly #incoming = new Map<number, Incoming>();
   readonly #outgoing = new Map<number, Outgoing>();
   #hasTimer = false;
 
-  constructor(components: ParcelsComponents) {
+  constructor(components: ChunkedTransfersComponents) {
     this.#components = components;
   }
 
   /** Keeps replies until the member fetches them, and returns the id of the transfer. */
-  offer(rpc: Rpc, parts: readonly Uint8Array[]): number {
-    return this.#add(this.#outgoing, { rpc, parts: [...parts], idleMs: 0 });
+  offer(rpc: Rpc, replies: readonly Uint8Array[]): number {
+    return this.#add(this.#outgoing, { rpc, pending: [...replies], idleMs: 0 });
   }
 
   /** Returns what a member has sent, and forgets it. @throws DleError `DLE_UNAVAILABLE` */
@@ -76,52 +76,52 @@ export class Parcels {
 
   /** Answers a request to put or get a chunk. Undefined for other requests. @throws DleError */
   answer(control: Control, raw: Uint8Array, rpc: Rpc): Answer | undefined {
-    if (control.op === PUT) return { control: { parcel: this.#addPart(rpc, control, raw) } };
+    if (control.op === PUT) return { control: { parcel: this.#addChunk(rpc, control, raw) } };
     if (control.op !== GET) return undefined;
-    return { control: {}, raw: this.#nextPart(rpc, Number(control.parcel)) };
+    return { control: {}, raw: this.#nextChunk(rpc, Number(control.parcel)) };
   }
 
-  #add<Parcel extends Held>(parcels: Map<number, Parcel>, parcel: Parcel): number {
+  #add<Transfer extends Held>(transfers: Map<number, Transfer>, transfer: Transfer): number {
     const { random } = this.#components;
     const id = FIRST_ID + (random.nextUint32() >>> 12) * 2 ** 32 + random.nextUint32();
-    parcels.set(id, parcel);
+    transfers.set(id, transfer);
     if (!this.#hasTimer) this.#reviewLater();
     return id;
   }
 
-  #addPart(rpc: Rpc, control: Control, part: Uint8Array): number {
+  #addChunk(rpc: Rpc, control: Control, chunk: Uint8Array): number {
     const id = Number(control.parcel ?? this.#expect(rpc, checkedSize(control.bytes)));
-    const parcel = find(this.#incoming, rpc, id);
-    const { bytes, received } = parcel;
-    if (control.at !== received || received + part.length > bytes.length) throw dropped();
-    bytes.set(part, received);
-    parcel.received += part.length;
+    const transfer = find(this.#incoming, rpc, id);
+    const { bytes, received } = transfer;
+    if (control.at !== received || received + chunk.length > bytes.length) throw dropped();
+    bytes.set(chunk, received);
+    transfer.received += chunk.length;
     return id;
   }
 
   #expect(rpc: Rpc, size: number): number {
-    const most = memoryScale.ofBuffers(MAX_PARCEL_BYTES);
+    const most = memoryScale.ofBuffers(MAX_TRANSFER_BYTES);
     if (size > most) {
       const message = `the call has ${size} bytes, and the leader takes ${most}`;
       throw new DleError(
         'DLE_LIMIT',
-        message + memoryScale.advice(most, MAX_PARCEL_BYTES, size, 'The leader'),
+        message + memoryScale.advice(most, MAX_TRANSFER_BYTES, size, 'The leader'),
       );
     }
     const [term, bytes] = [this.#components.term(), Buffer.allocUnsafeSlow(size)];
     return this.#add(this.#incoming, { rpc, term, bytes, received: 0, idleMs: 0 });
   }
 
-  #nextPart(rpc: Rpc, id: number): Uint8Array[] {
-    const { parts } = find(this.#outgoing, rpc, id);
+  #nextChunk(rpc: Rpc, id: number): Uint8Array[] {
+    const { pending } = find(this.#outgoing, rpc, id);
     const taken: Uint8Array[] = [];
-    let room = thresholds.parcelPartBytes;
-    for (; room > 0 && parts.length > 0; room -= taken.at(-1)!.length) {
-      taken.push(parts[0]!.subarray(0, room));
-      if (parts[0]!.length <= room) parts.shift();
-      else parts[0] = parts[0]!.subarray(room);
+    let room = thresholds.transferChunkBytes;
+    for (; room > 0 && pending.length > 0; room -= taken.at(-1)!.length) {
+      taken.push(pending[0]!.subarray(0, room));
+      if (pending[0]!.length <= room) pending.shift();
+      else pending[0] = pending[0]!.subarray(room);
     }
-    if (parts.length === 0) this.#outgoing.delete(id);
+    if (pending.length === 0) this.#outgoing.delete(id);
     return taken;
   }
 
@@ -133,25 +133,29 @@ export class Parcels {
     this.#hasTimer = true;
     this.#components.clock.setTimer(() => {
       this.#hasTimer = false;
-      const isAbandoned = (parcel: Held): boolean => {
-        parcel.idleMs += REVIEW_MS;
-        return parcel.idleMs > IDLE_MS || parcel.rpc.closedReason !== undefined;
+      const isAbandoned = (transfer: Held): boolean => {
+        transfer.idleMs += REVIEW_MS;
+        return transfer.idleMs > IDLE_MS || transfer.rpc.closedReason !== undefined;
       };
       const term = this.#components.term();
-      for (const [id, parcel] of this.#incoming) {
-        if (isAbandoned(parcel) || parcel.term !== term) this.#incoming.delete(id);
+      for (const [id, transfer] of this.#incoming) {
+        if (isAbandoned(transfer) || transfer.term !== term) this.#incoming.delete(id);
       }
-      for (const [id, parcel] of this.#outgoing) if (isAbandoned(parcel)) this.#outgoing.delete(id);
+      for (const [id, held] of this.#outgoing) if (isAbandoned(held)) this.#outgoing.delete(id);
       if (this.#incoming.size + this.#outgoing.size > 0) this.#reviewLater();
     }, REVIEW_MS);
   }
 }
 
-function find<Parcel extends Held>(parcels: Map<number, Parcel>, rpc: Rpc, id: number): Parcel {
-  const parcel = parcels.get(id);
-  if (parcel?.rpc !== rpc) throw dropped();
-  parcel.idleMs = 0;
-  return parcel;
+function find<Transfer extends Held>(
+  transfers: Map<number, Transfer>,
+  rpc: Rpc,
+  id: number,
+): Transfer {
+  const transfer = transfers.get(id);
+  if (transfer?.rpc !== rpc) throw dropped();
+  transfer.idleMs = 0;
+  return transfer;
 }
 
 function dropped(): DleError {
@@ -162,30 +166,30 @@ function dropped(): DleError {
 export type AskHolder = (control: Control, raw?: Uint8Array) => Promise<Answer>;
 
 /** Sends `bytes` to the leader in chunks, and resolves with the id of the transfer. */
-export async function sendParcel(ask: AskHolder, bytes: Uint8Array): Promise<number> {
-  const { parcelPartBytes } = thresholds;
-  let parcel: unknown;
-  for (let at = 0; at < bytes.length; at += parcelPartBytes) {
-    const control = { op: PUT, parcel, bytes: bytes.length, at };
-    ({ parcel } = (await ask(control, bytes.subarray(at, at + parcelPartBytes))).control);
+export async function sendInChunks(ask: AskHolder, bytes: Uint8Array): Promise<number> {
+  const { transferChunkBytes } = thresholds;
+  let id: unknown;
+  for (let at = 0; at < bytes.length; at += transferChunkBytes) {
+    const control = { op: PUT, parcel: id, bytes: bytes.length, at };
+    id = (await ask(control, bytes.subarray(at, at + transferChunkBytes))).control.parcel;
   }
-  return Number(parcel);
+  return Number(id);
 }
 
-export async function fetchParcel(
+export async function fetchInChunks(
   ask: AskHolder,
   { id, bytes }: { readonly id: number; readonly bytes: number },
 ): Promise<Uint8Array> {
   const whole = Buffer.allocUnsafeSlow(checkedSize(bytes));
   for (let at = 0; at < bytes; ) {
-    const part = (await ask({ op: GET, parcel: id })).raw as Uint8Array;
-    whole.set(part, at);
-    at += part.length;
+    const chunk = (await ask({ op: GET, parcel: id })).raw as Uint8Array;
+    whole.set(chunk, at);
+    at += chunk.length;
   }
   return whole;
 }
 
 function checkedSize(bytes: unknown): number {
-  if (typeof bytes === 'number' && bytes >= 0 && bytes <= MAX_PARCEL_BYTES) return bytes;
-  throw new DleError('DLE_INVALID_ARGUMENT', `a member has announced a parcel of ${bytes} bytes`);
+  if (typeof bytes === 'number' && bytes >= 0 && bytes <= MAX_TRANSFER_BYTES) return bytes;
+  throw new DleError('DLE_INVALID_ARGUMENT', `a member has announced a transfer of ${bytes} bytes`);
 }

@@ -4,17 +4,17 @@ import type { Coverage } from './coverage.js';
 
 const MAX_BODY_BYTES = 2 ** 30;
 
-export interface ParcelCheckComponents {
+export interface TransferCheckComponents {
   readonly coverage: Coverage;
   readonly fail: (problem: string) => void;
 }
 
 /**
- * Checks that a member names a parcel only on the connection on which it has got the id. A leader
- * of an older release would take a foreign id for one of its own parcels.
+ * Checks that a member names a chunked transfer only on the connection on which it has got the id.
+ * A leader of an older release would take a foreign id for one of its own transfers.
  */
-export function checkParcelIds(
-  { coverage, fail }: ParcelCheckComponents,
+export function checkTransferIds(
+  { coverage, fail }: TransferCheckComponents,
   socket: VirtualSocket,
 ): void {
   const ids = new Set<unknown>();
@@ -33,10 +33,12 @@ export function checkParcelIds(
     while (sent.next()) {
       const { op, parcel } = sent.kind === FrameKind.request ? sent.control() : {};
       if (parcel === undefined) continue;
-      coverage.count(op === 'getPart' ? 'redis: part of a reply fetched' : 'redis: parcel named');
+      coverage.count(
+        op === 'getPart' ? 'redis: chunk of a reply fetched' : 'redis: chunked transfer named',
+      );
       if (ids.has(parcel)) continue;
       fail(
-        `node ${socket.host} names a parcel to node ${socket.remoteHost} that is not from there`,
+        `node ${socket.host} names a transfer to node ${socket.remoteHost} that is not from there`,
       );
     }
     return write(bytes, taken);
