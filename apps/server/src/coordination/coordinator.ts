@@ -164,7 +164,7 @@ export class Coordinator {
       keyStats: this.keyStats,
       clock: this.clock,
       sessions,
-      hasRealHand: () => this.#level >= REDIS_LEVEL,
+      hasRealTimeClock: () => this.#level >= REDIS_LEVEL,
       deadlineSet: (deadline) => this.#expiry.deadlineSet(deadline),
     });
     this.#expiry = new Expiry({ store, disk, clock: this.clock, lifetimes, push });

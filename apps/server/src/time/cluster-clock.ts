@@ -49,7 +49,7 @@ export class ClusterClock {
   /** The newest applied stamp, with the index of its entry. */
   #stamp: Seen & { readonly index: number };
   /** Whether a key has used the real-time clock. Until then, stamps leave that clock out. */
-  #hasRealHand = false;
+  #hasRealTimeClock = false;
   /** Whether the downtime has been counted, by this node as a leader or by an earlier leader. */
   #isRunning = false;
   /** The last reading of another member. */
@@ -118,8 +118,8 @@ export class ClusterClock {
    * millisecond. So a member that has the deadline also has the time from which it was computed.
    */
   stampDeadline(draft: EntryDraft, isReal: boolean): void {
-    if (isReal && !this.#hasRealHand) {
-      this.#hasRealHand = true;
+    if (isReal && !this.#hasRealTimeClock) {
+      this.#hasRealTimeClock = true;
       this.#stampedAt = Number.NEGATIVE_INFINITY;
     }
     if (draft.isStamped) return;
@@ -130,8 +130,8 @@ export class ClusterClock {
 
   stamp(draft: EntryDraft): void {
     const { slow, real, day } = this.now();
-    const hands = day === undefined ? [slow] : [slow, real, day];
-    draft.put(CLOCK_KEY, concatBytes(hands.map((hand) => encodeNumber(Math.floor(hand)))));
+    const values = day === undefined ? [slow] : [slow, real, day];
+    draft.put(CLOCK_KEY, concatBytes(values.map((value) => encodeNumber(Math.floor(value)))));
     draft.isStamped = true;
     draft.whenAccepted(() => {
       this.#stampedAt = Math.floor(slow);
@@ -162,7 +162,7 @@ export class ClusterClock {
     const [slow, real = 0, day] = Array.from({ length: value.length / 8 }, (_, at) =>
       decodeNumber(value.subarray(8 * at)),
     );
-    this.#hasRealHand = day !== undefined;
+    this.#hasRealTimeClock = day !== undefined;
     const read = { index, time: { slow: slow!, real, day }, seenAt: this.#clock.now() };
     this.#stamp = this.#heard?.index === index ? this.#heard : read;
   }
@@ -223,7 +223,7 @@ export class ClusterClock {
   }
 
   #day(): number | undefined {
-    return this.#hasRealHand ? timeOfDayOn(this.#clock) : undefined;
+    return this.#hasRealTimeClock ? timeOfDayOn(this.#clock) : undefined;
   }
 
   get #age(): number {

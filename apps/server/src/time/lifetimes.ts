@@ -36,7 +36,7 @@ export interface LifetimesComponents {
   };
   readonly keyStats: KeyStats;
   /** Whether all members support the real-time clock. */
-  readonly hasRealHand: () => boolean;
+  readonly hasRealTimeClock: () => boolean;
   /** Called for each deadline that was written. */
   readonly deadlineSet: (deadline: Deadline) => void;
 }
@@ -61,8 +61,8 @@ export class Lifetimes {
 
   /** Returns the deadline of a Redis key that expires in `ttlMs`, at the time of day `expiresAt`. */
   exactlyAfter(ttlMs: number, expiresAt: number, now: Moment): Deadline {
-    const { clock, hasRealHand } = this.#components;
-    if (hasRealHand()) {
+    const { clock, hasRealTimeClock } = this.#components;
+    if (hasRealTimeClock()) {
       const due = Math.min(Math.ceil(now.real + ttlMs), Number.MAX_SAFE_INTEGER);
       return { clock: 'real', due, expiresAt };
     }
