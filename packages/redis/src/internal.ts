@@ -28,7 +28,7 @@ export type { PeerRequestName } from './port/peer-request-words.js';
 export { SubscriberCounts } from './port/subscriber-counts.js';
 export { MAX_COMMAND_BYTES } from './protocol/command-limit.js';
 export { copyBytes } from './protocol/copy-bytes.js';
-export { failureOf, isPassing } from './protocol/errors.js';
+export { failureOf, isRetryableReply } from './protocol/errors.js';
 export { VERSION as REDIS_VERSION } from './protocol/redis-version.js';
 export { isError, isNull, MAX_REPLY_BYTES } from './protocol/replies.js';
 export { checkReplyFits } from './protocol/reply-limits.js';

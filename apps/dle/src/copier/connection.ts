@@ -15,7 +15,11 @@ const ABOUT_A_KEY =
   /^(?:WRONGTYPE|NOPERM|NOGROUP|NOPROTO|BUSYKEY|EXECABORT|ERR(?! DLE_(?!LIMIT|INVALID_ARGUMENT|UNSUPPORTED))|[a-z])/;
 
 /** A restart or an election ends these. */
-const PASSING: readonly string[] = ['DLE_CONNECTION_LOST', 'DLE_TIMEOUT', 'DLE_UNAVAILABLE'];
+const TRANSIENT_CODES: readonly string[] = [
+  'DLE_CONNECTION_LOST',
+  'DLE_TIMEOUT',
+  'DLE_UNAVAILABLE',
+];
 /** The backoff of `retry` doubles from the first to the second. */
 const [FIRST_RETRY_MS, MAX_RETRY_MS] = [50, 1_000];
 /** The `timeout` of a Redis closes idle connections, after a second at the earliest. */
@@ -124,7 +128,9 @@ export class Connection {
 
   /** Whether the error has ended this connection, and a new one may work. */
   isLostBy(thrown: unknown): boolean {
-    return thrown === this.#failure && PASSING.includes(this.#failure!.code) && !this.#isEnded;
+    return (
+      thrown === this.#failure && TRANSIENT_CODES.includes(this.#failure!.code) && !this.#isEnded
+    );
   }
 
   #keepAlive(): void {

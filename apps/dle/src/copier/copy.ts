@@ -170,7 +170,7 @@ export class Copy {
       }
     } finally {
       await Promise.allSettled(running);
-      // A failure of the target comes first, because one of the source may be passing.
+      // A failure of the target comes first, because one of the source may be transient.
       await Promise.all(running);
     }
   }

@@ -99,9 +99,9 @@ export class Follower {
         this.#vainSnapshots = 0;
         return isQuiet && loss === undefined;
       } catch (thrown) {
-        const isPassing =
+        const isTransient =
           thrown instanceof SourceChanged || source.isLostBy(thrown) || second.isLostBy(thrown);
-        if (!isPassing || losses === MAX_LOSSES) throw thrown;
+        if (!isTransient || losses === MAX_LOSSES) throw thrown;
         loss = thrown as DleError;
         say(`${loss.message}; connecting again`);
         this.#hasSaidInStep = false;

@@ -7,7 +7,7 @@ import {
   failureOf,
   isError,
   isNull,
-  isPassing,
+  isRetryableReply,
   splitArray,
   withRest,
 } from '@dle/redis/internal';
@@ -86,7 +86,7 @@ function startsWith(bytes: Uint8Array, start: Uint8Array): boolean {
 }
 
 function toReply(reply: Uint8Array): Reply {
-  if (isPassing(reply)) throw unavailable(failureOf(reply)!.message);
+  if (isRetryableReply(reply)) throw unavailable(failureOf(reply)!.message);
   if (isError(reply))
     throw failureOf(reply) ?? new DleError('DLE_LIMIT', `${bufferOf(contentOf(reply))}`);
   if (isNull(reply)) return undefined;

@@ -154,17 +154,17 @@ export function runSteps(
       if (thrown === LARGE_READ)
         return { replies, isLargeRead: true, keyspace: undefined, changing };
       const error = DleError.from(thrown);
-      const isPassing = error.retryable || isUnreadable(error);
+      const isTransient = error.retryable || isUnreadable(error);
       const isChanged = keys.version !== version || keyspace.clearsFrom !== undefined;
-      if ((isPassing || isChanged) && at > 0) {
+      if ((isTransient || isChanged) && at > 0) {
         // The changes of the failed step cannot be separated from those of the earlier steps, so
         // these run again on a fresh keyspace. They have taken little time.
         const before = runSteps({ ...call, steps: steps.slice(0, at) }, begin, state, true);
-        const isFinal = !isPassing && keyspace.clearsFrom === undefined;
+        const isFinal = !isTransient && keyspace.clearsFrom === undefined;
         if (!isFinal || before.replies.length < at) return before;
         return { ...before, replies: [...before.replies, errorReply(error)] };
       }
-      if (isPassing) throw error;
+      if (isTransient) throw error;
       if (isChanged) return refused(error);
       reply = errorReply(error);
     } finally {

@@ -92,7 +92,7 @@ interface Taken {
 /** Even after its `timeoutMs`, `close` takes this long to give jobs back, in milliseconds. */
 const GIVE_BACK_MS = 1_000;
 /** Errors after which a worker goes on by itself. */
-const PASSING_CODES: readonly DleErrorCode[] = [
+const RECOVERABLE_CODES: readonly DleErrorCode[] = [
   'DLE_SESSION_ENDED',
   'DLE_ABORTED',
   'DLE_CURSOR_LOST',
@@ -240,7 +240,7 @@ export class Worker<Job> implements AsyncDisposable {
       void this.close({ timeoutMs: 0 });
       return;
     }
-    if (isTransient(error) || PASSING_CODES.includes(error.code)) return;
+    if (isTransient(error) || RECOVERABLE_CODES.includes(error.code)) return;
     if (this.#told !== error.message) this.#components.warn(`a worker waits: ${error.message}`);
     this.#told = error.message;
   }

@@ -25,7 +25,7 @@ export interface RaftStore {
 }
 
 /** The transient errors of a purge. The log then stays as it is, and is purged another time. */
-const PASSING_ERRORS = ['DLE_DISK_FULL', 'DLE_IO', 'DLE_STORAGE_POISONED', 'DLE_CLOSED'] as const;
+const TRANSIENT_CODES = ['DLE_DISK_FULL', 'DLE_IO', 'DLE_STORAGE_POISONED', 'DLE_CLOSED'] as const;
 
 const NOOP = toBytes(NOOP_KEY);
 const CONFIGURATION = toBytes(CONFIGURATION_KEY);
@@ -223,7 +223,7 @@ export class RaftLog implements LogPort<LogProposal> {
       } catch (thrown) {
         // After a transient error, the entries stay until the next purge. If the log has failed, it
         // reports that itself.
-        if (!isDleError(thrown, ...PASSING_ERRORS)) this.#failed(DleError.from(thrown));
+        if (!isDleError(thrown, ...TRANSIENT_CODES)) this.#failed(DleError.from(thrown));
       }
     }
     this.#purging = undefined;

@@ -3,7 +3,7 @@ import { nextTurn } from '@dle/common/internal';
 import type { Command, Step } from '../backend.js';
 import type { Wait } from '../commands/command.js';
 import { KEY_COMMANDS } from '../commands/run-step.js';
-import { isPassing } from '../protocol/errors.js';
+import { isRetryableReply } from '../protocol/errors.js';
 import { errorMessage, isNull, nullArrayReply } from '../protocol/replies.js';
 import { splitArray } from '../protocol/split-array.js';
 import type { Answer, Later } from './answers.js';
@@ -155,7 +155,8 @@ class BlockingCall {
       const reply = await (attempt ?? begin());
       attempt = undefined;
       waiter.isEarly = false;
-      if (isPassing(reply)) port.clock.setTimer(() => port.waiters.retry(waiter), BACKOFF_MS);
+      if (isRetryableReply(reply))
+        port.clock.setTimer(() => port.waiters.retry(waiter), BACKOFF_MS);
       else if (!isNull(reply)) return reply;
       else if (!waiter.isWoken) waiter.wokenIn.clear();
       waiter.wave = 0;

@@ -2,7 +2,7 @@ import type { Clock } from '@dle/common';
 import { latin1, sleep } from '@dle/common/internal';
 import type { Backend, Caller, RunOptions, Step } from '../backend.js';
 import { giveBackOf } from '../commands/give-back.js';
-import { isPassing } from '../protocol/errors.js';
+import { isRetryableReply } from '../protocol/errors.js';
 import { isError } from '../protocol/replies.js';
 
 /** The backoff after an attempt that the cluster could not serve, in milliseconds. */
@@ -125,7 +125,7 @@ export class Returns {
       );
       // A step of unknown outcome is sent again only if it is certain not to have run.
       const [reply] = (await outcome) ?? [first];
-      if (reply !== undefined && (this.isClosed || !isPassing(reply))) return reply;
+      if (reply !== undefined && (this.isClosed || !isRetryableReply(reply))) return reply;
       await sleep(this.#clock, reply === undefined ? 1 : BACKOFF_MS);
     }
   }

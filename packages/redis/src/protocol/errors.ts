@@ -64,7 +64,7 @@ function beginOf(word: Uint8Array, length: number): string {
 
 /** The failures behind the replies that this process has made with `errorReply`. */
 const failures = new WeakMap<Uint8Array, DleError>();
-const PASSING = new Set<DleErrorCode>([
+const TRANSIENT_CODES = new Set<DleErrorCode>([
   'DLE_NOT_LEADER',
   'DLE_UNAVAILABLE',
   'DLE_TIMEOUT',
@@ -93,7 +93,7 @@ export function errorReply(error: DleError): Uint8Array {
 
 function codeOf({ code, effect, retryable }: DleError): string {
   if (effect === 'unknown') return 'ERR DLE_OUTCOME_UNKNOWN';
-  if (PASSING.has(code)) return 'LOADING';
+  if (TRANSIENT_CODES.has(code)) return 'LOADING';
   return CODES[code] ?? `${retryable ? 'LOADING' : 'ERR'} ${code}`;
 }
 
@@ -103,8 +103,8 @@ export function failureOf(reply: Uint8Array): DleError | undefined {
 }
 
 /** Whether the step has had no effect, and may succeed later. */
-export function isPassing(reply: Uint8Array): boolean {
+export function isRetryableReply(reply: Uint8Array): boolean {
   const error = failureOf(reply);
   if (error === undefined || error.effect === 'unknown' || error.code in CODES) return false;
-  return error.retryable || PASSING.has(error.code);
+  return error.retryable || TRANSIENT_CODES.has(error.code);
 }
