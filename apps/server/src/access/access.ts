@@ -143,7 +143,7 @@ export class Access {
 }
 
 /** Checks that a request keeps its place among the writes of its client. See `WriteOrders`. */
-export interface Turn {
+export interface OrderGuard {
   /** See `OrderMark`. */
   readonly keepsOutcomes: boolean;
   readonly writer: number;
@@ -158,22 +158,27 @@ export class Caller {
   /** SHA-256 of the token. */
   readonly hash: Uint8Array | undefined;
   /** The order check of the request. It is set only for a write that carries an order mark. */
-  readonly turn: Turn | undefined;
+  readonly orderGuard: OrderGuard | undefined;
   /** The `host:port` of the client, if it is connected to the native port of this node. */
   address = '';
   readonly #access: Access;
   readonly #hasLease: (() => boolean) | undefined;
 
   /** `hasLease` tells whether the lease of a forwarded request is valid: see `MemberLeases`. */
-  constructor(access: Access, hash: Uint8Array | undefined, hasLease?: () => boolean, turn?: Turn) {
-    this.turn = turn;
+  constructor(
+    access: Access,
+    hash: Uint8Array | undefined,
+    hasLease?: () => boolean,
+    orderGuard?: OrderGuard,
+  ) {
+    this.orderGuard = orderGuard;
     this.#access = access;
     this.hash = hash;
     this.#hasLease = hasLease;
   }
 
-  withTurn(turn: Turn): Caller {
-    const caller = new Caller(this.#access, this.hash, this.#hasLease, turn);
+  withOrderGuard(orderGuard: OrderGuard): Caller {
+    const caller = new Caller(this.#access, this.hash, this.#hasLease, orderGuard);
     caller.address = this.address;
     return caller;
   }
@@ -194,7 +199,7 @@ export class Caller {
   /** Checks the lease and the order mark when a write begins. @throws DleError `DLE_UNAVAILABLE` */
   requireWaiting(): void {
     if (!this.isWaiting) throw unavailable('the write has reached the leader too late; try again');
-    this.turn?.begin();
+    this.orderGuard?.begin();
   }
 
   /** Whether the requests of this caller are checked at all. */

@@ -392,7 +392,7 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
 
   #inOrder(consensus: Consensus, order: OrderMark | undefined, caller: Caller): Caller {
     if (order === undefined || !checksOrder(consensus)) return caller;
-    return caller.withTurn(this.#orders.turnOf(order));
+    return caller.withOrderGuard(this.#orders.guardOf(order));
   }
 
   /**
@@ -413,12 +413,12 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
     if (caller.isChecked || !caller.isWaiting || !coordinator.arePlain(request.puts)) {
       return this.#responder.defer((settle) => coordinator.put(request, caller, settle));
     }
-    caller.turn?.begin();
+    caller.orderGuard?.begin();
     const later = new DeferredAnswer();
     // The callback captures only the count, so that the keys and values can be freed early.
     const { count } = request.puts;
     raft.propose(new PutEntries(request.puts), (error, index) => {
-      if (error !== undefined) caller.turn?.failed(error);
+      if (error !== undefined) caller.orderGuard?.failed(error);
       if (error !== undefined) this.#responder.fail(later, error);
       else later.answer(putResult({ index: index - count + 1 }));
     });

@@ -1,6 +1,6 @@
 import type { DleError } from '@dle/common';
 import { type OrderMark, outOfOrder } from '@dle/protocol';
-import type { Turn } from '../access/access.js';
+import type { OrderGuard } from '../access/access.js';
 import { thresholds } from '../shared/thresholds.js';
 
 const ERAS_PER_TERM = 65_536;
@@ -42,8 +42,8 @@ export class WriteOrders {
     return this.#era;
   }
 
-  turnOf(mark: OrderMark): Turn {
-    return new MarkedTurn(this, mark);
+  guardOf(mark: OrderMark): OrderGuard {
+    return new OrderMarkGuard(this, mark);
   }
 
   /** Returns the run that `mark` begins or continues. @throws DleError `DLE_UNAVAILABLE` */
@@ -90,7 +90,7 @@ export class WriteOrders {
   }
 }
 
-class MarkedTurn implements Turn {
+class OrderMarkGuard implements OrderGuard {
   readonly #orders: WriteOrders;
   readonly #mark: OrderMark;
   #run: Run | undefined;

@@ -40,8 +40,8 @@ export interface PlainWriteParts {
   readonly rehearse: RehearseOnKeys;
 }
 
-function laneOf({ turn }: Caller): Write['lane'] {
-  return turn?.writer ?? UNMARKED;
+function laneOf({ orderGuard }: Caller): Write['lane'] {
+  return orderGuard?.writer ?? UNMARKED;
 }
 
 /**
@@ -93,14 +93,14 @@ export class TransactionsRequest {
   settled(place: number, error: DleError | undefined): void {
     if (error !== undefined) {
       this.#failed++;
-      const { turn } = this.caller;
-      turn?.failed(error);
+      const { orderGuard } = this.caller;
+      orderGuard?.failed(error);
       // The first error is kept, because it causes the later ones. An unknown outcome takes
       // priority.
       if (this.#error === undefined || error.effect === 'unknown') this.#error = error;
       // An ordered write that a full disk refused must not be retried, because later writes
       // overtake it.
-      const isFinal = turn !== undefined && error.code === 'DLE_DISK_FULL';
+      const isFinal = orderGuard !== undefined && error.code === 'DLE_DISK_FULL';
       this.#outcomes[place] = isFinal ? refusedOutcome(error) : retryableOutcome(error);
     }
     if (++this.#settled < this.writes.length) return;
@@ -290,7 +290,7 @@ function indexedWrite(
       index = add(batch);
     },
     settle: (error) => {
-      if (error !== undefined) caller.turn?.failed(error);
+      if (error !== undefined) caller.orderGuard?.failed(error);
       settle(error, error === undefined ? resultOf({ index }) : undefined);
     },
   };
@@ -341,7 +341,7 @@ export class DeleteWrite implements Write {
 
   settle(error: DleError | undefined): void {
     const existed = this.#existed;
-    if (error !== undefined) this.#caller.turn?.failed(error);
+    if (error !== undefined) this.#caller.orderGuard?.failed(error);
     if (error !== undefined) this.#settle(error, undefined);
     else if (existed === undefined) this.#settle(existedUnknown(), undefined);
     else this.#settle(undefined, delResult({ index: this.#index, existed }));

@@ -153,7 +153,7 @@ export class Evaluator {
       draft = new EntryDraft();
       outcome = { refusal: thrown };
     }
-    const isNeeded = isRetry || !draft.isEmpty || caller.turn?.keepsOutcomes === true;
+    const isNeeded = isRetry || !draft.isEmpty || caller.orderGuard?.keepsOutcomes === true;
     if (slot !== undefined && mustKeepOutcome(transaction, outcome, isNeeded)) {
       keepOutcome(sessions, draft, slot, call!, outcome);
     }
@@ -187,7 +187,7 @@ export class Evaluator {
   /** Returns a refusal and changes nothing. */
   #refuse(batch: Batch, caller: Caller, thrown: unknown): EncodedOutcome {
     const refusal = this.#refusalFor(thrown);
-    caller.turn?.failed(refusal);
+    caller.orderGuard?.failed(refusal);
     return { revision: batch.index - 1, outcome: encodeOutcome({ refusal }) };
   }
 

@@ -52,7 +52,7 @@ export class UpdateOrder {
   }
 
   /** Resolves when it is the turn of this call, or when `signal` aborts. */
-  async take(key: Uint8Array, signal: AbortSignal | undefined): Promise<Turn> {
+  async take(key: Uint8Array, signal: AbortSignal | undefined): Promise<UpdateTurn> {
     const name = latin1(key);
     const line = this.#lines.get(name) ?? { last: Promise.resolve(), turnMs: MAX_TURN_MS };
     this.#lines.set(name, line);
@@ -65,7 +65,7 @@ export class UpdateOrder {
     line.last = own;
     // An abort is ignored here, because the next request of the update reports it.
     await untilAborted(signal, earlier).catch(() => {});
-    return new Turn(this.#components, key, line, () => {
+    return new UpdateTurn(this.#components, key, line, () => {
       makeWay();
       if (line.last === own) this.#lines.delete(name);
     });
@@ -73,7 +73,7 @@ export class UpdateOrder {
 }
 
 /** The exclusive right of one update to change its key. It lasts until `end` or a timeout. */
-export class Turn {
+export class UpdateTurn {
   readonly #components: UpdateOrderComponents;
   readonly #key: Uint8Array;
   readonly #line: Line;
