@@ -52,7 +52,7 @@ export interface RunOptions extends CopyOptions {
 
 /** Copies or compares. `report` is true also after a failure. @throws DleError */
 export async function runCopy(options: RunOptions, report: Report): Promise<void> {
-  const run = new Run(options, report);
+  const run = new CopyRun(options, report);
   const close = (): void => run.close();
   options.abort.addEventListener('abort', close);
   try {
@@ -66,7 +66,7 @@ export async function runCopy(options: RunOptions, report: Report): Promise<void
   }
 }
 
-class Run {
+class CopyRun {
   readonly #options: RunOptions;
   readonly #report: Report;
   readonly #patienceMs: number;

@@ -8,7 +8,7 @@ const ERAS_PER_TERM = 65_536;
 const NEW_WRITERS = 128;
 
 /** A series of attempts that a client has pipelined, without waiting for answers in between. */
-interface Run {
+interface AttemptSeries {
   /** The sequence number of the last attempt that has begun. */
   sequence: number;
   /** Whether an attempt was refused and will be retried. Later attempts must not overtake it. */
@@ -25,7 +25,7 @@ interface Run {
 export class WriteOrders {
   readonly #term: () => number;
   readonly #maxWriters: number;
-  readonly #runs = new Map<number, Run>();
+  readonly #seriesByWriter = new Map<number, AttemptSeries>();
   /** The newest writers, in the order of their arrival. */
   readonly #newWriters: number[] = [];
   #era = 0;
@@ -46,31 +46,33 @@ export class WriteOrders {
     return new OrderMarkGuard(this, mark);
   }
 
-  /** Returns the run that `mark` begins or continues. @throws DleError `DLE_UNAVAILABLE` */
-  admit({ writer, era, sequence, isFirst }: OrderMark): Run {
+  /** Returns the series that `mark` begins or continues. @throws DleError `DLE_UNAVAILABLE` */
+  admit({ writer, era, sequence, isFirst }: OrderMark): AttemptSeries {
     const isCurrent = era === this.era;
-    const run = this.#runs.get(writer);
-    if (!isCurrent || sequence <= (run?.sequence ?? 0)) throw this.refusal(run);
+    const series = this.#seriesByWriter.get(writer);
+    if (!isCurrent || sequence <= (series?.sequence ?? 0)) throw this.refusal(series);
     if (!isFirst) {
-      if (run?.isBroken !== false || sequence !== run.sequence + 1) throw this.refusal(run);
-      run.sequence = sequence;
-      return run;
+      if (series?.isBroken !== false || sequence !== series.sequence + 1) {
+        throw this.refusal(series);
+      }
+      series.sequence = sequence;
+      return series;
     }
-    if (run === undefined && this.#runs.size >= this.#maxWriters) {
+    if (series === undefined && this.#seriesByWriter.size >= this.#maxWriters) {
       // The table of writers is full. Forgetting a single writer with a gap in its attempts would
       // admit its late writes, so a new era begins, which invalidates the marks of all writers.
       this.#beginEra(this.#era + ((this.#era + 1) % ERAS_PER_TERM === 0 ? 0 : 1));
       throw this.refusal(undefined);
     }
-    const isComplete = (run?.isComplete ?? true) && sequence === (run?.sequence ?? 0) + 1;
+    const isComplete = (series?.isComplete ?? true) && sequence === (series?.sequence ?? 0) + 1;
     const begun = { sequence, isBroken: false, isComplete };
-    this.#runs.set(writer, begun);
-    if (run === undefined) this.#noteNew(writer);
+    this.#seriesByWriter.set(writer, begun);
+    if (series === undefined) this.#noteNew(writer);
     return begun;
   }
 
-  refusal(run: Run | undefined): DleError {
-    return outOfOrder({ era: this.#era, sequence: run?.sequence ?? 0 });
+  refusal(series: AttemptSeries | undefined): DleError {
+    return outOfOrder({ era: this.#era, sequence: series?.sequence ?? 0 });
   }
 
   /**
@@ -81,19 +83,19 @@ export class WriteOrders {
   #noteNew(writer: number): void {
     if (this.#newWriters.push(writer) <= Math.min(NEW_WRITERS, this.#maxWriters - 1)) return;
     const oldest = this.#newWriters.shift()!;
-    if (this.#runs.get(oldest)?.isComplete) this.#runs.delete(oldest);
+    if (this.#seriesByWriter.get(oldest)?.isComplete) this.#seriesByWriter.delete(oldest);
   }
 
   #beginEra(era: number): void {
     this.#era = era;
-    this.#runs.clear();
+    this.#seriesByWriter.clear();
   }
 }
 
 class OrderMarkGuard implements OrderGuard {
   readonly #orders: WriteOrders;
   readonly #mark: OrderMark;
-  #run: Run | undefined;
+  #series: AttemptSeries | undefined;
 
   constructor(orders: WriteOrders, mark: OrderMark) {
     this.#orders = orders;
@@ -109,14 +111,14 @@ class OrderMarkGuard implements OrderGuard {
   }
 
   begin(): void {
-    this.#run ??= this.#orders.admit(this.#mark);
-    if (this.#run.isBroken) throw this.#orders.refusal(this.#run);
+    this.#series ??= this.#orders.admit(this.#mark);
+    if (this.#series.isBroken) throw this.#orders.refusal(this.#series);
   }
 
   failed({ code, retryable }: DleError): void {
     // A write that the client retries blocks the later ones. `DLE_DISK_FULL` is an exception: the
     // deletes behind a refused put must proceed, and the client then gives up the put.
     const isSentAgain = code === 'DLE_UNAVAILABLE' || (retryable && code !== 'DLE_DISK_FULL');
-    if (isSentAgain && this.#run !== undefined) this.#run.isBroken = true;
+    if (isSentAgain && this.#series !== undefined) this.#series.isBroken = true;
   }
 }

@@ -9,7 +9,7 @@ import { unavailable, upgradeNotFinished } from '../shared/errors.js';
 import { levelOf, REDIS_LEVEL } from '../shared/level.js';
 import type { Waits } from '../shared/waits.js';
 import { CallFence, type CallFenceComponents } from './call-fence.js';
-import { type Call, mayRetry, type Run } from './call-run.js';
+import { type Call, type CallRun, mayRetry } from './call-run.js';
 import type { ReadRound } from './commands.js';
 import { isWoken, type RedisWrite } from './group-commit.js';
 import { NodeSession, SESSION_TTL_MS } from './node-session.js';
@@ -28,18 +28,18 @@ export interface AttemptsComponents extends CallFenceComponents {
 /** Is told of first attempts that have a slot, because later calls can be pipelined behind them. */
 export interface CallOrder {
   /** Called when the first attempt of a connection's oldest call has been sent. */
-  sent(run: Run): void;
+  sent(run: CallRun): void;
   /**
    * Called when a first attempt has ended. The callee must call `succeed`, `fail` or `release`, now
    * or once the call is the oldest of its connection.
    */
-  ended(run: Run, outcome: DleError | StepsResult): void;
+  ended(run: CallRun, outcome: DleError | StepsResult): void;
 }
 
 /**
  * Sends steps until they have their replies. It retries them while there is no leader. It also
  * retries a write whose outcome it does not know: the slot of the write makes the next leader
- * return the replies if the write has taken effect. `Run` names the states. Invariants:
+ * return the replies if the write has taken effect. `CallRun` names the states. Invariants:
  *
  * - A write that may have taken effect is sent again only under the same slot.
  * - Such a write never gets an error that says that it has changed nothing.
@@ -75,7 +75,7 @@ export class Attempts {
     return this.#session.takeBehind(earlier);
   }
 
-  runOf(write: RedisWrite, wantsSlot: boolean, parts?: readonly Call[]): Run {
+  runOf(write: RedisWrite, wantsSlot: boolean, parts?: readonly Call[]): CallRun {
     const { steps, protocol, caller, isGone, late } = write;
     return {
       steps,
@@ -105,7 +105,7 @@ export class Attempts {
   }
 
   /** Takes a slot if the steps need one, and sends them. */
-  attempt(run: Run): void {
+  attempt(run: CallRun): void {
     if (!run.wantsSlot || run.call !== undefined || !this.#hasSlots) {
       this.send(run);
       return;
@@ -121,7 +121,7 @@ export class Attempts {
     });
   }
 
-  send(run: Run, round?: ReadRound): void {
+  send(run: CallRun, round?: ReadRound): void {
     // Give up if the client has left, unless the outcome is unknown: then only a retry tells what
     // the steps have popped.
     if (run.failedAt !== undefined && run.doubt === undefined && run.isGone?.()) {
@@ -150,7 +150,7 @@ export class Attempts {
     if (isFirst && run.after === undefined) this.#order.sent(run);
   }
 
-  succeed(run: Run, { replies, rest, slices, isLocal = false }: StepsResult): void {
+  succeed(run: CallRun, { replies, rest, slices, isLocal = false }: StepsResult): void {
     run.calls[0]!.hasReadLocally = isLocal;
     this.release(run);
     if (run.lostTerm !== undefined)
@@ -163,7 +163,7 @@ export class Attempts {
   }
 
   /** Retries the steps, or answers them with the error. */
-  fail(run: Run, error: DleError): void {
+  fail(run: CallRun, error: DleError): void {
     const hasSlot = run.call !== undefined;
     if (error.effect === 'unknown') {
       if (run.wantsSlot) run.doubt = error;
@@ -201,13 +201,13 @@ export class Attempts {
   }
 
   /** Frees the slot. `hasEnded`: the cluster no longer knows the session of the slot. */
-  release(run: Run, hasEnded?: boolean): void {
+  release(run: CallRun, hasEnded?: boolean): void {
     const { call } = run;
     run.call = undefined;
     if (call !== undefined) this.#session.release(call, hasEnded);
   }
 
-  #retry(run: Run, error: DleError): void {
+  #retry(run: CallRun, error: DleError): void {
     const { clock, patientClock, waits, consensus } = this.#components;
     const now = patientClock.now();
     // A removed node keeps the last leader that it knew, and never reaches it again.
@@ -226,7 +226,7 @@ export class Attempts {
    * Answers the steps with the error. A permanent error may concern only the first step, so the
    * other steps then get no reply, and are sent again.
    */
-  #giveUp(run: Run, error: DleError): void {
+  #giveUp(run: CallRun, error: DleError): void {
     const hasEnded = error.code === 'DLE_SESSION_ENDED';
     if (run.doubt && run.call && !hasEnded && run.steps.some(movesElements)) this.#reportLate(run);
     else this.release(run, hasEnded);
@@ -241,7 +241,7 @@ export class Attempts {
    * Ends a call whose first step may have crashed two leaders, instead of sending that step to a
    * third. The other steps are sent again.
    */
-  async #withhold(run: Run): Promise<void> {
+  async #withhold(run: CallRun): Promise<void> {
     const waitMs = this.#components.waits.leaderMs;
     const replies = await this.#fence.outcomeOf(run, waitMs, RETRY_MS);
     if (replies === undefined) {
@@ -264,7 +264,7 @@ export class Attempts {
    * Finds out in the background what the pops of a failed call have taken, by asking its slot. The
    * clients get an error now.
    */
-  #reportLate(run: Run): void {
+  #reportLate(run: CallRun): void {
     const outcome = this.#fence.outcomeOf(run, SESSION_TTL_MS, 10 * RETRY_MS);
     void outcome.then(() => this.release(run));
     let end = 0;

@@ -3,7 +3,7 @@ import { sleep } from '@dle/common/internal';
 import type { Step } from '@dle/redis';
 import type { Access } from '../access/access.js';
 import type { StepsResult } from '../redis-steps/steps-write.js';
-import { mayRetry, type Run } from './call-run.js';
+import { type CallRun, mayRetry } from './call-run.js';
 import type { Commands } from './commands.js';
 
 /** A step that changes nothing. Sent under the slot of a call, it keeps that call from running. */
@@ -34,7 +34,7 @@ export class CallFence {
    * that have taken effect, or with undefined if no leader has told that within `waitMs`.
    */
   async outcomeOf(
-    run: Run,
+    run: CallRun,
     waitMs: number,
     backoffMs: number,
   ): Promise<readonly Uint8Array[] | undefined> {

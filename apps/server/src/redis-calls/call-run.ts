@@ -4,7 +4,7 @@ import type { StepsCall, StepsResult } from '../redis-steps/steps-write.js';
 import type { RedisWrite } from './group-commit.js';
 import type { OrderedCall } from './ordered-call.js';
 
-export type Call = OrderedCall<Run>;
+export type Call = OrderedCall<CallRun>;
 
 /**
  * The steps of a connection, or of a group, from their first attempt to their replies.
@@ -16,7 +16,7 @@ export type Call = OrderedCall<Run>;
  * | refused       | `failedAt`, no `doubt`             | a retry, unless the client is gone       |
  * | in doubt      | `doubt`, and with a slot `isRetry` | a retry, which gets what the slot holds  |
  */
-export interface Run extends StepsCall {
+export interface CallRun extends StepsCall {
   call: SessionCall | undefined;
   isRetry: boolean;
   from: Uint8Array | undefined;

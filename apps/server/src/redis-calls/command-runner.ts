@@ -4,7 +4,7 @@ import { isListing } from '@dle/redis/internal';
 import type { Consensus } from '../consensus/raft-runner.js';
 import type { StepsResult } from '../redis-steps/steps-write.js';
 import { Attempts, type AttemptsComponents } from './attempts.js';
-import type { Call, Run } from './call-run.js';
+import type { Call, CallRun } from './call-run.js';
 import { knowsChains } from './commands.js';
 import { GroupCommit, type RedisWrite } from './group-commit.js';
 import { LongStrings } from './long-strings.js';
@@ -109,7 +109,7 @@ export class CommandRunner {
     else this.#attempts.attempt({ ...this.#attempts.runOf(call, true), isRetry: true, lostTerm });
   }
 
-  #sent(run: Run): void {
+  #sent(run: CallRun): void {
     for (const { next, attempt } of run.calls) if (attempt === run) this.#goAhead(next);
   }
 
@@ -175,7 +175,7 @@ export class CommandRunner {
   }
 
   /** Records the outcome of a first attempt that has a slot. */
-  #ended(run: Run, outcome: DleError | StepsResult): void {
+  #ended(run: CallRun, outcome: DleError | StepsResult): void {
     let call = run.calls[0]!;
     if (call.attempt !== run) {
       this.#attempts.release(run);
@@ -187,7 +187,7 @@ export class CommandRunner {
   }
 
   /** Handles the outcome of the first attempt of a connection's oldest call. */
-  #handle(run: Run): void {
+  #handle(run: CallRun): void {
     const { outcome, after, calls } = run;
     const hasFailed = outcome instanceof DleError;
     if (hasFailed && calls.some(hasAttemptsBehind)) return;

@@ -38,7 +38,7 @@ import { readReplies, readSteps, writeReplies, writeSteps } from '../redis-steps
 import { NEEDS_LEADER, RedisKeyspace } from '../redis-steps/redis-keyspace.js';
 import { StepsRehearsal } from '../redis-steps/rehearse-steps.js';
 import {
-  type Run,
+  type EvaluatedSteps,
   runSteps,
   type SettleSteps,
   type StepsCall,
@@ -320,7 +320,7 @@ export class Commands implements MemberCommands {
       this.#components.toClientError(error);
       this.#write(consensus, { ...call, readsWhole: true }, settle);
     };
-    const succeed = (run: Run): void => {
+    const succeed = (run: EvaluatedSteps): void => {
       consensus.coordinator.keyStats.addLookups(run.keyspace);
       settle(undefined, { replies: run.replies, isLargeRead: run.isLargeRead, isLocal: true });
     };
@@ -330,7 +330,7 @@ export class Commands implements MemberCommands {
       rehearsal.run(keys, call);
     };
     const attempt = (): void => {
-      let result: Run | Promise<Run>;
+      let result: EvaluatedSteps | Promise<EvaluatedSteps>;
       try {
         // Reads change nothing, so `runSteps` can reuse the same keys if it starts over.
         result = this.#readKeys(consensus, call.caller, rehearse, (keys, permissions) => {

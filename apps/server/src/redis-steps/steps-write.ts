@@ -95,7 +95,7 @@ export interface StepsResult {
 export type SettleSteps = (error: DleError | undefined, result?: StepsResult) => void;
 
 /** The result of running steps on a keyspace. */
-export interface Run extends StepsResult {
+export interface EvaluatedSteps extends StepsResult {
   /** The keyspace with the changes of the steps. Undefined if none of them may take effect. */
   readonly keyspace: RedisKeyspace | undefined;
   /** The number of steps up to the last one that has changed something. */
@@ -115,7 +115,7 @@ export function runSteps(
   begin: () => RedisKeyspace,
   state?: LatestState,
   haveFitted = false,
-): Run {
+): EvaluatedSteps {
   const { steps, protocol } = call;
   const keyspace = begin();
   const { keys } = keyspace;
@@ -195,7 +195,7 @@ function hasChanged(step: Step, state: LatestState, keys: RequestKeys): boolean 
   return false;
 }
 
-function refused(error: DleError): Run {
+function refused(error: DleError): EvaluatedSteps {
   return { replies: [errorReply(error)], keyspace: undefined, changing: 0 };
 }
 
@@ -366,7 +366,7 @@ class StepsWrite implements Write {
 /**
  * Returns the replies to store for a retry. The later steps have changed nothing, and run again.
  */
-function keptOf({ replies, changing }: Run): Uint8Array[] {
+function keptOf({ replies, changing }: EvaluatedSteps): Uint8Array[] {
   const kept = replies.slice(0, changing);
   let bytes = 0;
   for (const { length } of kept) bytes += length;

@@ -73,13 +73,23 @@ export interface Wait {
   };
 }
 
-type Run = KeyCommand['run'];
+type CommandHandler = KeyCommand['run'];
 
-export function read(name: string, arity: number, keys: KeyPositions, run: Run): KeyCommand {
+export function read(
+  name: string,
+  arity: number,
+  keys: KeyPositions,
+  run: CommandHandler,
+): KeyCommand {
   return { name, arity, keys, flags: ['readonly'], isWrite: false, hasCursor: false, run };
 }
 
-export function write(name: string, arity: number, keys: KeyPositions, run: Run): KeyCommand {
+export function write(
+  name: string,
+  arity: number,
+  keys: KeyPositions,
+  run: CommandHandler,
+): KeyCommand {
   return { name, arity, keys, flags: ['write', 'denyoom'], isWrite: true, hasCursor: false, run };
 }
 
@@ -89,7 +99,7 @@ export function hasArity({ arity }: CommandFacts, words: Command): boolean {
 }
 
 /** Returns the `run` of a command that always fails. */
-export function refusing(refusal: Refusal): Run {
+export function refusing(refusal: Refusal): CommandHandler {
   return () => {
     throw refusal;
   };

@@ -30,7 +30,7 @@ export type OnFound = (index: number, isCertain: boolean) => void;
 /** Called for each record that adds or removes a key. It must neither throw nor use the store. */
 export type OnCounted = (record: RecordView, by: 1 | -1) => void;
 
-interface Run {
+interface ApplyContext {
   readonly slot: number;
   readonly shift: number;
   readonly onFound: OnFound | undefined;
@@ -221,7 +221,7 @@ export class KeyApplier {
     bytes: Uint8Array,
     from: number,
     to: number,
-    { slot, shift, onFound, onCounted }: Run,
+    { slot, shift, onFound, onCounted }: ApplyContext,
   ): void {
     const record = new RecordView(bytes);
     for (let at = from; at < to; at = record.end) {

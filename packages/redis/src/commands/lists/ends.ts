@@ -25,7 +25,7 @@ const POPS = ['lpop', 'rpop'];
 const LEFT = 0;
 const RIGHT = 1;
 
-type Run = KeyCommand['run'];
+type CommandHandler = KeyCommand['run'];
 
 /** Commands at the two ends of a list. */
 export const END_COMMANDS: readonly KeyCommand[] = [
@@ -85,7 +85,7 @@ function popCount(
   return REPLIED;
 }
 
-function push(side: number, listOf: typeof findCollection): Run {
+function push(side: number, listOf: typeof findCollection): CommandHandler {
   return (words, keyspace, to) => {
     const list = listOf(keyspace, words[1]!, 'list');
     if (list === undefined) return to.integer(0);
@@ -96,7 +96,7 @@ function push(side: number, listOf: typeof findCollection): Run {
   };
 }
 
-function pop(side: number): Run {
+function pop(side: number): CommandHandler {
   return (words, keyspace, to) => {
     if (words.length > 3) throw wrongArity(POPS[side]!);
     const key = words[1]!;
@@ -111,7 +111,7 @@ function pop(side: number): Run {
 }
 
 /** Pops from the first of several keys that exists. */
-function popFirst(side: number): Run {
+function popFirst(side: number): CommandHandler {
   return (words, keyspace, to) => {
     for (const key of keysAndTimeoutIn(words).keys) {
       const list = findCollection(keyspace, key, 'list');
@@ -169,7 +169,7 @@ function blockingMove(name: string, arity: number): KeyCommand {
     sidesIn(words);
     return { keys: [words[1]!], type: 'list', timeoutMs: timeoutIn(words.at(-1)!) };
   };
-  const run: Run = (words, keyspace, to) => {
+  const run: CommandHandler = (words, keyspace, to) => {
     waitIn(words);
     return move(words, keyspace, to);
   };
