@@ -19,7 +19,7 @@ const MIN_EVICTABLE_AFTER_MS = 5_000;
 const IDLE_FACTOR = 3;
 
 /** The connection that asks for pages. */
-type Caller = Pick<Rpc, 'closedReason'>;
+type CursorOwner = Pick<Rpc, 'closedReason'>;
 
 export interface CursorComponents {
   readonly store: LogStore;
@@ -58,7 +58,7 @@ interface Cursor {
   readonly reader: RangeReader;
   readonly authorize: (() => void) | undefined;
   readonly endsAt: number;
-  caller: Caller;
+  caller: CursorOwner;
   /** When the last page was requested or read. `Infinity` while a page is being read. */
   usedAt: number;
   /** A new range may evict this range once it has been idle for this time. */
@@ -95,7 +95,7 @@ export class RangeCursors {
    *
    * @throws DleError `DLE_OVERLOADED` if the range has more pages and too many ranges are open
    */
-  async first(range: PagedRange, maxBytes: number, caller: Caller): Promise<UndoablePage> {
+  async first(range: PagedRange, maxBytes: number, caller: CursorOwner): Promise<UndoablePage> {
     await this.#beginRead();
     let reader: RangeReader | undefined;
     try {
@@ -134,7 +134,7 @@ export class RangeCursors {
    *
    * @throws DleError `DLE_CURSOR_LOST`
    */
-  async next(cursor: string, maxBytes: number, caller: Caller): Promise<UndoablePage> {
+  async next(cursor: string, maxBytes: number, caller: CursorOwner): Promise<UndoablePage> {
     const [id = '', page] = cursor.split('.');
     const found = this.#cursors.get(id);
     if (found === undefined || Number(page) !== found.page) {

@@ -18,7 +18,7 @@ import {
 
 const MAX_SESSIONS = 10_000;
 /** Maximum number of slots of all sessions together. Each slot has a record in the store. */
-const MAX_SLOTS = 100_000;
+const MAX_CLUSTER_SLOTS = 100_000;
 /**
  * The session clock advances by at most this many milliseconds at a time, so that a pause or a long
  * step ends no session. Under constant long steps, the session of a dead client still ends.
@@ -162,8 +162,8 @@ export class Sessions {
 
   /** @throws DleError `DLE_LIMIT` if the sessions use too many slots */
   checkSlotLimit(): void {
-    if (this.#slots < MAX_SLOTS) return;
-    const message = `the sessions of the cluster already use ${MAX_SLOTS} slots for calls, which is the maximum`;
+    if (this.#slots < MAX_CLUSTER_SLOTS) return;
+    const message = `the sessions of the cluster already use ${MAX_CLUSTER_SLOTS} slots for calls, which is the maximum`;
     throw new DleError('DLE_LIMIT', message);
   }
 

@@ -4,7 +4,7 @@ import { type DiskWaits, Rounds } from '../shared/disk-waits.js';
 import type { Batch, Write } from './batch.js';
 
 /** A write that waits for the disk, and the later writes that must not pass it. */
-interface Lane {
+interface WriteLane {
   readonly writes: Write[];
   isLoading: boolean;
 }
@@ -17,7 +17,7 @@ export class ColdWrites {
   readonly #disk: DiskWaits;
   readonly #resume: (writes: readonly Write[]) => void;
   /** The parked writes, keyed by `Write.lane`, or by the write itself if it has no lane. */
-  readonly #lanes = new Map<unknown, Lane>();
+  readonly #lanes = new Map<unknown, WriteLane>();
   readonly #rounds = new WeakMap<Write, Rounds>();
   /** The records that the writes of each lane have asked for since the last `load`. */
   readonly #wanted = new Map<unknown, Map<number | KeysRead, boolean>>();
@@ -92,7 +92,7 @@ export class ColdWrites {
     }
   }
 
-  #end(name: unknown, lane: Lane, error: DleError | undefined): void {
+  #end(name: unknown, lane: WriteLane, error: DleError | undefined): void {
     if (this.#lanes.get(name) !== lane) return;
     this.#lanes.delete(name);
     if (error === undefined) this.#resume(lane.writes);
