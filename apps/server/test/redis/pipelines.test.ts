@@ -409,12 +409,32 @@ describe('a client that closes its side during an election', () => {
     return { replies: connection.heard, list: await connect(2).lrange('l', 0, -1) };
   }
 
-  it.each([0, 150, 400])('gets its replies if it does so after %d ms', async (ms) => {
-    expect(await sendAndEnd(ms)).toEqual({ replies: [2, 'a', 1], list: ['b'] });
+  it('gets its replies if it does so at once, as nc does', async () => {
+    expect(await sendAndEnd(0)).toEqual({ replies: [2, 'a', 1], list: ['b'] });
+  });
+
+  it('has given up if it has waited before, and its commands do not run', async () => {
+    const { replies, list } = await sendAndEnd(150);
+    expect([replies[0], list]).toEqual(['-LOADING the client has left', []]);
+  });
+
+  it.each([0, 5, 10, 15, 20])('does not overwrite its write of %d ms later', async (ms) => {
+    const { cluster, connect } = await startRedisCluster(3);
+    const first = await RawConnection.open(2, 'SET session open');
+    const second = await RawConnection.open(2, 'PING');
+    cluster.killNode(1);
+    await world.sleep(50);
+    first.pipeline(['SET key old']);
+    await world.sleep(150);
+    first.close();
+    await world.sleep(ms);
+    expect(await second.send('SET key new')).toBe('OK');
+    await world.sleep(1_000);
+    expect(await connect(2).get('key')).toBe('new');
   });
 
   it('leaves no element behind if it has closed its whole socket', async () => {
-    expect(await sendAndEnd(150, 'close')).toEqual({ replies: [], list: ['a', 'b'] });
+    expect(await sendAndEnd(0, 'close')).toEqual({ replies: [], list: ['a', 'b'] });
   });
 });
 

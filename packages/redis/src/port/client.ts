@@ -91,6 +91,12 @@ export interface Link {
   readonly isOpen: boolean;
   /** Whether the client has closed the connection, or its own side of it. */
   readonly isGone: boolean;
+  /**
+   * Like `isGone`, but false if the client has closed only its side directly after its commands.
+   * The commands of a client that has given up are not retried: a retry could overwrite what the
+   * client has written since through a new connection.
+   */
+  readonly hasGivenUp: boolean;
   /** Whether the client has sent a command as a line of text. */
   readonly hasSentInline: boolean;
   /**
@@ -362,8 +368,7 @@ export class PortClient implements Subscriber, Popper {
   }
 
   readonly #isGone = (): boolean => this.link.isGone;
-  /** Whether replies can no longer be sent. A half-closed client, such as `nc`, may still read. */
-  readonly #isLost = (): boolean => !this.link.isOpen;
+  readonly #hasGivenUp = (): boolean => this.link.hasGivenUp;
 
   /**
    * Runs steps, closes their watches, and calls `done` with the replies. If there are fewer replies
@@ -412,7 +417,7 @@ export class PortClient implements Subscriber, Popper {
     const { monitors, backend, pause } = this.port;
     // The steps are inspected now, because they have left the CPU cache when the replies arrive.
     let isPlain = tracker === undefined;
-    let isGone = this.waiter === undefined ? this.#isLost : this.#isGone;
+    let isGone = this.waiter === undefined ? this.#hasGivenUp : this.#isGone;
     for (const step of steps) {
       const pops = isPop(step);
       if (pops) step.popNumber = ++this.#pops;

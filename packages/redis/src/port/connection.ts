@@ -23,6 +23,8 @@ import { Tally } from './tally.js';
 const NEGLIGIBLE_BYTES = 4_096;
 /** Up to this many bytes, copying in a loop is faster than making a view of them. */
 const LOOP_BYTES = 192;
+/** A client that ends its side within this time after its commands, as `nc` does, still waits. */
+const PROMPT_END_MS = 100;
 
 /** The commands of the port that send messages or count subscribers, and can be `PortWork`. */
 const PUBLISHING_WORK = /^(s?publish|pubsub|exec)/;
@@ -49,7 +51,8 @@ const PUBLISHING_WORK = /^(s?publish|pubsub|exec)/;
  *
  * - Only `#advance` begins commands, and it is never entered twice.
  * - Work of the port runs only while the pipeline is empty, so its reply is the next one.
- * - A client that ends its side (`#hasEnded`) gets all replies. Only a wait for a key ends.
+ * - A client that ends its side (`#hasEnded`) gets all replies. Waits for keys end, and so do
+ *   retries if it has waited for a reply before (`#hasEndedLate`).
  * - A closed connection (`#isClosed`) begins nothing. It keeps its memory while it is busy.
  */
 export class Connection implements HostedConnection, Link, PipelineOwner {
@@ -79,6 +82,7 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
   #hasQueued = false;
   /** Whether the client has sent its last command. */
   #hasEnded = false;
+  #hasEndedLate = false;
   #isClosed = false;
 
   constructor(socket: PortSocket, host: PortHost, clientOf: (link: Link) => PortClient) {
@@ -115,6 +119,8 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
       this.#receive(chunk);
     });
     socket.on('end', () => {
+      const beganAt = this.#pipeline.beganAt ?? this.#reader.workBeganAt;
+      this.#hasEndedLate = this.#isRunning() && host.now() - beganAt > PROMPT_END_MS;
       this.#hasEnded = true;
       this.client.waiter?.interrupt(EMPTY_BYTES);
       this.#advance();
@@ -156,6 +162,10 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
 
   get isGone(): boolean {
     return this.#hasEnded || this.#isClosed || !this.#socket.writable;
+  }
+
+  get hasGivenUp(): boolean {
+    return this.#hasEndedLate || this.#isClosed || !this.#socket.writable;
   }
 
   get buffers(): Buffers {

@@ -129,6 +129,11 @@ export class Pipeline implements CallListener<Burst> {
     this.#owner = owner;
   }
 
+  /** When the oldest unanswered burst began. Undefined if there is none. */
+  get beganAt(): number | undefined {
+    return this.#bursts[0]?.beganAt;
+  }
+
   get length(): number {
     return this.#bursts.length;
   }
