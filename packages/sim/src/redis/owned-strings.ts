@@ -16,8 +16,12 @@ export function readString(key: string): Command {
 export function drawStringCommand(caller: Caller, key: string, known: string = ''): Command {
   const { dice } = caller;
   const part = caller.newMember();
+  // A small change far behind the start gives a new string pages at once.
+  const isNew = known === '' && dice.chance(0.8);
   // Some changes begin behind the end, and leave zeros in between.
-  const at = dice.between(0, known.length + dice.pick([0, 0, 200]));
+  const at = isNew
+    ? part.length + dice.between(300, 600)
+    : dice.between(0, known.length + dice.pick([0, 0, 200]));
   const last = at + dice.magnitude(500);
   const bit = dice.between(0, 7);
   const whole = [
@@ -30,6 +34,7 @@ export function drawStringCommand(caller: Caller, key: string, known: string = '
     const changed = spliced(text, at, part);
     return [changed.length, changed];
   });
+  if (isNew) return setRange;
   return dice.pick([
     dice.pick(whole),
     append,

@@ -118,7 +118,8 @@ export class Owner {
       this.#models.push(model);
       while (!this.#run.isCalm && !this.#hasFailed && model.unknown < MOST_UNKNOWN) {
         await this.#step(model);
-        await this.#caller.rest();
+        // A watch needs several changes of a string before it can go back to an earlier one.
+        await this.#caller.rest(this.#isReadByDle ? 0.2 : 1);
       }
     }
   }
