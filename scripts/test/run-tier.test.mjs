@@ -105,7 +105,7 @@ test.for(/** @type {const} */ (['quick', 'all']))(
   'a promise without a quick test is a failure of the run "%s"',
   async (tier) => {
     const cite = (/** @type {string} */ file, /** @type {string} */ title) =>
-      `| It holds. | \`packages/${file}.test.ts\`: "${title}" |`;
+      `| \`GET\` holds. | \`packages/${file}.test.ts\`: "${title}" |`;
     const held = [cite('p', 'store > keeps'), cite('p', 'opens')];
     const broken = [cite('p', 'slow'), cite('p', 'renamed'), cite('long', 'a'), '| It holds. | |'];
     const { lines } = await run(tier, {}, [], {

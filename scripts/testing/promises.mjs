@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 const TABLE = /^\| promise \| test \|\n.*\n((?:\|.*\n)+)/gm;
-const CITATION = /\| `(.+\.test\.ts)`: "(.+)" \|$/;
+const CITATION = /\| `([^`]+\.test\.ts)`: "(.+)" \|$/;
 
 /**
  * Returns a failure for each promise that cites no test without the tag `long`.

@@ -8,7 +8,6 @@ import { endpointOf, VirtualCluster } from './support/virtual-cluster.js';
 
 onVirtualTime();
 
-const LONG = { tags: 'long' };
 const IDS = [1, 2, 3];
 const FRESH_LEVELS = ['linearizable', 'lease', 'follower'] as const;
 const SESSION_MS = 5_000;
@@ -69,7 +68,7 @@ async function killLeader(): Promise<void> {
   await cluster.startNode(leader);
 }
 
-it('a power failure of all nodes loses no acknowledged write', LONG, async () => {
+it('a power failure of all nodes loses no acknowledged write', async () => {
   cluster = await VirtualCluster.start(3);
   const keys = { acknowledged: [] as string[], unknown: [] as string[] };
   let count = 0;
@@ -203,7 +202,7 @@ it('wrong wall clocks change no time to live and end no lock', async () => {
   await client.put('other', 'value', { whileHeld: lock });
 });
 
-it('calls take effect once and a watch misses nothing while leaders are killed', LONG, async () => {
+it('calls take effect once and a watch misses nothing while leaders are killed', async () => {
   cluster = await VirtualCluster.start(3);
   const { client } = cluster;
   const { revision: after } = await client.put('start', '');

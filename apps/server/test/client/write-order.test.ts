@@ -171,7 +171,6 @@ async function disturb(dice: Dice, host: number): Promise<void> {
 
 it.each(Array.from({ length: rounds(2) }, (_, at) => at + 1))(
   'random writes take effect in the order of their calls while leaders change (seed %i)',
-  { tags: 'long' },
   async (seed) => {
     const dice = new Dice(seed, 0);
     const process = world.process();
