@@ -114,6 +114,7 @@ export async function measureSlowNode(directory: string, fault: Fault): Promise<
     const [native, ofRedis, ...ofHaproxy] = await measured;
     isOver = true;
     await lasting;
+    if (native === 0 && ofRedis === 0) throw new Error('the fault has slowed no call');
     return {
       fault: fault.name,
       native,
