@@ -3,10 +3,11 @@ import { sep } from 'node:path';
 import fc from 'fast-check';
 import { expect } from 'vitest';
 
-// Properties have the same cases each time. A run with more effort has new ones.
-const { DLE_TEST_SEED, DLE_TEST_EFFORT = '1' } = process.env;
+// Properties have the same cases in each run with the same rotation, which `.ci/run` takes from
+// the commit. A run with more effort has new cases.
+const { DLE_TEST_SEED, DLE_TEST_ROTATION = '1', DLE_TEST_EFFORT = '1' } = process.env;
 if (DLE_TEST_SEED !== undefined || DLE_TEST_EFFORT === '1') {
-  fc.configureGlobal({ seed: Number(DLE_TEST_SEED ?? 1) });
+  fc.configureGlobal({ seed: Number(DLE_TEST_SEED ?? DLE_TEST_ROTATION) });
 }
 
 // A test has the same working directory in a run of its package and in a run of all packages.
