@@ -7,7 +7,7 @@ export type Protocol = 2 | 3;
 /** The number of databases. */
 export const DATABASES = 16;
 
-/** What takes effect as a whole: one command, or the commands between `MULTI` and `EXEC`. */
+/** The unit that runs atomically: one command, or the commands between `MULTI` and `EXEC`. */
 export interface Step {
   readonly commands: readonly Command[];
   readonly isTransaction: boolean;
@@ -15,33 +15,38 @@ export interface Step {
   readonly watches: readonly Watch[];
   /** The database in which the step begins. Default: 0. */
   readonly database?: number | undefined;
-  /** Set for the attempts of a blocking command after the first. */
+  /** Set when a blocking command is tried again after a change of one of its keys has woken it. */
   readonly isWoken?: boolean | undefined;
   /**
-   * Set for a blocking command in a pipeline. If its reply is null, the backend leaves the steps
-   * behind it. Only `Backend.enqueue` gets such steps.
+   * Set for a blocking command in a pipeline. If its reply is null, the command has to wait, and
+   * the backend does not run the steps behind it. Only `Backend.enqueue` gets such steps.
    */
   readonly mayBlock?: boolean | undefined;
-  /** What the reply has to bring along: the sum of some `REPORTS_` constants. */
+  /** The notes that the backend must attach to the reply: a sum of `REPORTS_` constants. */
   reports?: number | undefined;
-  /** The port sets it to what a pop has reported for `REPORTS_EXPIRY`. */
+  /**
+   * The expiry that the key of a pop had. The port copies it here from the `REPORTS_EXPIRY` note.
+   */
   expiresAt?: Uint8Array | undefined;
   /** The port numbers the pops of a connection, so that it can put them back in their order. */
   popNumber?: number | undefined;
-  /** Set for a step that puts back what a pop has taken. `RunOptions.late` treats it as a pop. */
+  /** Set for a step that puts a popped element back. `RunOptions.late` treats it as a pop. */
   readonly isReturn?: boolean | undefined;
-  /** The backend sets it to the milliseconds for which the step has run, without waiting. */
+  /** The execution time of the step in milliseconds, without waits. The backend sets it. */
   runMs?: number | undefined;
 }
 
-/** Stands for a call of `Backend.enqueue`. Backends define what it contains. */
+/** A handle for a call of `Backend.enqueue`. Each backend defines what it contains. */
 export type QueuedCall = object;
 
-/** The keys that the step has read and written. See `StepMessages.note`. */
+/** Asks for a note of the keys that the step has read and written. See `StepMessages.note`. */
 export const REPORTS_KEYS = 1;
-/** The commands that its scripts have called. */
+/** Asks for a note of the commands that the scripts of the step have called. */
 export const REPORTS_CALLS = 2;
-/** For a pop: when its key was to expire. A pop calls no commands, so the two share a bit. */
+/**
+ * Asks a pop for a note of the expiry of its key. A pop runs no script, so it can share its bit
+ * with `REPORTS_CALLS`.
+ */
 export const REPORTS_EXPIRY = 2;
 
 export interface ChangedKey {
@@ -49,13 +54,13 @@ export interface ChangedKey {
   readonly database: number;
 }
 
-/** See `Backend.follow`. */
+/** A subscription to the changes of all keys. See `Backend.follow`. */
 export interface Following extends Watch {
   /** Resolves when all writes that were acknowledged before the call are reported. */
   caughtUp(): Promise<void>;
 }
 
-/** Notes whether keys change after `WATCH`. */
+/** A watch on keys, as `WATCH` creates it. The backend notes whether they change. */
 export interface Watch {
   close(): void;
 }
@@ -69,8 +74,9 @@ export interface RunOptions {
   /** Once this is true, steps that have not taken effect should fail instead of being retried. */
   readonly isGone?: (() => boolean) | undefined;
   /**
-   * Called when steps with a pop get an error of unknown outcome. `outcome` resolves with the
-   * replies of those that have taken effect, or with undefined if that stays unknown.
+   * Called when steps that include a pop fail with an unknown outcome, so that the port can put the
+   * popped elements back. `outcome` resolves with the replies of the steps that have taken effect,
+   * or with undefined if the backend cannot find that out.
    */
   readonly late?:
     | ((
@@ -81,19 +87,23 @@ export interface RunOptions {
     | undefined;
 }
 
-/** Shard channels are channels with names of their own, which no pattern matches. */
+/**
+ * The kinds of subscriptions. Shard channels have a separate namespace, which no pattern matches.
+ */
 export type TopicKind = 'channels' | 'patterns' | 'shardChannels';
 
 /** A node whose Redis port clients can use. */
 export interface Endpoint {
   readonly host: string;
   readonly port: number;
-  /** Its `Backend.node`. Without it, the node is never named as the master. */
+  /** The `Backend.node` of that node. The sentinels never name a node without it as the master. */
   readonly node?: number;
   readonly isLeader?: boolean;
-  /** A node with a higher one is preferred as the master. */
+  /** The sentinels prefer a node with a higher priority as the master. */
   readonly priority?: number | undefined;
-  /** Whether its release names itself as the master. */
+  /**
+   * Whether the node runs an old release, whose sentinel always names its own node as the master.
+   */
   readonly isOutdated?: boolean;
 }
 
@@ -103,25 +113,26 @@ export interface KeyChange {
   readonly key: Uint8Array;
   /** Default: 0. */
   readonly database?: number | undefined;
-  /** See `Backend.catchUp`. */
+  /** The revision of the change. It can be compared with the result of `Backend.catchUp`. */
   readonly revision: number;
 }
 
-/** The further bytes of a reply that is too large to make at once. */
+/** The remaining bytes of a reply that is too large to build at once. */
 export interface ReplyRest {
   /**
-   * Returns the next bytes after little work, or undefined at the end. They may be empty.
+   * Returns the next piece of the reply, or undefined at its end. Each call does a bounded amount
+   * of work, so a piece may be empty.
    *
    * @throws DleError if the reply cannot be finished
    */
   next(): Uint8Array | undefined;
   /** Returns a promise if `next` would wait for a disk. Ask again when it has resolved. */
   ready?(): Promise<void> | undefined;
-  /** To be called once, at the end or before it. */
+  /** Releases the reply. Call it exactly once, also if the reply was not read to its end. */
   close(): void;
 }
 
-/** About how many keys a database has. */
+/** The approximate number of keys in a database. */
 export interface DatabaseSize {
   readonly keyCount: number;
   /** How many of the keys expire, and their average remaining time. */
@@ -133,7 +144,9 @@ export interface DatabaseSize {
  * `MinimalBackend`, and the port adds the other members.
  */
 export interface Backend {
-  /** Whether the store has its own version of a method whose default cannot do the whole job. */
+  /**
+   * Whether the backend implements this method itself. The defaults of these methods lack features.
+   */
   provides(method: 'enqueue' | 'observe' | 'follow' | 'catchUp'): boolean;
   /**
    * Runs the steps in this order, each with `runStep` on the newest state. Other steps may run in
@@ -148,10 +161,11 @@ export interface Backend {
     done: (replies: readonly Uint8Array[], rest?: ReplyRest) => void,
   ): void;
   /**
-   * Does the same as `run`, behind the call `after`, which may still be in flight. `done` is called
-   * after that of `after`. If that call leaves steps, has a `rest` or has blocked, none of these
-   * steps run. Returns undefined if no call can follow this one. Without this method, a connection
-   * has one call at a time.
+   * Does the same as `run`, but orders the steps behind the call `after`, which may still be in
+   * flight. `done` is called after the `done` of that call. If that call has not run all its steps,
+   * has a `rest` or has blocked, none of these steps run. Returns a handle for the next call, or
+   * undefined if no call can be queued behind this one. Without this method, a connection has one
+   * call in flight at a time.
    */
   enqueue(
     steps: readonly Step[],
@@ -162,10 +176,13 @@ export interface Backend {
   /** Watches keys from now on. Later steps of the caller see a state that is at least as new. */
   watch(keys: readonly Uint8Array[], caller: Caller, database?: number): Promise<Watch>;
   /**
-   * Calls `changed` after each change of `key` that a later `run` could miss, and whenever the
-   * backend is in doubt. `mayExist` is false after a delete. Blocking commands need this method.
-   * A backend may also call `pending` for a write that is not durable yet, and leaves a value in
-   * the key. Steps that the port passes to it within that call see the write, and share its commit.
+   * Observes a key for a blocking command. Calls `changed` after each change of `key` that a later
+   * `run` could miss, and whenever the backend cannot tell whether the key has changed. `mayExist`
+   * is false after a delete.
+   *
+   * A backend may also call `pending` for a write that leaves a value in the key and is not durable
+   * yet. Steps that the port passes to the backend during that call see the write, and share its
+   * commit.
    */
   observe(
     key: Uint8Array,
@@ -174,9 +191,10 @@ export interface Backend {
     pending?: () => void,
   ): Watch;
   /**
-   * Reports the keys that change from now on, in all databases and at any node. Undefined stands
-   * for all keys: after a flush, and whenever the backend is in doubt. The next call waits for the
-   * result. `CLIENT TRACKING` needs this method.
+   * Reports the keys that change from now on, in all databases and at any node, for
+   * `CLIENT TRACKING`. An undefined key means that any key may have changed: after a `FLUSHDB` or
+   * `FLUSHALL`, or if the backend has missed changes. If `changed` returns a promise, the backend
+   * awaits it before the next call.
    */
   follow(changed: (keys: Iterable<ChangedKey | undefined>) => void | Promise<void>): Following;
   /**
@@ -185,20 +203,22 @@ export interface Backend {
    */
   ask(request: Command, node?: number): Promise<readonly Command[]>;
   /**
-   * Does the same as `ask` for a message. It may leave out nodes that have confirmed no
-   * subscription to which the message would go. Default: `ask`.
+   * Does the same as `ask` for a published message. It may leave out the nodes that have no
+   * confirmed subscription that matches the channel. Default: `ask`.
    */
   publish(request: Command, channel: Uint8Array, isSharded: boolean): Promise<readonly Command[]>;
   /**
-   * For a node whose ids of clients begin at 1 again after each restart: stands for the present
-   * connection to it. Its ids are valid only as long as this stays the same.
+   * Returns an object that identifies the current connection to a node whose client ids begin at 1
+   * again after each restart. The client ids of that node are valid only as long as this returns
+   * the same object.
    */
   scopeOfIds(node: number): object | undefined;
   /** Sends a request to all other nodes now, and does not wait for answers. Default: `ask`. */
   tell(request: Command): void;
   /**
-   * Resolves when this node has all writes that were acknowledged before the call, with a
-   * revision that later writes exceed. Rejects if that takes too long. A single store needs none.
+   * Resolves when this node has all writes that were acknowledged before the call. The result is a
+   * revision, and all later writes have a higher one. Rejects if that takes too long. A backend
+   * without other nodes does not need this method.
    */
   catchUp(): Promise<number>;
   /** The version of Redis that the port reports, such as `7.4.0`. Default: 7.2.4. */
@@ -210,52 +230,68 @@ export interface Backend {
   readonly supportsLevel5: boolean;
   /** Whether `supportsLevel5` may be false only because the node has not caught up since its start. */
   readonly isStarting: boolean;
-  /** Notes a subscription (1) or its end (-1), for `Keyspace.publish`. */
+  /** Counts a new subscription (1) or an ended one (-1), for the reply of `Keyspace.publish`. */
   countSubscriber(kind: TopicKind, name: string, by: number): void;
-  /** Whether a node has subscribers of both this channel and key-space events. Default: true. */
+  /** Whether a node has subscribers of both this channel and keyspace events. Default: true. */
   isHeardWithEvents(channel: Uint8Array, isSharded: boolean): boolean;
-  /** Resolves when later steps and messages count the subscriptions so far. Undefined if they do already. */
+  /**
+   * Resolves when the subscriptions made so far are counted, so that later steps and messages take
+   * them into account. Returns undefined if they are counted already.
+   */
   whenCounted(): Promise<void> | undefined;
-  /** Returns the caller with this password. @throws DleError if there is none */
+  /** Returns the caller that this password identifies. @throws DleError if the password is wrong */
   authenticate(user: string, password: string): Promise<Caller>;
   /**
    * Whether the password of the caller is still valid, and allows it to read `key` and to use
-   * `database`. Without that, any database will do.
+   * `database`. If `database` is undefined, the database is not checked.
    */
   mayRead(caller: Caller, key?: Uint8Array, database?: number): boolean;
   /** @throws DleError if the caller may not end the connections and waits of other clients */
   requireAdmin(caller: Caller): void;
-  /** Whether `requireAdmin` would accept it. Default: true. */
+  /** Whether `requireAdmin` would accept the caller. Default: true. */
   isAdmin(caller: Caller): boolean;
-  /** Returns a name for its password that is no secret. */
+  /**
+   * Returns a name for the caller's password that may be shown in logs, such as the id of a token.
+   */
   tokenOf(caller: Caller): string | undefined;
-  /** Ends the scripts that block other nodes. Resolves with whether there was one. */
+  /** Kills the scripts that are running at other nodes. Resolves with whether there was one. */
   killScripts(): Promise<boolean>;
   /** The caller of a connection without a password. Undefined if a password is needed. */
   readonly anonymous: Caller | undefined;
-  /** The caller that puts back a pop whose own caller has lost the right to it. */
+  /**
+   * The identity under which the port puts a popped element back if its client has lost the right
+   * to write the key.
+   */
   readonly ownCaller: Caller | undefined;
   /**
    * The number of this node in its cluster. Cursors of `SCAN` contain it. If it is 2^21 or more,
    * other nodes do not know the cursors of this one.
    */
   readonly node: number;
-  /** About how many keys there are, for `INFO`, which clients ask for whenever they connect. */
+  /** The approximate number of keys, for `INFO`. Clients send that whenever they connect. */
   readonly keyCount: number;
   /** @throws DleError if clients cannot select other databases than 0 at present */
   requireDatabases(): void;
   /** Counts the keys of one database. Default: all keys are in database 0. */
   countsIn(database: number): DatabaseSize;
-  /** How many nodes beside the leader have each acknowledged write, at least. Default: 0. */
+  /**
+   * The least number of nodes, besides the leader, that have each acknowledged write. Default: 0.
+   */
   readonly replicas: number;
-  /** The other nodes, also those that are down. `WAIT` asks them for more replicas. */
+  /**
+   * Returns the other nodes, also those that are down. `WAIT` asks them if a client wants more
+   * replicas than `replicas`.
+   */
   otherNodes(): readonly { readonly node: number; readonly isAnswering: boolean }[];
-  /** How many connections all clients of this node may have, and how much memory. */
+  /**
+   * The maximum number of client connections of this node, and the memory that they may use
+   * together.
+   */
   readonly limits: { readonly clients: number; readonly clientBytes: number } | undefined;
   /** What this node has counted, for `INFO`. */
   readonly stats:
     | {
-        /** Keys that reads have found, and not found. */
+        /** `hits` and `misses` count the keys that reads have found, and have not found. */
         readonly hits: number;
         readonly misses: number;
         readonly expiredKeys: number;
@@ -266,26 +302,36 @@ export interface Backend {
         readonly clientBytes: number;
       }
     | undefined;
-  /** Lets those of `stats` that only rise begin at 0. */
+  /** Resets the counters in `stats` to 0. The gauges keep their values. */
   resetStats(): void;
   /** The flags of `notify-keyspace-events`, which all nodes share. Reading them can throw a DleError. */
   readonly eventFlags: string;
   setEventFlags(flags: string, caller: Caller): Promise<void>;
   /** Whether this node can serve nothing, so that clients have to go to another one. */
   readonly isCutOff: boolean;
-  /** Whether this node serves, but so much worse than another one that it must not be the master. */
+  /**
+   * Whether this node still serves, but is so much slower than others that it must not be the
+   * master.
+   */
   readonly isDegraded: boolean;
   /**
-   * Says why this node cannot serve, for `PING` and `INFO`. An election is no reason. `isCheck`:
-   * the command is inline, as from a load balancer, which can choose a better node.
+   * Returns why this node cannot serve, for `PING` and `INFO`. An ongoing election is not a
+   * problem. `isCheck` is true for an inline command, which is taken for the health check of a load
+   * balancer that can choose a better node.
    */
   problem(isCheck?: boolean): string | undefined | Promise<string | undefined>;
-  /** False during an election, and before the node is cut off. */
+  /**
+   * Whether this node knows a leader. It turns false during an election, earlier than `isCutOff`
+   * turns true.
+   */
   readonly hasLeader: boolean;
-  /** Whether a long step blocks the leader, which is another node. */
+  /** Whether the leader is another node, and is blocked by a long step. */
   readonly isLeaderBusy: boolean;
-  /** Whether another node has ended or was removed, and is not merely silent. */
+  /**
+   * Whether another node is known to have stopped or been removed. A node that is only silent is
+   * not down.
+   */
   isDown(node: number): boolean;
-  /** This node, and the others that answer, as clients reach them. */
+  /** Returns the addresses for clients of this node, and of the other nodes that answer. */
   endpoints(): { readonly own: Endpoint; readonly others: readonly Endpoint[] };
 }

@@ -27,7 +27,10 @@ type Essential =
   | 'endpoints';
 type Done = Parameters<Backend['run']>[2];
 
-/** The backend that a user of this package implements. A single store needs few optional members. */
+/**
+ * The backend that a user of this package implements. A store without other nodes needs few of the
+ * optional members.
+ */
 export interface MinimalBackend
   extends Pick<Backend, Essential>,
     Partial<Omit<Backend, Essential | 'provides'>>,
@@ -38,7 +41,7 @@ export interface MinimalBackend
 
 const NO_CHANGES: Following = { close: () => {}, caughtUp: () => Promise.resolve() };
 
-/** A view of a backend that has all members. */
+/** Wraps a `MinimalBackend`, and supplies a default for each member that it lacks. */
 export class BackendWithDefaults implements Backend {
   readonly #own: MinimalBackend;
 

@@ -6,8 +6,9 @@ import type { CollectionStore, Keyspace, StoredString, StringStore } from './key
 type Essential = 'now' | 'get' | 'set' | 'delete' | 'keysFrom' | 'count' | 'clear' | 'event';
 
 /**
- * The keyspace that a user of this package implements. Without an optional member, a command either
- * needs none or is refused. Without `database`, there is only database 0.
+ * The keyspace that a user of this package implements. If an optional member is missing, the
+ * commands that use it either fall back to a default or are refused. Without `database`, there is
+ * only database 0.
  */
 export interface MinimalKeyspace
   extends Pick<Keyspace, Essential>,

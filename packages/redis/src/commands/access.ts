@@ -4,20 +4,24 @@ import type { Keyspace, StoredString } from '../keyspace.js';
 import { Refusal } from '../protocol/errors.js';
 
 /*
- * How commands reach the value of a key. A command checks its arguments and the types of all its
- * keys before it changes anything: an error reply undoes nothing.
+ * Helpers with which commands read and write the value of a key. A command must check its arguments
+ * and the types of all its keys before it changes anything, because an error reply undoes nothing.
  */
 
 const WRONG_TYPE = new Refusal('WRONGTYPE Operation against a key holding the wrong kind of value');
 
-/** @throws Refusal if the key is a collection */
+/** Returns the string of a key, if it exists. @throws Refusal if the key is a collection */
 export function findString(keyspace: Keyspace, key: Uint8Array): StoredString | undefined {
   const stored = keyspace.get(key);
   if (stored?.collection !== undefined) throw WRONG_TYPE;
   return stored;
 }
 
-/** Call `save` after changing it. @throws Refusal if the key has another type */
+/**
+ * Returns the collection of a key, if it exists. Call `save` after changing it.
+ *
+ * @throws Refusal if the key has another type
+ */
 export function findCollection(
   keyspace: Keyspace,
   key: Uint8Array,
@@ -43,8 +47,9 @@ export function openCollection(
 }
 
 /**
- * Stores a changed collection, and reports `event`. The collection of the key keeps its expiry.
- * Another one replaces the value and the expiry. An empty one is deleted, unless it is a stream.
+ * Stores a changed collection under `key`, and reports `event`. If the key already had this
+ * collection, it keeps its expiry. Otherwise its old value and expiry are replaced. If the
+ * collection is empty and is not a stream, the key is deleted.
  */
 export function save(
   keyspace: Keyspace,
@@ -58,7 +63,7 @@ export function save(
   if (isEmpty && keyspace.delete(key)) keyspace.event('del', key);
 }
 
-/** Puts a key with the value of `stored`, whatever its type. The rest is as in `Keyspace.set`. */
+/** Gives `key` a stored value of any type. The other parameters are those of `Keyspace.set`. */
 export function putStored(
   keyspace: Keyspace,
   key: Uint8Array,

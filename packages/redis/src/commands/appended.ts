@@ -1,14 +1,17 @@
 import { MAX_VALUE_BYTES } from '@dle/common';
 
-/** A shorter value is copied for each `APPEND`. */
+/** A value below this size is simply copied for each `APPEND`. */
 const MIN_GROWING_BYTES = 4_096;
 
-/** The memory of long values that have room to grow, with the number of bytes that are in use. */
+/**
+ * The buffers that were allocated with room for appends, and how many of their bytes are in use.
+ */
 const used = new WeakMap<ArrayBufferLike, number>();
 
 /**
- * Returns `value` followed by `added`. Many appends to one value take as long as one copy of it,
- * because they fill the same memory. The bytes of `value` never change.
+ * Returns `value` followed by `added`. A long result gets a buffer with spare room, which later
+ * appends fill, so repeated appends take amortized constant time per byte. The bytes of `value`
+ * never change.
  */
 export function appended(value: Uint8Array, added: Uint8Array): Uint8Array {
   const length = value.length + added.length;

@@ -21,14 +21,14 @@ const MIN_INT64 = '-9223372036854775808';
 const SECONDS = /^[+-]?(?:(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?|inf|infinity)$/i;
 const MAX_SECONDS_BYTES = 5_119;
 
-/** Reads an integer of 64 bits, which is rounded beyond 2^53. */
+/** Reads a 64-bit integer. A value beyond 2^53 is rounded. */
 export function integerIn(word: Uint8Array, wrong: Refusal = BAD_INTEGER): number {
   const integer = parseInteger(word);
   if (Number.isNaN(integer)) throw wrong;
   return integer;
 }
 
-/** Reads an integer whose sign is a direction, as the count of `SRANDMEMBER`. */
+/** Reads a count whose sign selects a mode, such as the count of `SRANDMEMBER`. */
 export function signedCountIn(word: Uint8Array): number {
   const count = integerIn(word);
   if (count === Number(MIN_INT64) && latin1(word) === MIN_INT64) throw NO_MAGNITUDE;
@@ -59,21 +59,24 @@ export interface RankRange {
   readonly count: number;
 }
 
-/** Returns the items from `start` to `stop`, with both. Negative ranks count from the end. */
+/** Returns the ranks from `start` to `stop`, both inclusive. Negative ranks count from the end. */
 export function rankRange(start: number, stop: number, size: number): RankRange {
   const first = Math.min(start < 0 ? Math.max(size + start, 0) : start, size);
   const last = Math.min(stop < 0 ? size + stop : stop, size - 1);
   return { first, count: Math.max(last - first + 1, 0) };
 }
 
-/** Reads the seconds of a blocking command. Returns milliseconds, or `Infinity` for no limit. */
+/**
+ * Reads the timeout of a blocking command, in seconds. Returns milliseconds, or `Infinity` for no
+ * limit.
+ */
 export function timeoutIn(word: Uint8Array): number {
   const text = word.length > MAX_SECONDS_BYTES ? '' : latin1(word);
   if (!SECONDS.test(text)) throw BAD_TIMEOUT;
   return checkedTimeout(Math.ceil(Number(text.replace(/inf.*/i, 'Infinity')) * 1_000));
 }
 
-/** Returns `Infinity` for 0. */
+/** Checks the range of a timeout, and turns 0 into `Infinity`. */
 export function checkedTimeout(timeoutMs: number): number {
   if (timeoutMs < 0) throw NEGATIVE_TIMEOUT;
   if (timeoutMs >= 2 ** 63) throw HUGE_TIMEOUT;
@@ -83,7 +86,7 @@ export function checkedTimeout(timeoutMs: number): number {
 /** The arguments of `LMPOP` and `ZMPOP`. */
 export interface MultiPop {
   readonly keys: readonly Uint8Array[];
-  /** The position in `sides`. */
+  /** The end to pop from, as an index into the `sides` of `multiPopIn`. */
   readonly side: number;
   readonly count: number;
 }
@@ -99,7 +102,10 @@ export function multiPopIn(words: Command, start: number, sides: readonly string
   return { keys: words.slice(start + 1, end), side, count };
 }
 
-/** Makes a command block. If `waitIn` refuses the words, `run` must refuse them too. */
+/**
+ * Turns a command into a blocking one. `waitIn` reads from the arguments what the command waits
+ * for. If it throws a `Refusal`, the `run` of the command must throw one too.
+ */
 export function blocking(
   command: KeyCommand,
   waitIn: (words: Command) => Wait | undefined,

@@ -9,7 +9,7 @@ const NONE = errorMessage('ERR The command has no key arguments');
 const WRONG_COUNT = errorMessage('ERR Invalid number of arguments specified for command');
 const WRONG_ARGUMENTS = errorMessage('ERR Invalid arguments specified for command');
 
-/** Returns the keys, or undefined if the words are wrong. */
+/** Returns the keys in the arguments of a command, or undefined if the arguments are invalid. */
 type Finder = (words: Command) => Command | undefined;
 
 /** The commands whose keys have no fixed positions. */
@@ -31,7 +31,10 @@ export function hasMovableKeys({ name }: CommandFacts): boolean {
   return FINDERS.has(name);
 }
 
-/** Answers `COMMAND GETKEYS`. `describe` returns the reply for the key at a position among the keys. */
+/**
+ * Answers `COMMAND GETKEYS`. `describe` encodes one key of the reply, given its index among the
+ * keys.
+ */
 export function keysReply(
   command: CommandFacts | undefined,
   words: Command,
@@ -44,7 +47,7 @@ export function keysReply(
   return keys === undefined ? WRONG_ARGUMENTS : arrayReply(keys.map(describe));
 }
 
-/** Returns the keys that a command names, or undefined if its words are wrong. */
+/** Returns the keys that a command names, or undefined if its arguments are invalid. */
 export function keysOf(command: CommandFacts, words: Command): Command | undefined {
   const find = FINDERS.get(command.name);
   if (find !== undefined) return hasArity(command, words) ? find(words) : undefined;
@@ -54,7 +57,7 @@ export function keysOf(command: CommandFacts, words: Command): Command | undefin
   return words.filter((_, at) => at >= first && at <= end && (at - first) % step === 0);
 }
 
-/** The word at `at` is the number of keys that follow it. */
+/** Returns the keys that follow the word at `at`, which is their number. */
 function counted(words: Command, at: number): Command | undefined {
   const end = at + 1 + parseInteger(words[at]!);
   return end > at && end <= words.length ? words.slice(at + 1, end) : undefined;

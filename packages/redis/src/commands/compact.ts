@@ -5,8 +5,9 @@ import type { Keyspace } from '../keyspace.js';
 
 /*
  * Redis keeps a small hash or set in a listpack, in the order of insertion, and programs rely on
- * that order. Here, each value of such a collection begins with its place, in two bytes. The facts
- * of a hash or set name the encoding that Redis would use:
+ * that order. To keep it, dle prefixes each value of such a collection with two bytes that give its
+ * position in that order: its "place". The field `facts` of a hash or set says which encoding Redis
+ * would use:
  *
  *     two bytes     a listpack, and the place of its next item
  *     I             an intset, whose order is that of the tree
@@ -36,17 +37,17 @@ export function isListpack({ type, facts }: Collection): boolean {
   return facts.length === PLACE_BYTES && type !== 'stream';
 }
 
-/** Whether the encoding stays, whatever is added. The values then have no places. */
+/** Whether no insert can change the encoding any more. The values then have no places. */
 export function isFinal({ facts }: Collection, { keepsOldFormats }: Keyspace): boolean {
   return facts === UNKNOWN_ENCODING ? keepsOldFormats === true : facts === TABLE;
 }
 
-/** Returns the value of a field, for that of its item. */
+/** Returns the value of a hash field, given the value of its item in the tree. */
 export function withoutPlace(collection: Collection, value: string): string {
   return isListpack(collection) ? value.slice(PLACE_BYTES) : value;
 }
 
-/** Whether the tree has at most `most` items, and Redis would put each into a listpack. */
+/** Whether the tree has at most `most` items, and each is short enough for a listpack of Redis. */
 export function fitsListpack(tree: Tree, most: number): boolean {
   if (tree.size > most) return false;
   for (const at = tree.first(); at.isItem; at.next()) {
@@ -68,12 +69,15 @@ export function itemsInOrder(collection: Collection): Items {
     keys[place] = at.key;
     values[place] = hasPlaces ? value.slice(PLACE_BYTES) : value;
   }
-  // `filter` passes over the places of deleted items.
+  // Deleted items leave holes in the arrays, which `filter` skips.
   if (count === length) return { keys, values };
   return { keys: keys.filter(() => true), values: values.filter(() => true) };
 }
 
-/** Numbers the items of a small collection from 0, in their present order. */
+/**
+ * Gives a small collection the listpack encoding: its items get places from 0, in their current
+ * order.
+ */
 export function makeListpack(collection: Collection): void {
   const { items } = collection;
   if (items.size > 0) {
@@ -91,13 +95,13 @@ export function makeTable(collection: Collection): void {
   collection.facts = TABLE;
 }
 
-/** Adds an item to a listpack, as its last one. `at`: its place in the tree. */
+/** Adds an item at the end of a listpack's order. `at` is where its key belongs in the tree. */
 export function append(listpack: Collection, at: Cursor, key: string, value: string): void {
   const { items, facts } = listpack;
   items.insert(at, key, facts + value);
   const next = placeIn(facts) + 1;
   listpack.facts = placeText(next);
-  // Deleted items leave gaps.
+  // Deleted items leave gaps in the places, so the items are renumbered from time to time.
   if (next > 8 * items.size + 256) makeListpack(listpack);
 }
 

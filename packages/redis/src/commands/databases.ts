@@ -16,7 +16,7 @@ export function databaseIn(word: Uint8Array): number {
   return database;
 }
 
-/** Runs `work` on the keys of another database. */
+/** Runs `work` with another database selected, and then selects the previous one again. */
 export function inDatabase<T>(keyspace: Keyspace, database: number, work: () => T): T {
   const own = keyspace.database;
   keyspace.database = database;
@@ -27,7 +27,7 @@ export function inDatabase<T>(keyspace: Keyspace, database: number, work: () => 
   }
 }
 
-/** `SELECT` in a transaction or a script. It holds for the rest of the step. */
+/** Runs `SELECT` in a transaction or a script. The choice lasts for the rest of the step. */
 function select(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   keyspace.database = databaseIn(words[1]!);
   return to.ok();

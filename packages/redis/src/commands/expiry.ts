@@ -39,7 +39,7 @@ export function expiryOf(text: Uint8Array, unit: TimeUnit, now: number, command:
   const exact = BigInt(latin1(text)) * BigInt(unit.milliseconds);
   const isValid = isInt64(exact) && isInt64(exact + BigInt(unit.isRelative ? Math.ceil(now) : 0));
   if (!isValid) throw invalidExpiry(command);
-  // Programs send their largest number for "never". This one is 285,000 years away.
+  // Programs send their largest integer to mean "never". The capped time is 285,000 years away.
   return Math.min(at, Number.MAX_SAFE_INTEGER);
 }
 
@@ -62,7 +62,7 @@ function invalidExpiry(command: string): Refusal {
   return refusal(`invalid expire time in '${command}' command`);
 }
 
-/** When `EXPIRE` and its like change the time of a key that has one. */
+/** The options `NX`, `XX`, `GT` and `LT` of `EXPIRE` and its variants. */
 export interface ExpireConditions {
   readonly onlyNew: boolean;
   readonly onlyExisting: boolean;
@@ -73,7 +73,7 @@ export interface ExpireConditions {
 const NX_AND_OTHERS = refusal('NX and XX, GT or LT options at the same time are not compatible');
 const GT_AND_LT = refusal('GT and LT options at the same time are not compatible');
 
-/** Reads the options of `EXPIRE` and its like. @throws Refusal if they are wrong */
+/** Reads the options of `EXPIRE` and its variants. @throws Refusal if they are invalid */
 export function expireConditions(words: Command): ExpireConditions {
   const found = { onlyNew: false, onlyExisting: false, onlyLater: false, onlyEarlier: false };
   for (const word of words.slice(3)) {
@@ -89,7 +89,10 @@ export function expireConditions(words: Command): ExpireConditions {
   return found;
 }
 
-/** Whether a key that expires at `current` may get the time `next`. Without a time, it never expires. */
+/**
+ * Whether the conditions allow changing an expiry from `current` to `next`. An undefined `current`
+ * means that the key never expires.
+ */
 export function allows(
   { onlyNew, onlyExisting, onlyLater, onlyEarlier }: ExpireConditions,
   current: number | undefined,
@@ -102,8 +105,8 @@ export function allows(
 }
 
 /**
- * Puts a key, and deletes it at once if it has expired already. Reports no event: those depend on
- * the command.
+ * Puts a key with an expiry, or deletes the key if that time has passed. Returns whether the key
+ * exists now. The caller reports the keyspace event, which depends on the command.
  */
 export function putUntil(
   keyspace: Keyspace,

@@ -17,8 +17,9 @@ const [LPUSH, RPUSH, SADD, ZADD, NX] = ['lpush', 'rpush', 'sadd', 'zadd', 'nx'].
 );
 
 /**
- * Runs the command `ARGV[2]` on a key, in parts that `unpack` can take. The key gets the expiry
- * `ARGV[1]` only if that creates it: a key that exists has the expiry that its last writer wants.
+ * A script that runs the command `ARGV[2]` on a key, in batches that are small enough for `unpack`.
+ * It sets the expiry `ARGV[1]` only if it creates the key: an existing key keeps the expiry that
+ * its last writer has chosen.
  */
 const WITH_EXPIRY = [
   'eval',
@@ -36,12 +37,12 @@ if isNew then redis.call('pexpireat', key, words[1]) end`,
 
 const pushLeft: Pop['undo'] = (key, items) => [LPUSH!, key, ...items.toReversed()];
 const pushRight: Pop['undo'] = (key, items) => [RPUSH!, key, ...items.toReversed()];
-/** The side is the last word, or comes before `COUNT`. */
+/** Undoes `LMPOP` and `BLMPOP`. Their side is the last word, or comes before `COUNT`. */
 const pushToSide: Pop['undo'] = (key, items, words) => {
   const side = isWord(words.at(-1)!, 'left') || isWord(words.at(-1)!, 'right') ? -1 : -3;
   return (isWord(words.at(side)!, 'left') ? pushLeft : pushRight)(key, items, words);
 };
-/** A member that was added again meanwhile keeps its new score. */
+/** Undoes a pop from a sorted set. A member that was added again meanwhile keeps its new score. */
 const addScored: Pop['undo'] = (key, items) => [
   ZADD!,
   key,
@@ -64,14 +65,17 @@ function pops(namesKey: boolean, undo: Pop['undo'], ...names: string[]): Pop[] {
   return names.map((name) => ({ name, namesKey, undo }));
 }
 
-/** Whether the step takes elements that only its reply has. A transaction is never undone in part. */
+/**
+ * Whether the step removes elements that afterwards exist only in its reply. A transaction does not
+ * count, because it is never undone in part.
+ */
 export function isPop({ commands, isTransaction }: Step): boolean {
   return !isTransaction && POPS.find(commands[0]![0]!) !== undefined;
 }
 
 /**
- * Returns the command that puts back what a step has popped, if it has popped something. The reply
- * may still have its notes.
+ * Returns the command that puts back what a step has popped, or undefined if it has popped nothing.
+ * `reply` may still have the notes of the backend attached.
  */
 export function giveBackOf(step: Step, reply: Uint8Array): Command | undefined {
   if (!isPop(step)) return undefined;

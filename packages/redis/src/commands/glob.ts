@@ -8,16 +8,22 @@ const BACKSLASH = 92;
 const CARET = 94;
 const DASH = 45;
 
-/** A match that can pause: a long pattern against a long text takes the product of their lengths. */
+/**
+ * A glob match that can pause and resume. In the worst case, its time is the product of the lengths
+ * of pattern and text.
+ */
 export class GlobMatch {
-  /** Where to continue if the last star has to take one byte more. */
+  /**
+   * The position in the pattern after the last star, from which the match resumes when it
+   * backtracks.
+   */
   #afterStar = -1;
   #taken = 0;
 
   /**
-   * Returns whether `text` matches. Returns undefined after `retries` attempts to let a star take
-   * more: the next call, with the same pattern and text, continues from there. An attempt reads the
-   * pattern at most once.
+   * Returns whether `text` matches. Returns undefined after it has backtracked `retries` times: the
+   * next call, with the same pattern and text, continues from there. Between two backtracks, it
+   * reads the pattern at most once.
    */
   advance(pattern: Uint8Array, text: Uint8Array, retries: number): boolean | undefined {
     let afterStar = this.#afterStar;
@@ -54,7 +60,9 @@ export class GlobMatch {
   }
 }
 
-/** It never pauses, so all callers can share it. */
+/**
+ * The matcher for matches without pauses. It keeps no state between them, so all callers share it.
+ */
 const WHOLE = new GlobMatch();
 
 /** Whether `text` matches a pattern of `KEYS`: `*`, `?`, `[abc]`, `[^a-c]`, and `\` before a character. */
@@ -62,7 +70,10 @@ export function matchesGlob(pattern: Uint8Array, text: Uint8Array): boolean {
   return WHOLE.advance(pattern, text, text.length) === true;
 }
 
-/** Returns the position after the part of the pattern that matches the byte, or -1. */
+/**
+ * Matches one byte against the pattern element at `at`. Returns the position after that element, or
+ * -1.
+ */
 function matchOne(pattern: Uint8Array, at: number, byte: number): number {
   const first = pattern[at]!;
   if (first === QUESTION) return at + 1;
@@ -72,7 +83,10 @@ function matchOne(pattern: Uint8Array, at: number, byte: number): number {
   return pattern[position] === byte ? position + 1 : -1;
 }
 
-/** `[` without `]` reaches to the end of the pattern, as in Redis. */
+/**
+ * Does the same as `matchOne` for `[…]`. As in Redis, a `[` without `]` extends to the end of the
+ * pattern.
+ */
 function matchSet(pattern: Uint8Array, start: number, byte: number): number {
   const isInverted = pattern[start] === CARET;
   let at = isInverted ? start + 1 : start;
@@ -94,7 +108,7 @@ function matchSet(pattern: Uint8Array, start: number, byte: number): number {
   return isFound === isInverted ? -1 : Math.min(at + 1, pattern.length);
 }
 
-/** Returns the bytes with which all texts begin that match the pattern. */
+/** Returns the literal prefix of a pattern. Each matching text begins with it. */
 export function globPrefix(pattern: Uint8Array): Uint8Array {
   const end = pattern.findIndex(
     (byte) => byte === STAR || byte === QUESTION || byte === OPEN || byte === BACKSLASH,
@@ -102,7 +116,7 @@ export function globPrefix(pattern: Uint8Array): Uint8Array {
   return end < 0 ? pattern : pattern.subarray(0, end);
 }
 
-/** So many comparisons of bytes are one slice. */
+/** Matching may pause after this many byte comparisons. */
 export const STEPS_PER_SLICE = 100_000;
 
 export function* matchInSlices(

@@ -6,7 +6,7 @@ import type { Command } from '../backend.js';
 import type { Receiver, Replied } from '../protocol/receiver.js';
 import { VERSION } from '../protocol/redis-version.js';
 
-/** The lines of a section of `INFO`. Those without a value are left out. */
+/** The fields of a section of `INFO`. Fields whose value is undefined are left out. */
 export type Facts = Readonly<Record<string, string | number | undefined>>;
 
 const SECTIONS = [
@@ -32,7 +32,10 @@ const MAX_NAME_BYTES = 16;
 
 let identity: { readonly os: string; readonly run_id: string } | undefined;
 
-/** What holds for the whole process. Scripts get only this: they run away from any port. */
+/**
+ * The sections that describe the process. A script gets only these, because it does not run in a
+ * port.
+ */
 const OF_PROCESS: Sections = {
   Server: () => {
     identity ??= {
@@ -67,7 +70,7 @@ const OF_PROCESS: Sections = {
       number_of_libraries: 0,
       ...size('maxmemory', 0),
       maxmemory_policy: 'noeviction',
-      // By definition `used_memory_rss` over `used_memory`.
+      // Redis defines this as `used_memory_rss` divided by `used_memory`, which are equal here.
       mem_fragmentation_ratio: '1.00',
       mem_fragmentation_bytes: 0,
       active_defrag_running: 0,
@@ -87,7 +90,7 @@ const OF_PROCESS: Sections = {
     aof_rewrite_scheduled: 0,
     aof_last_bgrewrite_status: 'ok',
   }),
-  // The other nodes are no replicas in the sense of Redis: each of them takes writes.
+  // The other nodes are not listed as replicas, because each of them accepts writes.
   Replication: () => ({
     role: 'master',
     connected_slaves: 0,
@@ -115,12 +118,12 @@ export function sectionsIn(words: Command): readonly Section[] {
   );
 }
 
-/** For the section `Server` of a backend or keyspace. */
+/** Returns the field `redis_version`, for the section `Server`. */
 export function versionFact(source: { readonly redisVersion?: string | undefined }): Facts {
   return { redis_version: source.redisVersion ?? VERSION };
 }
 
-/** Gives the reply of `INFO`: what the process knows, and `more`. */
+/** Replies to `INFO` with the fields of the process, merged with those in `more`. */
 export function giveInfo(to: Receiver, sections: readonly Section[], more: Sections): Replied {
   const texts = sections
     .filter((name) => name in OF_PROCESS || name in more)
@@ -133,7 +136,7 @@ export function giveInfo(to: Receiver, sections: readonly Section[], more: Secti
   return to.verbatim(latin1(Buffer.from(texts.join('\r\n'))), 'txt');
 }
 
-/** The resident bytes. */
+/** Returns the current and the peak resident memory, in bytes. */
 export function memoryOfProcess(): { readonly used: number; readonly peak: number } {
   const used = process.memoryUsage.rss();
   return { used, peak: Math.max(used, process.resourceUsage().maxRSS * 1_024) };

@@ -7,7 +7,10 @@ import { encodeReply, RespWriter } from '../protocol/resp-writer.js';
 import { isWord } from '../protocol/words.js';
 import { globPrefix, matchesGlob } from './glob.js';
 
-/** Twice the longest key. Matching can take one step for each pair of bytes of pattern and key. */
+/**
+ * The limit is twice the longest key. A match can take the product of the lengths of pattern and
+ * key.
+ */
 const MAX_PATTERN_BYTES = 8_192;
 
 /** Collects the reply of `KEYS`. */
@@ -17,7 +20,10 @@ export class KeyListing {
   readonly #pattern: Uint8Array;
   readonly #found: Receiver;
 
-  /** `found` is empty, and will hold the keys. @throws DleError `DLE_LIMIT` */
+  /**
+   * `found` must be empty, and receives the keys. @throws DleError `DLE_LIMIT` if the pattern is
+   * too long
+   */
   constructor(pattern: Uint8Array, found: Receiver) {
     checkPattern(pattern);
     this.#pattern = pattern;
@@ -31,7 +37,8 @@ export class KeyListing {
   }
 
   /**
-   * Adds the key if it matches. Returns the most steps that this can have taken.
+   * Adds the key if it matches. Returns an upper bound for the byte comparisons that this has
+   * taken.
    *
    * @throws DleError `DLE_LIMIT` if the reply becomes too large
    */
@@ -51,7 +58,7 @@ export class KeyListing {
     return giveArray(to, this.#found);
   }
 
-  /** Returns the reply of a listing from `listingOf`. Both protocols have the same. */
+  /** Returns the encoded reply of a listing from `listingOf`. It is the same in RESP2 and RESP3. */
   reply(): Uint8Array {
     return encodeReply(2, (to) => this.giveTo(to));
   }

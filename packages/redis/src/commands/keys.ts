@@ -98,7 +98,7 @@ function renameNew(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   return to.integer(1);
 }
 
-/** Returns whether the first key existed. */
+/** Renames the first key to the second. Returns whether the first key existed. */
 function move(words: Command, keyspace: Keyspace): boolean {
   const from = words[1]!;
   const to = words[2]!;
@@ -195,7 +195,7 @@ function persist(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   return to.integer(1);
 }
 
-/** When a key expires, in a unit, rounded to the nearest number. */
+/** Replies with the expiry of a key in `unit`, rounded to the nearest integer. */
 function timeOf(words: Command, keyspace: Keyspace, to: Receiver, unit: TimeUnit): Replied {
   const stored = keyspace.get(words[1]!);
   if (stored === undefined) return to.integer(NO_KEY);

@@ -14,12 +14,15 @@ const TOO_LARGE = refusal(
   'Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len',
 );
 
-/** The limit of Redis for the product of the lengths. Here, a cell of the table is one bit. */
+/**
+ * The limit of Redis for the product of the two lengths. dle needs one bit for each cell of the
+ * table.
+ */
 const MAX_CELLS = 2 ** 27;
-/** See `Keyspace.spend`. */
+/** The work of computing one cell. See `Keyspace.spend`. */
 const CELL_WORK = 8;
 
-/** Bytes that follow each other in both strings, with their first positions. */
+/** A run of consecutive bytes that both strings have, with its start in each of them. */
 interface Match {
   inA: number;
   inB: number;
@@ -96,10 +99,13 @@ function findMatches(a: Uint8Array, b: Uint8Array, keyspace: Keyspace): Match[] 
   return matches;
 }
 
-/** Returns a bit for each pair of positions: whether to drop the byte of `a`, or that of `b`. */
+/**
+ * Fills the table of the dynamic program. It has a bit for each pair of positions, which is set if
+ * the backtrace skips the byte of `a`, and clear if it skips that of `b`.
+ */
 function chooseSkips(a: Uint8Array, b: Uint8Array, keyspace: Keyspace): Uint8Array {
   const skipsA = new Uint8Array(Math.ceil((a.length * b.length) / 8));
-  // The longest subsequences of the part of `a` so far, by the length of the part of `b`.
+  // `lengths[n]` is the length of the LCS of the bytes of `a` so far and the first `n` of `b`.
   const lengths = new Uint16Array(b.length + 1);
   for (let inA = 0, cell = 0; inA < a.length; inA++) {
     keyspace.spend((b.length + 1) * CELL_WORK);

@@ -15,7 +15,7 @@ const MANTISSA_BITS = 64;
 const MAX_SHIFT = 16_445;
 /** Larger numbers are infinite. */
 const MAX_BITS = 16_384;
-/** Redis reads longer texts as no number. */
+/** Redis refuses a longer text as not a number. */
 const MAX_TEXT = 5_119;
 /** Numbers with larger exponents are infinite or zero, whatever their digits. */
 const MAX_EXPONENT = 20_000;
@@ -24,7 +24,7 @@ const DECIMALS = 17;
 const DECIMAL = /^([+-]?)([0-9]*)\.?([0-9]*)(?:e([+-]?[0-9]+))?$/i;
 const INFINITE = /^[+-]?inf(?:inity)?$/i;
 
-/** Returns undefined if one of the texts is no number. */
+/** Adds two decimal numbers. Returns undefined if one of the texts is not a number. */
 export function addDecimals(a: string, b: string): string | 'infinite' | undefined {
   const isInfinite = INFINITE.test(a) || INFINITE.test(b);
   const left = INFINITE.test(a) ? ZERO : parse(a);
@@ -38,7 +38,7 @@ export function addDecimals(a: string, b: string): string | 'infinite' | undefin
 
 const ZERO: Float = { numerator: 0n, shift: 0 };
 
-/** Returns undefined if the text is no number, or the number is too large or too small. */
+/** Returns undefined if the text is not a number, or the number is too large or too small. */
 function parse(text: string): Float | undefined {
   const match = text.length > MAX_TEXT ? null : DECIMAL.exec(text);
   const digits = `${match?.[2] ?? ''}${match?.[3] ?? ''}`;
@@ -79,7 +79,7 @@ function bitsOf(value: bigint): number {
   return value === 0n ? 0 : value.toString(2).length;
 }
 
-/** Returns `float * 2 ** shift`. `shift` is at least that of the float. */
+/** Returns `float * 2 ** to` as an integer. `to` must be at least the `shift` of the float. */
 function scaled({ numerator, shift }: Float, to: number): bigint {
   return numerator << BigInt(to - shift);
 }

@@ -19,33 +19,40 @@ import {
 import { giveScanned, matches, scanOptionsIn } from './scan-options.js';
 
 /*
- * `HSCAN`, `SSCAN` and `ZSCAN` go through the members in order, in whole leaves. A cursor has no
- * room for a member, so it names the next leaf, with a check of its key. If that leaf is gone,
- * because it was emptied or the collection was replaced, the scan begins again with larger replies.
+ * `HSCAN`, `SSCAN` and `ZSCAN` return the members in the order of the tree, in whole leaves. A
+ * cursor is too small for a member, so it has the number of the next leaf and a hash of that leaf's
+ * key. If the leaf is gone, because it was emptied or the collection was replaced, the scan starts
+ * over with larger replies.
  *
- * Under steady replacement that would never end. So at last the scan goes by the hashes of the
- * members, which depend on no tree. Each of these few calls reads the whole collection.
+ * If the collection is replaced again and again, such a scan would never end. So after
+ * `MAX_RESTARTS`, the scan goes by the hashes of the members, which do not depend on the tree. That
+ * takes only a few calls, but each of them reads the whole collection.
  */
 
-/** A reply ends with the leaf that takes it above so many bytes, whatever the count. */
+/** A reply ends after the leaf with which it exceeds this size, whatever the `COUNT`. */
 const MAX_BYTES = 1024 * 1024;
-/** Each new beginning multiplies the count, up to a number that a script can still unpack. */
+/** Each restart multiplies the count by this, up to a limit that a script can still `unpack`. */
 const GROWTH = 4;
 const MAX_GROWN_COUNT = 1_000;
-/** A scan by hash takes at most so many calls. Their replies have at most about so many bytes. */
+/**
+ * The maximum number of calls of a scan by hash, and the approximate maximum size of each reply.
+ */
 const HASH_CALLS = 32;
 const HASH_REPLY_BYTES = 8 * 1024 * 1024;
 
 type Visit = (key: string, value: string) => void;
 
-/** What a scan needs to know of a type. */
+/** The parts of a scan that depend on the type of the collection. */
 export interface Scanned {
   readonly type: CollectionType;
-  /** Returns all items if Redis would have a compact encoding: programs rely on one ordered reply. */
+  /**
+   * Returns all items if Redis would use a compact encoding for the collection. Redis then returns
+   * them in one reply and in order, and programs rely on that.
+   */
   readonly smallItems: (collection: Collection) => Items | undefined;
-  /** Returns the member in the key of an item. Default: the key. */
+  /** Extracts the member from the key of an item. Default: the key itself. */
   readonly memberOf?: (key: string) => string;
-  /** Returns what follows the member in the reply, for the value of its item. */
+  /** Converts the value of an item to the text that follows its member in the reply. */
   readonly detailOf?: (value: string) => string;
 }
 
@@ -74,7 +81,10 @@ export function scanMembers(
   return giveScanned(to, `${cursor}`, list);
 }
 
-/** Visits the next items, and returns the cursor. For a sorted set, they are those of its index. */
+/**
+ * Visits the next items, and returns the next cursor. A sorted set is scanned through its index,
+ * which is ordered by member.
+ */
 function scanFrom(collection: Collection, position: Position, count: number, visit: Visit): number {
   const tree = collection.type === 'zset' ? collection.index : collection.items;
   if (position === undefined) return scanLeaves(tree.first(), 0, count, visit);
@@ -82,7 +92,8 @@ function scanFrom(collection: Collection, position: Position, count: number, vis
     const { leaf, isKey, restarts } = position;
     const at = tree.resume(leaf, isKey);
     if (at !== undefined) return scanLeaves(at, restarts, count, visit);
-    // No step can write a collection that is too large to read, so none replaces it steadily.
+    // A collection that is too large for a scan by hash keeps scanning by leaves. No single step
+    // can write that much, so it cannot be replaced again and again.
     if (restarts < MAX_RESTARTS || collection.bytes > HASH_CALLS * HASH_REPLY_BYTES) {
       return scanLeaves(tree.first(), Math.min(restarts + 1, MAX_RESTARTS), count, visit);
     }
@@ -97,7 +108,8 @@ function scanLeaves(at: Cursor, restarts: number, count: number, visit: Visit): 
   for (let bytes = 0, last = ''; at.isItem; at.next(), left--) {
     const { key, value } = at;
     if (at.slot === 0 && (left <= 0 || bytes > MAX_BYTES)) {
-      // The first leaf of a parent can have members in front of its key.
+      // The scan may stop only where the leaf's key separates the returned members from the rest.
+      // The first leaf of a parent can have members below its key.
       const { leafKey } = at;
       if (last < leafKey && leafKey <= key) return cursorAtLeaf(at.leaf.number, leafKey, restarts);
     }

@@ -10,13 +10,13 @@ import { type KeyCommand, NO_KEYS, read } from './command.js';
 import { memoryOfProcess } from './info.js';
 import { SECOND_WORD, withSubcommands } from './subcommands.js';
 
-/** What a record has beside its key and value. */
+/** The overhead of a record on disk, besides its key and value. */
 const RECORD_BYTES = 36;
-/** Asking the operating system takes as long as copying so many bytes. */
+/** The work of asking the operating system for the memory, as a number of copied bytes. */
 export const SYSTEM_CALL_WORK: number = 64 * 1024;
 
 const STARTUP_BYTES = process.memoryUsage.rss();
-/** The fields of `MEMORY STATS` that are 0. The data is on disk. */
+/** The fields of `MEMORY STATS` that are always 0, because dle keeps its data on disk. */
 const UNUSED =
   'replication.backlog clients.slaves cluster.links aof.buffer functions.caches dataset.bytes ' +
   'keys.bytes-per-key allocator-rss.bytes fragmentation.bytes';
@@ -65,7 +65,7 @@ function stats(_words: Command, keyspace: Keyspace, to: Receiver): Replied {
   return giveMemoryStats(to);
 }
 
-/** Gives the reply of `MEMORY STATS`. The allocator is the heap of JavaScript. */
+/** Replies to `MEMORY STATS`. The `allocator` fields describe the JavaScript heap. */
 export function giveMemoryStats(to: Receiver, more: Record<string, number> = {}): Replied {
   const { used, peak } = memoryOfProcess();
   const { heapUsed, heapTotal } = process.memoryUsage();

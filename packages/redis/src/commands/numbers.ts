@@ -14,10 +14,10 @@ export const OVERFLOW: Refusal = refusal('increment or decrement would overflow'
 const DECREMENT_OVERFLOW = refusal('decrement would overflow');
 export const NO_NUMBER: Refusal = refusal('increment would produce NaN or Infinity');
 
-/** Numbers with large exponents take up to a millisecond. */
+/** The work charged for `INCRBYFLOAT`. With large exponents, it takes up to a millisecond. */
 export const FLOAT_WORK: number = 1024 * 1024;
 
-/** Redis takes no longer text for a number. */
+/** Redis refuses a longer text as not a number. */
 const MAX_NUMBER_BYTES = 5 * 1024;
 const MIN_INT64 = -(2n ** 63n);
 
@@ -64,7 +64,10 @@ function addLarge(key: Uint8Array, increment: bigint, keyspace: Keyspace, to: Re
   return putSum(key, sum, stored, keyspace, to);
 }
 
-/** Does not read a long string: it is no number. */
+/**
+ * Returns the bytes of a value. A long string cannot be a number, so it is not read, and counts as
+ * empty.
+ */
 function digitsOf(stored: StoredString): Uint8Array {
   return (stored.paged?.length ?? 0) > MAX_NUMBER_BYTES ? EMPTY_BYTES : bytesOf(stored);
 }

@@ -14,7 +14,10 @@ import { isSmallSortedSet } from './sorted-sets/members.js';
 const EMBEDDED_BYTES = 44;
 const LIST_BYTES = 8 * 1024;
 
-/** Redis begins with the same words unless it evicts keys by frequency. */
+/**
+ * The error of `OBJECT FREQ`. Its first sentence is that of a Redis that does not evict by
+ * frequency.
+ */
 const NO_FREQUENCY = refusal(
   'An LFU maxmemory policy is not selected, access frequency not tracked. ' +
     'dle evicts no keys: give them an expiry.',

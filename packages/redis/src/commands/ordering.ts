@@ -4,32 +4,41 @@ import { compareKeys } from '../collections/page.js';
 import type { Change, Tree } from '../collections/tree.js';
 import type { Keyspace } from '../keyspace.js';
 
-/* Sorts positions in an array, so that a million members need no objects. The sorts are stable. */
+/*
+ * Stable sorts for many members. They sort indices in a typed array, so that a million members need
+ * no objects.
+ */
 
-/** Fewer items are sorted by comparisons. */
+/** Below this number of items, a comparison sort is used in place of the radix sort. */
 const FEW = 128;
 const DIGIT_BITS = 11;
 const DIGITS = 2 ** DIGIT_BITS;
-/** So many bytes of a text fit into a number, with a value for its end. */
+/** This many bytes of a text fit into one double, with an extra symbol for the end of the text. */
 const CHUNK_BYTES = 6;
 /** The work of sorting an item by one number. See `Keyspace.spend`. */
 const ITEM_WORK = 100;
-/** The memory for the members that one command holds, and what each takes beside its bytes. */
+/**
+ * The memory that one command may use for the members that it holds, and the overhead of each
+ * member.
+ */
 const FULL_HELD_BYTES = 512 * 1024 * 1024;
 const MAX_HELD_BYTES = memoryScale.ofHeap(FULL_HELD_BYTES);
 const HELD_MEMBER_BYTES = 96;
 
-/** From so many members on, a command is faster with `updateAll` than with one change for each. */
+/** From this many members on, `updateAll` is faster than a separate change for each member. */
 export const MANY_MEMBERS = 256;
 
 type Spender = Pick<Keyspace, 'spend'>;
 
-/** Texts that a command needs all at once. It is refused before they exhaust the memory. */
+/**
+ * Collects texts that a command needs in memory all at once, and fails the command before they
+ * exhaust the memory.
+ */
 export class HeldTexts {
   readonly texts: string[] = [];
   #bytes = 0;
 
-  /** `more`: the bytes that are held with it. @throws DleError `DLE_LIMIT` */
+  /** `more` is the size of other data that is held with the text. @throws DleError `DLE_LIMIT` */
   add(text: string, more: number = 0): void {
     this.texts.push(text);
     this.#bytes += text.length + more + HELD_MEMBER_BYTES;
@@ -42,7 +51,7 @@ export class HeldTexts {
   }
 }
 
-/** Changes the items with these keys. The changes of one key keep their order. */
+/** Applies `change` to the items with these keys. Several changes of one key keep their order. */
 export function updateAll(tree: Tree, keys: readonly string[], change: Change): void {
   tree.update(keys, orderOfTexts(keys, tree), change);
 }
@@ -52,7 +61,7 @@ export function deleteAll(tree: Tree, keys: readonly string[]): void {
   else for (const key of keys) tree.delete(key);
 }
 
-/** Returns the positions of the numbers, from that of the least one. None may be NaN. */
+/** Returns the indices of the numbers, in ascending order of the numbers. None may be NaN. */
 export function orderOfNumbers(numbers: ArrayLike<number>, work: Spender): Uint32Array {
   const { length } = numbers;
   work.spend(length * ITEM_WORK);
@@ -67,16 +76,16 @@ export function orderOfNumbers(numbers: ArrayLike<number>, work: Spender): Uint3
   return order;
 }
 
-/** Returns the positions of the texts, in the order of their bytes. */
+/** Returns the indices of the texts, sorted by the bytes of the texts. */
 export function orderOfTexts(texts: readonly string[], work: Spender): Uint32Array {
   const order = positions(texts.length);
   sortByText(order, texts, work);
   return order;
 }
 
-/** Sorts positions of `texts` in place. */
+/** Sorts `all`, which has indices into `texts`, in place by the bytes of the texts. */
 export function sortByText(all: Uint32Array, texts: readonly string[], work: Spender): void {
-  // The texts of a part are equal in front of its offset.
+  // Each part is a range that remains to be sorted. Its texts are equal up to its offset.
   const parts: [order: Uint32Array, offset: number][] = [[all, 0]];
   const compare = (a: number, b: number): number => {
     work.spend(ITEM_WORK + Math.min(texts[a]!.length, texts[b]!.length));

@@ -3,7 +3,10 @@ import type { Keyspace } from '../keyspace.js';
 import type { Receiver, Replied } from '../protocol/receiver.js';
 import { type KeyCommand, NO_KEYS, write } from './command.js';
 
-/** Messages of a script, or of a transaction with a script. The port sends all others itself. */
+/**
+ * `PUBLISH` and `SPUBLISH` in a script, or in a transaction that has a script. The port sends all
+ * other messages itself.
+ */
 export const PUBLISH_COMMANDS: readonly KeyCommand[] = [
   write('publish', 3, NO_KEYS, (words, keyspace, to) => publish(words, keyspace, to, false)),
   write('spublish', 3, NO_KEYS, (words, keyspace, to) => publish(words, keyspace, to, true)),

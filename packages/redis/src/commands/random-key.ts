@@ -1,10 +1,13 @@
 import { EMPTY_BYTES, prefixEnd } from '@dle/common';
 import type { Keyspace } from '../keyspace.js';
 
-/** So many keys are listed at once. A branch with more counts as if it had so many. */
+/** The number of keys that are listed at once. It is also the maximum weight of a branch. */
 const PAGE = 64;
 
-/** The keys that begin with `prefix`. `isWhole`: only the prefix itself. */
+/**
+ * The keys that begin with `prefix`. If `isWhole` is set, the branch is only the key `prefix`
+ * itself.
+ */
 interface Branch {
   readonly prefix: Uint8Array;
   readonly isWhole: boolean;
@@ -12,9 +15,9 @@ interface Branch {
 }
 
 /**
- * Returns a random key, or undefined if there is none. It may have expired. Keys cannot be found
- * by their rank, so this walks down the tree of their prefixes. Each key can come, and keys of the
- * same form are about equally likely.
+ * Returns a random key, which may have expired, or undefined if there is none. Keys cannot be found
+ * by their rank, so this walks down the tree of their prefixes. Every key can be picked, and keys
+ * of the same form are about equally likely.
  */
 export function pickKey(keyspace: Keyspace, random: () => number): Uint8Array | undefined {
   for (let prefix: Uint8Array = EMPTY_BYTES; ; ) {
@@ -29,7 +32,10 @@ export function pickKey(keyspace: Keyspace, random: () => number): Uint8Array | 
   }
 }
 
-/** Returns the longest prefix of all keys with `prefix`, of which `first` is the first. */
+/**
+ * Returns the longest common prefix of all keys that begin with `prefix`. `first` is the lowest of
+ * them.
+ */
 function sharedPrefix(keyspace: Keyspace, prefix: Uint8Array, first: Uint8Array): Uint8Array {
   let [low, high] = [prefix.length, first.length];
   while (low < high) {
@@ -60,7 +66,8 @@ function branchesOf(keyspace: Keyspace, prefix: Uint8Array): readonly Branch[] {
     }
     if (page.length < PAGE) break;
     if (branches.length - before > 1) {
-      // The page may have cut the last branch, so the next one begins with it.
+      // The page may end in the middle of the last branch, so the next page starts with that
+      // branch.
       from = branches.pop()!.prefix;
     } else {
       const last = branches.at(-1)!.prefix;

@@ -5,18 +5,18 @@ import { MAX_REPLY_BYTES } from '../protocol/replies.js';
 import { type Items, isListpack, itemsInOrder, withoutPlace } from './compact.js';
 import { HeldTexts } from './ordering.js';
 
-/** A pick costs about as much as reading so many items in order. */
+/** Picking one random item costs about as much as reading this many items in order. */
 const PICK_COST = 32;
 /** The work of choosing an item that was read already. See `Keyspace.spend`. */
 const CHOICE_WORK = 150;
-/** More members do not fit into a reply: an empty one takes six bytes. */
+/** The most members that fit into a reply. Even an empty member takes six bytes. */
 const MAX_PICKS = Math.floor(MAX_REPLY_BYTES / 6);
 
 type Visit = (key: string, value: string) => void;
 
 /**
- * Visits `count` different items, or all if there are no more. With a negative count, it visits
- * exactly so many, and may choose an item again. The collection must not change meanwhile.
+ * Visits `count` distinct random items, or all items if there are not more. With a negative count,
+ * it visits exactly `-count` items, and may repeat some. The collection must not change meanwhile.
  *
  * @throws DleError `DLE_LIMIT`
  */

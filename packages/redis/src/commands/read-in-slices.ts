@@ -8,12 +8,12 @@ import { KEY_COMMANDS } from './run-step.js';
 import type { Slices } from './slices.js';
 
 /**
- * For a single command that reads many members, yields the reply of `runStep` in pieces of about
- * 64 KiB, at any size and with a few pages in memory. An empty piece is only a chance to pause.
- * Returns undefined for other steps.
+ * Runs a single command that reads many members, and yields the same reply as `runStep` in pieces
+ * of about 64 KiB. It keeps only a few pages in memory, whatever the size of the reply. An empty
+ * piece only lets the caller pause. Returns undefined for all other steps.
  *
- * The keyspace is first used for the first piece, and must not change until the last one. The
- * generator throws the errors of the keyspace.
+ * The keyspace is not used before the first piece is requested, and must not change from then until
+ * the last one. The generator throws the errors of the keyspace.
  */
 export function readInSlices(
   step: Step,

@@ -7,12 +7,15 @@ import { integerIn } from './arguments.js';
 import { GlobMatch } from './glob.js';
 import { checkPattern } from './key-listing.js';
 
-/** A step holds up all others, so a page of a scan has about so many keys or members at most. */
+/**
+ * The approximate maximum of keys or members in one reply of a scan, because a step delays all
+ * others.
+ */
 export const MAX_PAGE = 10_000;
 const DEFAULT_PAGE = 10;
 /** The work of one step of matching a pattern. */
 export const MATCH_WORK = 4;
-/** A match reports its work after so many attempts to let a star take more. */
+/** A match reports its work each time that it has backtracked this often. */
 const RETRIES = 64;
 
 export const INVALID_CURSOR: Refusal = refusal('invalid cursor');
@@ -41,7 +44,10 @@ export function scanOptionsIn(words: Command, start: number): ScanOptions {
   return { pattern, limit: Math.min(limit, MAX_PAGE), type };
 }
 
-/** Matches within the time budget of the step: a member can have megabytes. */
+/**
+ * Matches a glob pattern, and counts the work against the time limit of the step, because a member
+ * can have megabytes.
+ */
 export function matches(pattern: Uint8Array, text: Uint8Array, keyspace: Keyspace): boolean {
   const match = new GlobMatch();
   for (;;) {
@@ -51,7 +57,7 @@ export function matches(pattern: Uint8Array, text: Uint8Array, keyspace: Keyspac
   }
 }
 
-/** Gives the reply of a scan. `found` is from `newList`. */
+/** Writes the reply of a scan. `found` must come from `newList`. */
 export function giveScanned(to: Receiver, cursor: string, found: Receiver): Replied {
   to.array(2);
   to.text(cursor);

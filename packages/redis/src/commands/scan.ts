@@ -19,8 +19,8 @@ import {
 } from './scan-options.js';
 
 /**
- * Backends get a position in place of the cursor: `0` for the beginning, or `=` and the next key to
- * look at. They return the next position, or `0` at the end.
+ * In a `SCAN` that reaches a backend, a position replaces the cursor: `0` for the beginning, or `=`
+ * followed by the next key to look at. The reply has the next position, or `0` at the end.
  */
 const POSITION = 61;
 export const SCAN_START: Uint8Array = Buffer.from('0');
@@ -40,7 +40,7 @@ function positionAt(from: Uint8Array): Uint8Array {
   return position;
 }
 
-/** Returns the first key that is greater than `key`. */
+/** Returns the lowest possible key that is greater than `key`. */
 function successor(key: Uint8Array): Uint8Array {
   const next = Buffer.alloc(key.length + 1);
   next.set(key);
@@ -65,7 +65,10 @@ function listKeys(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   }
 }
 
-/** `cursorOf` turns the next position into a cursor. Without it, the port does that. */
+/**
+ * Runs `SCAN`. `cursorOf` turns the next position into a cursor. By default the reply has the
+ * position itself, and the port replaces it.
+ */
 export function scan(
   words: Command,
   keyspace: Keyspace,

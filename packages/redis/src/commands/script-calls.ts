@@ -24,17 +24,20 @@ const UNKNOWN = refusal('Unknown Redis command called from script');
 const WRONG_ARITY = refusal('Wrong number of args calling Redis command from script');
 const NOT_ALLOWED = refusal('This Redis command is not allowed from script');
 const READ_ONLY = refusal('Write commands are not allowed from read-only scripts.');
-/** Commands of the port that need a connection. */
+/** The commands of the port that need a connection. A script cannot call them. */
 const CONNECTION_COMMANDS =
   'acl auth client cluster config discard exec function hello multi psubscribe punsubscribe quit ' +
   'reset role ssubscribe subscribe sunsubscribe unsubscribe unwatch watch';
 
-/** A script runs at the leader, away from the port of its client, so these stand in for the port. */
+/**
+ * Versions of port commands for scripts. A script runs at the leader, and cannot reach the port of
+ * its client.
+ */
 const PORT_COMMANDS = new CommandTable<KeyCommand>([
   read('ping', -1, NO_KEYS, ping),
   read('echo', 2, NO_KEYS, (words, _keyspace, to) => to.bytes(words[1]!)),
   read('info', -1, NO_KEYS, info),
-  // No other node has the writes of the script yet.
+  // `WAIT` replies 0, because no other node has the writes of the script yet.
   read('wait', 3, NO_KEYS, (_words, _keyspace, to) => to.integer(0)),
   read('pubsub', -2, NO_KEYS, countSubscribers),
   read('lastsave', 1, NO_KEYS, (_words, _keyspace, to) => to.integer(lastSave())),
@@ -43,12 +46,15 @@ const PORT_COMMANDS = new CommandTable<KeyCommand>([
 
 const ON_ALL_KEYS = new Set(['dbsize', 'flushall', 'flushdb', 'randomkey', 'swapdb']);
 const LOG_LEVELS = ['debug', 'debug', 'info', 'warn'] as const;
-/** The lines that one run may add to the log of the node. */
+/** The maximum number of lines that one run of a script may add to the log of the node. */
 const MAX_LOGGED = 1_000;
 
-/** The positions behind the cursors that scripts have got at this node. */
+/** Maps the `SCAN` cursors that scripts have got at this node to their positions. */
 const positions = new BoundedCache<Uint8Array>(4 * 1024 * 1024);
-/** So many hexadecimal digits make a number that Lua shows without an exponent. */
+/**
+ * A cursor has this many hexadecimal digits of a hash. Lua prints such a number without an
+ * exponent.
+ */
 const CURSOR_DIGITS = 11;
 
 /** Runs the commands of one run of a script on the keyspace of its step. */
@@ -58,7 +64,10 @@ export class ScriptCalls implements ScriptHost {
   readonly #keyspace: Keyspace;
   readonly #mayWrite: boolean;
   #logged = 0;
-  /** The time stands still: some scripts take the seconds and the microseconds from two calls. */
+  /**
+   * The reply of `TIME`. It is fixed for the run, because some scripts take the seconds and the
+   * microseconds from two calls.
+   */
   #time: number | undefined;
 
   constructor(commands: CommandTable<KeyCommand>, keyspace: Keyspace, mayWrite: boolean) {
@@ -79,7 +88,7 @@ export class ScriptCalls implements ScriptHost {
     keyspace.hasRunWrite ||= command.isWrite;
     keyspace.nextCommand();
     keyspace.reportCall(words);
-    // Such a reply is limited only by the memory of the script.
+    // The size of this reply is limited only by the memory limit of the script.
     if (command.slices !== undefined) return giveAtOnce(command.slices(words, keyspace, to));
     if (command === TIME_COMMAND) {
       this.#time ??= keyspace.microseconds();
@@ -107,7 +116,10 @@ export class ScriptCalls implements ScriptHost {
     return this.#commands.find(words[0]!) ?? PORT_COMMANDS.find(words[0]!);
   }
 
-  /** Scripts know cursors as numbers, and commands as positions. */
+  /**
+   * Runs `SCAN`, and translates between the numeric cursors of the script and the positions of
+   * `scan`.
+   */
   #scan(words: Command, to: Receiver): Replied {
     const cursor = latin1(words[1]!);
     const from = cursor === '0' ? SCAN_START : (positions.get(cursor) ?? new Uint8Array(0));
@@ -119,7 +131,10 @@ export class ScriptCalls implements ScriptHost {
   }
 }
 
-/** The other blocking commands are allowed, and do not wait. */
+/**
+ * Refuses `XREAD` and `XREADGROUP` with `BLOCK`. The other blocking commands are allowed in
+ * scripts, and do not wait there.
+ */
 function checkBlocking({ name, waits }: KeyCommand, words: Command): void {
   if (!name.startsWith('xread') || waits!(words) === undefined) return;
   throw refusal(`${latin1(words[0]!)} command is not allowed with BLOCK option from scripts`);

@@ -29,10 +29,10 @@ const WRONG_FLUSH = refusal('SCRIPT FLUSH only support SYNC|ASYNC option');
 const NO_DEBUGGER = refusal('dle has no debugger for scripts: use redis.log');
 export const NOT_BUSY: Refusal = new Refusal('NOTBUSY No scripts in execution right now.');
 
-/** Finds the script that a word stands for. @throws Refusal */
+/** Finds the script for an argument, which is its source or its SHA-1. @throws Refusal */
 type Find = (word: Uint8Array, keyspace: Keyspace) => Script;
 
-/** Returns `EVAL` and its kind. `commands` returns the commands on keys, which scripts call. */
+/** Returns `EVAL` and its variants. `commands` returns the commands on keys, which scripts call. */
 export function scriptCommands(commands: () => CommandTable<KeyCommand>): readonly KeyCommand[] {
   const evaluate =
     (find: Find, isReadOnly: boolean) =>
@@ -47,7 +47,7 @@ export function scriptCommands(commands: () => CommandTable<KeyCommand>): readon
       const [keys, args] = [words.slice(3, 3 + count), words.slice(3 + count)];
       keyspace.beginScript();
       try {
-        // A `SELECT` of the script ends with it.
+        // A `SELECT` in the script lasts only until the script ends.
         return inDatabase(keyspace, keyspace.database, () =>
           runScript(script, { keys, args, host, keyspace, to }),
         );
@@ -65,13 +65,15 @@ export function scriptCommands(commands: () => CommandTable<KeyCommand>): readon
   ].map((row) => ({ ...row, flags: [NOT_IN_SCRIPT, ...(row.isWrite ? [] : row.flags)] }));
 }
 
-/** Returns whether the keyspace has the script now. */
+/** Stores the source of a script. Returns whether the keyspace has the script now. */
 function store(keyspace: Keyspace, sha: string, source: Uint8Array, isLoaded: boolean): boolean {
   const isStored = keyspace.script(sha) !== undefined;
   return keyspace.putScript(sha, source, isLoaded, isStored);
 }
 
-/** @throws Refusal if the source is wrong */
+/**
+ * Returns the compiled script, from the cache if possible. @throws Refusal if it does not compile
+ */
 function compile(source: Uint8Array, keyspace: Keyspace, knownSha?: string): Script {
   if (knownSha === undefined) keyspace.spend(sha1Work(source.length));
   const sha = knownSha ?? sha1(source);
@@ -82,7 +84,7 @@ function compile(source: Uint8Array, keyspace: Keyspace, knownSha?: string): Scr
   return script;
 }
 
-/** A script that finds no room in the keyspace runs all the same. */
+/** Compiles and stores the script of an `EVAL`. It runs even if the keyspace has no room for it. */
 function bySource(source: Uint8Array, keyspace: Keyspace): Script {
   const script = compile(source, keyspace);
   store(keyspace, script.sha, source, false);
@@ -107,7 +109,8 @@ const SUBCOMMANDS: CommandTable<KeyCommand> = new CommandTable([
   read('debug', 3, NO_KEYS, debug),
   read('exists', -3, NO_KEYS, exists),
   write('flush', -2, NO_KEYS, flush),
-  // In a transaction, where no script runs at the same time. Otherwise the port answers.
+  // This runs only inside a transaction, while no script can be running. Otherwise the port
+  // answers.
   read('kill', 2, NO_KEYS, refusing(NOT_BUSY)),
   write('load', 3, NO_KEYS, load),
   read('help', 2, NO_KEYS, help),

@@ -50,7 +50,7 @@ export function set(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   return reply;
 }
 
-/** Gives the value of a key, or null. */
+/** Replies with the value of a key, or with null. */
 export function giveValue(to: Receiver, stored: StoredString | undefined): Replied {
   return stored === undefined ? to.null() : to.bytes(bytesOf(stored));
 }
@@ -64,7 +64,7 @@ function isAllowed(
   return expected === undefined || (old !== undefined && hasValue(old, expected));
 }
 
-/** Returns undefined if the options are wrong. */
+/** Reads the options of `SET`. Returns undefined if they are invalid. */
 function readOptions(words: Command): SetOptions | undefined {
   const options: SetOptions = {
     onlyNew: false,

@@ -5,17 +5,23 @@ import { REPLIED, type Receiver, type Replied } from '../protocol/receiver.js';
 import { thresholds } from '../thresholds.js';
 import { type KeyCommand, type KeyPositions, read } from './command.js';
 
-/* Reads whose replies can have any size. They give a reply item by item, and can pause. */
+/*
+ * Helpers for reads whose replies can have any size. Such a read writes its reply item by item, and
+ * can pause in between.
+ */
 
-/** Gives a reply while it is iterated, and yields wherever the caller may pause. */
+/** Writes a reply while it is iterated, and yields wherever the caller may pause. */
 export type Slices = Iterable<unknown>;
-/** Gives an item of a tree to a receiver. */
+/** Writes an item of a tree to a receiver. */
 export type GiveItem = (to: Receiver, key: string, value: string) => Replied;
 
-/** For a command that has already given its whole reply. */
+/** The slices of a command that has already written its whole reply. */
 export const NO_SLICES: Slices = [];
 
-/** Returns a command that only reads. `slices` may throw a `Refusal` until it gives an item. */
+/**
+ * Defines a read command whose reply comes in slices. `slices` may throw a `Refusal` only before it
+ * writes its first item.
+ */
 export function sliced(
   name: string,
   arity: number,
@@ -31,7 +37,7 @@ export function giveAtOnce(slices: Slices): Replied {
   return REPLIED;
 }
 
-/** Gives `count` items from the cursor on. They must exist. */
+/** Writes `count` items, starting at the cursor. That many items must exist. */
 export function* itemSlices(
   to: Receiver,
   at: Cursor,
@@ -49,8 +55,8 @@ export function* itemSlices(
 }
 
 /**
- * Gives an array or a set whose length only a search can tell. `search` yields undefined for each
- * item that it passes over.
+ * Writes an array or a set whose length is known only after a search. A large result is not kept in
+ * memory, so `search` then runs twice. `search` yields undefined for each item that it skips.
  */
 export function* foundSlices<T>(
   to: Receiver,

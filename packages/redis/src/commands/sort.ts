@@ -17,11 +17,11 @@ import { memberIn } from './sorted-sets/members.js';
 import { parseLeniently } from './sorted-sets/scores.js';
 import { bytesOf } from './string-content.js';
 
-/** The work of a number or a lookup, without its bytes. */
+/** The fixed work of parsing or looking up the sort value of one element. See `Keyspace.spend`. */
 const ELEMENT_WORK = 400;
 const NO_NUMBER = refusal("One or more scores can't be converted into double");
 
-/** Patterns can name any key. */
+/** `SORT` declares no keys, because its patterns can name any key. */
 export const SORT_COMMANDS: readonly KeyCommand[] = [
   write('sort', -2, NO_KEYS, (words, keyspace, to) => sort(words, keyspace, to, true)),
   read('sort_ro', -2, NO_KEYS, (words, keyspace, to) => sort(words, keyspace, to, false)),
@@ -105,7 +105,10 @@ function optionsIn(words: Command, keyspace: Keyspace, mayStore: boolean): SortO
   return options;
 }
 
-/** The element replaces the first star. `key->field` names a field of a hash, and `#` the element. */
+/**
+ * Returns the lookup for a pattern of `BY` or `GET`. The element replaces the first star.
+ * `key->field` names a field of a hash, and `#` the element itself.
+ */
 function lookupOf(pattern: string, keyspace: Keyspace): Lookup {
   if (pattern === '#') return ITSELF;
   const star = pattern.indexOf('*');
@@ -171,7 +174,7 @@ function sorted(
 ): string[] {
   const { items } = source;
   const elements = elementsOf(source, 0, items.size, false);
-  // Reversed twice, equal elements keep their order.
+  // The result is reversed again after the stable sort, so equal elements keep their order.
   if (isDescending) elements.reverse();
   // Elements sort by number, and then by text. With `ALPHA`, those without a value come first.
   const numbers = new Float64Array(elements.length);

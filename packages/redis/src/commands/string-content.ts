@@ -9,12 +9,12 @@ import type { PagedString } from '../strings/paged-string.js';
 
 const TOO_MANY_BYTES = TOO_LONG;
 const NOTHING = new PlainString(EMPTY_BYTES);
-/** A result with less content than this part of its length gets pages. */
+/** A new string is stored in pages if less than this share of its length is not zeros. */
 const SPARSE_PART = 1 / 4;
 
 export type Changeable = PlainString | PagedString;
 
-/** An absent key is empty. */
+/** Returns the content of a stored string. An absent key counts as an empty string. */
 export function contentOf(stored: StoredString | undefined): Content {
   return stored === undefined ? NOTHING : (stored.paged ?? new PlainString(stored.value));
 }
@@ -36,8 +36,8 @@ export function hasValue(stored: StoredString, expected: Uint8Array): boolean {
 }
 
 /**
- * Returns the string of a key with pages and at least `length` bytes. Returns undefined if a change
- * of `changed` bytes is better written as a whole value.
+ * Prepares a change of `changed` bytes: returns the string of a key in its paged form, extended to
+ * at least `length` bytes. Returns undefined if the change is better written as a whole value.
  *
  * @throws Refusal if the string cannot be so long
  */
@@ -62,8 +62,8 @@ export function pagedForChange(
 }
 
 /**
- * Returns the string of a key with at least `end` bytes, to change `changed` of them. Call
- * `saveString` afterwards.
+ * Returns a writable form of the string of a key, extended to at least `end` bytes. `changed` is
+ * the number of bytes that will change. Call `saveString` afterwards.
  *
  * @throws Refusal if the string cannot be so long
  */
@@ -83,7 +83,10 @@ export function openString(
   return new PlainString(copy);
 }
 
-/** Returns `length` zeros for `key`, of which about `filled` will change. @throws Refusal */
+/**
+ * Returns a writable string of `length` zeros for `key`. `filled` estimates how many bytes will
+ * change. @throws Refusal
+ */
 export function newString(
   keyspace: Keyspace,
   key: Uint8Array,
@@ -93,7 +96,9 @@ export function newString(
   return openString(keyspace, key, undefined, length, filled < length * SPARSE_PART ? 0 : length);
 }
 
-/** Puts a key. It lives as long as `like`, or else until it is deleted. */
+/**
+ * Stores a changed string. The key keeps the lifetime of `like`, or has none if that is undefined.
+ */
 export function saveString(
   keyspace: Keyspace,
   key: Uint8Array,
@@ -111,7 +116,10 @@ export function copyOfString(keyspace: Keyspace, key: Uint8Array, source: Conten
   return copy;
 }
 
-/** Returns what to put under a key for a new expiry, so that a large value is not written again. */
+/**
+ * Returns the value to store when only the expiry of a key changes. A large string is turned into a
+ * paged one, so that its bytes are not written again.
+ */
 export function forNewExpiry(
   keyspace: Keyspace,
   key: Uint8Array,

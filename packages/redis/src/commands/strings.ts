@@ -69,7 +69,10 @@ function get(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   return giveValue(to, stored);
 }
 
-/** Reports the work of a long reply before it is made, so that the store can ask for slices. */
+/**
+ * Reports the work of a long reply before it is built, so that the store can switch to a read in
+ * slices.
+ */
 function announce(keyspace: Keyspace, length: number): void {
   if (length > MAX_VALUE_BYTES) keyspace.spend(length);
 }

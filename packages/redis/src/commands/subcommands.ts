@@ -4,10 +4,14 @@ import { giveLines } from '../protocol/receiver.js';
 import { hasArity, type KeyCommand, type KeyPositions, NO_KEYS, read } from './command.js';
 import { CommandTable } from './table.js';
 
-/** The key follows the subcommand. */
+/**
+ * The key position of commands such as `XINFO STREAM key`, where the key follows the subcommand.
+ */
 export const SECOND_WORD: KeyPositions = [2, 2, 1];
 
-/** Returns a command that consists of `rows` and `HELP`, which replies with `usage`. */
+/**
+ * Returns a command with the subcommands in `rows`, and with `HELP`, which replies with `usage`.
+ */
 export function withSubcommands(
   make: typeof read,
   name: string,

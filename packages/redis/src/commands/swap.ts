@@ -9,7 +9,10 @@ import { putStored } from './access.js';
 import { type KeyCommand, NO_KEYS, write } from './command.js';
 import { databaseIn, inDatabase } from './databases.js';
 
-/** The database is a part of each stored key, so each key moves. Other clients wait meanwhile. */
+/**
+ * The most keys that `SWAPDB` moves. The database is a part of each stored key, so it rewrites each
+ * key, and other clients wait meanwhile.
+ */
 const MAX_KEYS = 100_000;
 const TOO_MANY = refusal(
   `DLE_LIMIT SWAPDB moves at most ${MAX_KEYS} keys: let the clients SELECT the other database`,

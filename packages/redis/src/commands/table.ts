@@ -1,6 +1,6 @@
 import { isWord } from '../protocol/words.js';
 
-/** Finds commands by their names in any case, without making a string of the name. */
+/** Finds commands by their names case-insensitively, without making a string of the name. */
 export class CommandTable<Row extends { readonly name: string }> {
   readonly rows: readonly Row[];
   readonly #slots: (readonly Row[] | undefined)[] = new Array(512).fill(undefined);
@@ -21,7 +21,10 @@ export class CommandTable<Row extends { readonly name: string }> {
   }
 }
 
-/** Uses only the lower five bits of the letters, which are the same in both cases. */
+/**
+ * Hashes a name. It uses only the lower five bits of the letters, which are the same in upper and
+ * lower case.
+ */
 function slotOf(name: Uint8Array): number {
   const length = name.length;
   if (length === 0) return 0;

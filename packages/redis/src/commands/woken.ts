@@ -4,8 +4,8 @@ import { nullArrayReply } from '../protocol/replies.js';
 import type { Wait } from './command.js';
 
 /**
- * Returns the words for a further attempt of a blocking command, or else its reply. A key that has
- * got another type meanwhile counts as absent.
+ * Prepares the retry of a blocking command that was woken. Returns the words to run, or the null
+ * reply if the command has to keep waiting. A key that has another type by now counts as absent.
  */
 export function wordsWhenWoken(
   words: Command,
@@ -18,6 +18,7 @@ export function wordsWhenWoken(
   if (others.size === 0) return words;
   const ready = keys.find((key) => !others.has(key));
   if (ready === undefined) return nullArrayReply(protocol);
-  // A pop takes from its first key that has something. Reads of streams take from all.
+  // A pop takes from the first of its keys that has elements, so a key of another type can be
+  // replaced by that one. A read of streams reads all its keys.
   return type === 'stream' ? words : words.map((word) => (others.has(word) ? ready : word));
 }

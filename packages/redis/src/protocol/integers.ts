@@ -3,7 +3,7 @@ import { latin1 } from '@dle/common/internal';
 const MINUS = 45;
 const ZERO = 48;
 const NINE = 57;
-/** Integers with so many digits are safe numbers, also after one addition of two of them. */
+/** An integer with up to this many digits is a safe integer, and so is the sum of two of them. */
 const SAFE_DIGITS = 15;
 /** The longest text of an integer of 64 bits: a sign and 19 digits. */
 const MAX_LENGTH = 20;
@@ -55,7 +55,7 @@ export function isInt64(value: bigint): boolean {
 }
 
 /**
- * Reads an integer of 64 bits as a number. Beyond 2^53 it is rounded. Returns NaN if it is no
+ * Reads an integer of 64 bits as a number. Beyond 2^53 it is rounded. Returns NaN if it is not an
  * integer, or too large.
  */
 export function parseInteger(text: Uint8Array): number {

@@ -7,8 +7,8 @@ const HEX = /^[0-9a-f]{2}$/i;
 const ESCAPES: Readonly<Record<string, number>> = { n: 10, r: 13, t: 9, b: 8, a: 7 };
 
 /**
- * Splits an inline command into words, as people type them: between spaces, with "text\n" or 'text'
- * for words that contain some. Returns undefined if a quote has no end.
+ * Splits an inline command into words at spaces. A word can be quoted, as "text\n" or 'text'.
+ * Returns undefined if a quote is not closed.
  */
 export function splitLine(line: Uint8Array): Uint8Array[] | undefined {
   const words: Uint8Array[] = [];
@@ -30,7 +30,10 @@ export function splitLine(line: Uint8Array): Uint8Array[] | undefined {
   }
 }
 
-/** Returns the position after the last quote, or -1 if there is none, or no space follows. */
+/**
+ * Appends a quoted part to `word`. Returns the position after the closing quote, or -1 if that is
+ * missing, or is followed by something other than a space.
+ */
 function readQuoted(line: Uint8Array, start: number, word: number[]): number {
   const quote = line[start]!;
   let at = start + 1;
@@ -48,7 +51,10 @@ function readQuoted(line: Uint8Array, start: number, word: number[]): number {
   return isComplete ? at + 1 : -1;
 }
 
-/** Returns the position after what follows a backslash. */
+/**
+ * Appends the byte that an escape after a backslash stands for. Returns the position after the
+ * escape.
+ */
 function readEscape(line: Uint8Array, at: number, word: number[]): number {
   const letter = String.fromCharCode(line[at]!);
   const digits = latin1(line.subarray(at + 1, at + 3));

@@ -1,4 +1,4 @@
-/** Whether `word` is `name`, in any case. `name` is in lower case. */
+/** Whether `word` equals `name`, ignoring case. `name` must be in lower case. */
 export function isWord(word: Uint8Array, name: string): boolean {
   if (word.length !== name.length) return false;
   for (let at = 0; at < name.length; at++) {

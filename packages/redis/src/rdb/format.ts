@@ -39,7 +39,7 @@ export const CODES = {
 export const DELETED_ENTRY = 1;
 export const SAME_FIELDS = 2;
 
-/** Bytes that are no valid RDB (`DLE_INVALID_ARGUMENT`), or that dle has no type for. */
+/** The error for bytes that are not valid RDB (`DLE_INVALID_ARGUMENT`), or whose type dle lacks. */
 export class RdbError extends DleError {}
 
 export function badData(reason: string): RdbError {

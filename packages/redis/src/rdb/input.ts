@@ -2,19 +2,25 @@ import { constants } from 'node:buffer';
 import { MAX_STRING_BYTES } from '../strings/content.js';
 import { badData, type RdbError } from './format.js';
 
-/** Work that yields when its input has run out. Call `feed`, and let it go on. */
+/** A parser that yields when its input has run out. Call `Input.feed`, and then resume it. */
 export type Reading<T = void> = Generator<undefined, T>;
 
-/** `Buffer`. The types of `dle` include this file, and must compile without those of Node. */
+/**
+ * The type `Buffer`, if it exists. The published types of `dle` include this file, and must compile
+ * without the types of Node.
+ */
 type NodeBuffer = typeof globalThis extends {
   Buffer: { isBuffer(value: unknown): value is infer Type };
 }
   ? Type
   : Uint8Array;
 
-/** Three bytes of LZF stand for at most 264. */
+/** Three bytes of LZF expand to at most 264. */
 const MAX_LZF_RATIO = 88;
-/** The first byte of a string that is an integer of one byte. Two, four and LZF follow. */
+/**
+ * The first byte of a string that is encoded as an 8-bit integer. The next three codes mean 16
+ * bits, 32 bits and LZF.
+ */
 const INT8 = 0xc0;
 const LZF = 0xc3;
 
@@ -24,7 +30,7 @@ export class Bytes {
   protected buffer: NodeBuffer;
   readonly #name: string;
 
-  /** `name`: what the bytes are, for errors. */
+  /** `name` says in error messages what the bytes are. */
   constructor(buffer: NodeBuffer, name: string) {
     this.buffer = buffer;
     this.#name = name;
@@ -34,7 +40,7 @@ export class Bytes {
     return this.buffer.length - this.at;
   }
 
-  /** Returns the place of the bytes that it passes. */
+  /** Skips `length` bytes, and returns the offset of the first one. */
   skip(length: number): number {
     if (length > this.left) throw this.tooShort();
     this.at += length;
@@ -55,18 +61,18 @@ export class Bytes {
     return this.buffer.toString('latin1', start, this.at);
   }
 
-  /** Reads up to six bytes, the lowest first. */
+  /** Reads an unsigned little-endian integer of up to six bytes. */
   unsigned(size: number): number {
     return this.buffer.readUIntLE(this.skip(size), size);
   }
 
-  /** The same with a sign, and also for eight bytes. */
+  /** Reads a signed little-endian integer of up to six bytes, or of eight. */
   signed(size: number): number | bigint {
     const at = this.skip(size);
     return size === 8 ? this.buffer.readBigInt64LE(at) : this.buffer.readIntLE(at, size);
   }
 
-  /** Reads up to six bytes, the highest first. */
+  /** Reads an unsigned big-endian integer of up to six bytes. */
   bigEndian(size: number): number {
     return this.buffer.readUIntBE(this.skip(size), size);
   }
@@ -83,11 +89,11 @@ export class Bytes {
 const RUN_OUT = badData('the value ends too early');
 
 /**
- * The lengths and strings of RDB, from bytes that arrive in pieces. It keeps only what is not read
- * yet, so a file of any size needs the memory of a piece and of its longest string.
+ * Reads the lengths and strings of RDB from bytes that arrive in pieces. It keeps only the unread
+ * bytes, so a file of any size needs memory only for one piece and for its longest string.
  */
 export class Input extends Bytes {
-  /** Hears of the work that compressed bytes cause, and may throw. See `Keyspace.spend`. */
+  /** Called with the work of decompressing a string. It may throw. See `Keyspace.spend`. */
   readonly spend: (work: number) => void;
   #isComplete = false;
 
@@ -96,7 +102,10 @@ export class Input extends Bytes {
     this.spend = spend;
   }
 
-  /** After the last piece, a `Reading` throws where it would yield. */
+  /**
+   * Appends a piece. After the last one, a `Reading` that runs out of input throws instead of
+   * yielding.
+   */
   feed(piece: Uint8Array, isLast: boolean): void {
     const added = Buffer.from(piece.buffer, piece.byteOffset, piece.length);
     this.buffer = this.left === 0 ? added : Buffer.concat([this.bytes(this.left), added]);
@@ -104,7 +113,10 @@ export class Input extends Bytes {
     this.#isComplete = isLast;
   }
 
-  /** Calls `read` so many times. One that runs out is repeated, so it must read before it acts. */
+  /**
+   * Calls `read` `count` times. A call that runs out of input is repeated from its start after the
+   * next `feed`, so `read` must read all its bytes before it has any effect.
+   */
   *repeat(count: number, read: () => void): Reading {
     for (let left = count; left > 0; ) {
       const start = this.at;
@@ -119,7 +131,7 @@ export class Input extends Bytes {
     }
   }
 
-  /** Does the same once, and returns the result. */
+  /** Calls `read` once, as `repeat` does, and returns its result. */
   *take<T>(read: () => T): Reading<T> {
     let result: T | undefined;
     yield* this.repeat(1, () => {
@@ -128,12 +140,12 @@ export class Input extends Bytes {
     return result!;
   }
 
-  /** Reads a count, and calls `read` so many times. */
+  /** Reads a count, and calls `read` that many times. */
   *each(read: () => void): Reading {
     yield* this.repeat(yield* this.take(() => this.length()), read);
   }
 
-  /** Rounds beyond 2^53. */
+  /** Reads a length. A value beyond 2^53 is rounded. */
   length(): number {
     return Number(this.exactLength());
   }
@@ -147,7 +159,7 @@ export class Input extends Bytes {
     throw badData('a length is invalid');
   }
 
-  /** The result may be a part of a piece. */
+  /** Reads a string as bytes. The result may share its memory with a piece of the input. */
   blob(): NodeBuffer {
     const first = this.byte();
     if (first >= INT8 && first < LZF) return Buffer.from(`${this.signed(1 << (first - INT8))}`);
@@ -180,7 +192,7 @@ export class Input extends Bytes {
   }
 }
 
-/** LZF consists of literal bytes, and of references to what it has produced. */
+/** Decompresses LZF, which consists of literal bytes and of references to earlier output. */
 function expand(packed: Buffer, length: number): Buffer {
   const result = Buffer.allocUnsafe(length);
   let at = 0;

@@ -1,12 +1,15 @@
 import { SAME_FIELDS } from './format.js';
 import { type Item, MANY_ITEMS } from './packed.js';
 
-/* The parts of RDB as texts. Nothing is compressed. */
+/*
+ * Encoders for the parts of RDB. They return strings with one character for each byte, and compress
+ * nothing.
+ */
 
 const scratch = Buffer.alloc(16);
 const { fromCharCode } = String;
 
-/** -1 is written as the highest number. */
+/** Encodes a length. -1 is written as the highest 64-bit number. */
 export function lengthText(length: number | bigint): string {
   if (length < 0 || length >= 2 ** 32) {
     scratch.writeBigUInt64BE(BigInt.asUintN(64, BigInt(length)));
@@ -26,7 +29,7 @@ export function doubleText(number: number): string {
   return scratch.toString('latin1', 0, scratch.writeDoubleLE(number));
 }
 
-/** Eight bytes, the lowest first. */
+/** Encodes a 64-bit integer, little-endian. */
 export function int64Text(number: number | bigint): string {
   return scratch.toString('latin1', 0, scratch.writeBigInt64LE(BigInt.asIntN(64, BigInt(number))));
 }
@@ -35,7 +38,7 @@ export function idText(id: string): string {
   return partsOf(id).map(lengthText).join('');
 }
 
-/** Returns a node of a stream, with at least one entry. See `StreamVisitor.entry`. */
+/** Encodes a node of a stream, which must have at least one entry. See `StreamVisitor.entry`. */
 export function nodeText(entries: readonly (readonly [id: string, fields: string[]])[]): string {
   const [firstId, firstFields] = entries[0]!;
   const [firstTime, firstSequence] = partsOf(firstId);
@@ -85,8 +88,9 @@ function itemText(item: Item): string {
 }
 
 /**
- * The length of an item, in digits of seven bits. For 2^14 - 1 and 2^21 - 1, Redis 7 and earlier
- * need a zero in front. Redis 8.8 and Valkey 9.1 refuse it, and no form suits both.
+ * Encodes the length that follows an item of a listpack, in digits of seven bits. For 2^14 - 1 and
+ * 2^21 - 1, Redis 7 and earlier need a leading zero. Redis 8.8 and Valkey 9.1 refuse that zero, so
+ * no form suits both.
  */
 function backText(length: number): string {
   if (length < 128) return fromCharCode(length);

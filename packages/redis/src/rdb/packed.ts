@@ -6,9 +6,11 @@ import { Bytes } from './input.js';
 export type Item = string | number | bigint;
 
 const END = 255;
-/** A count of two bytes that stands for any larger one. */
+/** In a count of two bytes, this value means that there are too many items to count. */
 export const MANY_ITEMS = 0xffff;
-/** The bytes of the integers of a listpack, by their first byte from 0xf1 on. */
+/**
+ * The sizes in bytes of the integers of a listpack whose first byte is 0xf1, 0xf2, 0xf3 or 0xf4.
+ */
 const LISTPACK_INTEGERS = [2, 3, 4, 8];
 const ZIPLIST_INTEGERS: Readonly<Record<number, number>> = {
   192: 2,
@@ -18,7 +20,7 @@ const ZIPLIST_INTEGERS: Readonly<Record<number, number>> = {
   254: 1,
 };
 
-/** The items of a string, for a reader that knows what comes next. */
+/** Reads the items of a packed string one by one. The caller knows which type comes next. */
 export class Items {
   readonly #items: Iterator<Item, void>;
   #next: Item | undefined;
@@ -63,7 +65,7 @@ export function* listpackItems(blob: Buffer): Generator<Item, void> {
     const start = bytes.at - 1;
     const item = listpackItem(bytes, first);
     const length = bytes.at - start;
-    // The length follows, for walking backwards. Redis pads some with a zero.
+    // Each item is followed by its length, for reading backwards. Redis pads some with a zero.
     let back = bytes.byte();
     for (let digits = 1; back < length && digits < 5; digits++) {
       back = back * 128 + (bytes.byte() & 127);
@@ -89,7 +91,7 @@ function listpackItem(bytes: Bytes, first: number): Item {
 export function* ziplistItems(blob: Buffer): Generator<Item, void> {
   const bytes = new Bytes(blob, 'a ziplist');
   const size = bytes.unsigned(4);
-  // The place of the last item.
+  // Skips the offset of the last item.
   bytes.skip(4);
   const stated = bytes.unsigned(2);
   let count = 0;
@@ -121,7 +123,7 @@ export function* intsetItems(blob: Buffer): Generator<Item, void> {
   while (bytes.left > 0) yield bytes.signed(size);
 }
 
-/** Yields fields and values by turns. */
+/** Yields alternating fields and values. */
 export function* zipmapItems(blob: Buffer): Generator<Item, void> {
   const bytes = new Bytes(blob, 'a zipmap');
   const lengthFrom = (first: number): number => (first < 254 ? first : bytes.unsigned(4));

@@ -3,11 +3,12 @@ import type { Input, Reading } from './input.js';
 import { Items, listpackItems } from './packed.js';
 
 /**
- * Gets the parts of a stream in this order, with the last three for each group. An id is its two
- * numbers as 16 bytes, big-endian. What an older encoding lacks is undefined.
+ * Receives the parts of a stream in the order of these methods. The calls from `group` on repeat
+ * for each group. An id is its two numbers as 16 bytes, big-endian. An argument that an older
+ * encoding lacks is undefined.
  */
 export interface StreamVisitor {
-  /** The ids rise. `fields` has fields and values by turns. */
+  /** Called in ascending order of the ids. `fields` has alternating fields and values. */
   entry?(id: string, fields: readonly string[]): void;
   counts?(lastId: string, maxDeletedId: string | undefined, entriesAdded: number): void;
   /** `entriesRead` is -1 if Redis does not know it. */
@@ -19,7 +20,7 @@ export interface StreamVisitor {
 }
 
 const ID_BYTES = 16;
-/** No entry that dle can store has more. */
+/** No entry that dle can store has more fields than this. */
 const MAX_FIELDS = 2 ** 22;
 const ITEM_WORK = 100;
 const scratch = Buffer.alloc(ID_BYTES);
@@ -38,7 +39,7 @@ export function* readStream(input: Input, visitor: StreamVisitor, code: number):
   );
   yield* input.repeat(1, () => {
     const [length, lastId] = [input.length(), readId(input)];
-    // The first id is that of the first entry.
+    // The first of these ids only repeats the id of the first entry.
     const [, maxDeletedId] = hasCounts ? [readId(input), readId(input)] : [];
     const entriesAdded = hasCounts ? input.length() : length;
     if (length !== size || lastId < topId) throw badData('a stream differs from its entries');
@@ -50,7 +51,10 @@ export function* readStream(input: Input, visitor: StreamVisitor, code: number):
   if (code >= CODES.streamWithProducers) yield* skipProducers(input);
 }
 
-/** A node begins with counts and the usual fields. Its ids are differences to `firstId`. */
+/**
+ * Reads a node. It begins with the counts of live and deleted entries, and the field names that its
+ * entries share. Its ids are differences to `firstId`.
+ */
 function readNode(input: Input, visit: (id: string, fields: string[]) => void): void {
   const [firstId, listpack] = [input.blob(), input.blob()];
   if (firstId.length !== ID_BYTES) throw badData('an id of a stream has a wrong length');
@@ -66,7 +70,7 @@ function readNode(input: Input, visit: (id: string, fields: string[]) => void): 
     const fields: string[] = [];
     if (flags & SAME_FIELDS) for (const name of usual) fields.push(name, items.text());
     else for (let count = 2 * fieldCount(items); count > 0; count--) fields.push(items.text());
-    // The number of its items, for walking backwards.
+    // Skips the number of items of the entry, which Redis needs for reading backwards.
     items.integer();
     input.spend(ITEM_WORK * (4 + fields.length));
     if (!(flags & DELETED_ENTRY)) visit(id, fields);
@@ -107,7 +111,10 @@ function* readGroup(input: Input, visitor: StreamVisitor, code: number): Reading
   if (code >= CODES.streamWithReleased) yield* readOwned(undefined);
 }
 
-/** Only `XADD … IDMP` uses them, which dle does not have. Two settings precede, two counts follow. */
+/**
+ * Skips the producers of a stream. Only `XADD … IDMP` uses them, which dle does not have. Two
+ * settings precede them, and two counts follow.
+ */
 function* skipProducers(input: Input): Reading {
   yield* input.repeat(2, () => input.length());
   for (let left = yield* input.take(() => input.length()); left > 0; left--) {

@@ -11,33 +11,42 @@ import {
 } from './packed.js';
 import { readStream, type StreamVisitor } from './read-stream.js';
 
-/** Gets the parts of a value as they are read. Nothing here checks that members differ. */
+/**
+ * Receives the parts of a value as they are read. The reader does not check that members are
+ * distinct.
+ */
 export interface Visitor extends StreamVisitor {
   string?(bytes: Uint8Array): void;
-  /** Of a list or a set. */
+  /** Receives an element of a list, or a member of a set. */
   member?(member: string): void;
   field?(field: string, value: string): void;
   scored?(member: string, score: number): void;
-  /** A field of the hash expires. Without this, such a hash is refused. */
+  /**
+   * Called if a field of the hash has an expiry. If the visitor lacks this method, such a hash is
+   * refused.
+   */
   fieldExpiry?(): void;
 }
 
 export interface Encoding {
   readonly type: CollectionType | 'string';
-  /** Reads the value behind its code, in a file also behind its key. @throws RdbError */
+  /** Reads the value that follows the type code, or in a file the key. @throws RdbError */
   readonly read: (input: Input, visitor: Visitor) => Reading;
 }
 
 type Read = Encoding['read'];
 type Unpack = (blob: Buffer) => Iterator<Item, void>;
-/** Passes the next items on. */
+/** Reads the next member from `items`, and passes it to the visitor. */
 type Visit = (items: Items, visitor: Visitor) => void;
 
-/** The versions of Valkey 9 and later begin here. From code 22 on, its codes are its own. */
+/**
+ * Valkey 9 and later use RDB versions from this one on. Their type codes from 22 on differ from
+ * those of Redis.
+ */
 const VALKEY_VERSION = 80;
 const FIRST_OWN_CODE = 22;
 const MODULE_CODES = [6, 7];
-/** Previews of Redis 7.4 have these for hashes whose fields expire. */
+/** The type codes that previews of Redis 7.4 use for hashes whose fields expire. */
 const EXPIRING_CODES = [22, 23];
 /** A node of a list that is one large element, and not a listpack. */
 const PLAIN_NODE = 1;
@@ -84,7 +93,11 @@ for (const [name, code] of Object.entries(CODES)) {
   if (name.startsWith('stream')) ENCODINGS.set(code, { type: 'stream', read });
 }
 
-/** `version`: that of the payload or file. @throws RdbError if dle has no such type */
+/**
+ * Returns the reader for a type code. `version` is the RDB version of the payload or file.
+ *
+ * @throws RdbError if dle has no such type
+ */
 export function encodingOf(code: number, version: number): Encoding {
   const isOwn = version >= VALKEY_VERSION && code >= FIRST_OWN_CODE;
   const encoding = isOwn ? undefined : ENCODINGS.get(code);
@@ -158,7 +171,10 @@ function visitScored(visitor: Visitor, text: string, score: number): void {
   visitor.scored?.(text, score);
 }
 
-/** Redis keeps these two encodings when no field expires any more. The earliest time is in front. */
+/**
+ * Reads a hash in an encoding with field expiry. Redis keeps such an encoding even when no field
+ * expires any more. It begins with the earliest expiry.
+ */
 function* readOnceExpiring(input: Input, visitor: Visitor): Reading {
   yield* input.take(() => input.skip(8));
   yield* input.each(() => {
@@ -175,9 +191,9 @@ function* readOnceExpiringListpack(input: Input, visitor: Visitor): Reading {
   })(input, visitor);
 }
 
-/** Each field has its time behind it, or -1. */
+/** Reads a hash of Valkey in which each field is followed by its expiry, or by -1. */
 function readExpiringOfValkey(input: Input, visitor: Visitor): Reading {
-  // Valkey has this code only while a field expires.
+  // Valkey uses this type code only while at least one field has an expiry.
   visitExpiry(visitor);
   return input.each(() => {
     const [name, value] = [input.string(), input.string(), input.skip(8)];

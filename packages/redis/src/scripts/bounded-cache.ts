@@ -5,8 +5,9 @@ interface Entry<Value> {
 }
 
 /**
- * A map that forgets its oldest entries when their sizes add up to more than a limit. While new
- * entries come, it also forgets those that were not used for `unusedMs`, by the times of the calls.
+ * A map that evicts its oldest entries when their sizes add up to more than a limit. From time to
+ * time, `set` also evicts the entries that were not used for `unusedMs`. The callers pass the
+ * current time.
  */
 export class BoundedCache<Value> {
   readonly #entries = new Map<string, Entry<Value>>();
@@ -31,7 +32,10 @@ export class BoundedCache<Value> {
     return entry?.value;
   }
 
-  /** The new entry stays, whatever its size. */
+  /**
+   * Adds an entry, and evicts older ones to make room. The new entry is kept even if it exceeds the
+   * limit.
+   */
   set(key: string, value: Value, size: number, now: number = 0): void {
     // The time of day can also go back.
     if (Math.abs(now - this.#sweptAt) >= this.#unusedMs) this.#sweep(now);

@@ -5,9 +5,15 @@ import { BoundedCache } from './bounded-cache.js';
 import { compileScript, type Script } from './interpreter.js';
 import { sha1 } from './sha1.js';
 
-/** Some applications make a new source for each call. Those scripts must not fill the cache. */
+/**
+ * A script that is not used for this long leaves the cache. Some applications generate a new source
+ * for each call, and those scripts must not fill it.
+ */
 const UNUSED_MS = 60_000;
-/** Outside of a step, the compiler may do this much work: ten times what the longest of BullMQ takes. */
+/**
+ * The work limit for compiling outside of a step: ten times what the longest script of BullMQ
+ * takes.
+ */
 const MAX_WORK_AHEAD = 40_000_000;
 
 /** Compiled scripts by their SHA-1. Only the keyspace says whether a script exists. */
@@ -17,8 +23,8 @@ export const compiled: BoundedCache<Script> = new BoundedCache(
 );
 
 /**
- * Puts a script into the cache before a step needs it, and returns the bytes that it takes there.
- * A script that is wrong or takes too long is left to its step.
+ * Compiles a script into the cache before a step needs it, and returns its size there. Returns 0 if
+ * the script has an error or takes too long to compile: the step that runs it then compiles it.
  */
 export function compileAhead(source: Uint8Array, redisVersion: string, now: number): number {
   const sha = sha1(source);

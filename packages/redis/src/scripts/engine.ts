@@ -3,8 +3,8 @@ import loadLua from '@dle/lua/internal';
 let loaded: ReturnType<typeof loadLua> | undefined;
 
 /**
- * The exports of `@dle/lua`. An embedded node without a Redis port loads them only if it
- * leads, with the first script.
+ * Returns the exports of `@dle/lua`, which are loaded on first use. An embedded node without a
+ * Redis port needs them only when it runs a script as the leader.
  */
 export function engine(): ReturnType<typeof loadLua> {
   loaded ??= loadLua();

@@ -10,17 +10,18 @@ import { ITEM_BYTES } from '../protocol/reply-limits.js';
 import { engine } from './engine.js';
 import { trimLineBreaks } from './to-lua.js';
 
-/** A reply that is nested more deeply is taken to contain itself. */
+/** A result that is nested more deeply than this is assumed to be cyclic. */
 const MAX_DEPTH = 1_000;
 const TOO_DEEP = refusal('reached lua stack limit');
-/** Encoding an item takes as long as filling so many bytes. */
+/** The work of encoding one item, expressed in allocated bytes. */
 const ITEM_WORK_BYTES = 128;
-/** Up to this length, a loop copies faster than a call of Node. */
+/** Up to this length, a loop copies a string faster than `Buffer.from`. */
 const SHORT_WORD = 48;
 
 /**
- * Short words that scripts have used, by a hash. Names of commands, keys and fields come again and
- * again, and making a typed array takes longer than most commands. No command changes its words.
+ * A cache of short words that scripts have used, indexed by a hash. Names of commands, keys and
+ * fields repeat often, and creating a typed array takes longer than most commands. Sharing is safe,
+ * because no command changes its words.
  */
 const recentWords: Uint8Array[] = new Array(256).fill(EMPTY_BYTES);
 
@@ -42,7 +43,8 @@ function digitsOf(value: number): string {
 }
 
 function bytesOf(text: string): Uint8Array {
-  // The keyspace may keep the bytes until the step ends.
+  // The bytes count as memory of the script, because the keyspace may keep them until the step
+  // ends.
   engine().allocate(64 + text.length);
   const { length } = text;
   if (length > SHORT_WORD) return Buffer.from(text, 'latin1');
@@ -57,7 +59,7 @@ function bytesOf(text: string): Uint8Array {
 }
 
 /**
- * Gives the result of a script as its reply. `scriptProtocol` is what the script has chosen with
+ * Writes the result of a script as its reply. `scriptProtocol` is what the script has chosen with
  * `redis.setresp`.
  *
  * @throws Refusal if the result is nested too deeply, or DleError `DLE_LIMIT` if it is too large
@@ -129,14 +131,17 @@ class ResultGiver {
     return REPLIED;
   }
 
-  /** Gives nothing, and returns undefined, for a table that stands for an array. */
+  /**
+   * Writes a table that stands for an error, a status or a RESP3 type. For a table that stands for
+   * an array, it writes nothing and returns undefined.
+   */
   #special(table: LuaTable, depth: number): Replied | undefined {
     const { LuaTable, joinStrings, untilZero } = engine();
     const to = this.#to;
     const error = table.get('err');
     if (typeof error === 'string') {
       this.#payFor(error.length);
-      // Line breaks in front stay, as spaces.
+      // The `-` keeps leading line breaks from being trimmed. They become spaces.
       return to.error(this.#oneLine(trimLineBreaks(joinStrings('-', untilZero(error))).slice(1)));
     }
     const status = table.get('ok');
@@ -170,7 +175,9 @@ class ResultGiver {
   }
 }
 
-/** A `replace` makes a list of all its matches. */
+/**
+ * Replaces line breaks with spaces. `String.replace` would build a list of all matches in memory.
+ */
 function withoutLineBreaks(text: string): string {
   if (!/[\r\n]/.test(text)) return text;
   const bytes = Buffer.from(text, 'latin1');

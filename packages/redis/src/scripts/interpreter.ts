@@ -10,18 +10,21 @@ import { giveResult } from './from-lua.js';
 import { redisGlobals, type ScriptHost } from './redis-library.js';
 import { readShebang } from './shebang.js';
 
-/** Longer messages of errors are cut. */
+/** Longer error messages are truncated. */
 const MAX_MESSAGE = 1024 * 1024;
 
 /** A compiled script. It has no state. */
 export interface Script {
   readonly sha: string;
   readonly main: LuaFunction;
-  /** That of the keyspace for which it was compiled. It runs only with this one. */
+  /**
+   * The `Keyspace.redisVersion` for which the script was compiled. It can run only with that
+   * version.
+   */
   readonly redisVersion: string | undefined;
-  /** What its first line declares, if it has such a line. */
+  /** Whether the `#!lua` line of the script allows writes. Undefined if it has no such line. */
   readonly writes: boolean | undefined;
-  /** About the memory that it takes. */
+  /** The approximate memory of the compiled script. */
   readonly bytes: number;
 }
 
@@ -30,14 +33,17 @@ export interface ScriptCall {
   readonly args: Command;
   readonly host: ScriptHost;
   readonly keyspace: Keyspace;
-  /** Takes the reply for the client. */
+  /** Receives the reply for the client. */
   readonly to: Receiver;
 }
 
 /** What the engine needs of a keyspace, apart from the commands of a script. */
 type Setting = Pick<Keyspace, 'redisVersion' | 'spend'>;
 
-/** By the version of Redis that they report, which is compiled into scripts. */
+/**
+ * One interpreter for each reported version of Redis, because that version is compiled into
+ * scripts.
+ */
 const interpreters = new Map<string, Lua>();
 let runningHost: ScriptHost | undefined;
 
@@ -50,7 +56,10 @@ function interpreterFor({ redisVersion = VERSION }: Setting): Lua {
   return lua;
 }
 
-/** Passes the work of the engine on to the step, whose random numbers the script gets. */
+/**
+ * Counts the work of the engine against the limits of the step, and gives the script the step's
+ * random numbers.
+ */
 class Meter implements Limits {
   readonly random: (() => number) | undefined;
   bytes = 0;
@@ -67,7 +76,7 @@ class Meter implements Limits {
   };
 }
 
-/** @throws Refusal if the source is wrong, or DleError `DLE_LIMIT` */
+/** @throws Refusal if the source does not compile, or DleError `DLE_LIMIT` */
 export function compileScript(sha: string, source: Uint8Array, keyspace: Setting): Script {
   const shebang = readShebang(latin1(source));
   const lua = interpreterFor(keyspace);
@@ -84,7 +93,7 @@ export function compileScript(sha: string, source: Uint8Array, keyspace: Setting
 }
 
 /**
- * Runs a script, and gives its reply. After an error of Lua, the earlier writes stay.
+ * Runs a script, and writes its reply. After a Lua error, the earlier writes of the script stay.
  *
  * @throws Refusal if the script fails, or DleError of the keyspace, or `DLE_LIMIT`
  */

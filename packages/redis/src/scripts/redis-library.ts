@@ -8,7 +8,7 @@ import { wordsFromLua } from './from-lua.js';
 import { sha1Work } from './sha1.js';
 import { commandError, errorTable, LuaReceiver, tableWith } from './to-lua.js';
 
-/** What a running script can reach. */
+/** The interface through which a running script reaches the node. */
 export interface ScriptHost {
   /** The protocol of the replies that the script gets. */
   protocol: Protocol;
@@ -20,15 +20,18 @@ export interface ScriptHost {
   log(level: number, text: string): void;
 }
 
-/** The work of a command, beside what it reports itself. */
+/** The fixed work of one `redis.call`, in addition to what the command reports itself. */
 const CALL_WORK = 500;
-/** As in Redis, longer texts for the log are cut. */
+/** As in Redis, longer texts for the log are truncated. */
 const MAX_LOG_TEXT = 1_024;
 const WRONG_ARGUMENTS = 'ERR wrong number or type of arguments';
 const NO_WORDS = 'ERR Please specify at least one argument for this redis lib call';
 const WRONG_WORDS = 'ERR Lua redis lib command arguments must be strings or integers';
 
-/** The globals that Redis adds to Lua. `host` returns that of the running script. */
+/**
+ * Returns the globals that Redis adds to Lua. `host` returns the host of the script that is
+ * running.
+ */
 export function redisGlobals(host: () => ScriptHost, version: string): LuaOptions {
   const { LuaTable, fail, toText, untilZero } = engine();
   return {
@@ -41,7 +44,10 @@ export function redisGlobals(host: () => ScriptHost, version: string): LuaOption
   };
 }
 
-/** Unlike that of Lua, it returns the message of an error of a command, and not its table. */
+/**
+ * The `pcall` of Redis. Unlike that of Lua, it returns the error of a command as its message, and
+ * not as a table.
+ */
 function pcall(args: Values): Results {
   const { LuaTable, protectedCall, toText } = engine();
   const outcome = protectedCall(args[0], args.slice(1));

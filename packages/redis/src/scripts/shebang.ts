@@ -1,12 +1,15 @@
 import { refusal } from '../protocol/errors.js';
 
-/** Only the first has a meaning here: the others are about limits of Redis that dle lacks. */
+/**
+ * The flags that a `#!lua` line may have. Only `no-writes` has an effect: the others lift
+ * restrictions of Redis that dle does not have.
+ */
 const FLAGS = ['no-writes', 'allow-oom', 'allow-stale', 'no-cluster', 'allow-cross-slot-keys'];
 
 export interface Shebang {
-  /** The source without the line, but with its line break. */
+  /** The source without the `#!` line. Its line break stays, so that line numbers do not change. */
   readonly body: string;
-  /** Undefined for a script without such a line. */
+  /** Whether the flags allow writes. Undefined for a script without a `#!` line. */
   readonly writes: boolean | undefined;
 }
 

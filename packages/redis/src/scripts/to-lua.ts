@@ -4,11 +4,11 @@ import type { Protocol } from '../backend.js';
 import { REPLIED, type Receiver, type Replied } from '../protocol/receiver.js';
 import { engine } from './engine.js';
 
-/** What an item takes in a table, beside the bytes of a string. */
+/** The memory of an item in a Lua table, without the bytes of a string. */
 const ITEM_BYTES = 64;
-/** From this length on, V8 makes a part of a string a reference to the whole. */
+/** From this length on, V8 represents a substring as a reference to the whole string. */
 const SHARED_LENGTH = 13;
-/** About what an item adds to an encoded reply, beside the bytes of a string. */
+/** The approximate overhead of an item in an encoded reply. */
 const ENCODED_BYTES = 7;
 
 /** Returns a table with one field, such as `{ ok = 'OK' }`. */
@@ -46,7 +46,7 @@ export function trimLineBreaks(text: string): string {
   return text.slice(start, end);
 }
 
-/** A table that still lacks items. */
+/** A table of the reply that is still being filled. */
 interface OpenTable {
   readonly kind: 'array' | 'set' | 'map';
   readonly table: LuaTable;
@@ -62,7 +62,7 @@ export class LuaReceiver implements Receiver {
   readonly protocol: Protocol;
   count = 0;
   length = 0;
-  /** The reply, once it is given. */
+  /** The reply, once it is complete. */
   value: Value = undefined;
   /** The items of a receiver from `newList`. */
   readonly #list: Value[] | undefined;
@@ -112,7 +112,8 @@ export class LuaReceiver implements Receiver {
 
   text(text: string): Replied {
     this.#payFor(text.length);
-    // A member can be a part of the text of its page, which the script must not keep in memory.
+    // A member can be a slice of the text of its page. It is copied, so that the script does not
+    // keep the whole page in memory.
     return this.#put(text.length < SHARED_LENGTH ? text : ` ${text}`.slice(1));
   }
 

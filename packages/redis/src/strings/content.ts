@@ -7,22 +7,25 @@ export interface Part {
   readonly bytes: Uint8Array;
 }
 
-/** The bytes of a string, in one piece or in pages. What it returns is valid until its next change. */
+/**
+ * The bytes of a string, in one piece or in pages. Bytes that it returns are valid until the string
+ * changes.
+ */
 export interface Content {
   readonly length: number;
-  /** About the room that it takes: holes take none. */
+  /** The approximate size of the stored bytes. Ranges of zeros without a page do not count. */
   readonly storedBytes: number;
-  /** Returns 0 behind the end. */
+  /** Returns one byte, or 0 past the end. */
   byteAt(offset: number): number;
-  /** The range must be within the string. */
+  /** Returns a range, which must lie within the string. */
   read(start: number, end: number): Uint8Array;
-  /** Returns the parts of a range in order. The bytes between them are zeros. */
+  /** Returns the stored parts of a range in order. The bytes between them are zeros. */
   parts(start: number, end: number): Iterable<Part>;
-  /** The bytes must be within the string. */
+  /** Overwrites a range, which must lie within the string. */
   write(offset: number, bytes: Uint8Array): void;
 }
 
-/** A string in one piece. Only the owner of `bytes` may write. */
+/** A string in one piece. `write` changes `bytes` in place, so only their owner may call it. */
 export class PlainString implements Content {
   readonly bytes: Uint8Array;
 

@@ -2,10 +2,10 @@ import { pooledBytes } from '@dle/common/internal';
 
 const HEAD_BYTES = 23;
 
-/** What a store keeps of a paged string beside its key. */
+/** The metadata of a paged string, which a store keeps in the record of its key. */
 export interface StringHead {
   readonly length: number;
-  /** The size of the value that lies under the pages. */
+  /** The size of the base: the plain value that supplies the bytes where there is no page. */
   readonly baseBytes: number;
   readonly pageBytes: number;
   readonly pageCount: number;
@@ -13,7 +13,10 @@ export interface StringHead {
   readonly contentBytes: number;
   /** How often the string was written, modulo 2^32. */
   readonly version: number;
-  /** Whether the string was ever written with the length of a value, which watches ask for. */
+  /**
+   * Whether the string was ever short enough for a watch to report its value. Its pages then keep
+   * the bytes that they replace, so that a watch can rebuild earlier revisions.
+   */
   readonly hasHistory: boolean;
 }
 

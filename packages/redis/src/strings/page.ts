@@ -2,12 +2,12 @@ import { EMPTY_BYTES } from '@dle/common';
 import { pooledBytes } from '@dle/common/internal';
 
 /*
- * A record has three numbers (u16): where the content begins in the page, where the replaced bytes
- * begin, and how many these are. The replaced bytes and the content follow. The rest of the page
- * is zeros.
+ * The record of a page begins with three numbers (u16): the offset of the content in the page, the
+ * offset of the bytes that the last change has replaced, and their count. The replaced bytes and
+ * the content follow. The rest of the page is zeros.
  */
 const HEADER_BYTES = 6;
-/** In place of the number of replaced bytes: the page did not exist before. */
+/** As the count of replaced bytes, this value means that the page did not exist before. */
 const NEW = 0xffff;
 
 /** A page of a string, or of its directory. */
@@ -18,7 +18,7 @@ export class Page {
   /** The stored content. Undefined for a new page. */
   readonly #stored: Uint8Array | undefined;
   readonly #storedStart: number;
-  /** The changed bytes. */
+  /** `#low` and `#high` bound the range of bytes that has changed. */
   #low = 0;
   #high = 0;
 
@@ -33,7 +33,7 @@ export class Page {
     return new Page(0, undefined);
   }
 
-  /** The page refers to the record. */
+  /** Decodes a record. The page shares its memory with the record. */
   static read(record: Uint8Array): Page {
     const replaced = numberAt(record, 4);
     const content = record.subarray(HEADER_BYTES + (replaced === NEW ? 0 : replaced));
@@ -63,7 +63,7 @@ export class Page {
     return at >= 0 && at < this.bytes.length ? this.bytes[at]! : 0;
   }
 
-  /** `size`: that of the whole page. */
+  /** Overwrites bytes at `offset`. `size` is the size of a whole page. */
   write(size: number, offset: number, bytes: Uint8Array): void {
     if (bytes.length === 0) return;
     if (!this.isChanged) {
@@ -79,7 +79,10 @@ export class Page {
     this.#high = Math.max(this.#high, offset + bytes.length);
   }
 
-  /** Encodes a changed page. `keepsReplaced`: whether `before` has to work for the record. */
+  /**
+   * Encodes a changed page. With `keepsReplaced`, the record includes the replaced bytes, which
+   * `before` needs.
+   */
   record(keepsReplaced: boolean): Uint8Array {
     const { bytes } = this;
     const stored = this.#stored;

@@ -4,41 +4,50 @@ import type { Content, Part } from './content.js';
 import type { StringHead } from './head.js';
 import { Page } from './page.js';
 
-/** A page of the directory has a bit for each of so many pages: whether it exists. */
+/**
+ * The directory is a bitmap that says which pages exist. One page of the directory covers this many
+ * pages.
+ */
 const DIRECTORY_PAGES = 4_096;
 const DIRECTORY_BYTES = DIRECTORY_PAGES / 8;
 /** The work of reading or writing a page, without its bytes. See `Keyspace.spend`. */
 const PAGE_WORK = 1_500;
 const EXPECT_WORK = 500;
-/** What a record has beside the content of its page. */
+/** The overhead of a record, besides the content of its page. */
 const RECORD_BYTES = 64;
 
 /** What a paged string needs of its store. */
 export interface StringHost {
   /** Returns a stored record of the string. It must stay valid. @throws DleError */
   record(number: number): Uint8Array | undefined;
-  /** Set for a rehearsal: says that a record will be needed. See `ReadAhead`. */
+  /** Set only during a rehearsal. Announces that a record will be needed. See `ReadAhead`. */
   readonly expect?: ((number: number) => void) | undefined;
-  /** The value that lies under the pages, if the head says that there is one. */
+  /**
+   * The plain value that supplies the bytes where there is no page. The head says whether there is
+   * one.
+   */
   readonly base: Uint8Array;
   /** See `Keyspace.spend`. */
   spend(work: number): void;
   /**
-   * Called before each change, with about the bytes that it adds to what must be written. If the
-   * step fails after that, the store must forget this object of the string.
+   * Called before each change, with an estimate of the bytes that it adds to the write. If the step
+   * fails after that, the store must discard this `PagedString`.
    */
   changing(bytes: number): void;
 }
 
-/** Returns the number of the record of a page. The even numbers are those of the directory. */
+/**
+ * Returns the number of the record that stores a page. The even numbers belong to the directory.
+ */
 export function recordOfPage(page: number): number {
   return 2 * page + 1;
 }
 
 /**
- * A large string of which a change writes only some pages. Where it has no page, it has the bytes
- * of its base, the plain value that the key had before, and behind that zeros. A page stays as long
- * as the string. One object serves the steps that are written together.
+ * A large string that is stored in pages, so that a change writes only the pages that it touches.
+ * Where no page exists, the string has the bytes of its base, which is the plain value that the key
+ * had before, and past the base it has zeros. A page is not deleted before the string is. Steps
+ * that are written together share one object.
  */
 export class PagedString implements Content {
   length: number;
@@ -47,7 +56,10 @@ export class PagedString implements Content {
   readonly #stored: StringHead;
   readonly #pageBytes: number;
   #pageCount: number;
-  /** The pages that were used for single bytes or have changed. Ranges only pass through others. */
+  /**
+   * The pages that have changed, or from which single bytes were read. Reads of ranges do not keep
+   * their pages.
+   */
   readonly #pages = new Map<number, Page>();
   readonly #directory = new Map<number, Page>();
 
@@ -126,7 +138,7 @@ export class PagedString implements Content {
     return end;
   }
 
-  /** Adds zeros, if the string is shorter. */
+  /** Extends the string with zeros to `length`, if it is shorter. */
   grow(length: number): void {
     if (length <= this.length) return;
     this.#host.changing(0);
@@ -149,7 +161,7 @@ export class PagedString implements Content {
     }
   }
 
-  /** Moves the base into pages. */
+  /** Copies the base into pages, so that the string does not need its base any more. */
   absorbBase(): void {
     for (let number = 0; number * this.#pageBytes < this.baseBytes; number++) {
       if (this.#isListed(number) || this.#isZero(this.#baseOf(number))) continue;
@@ -199,7 +211,7 @@ export class PagedString implements Content {
     return this.#host.base.subarray(start, start + this.#pageBytes);
   }
 
-  /** Zeros need no page, but finding them is work too. */
+  /** Whether the bytes are all zeros, and so need no page. The check counts as work of the step. */
   #isZero(bytes: Uint8Array): boolean {
     this.#host.spend(bytes.length);
     return isZero(bytes);
@@ -236,7 +248,11 @@ export class PagedString implements Content {
     return page;
   }
 
-  /** @throws DleError `DLE_INTERNAL`: a missing page must not look like zeros */
+  /**
+   * Returns a page, if it exists.
+   *
+   * @throws DleError `DLE_INTERNAL` if a listed page is missing, which must not be read as zeros
+   */
   #page(number: number): Page | undefined {
     const page = this.#pages.get(number) ?? this.#load(recordOfPage(number));
     if (page !== undefined || !this.#isListed(number)) return page;

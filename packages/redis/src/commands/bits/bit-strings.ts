@@ -2,7 +2,10 @@ import { refusal } from '../../protocol/errors.js';
 import { parseInteger } from '../../protocol/integers.js';
 import { type Content, MAX_STRING_BYTES } from '../../strings/content.js';
 
-/* A string as bits. Bit 0 is the highest bit of the first byte. Bits behind the end are 0. */
+/*
+ * Helpers that treat a string as bits. Bit 0 is the highest bit of the first byte, and bits past
+ * the end are 0.
+ */
 
 const BAD_OFFSET = refusal('bit offset is not an integer or out of range');
 
@@ -12,14 +15,14 @@ const MAX_BITS = 8 * MAX_STRING_BYTES;
 
 const ONE_BYTE = new Uint8Array(1);
 
-/** Reads an offset that counts fields of `width` bits. @throws Refusal */
+/** Reads an offset in units of `width` bits, and returns it in bits. @throws Refusal */
 export function offsetIn(word: Uint8Array, width = 1): number {
   const offset = parseInteger(word) * width;
   if (offset >= 0 && offset < MAX_BITS) return offset;
   throw BAD_OFFSET;
 }
 
-/** Returns the offset of the byte that has a bit. */
+/** Returns the index of the byte that contains the bit at `offset`. */
 export function byteOf(offset: number): number {
   return Math.floor(offset / 8);
 }

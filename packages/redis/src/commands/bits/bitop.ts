@@ -14,7 +14,7 @@ const NOT_OF_MANY = refusal('BITOP NOT must be called with a single source key.'
 const OPERATORS = ['and', 'or', 'xor', 'not'] as const;
 type Operator = (typeof OPERATORS)[number];
 
-/** So many bytes are combined at a time. */
+/** `BITOP` combines its sources in blocks of this size. */
 const BLOCK_BYTES = 64 * 1024;
 
 export const BITOP_COMMAND: KeyCommand = write('bitop', -4, [2, -1, 1], combine);
@@ -59,7 +59,10 @@ function combine(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   return to.integer(length);
 }
 
-/** Returns the content in pieces of at most a block. */
+/**
+ * Yields the content in pieces of at most one block. Unless `withHoles` is set, it skips the ranges
+ * of zeros that are not stored.
+ */
 function* blocksOf(
   source: Content,
   withHoles: boolean,
@@ -75,7 +78,10 @@ function* blocksOf(
   }
 }
 
-/** Combines `bytes` with those of `other` from `start` on. Behind its end, `other` has zeros. */
+/**
+ * Combines `bytes` in place with the bytes of `other` from `start` on. Bytes past its end count as
+ * 0.
+ */
 function merge(operator: Operator, bytes: Uint8Array, other: Content, start: number): void {
   const end = Math.min(start + bytes.length, other.length);
   const length = Math.max(end - start, 0);

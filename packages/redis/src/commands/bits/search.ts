@@ -12,16 +12,16 @@ import { contentOf } from '../string-content.js';
 import { BYTE_WORK, bitAt, byteOf } from './bit-strings.js';
 
 const NO_BIT = refusal('The bit argument must be 1 or 0.');
-/** A part of a string takes as long as this many more bytes. */
+/** The fixed cost of visiting one stored part of a string, expressed in bytes. */
 const PART_BYTES = 512;
 
-/** The number of set bits, by byte. */
+/** The number of set bits in each byte value. */
 const ONES = Uint8Array.from(
   { length: 256 },
   (_, byte) => byte.toString(2).replaceAll('0', '').length,
 );
 
-/** Commands that look through a range of bits. */
+/** Commands that count or search bits in a range. */
 export const SEARCH_COMMANDS: readonly KeyCommand[] = [
   sliced('bitcount', -2, ONE_KEY, count),
   sliced('bitpos', -3, ONE_KEY, position),
@@ -68,11 +68,14 @@ function* position(words: Command, keyspace: Keyspace, to: Receiver): Slices {
     if (at % 8 === 0) at = 8 * (yield* findByte(bit, value, at / 8, Math.ceil(end / 8), keyspace));
     if (at < end && bitAt(value, at) === bit) return to.integer(at);
   }
-  // A range without an end goes on with zeros.
+  // As in Redis, a search for 0 without an explicit end treats the bits past the string as zeros.
   return to.integer(bit === 0 && !hasLast && start < end ? end : -1);
 }
 
-/** Returns the first byte of a range that has such a bit, or `end`. */
+/**
+ * Returns the index of the first byte in a range that contains a bit with the value `bit`, or
+ * `end`.
+ */
 function* findByte(
   bit: number,
   value: Content,
@@ -92,7 +95,10 @@ function* findByte(
   return bit === 1 && isAtEnd ? end : next;
 }
 
-/** Visits a range without its holes, with pauses, until `visit` returns false. Returns whether it has not. */
+/**
+ * Visits the stored bytes of a range, and skips the zeros that are not stored. It yields where the
+ * caller may pause. Returns false if `visit` has ended the iteration by returning false.
+ */
 function* visitParts(
   value: Content,
   from: number,
@@ -118,12 +124,15 @@ function* visitParts(
   return true;
 }
 
-/** Returns the number of bits in `BYTE` or `BIT`. @throws Refusal */
+/** Reads the option `BYTE` or `BIT`, and returns the size of that unit in bits. @throws Refusal */
 function unitIn(word: Uint8Array | undefined): number {
   return word === undefined || choiceIn(word, ['byte', 'bit']) === 0 ? 8 : 1;
 }
 
-/** Returns the first bit of a range, and the one behind it. Negative ends count from the end. */
+/**
+ * Converts an inclusive range in units of `unit` bits to a half-open range of bits. Negative
+ * positions count from the end.
+ */
 function bitsOf(
   value: Content,
   first: number,

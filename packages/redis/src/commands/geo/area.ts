@@ -12,16 +12,16 @@ import {
   slotOf,
 } from './points.js';
 
-/** A circle or a box. Its sizes are meters from the center. */
+/** The area of a search: a circle or a box. Its sizes are in meters from the center. */
 export interface Shape {
   readonly isBox: boolean;
   readonly east: number;
   readonly north: number;
-  /** To its farthest point. */
+  /** The distance from the center to the farthest point of the shape. */
   readonly reach: number;
 }
 
-/** The scores from `from` to below `to`. */
+/** A cell of the geohash grid. Its points have the scores from `from` to `to`, exclusive. */
 export interface Cell {
   readonly from: number;
   readonly to: number;
@@ -29,7 +29,10 @@ export interface Cell {
 
 /** Half the width of the Web Mercator map, in meters. */
 const HALF_MAP = 20_037_726.37;
-/** Cells by their steps east and north. An unsorted reply of Redis has this order. */
+/**
+ * The center cell and its neighbours, as offsets east and north. An unsorted reply of Redis visits
+ * them in this order.
+ */
 const AROUND = [
   [0, 0],
   [0, 1],
@@ -42,7 +45,10 @@ const AROUND = [
   [-1, -1],
 ] as const;
 
-/** Returns the meters from the center to a point, or undefined if that is outside. */
+/**
+ * Returns the distance of a point from the center in meters, or undefined if it is outside the
+ * shape.
+ */
 export function distanceWithin(center: Point, shape: Shape, point: Point): number | undefined {
   const north = metersNorth(point.latitude, center.latitude);
   if (shape.isBox) {
@@ -50,7 +56,7 @@ export function distanceWithin(center: Point, shape: Shape, point: Point): numbe
     if (north > shape.north || metersBetween(point, beside) > shape.east) return undefined;
     return metersBetween(center, point);
   }
-  // This saves the trigonometry. The added meter is more than its rounding errors.
+  // This check avoids the trigonometry for far points. One meter covers any rounding error.
   if (north > shape.reach + 1) return undefined;
   const meters = metersBetween(center, point);
   return meters > shape.reach ? undefined : meters;
@@ -78,7 +84,10 @@ export function cellsOf({ longitude, latitude }: Point, shape: Shape): Cell[] {
   return cells;
 }
 
-/** Returns a grid whose cells are larger than `reach`. They get narrower towards the poles. */
+/**
+ * Returns the bits per coordinate of a grid whose cells are larger than `reach`. Cells get narrower
+ * towards the poles, so a coarser grid is needed there.
+ */
 function bitsFor(reach: number, latitude: number): number {
   if (reach === 0) return FINEST;
   let bits = -1;
@@ -88,7 +97,10 @@ function bitsFor(reach: number, latitude: number): number {
   return Math.min(Math.max(bits, 1), FINEST);
 }
 
-/** The columns or rows of a grid around a shape, which has `extent` degrees on each side. */
+/**
+ * One axis of the grid around a shape that extends `extent` degrees to each side of its center. A
+ * slot is a column or a row.
+ */
 class Axis {
   readonly #least: number;
   readonly #most: number;
@@ -104,13 +116,13 @@ class Axis {
     this.#slot = slotOf(center, max, bits);
   }
 
-  /** Whether the shape ends within the two neighbours. */
+  /** Whether the center slot and its two neighbours cover the shape. */
   get isCovered(): boolean {
     const [start, end] = [this.#edge(this.slotAt(-1)), this.#edge(this.slotAt(1) + 1)];
     return !(start > this.#least || end < this.#most);
   }
 
-  /** The map wraps around. */
+  /** Returns the slot that is `step` slots from the center. The map wraps around. */
   slotAt(step: number): number {
     return step === 0 ? this.#slot : (this.#slot + step) & ((1 << this.#bits) - 1);
   }

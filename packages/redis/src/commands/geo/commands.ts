@@ -27,7 +27,7 @@ export const GEO_COMMANDS: readonly KeyCommand[] = [
   searching('georadius_ro', -6, 'point'),
   searching('georadiusbymember_ro', -5, 'member'),
   write('geosearchstore', -8, TWO_KEYS, storing('options', 'geosearchstore')),
-  // An option names the second key.
+  // The target key follows the option `STORE` or `STOREDIST`, so it has no fixed position.
   write('georadius', -6, NO_KEYS, storing('point', 'georadiusstore')),
   write('georadiusbymember', -5, NO_KEYS, storing('member', 'georadiusstore')),
 ];
@@ -67,7 +67,9 @@ function distance(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   return giveDistance(to, metersBetween(pointOf(one), pointOf(other)) / unit);
 }
 
-/** Gives an array with an item for each member that the words name. */
+/**
+ * Replies with an array that has one item for each member in the arguments. `give` writes the item.
+ */
 function describe(
   words: Command,
   keyspace: Keyspace,

@@ -1,10 +1,10 @@
 /*
- * The score of a point is its geohash: longitude and latitude as 26 bits each, by turns. So the
- * points in a cell of a coarser grid have a range of scores. The arithmetic keeps the order of
- * Redis' operations, because clients compare all digits.
+ * The score of a point is its geohash: longitude and latitude as 26 bits each, interleaved. So the
+ * points in one cell of a coarser grid have a contiguous range of scores. The arithmetic keeps the
+ * order of Redis' operations, because clients compare all digits.
  */
 
-/** In degrees. */
+/** A position on the earth, in degrees. */
 export interface Point {
   readonly longitude: number;
   readonly latitude: number;
@@ -17,7 +17,7 @@ export const MAX_LATITUDE = 85.051_128_78;
 export const FINEST = 26;
 /** In meters. */
 export const EARTH_RADIUS = 6_372_797.560_856;
-/** In radians. */
+/** One degree in radians. */
 export const DEGREE: number = Math.PI / 180;
 
 const BASE_32 = '0123456789bcdefghjkmnpqrstuvwxyz';
@@ -32,7 +32,7 @@ export function edgeOf(slot: number, max: number, bits: number): number {
   return -max + (slot / (1 << bits)) * (2 * max);
 }
 
-/** Returns the number of a cell. */
+/** Interleaves the bits of a column and a row, which gives the number of their cell. */
 export function interleave(column: number, row: number): number {
   const high = 2 * spread(column >>> 16) + spread(row >>> 16);
   return high * 2 ** 32 + (2 * spread(column & 0xffff) + spread(row & 0xffff));
@@ -56,7 +56,7 @@ export function pointOf(score: number): Point {
   };
 }
 
-/** Returns the usual geohash, whose latitudes reach the poles. Redis ends it with a 0. */
+/** Returns the standard geohash text, which covers latitudes up to the poles. Redis appends a 0. */
 export function geohashOf(point: Point): string {
   const score = scoreOfPoint(point, 90);
   let text = '';
@@ -71,7 +71,7 @@ export function metersNorth(from: number, to: number): number {
   return EARTH_RADIUS * Math.abs(to * DEGREE - from * DEGREE);
 }
 
-/** The haversine formula. */
+/** Returns the distance between two points, by the haversine formula. */
 export function metersBetween(from: Point, to: Point): number {
   const east = Math.sin((to.longitude * DEGREE - from.longitude * DEGREE) / 2);
   if (east === 0) return metersNorth(from.latitude, to.latitude);
@@ -85,7 +85,7 @@ function middleOf(slot: number, max: number): number {
   return Math.min((edgeOf(slot, max, FINEST) + edgeOf(slot + 1, max, FINEST)) / 2, max);
 }
 
-/** Moves 16 bits to the even places. */
+/** Spreads 16 bits over the even bit positions of a 32-bit word. */
 function spread(half: number): number {
   let bits = (half | (half << 8)) & 0x00ff_00ff;
   bits = (bits | (bits << 4)) & 0x0f0f_0f0f;

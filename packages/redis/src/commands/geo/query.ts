@@ -20,16 +20,22 @@ const BAD_COUNT = refusal('COUNT must be > 0');
 const ANY_WITHOUT_COUNT = refusal('the ANY argument requires COUNT argument');
 const NO_MEMBER = refusal('could not decode requested zset member');
 
-/** What follows the key: a point or a member and then a radius, or only options. */
+/**
+ * How a command gives its area after the key: as a point and a radius, as a member and a radius, or
+ * through options.
+ */
 export type Form = 'point' | 'member' | 'options';
 
-/** The arguments of a search. The errors, and which of several comes, are those of Redis. */
+/**
+ * The parsed arguments of a geo search. They are checked in the same order as in Redis, so that a
+ * command with several mistakes gets the same error.
+ */
 export class Query {
-  /** Without it, there may be no center and no shape. */
+  /** The set to search. If the key does not exist, `center` and `shape` may be unset. */
   readonly set: Collection | undefined;
   center!: Point;
   shape!: Shape;
-  /** The meters of the unit of distances. */
+  /** The length of the command's unit of distance, in meters. */
   unit = 1;
   withDistance = false;
   withScore = false;
@@ -70,7 +76,10 @@ export class Query {
     return this.count !== Number.POSITIVE_INFINITY;
   }
 
-  /** Like the other readers, returns the number of arguments. Undefined for another word. */
+  /**
+   * Reads the option at `at`, and returns the number of its arguments, as the other `#read` methods
+   * do. Returns undefined if the word is not such an option.
+   */
   #readOption(at: number): number | undefined {
     if (this.#is(at, 'withdist')) this.withDistance = true;
     else if (this.#is(at, 'withhash')) this.withScore = true;
@@ -149,7 +158,7 @@ export class Query {
     if (this.takesAny && !this.#hasCount) throw ANY_WITHOUT_COUNT;
   }
 
-  /** Whether the word is this option, and so many words follow it. */
+  /** Whether the word at `at` is `option`, and at least `argumentCount` words follow it. */
   #is(at: number, option: string, argumentCount = 0): boolean {
     return at + argumentCount < this.#words.length && isWord(this.#words[at]!, option);
   }

@@ -17,11 +17,14 @@ import { giveDistance, givePoint } from './words.js';
 
 /** The work of measuring a distance. See `Keyspace.spend`. */
 const POINT_WORK = 150;
-/** A search with a count drops the surplus when it has so many more than twice that count. */
+/**
+ * A search with `COUNT` trims its candidates to the best ones when it has twice the count plus this
+ * many.
+ */
 const SURPLUS = 1_024;
 
 interface Found {
-  /** See `members.ts`. */
+  /** The encoded score followed by the member. See `sorted-sets/members.ts`. */
   readonly entry: string;
   readonly meters: number;
 }
@@ -42,7 +45,7 @@ export function searchSlices(query: Query, keyspace: Keyspace, to: Receiver): Sl
   return sortedSlices(query, keyspace, to, give);
 }
 
-/** Returns the size of the stored set. */
+/** Runs a search, and stores its result in the target key. Returns the number of stored members. */
 export function storeSearch(query: Query, keyspace: Keyspace, event: string): number {
   const collecting = collect(query, keyspace);
   let step = collecting.next();
@@ -64,7 +67,10 @@ function* sortedSlices(query: Query, keyspace: Keyspace, to: Receiver, give: Giv
   }
 }
 
-/** Returns the result in its order. It yields where it can pause. */
+/**
+ * Returns the members that a search finds, in the order of the reply. It yields where the caller
+ * may pause.
+ */
 function* collect(query: Query, keyspace: Keyspace): Generator<void, Found[]> {
   let all: Found[] = [];
   let held = new HeldTexts();
@@ -86,7 +92,10 @@ function* collect(query: Query, keyspace: Keyspace): Generator<void, Found[]> {
   return best();
 }
 
-/** Yields the members within the shape, and undefined for each other one in its cells. */
+/**
+ * Yields the members within the shape. For each other member that it reads, it yields undefined, so
+ * that the caller can pause.
+ */
 function* search(query: Query, keyspace: Keyspace): Generator<Found | undefined> {
   const { set, center, shape } = query;
   if (set === undefined) return;

@@ -29,13 +29,13 @@ export function pointIn(words: Command, at: number): Point {
   throw refusal(`invalid longitude,latitude pair ${sixPlaces(longitude)},${sixPlaces(latitude)}`);
 }
 
-/** Returns the meters of a unit. */
+/** Reads a unit of distance, and returns its length in meters. */
 export function unitIn(word: Uint8Array): number {
   for (const [name, meters] of UNITS) if (isWord(word, name)) return meters;
   throw BAD_UNIT;
 }
 
-/** A distance has four decimal places. */
+/** Replies with a distance, which has four decimal places. */
 export function giveDistance(to: Receiver, distance: number): Replied {
   const digits = `${Math.round(distance * 10_000)}`.padStart(5, '0');
   return to.text(`${digits.slice(0, -4)}.${digits.slice(-4)}`);
@@ -51,7 +51,7 @@ function printDegrees(degrees: number): string {
   return degrees.toFixed(17).replace(/\.?0+$/, '');
 }
 
-/** As `%f` in C. */
+/** Formats a number like `%f` in C. */
 function sixPlaces(number: number): string {
   if (!Number.isFinite(number)) return printDouble(number);
   return Math.abs(number) < 1e21 ? number.toFixed(6) : `${BigInt(number)}.000000`;

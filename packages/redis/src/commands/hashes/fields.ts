@@ -23,7 +23,7 @@ const NO_INTEGER_VALUE = refusal('hash value is not an integer');
 const NO_FLOAT_VALUE = refusal('hash value is not a float');
 const INFINITE_INCREMENT = refusal('value is NaN or Infinity');
 
-/** Commands on the fields of a hash that they name. */
+/** Commands that read or write the hash fields in their arguments. */
 export const FIELD_COMMANDS: readonly KeyCommand[] = [
   read('hget', 3, ONE_KEY, (words, keyspace, to) => giveTextOrNull(to, findValue(words, keyspace))),
   read('hexists', 3, ONE_KEY, (words, keyspace, to) =>

@@ -13,7 +13,10 @@ import {
   withoutPlace,
 } from '../compact.js';
 
-/* How a hash uses its tree: the key of an item is a field. See `compact.ts` for its value. */
+/*
+ * Returns the value of a field. The fields of a hash are the keys of its tree. See `compact.ts` for
+ * the format of the values.
+ */
 
 export function getField(hash: Collection | undefined, field: string): string | undefined {
   const value = hash?.items.get(field);

@@ -25,7 +25,10 @@ import {
 import { estimate } from './estimate.js';
 import { placeOf, REGISTERS } from './hash.js';
 
-/** The work of an element without its bytes, and of all registers. See `Keyspace.spend`. */
+/**
+ * The fixed work of adding one element, and the work of a pass over all registers. See
+ * `Keyspace.spend`.
+ */
 const ELEMENT_WORK = 100;
 const REGISTERS_WORK = 2 * REGISTERS;
 
@@ -37,17 +40,17 @@ export const HYPERLOGLOG_COMMANDS: readonly KeyCommand[] = [
   write('pfmerge', -2, ALL_KEYS, merge),
 ];
 
-/** The counter of a key during one command. */
+/** The HyperLogLog counter of a key, for the duration of one command. */
 class Counter {
   readonly exists: boolean;
   readonly #keyspace: Keyspace;
   readonly #key: Uint8Array;
   readonly #stored: StoredString | undefined;
   #content: Content;
-  /** The same as `#content`, once that may be changed. */
+  /** The same object as `#content`, once that is a writable copy. */
   #changed: Changeable | undefined;
 
-  /** @throws Refusal if the key has another value */
+  /** @throws Refusal if the value of the key is not a HyperLogLog counter */
   constructor(keyspace: Keyspace, key: Uint8Array) {
     const stored = findString(keyspace, key);
     const content = stored === undefined ? new PlainString(EMPTY_COUNTER) : contentOf(stored);
@@ -67,7 +70,10 @@ class Counter {
     return this.#content.byteAt(ENCODING_AT) === DENSE;
   }
 
-  /** Only Redis writes this count, in `PFCOUNT`, which is a read here. */
+  /**
+   * The count that is cached in the header, if it is valid. dle does not store one in `PFCOUNT`,
+   * which only reads, so it comes from a value that Redis has written.
+   */
   get cachedCount(): bigint | undefined {
     if (this.#content.byteAt(HEADER_BYTES - 1) >= STALE) return undefined;
     return Buffer.from(this.#content.read(CACHE_AT, HEADER_BYTES)).readBigInt64LE();
@@ -78,7 +84,10 @@ class Counter {
     mergeInto(registers, this.#bytes);
   }
 
-  /** Makes the counter dense, with registers that include its own. */
+  /**
+   * Replaces the counter with a dense one. No register in `registers` may be lower than the current
+   * one.
+   */
   replace(registers: Uint8Array): void {
     this.#change(denseOf(registers, this.#bytes));
   }
@@ -113,7 +122,7 @@ class Counter {
 
   get #bytes(): Uint8Array {
     const content = this.#content;
-    // No run is longer than two bytes.
+    // A sparse counter takes at most two bytes for each register.
     if (content.length > HEADER_BYTES + 2 * REGISTERS) throw CORRUPTED;
     return content instanceof PlainString ? content.bytes : content.read(0, content.length);
   }
@@ -124,7 +133,10 @@ class Counter {
     return string;
   }
 
-  /** A dense counter gets pages, so that a change writes one of them and not 12 KiB. */
+  /**
+   * Returns a writable form of the counter. A dense counter is stored in pages, so that a change
+   * writes one page and not 12 KiB.
+   */
   #open(): Changeable {
     if (this.#changed !== undefined) return this.#changed;
     let paged = this.#stored?.paged;

@@ -24,7 +24,10 @@ export const STALE = 0x80;
 const MAX_SPARSE_BYTES = 3_000;
 const MAX_SPARSE_VALUE = 32;
 const MAX_VALUE_RUN = 4;
-/** After a change, Redis joins equal runs in so many steps. The same number gives the same bytes. */
+/**
+ * After a change, Redis merges adjacent runs of equal values in at most this many steps. dle uses
+ * the same number, so that its bytes are the same.
+ */
 const JOIN_STEPS = 5;
 
 export const EMPTY_COUNTER: Uint8Array = Buffer.concat([
@@ -34,7 +37,10 @@ export const EMPTY_COUNTER: Uint8Array = Buffer.concat([
 
 export const CORRUPTED: Refusal = new Refusal('INVALIDOBJ Corrupted HLL object detected');
 
-/** Raises `registers` to those of a counter. @throws Refusal */
+/**
+ * Raises each of `registers` to the value that it has in `counter`. @throws Refusal if that is
+ * corrupt
+ */
 export function mergeInto(registers: Uint8Array, counter: Uint8Array): void {
   let index = 0;
   if (counter[ENCODING_AT] === DENSE) {
@@ -57,7 +63,10 @@ export function mergeInto(registers: Uint8Array, counter: Uint8Array): void {
   if (index !== REGISTERS) throw CORRUPTED;
 }
 
-/** Without a branch, which the processor would guess wrong half of the time. */
+/**
+ * Sets a register to the maximum of itself and `value`. It uses no branch, which the processor
+ * would mispredict half of the time.
+ */
 function raise(registers: Uint8Array, index: number, value: number): void {
   const lead = registers[index]! - value;
   registers[index] = value + (lead & ~(lead >> 31));
@@ -90,8 +99,11 @@ export function setDenseRegister(dense: Content, index: number, value: number): 
 }
 
 /**
- * Returns a copy of a sparse counter in which a register is `value`, or `sparse` itself if it is
- * that high already. Returns undefined if the counter must become dense. @throws Refusal
+ * Returns a copy of a sparse counter in which the register `index` is raised to `value`, or
+ * `sparse` itself if the register is that high already. Returns undefined if the counter must
+ * become dense.
+ *
+ * @throws Refusal if the counter is corrupt
  */
 export function raiseSparse(
   sparse: Uint8Array,

@@ -14,7 +14,7 @@ export function estimate(registers: Uint8Array): bigint {
   for (let value = RANK_BITS; value >= 1; value--) sum = (sum + counts[value]!) / 2;
   sum += REGISTERS * sigma(counts[0]! / REGISTERS);
   const count = Math.round((ALPHA * REGISTERS * REGISTERS) / sum);
-  // Only forged registers are that full.
+  // Only a handcrafted counter overflows 63 bits.
   return count < 2 ** 63 ? BigInt(count) : -(2n ** 63n);
 }
 
@@ -29,7 +29,7 @@ function sigma(share: number): number {
   }
 }
 
-/** Corrects for the full registers. `share` is that of the others. */
+/** Corrects for the registers that have the maximum value. `share` is the share of the others. */
 function tau(share: number): number {
   if (share === 0 || share === 1) return 0;
   for (let sum = 1 - share, root = share, weight = 0.5; ; weight /= 2) {

@@ -1,15 +1,24 @@
-/* Redis counts elements by their MurmurHash64A. Numbers of 64 bits are two halves here. */
+/*
+ * Redis hashes elements with MurmurHash64A. This file computes with 64-bit numbers as two 32-bit
+ * halves.
+ */
 
 export const REGISTERS = 16_384;
 const INDEX_BITS = 14;
-/** The bits of a hash that the index leaves. A register is at most one more. */
+/**
+ * The bits of a hash that remain after the register index. A register's value is at most this plus
+ * 1.
+ */
 export const RANK_BITS: number = 64 - INDEX_BITS;
 
 const SEED = 0xadc8_3b19;
 const FACTOR_HIGH = 0xc6a4_a793 | 0;
 const FACTOR_LOW = 0x5bd1_e995;
 
-/** Returns the register of an element, plus `REGISTERS` times the value that it has at least. */
+/**
+ * Hashes an element. Returns `index + REGISTERS * value`, where the register `index` must be raised
+ * to `value`.
+ */
 export function placeOf(element: Uint8Array): number {
   const { length } = element;
   let high = productHigh(0, length);
@@ -35,7 +44,7 @@ export function placeOf(element: Uint8Array): number {
   return (low & (REGISTERS - 1)) + REGISTERS * (zeros + 1);
 }
 
-/** Reads up to four bytes, the lowest first. */
+/** Reads up to four bytes as a little-endian number. */
 function wordAt(bytes: Uint8Array, start: number): number {
   let word = 0;
   for (let at = Math.min(start + 4, bytes.length) - 1; at >= start; at--) {
@@ -44,7 +53,7 @@ function wordAt(bytes: Uint8Array, start: number): number {
   return word;
 }
 
-/** Returns the high half of a number times the factor. */
+/** Returns the high 32 bits of the 64-bit product of a number and the Murmur factor. */
 function productHigh(high: number, low: number): number {
   // Both products have at most 47 bits, so doubles hold them exactly.
   const lower = Math.floor(((low & 0xffff) * FACTOR_LOW) / 0x1_0000);

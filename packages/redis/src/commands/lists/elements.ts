@@ -156,7 +156,8 @@ function trim(words: Command, keyspace: Keyspace, to: Receiver): Replied {
     list.items.removeAt(first + count, size - first - count);
     list.items.removeAt(0, first);
   }
-  // If all go, the store frees the pages later.
+  // If no element stays, the list is replaced as a whole, and its pages are freed in the
+  // background.
   save(keyspace, words[1]!, count > 0 ? list : newCollection(keyspace, 'list'), 'ltrim');
   return to.ok();
 }

@@ -18,7 +18,7 @@ import { type KeyCommand, NO_KEYS, ONE_KEY, TWO_KEYS, type Wait, write } from '.
 import { giveAtOnce, itemSlices } from '../slices.js';
 import { giveElement } from './elements.js';
 
-/** An end of a list is its position in these tables. */
+/** A side of a list, `LEFT` or `RIGHT`, is an index into these tables. */
 const SIDES = ['left', 'right'];
 const PUSHES = ['lpush', 'rpush'];
 const POPS = ['lpop', 'rpop'];
@@ -66,7 +66,7 @@ function popOne({ items }: Collection, side: number): string {
   return value;
 }
 
-/** Saves the list, and gives the array of the elements. */
+/** Pops up to `most` elements, replies with them as an array, and saves the list. */
 function popCount(
   keyspace: Keyspace,
   key: Uint8Array,
@@ -110,7 +110,7 @@ function pop(side: number): CommandHandler {
   };
 }
 
-/** Pops from the first of several keys that exists. */
+/** Returns a handler that pops from the first existing one of several keys. */
 function popFirst(side: number): CommandHandler {
   return (words, keyspace, to) => {
     for (const key of keysAndTimeoutIn(words).keys) {
@@ -141,7 +141,7 @@ function blockingMultiPopIn(words: Command): MultiPop & { readonly timeoutMs: nu
   return { ...multiPopIn(words, 2, SIDES), timeoutMs: timeoutIn(words[1]!) };
 }
 
-/** `RPOPLPUSH` and `BRPOPLPUSH` have no words for their sides. */
+/** Returns the sides of a move. `RPOPLPUSH` and `BRPOPLPUSH` have no arguments for them. */
 function sidesIn(words: Command): readonly [from: number, to: number] {
   return words.length < 5
     ? [RIGHT, LEFT]

@@ -10,7 +10,10 @@ import type { Stream } from '../streams/stream.js';
 const NODE_ENTRIES = 100;
 const NODE_BYTES = 4_096;
 
-/** Yields the code and the value. `isForRedis6`: leaves out the counters that Redis 6 lacks. */
+/**
+ * Yields the type code and the RDB encoding of a stream. `isForRedis6` leaves out the counters that
+ * Redis 6 lacks.
+ */
 export function* streamSlices(stream: Stream, isForRedis6: boolean): Generator<string> {
   const code = isForRedis6 ? CODES.stream : oldestCodeOf(stream);
   yield String.fromCharCode(code);
@@ -26,7 +29,10 @@ export function* streamSlices(stream: Stream, isForRedis6: boolean): Generator<s
   yield text;
 }
 
-/** An older encoding will do if Redis derives from it what the stream has. */
+/**
+ * Returns the oldest encoding that loses nothing. An older one suffices if Redis derives the same
+ * counters and times from it that the stream has.
+ */
 function oldestCodeOf(stream: Stream): number {
   let hasCounts = stream.entriesAdded !== stream.entries.size || stream.maxDeletedId !== MIN_ID;
   for (const group of Group.allOf(stream)) {

@@ -21,10 +21,13 @@ import { streamSlices } from './dump-stream.js';
 
 /** The work of the checksum for each byte. See `Keyspace.spend`. */
 export const CHECKSUM_WORK = 4;
-/** The version, and the checksum of all in front of it. */
+/** A payload ends with the RDB version, and the checksum of all bytes before that checksum. */
 export const FOOTER_BYTES = 10;
 
-/** Redis refuses a payload that is newer than itself. Other codes have the first version, 6. */
+/**
+ * The first RDB version that has each type code. Redis refuses a payload with a newer version than
+ * its own. Codes that are not listed get version 6.
+ */
 const VERSIONS: Readonly<Record<number, number>> = {
   [CODES.zset]: 8,
   [CODES.stream]: 9,
@@ -51,7 +54,7 @@ function refusalOf(words: Command): Refusal | undefined {
   return isRight ? undefined : wrongArity('dump');
 }
 
-/** The reply begins with its length, so a large value is read twice. */
+/** Runs `DUMP`. The reply begins with its length, so a large value is read twice. */
 function* dump(words: Command, keyspace: Keyspace, to: Receiver): Slices {
   const refusal = refusalOf(words);
   if (refusal !== undefined) throw refusal;
@@ -78,7 +81,7 @@ function* dump(words: Command, keyspace: Keyspace, to: Receiver): Slices {
   return REPLIED;
 }
 
-/** Yields the code and the value, in the oldest encoding that holds all of it. */
+/** Yields the type code and the value, in the oldest RDB encoding that loses nothing. */
 function valueSlices(stored: StoredString, keyspace: Keyspace, words: Command): Iterable<string> {
   const { collection } = stored;
   if (collection === undefined) return stringSlices(contentOf(stored));

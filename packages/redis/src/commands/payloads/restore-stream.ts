@@ -11,11 +11,12 @@ import { Stream } from '../streams/stream.js';
 import { counterOf } from '../streams/words.js';
 
 /**
- * A payload has the names of fields, groups and consumers once, and dle stores them with each
- * entry. With that and compression, nodes of the default size stay far below this growth.
+ * A restored stream may be this many times larger than its payload. A payload is compressed, and
+ * has the names of fields, groups and consumers once, while dle stores them with each entry.
+ * Streams with the default node size of Redis stay far below this limit.
  */
 const MAX_GROWTH = 4_096;
-/** The work of noting a part of a group. See `Keyspace.spend`. */
+/** The work of reading one consumer or pending entry of a group. See `Keyspace.spend`. */
 const ITEM_WORK = 300;
 
 interface ReadGroup extends GroupContent {
@@ -23,7 +24,7 @@ interface ReadGroup extends GroupContent {
   readonly pending: Map<Id, Pending & { consumer: string; isOwned: boolean }>;
 }
 
-/** Fills a new stream from a payload of so many bytes. @throws RdbError */
+/** Fills a new stream from a payload whose size is `bytes`. @throws RdbError */
 export function fillStream(
   keyspace: Keyspace,
   collection: Collection,
@@ -96,7 +97,7 @@ function groupVisitor(
     consumer(name, seenAt, activeAt = seenAt) {
       addNew(group.consumers, name, { name, seenAt, activeAt, ids: [] });
     },
-    // `XPENDING` of Redis shows a released entry with an empty name too.
+    // A released entry has no owner. `XPENDING` of Redis also shows it with an empty name.
     owner(id, name = '') {
       const { consumers, pending } = group;
       const entry = pending.get(id);

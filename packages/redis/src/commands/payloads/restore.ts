@@ -22,7 +22,10 @@ import { buildSortedSet } from '../sorted-sets/members.js';
 import { CHECKSUM_WORK, FOOTER_BYTES } from './dump.js';
 import { fillStream } from './restore-stream.js';
 
-/** Later versions have only added codes, and an unknown code is refused. Valkey 9 has 80. */
+/**
+ * The highest RDB version that is accepted. Newer versions have only added type codes, and an
+ * unknown code is refused anyway. Valkey 9 writes version 80.
+ */
 const MAX_VERSION = 89;
 /** The work of reading a member, without its bytes. See `Keyspace.spend`. */
 const MEMBER_WORK = 200;
@@ -61,7 +64,10 @@ function restore(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   return to.ok();
 }
 
-/** `IDLETIME` and `FREQ` are for eviction, so they are only checked. They exclude each other. */
+/**
+ * Reads the options of `RESTORE`. `IDLETIME` and `FREQ` matter only for eviction, so they are
+ * checked and then ignored. They exclude each other.
+ */
 function optionsIn(words: Command): { replaces: boolean; isAbsolute: boolean } {
   const options = { replaces: false, isAbsolute: false };
   let [idleTime, frequency] = [-1, -1];
@@ -81,7 +87,7 @@ function optionsIn(words: Command): { replaces: boolean; isAbsolute: boolean } {
   return options;
 }
 
-/** Returns a value that belongs to no key yet. @throws RdbError, Refusal */
+/** Decodes a payload into a value that belongs to no key yet. @throws RdbError, Refusal */
 function valueIn(payload: Uint8Array, keyspace: Keyspace): Value {
   const end = payload.length - FOOTER_BYTES;
   const version = end < 0 ? Number.POSITIVE_INFINITY : payload[end]! + 256 * payload[end + 1]!;
@@ -111,7 +117,7 @@ function valueIn(payload: Uint8Array, keyspace: Keyspace): Value {
   return { value: collection.label, collection };
 }
 
-/** Fills a hash, a set or a sorted set from a payload of so many bytes. */
+/** Fills a hash, a set or a sorted set from a payload whose size is `bytes`. */
 function fillMembers(keyspace: Keyspace, collection: Collection, read: Read, bytes: number): void {
   const { type, items } = collection;
   const held = new HeldTexts();
@@ -119,7 +125,7 @@ function fillMembers(keyspace: Keyspace, collection: Collection, read: Read, byt
   const values: string[] = [];
   const scores: number[] = [];
   const hold = (key: string, value: string): void => {
-    // Members that differ take a byte each, however they are compressed.
+    // Each distinct member takes at least one byte of the payload, even if it is compressed.
     if (keys.length >= bytes) throw repeated();
     keyspace.spend(MEMBER_WORK + key.length + value.length);
     held.add(key, value.length);
@@ -147,7 +153,7 @@ function fillMembers(keyspace: Keyspace, collection: Collection, read: Read, byt
   } else if (type === 'hash') {
     for (const [at, field] of keys.entries()) setField(keyspace, collection, field, values[at]!);
   } else {
-    // Integers in front would begin an intset, and lose their order.
+    // If the first members are integers, the set would start as an intset, which sorts them.
     if (!keyspace.keepsOldFormats && !keys.every(isInt64Key)) makeListpack(collection);
     for (const key of keys) addMember(keyspace, collection, key);
   }

@@ -16,12 +16,17 @@ import { addMember } from './set.js';
 const TOO_FEW_KEYS = refusal("Number of keys can't be greater than number of args");
 const NEGATIVE_LIMIT = refusal("LIMIT can't be negative");
 
-/** Undefined for a key that does not exist. */
+/** The input sets of a command. An item is undefined if its key does not exist. */
 type Sets = readonly (Collection | undefined)[];
-/** The keys of a result, in the order of the tree. Undefined stands for one that was passed over. */
+/**
+ * The keys of a result, in the order of the tree. An undefined item stands for a key that was
+ * skipped, and lets the caller pause.
+ */
 type Keys = Iterable<string | undefined>;
 
-/** The result for listpacks: few keys, in the order that Redis gives them. */
+/**
+ * A result that comes from listpacks. It has few keys, in the order in which Redis returns them.
+ */
 class Ordered {
   readonly keys: readonly string[];
   /** Whether Redis would store them in an intset. */
@@ -55,7 +60,7 @@ function existing(sets: Sets): Collection[] {
   return [...new Set(sets)].filter((set) => set !== undefined);
 }
 
-/** Reads only the smallest set in full. */
+/** Intersects the sets. Only the smallest one is read in full. */
 function intersection(sets: Sets): Keys | Ordered {
   if (sets.includes(undefined)) return [];
   const [smallest, ...others] = existing(sets).sort((a, b) => a.items.size - b.items.size);
@@ -69,7 +74,8 @@ function difference([first, ...rest]: Sets): Keys | Ordered {
   const left = filtered(first, existing(rest), false);
   if (!isListpack(first)) return left;
   const { keys } = itemsInOrder(first);
-  // Redis adds the members that stay, or adds all and removes the others if that is less work.
+  // The order of the result depends on the algorithm of Redis. It either adds the members that
+  // stay, or adds all members and then removes the others, whichever is less work.
   const sizes = [first, ...rest].flatMap((set) => set?.items.size ?? []);
   const adds = Math.floor((keys.length * sizes.length) / 2) <= sizes.reduce((a, b) => a + b);
   if (adds) return new Ordered(asAdded(among(keys, left)));
@@ -88,7 +94,10 @@ function union(sets: Sets): Keys | Ordered {
   return new Ordered(asAdded([...keys]));
 }
 
-/** Returns the order of a set to which these keys are added: it begins as an intset. */
+/**
+ * Returns the order that a new set has after these keys are added to it. The set starts as an
+ * intset, so the leading integers get sorted.
+ */
 export function asAdded(keys: readonly string[]): string[] {
   let integers = 0;
   while (integers < keys.length && isInt64Key(keys[integers]!)) integers++;
@@ -100,7 +109,10 @@ function among(keys: readonly string[], wanted: Keys): string[] {
   return keys.filter((key) => set.has(key));
 }
 
-/** Yields the keys of `set` that are in all of the others, or in none. */
+/**
+ * Yields the keys of `set` that are in all `others` if `isInAll` is set, and otherwise those that
+ * are in none.
+ */
 function* filtered(set: Collection, others: readonly Collection[], isInAll: boolean): Keys {
   const cursors = others.map(({ items }) => items.first());
   for (const at = set.items.first(); at.isItem; at.next()) {

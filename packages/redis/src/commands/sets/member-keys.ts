@@ -23,7 +23,7 @@ export function keyOf(word: Uint8Array): string {
 }
 
 export function keyOfMember(member: string): string {
-  // No integer begins behind the digits.
+  // A member whose first byte is above the digit 9 is not an integer, and needs no escape.
   if (member.charCodeAt(0) > 57) return member;
   if (!INTEGER.test(member)) return member.startsWith(MARK) ? ESCAPE + member : member;
   if (!member.startsWith('-'))

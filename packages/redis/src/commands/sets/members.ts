@@ -115,9 +115,9 @@ function popSeveral(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   if (set === undefined || count === 0) return to.set(0);
   const { items } = set;
   to.set(Math.min(count, items.size));
-  // If all go, the store frees the pages later.
+  // If all members are popped, the key is deleted, and its pages are freed in the background.
   const isAll = count >= items.size;
-  // Redis copies them into a new set first.
+  // Redis copies the members into a new set first, which can change their order.
   const isRebuilt = isAll && isListpack(set);
   const keys: string[] = [];
   visitRandom(set, count, keyspace, (key) => {

@@ -49,7 +49,7 @@ export function encodingOfSet(set: Collection): 'intset' | 'listpack' | 'hashtab
   if (isListpack(set)) return 'listpack';
   if (facts === TABLE || items.size > INTSET_MEMBERS) return 'hashtable';
   if (facts === INTSET || items.size === 0) return 'intset';
-  // The keys of integers are next to each other.
+  // The keys of integers are adjacent in the tree, so it is enough to check both ends.
   if (isInt64Key(items.first().key) && isInt64Key(items.last().key)) return 'intset';
   return fitsListpack(items, LISTPACK_MEMBERS) ? 'listpack' : 'hashtable';
 }

@@ -35,7 +35,10 @@ function add(words: Command, keyspace: Keyspace, to: Receiver, incr: boolean): R
   return addMembers(words, 2, scores, flags, keyspace, to);
 }
 
-/** The words end with `width` words for each score, the last of which is its member. */
+/**
+ * Adds the members in the last arguments. Each score has `width` arguments there, and the last of
+ * them is the member.
+ */
 export function addMembers(
   words: Command,
   width: number,
@@ -78,14 +81,14 @@ export function noFlags(): Flags {
   return { nx: false, xx: false, gt: false, lt: false, ch: false, incr: false };
 }
 
-/** Returns whether the word is one of the flags with these names. */
+/** If the word is one of the flags in `names`, sets it in `flags`, and returns true. */
 export function readFlag(word: Uint8Array, flags: Flags, names: readonly (keyof Flags)[]): boolean {
   const flag = names.find((name) => isWord(word, name));
   if (flag !== undefined) flags[flag] = true;
   return flag !== undefined;
 }
 
-/** `count`: the number of words behind the flags. @throws Refusal */
+/** Checks the combination of flags. `count` is the number of words after them. @throws Refusal */
 function checkFlags({ nx, xx, gt, lt, incr }: Flags, count: number): void {
   if (count === 0 || count % 2 === 1) throw BAD_SYNTAX;
   if (nx && xx) throw NX_AND_XX;

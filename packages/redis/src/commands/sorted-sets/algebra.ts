@@ -44,7 +44,7 @@ interface Request {
   limit: number;
 }
 
-/** Returns whether to go on. */
+/** Receives a member of the result. Returns false to stop. */
 type Visit = (member: string, score: number) => boolean;
 /** Visits the members of the result in the order of their bytes. */
 type Combine = (request: Request, visit: Visit) => void;
@@ -95,7 +95,9 @@ function listingAndStoring(name: string, combine: Combine, options: Option[]): K
   ];
 }
 
-/** Returns the result by member. So a stable sort by score gives the order of a sorted set. */
+/**
+ * Returns the result sorted by member. A stable sort by score then gives the order of a sorted set.
+ */
 function collect(combine: Combine, request: Request): { members: string[]; scores: number[] } {
   const members = new HeldTexts();
   const scores: number[] = [];
@@ -146,12 +148,15 @@ function difference({ inputs: [first, ...others] }: Request, visit: Visit): void
   }
 }
 
-/** This is also the order in which Redis adds scores, and it shows in their last digits. */
+/**
+ * Sorts the inputs by size. Redis adds the scores in this order, which affects the rounding of
+ * their sum.
+ */
 function smallestFirst(inputs: readonly Input[]): Input[] {
   return inputs.toSorted((a, b) => (a.set?.items.size ?? 0) - (b.set?.items.size ?? 0));
 }
 
-/** Infinity minus infinity, and infinity times 0. */
+/** As in Redis, infinity minus infinity and infinity times 0 count as 0. */
 function zeroIfNaN(score: number): number {
   return Number.isNaN(score) ? 0 : score;
 }

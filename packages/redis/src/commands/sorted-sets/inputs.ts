@@ -20,7 +20,10 @@ export function membersOf(set: Collection): ScoredSource {
     : new Sorted(set.items);
 }
 
-/** Returns a function from a member to its score. The members of its calls must rise. */
+/**
+ * Returns a function that looks up the score of a member. It must be called with members in
+ * ascending order.
+ */
 export function lookupIn(set: Collection): (member: string) => number | undefined {
   if (set.type === 'zset') {
     const at = set.index.first();
@@ -29,7 +32,7 @@ export function lookupIn(set: Collection): (member: string) => number | undefine
   return (member) => (set.items.get(keyOfMember(member)) === undefined ? undefined : 1);
 }
 
-/** Whether all keys of a set are the members themselves. The others begin with the byte 0. */
+/** Whether each key in the tree of a set equals its member. Encoded keys begin with the byte 0. */
 function hasPlainKeys(items: Tree): boolean {
   const at = items.seek('\0');
   return !at.isItem || at.key.charCodeAt(0) !== 0;
@@ -61,7 +64,10 @@ class TreeMembers implements ScoredSource {
   }
 }
 
-/** The members of a set with integers, whose tree has another order. */
+/**
+ * The members of a set that has integers, sorted in memory, because its tree is not in the order of
+ * their bytes.
+ */
 class Sorted implements ScoredSource {
   readonly score = 1;
   readonly #members: readonly string[];

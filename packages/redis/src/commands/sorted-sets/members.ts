@@ -13,13 +13,17 @@ import {
 } from '../ordering.js';
 
 /*
- * How a sorted set uses its two trees. A key of `items` is an entry: the encoded score, followed by
- * the member. `index` has the encoded score of each member. Encoded scores sort like the numbers.
+ * How a sorted set uses its two trees. A key of `items` is called an entry: the encoded score,
+ * followed by the member. `index` maps each member to its encoded score. Encoded scores sort like
+ * the numbers.
  */
 
 export const SCORE_BYTES = 8;
 
-/** The ranks from `start` to below `end`. It is empty if `end` is not greater than `start`. */
+/**
+ * The ranks from `start` to `end`, exclusive. The span is empty if `end` is not greater than
+ * `start`.
+ */
 export interface Span {
   readonly start: number;
   readonly end: number;
@@ -28,10 +32,10 @@ export interface Span {
 const bytes = new Uint8Array(SCORE_BYTES);
 const view = new DataView(bytes.buffer);
 
-/** -0 is encoded as 0. */
+/** Encodes a score as eight bytes that sort like the number. -0 is encoded as 0. */
 export function encodeScore(score: number): string {
   view.setFloat64(0, score + 0);
-  // A negative number with greater bits is less, and a set sign bit must sort first.
+  // All bits of a negative number are inverted, and the sign bit of any other number is set.
   const flip = score < 0 ? 255 : 0;
   return String.fromCharCode(
     bytes[0]! ^ (flip | 128),
@@ -75,7 +79,7 @@ export function isSmallSortedSet(set: Collection): boolean {
   return fitsListpack(set.index, LISTPACK_MEMBERS);
 }
 
-/** Adds a member, or changes its score. `at`: its place in the index. */
+/** Adds a member, or changes its score. `at` is where the member belongs in the index. */
 export function putMember(set: Collection, at: Cursor, member: string, score: number): void {
   const encoded = encodeScore(score);
   const old = at.key === member ? at.value : undefined;
@@ -88,8 +92,9 @@ export function putMember(set: Collection, at: Cursor, member: string, score: nu
 }
 
 /**
- * Adds, changes or removes many members. `change` returns the new score for the member at a
- * position, or undefined for none. Returns the number of changes.
+ * Adds, changes or removes many members. `change` gets an index into `members` and the old score,
+ * and returns the new score, or undefined if the member is to be absent. Returns the number of
+ * changes.
  */
 export function changeMembers(
   { items, index }: Collection,
@@ -112,14 +117,14 @@ export function changeMembers(
   return changes;
 }
 
-/** Returns whether it was a member. */
+/** Removes a member. Returns whether the set had it. */
 export function removeMember(set: Collection, member: string): boolean {
   const old = set.index.delete(member);
   if (old !== undefined) set.items.delete(old + member);
   return old !== undefined;
 }
 
-/** Calls `visit` with the entries of a span. It must not change the set. */
+/** Calls `visit` with the entries of a span. `visit` must not change the set. */
 export function visitSpan(
   set: Collection,
   { start, end }: Span,
@@ -148,7 +153,7 @@ export function buildIndex({ items, index }: Collection): void {
   });
 }
 
-/** Fills an empty set with members in any order. They must differ. */
+/** Fills an empty set. The members can have any order, but must be distinct. */
 export function buildSortedSet(
   { items, index }: Collection,
   members: readonly string[],

@@ -90,7 +90,7 @@ function popFirst({ keys, side, count }: MultiPop, keyspace: Keyspace, to: Recei
   return to.nullArray();
 }
 
-/** Gives the members that it removes, as items of the array that the caller has begun. */
+/** Pops up to `most` members, and writes them as items of the array that the caller has begun. */
 function pop(
   keyspace: Keyspace,
   key: Uint8Array,

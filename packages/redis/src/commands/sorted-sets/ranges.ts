@@ -19,7 +19,10 @@ const SCORES_BY_MEMBER = refusal(
   'syntax error, WITHSCORES not supported in combination with BYLEX',
 );
 
-/** What the name of a command fixes. Options may choose the rest. */
+/**
+ * The options that the name of a command implies, as `ZREVRANGE` does. Its arguments choose the
+ * rest.
+ */
 interface Form {
   readonly by?: RangeParser;
   readonly isReversed?: boolean;
@@ -134,7 +137,7 @@ function queryIn(words: Command, start: number, form: Form): Query {
   return { range, isReversed, withScores, offset, limit };
 }
 
-/** Counts the ranks from the highest score. */
+/** Returns the range with its ranks counted from the highest score. */
 function mirrored(range: Range): Range {
   return (items) => {
     const { start, end } = range(items);

@@ -18,9 +18,12 @@ import {
 } from './members.js';
 import { byMember, byRank, byScore, type RangeParser } from './spans.js';
 
-/** Finding a member in the index costs about as much as testing so many in order. */
+/** Looking up one member in the index costs about as much as testing this many members in order. */
 const LOOKUP_COST = 8;
-/** If so many members go for each one that stays, few leaves of the index would be left. */
+/**
+ * If a command removes this many members for each one that stays, the index is rebuilt, because few
+ * of its leaves would remain.
+ */
 const REBUILD_RATIO = 8;
 
 export const REMOVE_COMMANDS: readonly KeyCommand[] = [
@@ -65,7 +68,7 @@ export function removeSpan(
   const { size } = items;
   const count = span.end - span.start;
   if (count === size) {
-    // The store frees the pages later.
+    // The key is deleted, and its pages are freed in the background.
     save(keyspace, key, newCollection(keyspace, 'zset'), event);
     return;
   }
@@ -83,7 +86,7 @@ export function removeSpan(
   save(keyspace, key, set, event);
 }
 
-/** Returns the test whether an item of the index belongs to the span. */
+/** Returns a function that tests whether an item of the index belongs to the span. */
 function isWithin({ items }: Collection, { start, end }: Span): ItemTest {
   const comparing = (rank: number): ((member: string, score: string) => number) => {
     const { key } = items.seekRank(rank);

@@ -3,7 +3,9 @@ import type { GiveItem } from '../slices.js';
 import { memberIn, scoreIn } from './members.js';
 import { giveScore } from './scores.js';
 
-/** Members alone, members and scores by turns, or an array of the two for each member. */
+/**
+ * The shape of a reply: only members, alternating members and scores, or a pair for each member.
+ */
 export type Layout = 'members' | 'flat' | 'pairs';
 
 /** The layout of most commands with the option `WITHSCORES`. */
@@ -23,7 +25,7 @@ export function giveScored(to: Receiver, layout: Layout, member: string, score: 
   return layout === 'members' ? replied : giveScore(to, score);
 }
 
-/** These give the member and the score in an entry of the tree. */
+/** For each layout, the function that writes an entry of the tree to a reply. */
 export const GIVE_ENTRY: Readonly<Record<Layout, GiveItem>> = {
   members: (to, entry) => to.text(memberIn(entry)),
   flat: (to, entry) => giveScored(to, 'flat', memberIn(entry), scoreIn(entry)),

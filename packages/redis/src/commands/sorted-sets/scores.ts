@@ -8,10 +8,13 @@ import type { Receiver, Replied } from '../../protocol/receiver.js';
 const DECIMAL = /^[+-]?(\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?$/i;
 const HEXADECIMAL = /^[+-]?0x([\da-f]+(?:\.[\da-f]*)?|\.[\da-f]+)(?:p([+-]?\d+))?$/i;
 const INFINITE = /^[+-]?inf(?:inity)?$/i;
-/** More hexadecimal digits than these cannot change a double. */
+/** Only this many hexadecimal digits are needed to round to a double. */
 const HEX_DIGITS = 32;
 
-/** Returns NaN if the word is no number, or is too large or too small for a double. */
+/**
+ * Parses a score. Returns NaN if the word is not a number, or is too large or too small for a
+ * double.
+ */
 export function parseScore(word: Uint8Array): number {
   const small = parseSmallInteger(word);
   if (!Number.isNaN(small)) return small;
@@ -23,15 +26,15 @@ export function parseScore(word: Uint8Array): number {
 }
 
 /**
- * Reads an end of a range, or returns NaN. Redis is lenient here: it skips spaces in front, stops
- * at a zero byte, takes an empty word for 0, and rounds to 0 or infinity.
+ * Reads a bound of a score range, or returns NaN. Redis is lenient here: it skips leading spaces,
+ * stops at a zero byte, takes an empty word for 0, and rounds to 0 or infinity.
  */
 export function parseScoreBound(word: Uint8Array): number {
   const small = parseSmallInteger(word);
   return Number.isNaN(small) ? parseLeniently(latin1(word)) : small;
 }
 
-/** Does the same for a text. */
+/** Does the same as `parseScoreBound` for a string. */
 export function parseLeniently(word: string): number {
   if (DECIMAL.test(word)) return Number(word);
   const text = word.split('\0', 1)[0]!;
@@ -51,10 +54,10 @@ function hexadecimalValue(mantissa: string, exponent: number): number {
   const digits = `${whole}${fraction}`.replace(/^0+/, '');
   if (digits === '') return 0;
   const dropped = digits.slice(HEX_DIGITS);
-  // One more digit stands for the dropped ones, because they decide a tie.
+  // One sticky digit replaces the dropped ones, because they decide how a tie is rounded.
   const kept = BigInt(`0x${digits.slice(0, HEX_DIGITS)}${/[^0]/.test(dropped) ? 1 : 0}`);
   const power = exponent + 4 * (dropped.length - fraction.length - 1);
-  // Two factors, since the power alone may be out of range where the product is not.
+  // The power is split in two, because it may be out of range although the product is not.
   return Number(kept) * 2 ** Math.ceil(power / 2) * 2 ** Math.floor(power / 2);
 }
 

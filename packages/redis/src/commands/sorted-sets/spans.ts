@@ -39,7 +39,10 @@ export function byMember(min: Uint8Array, max: Uint8Array): Range {
   return (items) => ({ start: rankOfMember(items, from), end: rankOfMember(items, to) });
 }
 
-/** Returns the least key in the range, or for `isMax` the least one behind it. */
+/**
+ * Converts a score bound to a key of the tree: the lowest key in the range, or for `isMax` the
+ * lowest key above the range.
+ */
 function scoreLimit(word: Uint8Array, isMax: boolean): string {
   const isExclusive = word[0] === OPEN_PARENTHESIS;
   const score = parseScoreBound(isExclusive ? word.subarray(1) : word);
@@ -47,7 +50,10 @@ function scoreLimit(word: Uint8Array, isMax: boolean): string {
   return isExclusive === isMax ? encodeScore(score) : keyBehindScore(score);
 }
 
-/** Like `scoreLimit`, for members. Undefined is behind all of them. */
+/**
+ * Like `scoreLimit`, for the bounds of `ZRANGEBYLEX`. Undefined stands for a bound above all
+ * members.
+ */
 function memberLimit(word: Uint8Array, isMax: boolean): string | undefined {
   const text = latin1(word);
   if (text === '-') return '';
@@ -63,7 +69,8 @@ function rankOfMember(items: Tree, member: string | undefined): number {
   if (member === '') return 0;
   const score = items.first().key.slice(0, SCORE_BYTES);
   if (items.last().key.startsWith(score)) return items.rankOf(score + member);
-  // Redis defines the result only for equal scores, but is right if the members rise with them.
+  // Redis defines the result only if all scores are equal. But its result is also right if the
+  // members are in the same order as their scores, so a binary search does the same here.
   let low = 0;
   let high = items.size;
   while (low < high) {

@@ -3,9 +3,12 @@ import type { Command } from '../../backend.js';
 import { REPLIED, type Receiver, type Replied } from '../../protocol/receiver.js';
 import { giveId, type Id } from './ids.js';
 
-/* The value of an entry: its fields and values by turns, as the strings of `encoding.ts`. */
+/*
+ * The stored value of a stream entry: alternating fields and values, each with its length as in
+ * `encoding.ts`.
+ */
 
-/** Returns the value for the words from `first` on. */
+/** Encodes the fields and values in the words from `first` on. */
 export function packFields(words: Command, first: number): string {
   let packed = '';
   for (let at = first; at < words.length; at++) packed += withLength(latin1(words[at]!));
@@ -19,7 +22,7 @@ export function withLength(text: string): string {
   return length + String.fromCharCode(rest) + text;
 }
 
-/** Returns the fields and values by turns. */
+/** Decodes the value of an entry into alternating fields and values. */
 export function unpackFields(packed: string): string[] {
   const fields: string[] = [];
   for (let at = 0; at < packed.length; ) {

@@ -86,7 +86,7 @@ function add(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   if (lastId === MAX_ID) throw NO_ID_LEFT;
   let id = wanted ?? idAt(keyspace.now);
   if (id <= lastId) {
-    // Ids rise, also under a leader whose clock is behind that of the one before.
+    // Ids must rise, even if the clock of this leader is behind that of the previous one.
     id = nextId(lastId)!;
     if (wanted !== undefined && !(isOpen && haveSameTime(id, wanted))) throw OLD_ID;
   }

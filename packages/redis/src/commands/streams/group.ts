@@ -7,8 +7,9 @@ import { type Stream, UNKNOWN } from './stream.js';
 import { counterOf } from './words.js';
 
 /*
- * The index of a stream has four kinds of items. A name in front of another part has its length.
- * Numbers are decimal digits, and times are Unix milliseconds.
+ * The index of a stream stores its consumer groups, in four kinds of items. In a key, a name that
+ * is followed by another part is prefixed with its length. Numbers are decimal digits, and times
+ * are Unix milliseconds.
  *
  *     key                          value
  *     g, group                     last delivered id, entries read
@@ -17,17 +18,20 @@ import { counterOf } from './words.js';
  *     o, group, consumer, id       nothing: the pending entries of one consumer
  */
 const GROUPS = 'g';
-/** Greater than any byte. */
+/** A character that sorts after every byte. */
 const BEHIND_ALL = '\u0100';
 
-/** A consumer that gets nothing is noted at most so often: each time, that is a write. */
+/**
+ * If a consumer gets no entries, its `seenAt` is updated at most this often, because each update is
+ * a write.
+ */
 const SEEN_EVERY_MS = 100;
 
 export interface Consumer {
   readonly name: string;
-  /** When it last asked for entries. */
+  /** When the consumer last asked for entries. */
   readonly seenAt: number;
-  /** When it last got a pending entry, or `UNKNOWN`. */
+  /** When the consumer last got an entry that became pending, or `UNKNOWN`. */
   readonly activeAt: number;
 }
 
@@ -39,7 +43,7 @@ export interface Pending {
   readonly deliveries: number;
 }
 
-/** All that a group has. The ids of `pending` rise. */
+/** The whole state of a consumer group. `pending` is in ascending order of the ids. */
 export interface GroupContent {
   readonly lastId: Id;
   /** Undefined if it must be derived from the stream. */
@@ -53,12 +57,14 @@ export class Group {
   readonly stream: Stream;
   readonly name: string;
   readonly #index: Tree;
-  /** The name as a part of a key. */
+  /** The name with its length, as it appears in the keys of the index. */
   readonly #part: string;
   #lastId: Id = MIN_ID;
   #entriesRead: number = UNKNOWN;
 
-  /** A new group exists after `moveTo`. */
+  /**
+   * `value` is the stored item of the group. Without it, the group is new, and `moveTo` stores it.
+   */
   constructor(stream: Stream, name: string, value?: string) {
     this.stream = stream;
     this.name = name;
@@ -90,12 +96,12 @@ export class Group {
     return this.#lastId;
   }
 
-  /** May be `UNKNOWN`. */
+  /** The counter `entries-read` of Redis, or `UNKNOWN`. */
   get entriesRead(): number {
     return this.#entriesRead;
   }
 
-  /** The number of entries that wait for delivery. Undefined if gaps hide it. */
+  /** The number of entries that wait for delivery. Undefined if deleted entries make it unknown. */
   get lag(): number | undefined {
     const { stream } = this;
     const { entries, firstId, maxDeletedId } = stream;
@@ -133,8 +139,9 @@ export class Group {
   }
 
   /**
-   * Notes that the consumer has asked for entries, and creates it if it is new. `isActive`: it has
-   * got a pending entry. Returns whether the group has changed.
+   * Records that the consumer has asked for entries, and creates the consumer if it is new.
+   * `isActive` says that it has got an entry that is now pending. Returns whether the group has
+   * changed.
    */
   see(consumer: string, isActive: boolean): boolean {
     const { keyspace, key } = this.stream;
@@ -149,7 +156,7 @@ export class Group {
     return true;
   }
 
-  /** Returns the number of its pending entries, which are dropped. */
+  /** Deletes a consumer, and drops its pending entries. Returns their number. */
   deleteConsumer(consumer: string): number {
     const ids = [...this.idsOf(consumer)];
     for (const id of ids) this.#index.delete(`p${this.#part}${id}`);
@@ -174,7 +181,10 @@ export class Group {
     return value === undefined ? undefined : pendingOf(id, value);
   }
 
-  /** Lists the pending entries of the group, or of one consumer. A change ends the listing. */
+  /**
+   * Lists the pending entries of the group, or of one consumer. The iterator is invalid after any
+   * change of the index.
+   */
   *pendingFrom(start: Id, consumer?: string): Generator<Pending, void> {
     const prefix = consumer === undefined ? `p${this.#part}` : this.#ownedBy(consumer);
     for (const [id, value] of itemsUnder(this.#index, prefix, start)) {
@@ -182,7 +192,7 @@ export class Group {
     }
   }
 
-  /** The group must have a pending entry. */
+  /** The highest pending id. The group must have a pending entry. */
   get lastPendingId(): Id {
     const behind = this.#index.seek(`p${this.#part}${BEHIND_ALL}`);
     return behind.previous().key.slice(-ID_BYTES);
@@ -198,7 +208,7 @@ export class Group {
     this.#index.set(this.#ownedBy(consumer) + id, '');
   }
 
-  /** Returns whether the entry was pending. */
+  /** Removes an entry from the pending ones. Returns whether it was pending. */
   acknowledge(id: Id): boolean {
     const old = this.#index.delete(`p${this.#part}${id}`);
     if (old !== undefined) this.#index.delete(this.#ownedBy(pendingOf(id, old).consumer) + id);
@@ -210,7 +220,10 @@ export class Group {
   }
 }
 
-/** Gives a new stream its groups, by name, from the leaves up and without events. */
+/**
+ * Builds the index of a new stream bottom-up from its groups, by name. It reports no keyspace
+ * events.
+ */
 export function buildGroups(stream: Stream, groups: ReadonlyMap<string, GroupContent>): void {
   const byPart = sortedBy(groups, withLength);
   stream.collection.index.build((to) => {
@@ -242,7 +255,9 @@ function timesText({ keyspace }: Stream, seenAt: number, activeAt: number): stri
   return keyspace.keepsOldFormats ? `${seenAt}` : `${seenAt} ${activeAt}`;
 }
 
-/** Release 0.2.0 stores one time for both. */
+/**
+ * Decodes a consumer. Release 0.2.0 stores only one time, which serves as `seenAt` and `activeAt`.
+ */
 function consumerOf(name: string, value: string): Consumer {
   const space = value.indexOf(' ');
   const activeAt = Number(value.slice(space + 1));

@@ -15,7 +15,7 @@ export const MAX_ID: Id = '\xff'.repeat(ID_BYTES);
 
 const MIN_PART = MIN_ID.slice(PART_BYTES);
 const MAX_PART = MAX_ID.slice(PART_BYTES);
-/** A longer word is no id. */
+/** The maximum length of the text of an id. */
 const MAX_TEXT = 127;
 const SAFE_DIGITS = 15;
 const PART = /^[\t-\r ]*\+?(\d+)$/;
@@ -29,7 +29,7 @@ export function idAt(time: number): Id {
   return partOf(time) + MIN_PART;
 }
 
-/** Returns undefined after `MAX_ID`. */
+/** Returns the id directly after `id`, or undefined for `MAX_ID`. */
 export function nextId(id: Id): Id | undefined {
   return neighbour(id, 1, 255, MIN_ID);
 }
@@ -52,14 +52,14 @@ export function parseId(word: Uint8Array, sequence: string = MIN_PART): Id | und
   return time === undefined || second === undefined ? undefined : time + second;
 }
 
-/** @throws Refusal */
+/** Does the same as `parseId`. @throws Refusal if the word is not an id */
 export function idIn(word: Uint8Array, sequence?: string): Id {
   const id = parseId(word, sequence);
   if (id === undefined) throw INVALID_ID;
   return id;
 }
 
-/** Also reads `-` and `+`. @throws Refusal */
+/** Like `idIn`, but also accepts `-` and `+` for the lowest and the highest id. @throws Refusal */
 export function boundIn(word: Uint8Array, sequence?: string): Id {
   if (isSign(word, '-')) return MIN_ID;
   return isSign(word, '+') ? MAX_ID : idIn(word, sequence);
@@ -90,7 +90,10 @@ function isExclusive(word: Uint8Array): boolean {
   return word.length > 1 && word[0] === 40;
 }
 
-/** Adds `by` to the last byte. Bytes that are `edge` carry over, and are taken from `wrapped`. */
+/**
+ * Returns the next or previous id, or undefined on overflow. Trailing bytes that equal `edge` wrap
+ * around to those of `wrapped`, and carry into the byte before them.
+ */
 function neighbour(id: Id, by: 1 | -1, edge: number, wrapped: Id): Id | undefined {
   let at = ID_BYTES - 1;
   while (at >= 0 && id.charCodeAt(at) === edge) at--;

@@ -21,10 +21,13 @@ import { giveId, MAX_ID, MIN_ID, printId } from './ids.js';
 import { Stream, UNKNOWN } from './stream.js';
 import { badSubcommand } from './words.js';
 
-/** So many entries of each list are in the reply of `FULL`, unless it has a `COUNT`. */
+/** Without `COUNT`, `XINFO STREAM … FULL` returns this many items of each list. */
 const DEFAULT_COUNT = 10;
 
-/** Values by name. A function gives a value that is no integer, string or null. */
+/**
+ * The fields of a reply by name. A value that is not an integer, string or null is a function that
+ * writes it.
+ */
 type Fields = Readonly<Record<string, number | string | undefined | ((to: Receiver) => Replied)>>;
 
 export const INFO_COMMAND: KeyCommand = withSubcommands(
@@ -49,7 +52,7 @@ function describeStream(words: Command, keyspace: Keyspace, to: Receiver): Repli
   const { entries, collection } = stream;
   const facts: Fields = {
     length: entries.size,
-    // Clients expect these two fields. The pages are the nearest thing.
+    // Clients expect these two fields. dle has no radix tree, so it reports the number of pages.
     'radix-tree-keys': collection.pageCount,
     'radix-tree-nodes': collection.pageCount + 1,
     'last-generated-id': printId(stream.lastId),
@@ -131,7 +134,7 @@ function giveFields(to: Receiver, fields: Fields): Replied {
   return REPLIED;
 }
 
-/** Gives an array of the first `count` items. */
+/** Writes an array of the first `count` items. */
 function giveEach<T>(
   to: Receiver,
   items: Iterable<T>,

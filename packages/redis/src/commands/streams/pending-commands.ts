@@ -32,7 +32,10 @@ function groupOf(words: Command, keyspace: Keyspace): Group {
   throw noGroup(`No such key '${shown(words[1]!)}' or consumer group '${shown(words[2]!)}'`);
 }
 
-/** A delivery can be in the future, if the clock of an earlier leader was ahead. */
+/**
+ * Returns the time since the last delivery. That can lie in the future if the clock of an earlier
+ * leader was ahead, so the result is at least 0.
+ */
 function idleMs({ deliveredAt }: Pending, keyspace: Keyspace): number {
   return Math.max(0, keyspace.now - deliveredAt);
 }
@@ -94,14 +97,17 @@ function giveSummary(to: Receiver, group: Group): Replied {
   return giveArray(to, owners);
 }
 
-/** One command that moves pending entries to a consumer. */
+/** The state of one `XCLAIM` or `XAUTOCLAIM`, which moves pending entries to a consumer. */
 class Claim {
   readonly claimed: Receiver;
   /** The ids of pending entries that the stream no longer has. */
   readonly dropped: Receiver;
   minIdleMs = 0;
   deliveredAt: number;
-  /** If negative, a claim counts as a delivery, unless it asks only for ids. */
+  /**
+   * The delivery count that claimed entries get. If it is negative, a claim adds one to their
+   * count, except with `JUSTID`.
+   */
   deliveries = -1;
   isForced = false;
   isOnlyIds = false;
@@ -118,7 +124,10 @@ class Claim {
     return this.claimed.count + this.dropped.count;
   }
 
-  /** `hasChanged`: whether the command has changed the group in another way. */
+  /**
+   * Updates the consumer, and saves the stream if needed. `hasChanged` says that the command has
+   * changed the group apart from its claims.
+   */
   finish(group: Group, hasChanged: boolean): void {
     const isNoted = group.see(this.#consumer, this.claimed.count > 0);
     if (isNoted || hasChanged || this.changes > 0) group.stream.save();

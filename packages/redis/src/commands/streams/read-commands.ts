@@ -14,12 +14,18 @@ import { readWordsOf } from './read-words.js';
 import { Stream, UNKNOWN } from './stream.js';
 import { noGroup, shown } from './words.js';
 
-/** Without `COUNT`, a reply ends above this size. Otherwise a long backlog could never be read. */
+/**
+ * Without `COUNT`, `XREADGROUP` ends its reply above this size. Otherwise a long backlog could
+ * never be read.
+ */
 const DEFAULT_BYTES = 32 * 1024 * 1024;
-/** The same for the entries of a stream, while the changes must fit into one entry of the log. */
+/**
+ * The limit without `COUNT` for the number of entries of one stream. It applies only in a cluster
+ * whose steps must still fit into one log entry.
+ */
 const OLD_DEFAULT_COUNT = 10_000;
 
-/** Returns whether a stream has delivered enough. */
+/** Returns whether the reply has enough entries of a stream. */
 type IsFull = (entries: Receiver) => boolean;
 
 const ONLY_FOR_GROUPS = refusal(
@@ -75,7 +81,7 @@ function readAsMember(words: Command, keyspace: Keyspace, to: Receiver): Replied
     return found.length + entries.length >= DEFAULT_BYTES;
   };
   for (const [at, after] of afters.entries()) {
-    // Found anew, because a key may be named twice.
+    // The stream is looked up again, because the command may name its key twice.
     const stream = Stream.find(keyspace, keys[at]!)!;
     const group = Group.find(stream, name)!;
     if (after === MAX_ID && !stream.hasEntryAfter(group.lastId)) {
@@ -94,7 +100,10 @@ function readAsMember(words: Command, keyspace: Keyspace, to: Receiver): Replied
   return to.items(found);
 }
 
-/** Gives the next entries of the group. With a consumer, they become pending. */
+/**
+ * Writes the next undelivered entries of the group. If `consumer` is set, they become pending for
+ * it.
+ */
 function deliver(list: Receiver, group: Group, consumer: string | undefined, isFull: IsFull): void {
   const { stream } = group;
   const deliveredAt = stream.keyspace.now;
@@ -112,7 +121,9 @@ function deliver(list: Receiver, group: Group, consumer: string | undefined, isF
   group.moveTo(lastId, entriesRead);
 }
 
-/** Gives pending entries of the consumer. One that was deleted has no fields. */
+/**
+ * Writes the pending entries of a consumer again. An entry that was deleted has null as its fields.
+ */
 function redeliver(
   list: Receiver,
   group: Group,
@@ -140,13 +151,16 @@ function redeliver(
   }
 }
 
-/** RESP3 has a map from keys to their entries, and RESP2 an array of such pairs. */
+/**
+ * Begins the reply. In RESP3 it is a map from keys to their entries, and in RESP2 an array of such
+ * pairs.
+ */
 function beginStreams(to: Receiver, count: number): Replied {
   if (count === 0) return to.nullArray();
   return to.protocol === 2 ? to.array(count) : to.map(count);
 }
 
-/** Gives what is in front of the entries of a stream. */
+/** Writes the key of a stream, which precedes its entries in the reply. */
 function giveName(to: Receiver, { key }: Stream): void {
   if (to.protocol === 2) to.array(2);
   to.bytes(key);
@@ -170,7 +184,7 @@ function waitOf(words: Command, isGroup: boolean): Wait | undefined {
     const fixed = [...words];
     const first = words.length - ids.length;
     for (const [nth, at] of open.entries()) {
-      // Without a last entry, every later one is new.
+      // If the stream has no entry, the client waits for any entry.
       fixed[first + at] = Buffer.from(stringsIn(replies[nth]!)[0] ?? FROM_THE_START);
     }
     return fixed;

@@ -5,12 +5,12 @@ import { checkedTimeout, integerIn } from '../arguments.js';
 
 const BAD_TIMEOUT = refusal('timeout is not an integer or out of range');
 
-/** The words of `XREAD` or `XREADGROUP`. */
+/** The parsed arguments of `XREAD` or `XREADGROUP`. */
 export interface ReadWords {
   readonly keys: Command;
-  /** One for each key. They are the last words. */
+  /** One id for each key. They are the last words of the command. */
   readonly ids: Command;
-  /** For each stream. */
+  /** The `COUNT`, which applies to each stream separately. */
   readonly count: number | undefined;
   /** Undefined without `BLOCK`. */
   readonly timeoutMs: number | undefined;

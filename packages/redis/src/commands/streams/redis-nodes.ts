@@ -3,20 +3,20 @@ import { unpackFields } from './entries.js';
 import { type Id, PART_BYTES } from './ids.js';
 
 /*
- * Redis keeps the entries of a stream in nodes, and a trim with `~` removes only whole ones. The
- * tree has no such nodes, so these functions work out where they would be.
+ * Redis keeps the entries of a stream in nodes of its radix tree, and a trim with `~` removes only
+ * whole nodes. dle has no such nodes, so these functions compute where Redis would have them.
  */
 
 /** The defaults of `stream-node-max-entries` and `stream-node-max-bytes`. */
 const MAX_ENTRIES = 100;
 const MAX_BYTES = 4_096;
-/** What a node takes without its entries and the fields of the first one. */
+/** The size of a node without its entries and without the field names of its first entry. */
 const NODE_BYTES = 15;
-/** The flags of an entry, the two parts of its id and its length take at least so many bytes. */
+/** The minimum overhead of an entry: its flags, the two parts of its id, and its length. */
 const ENTRY_BYTES = 8;
-/** With the number of its fields, they take at most so many. */
+/** The maximum overhead of an entry, which also includes the number of its fields. */
 const MOST_ENTRY_BYTES = 26;
-/** An integer below 2 to each of these powers takes so many bytes. */
+/** Pairs of bits and bytes: an integer below 2^bits takes that many bytes in a listpack. */
 const INTEGER_BYTES = [
   [12, 3],
   [15, 4],
@@ -26,10 +26,10 @@ const INTEGER_BYTES = [
 const NINE = 57;
 const INTEGER = /^(0|-?[1-9]\d{0,18})$/;
 
-/** Whether `count` entries like this one fill a node. */
+/** Whether `count` entries of the size of `packed` would fill a node. */
 export function fillNode(count: number, packed: string): boolean {
   if (count >= MAX_ENTRIES) return true;
-  // The first test needs no decoding.
+  // The first condition is a cheap check that avoids decoding the entry.
   return count * packed.length >= MAX_BYTES && count * leastBytes(packed) >= MAX_BYTES;
 }
 
@@ -38,15 +38,16 @@ export function mayFillFirstNode(entries: Tree, count: number): boolean {
   if (count >= MAX_ENTRIES) return true;
   let bytes = NODE_BYTES;
   const at = entries.first();
-  // An entry does not fit if its words would fill the node. A word takes at most twice its bytes.
+  // Redis begins a new node if the words of the next entry would fill the current one. An encoded
+  // word takes at most twice its length.
   for (let rank = 0; rank <= count; rank++, at.next())
     bytes += MOST_ENTRY_BYTES + 2 * at.value.length;
   return bytes >= MAX_BYTES;
 }
 
 /**
- * Returns the least rank at which the node of the entry at `rank` can begin, whatever was trimmed
- * or deleted before.
+ * Returns a lower bound for the rank at which the node of the entry at `rank` begins. The bound
+ * holds whatever was trimmed or deleted before.
  */
 export function nodeStartAtLeast(entries: Tree, rank: number): number {
   if (rank === entries.size) return rank;
@@ -61,7 +62,10 @@ export function nodeStartAtLeast(entries: Tree, rank: number): number {
   return start;
 }
 
-/** Returns the number of entries in the first nodes, up to `limit`, which is below the size. */
+/**
+ * Returns the number of entries in the leading whole nodes that have at most `limit` entries
+ * together. `limit` must be below the length of the stream.
+ */
 export function wholeNodes(entries: Tree, limit: number): number {
   const at = entries.seekRank(0);
   let [start, bytes, firstId] = [0, MAX_BYTES, at.key];
@@ -72,7 +76,7 @@ export function wholeNodes(entries: Tree, limit: number): number {
       [start, firstId, first] = [rank, at.key, words];
       bytes = NODE_BYTES + bytesOf(words, isField);
     }
-    // An entry has its own fields only if they differ from those of the first one.
+    // An entry stores its own field names only if they differ from those of the node's first entry.
     const isLike =
       words.length === first.length && words.every((word, at) => isValue(at) || word === first[at]);
     bytes += bytesOf(words, isValue) + (isLike ? 0 : 2 + bytesOf(words, isField));
@@ -92,7 +96,7 @@ function lengthOf(words: readonly string[]): number {
   return words.reduce((sum, { length }) => sum + length, 0);
 }
 
-/** Returns what some of the words take in a node. */
+/** Returns the encoded size in a node of the words that `counts` selects by their index. */
 function bytesOf(words: readonly string[], counts: (at: number) => boolean): number {
   return words.reduce((sum, word, at) => sum + (counts(at) ? wordBytes(word) : 0), 0);
 }
@@ -108,7 +112,10 @@ function integerBytes(value: number): number {
   return INTEGER_BYTES.find(([bits]) => value >= -(2 ** bits) && value < 2 ** bits)?.[1] ?? 10;
 }
 
-/** A node has each part of an id as its distance from the first id. */
+/**
+ * Returns the encoded size of one part of an id. A node stores it as the difference to its first
+ * id.
+ */
 function distanceBytes(id: Id, firstId: Id, part: number): number {
   let distance = 0;
   for (let at = part; at < part + PART_BYTES; at++) {

@@ -11,20 +11,23 @@ import { ID_BYTES, type Id, MAX_ID, MIN_ID } from './ids.js';
 export const UNKNOWN = -1;
 
 /**
- * The stream of a key during one command. The facts of its collection are the last id, the highest
- * deleted id, and the number of entries that were ever added, in decimal digits. A `+` in front of
- * those stands for `isCut`. Older releases read the number, and drop the sign.
+ * The stream of a key, for the duration of one command. The `facts` of its collection hold the last
+ * id, the highest deleted id, and the number of entries that were ever added, in decimal digits. A
+ * `+` before these digits stands for `isCut`. Older releases read the number, and drop the sign.
  */
 export class Stream {
   readonly keyspace: Keyspace;
   readonly key: Uint8Array;
   readonly collection: Collection;
-  /** New ids are greater, also if its entry is gone. */
+  /** The last id that was added. A new id must be greater, even if that entry was deleted. */
   lastId: Id = MIN_ID;
-  /** Only `XDEL` counts: a trim leaves no gap. */
+  /** The highest id that `XDEL` has deleted. Trims do not count, because they leave no gap. */
   maxDeletedId: Id = MIN_ID;
   entriesAdded = 0;
-  /** Whether a trim may have ended inside a node of Redis. See `redis-nodes.ts`. */
+  /**
+   * Whether a trim may have removed only a part of what would be one node in Redis. See
+   * `redis-nodes.ts`.
+   */
   isCut = false;
 
   constructor(keyspace: Keyspace, key: Uint8Array, collection: Collection) {
@@ -53,7 +56,7 @@ export class Stream {
     return this.collection.items;
   }
 
-  /** `MIN_ID` if there is no entry. */
+  /** The id of the first entry, or `MIN_ID` if there is none. */
   get firstId(): Id {
     return this.entries.size === 0 ? MIN_ID : this.entries.first().key;
   }
@@ -63,7 +66,10 @@ export class Stream {
     return this.entries.size === 0 ? MIN_ID : this.entries.last().key;
   }
 
-  /** Whether the nodes of Redis can be counted off from the first entry. */
+  /**
+   * Whether the first entry begins a node in Redis, and no node has gaps. Only then can the bounds
+   * of the nodes be computed exactly.
+   */
   get hasWholeNodes(): boolean {
     return !this.isCut && this.maxDeletedId === MIN_ID;
   }
@@ -82,7 +88,10 @@ export class Stream {
     save(this.keyspace, this.key, this.collection, event);
   }
 
-  /** Gives the array of at most `most` entries from `start` to `end`, or from `end` down. */
+  /**
+   * Writes an array of at most `most` entries between `start` and `end`. If `isReversed`, it begins
+   * at `end`.
+   */
   range(to: Receiver, start: Id, end: Id, most: number, isReversed: boolean = false): Slices {
     const { entries } = this;
     const first = start === MIN_ID ? 0 : entries.rankOf(start);

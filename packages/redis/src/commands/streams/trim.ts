@@ -6,15 +6,24 @@ import { type Id, idIn, isSign } from './ids.js';
 import { fillNode, mayFillFirstNode, nodeStartAtLeast, wholeNodes } from './redis-nodes.js';
 import type { Stream } from './stream.js';
 
-/** `XADD` with `~` trims when the excess fills so many nodes. One of them stays. */
+/**
+ * `XADD` with `~` trims only when the excess entries would fill this many nodes. It then keeps the
+ * node at the threshold.
+ */
 const EXCESS_NODES = 1.5;
-/** `XTRIM` with `~` waits as long, while the excess is below this share of the stream. */
+/**
+ * `XTRIM` with `~` also waits for `EXCESS_NODES`, but only while the excess is below this share of
+ * the stream.
+ */
 const SMALL_SHARE = 0.1;
-/** A stream that keeps fewer entries does not wait: half a node more would be most of it. */
+/**
+ * A stream that keeps fewer entries than this does not wait for `EXCESS_NODES`: the additional half
+ * node would be most of its length.
+ */
 const SHORT_LENGTH = 100;
-/** Up to this `LIMIT`, a trim removes the very nodes that Redis removes. */
+/** With a `LIMIT` up to this, a trim removes exactly the nodes that Redis removes. */
 const SMALL_LIMIT = 1_000;
-/** A trim with `~` ends after so many entries, unless it has a `LIMIT`. */
+/** Without a `LIMIT`, a trim with `~` removes at most this many entries. */
 const DEFAULT_LIMIT = 10_000;
 
 const TWO_STRATEGIES = refusal(
@@ -35,7 +44,12 @@ export class Trim {
   #isApproximate = false;
   #limit: number | undefined;
 
-  /** Reads the option at `at`. Returns its number of words, or 0 for another. @throws Refusal */
+  /**
+   * Reads the option at `at`. Returns its number of words, or 0 if it is not an option for
+   * trimming.
+   *
+   * @throws Refusal
+   */
   read(words: Command, at: number): number {
     const word = words[at]!;
     const next = words[at + 1];
@@ -63,7 +77,10 @@ export class Trim {
     if (this.#limit !== undefined && !this.#isApproximate) throw EXACT_LIMIT;
   }
 
-  /** Returns the number of removed entries. The caller saves the stream. `added`: the new entry. */
+  /**
+   * Trims the stream, and returns the number of removed entries. The caller saves the stream. For
+   * `XADD`, `added` is the value of the new entry.
+   */
   apply(stream: Stream, added?: string): number {
     const keeps = this.#keeps;
     if (keeps === undefined) return 0;
@@ -77,11 +94,15 @@ export class Trim {
     return count;
   }
 
-  /** Returns how many entries Redis removes, or at least. It keeps each node with one that stays. */
+  /**
+   * Returns how many entries a trim with `~` removes: as many as in Redis, or fewer if the bounds
+   * of its nodes are unknown. Redis keeps each node that has an entry that must stay.
+   */
   #approximate(stream: Stream, excess: number, added: string | undefined): number {
     const { entries, hasWholeNodes } = stream;
     const { size } = entries;
-    // Finding the end of a node reads all its entries, and job queues trim after each job.
+    // Finding the end of a node reads all its entries, and job queues trim after each job. So cheap
+    // checks first rule out that a whole node can go.
     if (hasWholeNodes && excess < size && size - excess < SHORT_LENGTH) {
       if (!mayFillFirstNode(entries, excess)) return 0;
     } else if (excess < size * (added === undefined ? SMALL_SHARE : 1)) {
@@ -95,7 +116,7 @@ export class Trim {
     const count = nodeStartAtLeast(entries, excess);
     if (limit === 0 || limit >= excess) return count;
     const certain = nodeStartAtLeast(entries, limit);
-    // A node less than a small limit would be next to nothing, and the stream would grow.
+    // With a small `LIMIT`, the lower bound would remove almost nothing, and the stream would grow.
     const isSmall = certain < limit && limit <= SMALL_LIMIT;
     return Math.min(count, isSmall ? wholeNodes(entries, limit) : certain);
   }

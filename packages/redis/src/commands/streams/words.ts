@@ -2,7 +2,7 @@ import { latin1 } from '@dle/common/internal';
 import type { Command } from '../../backend.js';
 import { Refusal, refusal } from '../../protocol/errors.js';
 
-/** Counters are numbers, so they end at 2^53. */
+/** Caps a counter at 2^53 - 1, because counters are JavaScript numbers. */
 export function counterOf(value: number): number {
   return Math.min(value, Number.MAX_SAFE_INTEGER);
 }
