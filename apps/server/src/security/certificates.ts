@@ -44,7 +44,7 @@ export function checkKey(certificate: X509Certificate, pem: string): void {
 
 /**
  * Returns why other nodes will refuse this node's certificate, as far as this node can tell. The
- * text completes "the certificate of this node". `host` is where others reach the node.
+ * text continues the words "the certificate of this node". `host` is where others reach the node.
  */
 export function certificateDefect(
   chain: readonly X509Certificate[],
@@ -76,7 +76,7 @@ export function certificateDefect(
   if (!authorities.some((one) => hasSigned(one, one))) {
     return 'cannot be verified, because tlsCa lacks the self-signed root authority';
   }
-  // The same comparison as in the other nodes.
+  // Compare the host in the same way as the other nodes will.
   const mismatch = mismatchOf(host, own.toLegacyObject() as unknown as PeerCertificate);
   // The name that others use is unknown if the node listens on all interfaces.
   if (mismatch === undefined || isWildcard(host)) return undefined;

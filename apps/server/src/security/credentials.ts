@@ -25,7 +25,7 @@ import {
 } from './certificates.js';
 import { isDoubtful, isSignedBy, isTrusted } from './trust.js';
 
-/** Valid tokens of administrators. They are also sent in an HTTP header. */
+/** The form of a valid administrator token. It must also be usable in an HTTP header. */
 export const TOKEN_PATTERN: RegExp = /^\S{16,256}$/;
 
 export type TlsMode = 'off' | 'optional' | 'required';
@@ -51,7 +51,7 @@ interface NodeAddress {
 /** What another thread needs to connect to members. */
 export interface MemberTls {
   readonly material: NodeTlsMaterial;
-  /** Whether members without TLS get connections without it. */
+  /** Whether to connect without TLS to members that do not have it. */
   readonly isOptional: boolean;
 }
 
@@ -142,7 +142,10 @@ export class Credentials {
     return this.#material.expiresAt;
   }
 
-  /** The same object until the files change. Undefined if connections are not encrypted. */
+  /**
+   * The TLS settings for connections to members. It is the same object until the files change, and
+   * undefined if connections are not encrypted.
+   */
   get forMembers(): MemberTls | undefined {
     return this.#forMembers;
   }
@@ -213,7 +216,8 @@ export class Credentials {
     const isFor = (purpose: string): boolean => isTrusted(certificate, authorities, purpose);
     if (problem !== undefined) {
       const purposes = isMember ? [SERVER_PURPOSE] : [CLIENT_PURPOSE];
-      // A client that needs no certificate may show that of a member.
+      // If clients need no certificate, a client may also present a server certificate, such as
+      // that of a member.
       if (!isMember && clientAuthorities === undefined) purposes.push(SERVER_PURPOSE);
       if (!isDoubtful(problem) || !purposes.some(isFor)) {
         throw refused(`the certificate ${certificateProblem(problem)}`);
@@ -230,8 +234,9 @@ export class Credentials {
   }
 
   /**
-   * Everyone can get a certificate for servers from a public authority. A member that this node
-   * does not know must therefore be one of the hosts in its settings.
+   * Checks the server certificate of a member that this node does not know yet. Anyone can get such
+   * a certificate from a public authority, so it must be valid for one of the hosts in this node's
+   * settings.
    */
   #checkStranger(certificate: PeerCertificate): void {
     const { host, advertise, peers } = this.#options;
@@ -255,7 +260,10 @@ export class Credentials {
     return tls !== 'off' || adminTokenFile !== undefined;
   }
 
-  /** Logs why other nodes will refuse this node. They cannot tell its operator. */
+  /**
+   * Logs why other nodes will refuse this node's certificate. Otherwise only their logs would show
+   * that.
+   */
   #checkOwnCertificate(): void {
     const { problem } = this.#material;
     if (problem === undefined) this.#faults.end(OWN);

@@ -4,7 +4,7 @@ interface Element {
   readonly content: Uint8Array;
 }
 
-/** What Node does not say about a certificate. */
+/** The parts of a certificate that `X509Certificate` of Node does not expose. */
 export interface CertificateDetails {
   /** Object id of the algorithm with which the certificate was signed, as hexadecimal digits. */
   readonly signature: string;

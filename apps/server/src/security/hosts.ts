@@ -1,9 +1,9 @@
 import { isIP } from 'node:net';
 
 /**
- * Returns the one spelling of a host that can be compared: lower case, international names in
- * Punycode, no dot at the end, IP addresses in their shortest form and without brackets. A text
- * that is no host stays as it is.
+ * Returns the canonical form of a host, for comparisons: lower case, international names in
+ * Punycode, no trailing dot, IP addresses in their shortest form and without brackets. A text that
+ * is not a host is returned unchanged.
  */
 export function canonicalHost(host: string): string {
   const url = `http://${isIP(host) === 6 ? `[${host}]` : host}`;

@@ -6,7 +6,10 @@ import { detailsOf, elementsIn } from './extensions.js';
 /** Longest chain of certificates between a node and an authority. */
 const MAX_DEPTH = 16;
 const MIN_RSA_BITS = 2_048;
-/** RSA and ECDSA with SHA-256, SHA-384 and SHA-512, Ed25519, Ed448. */
+/**
+ * The object ids of the accepted signature algorithms: RSA and ECDSA with SHA-256, SHA-384 and
+ * SHA-512, Ed25519 and Ed448.
+ */
 const STRONG_SIGNATURES = new Set([
   ...['2a864886f70d01010b', '2a864886f70d01010c', '2a864886f70d01010d'],
   ...['2a8648ce3d040302', '2a8648ce3d040303', '2a8648ce3d040304', '2b6570', '2b6571'],
@@ -14,16 +17,20 @@ const STRONG_SIGNATURES = new Set([
 const KEY_USAGE = '551d0f';
 const BASIC_CONSTRAINTS = '551d13';
 const NAME_CONSTRAINTS = '551d1e';
-/** The others are the subject alternative names, the policies and the extended key usage. */
+/**
+ * The extensions that may be critical. The three plain ids are the subject alternative names, the
+ * policies and the extended key usage.
+ */
 const KNOWN = new Set([KEY_USAGE, BASIC_CONSTRAINTS, '551d11', '551d20', '551d25']);
 const DIGITAL_SIGNATURE = 0x80;
 
-/** A certificate as the other side has shown it. */
+/** A certificate as the peer has presented it. */
 export type Shown = Pick<PeerCertificate, 'raw' | 'issuerCertificate'>;
 
 /**
- * Whether OpenSSL may have refused a valid certificate. It tries only one authority of each name,
- * and it wants certificates for clients from all callers, also from members.
+ * Whether this verification error of OpenSSL can also hit a valid certificate. OpenSSL tries only
+ * one authority of each name, and it demands a client certificate from every caller, also from a
+ * member.
  */
 export function isDoubtful(problem: string): boolean {
   return problem === 'CERT_SIGNATURE_FAILURE' || problem === 'INVALID_PURPOSE';
@@ -31,8 +38,8 @@ export function isDoubtful(problem: string): boolean {
 
 /**
  * Whether one of `authorities` has signed `certificate`, directly or through certificates that the
- * other side has sent. `isUsable` can refuse certificates of this chain. It gets the number of
- * certificates below each one.
+ * other side has sent. `isUsable` can refuse certificates of this chain. It gets each certificate,
+ * and the number of those below it in the chain.
  */
 export function isSignedBy(
   certificate: Shown,
@@ -57,8 +64,9 @@ export function isSignedBy(
 }
 
 /**
- * As `isSignedBy`, but without the help of OpenSSL: all certificates must be valid for `purpose`.
- * Refuses certificates with rules that it does not know, such as name constraints.
+ * Like `isSignedBy`, but also does the checks of OpenSSL itself: all certificates must be valid for
+ * `purpose`. It refuses certificates with rules that it does not implement, such as name
+ * constraints.
  */
 export function isTrusted(
   certificate: Shown,
@@ -94,7 +102,7 @@ function isUsable(certificate: X509Certificate, purpose: string, below: number):
 
 /** Returns how many authorities may be between this one and the certificate of a node or client. */
 function maxAuthoritiesBelow(extensions: ReturnType<typeof detailsOf>['extensions']): number {
-  // OpenSSL has read this extension before, because it says that the certificate is an authority.
+  // The extension is valid: OpenSSL has already read from it that the certificate is an authority.
   const constraints = elementsIn(extensions.get(BASIC_CONSTRAINTS)!.value)[0]!.content;
   const pathLength = elementsIn(constraints)[1]?.content;
   return pathLength === undefined

@@ -2,25 +2,28 @@ import { type Clock, DleError } from '@dle/common';
 import { describeDuration } from '../base/duration.js';
 import type { TxnOperation } from '../kv/txn.js';
 
-/** What a handler gets beside the job. */
+/** The second argument of a job handler. */
 export interface JobRun {
   readonly id: string;
   /** Number of earlier attempts that have failed. */
   readonly tries: number;
-  /** How often a worker was lost with the job. The handler may have run each time. */
+  /** How often a worker was lost while it held the job. The handler may have run each time. */
   readonly stalls: number;
   /**
-   * Aborts when another worker may get the job, or its time is over. The handler should then stop.
-   * The job is not done, even if the handler returns without an error.
+   * Aborts when another worker may get the job, or when the time limit of the attempt is over. The
+   * handler should then stop. If it has read this field, the job does not count as done after an
+   * abort, even if the handler returns without an error.
    */
   readonly signal: AbortSignal;
-  /** Adds changes that are stored in the same step as the end of the job. */
+  /** Adds changes to the transaction that marks the job as done. */
   readonly done: (...changes: readonly TxnOperation[]) => void;
 }
 
 export type JobHandler<Job> = (job: Job, run: JobRun) => unknown;
 
-/** `stopped`: the worker has given the job back, or has lost it. */
+/**
+ * How an attempt has ended. `stopped` means that the worker has given the job back, or has lost it.
+ */
 export type AttemptOutcome =
   | { readonly type: 'done'; readonly changes: readonly TxnOperation[] }
   | { readonly type: 'failed'; readonly error: unknown }
@@ -35,8 +38,8 @@ export interface Attempt {
 }
 
 /**
- * After its time limit, a handler gets as long again to stop, but at most this time in
- * milliseconds. The next attempt then rarely runs beside it.
+ * After its time limit, a handler gets a grace period of the same length to stop, but at most this
+ * many milliseconds. So the next attempt rarely overlaps with it.
  */
 const MAX_GRACE_MS = 3_000;
 
@@ -64,7 +67,8 @@ export async function runAttempt(
   const limit = timeoutMs === undefined ? undefined : new TimeLimit(clock, timeoutMs, controller);
   try {
     await (limit === undefined ? handler(run) : Promise.race([handler(run), limit.over]));
-    // A handler that knows the signal may have returned because of it, with its work half done.
+    // A handler that has read the signal may have returned because of the abort, with its work half
+    // done.
     const isCut = limit?.error !== undefined || (hasSignal && controller.signal.aborted);
     if (!isCut) return { type: 'done', changes };
   } catch (error) {
@@ -80,7 +84,7 @@ export async function runAttempt(
 class TimeLimit {
   /** Set when the time is over. */
   error: DleError | undefined;
-  /** Resolves when the handler has also had its time to stop. */
+  /** Resolves when the time limit and the grace period after it are both over. */
   readonly over: Promise<void>;
   cancel: () => void = () => {};
 

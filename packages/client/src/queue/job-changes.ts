@@ -32,7 +32,7 @@ export function putJob(
   return new QueueOperation({ type: 'putJob', queue, position, id, delayMs, value });
 }
 
-/** Returns a transaction that adds the job in the way that a leader of 0.1.0 knows. */
+/** Returns a transaction that adds the job without `putJob`, which a leader of 0.1.0 lacks. */
 export function addingAtOlderNode(keys: QueueKeys, random: Random, adding: QueueOperation): Txn {
   const { position, id, delayMs, value } = adding.operation as Operation & { type: 'putJob' };
   const timer = `timer-${random.nextUint32().toString(36)}${random.nextUint32().toString(36)}`;
@@ -45,14 +45,18 @@ export function addingAtOlderNode(keys: QueueKeys, random: Random, adding: Queue
   return { if: [{ key, absent: true }], do: [...changes, { put: key, value: '' }] };
 }
 
-/** Returns what becomes of a job whose handler has thrown `error`. */
+/**
+ * Returns the operation for a job whose handler has thrown `error`. It schedules a retry, or moves
+ * the job to the failed ones.
+ */
 export function afterError(
   { keys, random }: { readonly keys: QueueKeys; readonly random: Random },
   options: RetryOptions,
   { position, record }: { readonly position: string; readonly record: JobRecord },
   error: unknown,
 ): TxnOperation {
-  // A plain `put` can store a job under a key that the leader cannot delay.
+  // A job that was stored with a plain `put` may have an invalid position. The leader cannot delay
+  // such a job, so it fails at once.
   const asked = isPosition(position) ? retryAskedBy(error) : 'never';
   if (typeof asked === 'number') return putJob(keys, position, record, asked);
   const tries = (record.tries ?? 0) + 1;
@@ -61,7 +65,7 @@ export function afterError(
     return { put: keys.failed + position, value: encodeJob(next) };
   }
   const backoffMs = Math.min(options.pauseMs * 4 ** (tries - 1), MAX_BACKOFF_MS);
-  // Jobs that have failed together do not come back together.
+  // Add jitter, so that jobs that have failed together are not retried together.
   const delayMs = Math.ceil(backoffMs * (1 + randomBelow(random, 200) / 1_000));
   return putJob(keys, position, next, delayMs);
 }

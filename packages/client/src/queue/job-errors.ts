@@ -1,12 +1,15 @@
 import { DleError } from '@dle/common';
 import { MAX_TTL_MS } from '@dle/protocol';
 
-/** Marks the errors below, so that a worker also knows those of another copy of this package. */
+/**
+ * Marks the errors below, so that a worker also recognizes them if they come from another installed
+ * copy of this package.
+ */
 const RETRY = Symbol.for('dle.retry');
 /** Maximum number of causes in the description of an error. */
 const MAX_CAUSES = 5;
 
-/** A handler throws this to fail its job at once, whatever number of attempts is left. */
+/** A handler throws this to fail its job at once, however many attempts are left. */
 export class NoRetryError extends Error {
   override readonly name: string = 'NoRetryError';
 
@@ -28,12 +31,15 @@ export class RetryAfterError extends Error {
   }
 }
 
-/** Returns when a handler wants its job to be retried, if its error says so. */
+/**
+ * Returns the delay of a `RetryAfterError`, `'never'` for a `NoRetryError`, and undefined for any
+ * other error.
+ */
 export function retryAskedBy(thrown: unknown): number | 'never' | undefined {
   return (thrown as { readonly [RETRY]?: number | 'never' } | null | undefined)?.[RETRY];
 }
 
-/** A time that has just passed, as from `dueAt - Date.now()`, means now. */
+/** Validates a delay. A negative one, as from `dueAt - Date.now()`, counts as 0. */
 export function checkDelay(delayMs: number): number {
   if (Number.isFinite(delayMs) && delayMs <= MAX_TTL_MS) return Math.max(0, Math.ceil(delayMs));
   const message = `delayMs must be a number up to ${MAX_TTL_MS}, not ${String(delayMs)}`;
@@ -53,7 +59,7 @@ export function describeError(thrown: unknown): string {
       if (Array.isArray(parts)) errors.push(...parts.slice(0, MAX_CAUSES));
     }
   } catch {
-    // A getter has thrown, or the value has a cycle. The texts so far are all there is.
+    // A getter has thrown, or the value has a cycle. Use the texts that were collected so far.
   }
   return texts.filter((text) => text !== '').join(': ') || 'an error without a text';
 }

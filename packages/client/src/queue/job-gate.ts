@@ -3,14 +3,14 @@ import { NO_TIMEOUT_MS } from '../base/duration.js';
 import { Notifier } from '../base/notifier.js';
 
 /**
- * How long a job that runs alone and the other jobs wait for each other, in milliseconds. There is
- * a limit because one may need the result of the other.
+ * The longest time in milliseconds that a job which runs alone waits for the other jobs, or they
+ * for it. The limit prevents a deadlock if one needs the result of the other.
  */
 const MAX_WAIT_MS = 60_000;
 
 /**
- * Lets a job run with no other job beside it, in any queue of a client. If the process then ends,
- * that job was the cause.
+ * A readers-writer lock over the jobs of all queues of a client, so that a job can run alone. If
+ * the process crashes meanwhile, that job was the cause.
  */
 export class JobGate {
   /** How many jobs all workers of the client can run at the same time. */
@@ -18,7 +18,7 @@ export class JobGate {
   readonly #clock: Clock;
   readonly #changed: Notifier;
   #shared = 0;
-  /** The jobs that run alone, or wait to. */
+  /** The number of jobs that run alone, or wait to do so. */
   #lone = 0;
   #isTaken = false;
 
@@ -27,7 +27,9 @@ export class JobGate {
     this.#changed = new Notifier(clock);
   }
 
-  /** Resolves with nothing if `signal` aborts before `work` begins. */
+  /**
+   * Runs `work` beside other jobs. Resolves with undefined if `signal` aborts before `work` begins.
+   */
   async shared<Result>(
     signal: AbortSignal,
     work: () => Promise<Result>,
@@ -42,7 +44,10 @@ export class JobGate {
     }
   }
 
-  /** Resolves with nothing if `signal` aborts before `work` begins. */
+  /**
+   * Runs `work` with no other job beside it. Resolves with undefined if `signal` aborts before
+   * `work` begins.
+   */
   async alone<Result>(
     signal: AbortSignal,
     work: () => Promise<Result>,

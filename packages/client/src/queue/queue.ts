@@ -58,7 +58,7 @@ export interface AddOptions extends JobOptions, CallOptions {}
 export interface QueuedJob<Job> {
   readonly id: string;
   readonly state: JobState;
-  /** Reading it throws if the codec cannot decode the job. */
+  /** The decoded job. Reading this field throws if the codec cannot decode it. */
   readonly job: Job;
   /** Number of attempts that have failed. */
   readonly tries: number;
@@ -94,15 +94,16 @@ const WORK_OPTIONS: OptionNames<WorkOptions> = {
 const MAX_ID_BYTES = 200;
 const MAX_CONCURRENCY = 256;
 const ONE_DAY_MS = 86_400_000;
-/** Maximum size of the description of a job in its record, in bytes. */
+/** The bytes that are reserved in the record of a job for its metadata. */
 const MAX_DESCRIPTION_BYTES = 4_096;
 /** Maximum number and size of the jobs that `retry` changes at the same time. */
 const MAX_BATCH = 100;
 const MAX_BATCH_BYTES: number = 1024 * 1024;
 
 /**
- * A durable queue. Jobs start in the order of `add`, and each one is done once: its end and the
- * changes of the handler are one transaction. A handler may run again after a crash.
+ * A durable queue. Jobs start in the order of `add`, and each one is completed once: one
+ * transaction marks it as done and stores the changes of its handler. A handler may run again after
+ * a crash.
  */
 export class Queue<Job> {
   readonly #queues: Queues;
@@ -151,8 +152,8 @@ export class Queue<Job> {
   }
 
   /**
-   * Calls `handler` with one job after the other. If it throws, the job is retried later. Resolves
-   * when the worker takes jobs.
+   * Starts a worker that calls `handler` with one job after the other. If the handler throws, the
+   * job is retried later. Resolves when the worker is ready to take jobs.
    */
   async work(handler: JobHandler<Job>, options: WorkOptions = {}): Promise<Worker<Job>> {
     checkOptions(options, WORK_OPTIONS, 'work');
@@ -225,7 +226,7 @@ export class Queue<Job> {
 
   /**
    * Removes a job that is not done, and frees its id. Returns whether there was one. If a worker
-   * has the job, its handler goes on, but the end of the job changes nothing.
+   * has the job, its handler goes on, but its result and its changes are not stored.
    */
   async remove(id: string, options?: CallOptions): Promise<boolean> {
     checkWriteOptions(options, CALL_OPTIONS, 'remove');
@@ -239,7 +240,7 @@ export class Queue<Job> {
     }
   }
 
-  /** Lets workers take no more jobs until `resume`. Jobs that are running go on. */
+  /** Stops all workers from taking more jobs until `resume`. Jobs that are running continue. */
   async pause(): Promise<void> {
     await this.#client.put(this.#keys.paused, '', { exactlyOnce: true });
   }
@@ -265,7 +266,8 @@ export class Queue<Job> {
       (thrown: unknown) => (isUnsupported(thrown) ? false : Promise.reject(thrown)),
     );
     if (found !== false) return found && storedOf(found);
-    // The leader is of an earlier release, or the job is, and comes from a dump.
+    // Fall back to a scan. The leader runs an earlier release, or the job comes from the dump of
+    // one.
     for await (const entry of this.#client.range({ prefix: this.#keys.start }, options)) {
       const key = entry.key.toString();
       if (!JOB_STATES.some((state) => key.startsWith(this.#keys[state]))) continue;
@@ -283,7 +285,10 @@ export class Queue<Job> {
     return (await Promise.all(answers)).filter(Boolean).length;
   }
 
-  /** Deletes the record of a job, and makes the other changes, unless the job has moved. */
+  /**
+   * Deletes the record of a job, and makes the other changes in the same transaction. Returns
+   * false, and changes nothing, if the record has changed since it was read.
+   */
   async #replace(
     { key, revision }: Stored,
     changes: readonly TxnOperation[],
@@ -293,7 +298,10 @@ export class Queue<Job> {
     return (await this.#client.txn(txn, options)).succeeded;
   }
 
-  /** A job that cannot be decoded throws when it is read, so that it does not hide the others. */
+  /**
+   * Converts a stored job for `get` and `list`. If it cannot be decoded, only reading its field
+   * `job` throws, so that it does not hide the other jobs.
+   */
   #listed({ key, record }: Stored): QueuedJob<Job> {
     const { tries = 0, error, job } = record;
     const [id, dueAt] = [idOf(record, positionIn(key)), this.#keys.dueAtIn(key)];
@@ -312,7 +320,9 @@ export class Queue<Job> {
   }
 }
 
-/** Escapes control characters, so that the text of users stays text in a terminal. */
+/**
+ * Escapes control characters, so that text from users cannot send escape sequences to a terminal.
+ */
 export function printable(text: string): string {
   return text.replace(/\p{Cc}/gu, (one) => `\\x${one.charCodeAt(0).toString(16).padStart(2, '0')}`);
 }

@@ -36,7 +36,10 @@ export class Queues {
     return JSON.parse(results[0] as string) as readonly QueueCounts[];
   }
 
-  /** Gives back the jobs of all workers, so that the end of the client costs them no attempt. */
+  /**
+   * Closes all workers, and gives back their jobs, so that closing the client does not use up an
+   * attempt of these jobs.
+   */
   async close(): Promise<void> {
     await Promise.all([...this.workers].map((worker) => worker.close({ timeoutMs: 0 })));
   }

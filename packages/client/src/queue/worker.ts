@@ -69,9 +69,12 @@ interface WorkerEpoch {
   readonly owner: string;
   /** Revision of the key of the owner. */
   readonly revision: number;
-  /** The tests and the operation that move the next job to this worker. */
+  /** The conditions and the operation of the transaction that moves the next job to this worker. */
   readonly taking: Required<Pick<Txn, 'if' | 'do'>>;
-  /** Whether the worker may hold a job that it does not know. A new epoch gives it back. */
+  /**
+   * Set if the cluster may have given this worker a job without the worker learning of it. The next
+   * epoch gives that job back.
+   */
   isOver: boolean;
 }
 
@@ -85,13 +88,16 @@ interface Taken {
   revision: number | undefined;
   /** Whether the stored record says that the job runs alone. */
   isAlone: boolean;
-  /** Node keeps memory for each signal that is derived from that of a session, so this is not. */
+  /**
+   * Aborts the handler. It is not derived from the signal of the session, because Node keeps memory
+   * for each derived signal.
+   */
   readonly controller: AbortController;
 }
 
-/** Even after its `timeoutMs`, `close` takes this long to give jobs back, in milliseconds. */
+/** After its `timeoutMs`, `close` waits up to this many more milliseconds to give jobs back. */
 const GIVE_BACK_MS = 1_000;
-/** Errors after which a worker goes on by itself. */
+/** Errors from which a worker recovers without a warning. */
 const RECOVERABLE_CODES: readonly DleErrorCode[] = [
   'DLE_SESSION_ENDED',
   'DLE_ABORTED',
@@ -101,8 +107,8 @@ const RECOVERABLE_CODES: readonly DleErrorCode[] = [
 /** Takes jobs out of a queue and gives them to a handler. */
 export class Worker<Job> implements AsyncDisposable {
   /**
-   * Resolves when the worker has closed. Rejects with `DLE_FOREIGN_CLUSTER` if another cluster has
-   * taken the place of its own. Like any rejection, that ends the process unless it is handled.
+   * Resolves when the worker has closed. Rejects with `DLE_FOREIGN_CLUSTER` if the endpoints now
+   * belong to another cluster. Like any unhandled rejection, that ends the process.
    */
   readonly closed: Promise<void>;
   readonly #components: WorkerComponents<Job>;
@@ -111,7 +117,7 @@ export class Worker<Job> implements AsyncDisposable {
   readonly #closing = new AbortController();
   /** Aborts when the worker gives its jobs back. */
   readonly #stopping = new AbortController();
-  /** Aborts when `close` waits for the cluster no longer. */
+  /** Aborts when `close` stops waiting for the cluster. */
   readonly #leaving = new AbortController();
   readonly #running = new Set<Taken>();
   readonly #left: Promise<void>;
@@ -119,9 +125,9 @@ export class Worker<Job> implements AsyncDisposable {
   /** Aborts when the worker closes or its session ends. */
   #sessionSignal = AbortSignal.abort();
   #epoch: Promise<WorkerEpoch> | undefined;
-  /** Ends when no call of this worker waits for a job. */
+  /** Resolves when no call of this worker waits for a job. */
   #waiting: Promise<unknown> = Promise.resolve();
-  /** The last error of the cluster that was told. */
+  /** The message of the last error that the worker has warned about, so that it is not repeated. */
   #told: string | undefined;
   #failure: DleError | undefined;
 
@@ -138,7 +144,8 @@ export class Worker<Job> implements AsyncDisposable {
     options: Settings,
   ): Promise<Worker<Job>> {
     const { queues, keys } = components;
-    // Nodes of earlier releases refuse this. They would not return the jobs of a lost worker.
+    // Check the release of the cluster: earlier ones refuse this call, and would not make the jobs
+    // of a lost worker ready again.
     await queues.count(keys.name, undefined);
     const worker = new Worker(components, options);
     try {
@@ -194,7 +201,7 @@ export class Worker<Job> implements AsyncDisposable {
     this.#abortRuns(reason);
   }
 
-  /** Tells all handlers that others may get their jobs. */
+  /** Aborts the signals of all running handlers, because other workers may get their jobs. */
   #abortRuns(reason: DleError): void {
     for (const { controller } of this.#running) controller.abort(reason);
   }
@@ -232,7 +239,7 @@ export class Worker<Job> implements AsyncDisposable {
     }
   }
 
-  /** Warns about an error that will not pass by itself, or ends the worker with it. */
+  /** Warns about an error that is not transient. `DLE_FOREIGN_CLUSTER` closes the worker. */
   #tell(error: DleError): void {
     if (this.#closing.signal.aborted) return;
     if (error.code === 'DLE_FOREIGN_CLUSTER') {
@@ -301,13 +308,13 @@ export class Worker<Job> implements AsyncDisposable {
   async #next(epoch: WorkerEpoch): Promise<Taken | undefined> {
     const taken = await this.#take(epoch, 0);
     if (taken !== undefined || epoch.isOver) return taken;
-    // Only one call of a worker waits in the cluster.
+    // The slots of a worker take turns, so that only one of its calls waits in the cluster.
     const next = this.#waiting.then(() => this.#take(epoch, NO_TIMEOUT_MS));
     this.#waiting = next.catch(() => {});
     return next;
   }
 
-  /** Moves the next job to this worker, if there is one after `waitMs`. */
+  /** Moves the next ready job to this worker. Waits up to `waitMs` for one. */
   async #take(epoch: WorkerEpoch, waitMs: number): Promise<Taken | undefined> {
     const { txnIn, keys } = this.#components;
     const { session, signal, owner, revision } = epoch;
@@ -324,10 +331,14 @@ export class Worker<Job> implements AsyncDisposable {
     return undefined;
   }
 
-  /** Returns the job that a transaction has moved. `at`: index of the operation. */
+  /**
+   * Returns the job that a transaction has moved to this worker. `at` is the index of the move
+   * among its operations.
+   */
   #taken(epoch: WorkerEpoch, { results, revision }: TxnAnswer, at: number): Taken | undefined {
     this.#told = undefined;
-    // The cluster does not keep a long answer for a retry. The next epoch gives the job back.
+    // A retried transaction gets no results if they were too long to store. The job is then
+    // unknown, and the next epoch gives it back.
     if (results.length === 0) epoch.isOver = true;
     const moved = results[at] as FoundEntry | undefined;
     if (epoch.isOver || epoch.signal.aborted || moved?.key === undefined) return undefined;
@@ -359,7 +370,10 @@ export class Worker<Job> implements AsyncDisposable {
     }
   }
 
-  /** Returns whether the worker still has the job. */
+  /**
+   * Stores in the record of the job that it now runs alone. Returns whether the worker still holds
+   * the job.
+   */
   async #markAlone({ owner, session, signal }: WorkerEpoch, taken: Taken): Promise<boolean> {
     const { key, record, revision } = taken;
     const value = encodeJob({ ...record, aloneIn: owner });
@@ -382,7 +396,8 @@ export class Worker<Job> implements AsyncDisposable {
     );
     if (outcome.type === 'done') {
       try {
-        // If the id becomes free, the changes can add a job with it.
+        // The operation on the id comes first. If it frees the id, the handler's changes can add a
+        // new job with it.
         return await this.#end(epoch, taken, [...this.#keepId(record), ...outcome.changes], true);
       } catch (error) {
         // The cluster has refused the changes of the handler.
@@ -400,8 +415,9 @@ export class Worker<Job> implements AsyncDisposable {
   }
 
   /**
-   * Ends the attempt, unless this worker has lost the job, and takes the next job in the same step.
-   * `changes`: what becomes of the job.
+   * Ends the attempt, unless this worker has lost the job, and takes the next job in the same
+   * transaction. `changes` are the handler's changes if `isDone`, and otherwise the retry or
+   * failure of the job.
    */
   async #end(
     epoch: WorkerEpoch,
@@ -417,16 +433,18 @@ export class Worker<Job> implements AsyncDisposable {
       const next = epoch.taking;
       const both = { if: [...end.if, ...next.if], do: [...end.do, ...next.do] };
       const answer = await client.txn(both).catch((thrown: unknown) => {
-        // The worker may hold a job that it does not know.
+        // If the outcome is unknown, the worker may have got a next job without learning of it.
         if (DleError.from(thrown).effect === 'unknown') epoch.isOver = true;
       });
       if (answer?.succeeded === true) return this.#taken(epoch, answer, end.do.length);
     }
     const ended = await this.#insist({ ...end, else: [{ get: keys.owner(epoch.owner) }] });
-    // If the worker is still registered, the job was removed, or an earlier request has ended it.
+    // If the worker is still registered, it has not lost the job: the job was removed, or an
+    // earlier request has ended it.
     if (ended.succeeded || (ended.results[0] as FoundEntry | undefined)?.revision) return undefined;
     if (isDone) {
-      // The leader has returned the job. It can still end here, unless another worker has taken it.
+      // The leader has taken the job back as stalled. It can still be completed here, unless
+      // another worker has taken it.
       const held = taken.isAlone ? { ...record, aloneIn: epoch.owner } : record;
       const { state, value } = stalledJob(held, epoch.owner);
       const returned = keys[state] + position;
@@ -445,7 +463,10 @@ export class Worker<Job> implements AsyncDisposable {
     return [{ put: keys.id(id), value, ttlMs: keepMs }];
   }
 
-  /** Retries while the cluster cannot be reached, or a node of an earlier release leads. */
+  /**
+   * Runs a transaction, and retries it while the cluster cannot be reached, or a node of an earlier
+   * release leads.
+   */
   #insist(txn: Txn): Promise<TxnAnswer> {
     const { client, runtime } = this.#components;
     const { signal } = this.#stopping;
@@ -461,7 +482,10 @@ export class Worker<Job> implements AsyncDisposable {
     );
   }
 
-  /** A job that `close` has given back is not lost. */
+  /**
+   * Tells `onError` that the worker has lost a job. A job that `close` has given back does not
+   * count as lost.
+   */
   #reportLoss(id: string): void {
     if (this.#stopping.signal.aborted) return;
     const message =

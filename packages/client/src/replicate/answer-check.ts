@@ -17,14 +17,19 @@ import {
 } from './layout.js';
 import type { MachineLog } from './machine-log.js';
 
-/** A copy gathers answers for so long before it reports them, in milliseconds. */
+/**
+ * A copy collects the answers of its commands for this many milliseconds before it reports them.
+ */
 const REPORT_MS = 50;
-/** The sender of a group has by then reported its answers, or objected to those of another copy. */
+/**
+ * Within this many milliseconds, the sender of a group has reported its answers, or has stored that
+ * they differ from those of another copy.
+ */
 const SETTLE_MS = 150;
 const RETRY_MS = 1_000;
-/** Limits the size of a report. */
+/** The maximum number of commands that one report lists. */
 const REPORTED_COMMANDS = 10_000;
-/** A copy remembers the throws of at least so many groups. */
+/** A copy remembers which commands have thrown for at least this many groups. */
 const REMEMBERED_GROUPS = 10_000;
 
 export interface AnswerCheckComponents {
@@ -37,19 +42,22 @@ export interface AnswerCheckComponents {
 }
 
 /**
- * Notices a command that has succeeded in one copy and thrown in another. The sender of a group
- * sees to it that a report in the cluster covers the group. Every copy compares the reports with
- * its own answers, and stores the first difference.
+ * Detects a command that has succeeded in one copy and thrown in another. The copy that has sent a
+ * group of commands makes sure that a report in the cluster says which of them have thrown. Every
+ * copy compares the reports with its own answers, and stores the first difference.
  */
 export class AnswerCheck {
   readonly #components: AnswerCheckComponents;
   readonly #hurry: Notifier;
-  /** This copy knows its answers after `#since`, up to `#place`. */
+  /** This copy knows its own answers for the groups after `#since`, up to `#place`. */
   #since: Place = START;
   #place: Place = START;
-  /** In the order of the log. */
+  /** The commands that have thrown in this copy, in the order of the log. */
   #thrown: Commands[] = [];
-  /** The last group of this copy, and the last one that a report covers. */
+  /**
+   * `#own` is the last group that this copy has sent, and `#covered` the last one that a report
+   * covers.
+   */
   #own: Place = START;
   #covered: Place = START;
   #foreignGroupAt = Number.NEGATIVE_INFINITY;
@@ -68,7 +76,7 @@ export class AnswerCheck {
     return this.#difference !== undefined;
   }
 
-  /** See `ApplierComponents`. */
+  /** Records the answers of an applied group. See `ApplierComponents.observe`. */
   observe(place: Place, answers: readonly unknown[] | undefined, isOwn: boolean): void {
     this.#place = place;
     if (answers === undefined) {
@@ -88,7 +96,10 @@ export class AnswerCheck {
     } else this.#foreignGroupAt = this.#components.clock.now();
   }
 
-  /** Takes a change from the watch, which has brought the groups before it. */
+  /**
+   * Handles a change of a report or of the key `differs`. The watch has already delivered all
+   * groups before that change.
+   */
   hear({ key, value }: Change): void {
     const { answers, differs } = this.#components.log.keys;
     const name = String(key);
@@ -108,7 +119,10 @@ export class AnswerCheck {
     }
   }
 
-  /** Returns a wait until a difference in the groups so far would be stored in the cluster. */
+  /**
+   * Returns a function that waits until any difference in the groups applied so far has had time to
+   * be stored in the cluster.
+   */
   settling(): () => Promise<void> {
     const { clock, signal } = this.#components;
     const settledAt = this.#foreignGroupAt + SETTLE_MS;
@@ -118,7 +132,7 @@ export class AnswerCheck {
     };
   }
 
-  /** Stores at once what the other copies have yet to learn. For a copy that closes. */
+  /** Stores the pending report and any difference without delay. Call it when the copy closes. */
   async flush(): Promise<void> {
     this.#isClosing = true;
     this.#hurry.notify();
@@ -134,7 +148,8 @@ export class AnswerCheck {
         if (this.#own > this.#unreported) await this.#report();
       } while (this.#own > this.#unreported);
     } catch {
-      // Calls tell the application what is wrong with the cluster. The next report covers more.
+      // Ignore the error: other calls tell the application about problems of the cluster, and the
+      // next report covers these groups too.
     }
     this.#reporting = undefined;
   }
@@ -181,13 +196,13 @@ export class AnswerCheck {
     });
   }
 
-  /** Returns the throws after `from`, up to `to`. */
+  /** Returns the commands that have thrown after `from`, up to `to`. */
   #thrownIn(from: Place, to: Place): Commands[] {
     return this.#thrown.slice(countUpTo(this.#thrown, from), countUpTo(this.#thrown, to));
   }
 
   #adopt(difference: Difference | undefined): void {
-    // The cluster does not know yet what this copy has found.
+    // This copy is still storing a difference that it has found, so the stored value is outdated.
     if (this.#objecting !== undefined) return;
     const isNew = difference !== undefined && !this.isDisputed;
     this.#difference = difference;

@@ -24,7 +24,7 @@ export interface LoggedGroup extends CommandGroup {
   readonly place: Place;
 }
 
-/** What `apply` has thrown as its answer. */
+/** Wraps an error that `apply` has thrown. It counts as the answer of the command. */
 export class Thrown {
   readonly error: unknown;
 
@@ -39,33 +39,36 @@ export interface ApplierComponents<Command> {
   /** Aborts when the copy ends. */
   readonly signal: AbortSignal;
   /**
-   * Called before a group is applied. For a group of this copy, it returns the function that takes
-   * the answers, each a result or a `Thrown`.
+   * Called before a group is applied. If this copy has sent the group, it returns the function that
+   * receives the answers, each a result or a `Thrown`.
    */
   readonly claim: (group: CommandGroup) => ((answers: readonly unknown[]) => void) | undefined;
   /** Called when the state has reached `place`, with the answers to that group if they are known. */
   readonly observe: (place: Place, answers: readonly unknown[] | undefined, isOwn: boolean) => void;
 }
 
-/** Takes a snapshot from a machine. */
+/** The receiver of a snapshot that is read from a machine. */
 export interface SnapshotReader {
-  /** Ends the reading. */
+  /** Aborts the reading. */
   readonly signal: AbortSignal;
   /** Called when the machine has returned a chunk, even if the reading has ended. */
   onChunk(): void;
   store(part: Uint8Array): Promise<void>;
 }
 
-/** Stands for a command that an operator has told all copies to leave out. */
+/** Replaces a command that an operator has told all copies to skip. */
 const SKIPPED: unique symbol = Symbol('skipped');
 
-/** Machines that a copy uses or has changed. A second copy would apply their commands again. */
+/**
+ * The machine objects that a copy uses or has changed. They cannot be used for another copy, which
+ * would apply their commands again.
+ */
 const taken = new WeakSet<object>();
 
 /** Makes all calls of the application's machine, and knows which commands its state contains. */
 export class Applier<Command> {
   readonly version: number;
-  /** The numbers of the commands to leave out, by the place of their group. */
+  /** The numbers of the commands to skip, by the place of their group. */
   skips: ReadonlyMap<Place, readonly number[]> = new Map();
   readonly #components: ApplierComponents<Command>;
   #place: Place = START;
@@ -85,7 +88,7 @@ export class Applier<Command> {
     this.version = components.machine.version ?? 1;
   }
 
-  /** The last command that the state contains. */
+  /** The place of the last group that the state contains. */
   get place(): Place {
     return this.#place;
   }
@@ -95,14 +98,17 @@ export class Applier<Command> {
     return this.#isApplying;
   }
 
-  /** Pending while a snapshot reads the state, which must not change meanwhile. */
+  /**
+   * A promise that is pending while a snapshot reads the state. No command may be applied
+   * meanwhile.
+   */
   get pause(): Promise<void> | undefined {
     return this.#pause;
   }
 
   /**
-   * Continues where a machine on disk has stopped. `origin` identifies the log: its revisions mean
-   * nothing in another one.
+   * Resumes at the place that a machine on disk has stored. `origin` identifies the log, and must
+   * match, because revisions mean nothing in another log.
    *
    * @throws DleError `DLE_COPY_STOPPED`
    */
@@ -121,7 +127,10 @@ export class Applier<Command> {
     this.#components.observe(place, undefined, false);
   }
 
-  /** Lets the application retry a failed start with the same machine, if that is safe. */
+  /**
+   * Frees the machine object after a failed start, so that the application can retry with it. A
+   * machine that was already changed stays taken.
+   */
   abandon(): void {
     if (!this.#hasChanged) taken.delete(this.#components.machine);
   }
@@ -129,7 +138,7 @@ export class Applier<Command> {
   /** Applies the groups in one transaction of the machine. @throws DleError `DLE_COPY_STOPPED` */
   apply(groups: readonly LoggedGroup[]): void {
     const receivers = groups.map(this.#components.claim);
-    // A copy that cannot read a group applies no part of it.
+    // Decode everything first, so that a group with an unreadable command is not applied in part.
     const commands = groups.map((group) => this.#decode(group));
     let answers: unknown[][] = [];
     this.#advance(groups.at(-1)!.place, () => {
@@ -146,8 +155,8 @@ export class Applier<Command> {
   }
 
   /**
-   * Replaces the state. A machine on disk stores the new place last. After a crash before that, its
-   * old place makes it restore again.
+   * Replaces the state with a snapshot. A machine on disk stores the new place last, so after a
+   * crash during the restore, it still has its old place, and restores again.
    *
    * @throws DleError `DLE_COPY_STOPPED`, and the error of `chunks`, even if the machine ignores it
    */
@@ -180,8 +189,9 @@ export class Applier<Command> {
   }
 
   /**
-   * Passes the parts of a snapshot to `store`. Returns the place of the snapshot. Rejects when
-   * `signal` aborts: a snapshot changes nothing, so nothing waits for a chunk that is late.
+   * Reads a snapshot from the machine, passes its parts to `store`, and returns its place. Rejects
+   * as soon as `signal` aborts, without waiting for a late chunk, because a snapshot changes
+   * nothing.
    */
   async snapshot({ signal, onChunk, store }: SnapshotReader): Promise<Place> {
     const { machine } = this.#components;
@@ -254,7 +264,7 @@ export class Applier<Command> {
       failure ??= cause;
     } finally {
       this.#isApplying = false;
-      // A late call of `run` applies nothing.
+      // If the machine calls `run` after its transaction has returned, that call applies nothing.
       calls++;
     }
     if (isDleError(failure, 'DLE_COPY_STOPPED')) throw failure;

@@ -13,13 +13,17 @@ import type { MachineLog } from './machine-log.js';
 import { chunksOf } from './snapshot-parts.js';
 
 /**
- * How long a watch may lag behind a command that a call has seen, in milliseconds. Then its
- * connection may be dead. The time doubles with each restart, so that a large command gets through.
+ * If the watch has not delivered a command that is known to be in the log within this many
+ * milliseconds, its connection may be dead, and it is restarted. The time doubles with each
+ * restart, so that a large command gets through.
  */
 const PATIENCE_MS = 1_000;
-/** After applying for so long, the copy lets the event loop run, which a node may share. */
+/**
+ * After applying commands for this many milliseconds, the copy yields to the event loop, which it
+ * may share with a node.
+ */
 const SLICE_MS = 10;
-/** A copy that catches up applies groups in one transaction until it has so many commands. */
+/** A copy that catches up puts groups into one transaction until that has this many commands. */
 const TRANSACTION_COMMANDS = 250;
 
 export interface CommandFeedComponents {
@@ -30,13 +34,13 @@ export interface CommandFeedComponents {
   readonly check: AnswerCheck;
   /** Aborts when the copy ends. */
   readonly signal: AbortSignal;
-  /** Receives unusual errors after which the follower retries. */
+  /** Receives unusual errors after which the feed retries. */
   readonly report: (error: unknown) => void;
   /** Called after commands or a restore, outside the transaction of the machine. */
   readonly onChange: () => void;
 }
 
-/** Brings the commands of the log to the applier: in order, each once, and without gaps. */
+/** Feeds the commands of the log to the applier: in order, each once, and without gaps. */
 export class CommandFeed {
   readonly #components: CommandFeedComponents;
   readonly #progress: Notifier;
@@ -66,7 +70,10 @@ export class CommandFeed {
     );
   }
 
-  /** Resolves when the copy has ended. Rejects with an error that must end it. */
+  /**
+   * Follows the log from the revision `start`. Resolves when the copy has ended, and rejects with
+   * an error that must end it.
+   */
   async follow(start: number): Promise<void> {
     const { client, runtime, log, applier, check, signal, report } = this.#components;
     const range = { gte: log.keys.answers, lt: log.keys.logEnd };
@@ -89,7 +96,7 @@ export class CommandFeed {
         if (isFinal(thrown)) throw thrown;
         if (isDleError(thrown, 'DLE_HISTORY_GONE')) after = undefined;
         else if (!isDleError(thrown, 'DLE_TIMEOUT', 'DLE_CURSOR_LOST')) report(thrown);
-        // A copy that gets on by reading the keys has no reason to wait ever longer.
+        // Reset the backoff if the copy has made progress by reading the stored keys.
         failures = after === undefined && applier.place > place ? 0 : failures + 1;
       }
     }
@@ -113,7 +120,10 @@ export class CommandFeed {
     void this.#watch?.return();
   }
 
-  /** Reads the stored keys. Returns a revision up to which the state has all commands. */
+  /**
+   * Catches up by reading the stored keys instead of watching. Returns a revision up to which the
+   * state has all commands.
+   */
   async #catchUp(limits: CallOptions): Promise<number> {
     const { log, applier, check } = this.#components;
     let state = await log.state(limits);
@@ -126,7 +136,8 @@ export class CommandFeed {
         continue;
       }
       const { groups, isLast } = await log.page(applier.place, limits);
-      // Revisions have gaps, so a deleted command does not show. The floor rises before a delete.
+      // Read the head again, because commands may have been deleted while the page was read.
+      // Revisions have gaps anyway, so only the floor shows that. It rises before any delete.
       state = await log.state(limits);
       if (this.#needs(state.head)) continue;
       applier.skips = state.skips;
@@ -137,7 +148,10 @@ export class CommandFeed {
     }
   }
 
-  /** Whether the copy is new, or the log may lack commands that it has not applied. */
+  /**
+   * Whether the copy must restore the snapshot `head`: if it is new, or if the log may lack
+   * commands that it has not applied.
+   */
   #needs(head: Head | undefined): head is Head {
     const { place } = this.#components.applier;
     return head !== undefined && (place === START || place < head.floor);
@@ -160,8 +174,8 @@ export class CommandFeed {
   }
 
   /**
-   * Returns the group of a change that the watch reports, unless the state contains it. Adds what
-   * other copies say about their answers to `notes`.
+   * Returns the group in a change from the watch, unless the state already contains it. Changes of
+   * reports and of `differs` go into `notes`.
    */
   #take(change: Change, notes: Change[]): LoggedGroup | undefined {
     const { log, applier } = this.#components;

@@ -31,7 +31,10 @@ export function tooOldError(what: string, needed: number, version: number): DleE
   return stoppedError('version', why);
 }
 
-/** The command is in the log. `effect` is not `none`, so that no caller retries it. */
+/**
+ * The error for a command that is in the log, but whose answer is unknown. Its `effect` is not
+ * `none`, so that no caller retries the command.
+ */
 export function resultLostError(cause: DleError | undefined): DleError {
   const why = cause?.message ?? 'this copy has restored a snapshot that already contains it';
   const message = `the command has taken effect, but its result is not known (${why}): do not retry it`;

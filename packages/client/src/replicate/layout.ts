@@ -18,9 +18,9 @@ const MAX_NAME_BYTES = 256;
 const DIGITS = 16;
 
 /**
- * A place in the log: the end of a log key, `BASE/REVISION`. Places compare as text. The base is 0
- * until the keys are loaded from a dump. It then keeps new commands after the loaded ones, whose
- * revisions come from another cluster.
+ * The position of a group in the log: the end of its key, `BASE/REVISION`. Places compare as text.
+ * The base is 0 unless the keys were loaded from a dump. It then makes new commands sort after the
+ * loaded ones, whose revisions come from another cluster.
  */
 export type Place = string;
 
@@ -44,21 +44,24 @@ export function isPlace(text: unknown): text is Place {
   return typeof text === 'string' && /^(?:\d{16}\/\d{16})?$/.test(text);
 }
 
-/** Returns the `applied` of the same log before its first command. */
+/** Returns the value that `applied` would have in the same log before its first command. */
 export function originOf(applied: string): string {
   return applied.slice(0, applied.lastIndexOf('/', applied.lastIndexOf('/') - 1) + 1) + START;
 }
 
 export class MachineKeys {
   readonly prefix: string;
-  /** This and `differs` come before `head`: copies of 0.2.0 stop at an unknown key behind it. */
+  /**
+   * The prefix of the reports. It and `differs` sort before `head`, because copies of 0.2.0 stop at
+   * an unknown key after `head`.
+   */
   readonly answers: string;
   readonly answersEnd: string;
   readonly differs: string;
   readonly head: string;
   readonly id: string;
   readonly log: string;
-  /** Follows all keys of the log. */
+  /** The exclusive upper bound of the keys of the log. */
   readonly logEnd: string;
   readonly parts: string;
   readonly partsEnd: string;
@@ -110,16 +113,19 @@ export class MachineKeys {
 
 /** Describes the newest complete snapshot. */
 export interface Head {
-  /** The name of its parts. */
+  /** The id in the keys of the snapshot's parts. */
   readonly id: string;
-  /** The last command that it contains. */
+  /** The place of the last group that the snapshot contains. */
   readonly place: Place;
-  /** Commands before this place may be deleted. It is the place of the snapshot before. */
+  /** Commands before this place may be deleted. It is the place of the previous snapshot. */
   readonly floor: Place;
   readonly parts: number;
   readonly bytes: number;
   readonly version: number;
-  /** For an early snapshot, which replaces no commands: the bytes of the log that it contains. */
+  /**
+   * Set only for an early snapshot, after which no commands are deleted. It is the size of the
+   * commands that the snapshot contains.
+   */
   readonly early?: number;
 }
 
@@ -130,7 +136,7 @@ export function parseHead(value: StoredBytes | undefined): Head | undefined {
   return value && parsed(value, isHead);
 }
 
-/** Some commands of the group at a place. They count from 1. */
+/** Names some commands of the group at a place, by their numbers, which count from 1. */
 export type Commands = readonly [place: Place, numbers: readonly number[]];
 
 /** Says which commands after `from`, up to the place in its key, have thrown in one copy. */
@@ -178,7 +184,7 @@ function parsed<Value>(bytes: StoredBytes, isRight: (value: Value) => boolean): 
 export interface CommandGroup {
   /** A random number that identifies the copy. */
   readonly sender: number;
-  /** Counts the groups of the sender. */
+  /** The sequence number of the group among those of its sender. */
   readonly number: number;
   readonly now: number;
   readonly version: number;

@@ -23,13 +23,17 @@ import { MachineLog } from './machine-log.js';
 import { Sender } from './sender.js';
 import { SnapshotWriter } from './snapshot-writer.js';
 
-/** `timeoutMs` applies to each request of the start, and `signal` ends only the start. */
+/**
+ * The options of `replicate`. `timeoutMs` applies to each request during the start, and `signal`
+ * aborts only the start.
+ */
 export interface ReplicateOptions<Command = unknown> extends CallOptions {
   /** Converts the commands. Default: `msgpack()`. */
   readonly codec?: Codec<Command>;
   /**
-   * A snapshot is due after so many bytes of commands, or as many as the last snapshot has if that
-   * is more. Default: 4 MiB, and early snapshots before, so that a faulty one shows in development.
+   * A snapshot is due after this many bytes of commands, or after as many as the last snapshot has
+   * if that is more. Default: 4 MiB. With the default, a copy also takes early snapshots before
+   * that, so that a faulty `snapshot` or `restore` shows during development.
    */
   readonly snapshotAfterBytes?: number;
   /** The version of the commands that this copy submits. Default: the version of the machine. */
@@ -92,11 +96,11 @@ export class MachineCopy<Command = unknown, Result = unknown> implements AsyncDi
   readonly #report: (error: unknown) => void;
   readonly #closed = withResolvers();
   readonly #ending = new AbortController();
-  /** Set before the application gets the copy. */
+  /** The parts that need the cluster. They are set before the application gets the copy. */
   #parts: Parts | undefined;
-  /** Resolves when the copy reads the log no more. */
+  /** Resolves when the copy has stopped reading the log. */
   #running: Promise<unknown> | undefined;
-  /** Why the copy takes no more calls. */
+  /** If set, the copy refuses all calls with this error. */
   #refusal: DleError | undefined;
   #closing: Promise<void> | undefined;
   #onChange: ReplicateOptions['onChange'];
@@ -126,7 +130,8 @@ export class MachineCopy<Command = unknown, Result = unknown> implements AsyncDi
       copy.#onChange = options?.onChange;
       return copy;
     } catch (thrown) {
-      // The start has failed, so the application has no copy on which to handle this.
+      // The start has failed, so the application has no copy on which it could handle the rejection
+      // of `closed`.
       copy.closed.catch(() => {});
       copy.#end(DleError.from(thrown));
       await copy.#running;
@@ -164,7 +169,8 @@ export class MachineCopy<Command = unknown, Result = unknown> implements AsyncDi
     this.#components = components;
     this.#codec = new TypedRecords('', codec, 'replicate').codec;
     this.#intervalBytes = snapshotAfterBytes;
-    // A copy that only submits may set a large interval, because its snapshot is not the state.
+    // An explicit interval turns early snapshots off. A copy that only submits sets a large one,
+    // because its snapshot would not hold the real state.
     this.#startsEarly = options.snapshotAfterBytes === undefined;
     this.#submitVersion = submitVersion;
     this.#report = (error) => void callListener('handler of errors', onError, error);
@@ -181,14 +187,16 @@ export class MachineCopy<Command = unknown, Result = unknown> implements AsyncDi
   }
 
   /**
-   * Has all copies apply `command`, once. Resolves with what `apply` returns in this copy, or
-   * rejects with what it throws. The commands of one copy are applied in the order of the calls.
+   * Submits `command`, which every copy then applies exactly once. Resolves with what `apply`
+   * returns in this copy, or rejects with what it throws. The commands of one copy are applied in
+   * the order of the calls.
    *
    * @throws DleError `DLE_RESULT_LOST`: the command has taken effect; `DLE_OUTCOME_UNKNOWN`: it may
    *   have, or may later; `DLE_VALUE_TOO_LARGE`, `DLE_COPY_STOPPED`
    */
   submit(command: Command, options?: CallOptions): Promise<Result> {
-    // Thrown, so that it is the answer of the command that is being applied.
+    // This throws instead of rejecting, so that the error becomes the answer of the command that is
+    // being applied.
     if (this.#applier.isApplying) throw invalid('apply must not submit: every copy would do so');
     try {
       const limits = this.#check(options, 'submit');
@@ -204,8 +212,9 @@ export class MachineCopy<Command = unknown, Result = unknown> implements AsyncDi
   }
 
   /**
-   * Ends the copy. It waits up to five seconds for commands that are sent and for a snapshot that
-   * this copy writes. When it resolves, the machine is called no more. Idempotent.
+   * Ends the copy. It waits up to five seconds for commands that were already sent, and for a
+   * snapshot that this copy is writing. After it resolves, the machine is never called again.
+   * Idempotent.
    */
   close(): Promise<void> {
     this.#closing ??= this.#close();
@@ -260,14 +269,17 @@ export class MachineCopy<Command = unknown, Result = unknown> implements AsyncDi
     return limits;
   }
 
-  /** Returns bytes of its own: the caller may change the command, and the codec reuse its memory. */
+  /**
+   * Encodes a command into new memory, because the caller may change the command, and the codec may
+   * reuse its buffer.
+   */
   #encode(command: Command): Uint8Array {
     let bytes: Uint8Array;
     try {
       bytes = bytesOf(this.#codec.encode(command), 'the encoded command');
       if (bytes.length <= MAX_COMMAND_BYTES) {
         const own = pooledCopy(bytes);
-        // In the log, a command that cannot be decoded would stop all copies.
+        // Check that the bytes decode. In the log, a command that does not would stop all copies.
         this.#codec.decode(own);
         return own;
       }

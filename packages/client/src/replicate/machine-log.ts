@@ -21,7 +21,7 @@ import {
   START,
 } from './layout.js';
 
-/** A copy that catches up holds so much of the log in memory. */
+/** A copy that catches up holds up to this many bytes of the log in memory. */
 const PAGE_BYTES: number = 4 * 1024 * 1024;
 const PAGE_GROUPS = 5_000;
 
@@ -30,7 +30,7 @@ export interface LogState {
   /** Bytes of the log since the snapshot. */
   readonly unsaved: number;
   readonly difference: Difference | undefined;
-  /** The commands that an operator has told all copies to leave out. */
+  /** The commands that an operator has told all copies to skip. */
   readonly skips: ReadonlyMap<Place, readonly number[]>;
   readonly asOf: number;
 }
@@ -40,7 +40,7 @@ export class MachineLog {
   readonly keys: MachineKeys;
   /** The revision of the key `id`. A log that is created again or loaded from a dump has another. */
   readonly id: number;
-  /** Every write has this condition. */
+  /** The condition that the key `id` still has that revision. Every write includes it. */
   readonly isSame: Test;
   readonly #client: KvCalls;
   readonly #base: number;
@@ -76,7 +76,7 @@ export class MachineLog {
     this.#base = base;
   }
 
-  /** Appends a group once. Returns undefined if the log is not the same any more. */
+  /** Appends a group exactly once. Returns undefined if the log was deleted or replaced. */
   async append(
     value: Uint8Array,
     limits: CallOptions,
@@ -117,7 +117,10 @@ export class MachineLog {
     };
   }
 
-  /** Returns the next groups that exist. Only the `floor` of a later `state` shows deleted ones. */
+  /**
+   * Reads the next page of groups. Groups that were deleted are silently missing: only the `floor`
+   * of a later `state` reveals that.
+   */
   async page(
     after: Place,
     limits: CallOptions,

@@ -4,7 +4,9 @@ import { msgpack } from '../msgpack.js';
 
 /** What `apply` may know besides the command and the state. It is the same in all copies. */
 export interface CommandContext {
-  /** Never falls. Commands that were sent together share a revision. */
+  /**
+   * The revision of the command. It never decreases. Commands that were sent together share one.
+   */
   readonly revision: number;
   /** The wall clock of the sender, in milliseconds since 1970. It can go back. */
   readonly now: number;
@@ -39,7 +41,10 @@ export interface StateMachine<Command = unknown, Result = unknown> {
    * returns or throws is the answer of `submit`. Changes before a throw stay.
    */
   apply(command: Command, context: CommandContext): Result;
-  /** Returns the state. No command is applied until it is read to its end, or `resume` is called. */
+  /**
+   * Returns the state. No command is applied until the result is read to its end, or `resume` is
+   * called.
+   */
   snapshot(context: SnapshotContext): SnapshotData | Promise<SnapshotData>;
   /** Replaces the state by a snapshot. It may be async. A machine has this or `restoreChunks`. */
   restore?(bytes: StoredBytes, context: RestoreContext): unknown;
@@ -67,7 +72,7 @@ export interface StateMachine<Command = unknown, Result = unknown> {
 /** The key of `Adapter` in a machine. It is the same for all copies of this package. */
 export const ADAPTER: unique symbol = Symbol.for('dle.machine.adapter');
 
-/** What a machine that dle itself provides needs of its copy. */
+/** The hooks through which a built-in machine, such as `sqliteMachine`, works with its copy. */
 export interface Adapter {
   readonly codec: Codec<unknown>;
   /** Runs when the copy has caught up, before the application gets it. */
@@ -80,7 +85,11 @@ export function adapterOf(machine: object): Adapter | undefined {
   return (machine as { readonly [ADAPTER]?: Adapter })[ADAPTER];
 }
 
-/** `call` has got the option `given`. @throws DleError `DLE_INVALID_ARGUMENT` */
+/**
+ * Returns the codec for a machine. `given` is the option `codec` of the function named `call`.
+ *
+ * @throws DleError `DLE_INVALID_ARGUMENT`
+ */
 export function codecFor<Command>(
   machine: StateMachine<Command>,
   given: Codec<Command> | undefined,
@@ -92,7 +101,10 @@ export function codecFor<Command>(
   throw new DleError('DLE_INVALID_ARGUMENT', `${call}: this machine takes no codec`);
 }
 
-/** An adapter returns this for a command that it has applied before a crash. */
+/**
+ * A built-in machine returns this as the answer of a command that it had already applied before a
+ * crash.
+ */
 export const ANSWER_UNKNOWN: unique symbol = Symbol.for('dle.machine.answerUnknown');
 
 const MAX_VERSION: number = 2 ** 32 - 1;

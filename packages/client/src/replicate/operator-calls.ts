@@ -1,4 +1,4 @@
-/** What an operator does to a machine from outside, without a copy. */
+/** The calls with which an operator repairs a machine. They need no copy. */
 
 import { DleError } from '@dle/common';
 import type { KvCalls } from '../kv-calls.js';
@@ -13,8 +13,8 @@ import {
 } from './layout.js';
 
 /**
- * Tells all copies that start from now on to leave out a command. `command` counts from 1, and may
- * be missing if the revision has only one.
+ * Tells all copies that start from now on to skip a command. `command` counts from 1, and may be
+ * missing if the revision has only one.
  *
  * @throws DleError `DLE_INVALID_ARGUMENT`, `DLE_CONFLICT`
  */
@@ -56,12 +56,15 @@ export async function skipCommand(
   if (!succeeded) throw new DleError('DLE_CONFLICT', 'the machine has just changed: try again');
 }
 
-/** Lets the copies take snapshots again. Returns whether they have differed. */
+/**
+ * Clears a stored difference, so that the copies take snapshots again. Returns whether there was
+ * one.
+ */
 export async function resolveDifference(client: KvCalls, name: string): Promise<boolean> {
   const keys = new MachineKeys(name);
   if ((await client.get(keys.id)) === undefined) throw invalid(`there is no machine ${name}`);
   if ((await client.get(keys.differs)) === undefined) return false;
-  // The reports of the wrong copies would show the same difference to each copy that starts.
+  // Delete the reports too. Otherwise each copy that starts would find the same difference in them.
   await client.deleteRange({ prefix: keys.answers }, { inParts: true });
   await client.del(keys.differs);
   return true;

@@ -12,8 +12,8 @@ import type { MachineLog } from './machine-log.js';
 const GROUP_COMMANDS = 1_000;
 const GROUP_BYTES: number = 1024 * 1024;
 /**
- * A call that was sent waits so much longer than its timeout, in milliseconds. Its transaction then
- * fails first, and can say that it had no effect, and why.
+ * A call that was sent waits this many milliseconds longer than its timeout. Its transaction then
+ * times out first, and that error can say whether the command had no effect, and why.
  */
 const GRACE_MS = 250;
 
@@ -31,7 +31,7 @@ export interface SenderComponents {
   readonly onFailure: (error: DleError) => void;
 }
 
-/** The calls whose commands travel together. */
+/** A group on its way into the log: the calls whose commands are sent in one transaction. */
 interface Outgoing {
   calls: Call[];
   bytes: number;
@@ -43,7 +43,7 @@ interface Call extends CallLimits {
   readonly group: Outgoing;
   readonly resolve: (result: unknown) => void;
   readonly reject: (error: unknown) => void;
-  /** When its timeout began. */
+  /** When the timeout of the call began. */
   since: number;
   isSettled: boolean;
   cancelTimer: () => void;
@@ -51,14 +51,18 @@ interface Call extends CallLimits {
 }
 
 /**
- * Appends the commands of a copy to the log, and settles their calls. One transaction at a time
- * keeps their order, and the next group gathers meanwhile.
+ * Appends the commands of a copy to the log, and settles their calls. Only one transaction is in
+ * flight at a time, which keeps the commands in order. Meanwhile, new commands collect in the next
+ * group.
  */
 export class Sender {
   readonly #components: SenderComponents;
   readonly #id: number;
   readonly #queued: Outgoing[] = [];
-  /** By number. A group can be applied before its transaction is answered. */
+  /**
+   * The groups that were sent, by their number. A group can be applied before its transaction is
+   * answered.
+   */
   readonly #sent = new Map<number, Outgoing>();
   #groups = 0;
   #appendedAt = Number.NEGATIVE_INFINITY;
@@ -136,7 +140,8 @@ export class Sender {
   async #sendAll(): Promise<void> {
     const { clock } = this.#components;
     do {
-      // Callers that have just got their answers submit again in this turn.
+      // Wait for the end of this turn, in which callers that have just got their answers submit
+      // again.
       await endOfTurn(clock);
       const group = this.#queued.shift();
       if (group !== undefined) await this.#send(group);
@@ -183,7 +188,10 @@ export class Sender {
     }
   }
 
-  /** As for all calls of a client, the time in a queue counts only while the queue does not move. */
+  /**
+   * Fails a call whose timeout is over. As for all calls of a client, its time in the queue counts
+   * only while the queue does not move.
+   */
   #checkTimeout(call: Call): void {
     const { clock } = this.#components;
     const { state } = call.group;

@@ -8,7 +8,10 @@ import { LENGTH_BYTES } from './layout.js';
 const PART_BYTES: number = 1024 * 1024;
 const MAX_CHUNK_BYTES: number = 2 ** 32 - 1;
 
-/** Each chunk is copied before the next one is read, so the machine may reuse its memory. */
+/**
+ * Packs the chunks of a snapshot into parts. Each chunk is copied before the next one is read, so
+ * the machine may reuse its memory.
+ */
 export async function* partsOf(
   chunks: Iterable<Bytes> | AsyncIterable<Bytes>,
   { onChunk, onLastChunk }: { onChunk(): void; onLastChunk(): void },
@@ -43,14 +46,18 @@ export async function* partsOf(
   if (used > 0) yield part.subarray(0, used);
 }
 
-/** `bytes`: the size of all parts. @throws DleError `DLE_COPY_STOPPED` */
+/**
+ * Unpacks the chunks from the parts, whose total size is `bytes`.
+ *
+ * @throws DleError `DLE_COPY_STOPPED`
+ */
 export async function* chunksOf(
   parts: AsyncIterable<Uint8Array>,
   bytes: number,
 ): AsyncGenerator<StoredBytes, void, undefined> {
   const length = new StoredBytes(LENGTH_BYTES);
   const lengthView = new DataView(length.buffer);
-  // Lengths and chunks take turns.
+  // The parts hold alternating lengths and chunks. `target` is the one that is being filled.
   let target = length;
   let filled = 0;
   let left = bytes;

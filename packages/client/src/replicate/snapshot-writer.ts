@@ -11,15 +11,21 @@ import { lateError } from './copy-errors.js';
 import { type Head, type Place, START } from './layout.js';
 import type { MachineLog } from './machine-log.js';
 
-/** How long a copy leaves the snapshot to another one that holds the lock, in milliseconds. */
+/** If another copy holds the lock, this copy waits this many milliseconds before it tries again. */
 const TAKEN_MS = 1_000;
-/** How long it waits after a snapshot has failed. */
+/** The delay after a failed snapshot, in milliseconds. */
 const FAILED_MS = 5_000;
-/** How long a machine may take for the next chunk, unless it has proved to be slower. */
+/**
+ * The initial time limit in milliseconds for a machine to return its next chunk. It grows if the
+ * machine proves to be slow.
+ */
 const PATIENCE_MS = 20_000;
-/** How long a copy whose snapshot hangs applies commands, and leaves the lock to the others. */
+/**
+ * After its snapshot has hung, a copy attempts none for this many milliseconds. It applies commands
+ * again, and leaves the lock to the other copies.
+ */
 const HUNG_MS = 40_000;
-/** After so many intervals without a snapshot, a copy reports that `submitVersion` is the cause. */
+/** If `submitVersion` has prevented a snapshot for this many intervals, the copy reports that. */
 const OVERDUE_INTERVALS = 4;
 
 export interface SnapshotSettings {
@@ -43,8 +49,9 @@ export interface SnapshotWriterComponents {
 }
 
 /**
- * Keeps the log bounded: stores a snapshot, and deletes what it replaces. A lock lets one copy at a
- * time do so, and fences its writes. Each run also deletes what an interrupted one has left.
+ * Keeps the log bounded: it stores a snapshot, and deletes the commands and parts that the snapshot
+ * replaces. A lock lets only one copy at a time do so, and fences its writes. Each run also deletes
+ * what an interrupted run has left behind.
  */
 export class SnapshotWriter {
   readonly #components: SnapshotWriterComponents;
@@ -82,7 +89,10 @@ export class SnapshotWriter {
       });
   }
 
-  /** A large state waits for as many bytes of commands, so that snapshots at most double the writes. */
+  /**
+   * Returns after how many bytes of commands the next snapshot is due. That is at least the size of
+   * the last one, so that snapshots at most double the writes.
+   */
   #intervalAfter(head: Head | undefined): number {
     return Math.max(this.#settings.intervalBytes, head?.bytes ?? 0);
   }
@@ -94,7 +104,10 @@ export class SnapshotWriter {
     return head.early !== undefined && unsaved >= Math.max(2 * head.early, head.bytes);
   }
 
-  /** Code of `submitVersion` cannot restore a snapshot of this copy, and may be deployed again. */
+  /**
+   * Whether a snapshot of this copy would stop code of `submitVersion`. That code cannot restore
+   * it, and may be deployed again.
+   */
   #wouldStopOldCode(head: Head | undefined): boolean {
     const { submitVersion } = this.#settings;
     return (
@@ -128,7 +141,7 @@ export class SnapshotWriter {
         try {
           if (canDelete) await this.#deleteReplaced(lock, state.head);
         } catch (failure) {
-          // That is then also why the snapshot has failed.
+          // The lost lock is then also the reason why the snapshot has failed.
           if (isDleError(failure, 'DLE_LOCK_LOST')) throw failure;
           report(failure);
         }
@@ -147,11 +160,12 @@ export class SnapshotWriter {
     }
   }
 
-  /** Returns the head that names the parts. */
+  /** Stores the parts of a new snapshot, and returns its head, which the caller stores. */
   async #writeParts(lock: Lock, old: Head | undefined): Promise<Head> {
     const { log, applier, check, random, signal, sync } = this.#components;
     const { keys } = log;
-    // The state then has the commands that `unsaved` counts, and those of the old snapshot.
+    // Catch up first, so that the state has all commands that `unsaved` counts, and those of the
+    // old snapshot.
     await sync();
     signal.throwIfAborted();
     const id = randomId(random);
@@ -161,7 +175,8 @@ export class SnapshotWriter {
       bytes += value.length;
       return this.#change(lock, [{ put: keys.part(id, parts++), value }]);
     });
-    // If this copy has answered a command wrongly, its snapshot must not replace that command.
+    // Wait for any difference to be found. If this copy has answered a command wrongly, its
+    // snapshot must not replace that command.
     await settled();
     // The commands since the old snapshot stay, so that a copy that lags a little need not restore.
     const floor = old === undefined || old.early !== undefined ? START : old.place;
@@ -173,7 +188,7 @@ export class SnapshotWriter {
     const { applier, clock, signal } = this.#components;
     const stop = new AbortController();
     const end = (): void => stop.abort(signal.reason);
-    /** Undefined while the cluster is the one that takes time. */
+    /** When the machine was asked for its next chunk. Undefined while a part is being stored. */
     let askedAt: number | undefined = clock.now();
     const watch = (): void => {
       const leftMs = (askedAt ?? clock.now()) + this.#patienceMs - clock.now();
@@ -190,7 +205,7 @@ export class SnapshotWriter {
         signal: stop.signal,
         onChunk: () => {
           const now = clock.now();
-          // A chunk that comes late shows a machine that is slow, and does not hang.
+          // A late chunk shows that the machine is slow, but does not hang, so it gets more time.
           this.#patienceMs = Math.max(this.#patienceMs, Math.ceil(2 * (now - (askedAt ?? now))));
           askedAt = now;
         },
@@ -236,7 +251,10 @@ export class SnapshotWriter {
     await Promise.all(ranges.map((range) => client.deleteRange(range, options)));
   }
 
-  /** Does not wait: without a cluster, a release takes until the session ends. */
+  /**
+   * Releases the lock without waiting. If the cluster cannot be reached, a release takes until the
+   * session ends.
+   */
   #release(lock: Lock): void {
     lock.release().catch(this.#components.report);
   }

@@ -21,9 +21,10 @@ const MAX_SPINS = 100_000;
 const NEVER: AbortSignal = new AbortController().signal;
 
 /**
- * Tests a machine without a cluster. One machine applies all commands. Before each, a new one
- * restores its snapshot, and must then give the same answer and have the same state. `create`
- * returns a machine with an empty state, and gets another number each time.
+ * Tests a machine without a cluster. One machine applies all commands. Before each command, a
+ * second, new machine restores the snapshot of the first. It must then give the same answer, and
+ * reach the same state. `create` returns a machine with an empty state, and gets another number in
+ * each call.
  *
  * @throws DleError `DLE_COPIES_DIFFER`, which names the first difference; `DLE_COPY_STOPPED`
  */
@@ -53,7 +54,8 @@ export async function verifyMachine<Command, Machine extends StateMachine<Comman
       // No copy restores the snapshot of an empty state.
       if (number > 1) await second.restore(await first.snapshot());
       const answer = first.apply(bytes, number);
-      // An `apply` that reads the clock then gets another time.
+      // Let the clock advance, so that an `apply` that reads it gives different results in the two
+      // machines.
       spinToNextMillisecond();
       compare(number, `the answer to ${name}`, plain(answer), plain(second.apply(bytes, number)));
       compare(number, `the state after ${name}`, await first.state(), await second.state());
@@ -192,7 +194,7 @@ function compare(command: number, what: string, first: unknown, second: unknown)
   throw new DleError('DLE_COPIES_DIFFER', message, { details: { command } });
 }
 
-/** Goes down to the first part in which two values differ. */
+/** Descends into two values, and returns the first part in which they differ, with its path. */
 function narrowed(
   path: string,
   one: unknown,

@@ -3,7 +3,10 @@ import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 const CERTIFICATE =
   /-----BEGIN (?:X509 |TRUSTED )?CERTIFICATE-----([^-]+)-----END (?:X509 |TRUSTED )?CERTIFICATE-----/g;
 
-/** Returns a text without byte order marks. Windows saves some texts as UTF-16. */
+/**
+ * Decodes the content of a file, and removes byte order marks. Some Windows tools save text as
+ * UTF-16.
+ */
 export function textIn(content: string | Uint8Array): string {
   const isWide = content[0] === 0xff && content[1] === 0xfe;
   const text =
@@ -25,8 +28,8 @@ export function certificatesIn(pem: string | Uint8Array): X509Certificate[] {
 }
 
 /**
- * Returns the certificate of `key`, followed by those that have signed it: TLS needs this order.
- * Without a certificate of this key, nothing changes.
+ * Returns the certificate of `key`, followed by those that have signed it: TLS needs this order. If
+ * no certificate matches the key, it returns the list unchanged.
  */
 export function chainOf(
   certificates: readonly X509Certificate[],
@@ -47,7 +50,7 @@ function privateKeyIn(key: string | Uint8Array): KeyObject | undefined {
   try {
     return createPrivateKey(textIn(key));
   } catch {
-    // The caller reports it when it uses the key.
+    // The caller reports the invalid key when it uses it.
     return undefined;
   }
 }

@@ -33,7 +33,10 @@ export function contextsOf(material: TlsMaterial): readonly SecureContext[] {
   }
 }
 
-/** Returns lists that together hold all authorities. None if all names differ. */
+/**
+ * Splits the authorities into lists in which no name occurs twice, and that together hold all of
+ * them. Returns no list if all names differ anyway.
+ */
 function withUniqueNames(authorities: readonly X509Certificate[]): X509Certificate[][] {
   const groups = new Map<string, X509Certificate[]>();
   for (const one of authorities) groups.set(one.subject, [...(groups.get(one.subject) ?? []), one]);

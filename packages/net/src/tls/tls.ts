@@ -123,8 +123,9 @@ export class TlsSockets implements Sockets {
     const server = createServer(
       { ...serverOptions(this.#material), handshakeTimeout: GREETING_MS },
       (socket) => {
-        // Clears the errors of OpenSSL. If it has tried the wrong one of two authorities with the
-        // same name, the error would end the next read, and with it the connection.
+        // This call clears the error queue of OpenSSL. If OpenSSL has tried the wrong one of two
+        // authorities with the same name, that error would fail the next read, and with it the
+        // connection.
         socket.getPeerCertificate();
         detector.passed(withDirectReads(endInTurn(socket)));
       },
@@ -178,7 +179,7 @@ export function tlsOf(socket: Socket): PeerTls | undefined {
 class TlsDetector {
   readonly #server: Server;
   readonly #arrivals: Arrivals;
-  /** Connections that have not arrived yet, by remote address. */
+  /** The connections that were not passed to `arrivals` yet, by their addresses. */
   readonly #greeting = new Map<string, NetSocket>();
   readonly #handshakes: Set<NetSocket>;
 
@@ -196,7 +197,7 @@ class TlsDetector {
       if (this.#greeting.get(origin) === socket) this.#greeting.delete(origin);
       this.#handshakes.delete(socket);
     });
-    // `close` follows.
+    // Errors need no handling, because `close` follows each one.
     socket.on('error', ignore);
     const decide = (first?: Buffer): void => {
       socket.pause();
@@ -252,7 +253,7 @@ function originOf({ remoteAddress, remotePort, localAddress }: NetSocket): strin
 
 function destroyOldest(sockets: Set<NetSocket>): void {
   const [oldest] = sockets;
-  // The `close` event is emitted in a later turn.
+  // Remove the socket now, because its `close` event is emitted only in a later turn.
   sockets.delete(oldest!);
   oldest!.destroy();
 }

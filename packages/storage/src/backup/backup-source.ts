@@ -36,7 +36,10 @@ export interface BackupContent {
 /** Thrown to end the scan of a segment at the first frame that is not in the backup. */
 const END_OF_BACKUP = Symbol('end of backup');
 
-/** The state of a store at the moment of the constructor call, until `release`. */
+/**
+ * Pins the files of a store as they are when it is constructed, until `release`, and lists what a
+ * backup must copy.
+ */
 export class BackupSource {
   readonly #components: BackupSourceComponents;
   readonly #directory: string;
@@ -63,7 +66,9 @@ export class BackupSource {
     this.#hold.release();
   }
 
-  /** Rejects with `DLE_STORAGE_POISONED`, `DLE_CORRUPT`, `DLE_IO`. */
+  /**
+   * Lists the files of the backup. Rejects with `DLE_STORAGE_POISONED`, `DLE_CORRUPT`, `DLE_IO`.
+   */
   async content(): Promise<BackupContent> {
     // Writes with durability "none" may not be flushed yet.
     await this.#components.log.whenFlushed(this.#submitted);
@@ -112,7 +117,8 @@ export class BackupSource {
       .filter((id) => id !== undefined)
       .filter((id) => id <= this.#lastSegment && !listed.has(id) && !isGone(gaps, id))
       .sort((a, b) => a - b);
-    // The other segments of the log. They may be between those that are read here.
+    // The ends of the log segments that are not read here, because they have a key file or were
+    // compacted. They may lie between those that are read.
     const ends = [
       ...gaps.map(({ end }) => end),
       ...this.#hold.files.filter(({ kind }) => kind === 'log').map(({ header }) => header),
@@ -189,9 +195,12 @@ interface SegmentPart {
   readonly id: number;
   /** Size of the whole file. */
   readonly size: number;
-  /** The last frame before the segment. */
+  /** The sequence number of the last frame before the segment. */
   readonly previousSequence: number;
-  /** The last frame in the backup, and the offset where it ends. */
+  /**
+   * The sequence number of the last frame in the backup. `checksum` and `end` describe that frame
+   * too.
+   */
   readonly sequence: number;
   readonly checksum: number;
   readonly end: number;
@@ -216,8 +225,8 @@ function newFile(name: string, content: Uint8Array): FileToCopy {
 
 /**
  * Returns the last segment and the flush mark of the backup. The segment is always copied, because
- * the store still writes to it. The frame of a clean close ends the copy, so that a restore can
- * detect a missing end.
+ * the store still writes to it. The copy ends with the frame that marks a clean close, so that a
+ * restore can detect a missing end.
  */
 function closedLog(
   { id, end, sequence, checksum, commit }: SegmentPart,

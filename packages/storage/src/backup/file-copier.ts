@@ -7,7 +7,7 @@ import type { TaskOptions } from '../shared/types.js';
 import { type Vfs, type VfsFile, withFile } from '../vfs/vfs.js';
 
 const STEP_BYTES = 1024 * 1024;
-/** A larger flush would delay the flushes of the log. */
+/** The copy is flushed after this many bytes. A larger flush would delay the flushes of the log. */
 const FLUSH_BYTES = 4 * 1024 * 1024;
 
 export interface FileToCopy {
@@ -113,7 +113,7 @@ class FileCopier {
     if (to.size() !== sizeOf(file)) return false;
     if (from.identity() === to.identity()) return file.canBeLinked;
     if ((await this.#findDifference(file, from, to)) !== undefined) return false;
-    // An interrupted backup may not have flushed it.
+    // The interrupted backup that has written this file may not have flushed it.
     await to.datasync();
     return true;
   }

@@ -20,12 +20,16 @@ import type {
   Request,
 } from './compaction-order.js';
 
-/** Kept for all jobs, because it takes a listing of the directory. */
+/**
+ * One instance serves all jobs, because finding the file modes takes a listing of the directory.
+ */
 const modes = new FileModes();
 
 const hosts = new Map<number, RemoteHost>();
 
-/** Sends the questions of a job to the main thread. */
+/**
+ * The host of a job in the background thread. It sends each call to the main thread, as a question.
+ */
 class RemoteHost implements CompactionHost {
   stopped = false;
   readonly #job: number;

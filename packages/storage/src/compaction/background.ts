@@ -24,13 +24,17 @@ import type {
   Request,
 } from './compaction-order.js';
 
-/** The key file of a segment up to this size takes less time than to start the thread. */
+/** Building the key file of a segment up to this size takes less time than starting the thread. */
 const SMALL_SEGMENT_BYTES = 4 * 1024 * 1024;
-/** The limit for a store that rarely fills a segment. The thread would take 15 MB each time. */
+/**
+ * Replaces `SMALL_SEGMENT_BYTES` if the store rarely fills a segment. Starting the thread would
+ * take 15 MB of memory each time.
+ */
 const RARE_SEGMENT_BYTES = 16 * 1024 * 1024;
 /**
- * A store is slow if such a segment lasts this long. It does jobs up to `RARE_SEGMENT_BYTES`
- * without the thread, which they would keep alive for ever.
+ * A store counts as slow if it needs more than `ms` to fill a segment of at most `segmentBytes`. It
+ * then does jobs up to `RARE_SEGMENT_BYTES` in the main thread, because they would otherwise keep
+ * the background thread alive for ever.
  */
 const SLOW = { segmentBytes: 8 * 1024 * 1024, ms: 5_000 };
 /** The thread ends after this time without a job, in milliseconds. That frees its memory. */
@@ -45,8 +49,8 @@ export interface RunningCompaction {
 }
 
 /**
- * Runs the long work of a store in a background thread. With another `Vfs`, or if there can be no
- * thread, runs it in the main thread in short slices.
+ * Runs the long work of a store in a background thread. With another `Vfs`, or if no thread can be
+ * started, it runs the work in the main thread in short slices.
  */
 export class Background {
   readonly #vfs: Vfs;
@@ -147,7 +151,10 @@ export class Background {
     return { done: new CompactionJob(components, order).run(), stop };
   }
 
-  /** Stops using the thread if it has failed itself. Throws all other errors. */
+  /**
+   * Stops using the thread if the error is a failure of the thread itself. Rethrows all other
+   * errors.
+   */
   #giveUpThread(thrown: unknown): void {
     if (!(thrown instanceof DleError) || thrown.code !== 'DLE_INTERNAL') throw thrown;
     this.#thread = undefined;
@@ -168,7 +175,7 @@ interface Waiter {
   readonly host: CompactionHost | undefined;
 }
 
-/** The background thread, which all stores of this thread share. */
+/** The background thread. All stores that were opened in the same thread share it. */
 class BackgroundThread {
   users = 0;
   /** Whether the thread has ended. */
@@ -286,7 +293,7 @@ export class BackgroundShare {
     return done as Promise<KeyFileHeader>;
   }
 
-  /** As `CompactionJob.run`. */
+  /** Runs `CompactionJob.run` in the background thread. */
   compact(
     held: HeldDirectory | undefined,
     order: CompactionOrder,

@@ -22,7 +22,10 @@ export interface ExpectedRecord {
   readonly bytes: number;
 }
 
-/** Records of the inputs, ordered by key, in arrays and without an object for each record. */
+/**
+ * A batch of records of the input files, ordered by key. It keeps them in parallel arrays, so that
+ * it needs no object for each record. A "place" is an index into these arrays.
+ */
 export class CandidateBatch {
   count = 0;
   #indexes = new Float64Array(FIRST_CAPACITY);
@@ -30,7 +33,7 @@ export class CandidateBatch {
   #kinds = new Uint8Array(FIRST_CAPACITY);
   #keyEnds = new Uint32Array(FIRST_CAPACITY);
   #keys: Uint8Array = allocate(FIRST_KEY_BYTES);
-  /** The part that is sent to the host, with its answer. */
+  /** The arrays that are sent to the host, which marks the live records in them. */
   #shared: Candidates = sharedColumns(FIRST_CAPACITY);
   #places = new Uint32Array(FIRST_CAPACITY);
 
@@ -51,7 +54,10 @@ export class CandidateBatch {
     this.#shared.positions[at] = positionOf(block.slot, entry.recordOffset);
   }
 
-  /** Adds the records that `merge` finds. Returns the source that needs a block, or `DONE`. */
+  /**
+   * Adds the records that `merge` finds. Returns the number of the source whose next block the
+   * merge needs, or `DONE`.
+   */
   collect(merge: CandidateMerge): number {
     for (;;) {
       this.count = merge.collect(
@@ -118,7 +124,8 @@ export class CandidateBatch {
   }
 
   /**
-   * Returns the first of `places` whose records take at most `room` bytes together; at least one.
+   * Returns the longest prefix of `places` whose records fit into `room` bytes. It has at least one
+   * record.
    */
   fitting(places: Uint32Array, room: number): Uint32Array {
     let rest = room - this.bytesAt(places[0]!);
@@ -220,8 +227,8 @@ export function candidateMerge(
 }
 
 /**
- * The merge in the addon. It is faster, and it needs no compilation: the engine compiled the
- * TypeScript merge in other threads for a quarter of a second, which delayed the main thread.
+ * The merge in the addon. It is faster, and needs no JIT compilation: V8 took a quarter of a second
+ * in other threads to compile the TypeScript merge, which delayed the main thread.
  */
 class NativeCandidateMerge implements KeyFileMerge {
   readonly #native: CandidateMerge;

@@ -1,4 +1,4 @@
-/** A sealed file with its live data. */
+/** A sealed file, with the amount of live data in it. */
 export interface FileStats {
   readonly id: number;
   readonly kind: 'log' | 'sorted';
@@ -16,7 +16,7 @@ export interface FileStats {
 export interface ChoiceLimits {
   /** Size of an output file. */
   readonly segmentBytes: number;
-  /** Most bytes that one job may have to write. They must fit on the disk. */
+  /** The most bytes that one job may have to write, so that they fit on the disk. */
   readonly maxKeptBytes: number;
   /** The same limit for a job with a single input. */
   readonly maxKeptOfOne: number;
@@ -27,23 +27,23 @@ export interface ChoiceLimits {
 }
 
 /**
- * Most sorted runs. A scan compares one record of each run in every step. Each sealed log segment
- * is another source. If there are more than `MAX_LOG_SEGMENTS`, some are merged even if all their
- * records are live.
+ * The maximum number of sorted runs. A scan compares one record of each run in every step, and each
+ * sealed log segment is a further source. So if there are more than `MAX_LOG_SEGMENTS` of those,
+ * some are merged even if all their records are live.
  */
 export const MAX_RUNS = 16;
 const MAX_LOG_SEGMENTS = 48;
 
 /**
- * Most sources that a job merges. A source is a log segment or a whole sorted run, whose files are
- * read one after the other. A limit on the number of files would split large runs, create more runs
- * than before, and so rewrite the store forever.
+ * The maximum number of sources that a job merges. A source is a log segment or a whole sorted run,
+ * whose files are read one after the other. A limit on the number of files would split large runs,
+ * create more runs than before, and so rewrite the store forever.
  */
 const MAX_SOURCES = 256;
 
 /**
- * Smallest job: this number of segments, or this part of the store, if there is so much to free.
- * During a job, its outputs take space beside its inputs.
+ * A job takes at least this many segments, or `MIN_JOB_PART` of the store, if there is that much to
+ * compact. Jobs stay small, because their outputs take space beside their inputs until they end.
  */
 const MIN_JOB_SEGMENTS = 2;
 const MIN_JOB_PART = 1 / 16;
@@ -51,9 +51,9 @@ const MIN_JOB_PART = 1 / 16;
 /** A segment with a larger live share is not worth a rewrite. */
 const MAX_KEPT_SHARE = 0.85;
 /**
- * Smallest gain from a file on a full disk, where only few deletes are possible and every file may
- * be almost full of live data. It is a part of the file, but at least more than a file header,
- * which a rewrite would otherwise seem to free each time.
+ * The least share of a file that a rewrite must free on a full disk. It is low, because only few
+ * deletes are possible there, and every file may be almost full of live data. The gain must also
+ * exceed a file header, which a rewrite would otherwise seem to free each time.
  */
 const LEAST_FREED_PART = 1 / 80;
 const LEAST_FREED_BYTES = 1024;
@@ -66,8 +66,9 @@ const ENOUGH_FREED_BYTES = 64 * 1024;
  * - files with the lowest live share, until enough space will be freed;
  * - sorted runs and log segments above their limits.
  *
- * This is a pure function. Without new writes it ends: each choice except for the last one frees
- * space, or reduces the number of runs or log segments without increasing the other.
+ * This is a pure function. Without new writes, repeated calls come to an end: each choice except
+ * for the last one frees space, or reduces the number of runs or log segments without increasing
+ * the other.
  */
 export function chooseInputs<File extends FileStats>(
   files: readonly File[],
@@ -191,7 +192,7 @@ function addForFewerSources<File extends FileStats>(files: readonly File[], job:
   if (excess <= 0) return;
   // Merge a few more than necessary, so that the next jobs need not do it again.
   for (const run of runs.slice(0, Math.min(excess + MAX_RUNS / 4, job.freeSources))) {
-    // Only whole runs. A part of a run would create one more.
+    // Take only whole runs. Rewriting a part of a run would add a run instead of removing one.
     if (job.hasSpaceFor(run.files)) for (const file of run.files) job.take(file);
   }
 }
@@ -220,14 +221,14 @@ function sum(files: readonly FileStats[], of: (file: FileStats) => number): numb
 }
 
 /**
- * Bytes that may be rewritten for each ordered read from a source. Such a read takes tens of
+ * Each ordered read from a source pays for rewriting this many bytes. Such a read takes tens of
  * microseconds if its keys are not in memory. With more sources, the values of neighbouring keys
  * are also further apart: with ten million keys written in random order, a full scan takes four to
  * eight times as long as after a merge.
  */
 const REWRITTEN_PER_SCAN = 16 * 1024;
 
-/** With so few sources, merging would not pay. */
+/** Up to this number of sources, a merge would not pay off. */
 const FEW_SOURCES = 4;
 
 /**
@@ -237,10 +238,12 @@ const FEW_SOURCES = 4;
  */
 const MUCH_LARGER = 2;
 
-/** Most bytes written by one job, because no space is freed during a job. */
+/**
+ * The most bytes that one job writes. It is limited, because no space is freed until the job ends.
+ */
 const MAX_JOB_BYTES: number = 4 * 1024 * 1024 * 1024;
 
-/** Fixed cost of a job: files are created, flushed and deleted. */
+/** The fixed cost of a job, expressed in rewritten bytes: it creates, flushes and deletes files. */
 const JOB_BYTES = 1024 * 1024;
 
 /** How many times larger than the live data the files may be during a job. */
@@ -277,8 +280,8 @@ export interface MergeLimits {
  * many small sources of similar size as there is space for, since a smaller merge would soon be
  * repeated. LevelDB also compacts files after a number of seeks.
  *
- * This is a pure function. It ends: each merge leaves fewer sources, and the new one has no reads
- * yet.
+ * This is a pure function. Repeated calls come to an end: each merge leaves fewer sources, and the
+ * new one has no reads yet.
  */
 export function chooseForReads<File extends FileStats>(
   files: readonly File[],
@@ -298,7 +301,8 @@ export function chooseForReads<File extends FileStats>(
     }
     for (const { keepAtMost } of source.files) kept += keepAtMost;
     if (kept > most) break;
-    // A merge replaces the sources with one, so the first does not pay.
+    // After the merge, reads still access one source, so the reads of the first one do not count as
+    // a saving.
     if (group.length > 0) paid += scansOf(source.files[0]!) * REWRITTEN_PER_SCAN;
     group.push(...source.files);
     bytes += source.bytes;
@@ -306,7 +310,7 @@ export function chooseForReads<File extends FileStats>(
   return isPaid() ? group : [];
 }
 
-/** Returns the bytes that may be written in addition to `files`. */
+/** Returns how many bytes a job may write before the store exceeds `MAX_SPACE`. */
 function spare(files: readonly FileStats[]): number {
   return files.reduce((bytes, file) => bytes + file.keep * MAX_SPACE - file.bytes, 0);
 }

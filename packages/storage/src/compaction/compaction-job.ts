@@ -16,11 +16,11 @@ import { MoveList } from './moves.js';
 import { OlderKeys } from './older-keys.js';
 import { SortedWriter } from './sorted-writer.js';
 
-/** Number of records in one question to the host. */
+/** The number of records in one `areLive` call to the host. */
 const BATCH = 2_048;
 /**
- * Number of open questions while a batch is written. The host answers once in each turn of its
- * event loop, so with a single question a job would wait half of the time.
+ * The number of `areLive` calls that are pending while a batch is written. The host answers once in
+ * each turn of its event loop, so with a single call a job would wait half of the time.
  */
 const OPEN_QUESTIONS = 3;
 
@@ -30,7 +30,7 @@ export interface CompactionComponents {
   readonly host: CompactionHost;
 }
 
-/** Records for which the host was asked whether they are live. */
+/** A batch of records, with the pending answer of the host on which of them are live. */
 interface AskedBatch {
   readonly batch: CandidateBatch;
   readonly live: Promise<Candidates>;
@@ -50,9 +50,9 @@ interface Output {
  * nothing except for its own unfinished output. Throws `DLE_CORRUPT` (naming the damaged input),
  * `DLE_DISK_FULL`, `DLE_IO`; finished outputs stay.
  *
- * Loops over records are in small functions of other files. Inside the long functions here, the
- * engine compiled them again and again, which slowed other threads down for half a second in each
- * first job.
+ * Loops over records are in small functions of other files. Inside the long functions here, V8
+ * compiled them again and again, which slowed other threads down for half a second in each first
+ * job.
  */
 export class CompactionJob {
   readonly #vfs: Vfs;
@@ -62,7 +62,7 @@ export class CompactionJob {
   readonly #inputs: JobInputs;
   /** The batch that is being filled. */
   #batch = new CandidateBatch();
-  /** The oldest batch first. */
+  /** The batches that were sent to the host and are not written yet, the oldest first. */
   readonly #asked: AskedBatch[] = [];
   /** Batches for reuse. */
   readonly #spare: CandidateBatch[] = [];
@@ -99,7 +99,7 @@ export class CompactionJob {
     }
   }
 
-  /** Returns whether the job is complete. */
+  /** Merges the inputs into the outputs. Returns false if the job was stopped before its end. */
   async #merge(): Promise<boolean> {
     const inputs = this.#inputs;
     const merge = candidateMerge(inputs.count, this.#order.seed, () => this.#batch);
@@ -126,12 +126,12 @@ export class CompactionJob {
     return !this.#host.stopped;
   }
 
-  /** Asks the host about the batch and begins the next one. */
+  /** Asks the host which records of the current batch are live, and begins the next batch. */
   #ask(): void {
     const batch = this.#batch;
     if (batch.count === 0) return;
     const live = this.#host.areLive(batch.lend());
-    // If the job fails earlier, nothing awaits the answer.
+    // If the job fails before it awaits the answer, this prevents an unhandled rejection.
     live.catch(() => undefined);
     this.#asked.push({ batch, live });
     this.#batch = this.#spare.pop() ?? new CandidateBatch();
@@ -222,14 +222,17 @@ export class CompactionJob {
     return { slot, writer, moves: new MoveList((moves) => this.#host.copied(slot, moves)) };
   }
 
-  /** Flushes and reports the output while the job continues. One output at a time. */
+  /**
+   * Starts to flush and report the current output while the job continues. It first waits for the
+   * previous output.
+   */
   async #finishOutput(): Promise<void> {
     await this.#finishing;
     const output = this.#output;
     if (output === undefined) return;
     this.#output = undefined;
     this.#finishing = this.#finish(output);
-    // The next step awaits it and reports the error.
+    // The next `await` of `#finishing` reports the error.
     this.#finishing.catch(() => undefined);
   }
 

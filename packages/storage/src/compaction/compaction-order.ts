@@ -37,7 +37,7 @@ export interface CompactionOrder {
   readonly bytesPerSecond: number;
 }
 
-/** Records for which the main thread says whether they are the newest of their keys. */
+/** A batch of records. The main thread marks those that are the newest of their keys. */
 export interface Candidates {
   readonly count: number;
   /** Hashes of the keys. */
@@ -80,7 +80,7 @@ export interface CompactionHost {
   copied(slot: number, moves: Moves): void;
   /** Adds a finished output to the store, and points the index to its records. */
   finished(output: CompactionOutput): Promise<void>;
-  /** Reports the examined bytes. */
+  /** Reports how many bytes of records the job has examined so far. */
   progress(bytes: number): void;
   /** Whether the job should stop soon. Finished outputs stay. */
   readonly stopped: boolean;

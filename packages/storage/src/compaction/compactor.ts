@@ -22,8 +22,8 @@ import { FullDisk, RETRY_FULL_MS } from './full-disk.js';
 import { JobSpeed } from './job-speed.js';
 
 /**
- * Longest delay in milliseconds until a change of the store is checked. It grows with the number of
- * files, because the check takes longer.
+ * The longest delay in milliseconds between a change of the store and the check whether to compact.
+ * It grows with the number of files, because the check then takes longer.
  */
 const CHECK_MS = 250;
 const CHECK_MS_PER_FILE = 0.1;
@@ -32,10 +32,10 @@ const SCANS_PER_CHECK = 64;
 /** Delay after a failed job. */
 const RETRY_MS = 5_000;
 /**
- * Part of the free space that the live records of several files, or of a single file, may take. A
- * single file may take more, because every file must fit into the reserve; otherwise its space
- * could never be freed. The rest is for key files. If the space is not enough after all, a failed
- * job leaves less free space than before.
+ * The share of the free space that the live records of a job may take, with several input files and
+ * with a single one. A single file may take more, because every file must fit into the reserve;
+ * otherwise its space could never be freed. The rest is for key files. The margin matters, because
+ * a job that runs out of space leaves less free space than before.
  */
 const KEPT_PART_OF_MANY = 0.6;
 const KEPT_PART_OF_ONE = 0.7;
@@ -64,7 +64,7 @@ export interface CompactorOptions {
   /** Returns the current size of new segments. */
   readonly segmentBytes: () => number;
   readonly automatic: boolean;
-  /** Undefined: a suitable speed, higher if much space can be freed. */
+  /** The rate limit of jobs. If it is undefined, `JobSpeed` chooses one. */
   readonly bytesPerSecond: number | undefined;
 }
 
@@ -110,7 +110,7 @@ export class Compactor {
     });
     components.keyFiles.onBuilt.add(() => {
       this.diskSpace.createReserve();
-      // A file without a key file could not be chosen before.
+      // The segment that has just got its key file can now be compacted.
       this.touch(0);
     });
     components.keyFiles.onRebuilt.add((id) => {
@@ -170,7 +170,7 @@ export class Compactor {
     await until(keyFiles.idle());
     // An error of another job is reported to its own caller.
     while (this.#job !== undefined) {
-      // Its outputs would be rewritten at once.
+      // Stop an automatic job, because this call would rewrite its outputs at once.
       this.#automatic?.abort();
       await until(background.hold(this.#job.catch(() => undefined)));
     }
@@ -255,7 +255,8 @@ export class Compactor {
       );
       return;
     }
-    // The floor may have risen since the last key file was written.
+    // Try to create the reserve, because the floor may have risen since the last key file was
+    // written.
     this.diskSpace.createReserve();
     const files = this.#statistics.collect();
     const { freeBytes } = this.#components.reserve;
@@ -294,7 +295,8 @@ export class Compactor {
       (thrown: unknown) => {
         if (isDleError(thrown, 'DLE_DISK_FULL')) this.diskSpace.startFreeing();
         else this.#notBefore = this.#components.clock.now() + RETRY_MS;
-        // The failed job has used up the benefit of the counted reads.
+        // Forget the counted reads, so that a failed merge is not repeated before new reads pay for
+        // it.
         this.#scans = new ScanCounter();
         this.touch();
       },
@@ -346,13 +348,13 @@ export class Compactor {
     const options = {
       ...(signal && { signal }),
       onProgress: (progress: CompactionProgress): void => {
-        // A clear stops the job, and the next one begins again.
+        // After a clear, the job starts over. The reported progress must not go back.
         if (progress.doneBytes < doneBytes) return;
         doneBytes = progress.doneBytes;
         onProgress?.(progress);
       },
     };
-    // Another job may have been stopped when the store was closed, or may have failed.
+    // Repeat until a job completes. A clear can stop one before its end.
     for (let isDone = false; !isDone; ) {
       if (this.#closed) throw closedError();
       const files = this.#statistics.collect();

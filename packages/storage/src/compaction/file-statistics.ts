@@ -76,7 +76,8 @@ export class FileStatistics {
   /** Returns the statistics of all files that may be rewritten. */
   collect(): SealedFileStats[] {
     const { catalog, retention, keys } = this.#components;
-    // A file with newer records must not get records that are cleared and still in the key index.
+    // Skip the files that have records from after a pending clear. Their outputs would mix these
+    // with cleared records that are still in the key index.
     const before = keys.clears.pending[0]?.index ?? Number.POSITIVE_INFINITY;
     const files = catalog.files.filter(
       (file) =>
@@ -85,7 +86,7 @@ export class FileStatistics {
     const [first, second] = lowestTwo(catalog.files.map(({ header }) => header.firstIndex));
     const keepsDeletes = this.hasUnknownKeys();
     return files.map((file) => {
-      // The lowest index of the others.
+      // The lowest log index in all other files.
       const other = file.header.firstIndex === first ? second : first;
       const isOldest = other > file.header.lastIndex;
       return this.#statsOf(file, keepsDeletes ? 'all' : isOldest ? 'none' : 'some');
@@ -128,7 +129,8 @@ export class FileStatistics {
     const { total: live } = relocation.live;
     const sealed = catalog.files.reduce((sum, { header }) => sum + header.segmentBytes, 0);
     const all = catalog.files.reduce((sum, { header }) => sum + keyFileBytes(header), 0);
-    // Key entries of dead records disappear with the files.
+    // Count only the live share of the key files, because compaction removes the entries of dead
+    // records.
     const keyFiles = sealed === 0 ? 0 : all * Math.min(1, live / sealed);
     const fixed = log.counters.bytes - sealed + (reserve.isHeld ? reserve.bytes : 0);
     return spaceRatio({ live, user: live - keys.size * RECORD_OVERHEAD_BYTES, keyFiles, fixed });
@@ -147,11 +149,11 @@ function lowestTwo(numbers: readonly number[]): [number, number] {
 
 /** Sizes in a store, in bytes. */
 interface SpaceFigures {
-  /** The newest records of all keys with headers. */
+  /** The size of the newest records of all keys, with their headers. */
   readonly live: number;
-  /** Their keys and values alone. */
+  /** The size of only the keys and values in these records. */
   readonly user: number;
-  /** Their entries in key files. */
+  /** The size of the entries of these records in key files. */
   readonly keyFiles: number;
   /** Files that compaction cannot shrink: the active segment and the reserve. */
   readonly fixed: number;
@@ -161,8 +163,8 @@ interface SpaceFigures {
 const WANTED_RATIO = 1.5;
 
 /**
- * Bytes that may be written for each byte of keys and values, in total. If records are overwritten
- * at random, less disk space means more rewriting.
+ * The target for write amplification: the total bytes written for each byte of keys and values. If
+ * records are overwritten at random, less disk space means more rewriting.
  */
 const WRITE_BUDGET = 3.35;
 

@@ -30,8 +30,8 @@ export interface FullDiskJobs {
 }
 
 /**
- * Manages a full disk: decides what may be written, and frees space with compaction in the space of
- * the reserve, until the reserve can be created again.
+ * Manages a full disk. It decides what may be written, and lets compaction use the space of the
+ * reserve until enough is free to create the reserve again.
  */
 export class FullDisk implements DiskSpace {
   readonly #components: FullDiskComponents;
@@ -64,8 +64,8 @@ export class FullDisk implements DiskSpace {
   isReserved(bytes: number, isDelete: boolean): boolean {
     const { log, reserve } = this.#components;
     if (!isDelete) return this.#lacksSpaceForKeyFiles() || reserve.lacksSpaceFor(bytes);
-    // A write into allocated space needs no other space. So keys can be deleted from a store that
-    // is full of live data until compaction can free something.
+    // A write into space that the segment has already allocated needs no free space. So a store
+    // that is full of live data accepts deletes, until compaction can free something.
     return reserve.lacksSpaceForDeletes(bytes) && !reserve.needsNoSpace(log.space.hasTaken(bytes));
   }
 
@@ -75,8 +75,8 @@ export class FullDisk implements DiskSpace {
   }
 
   /**
-   * Whether entries of `bytes` bytes may be written on a full disk. Promised entries may use less
-   * of the reserve.
+   * Whether entries of `bytes` bytes may be written on a full disk. Entries with the need
+   * `'promised'` may use less of the reserve than `'vital'` ones.
    */
   hasSpaceFor(bytes: number, isPromised: boolean): boolean {
     const { log, reserve } = this.#components;
@@ -140,8 +140,9 @@ export class FullDisk implements DiskSpace {
   }
 
   /**
-   * Whether the free space is needed for missing key files. Without them, segments cannot be
-   * compacted. Fast writers would use up that space, and the disk would stay full.
+   * Whether the remaining free space must be kept for key files that are still missing. A segment
+   * without a key file cannot be compacted. If fast writers used up that space, the disk would stay
+   * full.
    */
   #lacksSpaceForKeyFiles(): boolean {
     const { keyFiles, reserve } = this.#components;

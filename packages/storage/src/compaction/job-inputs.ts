@@ -35,7 +35,10 @@ interface Source {
 export class JobInputs {
   /** The lowest index of all records. */
   readonly firstIndex: number;
-  /** Number of sources. If several contain the same record, the first one is in use. */
+  /**
+   * The number of sources. If several contain the same record, the key index points to the first
+   * one.
+   */
   readonly count: number;
   readonly #sources: readonly ConcatenatedKeyFiles<CompactionInput>[];
   readonly #files: SegmentFiles;
@@ -43,7 +46,7 @@ export class JobInputs {
   readonly #records: InputRecords[] = [];
   /** Undefined without the addon. */
   readonly #reader: RecordReader | undefined = nativeBinding()?.createRecordReader();
-  /** Files that are mapped, or cannot be. */
+  /** The ids of the files that are mapped, or that turned out not to be mappable. */
   readonly #loaded = new Set<number>();
   /** The records of the last `readGroup`, one after the other. `fill` uses the same memory. */
   readonly group: Uint8Array = allocate(this.#reader === undefined ? 0 : GROUP_BYTES);
@@ -127,7 +130,7 @@ export class JobInputs {
       }
       this.#reader.map(slot, file.descriptor, size);
     } catch (thrown) {
-      // The damaged part may hold no live record.
+      // Go on without the map. The unreadable part may hold no live record.
       if (!isDleError(thrown, 'DLE_IO')) throw thrown;
     } finally {
       await file.close();
@@ -164,7 +167,7 @@ function runsOf(inputs: readonly CompactionInput[]): CompactionInput[][] {
 /** Size of one read if records are read in the order of the file. */
 const RUN_BYTES = 256 * 1024;
 
-/** Initial buffer if they are not. A larger record enlarges it. */
+/** The initial buffer size if records are read one by one. A larger record enlarges it. */
 const SINGLE_BYTES = 4 * 1024;
 
 /**

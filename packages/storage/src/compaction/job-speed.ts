@@ -38,7 +38,10 @@ export class JobSpeed {
     this.#logGrowth = new GrowthRate(components.clock, this.#logBytes);
   }
 
-  /** Returns the limit for a job in bytes per second; 0 for no limit. `files` are all files. */
+  /**
+   * Returns the rate limit for the next job in bytes per second; 0 for no limit. `files` are all
+   * sealed files, not only its inputs.
+   */
   among(files: readonly SealedFileStats[]): number {
     if (this.#stated !== undefined) return this.#stated;
     const sum = (of: (file: SealedFileStats) => number): number =>
@@ -102,7 +105,10 @@ export class Pace {
     this.#start = clock.now();
   }
 
-  /** Waits until `bytes` bytes are allowed since the start, or until `isOver` returns true. */
+  /**
+   * Waits until the rate limit allows a total of `bytes` since the start, or until `isOver` returns
+   * true.
+   */
   async keep(bytes: number, isOver: () => boolean): Promise<void> {
     if (this.#bytesPerMs === 0) return;
     const end = this.#start + bytes / this.#bytesPerMs;

@@ -2,7 +2,9 @@ import { type Position, positionBehind } from '../key-index/position.js';
 import type { CandidateBatch } from './candidate-batch.js';
 import type { Moves } from './compaction-order.js';
 
-/** The index moves so many keys in well below a millisecond. */
+/**
+ * The number of moves in one piece. The key index applies that many in well below a millisecond.
+ */
 const PIECE = 2_048;
 
 /** Reports the old and new positions of the records in one output, in pieces. */
@@ -44,9 +46,9 @@ export class MoveList {
 }
 
 /**
- * The moves of the unfinished outputs of a job, in the main thread. Of two copies of a record, a
- * merge takes the newer one. So all moves of a finished output must be applied, even if the
- * background thread ends.
+ * Keeps the moves of a job's unfinished outputs in the main thread. Of two copies of a record, a
+ * later merge takes the newer one. So all moves of a finished output must reach the key index, even
+ * if the background thread ends.
  */
 export class KeptMoves {
   readonly #bySlot = new Map<number, Moves[]>();

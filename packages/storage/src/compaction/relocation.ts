@@ -113,7 +113,7 @@ export class Relocation {
     log.space.adjust(0, header.segmentBytes);
     this.live.addTombstone(this.slotOf(id), tombstoneBytes);
     catalog.change([{ id, kind: 'sorted', run, header }]);
-    // If that fails, the first reads are slower.
+    // If prefaulting fails, the first reads are only slower.
     await native?.maps.prefault(this.slotOf(id)).catch(() => undefined);
     await kept.drain(this.slotOf(id), (moves) => {
       this.#move(moves);

@@ -20,8 +20,8 @@ import { allocate } from '../shared/bytes.js';
 import type { Vfs, VfsFile } from '../vfs/vfs.js';
 
 /**
- * Size of one write, smaller than that of `NodeFile` for the same reason. A third fewer reads are
- * slow afterwards. Writing large values takes 5 % longer.
+ * The size of one write. It is smaller than that of `NodeFile`, for the reason given there. That
+ * makes a third fewer reads slow afterwards, and writing large values takes 5 % longer.
  */
 const PIECE_BYTES = 16 * 1024;
 /** Bytes between two flushes. One large flush at the end would delay the flushes of the log. */

@@ -3,9 +3,9 @@ import type { Clear } from '../log/clears.js';
 import { includesKey } from '../log/key-span.js';
 import type { Bound } from './range.js';
 
-/** A part of all keys for which the same clears count. */
+/** A range of keys in which the same clears apply to every key. */
 export interface ClearedPart {
-  /** Index of the last clear here: earlier records do not count. 0 if there is none. */
+  /** The log index of the last clear of this range, or 0. Earlier records are deleted. */
   readonly clearedAt: number;
   /** Where the next part begins, in reading direction. Undefined if this is the last one. */
   readonly next: Bound | undefined;

@@ -2,13 +2,14 @@ import { latin1 } from '@dle/common/internal';
 import type { Bound } from './range.js';
 
 /**
- * A place between keys: it divides the keys below it from all others. It is text with one character
- * for each byte, which takes far less memory than a `Uint8Array` and has the same order.
+ * A cut is a position between two keys, which divides the keys below it from all others. It is a
+ * string with one character for each byte, which takes far less memory than a `Uint8Array` and has
+ * the same order.
  */
 export type Cut = string;
 
 export const BEFORE_ALL: Cut = '';
-/** No byte has this character. */
+/** The cut after all keys. Its character is greater than any byte. */
 export const AFTER_ALL: Cut = '\u0100';
 
 export function cutOf(bound: Bound | undefined, isUpper: boolean): Cut {

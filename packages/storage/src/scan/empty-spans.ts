@@ -5,9 +5,15 @@ import { type EmptySpan, entranceOf, SpanList } from './span-list.js';
 const SHARED_BYTES: number = 16 * 1024 * 1024;
 /** Memory for the spans of one view that is older than the shared spans. */
 const OWN_BYTES: number = 256 * 1024;
-/** Number of open views that inherit replaced spans. It limits the cost of unclosed iterators. */
+/**
+ * The maximum number of open views that inherit a replaced span. It limits the cost of unclosed
+ * iterators.
+ */
 const MAX_HEIRS = 128;
-/** Number of replaced spans that they inherit at a time: the heaviest. One span may replace all. */
+/**
+ * If a new span replaces several, older views inherit only this many, those with the highest
+ * weight. One span may replace all others.
+ */
 const MAX_HANDED_DOWN = 32;
 
 /** A view of the store. */
@@ -17,7 +23,8 @@ interface Indexed {
 }
 
 /**
- * Remembers where ordered reads have found nothing but deleted keys.
+ * Remembers the key ranges in which ordered reads have found nothing but deleted keys. Such a range
+ * is an "empty span", and later reads skip it.
  *
  * A span describes the state after one log entry, and not a file. That state never changes, so
  * writes, clears and compaction cannot make a span wrong, and none of them has to update it. A view
@@ -25,7 +32,7 @@ interface Indexed {
  */
 export class EmptySpans {
   readonly #views: Iterable<Indexed>;
-  /** The newest span for each key. */
+  /** The spans that all views share. For each key, it has the newest span that covers it. */
   readonly #shared = new SpanList(SHARED_BYTES);
   readonly #own = new WeakMap<Indexed, SpanList>();
 
@@ -38,7 +45,9 @@ export class EmptySpans {
     return this.#shared.bytes === 0;
   }
 
-  /** Returns a span for `view` that has keys after `cut`, in reading direction: the nearest one. */
+  /**
+   * Returns the nearest span that `view` can use and that extends past `cut`, in reading direction.
+   */
   ahead(view: Indexed, cut: Cut, reverse: boolean): EmptySpan | undefined {
     const shared = this.#shared.ahead(cut, reverse);
     const own = this.#own.get(view)?.ahead(cut, reverse);
@@ -63,7 +72,10 @@ export class EmptySpans {
     this.#shared.add(span);
   }
 
-  /** Gives `span` to the views that can use it, but not its replacement at `newIndex`. */
+  /**
+   * Gives `span` to the views that are too old for its replacement at `newIndex`, but new enough
+   * for the span itself.
+   */
   #handDown(span: EmptySpan, newIndex: number): void {
     let count = 0;
     for (const view of this.#views) {

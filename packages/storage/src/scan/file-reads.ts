@@ -13,14 +13,16 @@ export interface FileReadsComponents {
 }
 
 /**
- * Reads the keys that `KeyGatherer.readCached` has not returned. At a node, cold keys neither stop
- * the thread nor fill the thread pool.
+ * Returns a function that reads the bytes that `KeyGatherer.readCached` has not found in the page
+ * cache. In the store of a node, these cold reads neither block the main thread nor fill the thread
+ * pool.
  */
 export function fileReads({ native, loader, cold }: FileReadsComponents): ReadFrom {
   const isCold = (file: VfsFile, position: number, length: number): boolean => {
     if (!cold.isOn) return false;
     if (file.descriptor === undefined) return lacksBytes(file, position, length);
-    // If the system has such reads at all, `readCached` has failed for lack of a page.
+    // If the system supports cached reads at all, then `readCached` has failed because a page is
+    // not in the cache.
     return native !== undefined && native.lookup.readCached(file.descriptor, PROBE, position) >= 0;
   };
   return function* (open, target, position) {
@@ -29,7 +31,8 @@ export function fileReads({ native, loader, cold }: FileReadsComponents): ReadFr
       runSync: () => {
         const file = open();
         if (isCold(file, position, target.length)) cold.beforeWait();
-        // The system may be unable to tell.
+        // The system may be unable to tell whether the bytes are cached, so this read may still
+        // wait.
         else if (file.descriptor !== undefined) cold.onWait?.();
         count = file.readSync(target, position);
       },

@@ -111,7 +111,8 @@ export function findStarts(
       whole.count = count;
     }
   }
-  // The first entry is incomplete. It ends in this frame.
+  // The piece ends inside its first entry. Ask for the rest of the frame, which contains the whole
+  // entry.
   if (whole.at === 0 && at > 0) needed = frameEnd - offset;
   return { count: whole.count, end: offset + whole.at, frameEnd, needed };
 }

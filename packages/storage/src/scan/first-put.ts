@@ -11,9 +11,12 @@ export interface ScanHost {
 }
 
 export interface FirstPut {
-  /** Undefined if there is none. */
+  /** The key of the first live put. Undefined if there is none. */
   readonly key: Uint8Array | undefined;
-  /** Number of records before it, without those in the last block of each source. */
+  /**
+   * The number of records that the search has passed, without those in the last block of each
+   * source.
+   */
   readonly passed: number;
 }
 

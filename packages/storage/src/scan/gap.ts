@@ -18,14 +18,17 @@ import { type EmptySpan, entranceOf, exitOf } from './span-list.js';
 import type { ScanTask } from './task.js';
 import type { View } from './view.js';
 
-/** A gap is worth a span if passing its records takes longer than starting another scan. */
+/**
+ * A gap of this many records is worth an empty span: passing them takes longer than starting
+ * another scan.
+ */
 const LONG_GAP = 128;
 const LONG_GAP_PER_SOURCE = 16;
 
 /**
- * Number of reads that go around a span without having met its deleted keys. It grows with the
- * weight of the span. Then one read has to meet them again, so a span costs nothing more once
- * compaction has removed them.
+ * The number of reads that skip a span before one read passes its deleted keys again. It grows with
+ * the weight of the span. That read finds out whether compaction has removed these keys, so that a
+ * span which is not needed any more stops costing time.
  */
 const TRUSTED_READS = 16;
 const WEIGHT_PER_TRUSTED_READ = 128;
@@ -33,7 +36,7 @@ const WEIGHT_PER_TRUSTED_READ = 128;
 /** The parts of the store that a gap uses. */
 export interface GapHost extends ScanHost {
   readonly emptySpans: EmptySpans;
-  /** Whether the current state may have `key`. It is only a hint. */
+  /** Whether the current state may have `key`. The answer is only a hint. */
   mayHave(key: Uint8Array): boolean;
 }
 
@@ -52,7 +55,7 @@ export interface GapHost extends ScanHost {
  *
  * A scan does not report deleted keys. When it needs the next block of a source, it has passed all
  * keys up to the end of the previous one. That reveals a long gap, and costs nothing per key. A gap
- * that lies within one block of each source shows in calls of the scan that find nothing.
+ * that lies within one block of each source is detected by calls of the scan that return no result.
  */
 export class Gap {
   readonly #host: GapHost;
@@ -60,7 +63,7 @@ export class Gap {
   readonly #range: Range;
   /** Throws if the iterator is closed or aborted. */
   readonly #check: () => void;
-  /** False from a result to the end of the next block. */
+  /** Whether a gap is being measured. It is false from a result until the next block ends. */
   #isOpen = false;
   /** The gap begins here, in reading direction, or earlier if `#followsResult`. */
   #start: Bound | undefined;
@@ -70,7 +73,7 @@ export class Gap {
   /** Number of records that were passed in the gap. */
   #passed = 0;
   #long = LONG_GAP;
-  /** Whether `skip` has searched for the end of the gap. */
+  /** Whether `skip` has already searched for the end of this gap. */
   #wasWalked = false;
 
   constructor(host: GapHost, view: View, range: Range, check: () => void) {
@@ -105,7 +108,8 @@ export class Gap {
       first = yield* this.#walk(first, reverse ? AFTER_ALL : BEFORE_ALL, !reverse);
     }
     const [from, to] = reverse ? [last, first] : [first, last];
-    // Each new key and each new bound would otherwise split the span.
+    // A span that lies inside a known one is added only after a long gap. Otherwise each new key
+    // and each new bound would split the known span.
     const isPart = span !== undefined && isProperPart(from, to, span);
     if (from < to && (!isPart || this.#passed >= LONG_GAP)) {
       this.#host.emptySpans.add(this.#view, { from, to, weight: this.#passed, reads });
@@ -135,7 +139,8 @@ export class Gap {
 
   /** Call it when a scan of all sources begins. */
   scanBegins({ start, sources }: ScanOptions): void {
-    // Its first blocks may end before `start`, where no gap may begin.
+    // Open the gap here. The first blocks of the scan may end before `start`, and a gap must not
+    // begin there.
     if (!this.#isOpen) this.#openAt(start, false);
     this.#entered = start;
     this.#long = LONG_GAP + sources * LONG_GAP_PER_SOURCE;
@@ -158,7 +163,7 @@ export class Gap {
 
   /**
    * Call it when the scan has passed `records` records without a result. Returns whether to call
-   * `skip` with `entered`. That goes back, so it happens only once in a gap.
+   * `skip` with `entered`. That moves the scan backwards, so it happens only once in a gap.
    */
   foundNothing(records: number): boolean {
     if (!this.#isOpen || this.#wasWalked) return false;
@@ -194,7 +199,8 @@ export class Gap {
       this.#passed += passed;
       if (key !== undefined) return cutOf({ key, inclusive: true }, reverse);
       cut = until;
-      // A span ends at a key. While that exists, a search for the next one would be wasted.
+      // A span ends at a key that was live. If that key may still exist, stop here instead of
+      // searching further.
       if (since > clearedAt && cut !== end && this.#host.mayHave(keyBehind(cut, reverse)))
         return cut;
       if (slices.isUsedUp(began, slices.now())) {

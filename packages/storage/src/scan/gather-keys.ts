@@ -22,8 +22,8 @@ export interface KeyGatherer {
   /** Merges runs of the segment at `slot`. Later runs replace the records of earlier ones. */
   merge(runs: readonly MemoryRun[], slot: number, pause: ScanWait): ScanTask<MemoryRun>;
   /**
-   * Reads `length` bytes at `position` if the system has them in memory. The result is valid until
-   * the next call.
+   * Reads `length` bytes at `position` if they are in the page cache. The result is valid until the
+   * next call.
    */
   readCached(file: VfsFile, length: number, position: number): Uint8Array | undefined;
 }

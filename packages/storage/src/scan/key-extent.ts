@@ -10,7 +10,7 @@ export class KeyExtent {
   #lowest: Uint8Array | undefined;
   #highest: Uint8Array | undefined;
 
-  /** Learns from the block `number` of a source with `count` blocks. */
+  /** Updates the extent from the block `number` of a source with `count` blocks. */
   note(block: KeyBlock, number: number, count: number): void {
     if (number === 0) this.#lowest ??= new Uint8Array(keyAt(block, 0));
     if (number === count - 1) this.#highest ??= new Uint8Array(keyAt(block, block.count - 1));

@@ -167,8 +167,8 @@ export class KeyFileSource implements SealedSource {
 }
 
 /**
- * Returns the number of the last block that begins with `key` or a lower key. `fence` must contain
- * the fence of that block.
+ * Returns the number of the last block that begins with `key` or a lower key. `fence` is the block
+ * of fences that has the entry for that block.
  */
 function blockBehind(fence: KeyBlock, key: Uint8Array): number {
   const at = entryAt(fence, Math.max(0, firstFrom(fence, key, true) - 1));

@@ -32,7 +32,10 @@ export interface KeySource {
 export interface SealedSource extends KeySource {
   /** The highest log index of all records. */
   readonly lastIndex: number;
-  /** Whether the current state needs none of the records: all are puts that were replaced. */
+  /**
+   * Whether the current state needs none of the records, because all are puts that were overwritten
+   * or deleted.
+   */
   readonly isSpent: boolean;
 }
 

@@ -65,7 +65,10 @@ export class MemoryBlocks implements KeySource {
 export class MemoryRun extends MemoryBlocks {
   readonly bytes: Uint8Array;
   readonly keys: number;
-  /** No record has a higher log index. The owner of the run lowers it to what it knows. */
+  /**
+   * An upper bound for the log indexes of the records. The owner of the run lowers it when it knows
+   * more.
+   */
   lastIndex: number = Number.POSITIVE_INFINITY;
 
   /** `slot` is the slot of the segment. */

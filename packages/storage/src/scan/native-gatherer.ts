@@ -14,7 +14,10 @@ const MAX_RECORDS: number = mostRecords(PIECE_BYTES);
 
 /** Number of keys that are merged without a pause, which takes a millisecond. */
 const MERGED_AT_ONCE = 16_384;
-/** Sizes of the reused target of merges. A run with some hundred thousand keys fits. */
+/**
+ * The initial and the largest size of the buffer that merges reuse for their output. A run with
+ * some hundred thousand keys fits.
+ */
 const FIRST_TARGET_BYTES: number = 1024 * 1024;
 const MAX_TARGET_BYTES: number = 16 * 1024 * 1024;
 /** Size of the largest entry of a run. */
@@ -61,8 +64,8 @@ class Memory {
   }
 
   /**
-   * Returns the target of a merge. The caller gives it back at the end. A concurrent merge gets new
-   * memory.
+   * Takes the output buffer for a merge, which the caller gives back at its end. A concurrent merge
+   * gets a new buffer.
    */
   takeTarget(length: number): Uint8Array {
     const target = this.#target;

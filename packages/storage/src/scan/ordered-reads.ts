@@ -39,7 +39,10 @@ import { StoreSnapshot, View, ViewSources } from './view.js';
 
 /** Number of keys that `keysSync` and `count` read at a time. */
 const KEYS_AT_ONCE = 1_024;
-/** Cold records count as consecutive if their positions differ by less. That is 2 MiB. */
+/**
+ * Two cold records count as consecutive if their positions differ by less than this, which is 2
+ * MiB.
+ */
 const NEAR_POSITIONS = 256 * 1024;
 
 export interface OrderedComponents {
@@ -75,7 +78,7 @@ export interface OrderedOptions {
   readonly keyCacheBytes: number;
 }
 
-/** The public method for each shape, for error messages. */
+/** The name of the public method for each shape, for error messages. */
 const METHODS: Readonly<Record<Shape, string>> = {
   pairs: 'iterator',
   keys: 'keys',
@@ -113,7 +116,7 @@ export class OrderedReads implements IteratorHost {
     if (snapshot !== undefined) this.#snapshots.delete(snapshot);
     view.release();
   });
-  /** The last record for which a scan has waited. */
+  /** The position of the last cold record for which a scan has waited. */
   #lastCold: Position = NO_POSITION;
   #closed = false;
 
@@ -138,7 +141,8 @@ export class OrderedReads implements IteratorHost {
         damages,
         unindexed,
         hasLiveRecords: ({ id }) => live.liveOf(slots.slotOf(id)) !== 0,
-        // A read in the thread pool would take longer than the rest of a short range.
+        // Read at once if the bytes are cached: a read in the thread pool would take longer than
+        // the rest of a short range.
         readCached: (file, length, position) => {
           if (native === undefined || file.descriptor === undefined) return undefined;
           return gatherer.readCached(file, length, position);
@@ -214,7 +218,8 @@ export class OrderedReads implements IteratorHost {
     const range = rangeOf(options, 'count');
     const { applied } = this.#components;
     const span = spanOf(range);
-    // The key index holds cleared keys for a while.
+    // The size of the key index is exact only for the current state, and only when no cleared keys
+    // are left in it.
     const isExact = options.snapshot === undefined && !applied.clears.isPending;
     options.signal?.throwIfAborted();
     if (isExact && span !== undefined && isWhole(span)) return Math.min(applied.size, range.limit);
@@ -239,7 +244,7 @@ export class OrderedReads implements IteratorHost {
         keys = iterator.nextvSync(KEYS_AT_ONCE);
       }
     } finally {
-      // No read is pending, so it closes at once.
+      // No read is pending, so the iterator closes synchronously.
       void iterator.close();
     }
   }
@@ -255,8 +260,8 @@ export class OrderedReads implements IteratorHost {
   }
 
   /**
-   * Removes cleared keys from the key index. No file may be rewritten meanwhile. Rejects with the
-   * errors of reading; then reads continue to look for these keys.
+   * Removes cleared keys from the key index. No file may be rewritten meanwhile. If it rejects with
+   * a read error, the clears stay pending, and reads keep checking keys against them.
    */
   async settleClears(): Promise<void> {
     const { applied, slots } = this.#components;
@@ -282,7 +287,8 @@ export class OrderedReads implements IteratorHost {
     const { from, to } = clear;
     if (await this.#holdsMoreThan(0, { from: EMPTY_BYTES, to: from })) return;
     if (to !== undefined && (await this.#holdsMoreThan(0, { from: to, to: undefined }))) return;
-    // Otherwise keys may have been written since.
+    // This is safe only if the clear is the last applied entry. Otherwise keys may have been
+    // written since.
     const isNewest = applied.appliedIndex === clear.index;
     if (isNewest) applied.clearKeys({ ...clear, from: EMPTY_BYTES, to: undefined });
   }

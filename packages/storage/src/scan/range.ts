@@ -93,7 +93,7 @@ export function spanOf(range: Range): KeySpan | undefined {
   return isEmpty ? undefined : { from: from ?? EMPTY_BYTES, to };
 }
 
-/** Replaces a bound that is too long for a key by one with the same keys on each side. */
+/** Shortens a bound that is longer than any key. The result divides the keys in the same way. */
 function shortened(bound: Bound | undefined, inclusive: boolean): Bound | undefined {
   if (bound === undefined || bound.key.length <= MAX_KEY_BYTES) return bound;
   return { key: bound.key.subarray(0, MAX_KEY_BYTES), inclusive };

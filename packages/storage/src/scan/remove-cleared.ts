@@ -6,7 +6,7 @@ import { RecordKind, recordBytes } from '../log/record.js';
 import type { KeySource } from './key-source.js';
 import type { ScanTask, TimeSlices } from './task.js';
 
-/** The part of the keyspace that loses the cleared keys. */
+/** The part of the keyspace from which `removeCleared` removes keys. */
 export interface ClearedKeys {
   readonly seed: HashSeed;
   removeAt(hash: number, position: Position, bytes: number): void;

@@ -2,11 +2,14 @@ import type { Wanted } from '../files/record-loader.js';
 import { firstFrom, type KeyBlock } from '../key-files/key-block.js';
 import type { Bound } from './range.js';
 
-/** Results of `Scan.run`, besides the number of a source. All sources are at their end. */
+/**
+ * The results of `Scan.run` other than the number of a source are negative. `DONE`: all sources are
+ * at their end.
+ */
 export const DONE = -1;
 /** The scan has enough keys, or has worked long enough for one call. */
 export const MORE = -2;
-/** The page cache lacks the next records. */
+/** The next records are not in the page cache. */
 export const COLD = -4;
 
 /** What a scan returns for each key. `records` returns the encoded records. */
@@ -37,9 +40,12 @@ export interface ScanOutput {
 export interface Scan {
   /** Size of all returned keys and values. */
   readonly bytes: number;
-  /** Number of records that `run` has passed, at least, if it returns `MORE` without a result. */
+  /** If `run` returns `MORE` without a result, it has passed at least this many records. */
   readonly stride: number;
-  /** The records that are missing after `COLD`. The next `run` reads them, loaded or not. */
+  /**
+   * After `COLD`, the records that are not in the page cache. The next `run` reads them, whether or
+   * not the caller has loaded them.
+   */
   readonly cold: Wanted | undefined;
   /**
    * Continues `source` at the entry number `place` of `block`, or at the start of the range for

@@ -64,7 +64,10 @@ export class SealedSources {
     return sources === this.#latest.sources;
   }
 
-  /** Uses the new key file of the segment `id`. Existing views keep the keys of the segment. */
+  /**
+   * Switches to the rebuilt key file of the segment `id`. Existing views keep the keys that were
+   * read from the segment itself.
+   */
   keyFileRebuilt(id: number): void {
     this.#keyFiles.forget(id).catch(() => undefined);
     const file = this.#latest.files.find((each) => each.id === id);

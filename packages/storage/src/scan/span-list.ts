@@ -7,7 +7,7 @@ export interface EmptySpan {
   readonly index: number;
   /** Estimated number of records that a read passes without this span. */
   weight: number;
-  /** Number of reads that have skipped it since one has met its deleted keys. */
+  /** The number of reads that have skipped the span since a read last passed its deleted keys. */
   reads: number;
 }
 
@@ -24,7 +24,10 @@ export function exitOf(span: EmptySpan, reverse: boolean): Cut {
 /** Memory of a span without the characters of its cuts. */
 const SPAN_BYTES = 128;
 
-/** Spans that do not overlap, in key order. If memory is short, the lightest are dropped. */
+/**
+ * A list of empty spans that do not overlap, in key order. If memory is short, those with the
+ * lowest weight are dropped.
+ */
 export class SpanList {
   readonly #maxBytes: number;
   #spans: EmptySpan[] = [];
@@ -55,7 +58,7 @@ export class SpanList {
     return spans.slice(first, end);
   }
 
-  /** Adds a span. Others keep only their parts outside it. */
+  /** Adds a span, and cuts it out of the spans that it overlaps. */
   add(span: EmptySpan): void {
     const replaced = this.overlapping(span);
     const [first, last] = [replaced[0], replaced.at(-1)];

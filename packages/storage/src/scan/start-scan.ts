@@ -5,7 +5,10 @@ import { runAll, type ScanTask, type ScanWait } from './task.js';
 
 /** Number of sources that are started without a pause, which takes one or two milliseconds. */
 const BEGUN_AT_ONCE = 256;
-/** The same for sources whose first block is not in memory, which takes three milliseconds. */
+/**
+ * Like `BEGUN_AT_ONCE`, for sources whose first block is not in memory. That many take three
+ * milliseconds.
+ */
 const READ_AT_ONCE = 64;
 
 /** Moves all sources of a new scan to its start. Calls `check`, which may throw, after each wait. */

@@ -49,7 +49,7 @@ export interface IteratorParts {
   readonly range: Range;
   readonly shape: Shape;
   readonly signal: AbortSignal | undefined;
-  /** The error of each call, if the iterator cannot be used. */
+  /** If set, the iterator cannot be used, and each call fails with this error. */
   readonly refusal?: DleError | undefined;
 }
 
@@ -76,7 +76,10 @@ export class StoreIterator<T> implements AsyncIterable<T>, AsyncDisposable {
   /** The bound at which the scan begins. `seek` changes it. */
   #start: Bound | undefined;
   readonly #gap: Gap;
-  /** Where another scan begins, because of a clear or a span. Undefined if not in the range. */
+  /**
+   * Where the next scan must begin, because a clear or an empty span begins there. Undefined if the
+   * current scan covers the rest of the range.
+   */
   #next: Bound | undefined;
   /** Whether the iterator is at the end of its range. */
   #ended = false;
@@ -147,7 +150,8 @@ export class StoreIterator<T> implements AsyncIterable<T>, AsyncDisposable {
     } catch (thrown) {
       if (thrown !== NOT_IN_MEMORY) throw thrown;
       const { range } = this.#parts;
-      // The next attempt begins again, so a long read must get much further each time.
+      // The caller's next attempt starts over. So ask for twice as many keys each time, or a long
+      // read would need many attempts.
       this.#host.expectKeys({ ...range, limit: Math.min(range.limit, 2 * this.#given + count) });
       throw thrown;
     }

@@ -21,7 +21,10 @@ import {
 /** Number of keys and size of values in one call of `run`. */
 const KEYS_AT_ONCE = 128;
 const BYTES_AT_ONCE = 256 * 1024;
-/** With a cold record, the disk reads the next ones of its key block, up to so many in all. */
+/**
+ * When a record is cold, it is loaded together with the next ones of its key block, up to this many
+ * in all.
+ */
 const COLD_AT_ONCE = 32;
 
 /** A scan without the addon. It reads each record separately. */

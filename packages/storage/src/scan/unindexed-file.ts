@@ -12,7 +12,7 @@ import type { ReadFrom, ScanTask, ScanWait } from './task.js';
 /** Number of runs that are merged if they are together about as large as the run before them. */
 const MERGED_RUNS = 8;
 
-/** Opening a file takes as long as gathering this many bytes. */
+/** The cost of opening a file, expressed in gathered bytes. */
 const OPENING_BYTES = 16 * 1024;
 
 export interface UnindexedFileComponents {

@@ -40,7 +40,9 @@ export class Connection<Database = unknown> {
     this.exec(`PRAGMA busy_timeout = ${BUSY_MS}`);
   }
 
-  /** Whether the driver has all that is needed. Early releases of `node:sqlite` have not. */
+  /**
+   * Whether the driver has all features that are needed. Early releases of `node:sqlite` lack some.
+   */
   get isComplete(): boolean {
     return typeof this.#driver.function === 'function' && this.#backup() !== undefined;
   }
@@ -60,18 +62,24 @@ export class Connection<Database = unknown> {
     return query(...values);
   }
 
-  /** After a change of the schema, a driver may keep the old names of columns. */
+  /**
+   * Drops the prepared statements. After a change of the schema, a driver may keep the old column
+   * names in them.
+   */
   forgetQueries(): void {
     this.#queries.clear();
   }
 
-  /** Defines a function of SQL, or replaces that of SQLite. Only a pure one can be in an index. */
+  /**
+   * Defines an SQL function, or replaces a built-in one. Only a pure function can be used in an
+   * index.
+   */
   define(name: string, isPure: boolean, call: (...values: Stored[]) => Stored): void {
     const integers = { safeIntegers: true, useBigIntArguments: true };
     this.#driver.function(name, { ...integers, varargs: true, deterministic: isPure }, call);
   }
 
-  /** Replaces the content of `file` in one transaction. The event loop runs meanwhile. */
+  /** Copies the database over `file` in one transaction. The event loop keeps running meanwhile. */
   async copyTo(file: string): Promise<void> {
     await this.#backup()!(file);
   }

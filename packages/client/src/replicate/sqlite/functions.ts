@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import type { Connection, Stored } from './connection.js';
 import { refusal } from './result-codes.js';
 
-/** The functions that can read the clock, and where their time is among the arguments. */
+/** The SQL functions that can read the clock, with the positions of their time arguments. */
 const TIME_AT: Readonly<Record<string, readonly number[]>> = {
   date: [0],
   time: [0],
@@ -14,16 +14,19 @@ const TIME_AT: Readonly<Record<string, readonly number[]>> = {
 };
 const MAX_RANDOM_BYTES: number = 16 * 1024 * 1024;
 
-/** Replaces the functions of SQLite that read the clock or draw random numbers. */
+/**
+ * Replaces the SQL functions that read the clock or draw random numbers, so that they return the
+ * same values in all copies.
+ */
 export class SharedFunctions {
-  /** Has the functions of SQLite as they are. */
+  /** A connection that still has the original functions of SQLite. */
   readonly #plain: Connection;
   readonly #isIndexed: (name: string) => boolean;
   #now = 0;
   #seed = '';
   #draws = 0;
 
-  /** `isIndexed`: whether an index or a generated column uses the function. */
+  /** `isIndexed` tells whether an index or a generated column uses a function. */
   constructor(writer: Connection, plain: Connection, isIndexed: (name: string) => boolean) {
     this.#plain = plain;
     this.#isIndexed = isIndexed;
@@ -40,7 +43,7 @@ export class SharedFunctions {
     });
   }
 
-  /** Begins a command. All copies give the same arguments. */
+  /** Sets the time and the random seed for the next command. All copies pass the same arguments. */
   begin(now: number, seed: string): void {
     this.#now = now;
     this.#seed = seed;
@@ -68,7 +71,7 @@ export class SharedFunctions {
     for (const at of places) {
       const word = wordOf(values[at]);
       if (!/^(now|subsec|subsecond)$/.test(word)) continue;
-      // SQLite refuses that too: the entry of an index could not be found again.
+      // SQLite also refuses this, because the index entry could not be found again later.
       if (this.#isIndexed(name)) {
         const why = `an index or a generated column uses ${name}()`;
         throw refusal(`${why}, so it cannot take 'now': give it CURRENT_TIMESTAMP`);
@@ -81,7 +84,10 @@ export class SharedFunctions {
   }
 }
 
-/** SQLite reads bytes as text too, and text up to the first zero. */
+/**
+ * Returns an argument as SQLite reads it for a time, in lower case: bytes count as text, and text
+ * ends at the first zero byte.
+ */
 function wordOf(value: Stored | undefined): string {
   const text = value instanceof Uint8Array ? Buffer.from(value).toString('latin1') : value;
   return typeof text === 'string' ? text.split('\0', 1)[0]!.toLowerCase() : '';

@@ -1,4 +1,7 @@
-/** Tells the errors that every copy meets alike from those of one disk or process. */
+/**
+ * Distinguishes the errors of SQLite that are the same in every copy, and so are the answer of a
+ * command, from those that depend on one disk or process.
+ */
 
 /** All primary result codes of SQLite that are errors, from 1 on, and whether they are answers. */
 const CODES: readonly (readonly [name: string, isAnswer: boolean])[] = [
@@ -30,7 +33,7 @@ const CODES: readonly (readonly [name: string, isAnswer: boolean])[] = [
   ['NOTADB', false],
 ];
 
-/** Extended codes that differ from their primary one. */
+/** The extended codes that are classified differently from their primary code. */
 const EXCEPTIONS: readonly (readonly [name: string, number: number, isAnswer: boolean])[] = [
   ['CORRUPT_VTAB', 267, true], // a full-text index was told to delete what it does not have
   ['LOCKED_SHAREDCACHE', 262, false],
@@ -47,7 +50,7 @@ export function isAnswer(error: unknown): boolean {
   return CODES.find(([name]) => name === primary)?.[1] ?? false;
 }
 
-/** Returns an error that rejects a command as one of SQLite would. */
+/** Returns an error that looks like one of SQLite, and so becomes the answer of the command. */
 export function refusal(message: string, code = 'SQLITE_ERROR'): Error {
   return Object.assign(new Error(message), { code });
 }

@@ -1,13 +1,19 @@
 import type { Connection } from './connection.js';
 import { split } from './statements.js';
 
-/** After this rowid SQLite chooses random ones, or reports a full disk with AUTOINCREMENT. */
+/**
+ * The highest rowid. After it, SQLite chooses random rowids, or with AUTOINCREMENT reports a full
+ * disk.
+ */
 export const LAST_ROWID: bigint = 2n ** 63n - 1n;
 
 /** What the commands need to know about the tables of the application. */
 export class Schema {
   readonly tables: readonly string[];
-  /** Returns `changes`, `rowid` and `isFull`: whether a table has the last rowid. */
+  /**
+   * The query to run after each statement. It returns `changes`, `rowid`, and `isFull`, which says
+   * whether a table has reached `LAST_ROWID`.
+   */
   readonly afterStatement: string;
   readonly #indexed = new Set<string>();
 
@@ -34,7 +40,7 @@ export class Schema {
     return this.#indexed.has(name);
   }
 
-  /** Takes note of a statement that may create an index or a generated column. */
+  /** Records the functions that a statement uses in an index or a generated column. */
   note(words: readonly string[]): void {
     const isIndex = words[0] === 'create' && words.slice(1, 3).includes('index');
     if (!isIndex && words[1] !== 'table') return;

@@ -7,10 +7,13 @@ import { invalid, messageOf } from '../copy-errors.js';
 import type { Stored } from './connection.js';
 import { type Statement, statementsOf } from './statements.js';
 
-/** A command in the log. `kind`: 0, or the number of a migration. */
+/**
+ * A command as it is stored in the log. `kind` is the number of a migration, or 0 for any other
+ * command.
+ */
 export type Logged = readonly [kind: number, sql: string, values: readonly Stored[]];
 
-/** What the machine submits by itself. */
+/** A migration as a command. The machine submits these itself when it starts. */
 export class Migration {
   readonly number: number;
   readonly sql: string;
@@ -26,7 +29,11 @@ export function parametersOf(statements: readonly Statement[]): string[] {
   return [...new Set(statements.flatMap(({ parameters }) => parameters))];
 }
 
-/** `what` names the SQL. @throws DleError `DLE_INVALID_ARGUMENT` */
+/**
+ * Splits and checks SQL. `what` names it in error messages.
+ *
+ * @throws DleError `DLE_INVALID_ARGUMENT`
+ */
 export function checkedStatements(what: string, sql: unknown, isMigration: boolean): Statement[] {
   if (typeof sql !== 'string') throw invalid(`sqliteMachine: ${what} must be SQL text`);
   try {
@@ -36,7 +43,9 @@ export function checkedStatements(what: string, sql: unknown, isMigration: boole
   }
 }
 
-/** It encodes what the application submits, and decodes to `Logged`. */
+/**
+ * Returns the codec of a SQLite machine. It encodes `[name, parameters]`, and decodes to `Logged`.
+ */
 export function sqlCodec(commands: Readonly<Record<string, string>>): Codec<unknown> {
   const known = new Map(
     Object.entries(commands).map(([name, sql]) => {
@@ -73,7 +82,7 @@ export function sqlCodec(commands: Readonly<Record<string, string>>): Codec<unkn
   };
 }
 
-/** Returns undefined for what SQLite cannot store. */
+/** Converts a parameter to a value of SQLite. Returns undefined if SQLite cannot store it. */
 function storedOf(value: unknown): Stored | undefined {
   if (value === undefined || value === null) return null;
   if (typeof value === 'boolean') return Number(value);

@@ -18,7 +18,7 @@ export interface SqlResult {
   readonly lastInsertRowid: number | bigint;
 }
 
-/** A command: its revision, and its number among those of the revision. */
+/** Identifies a command by its revision, and its number within that revision. */
 type Position = readonly [revision: number, number: number];
 
 const OWN_TABLES = `
@@ -52,7 +52,8 @@ export class SqlRunner {
         'submit the data';
       throw new DleError('DLE_INVALID_ARGUMENT', message);
     }
-    // The cluster has the commands that a power failure takes away.
+    // `synchronous = NORMAL` is enough: the cluster still has any commands that a power failure
+    // loses.
     writer.exec('PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL; PRAGMA foreign_keys = ON');
     if (names.length === 0) writer.exec(`BEGIN; ${OWN_TABLES}; COMMIT`);
     this.load();
@@ -62,7 +63,7 @@ export class SqlRunner {
     return this.#applied;
   }
 
-  /** Reads the file after its start or a restore. */
+  /** Reads the progress and the schema from the file, at the start and after a restore. */
   load(): void {
     const { applied, revision, number } = this.#writer.query('SELECT * FROM dle_progress')[0]!;
     this.#applied = (applied as string | null) ?? undefined;
@@ -119,10 +120,11 @@ export class SqlRunner {
 
   #migrate(number: number, sql: string): void {
     const writer = this.#writer;
-    // Copies that start together all submit it.
+    // Copies that start together all submit the same migration. Only the first one runs.
     if (this.migration(number) !== undefined) return;
     const statements = statementsOf(sql, true);
-    // Otherwise a table could not be built anew: dropping the old one would delete its children.
+    // Turn foreign keys off, so that a migration can rebuild a table. Otherwise dropping the old
+    // one would delete the rows that refer to it.
     writer.exec('PRAGMA foreign_keys = OFF');
     try {
       this.#atomically(() => {
@@ -167,7 +169,10 @@ export class SqlRunner {
     }
   }
 
-  /** Also sets `last_insert_rowid()` and `changes()` to 0: they depend on the life of a connection. */
+  /**
+   * Begins the transaction of a command. It also resets `last_insert_rowid()` and `changes()` to 0,
+   * because they would otherwise depend on the history of the connection.
+   */
   #begin(): void {
     const writer = this.#writer;
     let rows: Row[];
@@ -181,7 +186,8 @@ export class SqlRunner {
       );
       writer.query('DELETE FROM dle_progress WHERE 0');
     } catch (cause) {
-      // Whatever its code is, this error is no answer to the command.
+      // Wrap the error, so that it does not count as the answer of the command, whatever its code
+      // is.
       throw new Error(`the file takes no command: ${messageOf(cause)}`, { cause });
     }
     const [revision, number] = this.#stored;
@@ -202,7 +208,10 @@ export class SqlRunner {
   }
 }
 
-/** The drivers bind a number as a real, so that a column of text would get `1.0`. */
+/**
+ * Turns an integer into a bigint. The drivers bind a number as a real, so a text column would get
+ * `1.0`.
+ */
 function boundOf(value: Stored): Stored {
   return Number.isSafeInteger(value) ? BigInt(value as number) : value;
 }

@@ -37,7 +37,7 @@ export interface SqliteMachine<Database, Name extends string = string>
 }
 
 const OPTIONS = { Database: true, file: true, migrations: true, commands: true } as const;
-/** Follows the name of the file in the names of snapshots on their way. */
+/** The temporary files of snapshots are named after the database file, followed by this. */
 const SCRATCH = '.dle-snapshot-';
 const CHUNK_BYTES: number = 1024 * 1024;
 
@@ -102,7 +102,8 @@ function membersOf(
     apply: (command, context) => runner.apply(command as unknown as Logged, context) as SqlResult,
     applied: runner.applied,
     transaction(applied, run) {
-      // From its first command on, the file is of no use in another cluster.
+      // Store the origin before the first command, so that the file cannot be used with another
+      // cluster afterwards.
       if (runner.applied === undefined) runner.storeApplied(originOf(applied));
       run();
       runner.storeApplied(applied);
@@ -112,7 +113,7 @@ function membersOf(
       const scratch = newScratch();
       try {
         await withConnection(Database, file, (source) => {
-          // This transaction sees no later command.
+          // Begin a read transaction. It does not see later commands, so the copy can resume.
           source.exec('BEGIN; SELECT * FROM dle_progress');
           resume();
           return source.copyTo(scratch);
@@ -127,7 +128,8 @@ function membersOf(
       try {
         await pipeline(chunks, createWriteStream(scratch));
         await withConnection(Database, scratch, (source) => {
-          // It may name the cluster from before a backup. After a crash, the copy restores again.
+          // Clear `applied`, which may name the cluster from before a backup. If the process
+          // crashes before the new value is stored, the copy restores again.
           source.exec('UPDATE dle_progress SET applied = NULL');
           return source.copyTo(file);
         });
@@ -192,7 +194,9 @@ async function withConnection(
   }
 }
 
-/** Removes the files whose paths begin so. SQLite keeps several beside a database. */
+/**
+ * Removes all files whose paths begin with `start`. SQLite keeps several files beside a database.
+ */
 function removeAll(start: string): void {
   const folder = dirname(start);
   for (const name of readdirSync(folder)) {

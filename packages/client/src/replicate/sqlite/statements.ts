@@ -1,9 +1,12 @@
-/** Splits SQL into statements, finds their parameters, and refuses what copies cannot share. */
+/**
+ * Splits SQL into statements, finds their parameters, and refuses SQL whose result could differ
+ * between copies.
+ */
 
 import { refusal } from './result-codes.js';
 
 export interface Statement {
-  /** With `?` for each parameter. */
+  /** The text of the statement, with `?` for each parameter. */
   readonly sql: string;
   readonly parameters: readonly string[];
   /** Its tokens without comments. Names are in lower case, and have no quotes. */
@@ -66,7 +69,10 @@ export function split(text: string): Statement[] {
   return statements;
 }
 
-/** The body of a trigger has semicolons, and ends with `; END`. */
+/**
+ * Whether the tokens so far end inside a `CREATE TRIGGER`. Its body has semicolons, and ends with
+ * `; END`.
+ */
 function isInTrigger(words: readonly string[]): boolean {
   const kind = words[1] === 'temp' || words[1] === 'temporary' ? words[2] : words[1];
   const isTrigger = words[0] === 'create' && kind === 'trigger';
