@@ -10,7 +10,10 @@ import { crc32 } from 'node:zlib';
 
 const CHECKSUM_BYTES = 4;
 
-/** Returns the exports of `file`, which must be ASCII. It also runs without a cache that fits. */
+/**
+ * Runs `file`, which must be ASCII, and returns its exports. It also works if the cache is missing
+ * or does not match.
+ */
 export function runWithCache(file: string): unknown {
   return run(file, compileWithCache(file));
 }
@@ -21,8 +24,8 @@ export function compileWithCache(file: string): Script {
 }
 
 /**
- * Runs the file, and lets `train` use its exports. The cache has only the functions that have run:
- * all would take longer to load.
+ * Writes the code cache of a file. It runs the file, and lets `train` use its exports. The cache
+ * has only the functions that have run, because a cache of all would take longer to load.
  */
 export async function writeCache(
   file: string,
@@ -61,7 +64,10 @@ function readCache(file: string, source: Buffer): Buffer | undefined {
   }
 }
 
-/** V8 notices neither damage, nor another source of the same length, nor another build of Node. */
+/**
+ * Returns the checksum of a cache. V8 itself detects neither a damaged cache, nor one for another
+ * source of the same length or for another build of Node.
+ */
 function checksumOf(source: Buffer, bytecode: Buffer): number {
   const { version, platform, arch, execPath } = process;
   const node = `${version} ${platform} ${arch} ${statSync(execPath).size}`;

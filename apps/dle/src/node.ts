@@ -22,10 +22,12 @@ function withServer(start: (server: Server) => Promise<ServerNode>): Promise<Ser
   try {
     server = loadServer();
   } catch (thrown) {
-    // Some runtimes cannot require an ES module, and Node cannot while it imports a part of it.
+    // Some runtimes cannot `require` an ES module, and Node cannot while it is still importing a
+    // part of that module.
     return importServer().then(start, () => Promise.reject(thrown));
   }
-  // tsx compiles a second copy of all modules for `require`.
+  // Under tsx, `require` loads a second copy of all modules, with another `DleError`. Use
+  // `import()` then.
   return server.DleError === DleError ? start(server) : importServer().then(start);
 }
 
@@ -42,7 +44,7 @@ export async function createNode(
   options?: NodeOptions | null,
   components?: Partial<NodeComponents> | null,
 ): Promise<DleNode> {
-  // The caller may change its object while the server is loaded.
+  // Copy the options, because the caller may change its object while the server is being loaded.
   const given = options?.constructor === Object ? { ...options } : options;
   return wrap(await withServer((server) => server.createNode(given, components)));
 }

@@ -21,9 +21,9 @@ interface Declarations {
 
 /**
  * Makes sure that yargs drops no option of `words` silently. The values of a `listOption` add up.
- * For each other option that does not count, the program warns on standard error and goes on,
- * because scripts override their defaults with later options. A hidden option is one that the
- * command inherits and does not use.
+ * If any other option has no effect, the program warns on standard error and goes on, because
+ * scripts override their defaults with later options. A hidden option is one that the command
+ * inherits and does not use.
  */
 export function reportDropped<T>(
   line: Argv<T>,

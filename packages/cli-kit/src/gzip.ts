@@ -8,7 +8,7 @@ const MAGIC = Buffer.from([0x1f, 0x8b]);
 
 /** Returns a target that compresses the bytes for `target`. */
 export async function withGzip(target: Target): Promise<Target> {
-  // Most commands start faster without it.
+  // zlib is imported only here, so that most commands start faster.
   const gzip = (await import('node:zlib')).createGzip();
   const parts: Buffer[] = [];
   gzip.on('data', (part: Buffer) => parts.push(part));

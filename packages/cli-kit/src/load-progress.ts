@@ -6,7 +6,7 @@ interface Snapshot {
   readonly totalBytes: number | undefined;
   /** For a source that knows the number of its records, and not their size. */
   readonly totalRecords?: number;
-  /** Is shown instead of the figures. */
+  /** A text that is shown instead of the figures. */
   readonly text?: string | undefined;
 }
 

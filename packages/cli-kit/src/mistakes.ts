@@ -79,7 +79,7 @@ export function explainMistake(found: string, given: GivenWords, help: CommandHe
   return new UsageError(`the argument <${name}> is missing`, `\nusage: ${usage.line}`);
 }
 
-/** Returns the mistake if a command is expected, and the given word is none. */
+/** Returns the mistake if a command is expected, and the given word is not one. */
 export function unknownCommand(given: GivenWords, help: CommandHelp): UsageError | undefined {
   const commands = help.getCommands().map(([command]) => command.split(' ')[0]!);
   const [word] = operandsOf(given, usageOf(given.program, help));
@@ -167,7 +167,7 @@ function wrongValue(found: string, { operands }: Usage): UsageError | undefined 
   const [, name, value, choices] = /Argument: (.+), Given: "(.*)", Choices: (.+)/.exec(found) ?? [];
   if (name === undefined || choices === undefined) return undefined;
   const what = operands.includes(name) ? `<${name}>` : `--${name}`;
-  // From `"a", "b", "c"`.
+  // yargs lists the choices as `"a", "b", "c"`.
   const list = choices.replaceAll('"', '').replace(/, ([^,]*)$/, ' or $1');
   return new UsageError(`${what} takes ${list}, not "${value}"`);
 }

@@ -79,7 +79,10 @@ export const backupCommand: FurtherCommand = {
   },
 };
 
-/** Returns the file behind links. A backup is renamed when it is complete, which a pipe cannot be. */
+/**
+ * Resolves symbolic links, and refuses anything but a regular file. A backup gets its name by a
+ * rename when it is complete, which does not work with a pipe.
+ */
 async function fileOf(path: string): Promise<string> {
   const found = await stat(path).catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ELOOP') throw error;
@@ -88,7 +91,7 @@ async function fileOf(path: string): Promise<string> {
     const message = `a backup needs a regular file, and ${path} is none: write a file, and pass it on`;
     throw new DleError('DLE_INVALID_ARGUMENT', message);
   }
-  // Each release must be able to restore it.
+  // A backup is never compressed, because every release must be able to restore it.
   if (GZIP_ENDING.test(path)) complain('dle', `${path} is not compressed, despite its name`);
   const linked = await linkedPath(path);
   return linked === resolve(path) ? path : linked;
@@ -105,7 +108,8 @@ async function make(
   path: string,
   signal: AbortSignal,
 ): Promise<void> {
-  // The server is large, and the other commands start faster without it.
+  // The server is imported only here, because it is large, and the other commands start faster
+  // without it.
   const { verifyBackup, writeBackup } = await import('@dle/server/internal');
   let done: BackupProgress = { records: 0, bytes: 0, totalBytes: 0 };
   const hide = quiet ? () => {} : showProgress(() => done);
@@ -171,7 +175,7 @@ async function inDirectory(flags: BackupFlags, keep: Keep, signal: AbortSignal):
   await tidy(flags.file, name, keep);
 }
 
-/** The new backup is valid even if an old one cannot be deleted. */
+/** Deletes old backups. A failure is only reported, because the new backup is valid anyway. */
 async function tidy(directory: string, made: string, keep: Keep): Promise<void> {
   await tidyBackups(directory, made, keep).catch((thrown: unknown) => {
     complain('dle', `old backups could not be deleted: ${failureLine('dle', thrown)}`);

@@ -4,12 +4,15 @@ import { join } from 'node:path';
 import { UsageError } from '@dle/cli-kit';
 
 const DAY_MS = 86_400_000;
-/** No minutes or months: `m` would mean either. */
+/** The units of `--keep`. There is none for minutes or months, because `m` could mean either. */
 const UNITS: Readonly<Record<string, number>> = { h: 3_600_000, d: DAY_MS, w: 7 * DAY_MS };
 const NAME = /^dle-(\d{4}-\d\d-\d\d)T(\d\d)(\d\d)(\d\d)Z\.backup$/;
 const UNFINISHED = /^dle-\d{4}-\d\d-\d\dT\d{6}Z\.backup\.(partial|verifying)$/;
 
-/** A backup is deleted if it is not among the newest, and older than the limit. */
+/**
+ * The retention rule: a backup is deleted if it is not among the `newest` ones, and is older than
+ * `ageMs`.
+ */
 export interface Keep {
   readonly newest: number;
   readonly ageMs: number;
@@ -23,7 +26,7 @@ export function parseKeep(text: string): Keep {
     const wanted = 'a number of backups, such as 14, or a time, such as 48h, 14d or 8w';
     throw new UsageError(`--keep takes ${wanted}, not '${text}'`);
   }
-  // If the clock is wrong, all earlier backups may seem to be too old: one of them is kept.
+  // Keep one earlier backup in any case: if the clock is wrong, all of them may seem too old.
   if (unit) return { newest: 2, ageMs: value * UNITS[unit]! };
   return { newest: value, ageMs: Number.NEGATIVE_INFINITY };
 }

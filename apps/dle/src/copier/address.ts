@@ -2,10 +2,10 @@ import { UsageError } from '@dle/cli-kit';
 
 const DEFAULT_PORT = 6379;
 const SOCKET_SCHEME = /^(?:redis\+)?unix:(?=\/)/;
-/** dle has so many. */
+/** The number of databases of dle. */
 export const DATABASES = 16;
 
-/** What a URL of Redis says. */
+/** The parts of a Redis URL. */
 export interface Address {
   readonly host: string;
   readonly port: number;
@@ -17,14 +17,18 @@ export interface Address {
   readonly database: number | undefined;
 }
 
-/** `side` names the operand. The errors do not show the URL, which may have a password. */
+/**
+ * Parses a Redis URL. `side` is "source" or "target", for errors. They never show the URL, which
+ * may have a password.
+ */
 export function parseAddress(side: string, text: string): Address {
   if (SOCKET_SCHEME.test(text)) return parseSocket(side, text);
   const url = URL.canParse(text) ? new URL(text) : undefined;
   const path = url && /^(?:\/(\d{1,9})?)?$/.exec(url.pathname);
   const [first, second] = [url?.username, url?.password].map(decoded);
   const isRedis = url?.protocol === 'redis:' || url?.protocol === 'rediss:';
-  // A password with "#", "?" or "/" would turn its first part into the address.
+  // Refuse an unescaped "#", "?" or "/" in a password: the part before it would be taken for the
+  // address.
   if (!isRedis || !path || url.hostname === '' || /[#?]/.test(text) || !first || !second) {
     throw new UsageError(
       `the ${side} must be a URL such as redis://user:password@host:6379/0, or rediss:// for TLS. ` +
@@ -43,7 +47,10 @@ export function parseAddress(side: string, text: string): Address {
   };
 }
 
-/** Whether the text is meant as an address, also if it lacks `redis://`, and not as a new file. */
+/**
+ * Whether the text is meant as the address of a server, even without `redis://`, and not as the
+ * name of a new file.
+ */
 export function isAddress(text: string): boolean {
   if (text.includes('://') || SOCKET_SCHEME.test(text)) return true;
   const hasFolder = /^(?:\.{0,2}|[A-Za-z]:)[\\/]/.test(text);
@@ -61,7 +68,7 @@ function parseSocket(side: string, text: string): Address {
   const parts = /^(?:\/\/([^/]*@)?)?(\/[^?#]+)(?:\?db=(\d{1,9}))?$/;
   const [, login = '', encoded, database = ''] = parts.exec(text.replace(SOCKET_SCHEME, '')) ?? [];
   const path = decoded(encoded)?.text;
-  // `unix://a/b` names a host, or has a password with "/".
+  // Refuse `unix://a/b`: either "a" is a host, or a password has an unescaped "/".
   if (!path || path.startsWith('//')) {
     throw new UsageError(
       `the ${side} must be a URL such as unix://user:password@/run/redis.sock?db=0, with a whole path`,

@@ -9,18 +9,24 @@ const NO_AUTHORITY = /^(?:DEPTH_ZERO_SELF_SIGNED|SELF_SIGNED_CERT|UNABLE_TO_(?:G
 export interface Trust {
   readonly host: string;
   readonly tls?: Pick<ConnectionOptions, 'ca' | 'cert' | 'key'> | undefined;
-  /** The name that its certificate must have. Default: the host. */
+  /** The name that the certificate of the server must have. Default: the host. */
   readonly tlsName?: string | undefined;
-  /** The option for its CA, if that is not the one of its side. */
+  /**
+   * The flag that errors suggest for the CA certificates. Default: `--source-ca` or `--target-ca`.
+   */
   readonly caFlag?: string;
 }
 
-/** Returns the options of TLS. A tunnel has another address than the name in the certificate. */
+/**
+ * Returns the TLS options for a server. `tlsName` can differ from the host, as it does through a
+ * tunnel.
+ */
 export function tlsOptionsOf({ host, tls, tlsName = host }: Trust): ConnectionOptions {
   const check = (_host: string, certificate: PeerCertificate): Error | undefined => {
-    // A certificate that the user has given identifies its server, whatever names it has.
+    // If the user has passed this very certificate as the CA, it is accepted whatever names it has.
     const isGiven = `${tls?.ca}`.replaceAll(/\s/g, '').includes(certificate.raw.toString('base64'));
-    // Node compares only a common name that is valid in DNS, which "Redis server" is not.
+    // Compare the common name here. Node does so only if it is a valid DNS name, which "Redis
+    // server" is not.
     const isNamed = certificate.subjectaltname === undefined && certificate.subject?.CN === tlsName;
     return isGiven || isNamed ? undefined : checkServerIdentity(tlsName, certificate);
   };

@@ -26,7 +26,7 @@ import type { RunOptions } from './run.js';
 import type { Scope } from './scope.js';
 
 const DEFAULT_TIMEOUT_MS = 20_000;
-/** A longer timer of Node fires at once. */
+/** The longest delay of a timer in Node. A longer one would fire at once. */
 const MAX_TIMEOUT_MS = 2 ** 31 - 1;
 
 type Side = 'source' | 'target';
@@ -80,7 +80,10 @@ export const exportRedisCommand: FurtherCommand = copyCommand('source', {
   ],
 });
 
-/** `dle`: the side that has the token and the certificates of the other commands. */
+/**
+ * Defines `import-redis` or `export-redis`. `dle` says which side is dle, and so uses the token and
+ * the certificates of the other commands.
+ */
 function copyCommand(
   dle: Side,
   texts: Record<Side | 'command' | 'describe', string> & { examples: [string, string][] },
@@ -142,7 +145,7 @@ async function copy(dle: Side, flags: Flags): Promise<void> {
     timeoutMs: Math.min(flags.timeout ?? DEFAULT_TIMEOUT_MS, MAX_TIMEOUT_MS),
     say: (text: string) => complain('dle', text),
   };
-  // The other commands start faster without it.
+  // The copier is imported only here, so that the other commands start faster.
   const { Report, runCopy } = await import('./run.js');
   const report = new Report({
     target: dle === 'target' ? 'dle' : 'Redis',
@@ -168,7 +171,10 @@ async function copy(dle: Side, flags: Flags): Promise<void> {
   if (!report.isComplete) process.exitCode = EXIT_FAILED;
 }
 
-/** The first signal lets the copy catch up and end. A later one aborts it. */
+/**
+ * Runs `work` with signals for Ctrl-C. The first one lets the copy catch up and end, and a later
+ * one aborts it.
+ */
 async function untilFinished(
   work: (signals: Pick<RunOptions, 'finish' | 'stop' | 'abort'>) => Promise<void>,
 ): Promise<void> {
@@ -178,7 +184,8 @@ async function untilFinished(
     if (firstAt === undefined) complain('dle', 'catching up; another Ctrl-C aborts');
     firstAt ??= performance.now();
     finishing.abort();
-    // The terminal and `npx` each pass on the same Ctrl-C.
+    // Signals within a second count as one, because the terminal and `npx` each deliver the same
+    // Ctrl-C.
     if (performance.now() - firstAt > 1_000)
       aborting.abort(new DleError('DLE_ABORTED', 'interrupted'));
   };
@@ -244,7 +251,10 @@ function otherOf(side: Side, flags: Flags): Server | string {
   return { ...address, password, tls: { ca, cert, key }, tlsName: flags[`${side}-name`] };
 }
 
-/** Returns undefined for a file or a standard stream. @throws UsageError */
+/**
+ * Returns the address in an operand, or undefined for a file or a standard stream. @throws
+ * UsageError
+ */
 function addressOf(side: Side, text: string): Address | undefined {
   const isSource = side === 'source';
   if (isSource ? isStandardInput(text) : !isFile(text)) {
@@ -262,7 +272,10 @@ function addressOf(side: Side, text: string): Address | undefined {
   throw new UsageError('the source must be a URL such as redis://host:6379, or a file that exists');
 }
 
-/** An error would show the text, which may be a URL with a password. */
+/**
+ * Like `statSync`, but ignores errors: they would show the text, which may be a URL with a
+ * password.
+ */
 function statOf(text: string): Stats | undefined {
   try {
     return statSync(text);
@@ -273,7 +286,7 @@ function statOf(text: string): Stats | undefined {
 
 function explainFolder(path: string): string {
   const names = readdirSync(path);
-  // Beside such files, an RDB file has only the keys of an earlier moment.
+  // If there are append-only files, an RDB file beside them has only the keys of an earlier moment.
   if (names.some((name) => /\.(?:aof|manifest)$|^appendonlydir$/.test(name))) {
     return (
       `${path} is a folder with append-only files, which only Redis can read: start redis-server ` +

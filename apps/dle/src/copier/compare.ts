@@ -5,13 +5,19 @@ import { Refused } from './replies.js';
 import type { Source } from './source.js';
 import type { Write } from './writes.js';
 
-/** The two sides are read at different times. */
+/**
+ * Two expiries count as equal if they differ by at most this, because source and target are read at
+ * different times.
+ */
 const TOLERANCE_MS = 5_000;
 const PAIRS = ['HSET', 'ZADD'];
 
 export const ONLY_IN_TARGET = 'only in the target; --delete removes them';
 
-/** Returns how each key differs in the selected database of the target. Equal keys are left out. */
+/**
+ * Compares the entries with the selected database of the target. Returns a description for each key
+ * that differs.
+ */
 export async function differences(
   entries: readonly Entry[],
   target: Source,
@@ -46,7 +52,10 @@ async function differenceOf(ours: Entry, theirs: Entry): Promise<string | undefi
   return oneEnd === otherEnd || isClose ? undefined : 'with another expiry in the target';
 }
 
-/** The digest is the same for all encodings of a value. Only in a list does the order count. */
+/**
+ * Returns a hash of the value, and its deadline. The hash is the same for all encodings of a value,
+ * and depends on the order of the members only for a list.
+ */
 async function digestOf({ value, deadline }: Entry): Promise<[string | undefined, Deadline]> {
   if (value instanceof Refused) throw value;
   if (value === undefined) return [undefined, 0];
@@ -67,7 +76,10 @@ async function digestOf({ value, deadline }: Entry): Promise<[string | undefined
   return [`${sum}`, end];
 }
 
-/** Leaves out idle times, and the counters of streams that Redis 6 lacks. */
+/**
+ * Splits a write into the items that are compared. It leaves out idle times, and the counters of
+ * streams that Redis 6 lacks.
+ */
 function itemsOf([name, ...words]: Write): string[][] {
   if (name === 'RPUSH' || name === 'SADD') return words.map((word) => [word]);
   if (PAIRS.includes(name)) {

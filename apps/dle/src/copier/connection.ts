@@ -10,23 +10,32 @@ import { accepted, Refused, type Reply, ReplyReader } from './replies.js';
 /** The words of a command, with one character for each byte. */
 export type Words = readonly string[];
 
-/** Errors that concern one key. Any other one means that the server cannot go on. */
+/**
+ * Matches the error replies that concern only one key. Any other error means that the server cannot
+ * go on.
+ */
 const ABOUT_A_KEY =
   /^(?:WRONGTYPE|NOPERM|NOGROUP|NOPROTO|BUSYKEY|EXECABORT|ERR(?! DLE_(?!LIMIT|INVALID_ARGUMENT|UNSUPPORTED))|[a-z])/;
 
-/** A restart or an election ends these. */
+/** The errors that a restart or an election of the server can cause, and that a retry may fix. */
 const TRANSIENT_CODES: readonly string[] = [
   'DLE_CONNECTION_LOST',
   'DLE_TIMEOUT',
   'DLE_UNAVAILABLE',
 ];
-/** The backoff of `retry` doubles from the first to the second. */
+/** The first and the longest backoff of `retry`, which doubles in between. */
 const [FIRST_RETRY_MS, MAX_RETRY_MS] = [50, 1_000];
-/** The `timeout` of a Redis closes idle connections, after a second at the earliest. */
+/**
+ * The interval of keep-alives. The setting `timeout` of Redis can close an idle connection after
+ * one second.
+ */
 const IDLE_MS = 500;
-/** A Redis that cannot save refuses `PING`. */
+/** A command without effect. It is not `PING`, which a Redis refuses if it cannot save. */
 export const NOTHING: Words = ['ECHO', ''];
-/** The default of `repl-timeout`. A master sends a ping every ten seconds. */
+/**
+ * A replication link counts as lost after this time without data. It is the default `repl-timeout`
+ * of Redis, whose master sends a ping every ten seconds.
+ */
 const SILENCE_MS = 60_000;
 
 const CODES: Readonly<Record<string, DleErrorCode>> = {
@@ -40,13 +49,18 @@ export interface Server extends Address, Trust {}
 
 /** A connection to a server of the Redis protocol. It has one pipeline in progress at a time. */
 export class Connection {
-  /** How long `retry` goes on. */
+  /** For how many milliseconds `retry` keeps trying. */
   patienceMs = 0;
-  /** `retry` calls it for each new connection. */
+  /** Called by `retry` after each reconnect. */
   onReopen: (() => Promise<void>) | undefined;
-  /** Gets the keys of each invalidation of `CLIENT TRACKING`, or null for all. */
+  /**
+   * Receives the keys of each invalidation of `CLIENT TRACKING`, or null if all keys are invalid.
+   */
   onInvalidate: ((keys: Words | null) => void) | undefined;
-  /** Gets all bytes instead of the reader of replies, and the error at their end. */
+  /**
+   * If set, it receives all incoming bytes in place of the reply parser, and finally the error that
+   * ends the connection.
+   */
   raw: { data(chunk: Buffer): void; end(reason: DleError): void } | undefined;
   readonly #side: string;
   #server: Server;
@@ -60,7 +74,7 @@ export class Connection {
   #silence: NodeJS.Timeout | undefined;
   #database = 0;
   #idle: NodeJS.Timeout | undefined;
-  /** Whether the next reply is that of a keepalive. */
+  /** Whether the next reply answers a keep-alive, and is dropped. */
   #skipsReply = false;
 
   constructor(side: string, server: Server, timeoutMs: number) {
@@ -69,7 +83,7 @@ export class Connection {
     this.#timeoutMs = timeoutMs;
   }
 
-  /** Such as `the source 127.0.0.1:6379`. */
+  /** The name of the server in messages, such as `the source 127.0.0.1:6379`. */
   get name(): string {
     const { host, port, path = `${host}:${port}` } = this.#server;
     return `the ${this.#side} ${path}`;
@@ -79,7 +93,7 @@ export class Connection {
     return this.#database;
   }
 
-  /** Connects, also again, and logs in. @throws DleError */
+  /** Connects or reconnects, and logs in. @throws DleError */
   async open(server: Server = this.#server): Promise<void> {
     if (this.#isEnded) throw this.#failure;
     this.#server = server;
@@ -111,7 +125,10 @@ export class Connection {
     await this.#logIn();
   }
 
-  /** Repeats `work` on a new connection if this one is lost. `work` selects its database. */
+  /**
+   * Runs `work`, and repeats it on a new connection if this one is lost. `work` must select its
+   * database itself.
+   */
   async retry<T>(work: (isRepeated: boolean) => Promise<T>): Promise<T> {
     let giveUpAt: number | undefined;
     for (let backoffMs = FIRST_RETRY_MS; ; backoffMs = Math.min(2 * backoffMs, MAX_RETRY_MS)) {
@@ -144,7 +161,7 @@ export class Connection {
     if (password === undefined) return;
     const words = [user ?? 'default', password].map((text) => Buffer.from(text).toString('latin1'));
     let [reply] = await this.send([['AUTH', ...words]]);
-    // Redis has users since version 6.
+    // Redis before version 6 has no users, and takes only the password.
     if (reply instanceof Refused) [reply] = await this.send([['AUTH', words[1]!]]);
     if (!(reply instanceof Refused)) return;
     throw new DleError('DLE_UNAUTHENTICATED', `${this.name} refuses the password`);
@@ -157,7 +174,8 @@ export class Connection {
   }
 
   /**
-   * Returns the replies. Errors among them concern single keys. `keepsErrors`: see `ReplyReader`.
+   * Sends commands as one pipeline, and returns their replies. An error among them concerns only
+   * one key. For `keepsErrors`, see `ReplyReader`.
    *
    * @throws DleError
    */
@@ -172,7 +190,10 @@ export class Connection {
     return await done.promise;
   }
 
-  /** From now on, the connection is lost if no bytes arrive for long. */
+  /**
+   * Starts a watchdog that ends the connection if no bytes arrive for `SILENCE_MS`, or for the
+   * timeout if that is longer.
+   */
   expectBytes(): void {
     const timer = setTimeout(
       () => this.#lose('DLE_TIMEOUT', 'it sends nothing'),
@@ -182,7 +203,7 @@ export class Connection {
     this.#silence = timer;
   }
 
-  /** Awaits no reply. */
+  /** Sends commands without waiting for their replies. */
   write(commands: readonly Words[]): void {
     let text = '';
     for (const words of commands) {
@@ -192,12 +213,15 @@ export class Connection {
     this.#socket.write(text, 'latin1');
   }
 
-  /** @throws Refused, or DleError */
+  /** Sends one command, and returns its reply. @throws Refused for an error reply, or DleError */
   async call<T extends Reply>(words: Words): Promise<T> {
     return accepted<T>((await this.send([words]))[0]);
   }
 
-  /** For a command without which the copy cannot go on. @throws DleError */
+  /**
+   * Like `call`, for a command without which the copy cannot go on: an error reply becomes a
+   * DleError.
+   */
   async require<T extends Reply>(words: Words): Promise<T> {
     const [reply] = await this.send([words]);
     if (reply instanceof Refused) throw this.#errorOf(reply, ` ${words[0]}`);

@@ -12,11 +12,11 @@ import { isDraft, Target } from './target.js';
 
 export interface CopyOptions {
   readonly scope: Scope;
-  /** Whether keys that the target has are overwritten. */
+  /** Whether keys that already exist in the target are overwritten. */
   readonly replaces: boolean;
   /** Whether keys that only the target has are deleted. */
   readonly deletes: boolean;
-  /** Compares, and writes nothing. */
+  /** Whether to only compare source and target, and write nothing. */
   readonly verifies: boolean;
   /** Ends the copy after the pipelines in progress. */
   readonly stop: AbortSignal;
@@ -29,10 +29,13 @@ interface Lane {
   readonly reader: Source;
 }
 
-/** Makes a running target equal to the batches of a source, and reports the outcome of each key. */
+/**
+ * Writes the batches of a source to a running target, or compares them with it, and reports the
+ * outcome for each key.
+ */
 export class Copy {
   readonly fence: Fence = new Fence();
-  /** Whether a new connection has found a target that may lack what was written to it. */
+  /** Whether a reconnect has found a target that may have lost keys that were written to it. */
   hasLostKeys = false;
   #runId: string | undefined;
   readonly #lanes: readonly Lane[];
@@ -53,12 +56,15 @@ export class Copy {
     this.#report = report;
   }
 
-  /** For other work between the calls of this class. */
+  /** A connection to the target, which callers may use between the calls of this class. */
   get server(): Connection {
     return this.#lanes[0]!.server;
   }
 
-  /** Notices a loss of the target also if there is nothing to write. */
+  /**
+   * Checks that the target is still there. Otherwise its loss would go unnoticed while there is
+   * nothing to write.
+   */
   async checkTarget(): Promise<void> {
     await this.server.retry(() => this.server.send([NOTHING]));
   }
@@ -68,11 +74,12 @@ export class Copy {
     const facts = await factsOf(server, 'default');
     const isOther = facts.get('run_id') !== this.#runId;
     this.#runId = facts.get('run_id');
-    // Each node of dle has all writes, unless the whole cluster is a new one.
+    // Another node of dle has all earlier writes too, unless it has no keys, and so belongs to a
+    // new cluster.
     this.hasLostKeys ||= isOther && (!hasKeys(facts) || !facts.has('dle_version'));
   }
 
-  /** Takes all keys of a source, and then looks for keys that only the target has. */
+  /** Copies or verifies all keys of a source, and then looks for keys that only the target has. */
   async all(batches: AsyncIterable<Batch>, isRepeated = false): Promise<void> {
     const begunAt = performance.now();
     const seen = (await this.isEmpty()) ? undefined : new KeySet();
@@ -81,7 +88,8 @@ export class Copy {
       else if (isRepeated) await this.#putAgain(lane, batch);
       else await this.#put(lane, batch);
       for (const { key, deadline } of seen === undefined ? [] : batch.entries) {
-        // The target may keep a key for a moment that has just expired in the source.
+        // Also count a key that has just expired in the source as seen, because the target may keep
+        // it a moment longer.
         if (deadline > begunAt) seen!.add(batch.database, key);
       }
     });
@@ -125,14 +133,17 @@ export class Copy {
     return isEmpty;
   }
 
-  /** Returns the databases of the source that have keys in the target. */
+  /** Returns the databases of the source whose counterparts in the target may have keys. */
   async databases(): Promise<readonly number[]> {
     const { scope } = this.#options;
     const all = scope.databases ?? (await this.server.retry(() => databasesOf(this.server)));
     return all.filter((database) => targetOf(scope, database) !== undefined);
   }
 
-  /** Goes on while `visit` returns true. It gets the database of the source. */
+  /**
+   * Lists the keys of the target page by page, until `visit` returns false. `visit` gets the number
+   * of the database in the source.
+   */
   async #listTarget(visit: (database: number, keys: Words) => Promise<boolean>): Promise<void> {
     const { server, reader } = this.#lanes[0]!;
     for (const database of await this.databases()) {
@@ -164,13 +175,13 @@ export class Copy {
           await lane.server.select(targetOf(this.#options.scope, batch.database)!);
           await work(lane, batch);
         });
-        // It is awaited when its lane is needed.
+        // Prevent an unhandled rejection. The promise is awaited when its lane is needed again.
         running[at].catch(() => {});
         if (batch.entries.some(({ value }) => typeof value === 'function')) await running[at];
       }
     } finally {
       await Promise.allSettled(running);
-      // A failure of the target comes first, because one of the source may be transient.
+      // A failure of the target takes precedence, because a failure of the source may be transient.
       await Promise.all(running);
     }
   }

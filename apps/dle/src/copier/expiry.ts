@@ -2,19 +2,31 @@ import type { Connection, Words } from './connection.js';
 import { type Deadline, MAX_TIME_MS } from './entry.js';
 import { Refused, type Reply } from './replies.js';
 
-/** Each side may add so much to the error of an expiry. */
+/**
+ * The error in milliseconds that reading the source, and writing the target, may each add to an
+ * expiry.
+ */
 export const SLACK_MS = 1_000;
 const TTL_ATTEMPTS = 3;
-/** The last attempt may take so long: the promised five seconds, less the slack of the target. */
+/**
+ * The time limit for the last attempt to read a `PTTL`: the five seconds by which an expiry may be
+ * wrong, less the `SLACK_MS` of the target.
+ */
 const LAST_TTL_MS = 4_000;
 const SLOW_TTL = new Refused('the server answers too slowly for an exact expiry: run again');
 
-/** The time of day of a server. It is that of this machine, until a reading shows otherwise. */
+/**
+ * An estimate of the wall clock of a server. It equals the clock of this machine until an
+ * observation contradicts that.
+ */
 export class RemoteClock {
-  /** The time of day when the monotonic clock of this process was 0. */
+  /** The server's time of day at the moment when the monotonic clock of this process was 0. */
   offsetMs: number = Date.now() - performance.now();
 
-  /** The server has read `unixMs` between `sentAt` and now. So a slow reply changes little. */
+  /**
+   * Records that the server's clock showed `unixMs` at some time between `sentAt` and now. The
+   * estimate moves only as far as needed to fit that, so a slow reply changes little.
+   */
   observe(unixMs: number, sentAt: number): void {
     const [least, most] = [unixMs - performance.now(), unixMs + 1 - sentAt];
     this.offsetMs = Math.min(Math.max(this.offsetMs, least), most);
@@ -26,8 +38,9 @@ export class RemoteClock {
 }
 
 /**
- * Sends `commands`, a `PTTL` for each key, and `behind`. A remaining time that has come late would
- * prolong its key, so the last two parts are then sent again.
+ * Sends `commands`, a `PTTL` for each key, and the commands in `behind`. If the replies take long,
+ * the remaining times are outdated, and the copied keys would expire late. The `PTTL`s and `behind`
+ * are then sent again.
  */
 export async function sendWithTtls(
   server: Connection,

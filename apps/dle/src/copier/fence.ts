@@ -3,9 +3,15 @@ import type { Connection, Words } from './connection.js';
 import { RemoteClock } from './expiry.js';
 import { Refused, type Reply } from './replies.js';
 
-/** All runs use this name, so that each one also stops the writes of those before it. */
+/**
+ * The key of the fence. All runs use the same one, so each run also aborts the pending writes of
+ * earlier runs.
+ */
 const NAME = 'dle-import-fence';
-/** So much of a key leaves room for a suffix. */
+/**
+ * A name that is derived from a key uses at most this many of its bytes, which leaves room for a
+ * suffix.
+ */
 export const PREFIX_BYTES = 3_900;
 const FAR_TIME = 2 ** 46;
 
@@ -15,23 +21,32 @@ interface Place {
 }
 
 /**
- * Keeps a write whose reply was lost from taking effect later, as it would at a node that hangs.
+ * Prevents a write whose reply was lost from taking effect later, as it could at a node that hangs
+ * and then resumes.
  *
  * Each write is a transaction under a `WATCH` of the fence, and is sent only after the reply of
- * that `WATCH`. Raising the fence changes that key, and so aborts all transactions on their way.
- * The key is deleted in the step that sets it, so no client sees it.
+ * that `WATCH`. Raising the fence changes that key, and so aborts all transactions that are still
+ * in flight. The key is deleted in the same transaction that sets it, so no client sees it.
  */
 export class Fence {
   /** The clock by which the target expires keys. */
   readonly clock: RemoteClock = new RemoteClock();
-  /** Whether a write has lost its reply. */
+  /** Whether the connection was lost while a write waited for its reply. */
   hasLostWrite = false;
-  /** Undefined while the user may write none of the names that were tried. */
+  /**
+   * The database and key of the fence. Undefined as long as the user may write none of the names
+   * that were tried.
+   */
   #place: Place | undefined;
   #hasLostUnfenced = false;
   readonly #watching = new WeakSet<Connection>();
 
-  /** For each new connection. After this, no earlier write takes effect. @throws DleError */
+  /**
+   * Raises the fence, so that no earlier write can take effect any more. Call it for each new
+   * connection.
+   *
+   * @throws DleError
+   */
   async raise(server: Connection): Promise<void> {
     this.#watching.delete(server);
     const isRaised = await this.#raiseAt(server, this.#place ?? { database: 0, key: NAME });
@@ -44,15 +59,16 @@ export class Fence {
   }
 
   /**
-   * Runs the commands as one transaction, and returns their replies, or why none has run.
-   * `key` is one of their keys.
+   * Runs the commands as one fenced transaction. Returns their replies, or the error because of
+   * which none has run. `key` is one of their keys.
    */
   async run(
     server: Connection,
     commands: readonly Words[],
     key: string,
   ): Promise<Reply[] | Refused> {
-    // A role may allow only some prefixes.
+    // If there is no fence yet, try names that begin like `key`, because a role may allow only some
+    // prefixes.
     for (const prefix of [/^[^:/]*[:/]?/.exec(key)![0], `${key.slice(0, PREFIX_BYTES)}:`]) {
       if (this.#place !== undefined) break;
       await this.#raiseAt(server, { database: server.database, key: prefix + NAME });
@@ -71,13 +87,14 @@ export class Fence {
       this.#noteWatch(server, replies.splice(commands.length + 2));
       // Without the right to `MULTI`, the commands have run one by one.
       if (replies[0] instanceof Refused) return replies.slice(1, -1);
-      // Null: another connection has raised the fence, or dle has a new leader.
+      // The transaction was aborted: another connection has raised the fence, or dle has a new
+      // leader.
       if (replies.at(-1) === null) continue;
       return replies.find((reply) => reply instanceof Refused) ?? (replies.at(-1) as Reply[]);
     }
   }
 
-  /** Takes the replies of `clockProbe`. */
+  /** Updates the estimate of the target's clock from the replies to `clockProbe`. */
   readClock(replies: readonly Reply[], sentAt: number): void {
     const ttlMs = replies[2];
     if (typeof ttlMs === 'number' && ttlMs > 0) this.clock.observe(FAR_TIME - ttlMs, sentAt);
@@ -98,7 +115,10 @@ export class Fence {
   }
 }
 
-/** Changes a key, and leaves none. Unlike `TIME`, it shows the very clock by which keys expire. */
+/**
+ * Returns commands that set a key, read its expiry and delete it again. Unlike `TIME`, they reveal
+ * the clock by which the server expires keys.
+ */
 export function clockProbe(key: string): Words[] {
   return [
     ['SET', key, ''],

@@ -15,12 +15,15 @@ import { type GroupOptions, SourceGroup, stateOf } from './source-group.js';
 import { type Facts, factsOf, refusal, SourceChanged, survey } from './survey.js';
 
 const PAUSE_MS = 50;
-/** The source must be without writes for so long before the end. */
+/** The copy ends only after the source has had no writes for this many milliseconds. */
 const QUIET_MS = 500;
 const LAST_STEPS = 4;
-/** After so many losses of the source without a whole step between them, the copy fails. */
+/** The copy fails if it loses the source this many times without catching up in between. */
 const MAX_LOSSES = 10;
-/** Each snapshot costs the source a fork. After so many in vain, the copy does without. */
+/**
+ * After this many snapshots that did not lead to a catch-up, the copy goes on without replication,
+ * because each one costs the source a fork.
+ */
 const MAX_SNAPSHOTS = 2;
 
 export interface FollowParts extends GroupOptions {
@@ -34,13 +37,19 @@ export interface FollowParts extends GroupOptions {
   readonly report: Report;
 }
 
-/** Keeps a target in step with a source, by replication or by tracking, also across failovers. */
+/**
+ * Keeps a target up to date with a source, through replication or `CLIENT TRACKING`, also across
+ * failovers.
+ */
 export class Follower {
   readonly #parts: FollowParts;
   readonly #group: SourceGroup;
   readonly #link: Replication;
   readonly #clock = new RemoteClock();
-  /** Undefined until the target has a whole copy from which the changes can be followed. */
+  /**
+   * The way in which changes are followed. Undefined until the target has a complete copy to start
+   * from.
+   */
   #way: Replay | RunningSource | undefined;
   #hasCopied = false;
   #vainSnapshots = 0;
@@ -52,7 +61,10 @@ export class Follower {
     this.#link = new Replication(parts.second);
   }
 
-  /** Follows until `finish`, and then waits for the writers to be quiet. @throws DleError */
+  /**
+   * Follows the source until the signal `finish`, and then until the source has no more writes.
+   * @throws DleError
+   */
   async run(): Promise<void> {
     const watching = this.#group.watch((facts, source) => this.#link.spare(facts, source));
     try {
@@ -84,8 +96,8 @@ export class Follower {
   }
 
   /**
-   * Gives the target all that was written to the source before the call. Returns whether the source
-   * was quiet. Deletions do not count: keys also expire.
+   * Copies to the target all that was written to the source before the call. Returns whether there
+   * were no writes. Deletes do not count as writes, because keys also expire.
    */
   async #step(isLast: boolean): Promise<boolean> {
     const { source, second, report, say } = this.#parts;
@@ -181,7 +193,10 @@ export class Follower {
     return running;
   }
 
-  /** Returns undefined if the copy has to do without replication. */
+  /**
+   * Copies a snapshot from the replication link, and returns the replay that follows it. Returns
+   * undefined if replication cannot be used.
+   */
   async #copySnapshot(facts: Facts): Promise<Replay | undefined> {
     const { source, second, copy, scope, report, say } = this.#parts;
     const link = this.#link;
@@ -204,7 +219,7 @@ export class Follower {
     return replay;
   }
 
-  /** Copies each key again that has changed. Returns the number of writes. */
+  /** Copies each key again that tracking has reported as changed. Returns the number of writes. */
   async #track(source: RunningSource, isLast: boolean): Promise<number> {
     const { copy, report } = this.#parts;
     const { written, read } = await source.takeChanged(isLast);

@@ -2,7 +2,10 @@ import { randomInt } from 'node:crypto';
 
 const SEED = randomInt(2 ** 31);
 
-/** Remembers keys by hashes of 53 bits, so each takes 8 bytes. Add all keys before the first `has`. */
+/**
+ * A set of keys that stores only 53-bit hashes, so each key takes 8 bytes. Add all keys before the
+ * first `has`.
+ */
 export class KeySet {
   #hashes = new Float64Array(1_024);
   #size = 0;
@@ -31,7 +34,10 @@ export class KeySet {
   }
 }
 
-/** Remembers keys in 16 MiB. `mayHave` can be true for others too, the more often the more it has. */
+/**
+ * A Bloom filter of keys with one hash, in 16 MiB. The more keys it has, the more often `mayHave`
+ * gives a false positive.
+ */
 export class KeyFilter {
   readonly #bits = new Uint8Array(2 ** 24);
 

@@ -12,14 +12,14 @@ import {
 } from './source-stream.js';
 import { longStringWrites, memberWrites, PART_BYTES, type Take, type Write } from './writes.js';
 
-/** The version, and the checksum of all in front of it. */
+/** A payload ends with the RDB version, and the checksum of all bytes before that checksum. */
 export const FOOTER_BYTES = 10;
 const PIECE_BYTES = 256 * 1024;
 const SHORT_BYTES = 4 * 1024;
 const PENDING_PAGE = 1_000;
 const ADD = { list: 'RPUSH', set: 'SADD', hash: 'HSET', zset: 'ZADD' } as const;
 
-/** A value in the format RDB, without its code. */
+/** A value in the RDB format. `length` and `read` cover its bytes after the type code. */
 export interface Encoded {
   readonly code: number;
   readonly version: number;
@@ -46,7 +46,10 @@ export function encodedIn(payload: string): Encoded {
   };
 }
 
-/** Returns the value of a short string, because `SET` is faster than `RESTORE`. */
+/**
+ * Returns the value in a payload if it is a short string. Such a value is written with `SET`, which
+ * is faster than `RESTORE`.
+ */
 export function shortStringIn(payload: string): string | undefined {
   if (payload.charCodeAt(0) !== CODES.string || payload.length > SHORT_BYTES) return undefined;
   const first = payload.charCodeAt(1);
@@ -57,7 +60,10 @@ export function shortStringIn(payload: string): string | undefined {
   return text.length > SHORT_BYTES ? undefined : text;
 }
 
-/** `onLoss` hears of a hash whose fields expire: they are written without that. */
+/**
+ * Turns an encoded value into the writes that build it. `onLoss` is called for a hash whose fields
+ * expire: they are written without their expiry.
+ */
 export function partsIn(value: Encoded, deadline: Deadline, onLoss = (): void => {}): Parts {
   return async (take) => {
     try {
@@ -72,7 +78,7 @@ export function partsIn(value: Encoded, deadline: Deadline, onLoss = (): void =>
   };
 }
 
-/** Pauses after each piece. */
+/** Parses a value, and passes its parts to `visitor`. It yields after each piece of the input. */
 function* visit(value: Encoded, visitor: Visitor): Generator<void> {
   const input = new Input();
   const reading = encodingOf(value.code, value.version).read(input, visitor);
@@ -94,7 +100,10 @@ async function takeString(value: Encoded, take: Take): Promise<void> {
   }
 }
 
-/** Returns whether a field expires. */
+/**
+ * Passes the writes for the members of a collection to `take`. Returns whether a hash field has an
+ * expiry.
+ */
 async function takeMembers(value: Encoded, add: string, take: Take): Promise<boolean> {
   const members: string[][] = [];
   let expires = false;
@@ -108,7 +117,10 @@ async function takeMembers(value: Encoded, add: string, take: Take): Promise<boo
   return expires;
 }
 
-/** The groups are behind the entries, and must be written first. So this reads the value twice. */
+/**
+ * Passes the writes for a stream to `take`. The groups follow the entries in RDB, but must be
+ * written first, so this reads the value twice.
+ */
 async function takeStream(value: Encoded, take: Take): Promise<void> {
   const groups: { name: string; writes: Write[]; pending: Map<string, Pending> }[] = [];
   const writes: Write[] = [];

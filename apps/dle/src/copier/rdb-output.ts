@@ -10,12 +10,15 @@ import { TemporaryFile } from './spool.js';
 
 const READER_POLL_MS = 50;
 
-/** Where an RDB file goes. It is built in a draft, because its first bytes are known last. */
+/**
+ * The destination of an RDB file. The file is built in a temporary draft, because its version,
+ * which comes first, is known last.
+ */
 export interface RdbOutput {
   readonly draft: TemporaryFile;
-  /** Passes on the complete draft. */
+  /** Moves or copies the complete draft to the destination. */
   finish(): Promise<void>;
-  /** Removes what is left. */
+  /** Removes the temporary files. */
   close(): void;
 }
 
@@ -44,7 +47,10 @@ export async function openRdbOutput(
   }
 }
 
-/** The file gets its name when it is complete, and the owner and mode of the one that it replaces. */
+/**
+ * The output for a regular file. The file gets its name only when it is complete, and keeps the
+ * owner and mode of the one that it replaces.
+ */
 function fileOutput(
   path: string,
   isPacked: boolean,
@@ -79,7 +85,7 @@ function takeOver(descriptor: number, { uid, gid, mode }: fs.Stats): void {
     fs.fchownSync(descriptor, uid, gid);
     fs.fchmodSync(descriptor, mode & 0o777);
   } catch {
-    // Only root may give a file away. It stays private then.
+    // Only root may change the owner of a file. If that fails, the file stays private.
   }
 }
 
@@ -88,10 +94,11 @@ async function openStream(
   existing: fs.Stats | undefined,
   stop: AbortSignal,
 ): Promise<Writable> {
-  // Other commands end with code 0 if their reader stops early. An export has failed then.
+  // Other commands end with code 0 if their reader stops early. An export must fail then, so that
+  // handler is removed.
   if (existing === undefined) return process.stdout.removeAllListeners('error');
   if (!existing.isFIFO()) return fs.createWriteStream(path, { fd: fs.openSync(path, 'w') });
-  // Ctrl-C could not end a blocking call that waits for the reader.
+  // Poll for a reader of the FIFO, because Ctrl-C could not interrupt a blocking `open`.
   for (; ; await sleep(READER_POLL_MS, undefined, { signal: stop })) {
     try {
       const fd = fs.openSync(path, fs.constants.O_WRONLY | fs.constants.O_NONBLOCK);
@@ -108,7 +115,7 @@ function streamOutput(
   draft: TemporaryFile,
   stop: AbortSignal,
 ): RdbOutput {
-  // The callback of the write gets the error too.
+  // Ignore the event, because the callback of the write gets the same error.
   stream.on('error', () => {});
   const write = async (bytes: Uint8Array): Promise<void> => {
     const cause = await new Promise<Error | null | undefined>((done) => stream.write(bytes, done));

@@ -10,7 +10,7 @@ import { matches, type Scope, targetOf } from './scope.js';
 import { TemporaryFile } from './spool.js';
 import { PART_BYTES } from './writes.js';
 
-/** What a file has between its keys. */
+/** The codes of the items in an RDB file that are not keys. */
 export const OPCODES = {
   slot: 244,
   function: 245,
@@ -30,7 +30,7 @@ const PIECE_BYTES = 256 * 1024;
 const OF_MODULE = new Refused('the value belongs to a module');
 const APPEND_ONLY = 'it is an append-only file, or a part of one: load it into Redis, and run SAVE';
 
-/** Returns the next bytes, if possible so many, or undefined at the end. */
+/** Returns the next bytes, about `wanted` of them if possible, or undefined at the end. */
 export type Pieces = (wanted: number) => Promise<Buffer | undefined>;
 
 /** Yields the keys of an RDB file, which may be gzipped. @throws DleError */
@@ -57,7 +57,8 @@ export async function* readRdbFile(
   try {
     const rest = yield* new RdbReader(name, scope, report).read(pieces);
     const behind = rest.length > 0 ? rest : await pieces(1);
-    // `redis-cli --rdb -` leaves the mark of a transfer there.
+    // Other bytes after the end are allowed: `redis-cli --rdb -` leaves the end mark of the
+    // transfer there.
     if (behind?.includes('*')) throw unreadable(`cannot read ${name}: ${APPEND_ONLY}`);
   } catch (thrown) {
     throw stop.aborted ? stop.reason : thrown;
@@ -70,11 +71,16 @@ function unreadable(reason: string): DleError {
   return new DleError('DLE_INVALID_ARGUMENT', reason);
 }
 
-/** Reads one file. A large value goes to disk, so the memory is that of its longest string. */
+/**
+ * Reads one RDB file. A large value is spooled to disk, so the reader needs memory only for the
+ * longest string.
+ */
 export class RdbReader extends Input {
-  /** The clock of the times in the file. */
+  /** The clock to which the expiry times in the file refer. */
   clock: RemoteClock = new RemoteClock();
-  /** In the snapshot of a replica: the database of the commands that follow it. */
+  /**
+   * For a snapshot from replication: the database that is selected for the commands that follow it.
+   */
   streamDatabase = 0;
   readonly #name: string;
   readonly #scope: Scope;
@@ -98,7 +104,11 @@ export class RdbReader extends Input {
     this.#report = report;
   }
 
-  /** Returns the bytes that it has got from behind the file. @throws DleError */
+  /**
+   * Yields the keys of the file. Returns the bytes that it has read past the end of the file.
+   *
+   * @throws DleError
+   */
   async *read(pieces: Pieces): AsyncGenerator<Batch, Buffer> {
     const reading = this.#readFile();
     try {
@@ -114,7 +124,10 @@ export class RdbReader extends Input {
     }
   }
 
-  /** Returns whether the file has ended. @throws DleError, which names the key */
+  /**
+   * Parses one more piece. Returns whether the file has ended. @throws DleError, which names the
+   * key
+   */
   #readPiece(reading: Reading, piece: Buffer | undefined): boolean {
     try {
       if (piece === undefined) throw unreadable('it is cut off: its end is missing');
@@ -152,7 +165,7 @@ export class RdbReader extends Input {
     this.#hasEnded = true;
     const expected = this.#checksum.add(this.buffer.subarray(0, this.at)).bytes;
     const stored = yield* this.take(() => this.bytes(8));
-    // With `rdbchecksum no`, it is zero.
+    // A Redis with `rdbchecksum no` stores zero as the checksum.
     if (stored.equals(expected) || stored.every((byte) => byte === 0)) return;
     throw unreadable('it is damaged: the checksum is wrong');
   }
@@ -212,7 +225,10 @@ export class RdbReader extends Input {
     this.#add({ key, deadline, value });
   }
 
-  /** Only its type says where a value ends, so the keys behind an unknown one are out of reach. */
+  /**
+   * Returns the parser for a type code. Only the type says where a value ends, so an unknown one
+   * makes the rest of the file unreadable.
+   */
   #readerOf(code: number): ReturnType<typeof encodingOf>['read'] {
     try {
       return encodingOf(code, this.#version).read;
@@ -225,7 +241,7 @@ export class RdbReader extends Input {
     }
   }
 
-  /** Behind the id of the module, each item has its kind in front. */
+  /** Skips the data of a module: its id, and then items that each begin with their kind. */
   *#skipModule(): Reading {
     yield* this.take(() => this.length());
     const skipItem = (): boolean => {

@@ -7,10 +7,10 @@ import { OPCODES } from './rdb-reader.js';
 import { Refused } from './replies.js';
 import type { Outcome } from './report.js';
 
-/** That of Redis 5 to 6.2. A value may need a later one. */
+/** The RDB version of Redis 5 to 6.2. The file gets a later one only if a value needs it. */
 const FIRST_VERSION = 9;
 const FOR_OLDER = '; --for-redis-6 writes one for all from 6.2 on';
-/** The first Redis that loads each version. */
+/** For each RDB version, the oldest supported Redis that loads it. */
 const RELEASES: Readonly<Record<number, string>> = { 9: '6.2', 10: '7.0', 11: '7.2' };
 const NO_PAYLOAD = new Refused('the source refuses DUMP: finish its upgrade');
 const { fromCharCode } = String;
@@ -41,11 +41,11 @@ export class RdbWriter {
     return outcomes;
   }
 
-  /** Returns a sentence that says which Redis loads the file. */
+  /** Completes the file. Returns a sentence that says which versions of Redis load it. */
   async finish(): Promise<string> {
     const { draft } = this.#output;
     this.#append(fromCharCode(OPCODES.end));
-    // The version is known only now, and the checksum covers it.
+    // Rewrite the header first: the version is known only now, and the checksum covers it.
     writeSync(draft.descriptor, this.#head(), 0);
     const checksum = new Checksum();
     for (const piece of draft.pieces()) checksum.add(piece);

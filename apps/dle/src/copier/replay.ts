@@ -15,28 +15,35 @@ import { type Facts, factsIn, factsOf, refusal, SourceChanged } from './survey.j
 import { bytesOf } from './writes.js';
 
 const NO_WRITES = /^(?:ping|replconf|publish|spublish|script|function)$/;
-/** Redis 6 sends times that count from now. `PFCOUNT` writes only in Redis. */
+/**
+ * Commands that are not replayed, so that their keys are copied again instead. Redis 6 replicates
+ * expiries as relative times, and `PFCOUNT` writes only in Redis.
+ */
 const NOT_REPEATABLE = /^(?:p?expire|p?setex|getex|pfcount|sort|restore)$/;
 const OFFSET: Words = ['INFO', 'replication'];
 
-/** A command of the source. Without `words`, its keys are copied again instead. */
+/**
+ * A write command from the source. If `words` is undefined, it is not replayed, and its keys are
+ * copied again instead.
+ */
 interface Change {
   readonly keys: Words;
   readonly words: Words | undefined;
-  /** Whether the old values of the keys do not matter. */
+  /** Whether the command replaces its keys, so that their old values do not matter. */
   readonly overwrites: boolean;
-  /** Those of the keys that the target may have expired. */
+  /** The keys that have an expiry, and so may already be gone in the target. */
   readonly expiring: Words;
 }
 
 type KeysByDatabase = Map<number, Set<string>>;
 
 /**
- * Repeats the writes of a source in the target, each at most once. Where the effect is in doubt,
- * the keys become stale: they are read from the source, and written at the offset of that read.
+ * Replays the replicated writes of a source in the target, each at most once. If it is not certain
+ * that a write had the same effect there, its keys become "stale". A stale key is read from the
+ * source again, and written when the replay has reached the replication offset of that read.
  *
- * That covers a command that the target refuses, one whose reply was lost, and one that misses a
- * key that has had an expiry: the target is behind, and may expire what the source has renewed.
+ * Keys become stale if the target refuses a command, if the reply is lost, or if a key with an
+ * expiry is missing: the target is behind, and may have expired a key that the source has renewed.
  */
 export class Replay {
   readonly #link: Replication;
@@ -54,10 +61,16 @@ export class Replay {
   #bytes = 0;
   #database = 0;
   #writes = 0;
-  /** These two outlast a loss of the source in the middle of a step. */
+  /**
+   * This and `#taking` are fields, so that they survive a loss of the source in the middle of a
+   * step.
+   */
   #isInTransaction = false;
   #taking: Words | undefined;
-  /** Stale keys that were read after the offset `from`. A later change takes its key out. */
+  /**
+   * The stale keys that are being copied again. They were read after the offset `from`. A key is
+   * removed from this set if a later command changes it.
+   */
   #reading: { readonly from: number; readonly keys: Set<string> } | undefined;
 
   constructor(parts: {
@@ -94,7 +107,10 @@ export class Replay {
     }
   }
 
-  /** Catches up with `facts`. Returns the number of writes, and of keys that are still stale. */
+  /**
+   * Replays up to the offset in `facts`. Returns the number of writes plus the number of keys that
+   * are still stale.
+   */
   async step(facts: Facts, isLast: boolean): Promise<number> {
     this.#writes = 0;
     await this.#replayTo(facts);
@@ -130,7 +146,10 @@ export class Replay {
     await this.#apply(database, changes);
   }
 
-  /** A Redis at its `maxmemory` refuses `MULTI`, so the offsets around the read tell its moment. */
+  /**
+   * Copies stale keys again. The replication offsets before and after the read bound its moment. A
+   * `MULTI` would give the exact offset, but a Redis at its `maxmemory` refuses that.
+   */
   async #copyAgain(database: number, keys: Words): Promise<void> {
     const commands = [OFFSET, ...this.#reader.dumps(keys)];
     const [[before, ...values], ttls, [after]] = await sendWithTtls(this.#source, commands, keys, [
@@ -161,7 +180,10 @@ export class Replay {
     await this.#send();
   }
 
-  /** Returns the keys that were read without the command that is being taken. */
+  /**
+   * Returns the keys in `#reading` if they may have been read before the command that is being
+   * replayed.
+   */
   #readEarlier(): Set<string> | undefined {
     return this.#reading && this.#link.offset > this.#reading.from ? this.#reading.keys : undefined;
   }
@@ -235,7 +257,7 @@ export class Replay {
     this.#changes.push({ keys, words: isRepeatable ? words : undefined, overwrites, expiring });
     this.#bytes += bytesOf(words);
     this.#report.changes++;
-    // The source sends these also for keys that expire.
+    // Deletes do not count as writes, because the source also sends them for keys that expire.
     if (!deletes) this.#writes++;
   }
 
@@ -249,7 +271,10 @@ export class Replay {
     await this.#apply(this.#database, this.#changes.splice(0));
   }
 
-  /** Sends the changes as one transaction, so those of the source stay whole. */
+  /**
+   * Sends the changes to the target as one transaction, so that transactions of the source stay
+   * atomic.
+   */
   async #apply(database: number, changes: readonly Change[]): Promise<void> {
     if (changes.length === 0) return;
     const commands = changes.flatMap(({ words, expiring }) => {
@@ -289,7 +314,7 @@ function keysIn(all: KeysByDatabase, database: number): Set<string> {
   return all.get(database)!;
 }
 
-/** Leaves out keys that are added or removed meanwhile. */
+/** Yields the keys in pages. It skips keys that are added or removed during the iteration. */
 function* pagesOf(all: KeysByDatabase): Generator<[database: number, keys: Words]> {
   for (const [database, keys] of [...all]) {
     const list = [...keys];

@@ -10,21 +10,25 @@ import { type Facts, refusal, SourceChanged } from './survey.js';
 
 const ACK_MS = 500;
 /**
- * Redis drops a replica that confirms nothing, and `WAIT` and `FAILOVER` trust one that confirms a
- * write. No command ends at this offset.
+ * The acknowledgement that the copier sends as a replica. Redis drops a replica that acknowledges
+ * nothing, but `WAIT` and `FAILOVER` would trust one that acknowledges a write. So it always sends
+ * the offset 1, at which no command ends.
  */
 const ACK: Words = ['REPLCONF', 'ACK', '1'];
 const PIECE_BYTES = 64 * 1024;
-/** A transfer without a length has so many random bytes in front and behind. */
+/** A snapshot that is sent without a length is enclosed in a mark of this many random bytes. */
 const MARK_BYTES = 40;
 
 /** A source that gives one of these errors may replicate a moment later. */
 const NOT_YET = /^-(?:LOADING|NOMASTERLINK|BUSY|MASTERDOWN)/;
 const COUNTS_REPLICAS = 'would count the copier for min-replicas-to-write';
 
-/** The link of a replica: a snapshot, and then the writes. Places in them are offsets of Redis. */
+/**
+ * The replication link to a source: it delivers a snapshot, and then the writes. Positions in it
+ * are replication offsets of Redis.
+ */
 export class Replication {
-  /** The end of the commands that `next` has returned. */
+  /** The offset after the last command that `next` has returned. */
   offset = 0;
   readonly #link: Connection;
   #spool = new Spool();
@@ -35,7 +39,10 @@ export class Replication {
   #loss: DleError | undefined;
   #id = '?';
   #start = 0;
-  /** All bytes that went to the spool, and those of them that are the snapshot. */
+  /**
+   * `#received` counts all bytes that went to the spool, and `#snapshotBytes` those of the
+   * snapshot.
+   */
   #received = 0;
   #snapshotBytes = 0;
   #rest: Buffer = Buffer.alloc(0);
@@ -49,7 +56,10 @@ export class Replication {
     this.#timer = setInterval(() => link.raw && link.write([ACK]), ACK_MS).unref();
   }
 
-  /** Asks for a snapshot, unless one is on its way. Returns why there will be none. */
+  /**
+   * Asks for a snapshot, unless one is on its way. Returns undefined on success, and otherwise the
+   * reason why there will be none.
+   */
   async begin(facts: Facts): Promise<string | undefined> {
     if (countsReplicas(facts)) return COUNTS_REPLICAS;
     if (this.#state === 'offered' && this.#link.raw) return undefined;
@@ -57,33 +67,43 @@ export class Replication {
     return reply.startsWith('+FULLRESYNC') ? undefined : `refuses PSYNC (${reply.slice(1, 200)})`;
   }
 
-  /** On a new connection, asks for what follows the bytes that it has. Returns whether that comes. */
+  /**
+   * Asks on a new connection for a partial resynchronization, from the bytes that it already has.
+   * Returns whether the source has agreed.
+   */
   async resume(facts: Facts): Promise<boolean> {
     if (this.#state !== 'following' || countsReplicas(facts)) return false;
     const next = this.#start + this.#received - this.#snapshotBytes + 1;
     const [kind, id = this.#id] = (await this.#ask(this.#id, next)).split(' ');
     if (kind === '+CONTINUE') this.#id = id;
-    // `begin` can tell a refusal only on a connection that reads replies.
+    // Reconnect after a refusal, because `begin` needs a connection that parses replies.
     else if (kind !== '+FULLRESYNC') await this.#link.open();
     return kind === '+CONTINUE';
   }
 
-  /** Gives up the writes that have come. Only a new snapshot leads on. */
+  /**
+   * Discards the writes that have arrived. After that, the link can continue only with a new
+   * snapshot.
+   */
   forget(): void {
     this.#state = 'none';
     this.#spool.close(refusal('the copy has ended'));
   }
 
-  /** Takes the newest facts of the source, and ends what the link would do to it. */
+  /**
+   * Keeps the link from harming the source, given its newest facts: it aborts a failover that waits
+   * for the copier, and drops the link if it would delay a shutdown or count as a replica.
+   */
   async spare(facts: Facts, source: Connection): Promise<void> {
     const hasReplicas = replicasIn(facts).length > 0;
     const isFailingOver = facts.get('master_failover_state') === 'waiting-for-sync';
     if (!isFailingOver) this.#hadReplicas = hasReplicas;
     if (!this.#link.raw) return;
-    // Without the copier, Redis would have refused. Now it holds back all writes for ever.
+    // Redis would have refused `FAILOVER` without a replica. Because of the copier it has accepted
+    // it, and would block all writes for ever.
     if (isFailingOver && !hasReplicas && !this.#hadReplicas)
       await source.send([['FAILOVER', 'ABORT']]);
-    // Redis puts off its shutdown for ten seconds while a replica has not confirmed all writes.
+    // Redis delays its shutdown by ten seconds while a replica has not acknowledged all writes.
     const harm = facts.has('shutdown_in_milliseconds')
       ? 'is shutting down'
       : countsReplicas(facts) && COUNTS_REPLICAS;
@@ -98,7 +118,7 @@ export class Replication {
       taken += bytes.length;
       return bytes;
     };
-    // Line feeds keep the link alive while the source saves.
+    // The source sends line feeds as keep-alives while it saves the snapshot.
     let head = '';
     while (!head.endsWith('\r\n')) head += (await read(1)).toString('latin1');
     if (!head.includes('$')) throw new SourceChanged(`${this.#link.name} refuses: ${head.trim()}`);
@@ -110,7 +130,11 @@ export class Replication {
     this.#state = 'following';
   }
 
-  /** Returns the offset in an `INFO` of the source. @throws DleError if the link cannot lead there */
+  /**
+   * Returns the replication offset in an `INFO` of the source.
+   *
+   * @throws DleError if the link cannot reach that offset
+   */
   offsetIn(facts: Facts): number {
     if (this.#loss !== undefined) throw this.#loss;
     if (facts.get('master_replid') !== this.#id) {
@@ -159,7 +183,8 @@ export class Replication {
       ['PUBSUB', 'NUMSUB', '__sentinel__:hello'],
     ]);
     this.#hasSentinels ||= Array.isArray(listeners) && listeners[1] > 0;
-    // Sentinel would list a replica at port 0 for ever. Other readers of `INFO` expect a valid port.
+    // Announce the port -1 only if there are sentinels, which would list a replica with port 0 for
+    // ever. Other readers of `INFO` expect a valid port.
     if (this.#hasSentinels) await this.#link.send([['REPLCONF', 'listening-port', '-1']]);
     this.#spool.resume();
     this.#loss = undefined;
@@ -195,7 +220,10 @@ export class Replication {
   }
 }
 
-/** A master counts each replica that is connected, whatever it has confirmed. */
+/**
+ * Whether the source has `min-replicas-to-write`. It then counts each connected replica, also the
+ * copier, whatever that has acknowledged.
+ */
 function countsReplicas(facts: Facts): boolean {
   return isMaster(facts) && facts.has('min_slaves_good_slaves');
 }

@@ -1,6 +1,6 @@
 import { constants } from 'node:buffer';
 
-/** A line that is longer is no reply of Redis. */
+/** A longer line cannot be a reply of Redis. */
 const MAX_LINE_BYTES = 64 * 1024;
 const LF = 10;
 
@@ -11,26 +11,38 @@ export class Refused extends Error {
 
 export const TOO_LARGE: Refused = new Refused('it is too large for one reply');
 
-/** Strings have one character for each byte. See `ReplyReader.keepsErrors`. */
+/**
+ * A parsed reply. Strings have one character for each byte. For errors in arrays, see
+ * `ReplyReader.keepsErrors`.
+ */
 export type Reply = string | number | null | Refused | readonly Reply[];
 
-/** Returns the reply, of which the caller knows the form. @throws Refused */
+/** Casts a reply to the type that the caller expects. @throws Refused if it is an error */
 export function accepted<T extends Reply>(reply: Reply | undefined): T {
   if (reply instanceof Refused) throw reply;
   return reply as T;
 }
 
-/** A payload leaves room for the command around it. */
+/**
+ * The longest string that is read. It leaves room below the limit of V8 for the `RESTORE` command
+ * around a payload.
+ */
 const MAX_STRING_BYTES = constants.MAX_STRING_LENGTH - 16 * 1024 * 1024;
 
-/** Reads RESP2 as it arrives, and what tracking needs of RESP3. It drops strings that are too long. */
+/**
+ * An incremental parser for RESP2, and for the parts of RESP3 that tracking needs. It drops strings
+ * that are too long.
+ */
 export class ReplyReader {
-  /** Otherwise, an array that contains an error is that error. */
+  /**
+   * Whether errors stay items of their arrays. If false, an array that contains an error is
+   * replaced by that error.
+   */
   keepsErrors = false;
-  /** The bytes up to the end of each reply of the last `read`, counted from the first call. */
+  /** For each reply of the last `read`, the offset of its end, counted from the first call. */
   ends: number[] = [];
   readonly #maxBytes: number;
-  /** The bytes in front of `#chunks`. */
+  /** The number of bytes that were consumed before `#chunks`. */
   #passed = 0;
   #chunks: Buffer[] = [];
   #length = 0;
@@ -45,7 +57,7 @@ export class ReplyReader {
     this.#maxBytes = maxBytes;
   }
 
-  /** Returns the replies that are now complete, or undefined for another protocol. */
+  /** Returns the replies that are now complete, or undefined if the bytes are not RESP. */
   read(chunk: Buffer): Reply[] | undefined {
     const replies: Reply[] = [];
     this.ends = [];

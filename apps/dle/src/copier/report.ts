@@ -3,7 +3,7 @@ import type { Entry } from './entry.js';
 import { Refused } from './replies.js';
 import type { Scope } from './scope.js';
 
-/** The summary names so many keys for each reason, with so many bytes of each. */
+/** The summary shows at most this many keys for each reason, and `SHOWN_BYTES` of each key. */
 const SHOWN_KEYS = 10;
 const SHOWN_BYTES = 100;
 export const KEPT_DIFFERS = 'of those with another value or expiry in the source';
@@ -17,7 +17,10 @@ const OF_ONE_COPY = [
   'expiringFields',
 ] as const;
 
-/** `kept`: the target has the key already. `gone`: it has expired or was deleted since it was listed. */
+/**
+ * What the copy has done with a key. `kept`: the target already has the key. `gone`: the key has
+ * expired or was deleted since it was listed.
+ */
 export type Outcome =
   | 'copied'
   | 'kept'
@@ -28,9 +31,9 @@ export type Outcome =
 
 /** What a copy has done so far. Its size does not depend on the number of keys. */
 export class Report {
-  /** The keys that the source had at the start. */
+  /** The number of keys that the source had at the start. */
   total = 0;
-  /** The keys that have an outcome. */
+  /** The number of keys that have an outcome. */
   done = 0;
   bytes = 0;
   /** The size of a source that is a file, and how much of it is read. */
@@ -41,17 +44,19 @@ export class Report {
   gone = 0;
   equal = 0;
   deleted = 0;
-  /** The keys in databases that were not asked for. */
+  /** The number of keys in databases that were not selected for the copy. */
   otherKeys = 0;
-  /** The keys of the queues and machines of a source that is dle. */
+  /** If the source is dle, the number of keys of its queues and machines, which are not copied. */
   nativeKeys = 0;
-  /** The hashes of the source that have fields with an expiry of their own. */
+  /** The number of hashes in the source that have fields with their own expiry. */
   expiringFields = 0;
-  /** The changes that were followed, and the time up to which the target has all of them. */
+  /**
+   * `changes` counts the changes that were followed. The target has all changes up to `inStepAt`.
+   */
   changes = 0;
   inStepAt: number | undefined;
   readonly missingCommands: string[] = [];
-  /** Sentences that leave the exit code at 0, and those that do not. */
+  /** Sentences for the summary. `notes` leave the exit code at 0, and `problems` do not. */
   readonly notes: Set<string> = new Set();
   readonly problems: Set<string> = new Set();
   readonly #kind: ReportKind;
@@ -72,7 +77,7 @@ export class Report {
     return ![...this.#faults.keys()].some(fails) && this.problems.size + this.expiringFields === 0;
   }
 
-  /** Forgets the outcomes of a copy that begins again. */
+  /** Resets the outcomes when the copy starts over. */
   restart(): void {
     for (const count of OF_ONE_COPY) this[count] = 0;
     this.inStepAt = undefined;
@@ -94,14 +99,14 @@ export class Report {
     this.fault(`NOT ${verb}: ${reasonOf(reason)}`, 1, database, key);
   }
 
-  /** For the keys of a database that is not copied. */
+  /** Counts the keys of a database that is not copied. */
   leave({ databases }: Scope, database: number, count: number): void {
     const advice = `copy it with --database ${database}, and end the target's URL with a free one`;
     if (databases !== undefined) this.otherKeys += count;
     else this.fault(`NOT copied: dle has no database ${database}: ${advice}`, count, database);
   }
 
-  /** `text` follows the number of keys in the summary. */
+  /** Counts keys that have a problem. In the summary, `text` follows their number. */
   fault(text: string, count: number, database: number, key?: string): void {
     const fault = this.#faults.get(text) ?? { count: 0, keys: [] };
     this.#faults.set(text, fault);
@@ -145,7 +150,10 @@ interface ReportKind {
   readonly verifies: boolean;
 }
 
-/** Some errors name the key, and would each be a reason of their own. */
+/**
+ * Returns the reason under which the summary groups an error. Errors that name their key get a
+ * general text, so that each does not become a separate reason.
+ */
 function reasonOf({ message }: Refused): string {
   if (message.startsWith('NOPERM')) return 'the user in Redis or the role in dle has no access';
   if (message.startsWith('NOGROUP')) return 'a consumer group was destroyed during the copy';
@@ -156,7 +164,7 @@ function keys(count: number): string {
   return count === 1 ? '1 key' : `${count} keys`;
 }
 
-/** As `redis-cli` shows and reads a key. */
+/** Quotes a key in the form that `redis-cli` prints and reads. */
 export function quoted(key: string): string {
   const text = key
     .slice(0, SHOWN_BYTES)

@@ -23,10 +23,15 @@ import {
 
 export { Report } from './report.js';
 
-/** A node has at most 256 commands of one connection in progress. */
+/**
+ * The number of connections to the target. A node runs at most 256 commands of one connection at a
+ * time.
+ */
 const LANES = 4;
 const PATIENCE_MS = 120_000;
-/** A copy that has failed waits so long for the target to fence its last writes. */
+/**
+ * After a failure, the copy waits this many milliseconds for the target, to fence its last writes.
+ */
 const LAST_FENCE_MS = 2_000;
 const WRITTEN = 'stop the writers and run again with --delete, or use --follow';
 
@@ -36,9 +41,9 @@ export interface RunOptions extends CopyOptions {
   readonly target: Server | string;
   /** The side that must be dle. */
   readonly dle: 'source' | 'target';
-  /** With this, the copy keeps up with the writers until it is aborted. */
+  /** If set, the copy follows the writes of the source until this signal aborts. */
   readonly finish?: AbortSignal | undefined;
-  /** Whether a file gets only what Redis 6 reads. */
+  /** Whether an exported file must have only what Redis 6 can read. */
   readonly isForRedis6?: boolean;
   /** How long a server may be silent. */
   readonly timeoutMs: number;
@@ -50,7 +55,7 @@ export interface RunOptions extends CopyOptions {
   readonly say: (text: string) => void;
 }
 
-/** Copies or compares. `report` is true also after a failure. @throws DleError */
+/** Copies or compares. `report` is accurate even after a failure. @throws DleError */
 export async function runCopy(options: RunOptions, report: Report): Promise<void> {
   const run = new CopyRun(options, report);
   const close = (): void => run.close();
@@ -83,7 +88,10 @@ class CopyRun {
     for (const server of this.#servers) server.close(this.#options.abort.reason);
   }
 
-  /** If the target is out of reach, the next run does it. */
+  /**
+   * Raises the fence if a write has lost its reply. If the target cannot be reached, the next run
+   * raises it.
+   */
   async fenceLostWrites(): Promise<void> {
     if (!this.#copy?.fence.hasLostWrite) return;
     const { fence } = this.#copy;
@@ -182,7 +190,7 @@ class CopyRun {
         const outcomes = file.put(targetOf(scope, database)!, entries);
         for (const [at, entry] of entries.entries()) {
           report.add(database, entry, outcomes[at]!);
-          // Tracking names no database.
+          // All keys are noted under database 0, because invalidations do not name a database.
           if (entry.deadline !== NEVER) expiring.add(0, entry.key);
         }
       }
@@ -191,7 +199,7 @@ class CopyRun {
       output.close();
     }
     report.nativeKeys = reader.nativeKeys;
-    // A key that has expired is no write, and it expires in the file too.
+    // A key that has only expired does not count as written, because it expires in the file too.
     const { written: changed } = await source.takeChanged(true);
     let isWritten = changed === 'all';
     for await (const { entries } of source.some(changed === 'all' ? [] : changed, [0])) {

@@ -15,17 +15,20 @@ interface Changed {
 
 /** Lists the keys of a running server, and learns from `CLIENT TRACKING` which of them change. */
 export class RunningSource {
-  /** False if the server refuses tracking. Then only its count of writes is known. */
+  /**
+   * False if the server refuses `CLIENT TRACKING`. Then only its number of writes shows that
+   * something has changed.
+   */
   isTracking = false;
   readonly #server: Connection;
   readonly #listener: Connection;
   readonly #reader: Source;
   readonly #scope: Scope;
   #changed: Set<string> | 'all' = new Set();
-  /** Redis does not invalidate a stream whose groups change. */
+  /** The keys of all streams. Redis sends no invalidation if only the groups of a stream change. */
   readonly #streams = new Set<string>();
   #isDle = false;
-  /** The facts at the last call of `takeChanged`, and at the last one with groups. */
+  /** The facts at the last call of `takeChanged`, and at the last call that had `withGroups`. */
   #last: Facts = new Map();
   #lastWithGroups: Facts = new Map();
 
@@ -60,7 +63,10 @@ export class RunningSource {
     }
   }
 
-  /** Yields the keys in each database, also in those of `others`, which may be empty here. */
+  /**
+   * Reads the keys in each database that has keys, and also in the databases `others`, which may be
+   * empty in the source.
+   */
   async *some(keys: Words, others: readonly number[]): AsyncGenerator<Batch> {
     for (const database of keys.length === 0 ? [] : await this.#databases(others)) {
       await this.#server.select(database);
@@ -71,9 +77,13 @@ export class RunningSource {
     }
   }
 
-  /** Returns what has changed from the last call until this one. `withGroups`: see `#streams`. */
+  /**
+   * Returns what has changed since the last call. With `withGroups`, it includes the streams whose
+   * groups may have changed: see `#streams`.
+   */
   async takeChanged(withGroups: boolean): Promise<Changed> {
-    // dle answers when it has told of all earlier writes. Redis tells at the end of each turn.
+    // After these two replies, all invalidations of earlier writes have arrived: dle sends them
+    // before it answers, and Redis at the end of each turn.
     const facts = await this.#facts();
     await this.#listener.require(NOTHING);
     checkServer(this.#listener, facts);
@@ -118,7 +128,10 @@ function hasRun(command: string, before: Facts, after: Facts): boolean {
   return before.get(`cmdstat_${command}`) !== after.get(`cmdstat_${command}`);
 }
 
-/** Changes with each write to a Redis. A save sets the count back. */
+/**
+ * Returns a text that changes with each write to a Redis. It includes the time of the last save,
+ * which resets the count.
+ */
 function writesIn(facts: Facts): string {
   return `${facts.get('rdb_changes_since_last_save')} ${facts.get('rdb_last_save_time')}`;
 }

@@ -5,7 +5,10 @@ import { DATABASES } from './address.js';
 export interface Scope {
   /** Default: all. */
   readonly databases?: readonly number[] | undefined;
-  /** The database of the target, if there is one in `databases`. Default: the same number. */
+  /**
+   * The database of the target, if `databases` has exactly one. Default: the same number as in the
+   * source.
+   */
   readonly into?: number | undefined;
   /** Patterns of `SCAN`, with one character for each byte. A key must match one of them. */
   readonly match?: readonly string[] | undefined;

@@ -6,7 +6,7 @@ import { accepted, Refused, type Reply } from './replies.js';
 import { readStream } from './source-stream.js';
 import { longStringWrites, memberWrites, PART_BYTES, type Take, type Write } from './writes.js';
 
-/** One reply has about so many keys or members. */
+/** The approximate number of keys or members that one command asks for. */
 const PAGE = 1_000;
 /** A collection up to this length, and up to `PART_BYTES`, is read with one command. */
 const WHOLE_MEMBERS = 10_000;
@@ -15,12 +15,15 @@ const ASSUMED_BYTES = 1_024;
 
 const CHANGED = new Refused('changed while it was read in parts: stop its writers, and run again');
 
-/** The commands of a type. */
+/** The commands that read and write one type of collection. */
 interface Type {
   readonly length: string;
-  /** The name, and the words behind the key. */
+  /** The command that reads the whole value: its name, and the arguments after the key. */
   readonly whole?: Words;
-  /** Without it, parts are read by rank. dle adds members fastest in that order. */
+  /**
+   * The scan command. Without one, parts are read by rank, which is the order in which dle adds
+   * members fastest.
+   */
   readonly scan?: string;
   readonly add: string;
   /** Returns the members in a reply, each as the words that `add` takes. */
@@ -50,7 +53,7 @@ const TYPES: ReadonlyMap<Reply, Type> = new Map<Reply, Type>([
   ],
 ]);
 
-/** A key that dle can take, before its value is read. */
+/** A key of a type that dle supports, with its size. Its value is not read yet. */
 interface Found {
   readonly key: string;
   readonly type: Type;
@@ -60,7 +63,10 @@ interface Found {
   readonly isSmall: boolean;
 }
 
-/** Reads values with the commands of their types: large ones, and all if `DUMP` is refused. */
+/**
+ * Reads values with the commands of their types instead of `DUMP`. It is used for large values, and
+ * for all if `DUMP` is refused.
+ */
 export class CommandReader {
   readonly #server: Connection;
 
@@ -140,7 +146,12 @@ export class CommandReader {
     });
   }
 
-  /** @throws Refused, also if the key has changed meanwhile: its parts might not fit together */
+  /**
+   * Reads a large value in parts.
+   *
+   * @throws Refused, also if the key has changed meanwhile, because its parts might not fit
+   *   together
+   */
   async #readInParts(found: Found, take: Take): Promise<Deadline> {
     const { key } = found;
     await this.#server.call(['WATCH', key]);

@@ -6,7 +6,10 @@ import { checkServer, type Facts, factsOf, hasKeys, refusal, SourceChanged } fro
 
 const LOOK_MS = 100;
 const SEARCH_MS = 250;
-/** A server that hangs must not hold up the search for the others. */
+/**
+ * The timeout for asking one server, so that one that hangs does not delay the search among the
+ * others.
+ */
 const PROBE_MS = 3_000;
 const REPLICA = /^ip=([^,]+),port=(\d+),.*\blag=(\d+)/;
 
@@ -23,7 +26,10 @@ interface Member {
   readonly facts: Facts;
 }
 
-/** The master and the replicas around a source. It knows where the writers are after a failover. */
+/**
+ * The replication group of a source: its master and replicas. It finds the new master after a
+ * failover.
+ */
 export class SourceGroup {
   /** The server to follow. */
   server: Server;
@@ -31,11 +37,17 @@ export class SourceGroup {
   readonly #options: GroupOptions;
   /** All addresses that members have named, also those of members that are gone. */
   readonly #known = new Map<string, Server>();
-  /** The replication ids of the group. They tell a member from another server at its address. */
+  /**
+   * The replication ids that the group has had. They distinguish a member from an unrelated server
+   * at the same address.
+   */
   readonly #histories = new Set<string>();
   /** The facts of the last `check` that has passed. */
   #last: Facts = new Map();
-  /** A source that has always been a replica was chosen to spare its master. */
+  /**
+   * Whether the source was ever a master. If not, the user has chosen a replica on purpose, to
+   * spare its master.
+   */
   #wasMaster = false;
   #isMasterOutOfReach = false;
   readonly #closed = new AbortController();
@@ -48,7 +60,10 @@ export class SourceGroup {
     this.#known.set(addressOf(server), server);
   }
 
-  /** Takes the facts of `server`. @throws SourceChanged if it should not be followed any further */
+  /**
+   * Checks the current facts of `server`. @throws SourceChanged if it should not be followed any
+   * further
+   */
   check(source: Connection, facts: Facts): void {
     this.#learn(facts);
     checkServer(source, facts);
@@ -59,7 +74,10 @@ export class SourceGroup {
     }
   }
 
-  /** Gives `see` the facts of `server` ten times a second, also while the target holds up the copy. */
+  /**
+   * Polls the facts of `server` ten times a second, and passes them to `see`. It has its own
+   * connection, so it also works while the copy waits for the target.
+   */
   async watch(see: (facts: Facts, source: Connection) => Promise<void>): Promise<void> {
     const { signal } = this.#closed;
     while (!signal.aborted) {
@@ -74,7 +92,7 @@ export class SourceGroup {
           await see(facts, source);
         }
       } catch {
-        // The connections that copy notice the same, and report it.
+        // Ignore the error. The connections that copy get it too, and report it.
         await sleep(SEARCH_MS, undefined, { signal }).catch(() => {});
       }
       source.close();
@@ -86,7 +104,11 @@ export class SourceGroup {
     this.#watcher?.close();
   }
 
-  /** Sets `server` to one that has the current keys. @throws DleError if none comes in time */
+  /**
+   * After the loss of the source, sets `server` to a member that has the current keys.
+   *
+   * @throws DleError if there is none in time
+   */
   async find(loss: DleError): Promise<void> {
     const giveUpAt = performance.now() + this.#options.patienceMs;
     for (let hasSaid = false; ; await this.#pause()) {
@@ -103,7 +125,8 @@ export class SourceGroup {
         this.#isMasterOutOfReach = !isMaster(facts);
         return;
       }
-      // The target may now have the only copy.
+      // Do not follow a source that has come back empty: the target may now have the only copy of
+      // its keys.
       const text = `the source ${addressOf(server)} has come back empty, so the target keeps its keys`;
       if (isLate || this.#options.finish.aborted) throw refusal(text);
       if (!hasSaid) this.#options.say(`${text} until the source has some again`);
@@ -112,8 +135,11 @@ export class SourceGroup {
   }
 
   /**
-   * For some seconds after a failover by Sentinel, the old master is still one, and seems to have
-   * no writers. Waits until there is one master. Returns whether it has waited. @throws DleError
+   * Waits until the group has only one master, and returns whether it had to wait. For some seconds
+   * after a failover by Sentinel, the old master still calls itself one, and would look like a
+   * source without writes.
+   *
+   * @throws DleError
    */
   async waitForOneMaster(source: Connection): Promise<boolean> {
     const giveUpAt = performance.now() + this.#options.patienceMs;
@@ -140,7 +166,8 @@ export class SourceGroup {
     const isAsBefore = own?.facts.get('master_replid') === this.#last.get('master_replid');
     if (own !== undefined && (!this.#wasMaster || (isAsBefore && isMaster(own.facts)))) return own;
     const others = await this.#probe([...this.#known.values()].filter((s) => s !== this.server));
-    // A master that has restarted loses against a replica that has taken over meanwhile.
+    // Prefer the master with the most replicas: a replica that has taken over wins against a master
+    // that has restarted.
     const members = own === undefined ? others : [...others, own];
     const [master] = members
       .filter(({ facts }) => isMaster(facts))
@@ -181,7 +208,8 @@ export class SourceGroup {
       ? replicasIn(facts)
       : [{ host: facts.get('master_host')!, port: Number(facts.get('master_port')) }];
     for (const { host, port } of named) {
-      // A master names its replicas by their addresses, which certificates seldom have.
+      // A master lists its replicas by IP address, which certificates seldom have. So expect the
+      // host name that the user gave.
       const { host: name, tlsName = isIP(host) && !isIP(name) ? name : undefined } = this.#named;
       const server = { ...this.#named, host, port, path: undefined, tlsName };
       if (!this.#known.has(addressOf(server))) this.#known.set(addressOf(server), server);
@@ -202,7 +230,9 @@ export function isMaster(facts: Facts): boolean {
   return facts.get('role') === 'master';
 }
 
-/** Leaves out copiers, which listen at no port. */
+/**
+ * Returns the replicas that an `INFO` lists. It leaves out copiers, which announce no valid port.
+ */
 export function replicasIn(facts: Facts): { host: string; port: number; lagSeconds: number }[] {
   return [...facts].flatMap(([name, line]) => {
     const [, host, port, lag] = (/^slave\d+$/.test(name) && REPLICA.exec(line)) || [];

@@ -5,10 +5,10 @@ import type { Take, Write } from './writes.js';
 const PENDING_PAGE = 1_000;
 const MAX_PART = 2n ** 64n - 1n;
 
-/** Adds an entry that is removed again. */
+/** Adds a placeholder entry, which is removed again later. */
 const standIn = (id: string): Write => ['XADD', id, '', ''];
 const REMOVE_ALL: Write = ['XTRIM', 'MAXLEN', '0'];
-/** An empty stream can go back to the first id. */
+/** Resets the last id to 0-0, which Redis allows for an empty stream. */
 const REWIND: Write = ['XSETID', '0-0'];
 
 export const EMPTY_STREAM: readonly Write[] = [standIn('0-1'), REMOVE_ALL, REWIND];
@@ -19,7 +19,10 @@ export function groupWrite(name: string, lastId: string, entriesRead = -1): Writ
   return ['XGROUP CREATE', name, lastId, 'ENTRIESREAD', `${entriesRead}`];
 }
 
-/** Only an entry that exists can be claimed, and that of the source may be deleted. */
+/**
+ * Returns the writes that restore pending entries. Only an entry that exists can be claimed, and
+ * the source may have deleted it, so each one gets a placeholder first.
+ */
 export function claimWrites(group: string, page: readonly Pending[]): Write[] {
   const claims = page.flatMap(([id, consumer, idleMs, deliveries]): Write[] => {
     const state = ['IDLE', `${idleMs}`, 'RETRYCOUNT', `${deliveries}`];
@@ -77,7 +80,10 @@ async function readGroup(
   }
 }
 
-/** Lists items that begin with their ids. Before Redis 6.2, a range cannot exclude its start. */
+/**
+ * Pages through items that begin with their ids. It computes the next id itself, because before
+ * Redis 6.2, a range cannot exclude its start.
+ */
 async function* pagesOf<Item extends [string, ...Reply[]]>(
   server: Connection,
   range: (start: string) => Words,

@@ -6,7 +6,7 @@ import { Refused, type Reply } from './replies.js';
 import { matches, type Scope } from './scope.js';
 import { CommandReader } from './source-commands.js';
 
-/** A larger value is read in parts: its `DUMP` would hold up Redis. */
+/** A larger value is read in parts, because its `DUMP` would block Redis for too long. */
 const DUMP_BYTES = 16 * 1024 * 1024;
 /** The size of a value, if the server has no `MEMORY USAGE`. */
 const ASSUMED_BYTES = 64 * 1024;
@@ -14,15 +14,15 @@ const ASSUMED_BYTES = 64 * 1024;
 interface SourceOptions {
   readonly isDle: boolean;
   readonly match: Scope['match'];
-  /** Also large values are read with `DUMP`, which shows one moment. */
+  /** Whether to read even large values with `DUMP`, which gives a consistent copy. */
   readonly isWhole?: boolean;
-  /** For a source that is dle: see its `DUMP`. */
+  /** Whether to send `DUMP key REDIS6`, which only dle has. */
   readonly isForRedis6?: boolean;
 }
 
 /** Reads the keys of the selected database of a running Redis or dle. */
 export class Source {
-  /** The keys that `withoutNative` has left out. */
+  /** The number of keys that `withoutNative` has left out. */
   nativeKeys = 0;
   readonly #server: Connection;
   readonly #options: SourceOptions;
@@ -34,7 +34,7 @@ export class Source {
 
   async *pages(): AsyncGenerator<Words> {
     const { match } = this.#options;
-    // `SCAN` takes only one pattern.
+    // `SCAN` takes only one pattern, so several are matched here.
     const isOne = match?.length === 1;
     const options = ['COUNT', `${BATCH_KEYS}`, ...(isOne ? ['MATCH', match[0]!] : [])];
     let cursor = '0';
@@ -45,7 +45,10 @@ export class Source {
     } while (cursor !== '0');
   }
 
-  /** As `FLUSHDB` does, the copier leaves the queues and machines of dle alone. */
+  /**
+   * Removes the keys of dle's own queues and machines from a list. Like `FLUSHDB`, the copier
+   * leaves them alone.
+   */
   async withoutNative(keys: Words): Promise<Words> {
     if (!this.#options.isDle || this.#server.database !== 0) return keys;
     const alike = keys.filter((key) => /^(?:queue|machine)\//.test(key));
@@ -67,7 +70,8 @@ export class Source {
     const [groups, others] = await this.groupsOf(keys);
     for (const group of groups) {
       const [values, ttls] = await sendWithTtls(this.#server, this.dumps(group), group);
-      // A proxy, a user without the right, or an older dle.
+      // `DUMP` is refused by a proxy, for a user without the right, or by an older dle. Such keys
+      // are read with other commands.
       const isRefused = (at: number): boolean => values[at] instanceof Refused;
       others.push(...group.filter((_, at) => isRefused(at)));
       yield entriesOf(group, values, ttls).filter((_, at) => !isRefused(at));
@@ -75,7 +79,10 @@ export class Source {
     if (others.length > 0) yield* new CommandReader(this.#server).read(others);
   }
 
-  /** Returns the keys for each pipeline of `dumps`, and those that are too large for one. */
+  /**
+   * Splits the keys into groups that each fit into one pipeline of `dumps`, and returns the keys
+   * that are too large for `DUMP` separately.
+   */
   async groupsOf(keys: Words): Promise<[groups: Words[], large: string[]]> {
     const sizes = await this.#server.send(keys.map((key) => ['MEMORY', 'USAGE', key]));
     const groups: string[][] = [];

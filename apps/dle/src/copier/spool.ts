@@ -9,7 +9,7 @@ const SEGMENT_BYTES = 64 * 1024 * 1024;
 const PIECE_BYTES = 1024 * 1024;
 const FOLDER_VARIABLE = process.platform === 'win32' ? 'TEMP' : 'TMPDIR';
 
-/** Bytes on disk. */
+/** A temporary file to which bytes are appended. */
 export class TemporaryFile {
   length = 0;
   readonly descriptor: number;
@@ -57,7 +57,7 @@ export class TemporaryFile {
 
   #errorOf(cause: unknown): DleError {
     const { code, message } = cause as NodeJS.ErrnoException;
-    // The rest of the message has the random name of the file.
+    // Drop the rest of the message, which has the random name of the file.
     const reason = code === 'ENOENT' ? 'it does not exist' : message.split(',', 1)[0];
     const text =
       this.#path === undefined
@@ -68,7 +68,10 @@ export class TemporaryFile {
   }
 }
 
-/** A queue of bytes on disk. Redis drops a replica that reads more slowly than its clients write. */
+/**
+ * A queue of bytes on disk. It buffers the replication stream, because Redis drops a replica that
+ * reads more slowly than its clients write.
+ */
 export class Spool {
   readonly #segments: TemporaryFile[] = [];
   #at = 0;
@@ -87,7 +90,7 @@ export class Spool {
     this.#waiting?.resolve();
   }
 
-  /** `read` throws `reason` when it has returned all bytes. */
+  /** Ends the queue: after `read` has returned all bytes, it throws `reason`. */
   end(reason: unknown): void {
     this.#failure ??= reason;
     this.#waiting?.resolve();

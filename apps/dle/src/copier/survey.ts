@@ -5,21 +5,29 @@ import { Refused } from './replies.js';
 import type { Report } from './report.js';
 import { type Scope, targetOf } from './scope.js';
 
-/** The commands of functions and modules, as `INFO` counts their calls. */
+/**
+ * Matches the fields of `INFO commandstats` for commands of functions and modules, which dle lacks.
+ */
 const MISSING_COMMAND = /^cmdstat_(fcall\w*|\w+\.\w+)$/;
 const EVENTS = 'notify-keyspace-events';
 
 /** The fields of `INFO`. */
 export type Facts = ReadonlyMap<string, string>;
 
-/** The source cannot be followed as it is. A restart or a failover brings that about, and ends it. */
+/**
+ * The error for a source that cannot be followed at the moment. A restart or a failover causes
+ * that, and it passes when they are over.
+ */
 export class SourceChanged extends DleError {
   constructor(message: string) {
     super('DLE_INVALID_ARGUMENT', message);
   }
 }
 
-/** Redis 6 takes one section at a time. */
+/**
+ * Returns the fields of `INFO`. It asks for each section separately, because Redis 6 takes only
+ * one.
+ */
 export async function factsOf(server: Connection, ...sections: string[]): Promise<Facts> {
   const texts: string[] = [];
   for (const section of sections.length > 0 ? sections : ['all']) {
@@ -32,7 +40,7 @@ export function factsIn(text: string): Facts {
   return new Map(Array.from(text.matchAll(/^([^:\r\n]+):(.*)$/gm), (line) => [line[1]!, line[2]!]));
 }
 
-/** Returns those that have keys. */
+/** Returns the databases of a server that have keys. */
 export async function databasesOf(server: Connection): Promise<number[]> {
   const names = [...(await factsOf(server, 'keyspace')).keys()];
   return names.filter((name) => /^db\d+$/.test(name)).map((name) => Number(name.slice(2)));
@@ -73,7 +81,10 @@ export async function isOneCluster(source: Connection, target: Connection): Prom
   return `${await target.send([['CLIENT', 'LIST', 'ID', `${id}`]])}`.includes(name);
 }
 
-/** Notes in the report what is known to stay behind. `countsKeys`: no snapshot will count them. */
+/**
+ * Notes in the report what the facts show will not be copied. With `countsKeys`, it also counts the
+ * keys, because no snapshot will do that.
+ */
 export function survey(facts: Facts, scope: Scope, report: Report, countsKeys: boolean): void {
   for (const [name, line] of facts) {
     const command = MISSING_COMMAND.exec(name)?.[1];
@@ -97,7 +108,10 @@ export function evictionOf(facts: Facts): string | undefined {
   return Number(facts.get('maxmemory')) > 0 && policy !== 'noeviction' ? policy : undefined;
 }
 
-/** Gives the target the key-space events of the source, unless it has others. Returns what to say. */
+/**
+ * Copies the setting for keyspace events to the target, unless that already has another one.
+ * Returns a sentence for the user, if one is needed.
+ */
 export async function carryEvents(
   source: Connection,
   target: Connection,

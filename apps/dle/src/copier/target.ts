@@ -10,21 +10,27 @@ import type { Outcome, Report } from './report.js';
 import { refusal } from './survey.js';
 import { PART_BYTES, partsOf, type Take, type Write } from './writes.js';
 
-/** A draft expires so long after its last part, so a copy that is killed leaves nothing. */
+/**
+ * A draft expires this many milliseconds after its last part, so that a killed copier leaves
+ * nothing behind.
+ */
 const DRAFT_TTL_MS = 600_000;
-/** A transaction ends at this size, so that it does not hold up the leader. */
+/** A transaction ends at this number of words, so that it does not block the leader for long. */
 const TRANSACTION_WORDS = 2_500;
 
 const DRAFT_LOST = new Refused('its unfinished copy has expired or was deleted: run again');
 const LONG_KEY = new Refused(`the key has more than ${MAX_KEY_BYTES} bytes`);
 const LARGE_MEMBER = new Refused('a member has more than 8 MiB');
 
-/** Commands for the pipeline, or a value that needs a draft, or why the key is left out. */
+/**
+ * How a key is written: with commands in the pipeline, or in parts through a draft. `Refused` says
+ * why it is left out.
+ */
 type Plan = Words[] | Parts | Refused;
 
 /** Commands that run together. */
 interface Step {
-  /** One of the keys that they are for. */
+  /** One of the keys that the commands write. */
   readonly key: string;
   readonly commands: readonly Words[];
 }
@@ -34,7 +40,7 @@ type Result = readonly Reply[] | Refused;
 
 interface TargetOptions {
   readonly isDle: boolean;
-  /** Redis has `SET … PXAT` since version 6.2. */
+  /** Whether the server has `SET … PXAT`, which came with Redis 6.2. */
   readonly hasPxat: boolean;
   readonly fence: Fence;
   readonly replaces: boolean;
@@ -56,7 +62,10 @@ export class Target {
   readonly #server: Connection;
   readonly #options: TargetOptions;
   readonly #report: Report;
-  /** Copies that run at the same time have different drafts. */
+  /**
+   * The suffix of draft names. It is random, so that copiers that run at the same time do not
+   * collide.
+   */
   readonly #suffix = `:importing-${randomBytes(8).toString('hex')}`;
 
   constructor(server: Connection, options: TargetOptions, report: Report) {
@@ -73,7 +82,8 @@ export class Target {
     const { offsetMs } = clock;
     const outcomes = await this.#putOnce(entries, replaces);
     if (Math.abs(clock.offsetMs - offsetMs) < SLACK_MS) return outcomes;
-    // The clock of the server has jumped, so the expiries are wrong.
+    // The estimate of the server's clock has jumped, so the expiries were wrong. Write these keys
+    // again.
     const copied = [...entries.keys()].filter((at) => outcomes[at] === 'copied');
     const again = await this.put(
       copied.map((at) => entries[at]!),
@@ -83,7 +93,7 @@ export class Target {
     return outcomes;
   }
 
-  /** Returns how many of the keys were there. @throws DleError */
+  /** Deletes keys, and returns how many of them existed. @throws DleError */
   async delete(keys: Words): Promise<number> {
     if (keys.length === 0) return 0;
     const [result] = await this.#run([{ key: keys[0]!, commands: [['DEL', ...keys]] }]);
@@ -108,7 +118,8 @@ export class Target {
       const [entry, result] = [entries[at]!, results[turn]!];
       const name = (plans[at] as Words[])[0]?.[0];
       if (!(result instanceof Refused)) outcomes[at] = name === 'DEL' ? 'gone' : outcomeOf(result);
-      // The server is older than the payload, or has no such command.
+      // The server is too old for the payload, or lacks `RESTORE`. Write the value in parts
+      // instead.
       else if (name === 'RESTORE' && result.message.startsWith('ERR'))
         plans[at] = this.#partsOf(entry);
       else outcomes[at] = await this.#outcomeOfError(entry, result);
@@ -121,7 +132,10 @@ export class Target {
     return outcomes;
   }
 
-  /** Sets strings that do not expire with few commands. Returns each `SET` that this has done. */
+  /**
+   * Writes the strings without expiry with a few `MSET` or `MSETNX`. Returns the planned `SET`
+   * commands that this has replaced.
+   */
   async #setTogether(plans: readonly Plan[], replaces: boolean): Promise<Set<Words>> {
     const sets = plans
       .map((plan) => (Array.isArray(plan) && plan.length === 1 ? plan[0] : undefined))
@@ -152,7 +166,7 @@ export class Target {
     }
     if (!isPayload)
       return [onKey(value, this.#draftOf(key)), ...this.#finish(key, deadline, replaces)];
-    // Other clients of dle would wait for it.
+    // Write a large value in parts, because other clients of dle would wait for one long `RESTORE`.
     if (isDle && value.length > PART_BYTES) return this.#partsOf(entry);
     const options = [...(time ? ['ABSTTL'] : []), ...(replaces ? ['REPLACE'] : [])];
     return [['RESTORE', key, time ?? '0', value, ...options]];
@@ -177,7 +191,7 @@ export class Target {
       const steps = partsOf(writes, (write) => write).map((part) => ({
         key,
         commands: [
-          // An attempt on a lost connection may have left a draft.
+          // The first part deletes the draft, which an attempt on a lost connection may have left.
           [sent++ === 0 ? 'DEL' : 'EXISTS', draft],
           ...part.map((write) => onKey(write, draft)),
           ['PEXPIRE', draft, `${DRAFT_TTL_MS}`],
@@ -200,7 +214,7 @@ export class Target {
           : outcomeOf(result!);
     } catch (thrown) {
       if (!(thrown instanceof Refused)) {
-        // If the target itself has failed, the draft expires.
+        // If the target itself has failed, the draft cannot be deleted, and expires later.
         await Promise.allSettled([discard()]);
         throw thrown;
       }
@@ -215,7 +229,10 @@ export class Target {
     return key.slice(0, PREFIX_BYTES) + this.#suffix;
   }
 
-  /** The last reply is 1 if the draft was not renamed. */
+  /**
+   * Returns the commands that give a draft its expiry and its final name. The last reply is 1 if
+   * the key existed, so that the draft was not renamed.
+   */
   #finish(key: string, deadline: Deadline, replaces: boolean): Words[] {
     const draft = this.#draftOf(key);
     const time = hasPassed(deadline) ? 1 : this.#options.fence.clock.timeOf(deadline);
@@ -231,13 +248,17 @@ export class Target {
     error: Refused,
   ): Promise<Outcome> {
     if (error.message.startsWith('BUSYKEY')) return 'kept';
-    // The draft has expired with the time of its key.
+    // "no such key" means that the draft has expired before its rename, because the deadline of its
+    // key has passed.
     if (!error.message.includes('no such key') || !hasPassed(deadline - SLACK_MS)) return error;
     if (this.#options.deletes) await this.delete([key]);
     return 'gone';
   }
 
-  /** With `expiring`, the key of a step that has a time of day, it also reads the server's clock. */
+  /**
+   * Runs the steps in transactions. If `expiring` names a key that gets an expiry, it also probes
+   * the server's clock.
+   */
   async #run(steps: readonly Step[], expiring?: string): Promise<Result[]> {
     const all = steps.filter(({ commands }) => commands.length > 0);
     if (expiring !== undefined)
@@ -259,7 +280,8 @@ export class Target {
     const replies = await this.#options.fence.run(this.#server, commands, steps[0]!.key);
     if (replies instanceof Refused) {
       if (steps.length === 1) return [replies];
-      // One command can make the server refuse the whole transaction.
+      // One command can make the server refuse the whole transaction. Split it in halves to find
+      // that command.
       const half = steps.length >> 1;
       const first = await this.#runTogether(steps.slice(0, half));
       return [...first, ...(await this.#runTogether(steps.slice(half)))];

@@ -1,10 +1,16 @@
-/** A command that adds to a value, without the key. Its name may have two words. */
+/**
+ * A command that adds to a value, without its key. Its name may have two words, as in
+ * `XGROUP CREATE`.
+ */
 export type Write = readonly [name: string, ...words: string[]];
 
-/** Takes the next writes of a value. */
+/** Receives the next writes of a value. */
 export type Take = (writes: readonly Write[]) => Promise<void>;
 
-/** A command ends at one of these sizes, so that it does not hold up the leader. */
+/**
+ * A command ends at this many words or at `PART_BYTES`, so that it does not block the leader for
+ * long.
+ */
 const PART_WORDS = 500;
 export const PART_BYTES: number = 1024 * 1024;
 
@@ -36,12 +42,17 @@ export function partsOf<T>(
   return parts;
 }
 
-/** `members` has the words of each member. */
+/**
+ * Returns the commands that add members. Each item of `members` has the arguments for one member.
+ */
 export function memberWrites(add: string, members: readonly (readonly string[])[]): Write[] {
   return partsOf(members, (member) => member).map((part) => [add, ...part.flat()]);
 }
 
-/** A part that has only zeros is left out, except the last one, which sets the length. */
+/**
+ * Returns the write for one part of a long string. A part that has only zeros needs none, except
+ * for the last one, which sets the length.
+ */
 export function longStringWrites(start: number, part: string, length: number): Write[] {
   return start + PART_BYTES >= length || /[^\0]/.test(part) ? [['SETRANGE', `${start}`, part]] : [];
 }

@@ -54,7 +54,8 @@ export async function stopCluster(dataDir: string): Promise<void> {
     if (nodes.length === 0 && launcher === undefined) break;
     for (const { name } of nodes) stopped.add(name);
     await stopProcesses(nodes);
-    // `dle up` ends after its nodes. Those that it has just started may not have locked their data.
+    // `dle up` ends after its nodes. Nodes that it has just started may not hold their locks yet,
+    // so look again.
     if (launcher !== undefined) resume(launcher);
     await sleep(POLL_MS);
   }
@@ -104,7 +105,7 @@ export async function startCluster(options: UpOptions): Promise<void> {
     // An interruption is not a failure.
     if (!interruption.aborted) throw error;
   } finally {
-    // Ends the loser of `Promise.race`.
+    // Cancel the wait that has lost the `Promise.race`.
     end.abort();
     if (!isLeftRunning) await stopProcesses(started);
     // Others may have started nodes in the meantime.

@@ -8,7 +8,7 @@ import { DleError } from '@dle/common';
 import { HOST, type Member } from './layout.js';
 import type { RunningProcess } from './processes.js';
 
-/** In the bundle, all files are in one folder. */
+/** The path of `dle-server`. In the bundle, all files are in one folder. */
 const SERVER = fileURLToPath(new URL('./dle-server.js', import.meta.url));
 
 /** The console of a node listens this many ports above the node. */
@@ -33,7 +33,7 @@ export function startCommand(dataDir: string): string {
 /** Returns a path as it is written on a command line. */
 export function quoted(path: string): string {
   if (/^[\w./@:+-]+$/.test(path)) return path;
-  // The shells of Windows have these quotes in common, and no path contains them there.
+  // All shells of Windows accept double quotes, and no path there can contain one.
   return process.platform === 'win32' ? `"${path}"` : `'${path.replaceAll("'", "'\\''")}'`;
 }
 
@@ -80,7 +80,7 @@ export async function startNode(
     detached: true,
     // Windows would open a window for it.
     windowsHide: true,
-    // `dle status` shows it if the node is missing.
+    // `dle status` shows this command if the node is down.
     env: { ...process.env, DLE_START_COMMAND: startCommand(dataDir) },
   });
   closeSync(log);

@@ -41,7 +41,9 @@ async function userOf(directory: string, name: string): Promise<RunningProcess |
   return { name, pid, isRunning: () => isRunning(holder) };
 }
 
-/** Whether the process was started before the file was written. Otherwise it only has the same id. */
+/**
+ * Whether the process was started before the file was written. If not, it has only reused the pid.
+ */
 export function isOlder(pid: number, file: string): boolean {
   const env = { ...process.env, LC_ALL: 'C' };
   const { stdout } = spawnSync('ps', ['-o', 'lstart=', '-p', `${pid}`], { encoding: 'utf8', env });

@@ -46,7 +46,7 @@ export function chooseId(dataDir: string, own: string, peers: readonly string[])
   return { id: addresses.indexOf(normalizeAddress(own)) + 1, isNew: true, lost: undefined };
 }
 
-/** Two spellings of the same address must give the same id. */
+/** Normalizes an address, so that two spellings of it give the same id. */
 function normalizeAddress(address: string): string {
   return address
     .trim()
@@ -91,7 +91,10 @@ function noteName(id: number, lost: number): string {
   return `node-${id}-replaces-${lost}`;
 }
 
-/** A directory that cannot be read may contain data, so the node must not choose another id. */
+/**
+ * Lists a directory, which may be missing. Any other error is thrown: a directory that cannot be
+ * read may contain data, so the node must not choose another id.
+ */
 function listDirectory(directory: string): readonly string[] {
   try {
     return readdirSync(directory);

@@ -27,8 +27,8 @@ type Source = 'flag' | 'variable' | 'file' | 'default';
 const DEFAULT_PREFIX = 'DLE_DEFAULT_';
 
 /**
- * What people write in a file of variables as if a shell read it. It would become the name of a new
- * directory, perhaps outside of the volume for the data.
+ * Matches shell syntax, which people write in an environment file although no shell reads it. Taken
+ * literally, it would become the name of a new directory, perhaps outside of the data volume.
  */
 const SHELL_SYNTAX = /^~(?=[\\/]|$)|\$[\w({]|\s#|^["']|["']$/;
 
@@ -40,7 +40,7 @@ export interface Configuration {
   readonly sources: Readonly<Record<SettingName, Source>>;
   /** Defaults that the environment sets. */
   readonly defaults: Values;
-  /** Messages about variables that are no settings, and about settings that have no effect. */
+  /** Messages about variables that are not settings, and about settings that have no effect. */
   readonly warnings: readonly string[];
   /** Returns the name of an option in its source: a flag, a variable or a field. */
   readonly nameOf: NameOption;
@@ -142,7 +142,10 @@ function defaultVariableOf(setting: string): string {
   return variableOf(setting).replace('DLE_', DEFAULT_PREFIX);
 }
 
-/** A variable may come from a file that the author of the settings file does not know. */
+/**
+ * Returns a warning for each field of the settings file that a variable overrides. The author of
+ * the file may not know about the variable.
+ */
 function overruled(file: Values, variables: Values, path: string | undefined): string[] {
   return SETTING_NAMES.filter(
     (name) => name in file && name in variables && !isDeepStrictEqual(file[name], variables[name]),
@@ -214,7 +217,10 @@ async function readFile(path: string): Promise<Values> {
   return values;
 }
 
-/** The error names only the line of a mistake, because the file may contain secrets. */
+/**
+ * Parses the settings file. The error names only the line of a mistake, because the file may
+ * contain secrets.
+ */
 function parseJson(text: string, path: string): unknown {
   try {
     return JSON.parse(text);
@@ -257,7 +263,10 @@ function unknownSetting(name: string, path: string): UsageError {
   return new UsageError(`${path}: there is no setting "${name}"`, advice);
 }
 
-/** The messages do not contain values, because a misspelt variable may hold a secret. */
+/**
+ * Returns a warning for each `DLE_` variable that is not a setting. It does not show the value,
+ * because a misspelt variable may hold a secret.
+ */
 function unknownVariables(environment: Readonly<Record<string, string | undefined>>): string[] {
   const known = [variableOf, defaultVariableOf].flatMap((nameOf) => SETTING_NAMES.map(nameOf));
   return Object.entries(environment).flatMap(([variable, text = '']) => {

@@ -10,29 +10,42 @@ export type Load = 'busy' | 'long step' | 'calm' | 'resting';
 /** A node is busy if its event loop works for this part of the time. Compaction does not count. */
 const BUSY_SHARE = 0.3;
 const CHECK_MS = 1_000;
-/** A node rests after so many checks without a burst. A burst each minute is no rest. */
+/**
+ * A node counts as resting after this many checks without a burst. With a burst each minute, it
+ * never does.
+ */
 const RESTING_CHECKS = 90;
 /**
- * A burst is a check with this share, or so many busy ones in a row. On a slow machine, a light
- * load with a garbage collection or a full segment makes a busy check.
+ * A burst is one check in which the event loop has worked for `share` of the time, or `checks` busy
+ * checks in a row. One busy check is not enough: on a slow machine, a light load with a garbage
+ * collection or a full segment causes one.
  */
 const BURST = { share: 0.7, checks: 4 };
 /**
- * Without load, the young generation grows up to this size. V8 would go on to 32 MiB. If it could
- * not grow from much less, the next burst of requests would run at a third of the speed.
+ * Without load, the young generation may grow up to this size, where V8 would allow 32 MiB. If it
+ * stayed much smaller, the next burst of requests would run at a third of the speed.
  */
 const QUIET_YOUNG_BYTES = 6 * 1024 ** 2;
 /** At rest, a full collection starts after this part of the growth that V8 would allow. */
 const RESTING_TRIGGER_PERCENT = 20;
-/** At rest, free memory is returned and the use of the processor is judged after so many checks. */
+/** At rest, free memory is returned and the CPU use is measured once in this many checks. */
 const REST_LOOK_CHECKS = 5;
-/** Below this part of a core for all threads, faster code would save next to nothing. */
+/**
+ * The load is light if all threads together use less than this share of a core. Optimized code
+ * would then save almost nothing.
+ */
 const LIGHT_CPU_SHARE = 0.25;
-/** With more requests and entries a second, the load is not light, whatever part of a core it gets. */
+/**
+ * Above this number of requests and entries per second, the load is not light, whatever its CPU
+ * use.
+ */
 const LIGHT_RATE = 1_000;
-/** On a crowded machine, the event loop also counts as working while it waits for a processor. */
+/**
+ * The working time of the event loop counts only up to this multiple of its CPU time. On a crowded
+ * machine, it also includes the waits for a processor.
+ */
 const MOST_WORK_PER_CPU = 1.5;
-/** A process with less than a gigabyte cannot spend memory on speed. */
+/** Whether the process has less than about a gigabyte, and so cannot spend memory on speed. */
 const IS_SMALL = memoryScale.share < 0.4;
 /** Times in /proc are in hundredths of a second. */
 const MS_PER_TICK = 10;
@@ -46,13 +59,17 @@ const BYTES_BEFORE_OPTIMIZING = 10_000;
 const CALLS_BEFORE_OPTIMIZING = 450;
 
 /**
- * The first scripts make the compiler of Lua look hot. Optimizing it takes the processors that
- * their clients wait for, and 6 MB. So the optimizer starts after so many requests and entries.
+ * With a Redis port, V8's optimizer starts only after this many requests and entries. The first
+ * scripts make the Lua compiler look hot, and optimizing it would take 6 MB, and the CPU that their
+ * clients wait for.
  */
 const FIRST_REQUESTS = 200;
 const FIRST_REQUESTS_CHECK_MS = 50;
 
-/** What Maglev compiles while the optimizer is off never reaches the optimizer afterwards. */
+/**
+ * From this version of Node on, the optimizer is never paused: code that Maglev compiles meanwhile
+ * would never reach it afterwards.
+ */
 const FIRST_NODE_WITH_MAGLEV = 23;
 const WITHOUT_OPTIMIZER = /--(?:jitless|lite.mode|no.?opt\b|no.?turbofan)/;
 
@@ -60,9 +77,9 @@ const WITHOUT_OPTIMIZER = /--(?:jitless|lite.mode|no.?opt\b|no.?turbofan)/;
 const NEWEST_KNOWN_NODE = 26;
 
 /**
- * Sets flags of V8 that suit a process that runs only a node, unless `DLE_V8_FLAGS` is 0. Returns
- * a function to call when long work begins, during which no timer can notice the load. `handled`
- * counts the requests and entries of the node. `hasScripts`: whether it has a Redis port.
+ * Sets flags of V8 that suit a process that runs only a node, unless `DLE_V8_FLAGS` is 0. Returns a
+ * function to call when long work begins, during which no timer can notice the load. `handled`
+ * counts the requests and entries of the node. `hasScripts` says whether the node has a Redis port.
  */
 export function tuneEngine(
   handled: () => number = () => 0,
@@ -70,8 +87,9 @@ export function tuneEngine(
 ): () => void {
   const major = Number.parseInt(process.versions.node, 10);
   if (major > NEWEST_KNOWN_NODE || process.env.DLE_V8_FLAGS === '0') return () => {};
-  // Requests that wait for a flush survive a collection. In some runs, V8 concludes that all later
-  // ones live long, and then needs full collections for them: a third of the time of a busy node.
+  // Requests that wait for a flush survive a garbage collection. In some runs, V8 concludes that
+  // all later ones live long, and allocates them in the old generation. The full collections for
+  // them then take a third of the time of a busy node.
   setFlagsFromString('--no-allocation-site-pretenuring');
   const optimizeSooner =
     major === 20
@@ -112,8 +130,8 @@ export function tuneEngine(
 }
 
 /**
- * Calls `then` once, unless the result is called before. The entries that a node finds at its start
- * count as half of the requests.
+ * Calls `then` after `FIRST_REQUESTS` requests and entries, unless the returned function cancels
+ * that. The entries that a node finds at its start count as at most half of these.
  */
 export function afterFirstRequests(
   clock: Clock,
@@ -134,9 +152,10 @@ export function afterFirstRequests(
 }
 
 /**
- * Returns a function for each check. At rest, it gives free memory back to the system. It returns
- * whether the process has so little to do that V8 should optimize no further code. Hot code was
- * optimized before the rest began, and all other code would follow in time and take 10 MB.
+ * Returns a function to call at each check. While the node rests, that function gives free memory
+ * back to the system. It returns whether the load is so light that V8 should stop optimizing: hot
+ * code was optimized before the rest began, and optimizing all other code over time would take 10
+ * MB.
  */
 export function followRest(
   clock: Clock,
@@ -163,9 +182,10 @@ export function followRest(
 }
 
 /**
- * With V8's default growth of the heap between full garbage collections (about 50 %), a busy node
- * needs one every 30,000 puts, which takes a twelfth of their time. The larger growth costs about
- * 40 MB. At rest, full collections come early, and each one shrinks both generations.
+ * Returns the V8 flags for the heap under a load. With V8's default growth of the heap between full
+ * garbage collections (about 50 %), a busy node needs one every 30,000 puts, which takes a twelfth
+ * of their time. The larger growth costs about 40 MB. At rest, full collections come early, and
+ * each one shrinks both generations.
  */
 export function heapFlags(load: Load, youngBytes: () => number): string {
   const isResting = load === 'resting';
@@ -207,7 +227,10 @@ export function followLoad(
   };
 }
 
-/** The result is for each check, and returns how many milliseconds the event loop has worked. */
+/**
+ * Returns a function to call at each check, which returns the total milliseconds that the event
+ * loop has worked.
+ */
 export function workMeter(
   handled: () => number,
   activeMs: () => number = () => performance.eventLoopUtilization().active,
@@ -238,8 +261,8 @@ function threadCpuMs(): number {
 }
 
 /**
- * Returns the size of both halves. `space_size` will not do: after a full collection, it lacks the
- * unused half for a moment.
+ * Returns the size of both halves of the young generation. `space_size` is not used, because after
+ * a full collection it lacks the unused half for a moment.
  */
 function youngBytes(): number {
   const young = getHeapSpaceStatistics().find((space) => space.space_name === 'new_space');

@@ -57,7 +57,8 @@ function spelledOut(args: readonly string[]): string[] {
   const withValue = new Set([...names, 'config'].flatMap((name) => [flagOf(name), `--${name}`]));
   return args.map((arg, at) => {
     if (arg === '--no-join') return '--join=false';
-    // yargs would show the help and report no help flag, so the node would start.
+    // Turn `help` into `--help`. Otherwise yargs would show the help without setting the flag, and
+    // the node would start.
     return arg === 'help' && !withValue.has(args[at - 1] ?? '') ? '--help' : arg;
   });
 }

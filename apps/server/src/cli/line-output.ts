@@ -5,7 +5,7 @@ import { isatty } from 'node:tty';
 const MAX_PENDING_BYTES = 1024 * 1024;
 /** Time between two attempts to write the waiting lines, in milliseconds. */
 const RETRY_MS = 100;
-/** At the exit, a reader that accepts nothing for this time is given up, in milliseconds. */
+/** At the exit, the output gives up if its reader accepts nothing for this many milliseconds. */
 const EXIT_TIMEOUT_MS = 250;
 const EXIT_RETRY_MS = 5;
 
@@ -23,7 +23,7 @@ export interface LostLines {
 export class LineOutput {
   readonly #descriptor: number;
   readonly #lost: (lost: LostLines) => void;
-  /** The first one may be the rest of a partly written line. */
+  /** The lines that wait to be written. The first one may be the rest of a partly written line. */
   #pending: Buffer[] = [];
   #pendingBytes = 0;
   #lostLines = 0;
@@ -106,7 +106,7 @@ function openNonBlocking(stream: 'stdout' | 'stderr'): number {
   }
   try {
     // Node leaves terminals blocking, and the shell shares this one. Opening it again gives a
-    // description of its own.
+    // separate file description, which can be non-blocking.
     const { O_WRONLY, O_NONBLOCK, O_NOCTTY } = constants;
     return openSync(`/dev/fd/${descriptor}`, O_WRONLY | O_NONBLOCK | O_NOCTTY);
   } catch {

@@ -44,7 +44,7 @@ export async function run(args: readonly string[], signals: StopSignals): Promis
     const recovers = args[0] === 'recover';
     const line = serverCommandLine(PROGRAM, recovers ? args.slice(1) : args);
     const flags = await (recovers ? withRecoveryFlags : withFlags)(line).parseAsync();
-    // yargs has already printed it.
+    // yargs has already printed the help or the version.
     if (flags.help === true || flags.version === true) return;
     const read = (): Promise<Configuration> => readConfiguration(flags, process.env);
     if (recovers) await recoverNode(await read(), flags.confirm === true);
@@ -117,7 +117,8 @@ async function runNode(
     node = id;
     newest = running;
     clearInterval(starting);
-    // Not earlier: with other flags, Node compiles its own modules again as it loads them.
+    // Set the V8 flags only now. With changed flags, Node could not use the code cache of its own
+    // modules.
     endRest ??= tuneEngine(() => newest.internals.handled, options.redisPort !== undefined);
     running.internals.busy.onLong(endRest);
     const present = { ...settings, id };
@@ -182,7 +183,7 @@ async function runUntilClosed(
   }
 }
 
-/** Replaces a lost member. After a restart, the node continues with this. */
+/** Replaces a lost member. If the process ends before that is done, the next start continues it. */
 async function replaceLostMember(
   node: DleNode,
   dataDir: string,

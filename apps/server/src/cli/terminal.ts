@@ -11,7 +11,7 @@ export function isTerminal(stream: 'stdout' | 'stderr'): boolean {
   return isatty(stream === 'stdout' ? 1 : 2);
 }
 
-/** Converts the JSON lines of the log to formatLog lines, and writes them to `output`. */
+/** Converts the JSON lines of the log to readable lines, and writes them to `output`. */
 export function formatLog(output: LineWriter): LineWriter {
   return {
     write: (line) => {

@@ -12,7 +12,7 @@ export class Columns {
   }
 
   /**
-   * Whether the row names the columns: the first one does, and joined files repeat it.
+   * Whether the row is a header. The first row is one, and concatenated files repeat it.
    *
    * @throws DleError `DLE_INVALID_ARGUMENT`: the first row does not name the column of the keys, or
    *   names a column twice

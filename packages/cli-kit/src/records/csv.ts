@@ -20,7 +20,10 @@ interface Row {
   readonly raw: string;
 }
 
-/** All rows of a chunk are read after the whole chunk was parsed. */
+/**
+ * The stream buffers without limit, because the rows of a chunk are read only after the whole chunk
+ * was parsed.
+ */
 const STREAM = { readableHighWaterMark: Number.MAX_SAFE_INTEGER };
 
 /**
@@ -66,7 +69,7 @@ export class CsvReader implements RecordReader {
       raw: true,
       ...STREAM,
     });
-    // The callbacks of the calls receive the errors.
+    // Ignore the event, because the callbacks of `write` and `end` get the same errors.
     this.#parser.on('error', () => {});
   }
 
@@ -162,7 +165,7 @@ export const csvWriter: RecordWriter = {
   end: '',
   format({ key, value = EMPTY_BYTES, expiresAt }) {
     const [name, text] = [textOf(key, 'key', key), textOf(value, 'value', key)];
-    // In quotes, a record is not taken for the names of the columns.
+    // Quote a record whose cells are "key" and "value", so that it is not taken for the header row.
     const isHeader = name === 'key' && text === 'value';
     const expiry = expiresAt === undefined ? '' : `,${expiryCell(expiresAt)}`;
     return toBytes(`${cellOf(name, isHeader)},${cellOf(text, isHeader)}${expiry}\n`);

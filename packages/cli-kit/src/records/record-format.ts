@@ -14,7 +14,10 @@ export interface WrittenPair {
   readonly expiresAt?: number | undefined;
 }
 
-/** In a table, the expiry is a third cell that names itself, so that no other column is taken for it. */
+/**
+ * Returns the third cell of a table row, which holds the expiry. It has a label, so that no other
+ * column is taken for an expiry.
+ */
 export function expiryCell(expiresAt: number): string {
   return `expiresAt=${expiresAt}`;
 }

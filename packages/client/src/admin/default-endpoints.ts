@@ -1,4 +1,4 @@
-/** The nodes of `dle up`. */
+/** The addresses of the nodes that `dle up` starts. */
 export const DEFAULT_ENDPOINTS = '127.0.0.1:9001,127.0.0.1:9002,127.0.0.1:9003';
 
 /**

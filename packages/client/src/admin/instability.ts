@@ -1,12 +1,15 @@
-/** Says that a cluster cannot keep a leader, and why. */
+/** The lines of `dle status` that say that a cluster cannot keep a leader, and why. */
 
 import type { NodeStatus } from '@dle/protocol';
 import type { Survey } from './survey.js';
 import { statusesIn } from './survey.js';
 
-/** Whether the trouble is that of the cluster, and not of a few nodes that the others do without. */
+/**
+ * Whether the whole cluster is unstable, and not only a minority of nodes that the others can do
+ * without.
+ */
 export function isUnstable(survey: Survey): boolean {
-  // Earlier releases do not report it.
+  // Count only the nodes that can report instability. Earlier releases cannot.
   const able = statusesIn(survey).filter(
     ({ electionTimeoutMs }) => electionTimeoutMs !== undefined,
   );
@@ -20,11 +23,15 @@ export function describeInstability(survey: Survey): string[] {
   const lines = statuses.flatMap(({ node, address, instability }) =>
     instability === undefined ? [] : [`Node ${node} at ${address} ${instability}.`],
   );
-  // Each node also knows the delays of the others, so they all say much the same.
+  // For an unstable cluster, one line is enough: each node also knows the delays of the others, so
+  // they all say much the same.
   return [...(isUnstable(survey) ? lines.slice(0, 1) : lines), ...describeTimeouts(statuses)];
 }
 
-/** The node with the shortest timeout decides how long a leader may be silent. */
+/**
+ * Returns a warning if the election timeouts differ. The node with the shortest one decides how
+ * long a leader may be silent.
+ */
 function describeTimeouts(statuses: readonly NodeStatus[]): string[] {
   const known = statuses.filter(({ electionTimeoutMs }) => electionTimeoutMs !== undefined);
   if (new Set(known.map(({ electionTimeoutMs }) => electionTimeoutMs)).size < 2) return [];

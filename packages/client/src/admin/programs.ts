@@ -1,19 +1,22 @@
-/** Tells the nodes that run an old program from those that run a new one. */
+/**
+ * Finds out which nodes run an old release of dle, and which a new one. A release is called a
+ * "program" here.
+ */
 import { BUILD_VERSION, compareVersions } from '@dle/common/internal';
 import { FIRST_LEVEL, NEWEST_LEVEL, type NodeStatus } from '@dle/protocol';
 import type { Finding } from './survey.js';
 
 /**
- * The first releases all have the same version, and later ones may support the same cluster
- * version.
+ * Identifies a release. Both fields are needed: the first releases all have the same version, and
+ * later ones may support the same cluster version.
  */
 export interface Program {
-  /** The highest cluster version that it supports. */
+  /** The highest cluster version that the release supports. */
   readonly level: number;
   readonly version: string;
 }
 
-/** The program of this command. */
+/** The release that this command belongs to. */
 export const OWN_PROGRAM: Program = { level: NEWEST_LEVEL, version: BUILD_VERSION };
 
 export function programOf({ node, members, version }: NodeStatus): Program {

@@ -29,7 +29,9 @@ export interface Survey {
 
 const REFUSALS = ['DLE_UNAUTHENTICATED', 'DLE_FORBIDDEN', 'DLE_HELLO_REFUSED'] as const;
 
-/** How long the first request to a node may take, in milliseconds. Each further one has twice. */
+/**
+ * The timeout of the first request to a node, in milliseconds. It doubles for each further request.
+ */
 const FIRST_REQUEST_MS = 75;
 
 /**
@@ -105,8 +107,8 @@ export async function surveyCluster(
 }
 
 /**
- * `listed`: the addresses that the user has named. Other addresses are left out if no node answers
- * there and no member has the address.
+ * Builds a survey from the findings. `listed` has the addresses that the user has named. Any other
+ * address is left out if no node answers there and no member has it.
  */
 export function surveyOf(
   findings: readonly Finding[],
@@ -157,7 +159,8 @@ function settled(found: ReadonlyMap<string, Finding | undefined>): Finding[] {
  * Asks a node until it answers. As soon as another node has answered, `silentMs` returns how long
  * to wait for a silent node, and a node that refuses the connection is not asked again.
  *
- * Counts the timeouts of the requests: if this process was paused, the node is not to blame.
+ * It adds up the timeouts of its requests instead of reading the clock, so that a pause of this
+ * process does not count against the node.
  */
 async function askPatiently(
   client: Client,

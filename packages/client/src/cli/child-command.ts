@@ -49,8 +49,8 @@ export class ChildCommand {
   #ending: Signal | undefined;
 
   /**
-   * `run`: see `CommandProcesses`. `input`: the standard input of the command, which then does not
-   * share the terminal.
+   * Starts the command. For `run`, see `CommandProcesses`. If `input` is given, it is the standard
+   * input of the command, which then does not share the terminal.
    */
   constructor(
     words: readonly string[],

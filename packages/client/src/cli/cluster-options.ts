@@ -12,7 +12,10 @@ import { durationOf } from './duration.js';
 /** Default of `--timeout`, in milliseconds. */
 const DEFAULT_TIMEOUT_MS = 10_000;
 
-/** A running node answers within milliseconds. */
+/**
+ * The default time for the nodes to report their status. A running node answers within
+ * milliseconds.
+ */
 export const SURVEY_TIMEOUT_MS = 2_000;
 
 const ENDPOINTS = {
@@ -54,7 +57,7 @@ export function withClusterOptions(yargs: Argv): Argv<ClusterArguments> {
   return described as unknown as Argv<ClusterArguments>;
 }
 
-/** For a command that connects to no cluster. */
+/** Hides the options for the connection, for a command that connects to no cluster. */
 export function withoutClusterOptions<T>(yargs: Argv<T>): Argv<T> {
   for (const name of ['endpoints', 'timeout', ...Object.keys(CREDENTIALS)]) yargs.hide(name);
   return yargs;

@@ -56,7 +56,10 @@ export function reportSilence(
   };
 }
 
-/** `checks`: number of earlier checks. The first ones are short, so they have to be sure. */
+/**
+ * Returns why the cluster is silent, if it is. `checks` is the number of earlier checks. The first
+ * ones have short timeouts, so they report only what is certain.
+ */
 async function whySilent(
   client: Client,
   endpoints: readonly string[],

@@ -1,4 +1,4 @@
-/** For the package `dle`, which adds its own commands. */
+/** The exports for the package `dle`, which adds its own commands. */
 export {
   type ClusterArguments,
   type FurtherCommand,

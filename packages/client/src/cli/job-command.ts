@@ -34,7 +34,8 @@ export async function runJobs(
     running.set(command, id);
     const code = await command.exitCode;
     running.delete(command);
-    // A service manager sends its signal to the commands as well.
+    // Give the job back if the command was interrupted. A service manager sends its signal to the
+    // commands as well.
     if (abort.aborted || (stop.aborted && INTERRUPTED.includes(code))) throw new RetryAfterError(0);
     if (code === 0) return;
     if (command.pid !== undefined) throw new Error(`the command ended with exit code ${code}`);

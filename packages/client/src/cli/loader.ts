@@ -134,7 +134,8 @@ export class Loader {
         // Rounded up: puts of one turn are sent together only if they have the same timeout.
         const remainingMs = Math.ceil(Math.max(1, this.#remainingMs()) / ROUNDING_MS) * ROUNDING_MS;
         const timeoutMs = Math.min(PUT_TIMEOUT_MS, remainingMs);
-        // A key that has expired since the dump replaces what is there, and then goes.
+        // A key that has expired since the dump is stored for 1 ms, so that it still replaces an
+        // existing value.
         const leftMs = Math.ceil((expiresAt ?? 0) - timeOfDay());
         const lifetime = expiresAt !== undefined && {
           ttlMs: Math.min(Math.max(1, leftMs), MAX_TTL_MS),

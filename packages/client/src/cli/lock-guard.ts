@@ -8,11 +8,11 @@ import type { ChildCommand } from './child-command.js';
 
 const WATCHDOG = fileURLToPath(new URL('./lock-watchdog.js', import.meta.url));
 /**
- * The command gets this part of the time to live of the lock to end by itself. Until then, the
- * cluster has had time to elect a leader and to answer again.
+ * The share of the lock's time to live that the command gets between SIGTERM and SIGKILL. Before
+ * that, the cluster has had the rest of the time to elect a leader and to answer again.
  */
 const GRACE_PART = 1 / 4;
-/** Maximum of this time, in milliseconds. */
+/** The longest time between SIGTERM and SIGKILL, in milliseconds. */
 const MAX_GRACE_MS = 30_000;
 /** Maximum time between two reports to the watchdog, in milliseconds. */
 const REPORT_MS = 1_000;
@@ -37,10 +37,11 @@ export class LockGuard {
     clearTimeout(this.#timer);
     const leftMs = this.#leftMs;
     const report: LockReport = { pid: this.#command?.pid, leftMs };
-    // After a pause of this process, the watchdog may have ended with the command.
+    // Ignore errors: after a pause of this process, the watchdog may have killed the command and
+    // ended.
     this.#watchdog.send(report, () => {});
     if (leftMs <= this.#graceMs && !this.#isLost) this.#end();
-    // The cluster may answer in the meantime. The lock then stays longer.
+    // Check again later, because a keep-alive may extend the lock in the meantime.
     const nextMs = this.#isLost ? REPORT_MS : Math.min(leftMs - this.#graceMs, REPORT_MS);
     this.#timer = setTimeout(this.#review, nextMs);
   };
@@ -69,7 +70,7 @@ export class LockGuard {
 
   /** To be called after the end of the command. Returns whether the lock may have been lost. */
   stop(): boolean {
-    // If this process was paused, it does not know yet.
+    // Check once more: if this process was paused, it may not have noticed the loss yet.
     this.#review();
     clearTimeout(this.#timer);
     this.#session.signal.removeEventListener('abort', this.#review);

@@ -11,8 +11,8 @@ import type { LockReport } from './lock-guard.js';
 import { CommandProcesses } from './process-table.js';
 
 /**
- * The command is killed so long before another machine can get the lock, in milliseconds. On a busy
- * machine, it takes a while until all processes have ended.
+ * The command is killed this long before another machine can get the lock, in milliseconds. On a
+ * busy machine, it takes a while until all processes have ended.
  */
 const KILL_MS = 500;
 const CHECK_MS = 100;

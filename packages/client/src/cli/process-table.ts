@@ -74,7 +74,10 @@ function sendSignal(pid: number, signal: NodeJS.Signals): void {
   }
 }
 
-/** `first`: the process to look for where processes are not listed with their parents. */
+/**
+ * Lists the running processes. On Windows, which has no such list, it only checks the process
+ * `first`.
+ */
 function entries(first: number | undefined): ProcessEntry[] {
   if (process.platform === 'linux') {
     return readdirSync('/proc').flatMap((name) => (/^\d+$/.test(name) ? entryOf(name) : []));

@@ -13,7 +13,7 @@ export const PROGRAM = 'dle-store';
 
 export const DIRECTORY_FIRST = 'the directory of the store comes first: dle-store DIR <command>';
 
-/** Options of all commands. */
+/** The interval between two updates of the progress, in milliseconds. */
 const PROGRESS_MS = 200;
 const CLEAR_LINE = '\r\u001b[K';
 
@@ -59,7 +59,8 @@ export class Context {
   /** Opens an existing store. */
   writing(work: (store: LogStore) => Promise<void>): Promise<void> {
     this.mustExist();
-    // The rate limit protects other reads and writes, and a command has none.
+    // Turn off the rate limit of compaction. It protects other reads and writes, and this process
+    // has none.
     return this.#using({ compaction: { bytesPerSecond: 0 } }, work);
   }
 

@@ -25,7 +25,10 @@ interface LoadArguments extends ClusterArguments, LoadFlags {
 const DEFAULT_CONCURRENCY = 256;
 const MAX_CONCURRENCY = 4_096;
 
-/** Long enough for a restart of the cluster. */
+/**
+ * The default time without progress after which a load ends. It is long enough for a restart of the
+ * cluster.
+ */
 const DEFAULT_STALL_TIMEOUT_MS = 60_000;
 
 export const loadCommand: CommandModule<ClusterArguments, LoadArguments> = {

@@ -20,7 +20,7 @@ interface LockArguments extends ClusterArguments {
 
 interface Holding {
   readonly lock: Lock;
-  /** Holds only this lock. */
+  /** The session of the lock. It holds nothing else. */
   readonly session: Session;
 }
 
@@ -29,7 +29,7 @@ const EXIT_TAKEN = 124;
 /** The lock was lost, and the command was stopped. */
 const EXIT_LOST = 125;
 
-/** `program`: the command to run, with its arguments. */
+/** Defines `dle lock`. `program` is the command to run, with its arguments. */
 export const lockCommand = (
   program: readonly string[],
 ): CommandModule<ClusterArguments, LockArguments> => ({
@@ -123,7 +123,7 @@ async function warnOfNesting(client: Client, name: string, signal: AbortSignal):
   );
 }
 
-/** Returns the exit code. */
+/** Runs the command under the lock, and returns the exit code. */
 async function runWhileHeld(
   { lock, session }: Holding,
   words: readonly string[],

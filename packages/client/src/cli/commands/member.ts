@@ -12,7 +12,7 @@ import {
 import { type JsonArguments, printResult, withJson } from '../common-options.js';
 import { table } from '../table.js';
 
-/** A new node needs time to catch up. */
+/** The default timeout for adding a member. It is long, because a new node has to catch up. */
 const CATCH_UP_TIMEOUT_MS = 60_000;
 
 const CATCH_UP_TIMEOUT = 'How long to wait until the node has caught up [default: 60s]';

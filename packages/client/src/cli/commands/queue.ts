@@ -193,7 +193,7 @@ const removeCommand: CommandModule<ClusterArguments, JobArguments> = {
 const pauseCommand = switchCommand('pause', 'Let workers take no more jobs', 'is paused');
 const resumeCommand = switchCommand('resume', 'Let workers take jobs again', 'goes on');
 
-/** `program`: the command to run, with its arguments. */
+/** Defines `dle queue work`. `program` is the command to run, with its arguments. */
 const workCommand = (
   program: readonly string[],
 ): CommandModule<ClusterArguments, WorkArguments> => ({
@@ -248,7 +248,7 @@ const workCommand = (
   },
 });
 
-/** `program`: the words behind `--`. */
+/** Defines `dle queue`. `program` has the words after `--`. */
 export const queueCommand = (
   program: readonly string[],
 ): CommandModule<ClusterArguments, ClusterArguments> => ({

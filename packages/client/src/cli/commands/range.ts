@@ -53,7 +53,10 @@ export const rangeCommand: CommandModule<ClusterArguments, RangeCommandArguments
     }),
 };
 
-/** An export must not have the label of a Redis collection as its value. A person may see it. */
+/**
+ * Yields the entries of a range. An export leaves out Redis collections, because their label is not
+ * their value. Output for a person shows the label.
+ */
 async function* entriesOf(
   client: Client,
   range: KeyRange,
@@ -67,7 +70,7 @@ async function* entriesOf(
   try {
     yield* client.range(range, isExport ? { ...options, onOmitted } : options);
   } catch (thrown) {
-    // Older nodes refuse the first request.
+    // Older nodes refuse the option `omitsLabels` in the first request. Read the range without it.
     if (!`${thrown}`.includes('unknown field: omitsLabels')) throw thrown;
     yield* client.range(range, options);
   }

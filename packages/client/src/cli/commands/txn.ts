@@ -62,7 +62,10 @@ function parseTxn(text: string): Txn {
   }
 }
 
-/** A variable that is not set leaves an empty prefix, which would delete all keys. */
+/**
+ * Refuses a `deleteRange` with an empty prefix, which would delete all keys. A shell variable that
+ * is not set leaves such a prefix.
+ */
 function refuseEmptyPrefix(txn: Txn | null): void {
   for (const operation of [txn?.do, txn?.else].flat()) {
     const { prefix } = (operation as { deleteRange?: { prefix?: unknown } })?.deleteRange ?? {};

@@ -51,8 +51,8 @@ async function finish(options: UpgradeArguments): Promise<void> {
   const { index, level } = await withClient(options, async (client) => {
     const { findings } = await surveyCluster(client, options.endpoints, SURVEY_TIMEOUT_MS);
     const { level } = newestProgram(findings);
-    // A leader of an earlier release would report success as soon as its own, lower level is
-    // reached.
+    // Check here, because a leader of an earlier release would report success as soon as its own,
+    // lower cluster version is reached.
     refuseBelow(level, findings);
     return { ...(await client.finishUpgrade()), level };
   });
@@ -60,7 +60,10 @@ async function finish(options: UpgradeArguments): Promise<void> {
   printResult(options.json, { index, level }, sentence);
 }
 
-/** @throws DleError `DLE_CHANGE_REFUSED`: a node of an earlier release prevents this level */
+/**
+ * @throws DleError `DLE_CHANGE_REFUSED` if a node of an earlier release does not support this
+ *   cluster version
+ */
 function refuseBelow(level: number, findings: readonly Finding[]): void {
   const old = findings.filter(({ status }) => status && programOf(status).level < level);
   if (old.length === 0 || clusterLevel(findings) >= level) return;
@@ -88,7 +91,10 @@ async function show(options: UpgradeArguments) {
   process.stdout.write(`the cluster is at level ${level}: ${next}\n`);
 }
 
-/** The program to which the cluster is upgraded: that of this command, or a newer one of a node. */
+/**
+ * Returns the release to which the cluster is upgraded: that of this command, or a newer one of a
+ * node.
+ */
 function newestProgram(findings: readonly Finding[]): Program {
   return newestOf([OWN_PROGRAM, ...programsIn(findings)]);
 }

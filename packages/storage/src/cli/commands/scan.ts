@@ -9,7 +9,10 @@ const PAGE_PAIRS = 1_000;
 const BOUNDS = ['prefix', 'gt', 'gte', 'lt', 'lte'] as const;
 const SHOWN = ['pairs', 'keys', 'values', 'count'] as const;
 
-/** One line is one record. All other text is printed as it is; `--json` is exact. */
+/**
+ * These characters are escaped, so that each record is one line. All other text is printed as it
+ * is. Only `--json` is exact.
+ */
 const ESCAPES: Readonly<Record<string, string>> = { '\t': '\\t', '\n': '\\n', '\r': '\\r' };
 
 interface ScanArguments extends CommonArguments {
