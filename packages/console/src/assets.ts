@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { gunzipSync } from 'node:zlib';
-// A dynamic import would need a second file in the bundles of users.
+// The files are imported statically, because a dynamic import would need a second file in the
+// bundles of users.
 import { site } from './site.js';
 
 /** A file of the console. */

@@ -10,7 +10,10 @@ export interface MemberView {
   readonly hasProblem: boolean;
   /** Number of log entries that the node lacks. Undefined if unknown. */
   readonly lag: number | undefined;
-  /** The other fields are undefined if the node does not say, or the role may not read metrics. */
+  /**
+   * This field and the following ones are undefined if the node does not report them, or the role
+   * may not read metrics.
+   */
   readonly version?: string | undefined;
   /** Whether another member runs a later version. */
   readonly isOutdated?: boolean;
@@ -86,7 +89,7 @@ export interface ProblemView {
   readonly mayHaveEffect?: boolean;
 }
 
-/** Keys and other bytes are sent as hexadecimal text, because they may be no text. */
+/** Keys and other bytes are sent as hexadecimal text, because they may not be valid UTF-8. */
 export type Hex = string;
 
 export type CollectionType = 'hash' | 'list' | 'set' | 'zset' | 'stream';
@@ -121,7 +124,7 @@ export interface SizeView {
   readonly last: Hex | undefined;
 }
 
-/** The start of some bytes. */
+/** The first bytes of a value in a table cell, and its full length. */
 export interface CellView {
   readonly start: Hex;
   readonly bytes: number;
@@ -245,7 +248,7 @@ export interface LatencyView {
   readonly flushes: readonly LatencyMinuteView[];
 }
 
-/** The newest calls that have held up a node. */
+/** The newest entries of the slow log. */
 export interface SlowCallsView {
   readonly calls: readonly {
     /** Milliseconds since 1970. */

@@ -22,7 +22,10 @@ export interface LuaOptions {
   readonly globals?: Readonly<Record<string, Value | Native>>;
   /** The names of the globals that each run sets with `setInput`. */
   readonly inputs?: readonly string[];
-  /** Gives the value of a global that does not exist, or fails. It gets `_G` and the name. */
+  /**
+   * Called with `_G` and the name when a script reads a global that does not exist. It returns a
+   * value, or fails.
+   */
   readonly missingGlobal?: Native;
 }
 
@@ -30,7 +33,10 @@ export interface Limits {
   readonly spend: Spend;
   /** Where `math.random` starts, until the script calls `math.randomseed`. Default 0. */
   readonly seed?: number;
-  /** Takes the place of `seed`: gives `math.random` numbers from 0 to below 1. */
+  /**
+   * If set, `math.random` takes its numbers from this function instead of using `seed`. They must
+   * be in [0, 1).
+   */
   readonly random?: (() => number) | undefined;
   /**
    * The memory that the run may keep, of which 70 % on the heap. Garbage does not count.
@@ -43,12 +49,12 @@ export interface Limits {
 const STRINGS = LuaTable.of(STRING_LIBRARY);
 calls.stringMetatable = freeze(LuaTable.of({ __index: STRINGS }));
 
-/** The objects of a run have higher numbers than those that runs share. */
+/** The ids of the objects of a run begin here, above those of the objects that all runs share. */
 const FIRST_ID_OF_RUN = 2 ** 20;
 
 let isRunning = false;
 
-/** An interpreter: read-only globals, for which it compiles scripts. */
+/** An interpreter. It has a set of read-only globals, and compiles scripts for them. */
 export class Lua {
   readonly #globals: Globals;
 
@@ -113,7 +119,7 @@ export class Lua {
    * Compiles source whose characters are bytes. Any run can call the result. Messages show `name`
    * without its `@`.
    *
-   * @throws LuaError for an error of syntax
+   * @throws LuaError for a syntax error
    */
   compile(source: string, name: string): LuaFunction {
     const main = compile(source, name, this.#globals);

@@ -5,7 +5,7 @@ import { STORIES } from './stories/stories.js';
 const OTHER_VERSION =
   'This link is from another version of dle. What you see may differ from what it showed.';
 const MAX_SEED = 999_999;
-/** More events than a run can have. */
+/** The limit for the event number in a link. No run has this many events. */
 const MAX_EVENT = 999_999;
 
 /**

@@ -3,32 +3,40 @@ import { type Change, Run } from './run/run.js';
 import type { View } from './run/view.js';
 import { type Beat, countBeats, type Story } from './stories/story.js';
 
-/** Virtual milliseconds per millisecond. A message then flies for a quarter of a second. */
+/**
+ * Virtual milliseconds per real millisecond. A message is then on screen for a quarter of a second.
+ */
 const SPEED = 1 / 25;
-/** A frame that took longer was not visible: the run continues where it was. */
+/**
+ * A frame counts for at most this long. If it took longer, the page was hidden, and the run
+ * continues where it was.
+ */
 const LONGEST_FRAME_MS = 50;
-/** How far `next` goes while nothing changes. */
+/** `next` advances by at most this many virtual milliseconds if nothing changes. */
 const QUIET_MS = 1_000;
-/** The run waits so long for the reader of a new caption. */
+/** The run pauses this long for each word of a new caption. */
 const READING_MS_PER_WORD = 200;
 /** How long each change is shown to readers who want no motion. */
 const STILL_MS = 1_500;
 
-/** By then, a node leads. */
+/** By this virtual time, the first leader is elected. */
 const FIRST_MS = 400;
 const LONGEST_STORY_MS = 3_000;
 
 /** What is being played. */
 export interface Show {
   readonly plan: Plan;
-  /** Where the plan is from. It has the captions unless the reader has changed the plan. */
+  /**
+   * The story that the plan comes from. Its captions are shown unless the reader has changed the
+   * plan.
+   */
   readonly story: Story | undefined;
 }
 
 /** Plays a run forwards and backwards. It knows nothing of the page. */
 export class Player {
   #isPlaying = false;
-  /** Real time until the run goes on. */
+  /** The real time in milliseconds until the run continues. */
   #wait = 0;
   /** The answer of the reader to the last question. */
   guess: string | undefined;
@@ -39,7 +47,7 @@ export class Player {
   /** Virtual time, also between two events. */
   #clock = 0;
   #view: View | undefined;
-  /** What was played before the reader changed it, and where. */
+  /** The shows that the reader has changed, each with the event at which that happened. */
   #earlier: (Show & { readonly event: number })[] = [];
 
   constructor(show: Show) {
@@ -176,7 +184,7 @@ export class Player {
     this.#goOn(before, STILL_MS);
   }
 
-  /** Plays on after `before` was shown, unless a new caption needs the reader. */
+  /** Continues playing after the caption `before`, unless a new caption waits for the reader. */
   #goOn(before: Beat | undefined, wait: number): void {
     const { beat } = this;
     const isNew = beat !== undefined && beat !== before;
@@ -212,7 +220,10 @@ export class Player {
     return this.#earlierActions.length < MAX_ACTIONS && this.#nextMs <= LAST_MS;
   }
 
-  /** An action comes before all events of its millisecond, so it takes effect in the next one. */
+  /**
+   * The time of a new action. An action comes before all events of its millisecond, so it is put
+   * into the next one.
+   */
   get #nextMs(): number {
     return Math.floor(this.#clock) + 1;
   }
@@ -247,7 +258,10 @@ export class Player {
     this.to(event);
   }
 
-  /** Plays a story to its end, and other plans up to this time, so that the timeline shows it. */
+  /**
+   * Loads a show, and computes its run ahead for the timeline: a story to its end, and any other
+   * plan up to `until`.
+   */
   #load(show: Show, until: number): void {
     this.#show = show;
     const story = this.#captions;

@@ -27,7 +27,10 @@ const MAX_HEADER_BYTES = 64 * 1024;
  */
 const MAX_PART_BYTES = 16 * 1024 * 1024;
 
-/** What the parts of a backup have in common. An unfinished one continues with node and cursor. */
+/**
+ * The header of a backup file: what all its parts have in common. It names the node and the cursor,
+ * so that an unfinished backup can be continued.
+ */
 export interface BackupHeader extends Omit<ReadPart, 'records' | 'next' | 'count' | 'totalBytes'> {
   /** In milliseconds since 1970. */
   readonly createdAt: number;

@@ -108,7 +108,10 @@ export async function recover(
   return { ...restored, keptIn };
 }
 
-/** What the new cluster remembers, so that members of the old one learn that they are replaced. */
+/**
+ * Returns what the new cluster stores about the old one, so that members of the old one can learn
+ * that it was replaced.
+ */
 function oldCluster({ cluster, members }: Survivor, id: number): ReplacedCluster {
   const others = members.filter((member) => member.id !== id);
   return { cluster, addresses: others.map(({ address }) => address) };
@@ -190,7 +193,7 @@ async function copyStore(vfs: NodeVfs, from: string, to: string): Promise<void> 
   const active = segments.sort().at(-1);
   for (const entry of wanted) {
     const { name } = entry;
-    // A snapshot that was received but not installed.
+    // A subdirectory holds a snapshot that was received but not installed.
     if (entry.isDirectory()) await copyStore(vfs, join(from, name), join(to, name));
     if (!entry.isFile()) continue;
     const isSealed = SEALED.test(name) && name !== active;

@@ -48,7 +48,10 @@ export interface Restored {
   readonly index: number;
   /** Number of records, including those of the cluster itself. */
   readonly records: number;
-  /** The old cluster version, so that the release that ran it can run the new one. */
+  /**
+   * The cluster version, which is that of the old cluster, so that the same release can run the new
+   * one.
+   */
   readonly level: number;
 }
 

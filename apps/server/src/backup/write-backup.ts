@@ -12,7 +12,7 @@ const MAX_RETRIES = 3;
 export interface BackupProgress {
   readonly records: number;
   readonly bytes: number;
-  /** Approximate. */
+  /** The approximate size of the whole backup. */
   readonly totalBytes: number;
 }
 

@@ -28,7 +28,10 @@ export function findFailedCondition(
   return undefined;
 }
 
-/** Whether a later change can make the condition true. A revision or a lock never comes back. */
+/**
+ * Whether a later change can make the condition true. A past revision or a lost lock never comes
+ * back.
+ */
 export function canStillBeMet(condition: Condition): boolean {
   if (condition.type === 'revision') return condition.revision === 0;
   return condition.type !== 'held';
@@ -47,7 +50,7 @@ function isMet(condition: KeyCondition, found: StoredValue | undefined): boolean
   }
 }
 
-/** Returns the first key of clients in `range`. */
+/** Returns the first key in `range` that belongs to clients, and not to the cluster itself. */
 export function firstKeyIn(
   state: LatestState,
   keys: RequestKeys,

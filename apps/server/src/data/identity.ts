@@ -14,7 +14,8 @@ export const IDENTITY_NAMES = ['identity', 'identity.copy'] as const;
 /**
  * The term ceiling is set this far above the current term, and raised when the term comes within
  * the margin. Elections and repairs of other members cannot use up the margin before the ceiling is
- * raised. A repair raises the term above the ceiling, so terms suffice for a million repairs.
+ * raised. A repair raises the term above the ceiling, so the range of terms is enough for a million
+ * repairs.
  */
 const CEILING_AHEAD = 2 ** 32;
 const CEILING_MARGIN = 2 ** 31;

@@ -66,7 +66,10 @@ function visitMatches<Item>(tree: Tree<Item>, key: KeyView, visit: (item: Item) 
   visitMatches(tree.right, key, visit);
 }
 
-/** Compares in a loop, because `compareBytes` would need a new view for each key. */
+/**
+ * Whether a key is below `bound`. It compares in a loop, because `compareBytes` would need a new
+ * view for each key.
+ */
 function isBelow({ bytes, keyStart, keyLength }: KeyView, bound: Uint8Array | undefined): boolean {
   if (bound === undefined) return true;
   const common = Math.min(keyLength, bound.length);

@@ -24,23 +24,26 @@ export interface DirectAnswer {
 }
 
 /**
- * The nodes that an empty node has met.
+ * What a node without data has learned about the other nodes while it looks for its cluster.
  *
  * Most often, each address in `peers` leads to one node, and all of them form the cluster. But
  * several nodes can share a name: behind a load balancer, or as a service of Docker Swarm or
  * Kubernetes. An answer then says nothing about the nodes that did not answer. So the nodes tell
- * each other whom they have met, ask each of them at the address that it advertises, and wait until
- * there are enough.
+ * each other which nodes they have met, ask each of these at the address that it advertises, and
+ * wait until they know enough nodes.
  */
 export class Acquaintances {
   readonly #self: Member;
   readonly #hints: readonly PeerHint[];
   readonly #nodes: number | undefined;
-  /** The nodes that were found at each address in `peers`, by data directory. */
+  /**
+   * For each address in `peers`, the nodes that were found there, by the id of their data
+   * directory.
+   */
   readonly #foundAt: ReadonlyMap<string, Map<string, Member>>;
   /** The addresses in `peers` that lead to several nodes. */
   readonly #shared = new Set<string>();
-  /** Empty nodes that have asked this one. */
+  /** The nodes without data that have sent this node a request. */
   readonly #callers = new Map<string, NodeInfo>();
   /** The other nodes that answered in the last round. */
   #running: ReadonlyMap<string, NodeInfo> = new Map();
@@ -75,7 +78,7 @@ export class Acquaintances {
     return this.#shared.has(this.#self.address);
   }
 
-  /** What this node says about the nodes that it knows. */
+  /** The fields of this node's `NodeInfo` that list the nodes that it knows. */
   get known(): Required<Pick<NodeInfo, 'met' | 'nodes'>> {
     const others = [...this.#running.values()].filter(
       ({ cluster, joins }) => cluster === undefined && joins !== true,
@@ -106,7 +109,10 @@ export class Acquaintances {
     this.#maxAnnounced = Math.max(this.#maxAnnounced, met.length);
   }
 
-  /** Notes that an empty node has asked this one at `address`. Returns whether that is news. */
+  /**
+   * Records that a node without data has reached this one at `address`. Returns whether this node
+   * has learned something new.
+   */
   noteCaller(caller: NodeInfo, address: string): boolean {
     const before = this.#shared.size;
     this.#noteFound(address, [this.#self]);
@@ -114,12 +120,13 @@ export class Acquaintances {
     const isOther = instance !== this.#self.instance;
     const isNews = isOther && this.#callers.get(instance)?.met.join() !== met.join();
     if (isOther) this.#callers.set(instance, caller);
-    // The address leads to more nodes than the announced ones.
+    // If the address has turned out to lead to more nodes than were announced, withdraw the
+    // announcement.
     if (this.#met.length < (this.expected ?? 0)) this.#met = metOf(this.#self);
     return isNews || this.#shared.size > before;
   }
 
-  /** Takes in the answers of one round, and returns those that decide about the cluster. */
+  /** Records the answers of one round, and returns those that `decide` should consider. */
   update(hinted: readonly HintAnswer[], direct: readonly DirectAnswer[]): readonly Answer[] {
     const infos = [...hinted, ...direct].flatMap((one) => one.infos);
     this.#running = new Map(
@@ -147,8 +154,8 @@ export class Acquaintances {
   }
 
   /**
-   * A node in `peers` that has the id of this one may have stopped when it learned of that. This
-   * node must not wait for it.
+   * Returns an answer for each node in `peers` that has called with the same id as this one. It may
+   * have stopped when it noticed the conflict, so this node must not wait for it.
    */
   #twins(): readonly Answer[] {
     if (this.expected !== undefined) return [];
@@ -157,7 +164,10 @@ export class Acquaintances {
       .map((info) => ({ peer: { address: info.address }, info }));
   }
 
-  /** An address is shared if two running nodes were found there. */
+  /**
+   * Records the nodes that answered at an address. The address counts as shared if two running
+   * nodes were found there.
+   */
   #noteFound(address: string, nodes: readonly Member[]): void {
     const found = this.#foundAt.get(address);
     if (found === undefined) return;
@@ -189,7 +199,10 @@ export class Acquaintances {
     return [...known.values()];
   }
 
-  /** Behind a shared name, only a cluster counts. Empty nodes must answer at their own addresses. */
+  /**
+   * Converts what was found at an address in `peers`. Behind a shared name, only members of a
+   * cluster count. Nodes without data must answer at their own addresses.
+   */
   #answersOf({ peer, infos, refusal }: HintAnswer): readonly Answer[] {
     if (this.#shared.has(peer.address)) {
       return infos.filter(({ cluster }) => cluster !== undefined).map((info) => ({ peer, info }));

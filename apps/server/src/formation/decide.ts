@@ -63,7 +63,8 @@ export function decide(
     else if (info.id !== self.id || info.address !== self.address) copies.push(info);
   }
   const others = [...met.values()];
-  // Nodes that are counted get their ids when all of them are known.
+  // If the cluster forms by a number of nodes, their ids are checked only when all of them are
+  // known.
   const isCounted = expected !== undefined;
   const early =
     refuseCopy(copies) ??
@@ -137,8 +138,8 @@ function refuseSameId(self: Member, others: readonly NodeInfo[]): Decision | und
 }
 
 /**
- * Offers a node whose id is not unique the position of its address among those of all nodes. With
- * `--id auto`, it starts again with this id.
+ * Refuses a node whose id is not unique, and offers it another one: the position of its address
+ * among those of all nodes. With `--id auto`, it starts again with this id.
  */
 function refuseTakenId(self: Member, others: readonly Member[]): Decision | undefined {
   const twin = others.find(({ id }) => id === self.id);
@@ -200,7 +201,7 @@ function formTogether(
   return { kind: 'form', members, level };
 }
 
-/** Says what a node waits for that does not know yet how many others there are. */
+/** Returns the reason for waiting if fewer nodes have met than the cluster needs to form. */
 function tooFew(
   found: readonly Member[],
   expected: number,
@@ -208,7 +209,7 @@ function tooFew(
 ): string {
   const list = (members: readonly Member[]): string =>
     members.map(({ id, address }) => `node ${id} at ${address}`).join(', ');
-  // With --id auto, the ids may still change.
+  // List addresses and not ids, because with --id auto the ids may still change.
   const addresses = found.map(({ address }) => address).join(', ');
   const missing =
     unreachable.length === 0

@@ -17,7 +17,10 @@ import { Formation, type FormationOptions } from './formation.js';
  */
 const WAIT_MS = 250;
 
-/** How often restored data asks at each address, which may lead to another node each time. */
+/**
+ * How often a node with freshly restored data asks at each address, which may lead to another node
+ * each time.
+ */
 const RESTORED_ATTEMPTS = 5;
 
 export interface FindClusterOptions extends FormationOptions {
@@ -55,7 +58,8 @@ export async function findCluster(
     if (conflict !== undefined) throw conflict;
     const before = roster.member(self.id);
     if (before !== undefined) await awaitCopyStopped(components, self, before, options);
-    // The first leader writes an entry after the configuration.
+    // The data was just restored if the configuration is still the last entry, because the first
+    // leader appends one after it.
     const { configuration, cluster } = stored;
     const isRestored =
       roster.members.length === 1 && configuration?.index === replica.store.log.lastIndex;
@@ -81,8 +85,8 @@ export async function findCluster(
 }
 
 /**
- * Asks all nodes that a starting member knows whether it is still wanted. The members of a cluster
- * that was replaced would otherwise elect a leader and accept writes.
+ * Asks all nodes that a starting member knows whether its cluster has been replaced. The members of
+ * a replaced cluster would otherwise elect a leader and accept writes.
  *
  * @throws DleError `DLE_FOREIGN_CLUSTER`: the data was just restored, and another cluster runs or
  * is to add this node

@@ -15,13 +15,14 @@ import { type Answer, type Decision, decide } from './decide.js';
 
 /**
  * Shortest and longest backoff between two rounds of requests, in milliseconds. It doubles while
- * nothing changes. A new node asks this one, which ends the backoff.
+ * nothing changes. A request from a new node ends the backoff.
  */
 const ROUND_MS: readonly [number, number] = [100, 1_000];
 
 /**
- * How often a node asks again before it forms a cluster alone, or stops because another one has its
- * id. If several nodes share the address that it asks, another one of them answers.
+ * The number of rounds that a node waits before it forms a cluster alone, or stops because another
+ * node has its id. If several nodes share the address that it asks, a later round may reach another
+ * of them.
  */
 const ROUNDS_IN_DOUBT = 5;
 
@@ -32,7 +33,7 @@ export interface FormationOptions {
   readonly peers: readonly PeerHint[];
   /** The node never forms a cluster, and waits until it is added to one. */
   readonly joinsOnly: boolean;
-  /** How many nodes form the cluster. Undefined if `peers` says so. */
+  /** How many nodes form the cluster. Undefined if that follows from `peers`. */
   readonly nodes: number | undefined;
   /** The address at which this node listens. */
   readonly listens: Address;
@@ -63,12 +64,12 @@ export class Formation {
     const { self, peers, nodes } = options;
     this.#components = components;
     this.#options = options;
-    // Some people write a shared name once for each node.
+    // Remove duplicates: some people write a shared name once for each node.
     this.#hints = [...new Map(peers.map((peer) => [peer.address, peer])).values()];
     this.#acquaintances = new Acquaintances(self, peers, nodes);
   }
 
-  /** What this node says about the nodes that it knows. */
+  /** The fields of this node's `NodeInfo` that come from its search for a cluster. */
   get known(): Pick<NodeInfo, 'met' | 'nodes' | 'joins'> {
     return { ...this.#acquaintances.known, ...(this.#options.joinsOnly && { joins: true }) };
   }
@@ -90,7 +91,7 @@ export class Formation {
     if (reason.code === 'DLE_WIPED_MEMBER') this.#rejection = reason;
   }
 
-  /** Notes what a node says that has asked this one at `address`. */
+  /** Records the `NodeInfo` of a node that has reached this one at `address`. */
   noteCaller(caller: NodeInfo, address: string): void {
     if (caller.cluster !== undefined || caller.joins === true) return;
     if (this.#acquaintances.noteCaller(caller, address)) this.#hurry();
@@ -181,7 +182,7 @@ export class Formation {
     }
   }
 
-  /** Whether `peers` names only this node, and no other one has asked for it. */
+  /** Whether `peers` names only this node itself, and no other node has contacted it. */
   get #isAtHome(): boolean {
     const { self, nodes, listens } = this.#options;
     const own = { advertised: self.address, listens };
@@ -203,7 +204,8 @@ export class Formation {
     const { clock, random } = this.#components;
     const delay = doubledDelay(...ROUND_MS, this.#quietRounds++);
     this.#backoff = new AbortController();
-    // Random, so that a load balancer does not send the nodes to the same places each time.
+    // Add jitter, so that a round-robin load balancer does not send each node to the same peer
+    // every time.
     await sleep(clock, delay / 2 + randomBelow(random, delay), this.#backoff.signal);
   }
 

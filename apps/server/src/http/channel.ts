@@ -2,10 +2,10 @@ import { toText } from '@dle/common';
 import { canonicalHost, isLoopback } from '../security/hosts.js';
 import type { HttpRequest } from './http-port.js';
 
-/** What a request says about the way that it has come. */
+/** The parts of a request that show how it has reached the node. */
 export type Channel = Pick<HttpRequest, 'headers' | 'isEncrypted' | 'isLocal'>;
 
-/** Scheme, host and port of a URL, in the spelling that can be compared. */
+/** The scheme, host and port of a URL, in canonical form. */
 export interface Origin {
   readonly isSecure: boolean;
   readonly host: string;
@@ -22,7 +22,9 @@ export const NEEDS_TLS: string =
   'this node requires TLS: use https://, or a tunnel to localhost on the machine of the node; ' +
   'a proxy on another machine must use TLS to the node as well';
 
-/** Returns undefined for anything but the URL of a web page, also for the origin `null`. */
+/**
+ * Parses an `http` or `https` URL. Returns undefined for anything else, also for the origin `null`.
+ */
 function parseOrigin(text: unknown): Origin | undefined {
   if (typeof text !== 'string' || !/^https?:/i.test(text) || !URL.canParse(text)) return undefined;
   const { protocol, hostname, port, username } = new URL(text);

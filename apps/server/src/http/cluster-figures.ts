@@ -1,7 +1,7 @@
 import type { DiskView, FiguresView, LoadView } from '@dle/console';
 import type { NodeStatus, NodeUsage, UsageMinute } from '@dle/protocol';
 
-/** A minute that has just begun says little, in milliseconds. */
+/** The current minute is left out of the figures until it has lasted this many milliseconds. */
 const YOUNG_MS = 10_000;
 
 export interface Measured {
@@ -35,7 +35,7 @@ export function figuresOf(
   };
 }
 
-/** `minutes` has one of each node. */
+/** Sums up the load of one minute. `minutes` has that minute from each node. */
 function loadOf(minutes: readonly UsageMinute[]): LoadView {
   const rates = minutes.map(({ requests, durationMs }) => (1_000 * requests) / (durationMs || 1));
   const p99s = minutes.flatMap(({ p99Us }) => p99Us ?? []);

@@ -14,7 +14,7 @@ import { figuresOf } from './cluster-figures.js';
 /** How long to wait for nodes that do not answer, in milliseconds. */
 const SURVEY_MS = 2_000;
 
-/** The same for a node that has just answered. */
+/** How long to wait for the usage of a node that has just reported its status, in milliseconds. */
 const USAGE_MS = 1_000;
 
 const ROLES: Readonly<Record<NodeRole, string>> = {
@@ -37,7 +37,10 @@ export interface ClusterHealth {
   readonly figures: FiguresView;
 }
 
-/** Asks all members, as `dle status` does. `readsMetrics`: whether the role of `client` may. */
+/**
+ * Asks all members for their status, as `dle status` does. `readsMetrics` says whether the role of
+ * `client` may also read their usage.
+ */
 export async function viewCluster(
   client: Client,
   own: NodeStatus,
@@ -67,7 +70,10 @@ export async function viewCluster(
   };
 }
 
-/** A node of an earlier release reports none, nor does one without its data. */
+/**
+ * Asks a node for its usage. Returns undefined for a node of an earlier release, or one whose data
+ * is not open.
+ */
 async function usageOf(client: Client, address: string): Promise<NodeUsage | undefined> {
   try {
     return await client.usage(address, { timeoutMs: USAGE_MS });
@@ -105,7 +111,7 @@ function viewMember(
     state: status?.degraded === undefined ? role : `${role}, degraded`,
     isLeader: id !== undefined && id === leader && status !== undefined,
     hasProblem: status === undefined || !HEALTHY.has(status.role) || complaint !== undefined,
-    // A new leader believes that a silent member lacks the whole log.
+    // Show no lag for a silent member, because a new leader assumes that it lacks the whole log.
     lag: id === leader || status === undefined ? undefined : member?.lag,
   };
 }

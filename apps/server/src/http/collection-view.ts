@@ -1,11 +1,14 @@
-/** Reads Redis collections. To a client of dle, such a key has only a label as its value. */
+/**
+ * Reads Redis collections for the console. Through `Client`, such a key has only a label as its
+ * value.
+ */
 import { isDleError } from '@dle/common';
 import type { CellView, CollectionType, MembersView } from '@dle/console';
 import { type KeyReader, lacksCommands, type Reply, type Words } from './key-reader.js';
 import { bufferOf, cellOf, hexIn, invalid, type Query } from './query.js';
 
 const ROWS_PER_PAGE = 100;
-/** After members of this size, a page gets no further ones. */
+/** A page gets no further members once it has this many bytes. */
 const PAGE_BYTES: number = 1024 * 1024;
 const LABEL_START = Buffer.from('(Redis ');
 /** How many fields of an entry of a stream the console shows. */
@@ -18,7 +21,7 @@ interface Page {
 
 interface Kind {
   readonly length: string;
-  /** `from` is empty for the first page. */
+  /** Returns the command that reads a page. `from` is empty for the first page. */
   readonly command: (key: Buffer, from: string, count: number) => Words;
   readonly page: (reply: readonly Reply[], from: string, count: number) => Page;
 }
@@ -57,7 +60,7 @@ function scanned(length: string, name: string, width: number): Kind {
   };
 }
 
-/** The first cell of each row is its position. */
+/** Describes a type that is paged by rank. The first cell of each row is its rank. */
 function ranked(length: string, name: string, ...options: string[]): Kind {
   return {
     length,
@@ -80,7 +83,10 @@ export function mayBeLabel(value: Uint8Array): boolean {
   return value.length < 32 && bufferOf(value).indexOf(LABEL_START) === 0;
 }
 
-/** Returns undefined for a string, and for a key that does not exist. */
+/**
+ * Returns the type of a collection. Returns undefined for a string, and for a key that does not
+ * exist.
+ */
 export async function collectionType(
   { redis }: KeyReader,
   key: Uint8Array,

@@ -9,17 +9,23 @@ export const SAFE = {
   'cross-origin-resource-policy': 'same-site',
 } as const;
 
-/** All answers share these bytes, so that a request costs neither time nor memory. */
+/**
+ * The decompressed assets. All answers share these bytes, so that a request costs neither time nor
+ * memory.
+ */
 const unpacked = new WeakMap<Asset, Uint8Array>();
 
-/** `others`: the origins of the consoles through which the page goes on when its node fails. */
+/**
+ * Answers the request for a file of the console. `others` has the origins of the other consoles, to
+ * which the page fails over if its node fails.
+ */
 export function fileAnswer(
   { method, headers }: HttpRequest,
   asset: Asset,
   others: readonly string[],
 ): HttpAnswer {
   if (method !== 'GET') return ONLY_GET;
-  // A proxy that compresses marks the tag as weak.
+  // Use `includes`, because a proxy that compresses turns the ETag into a weak one.
   const isKnown = headers['if-none-match']?.includes(asset.etag) === true;
   const isPacked = /\bgzip\b(?!\s*;\s*q=0(?![.\d]*[1-9]))/i.test(`${headers['accept-encoding']}`);
   return {
@@ -44,7 +50,7 @@ function plainOf(asset: Asset): Uint8Array {
 }
 
 function policyOf({ scripts = [] }: Asset, others: readonly string[]): string {
-  // A policy cannot name an IPv6 address.
+  // A content security policy cannot name an IPv6 address.
   const sources = others.map((origin) => origin.replace(/\[.*\]/, '*'));
   return [
     "default-src 'none'",

@@ -55,7 +55,7 @@ interface OpenClient {
 export class ConsoleLogins {
   readonly #components: LoginsComponents;
   readonly #node: LoginsNode;
-  /** By token. The one that was used last comes last. */
+  /** The cached clients by token, with the most recently used one last. */
   readonly #clients = new Map<string | undefined, OpenClient>();
   #isClosed = false;
 
@@ -147,7 +147,7 @@ export class ConsoleLogins {
       ...this.#components.access.adminHashes.filter(isLike),
       ...used.filter((hash) => this.state.read(tokenKey(hash)) !== undefined),
     ];
-    // An ordered read costs more than the read of a key.
+    // Scan the store only if necessary, because an ordered read costs more than reading one key.
     if (found.length > 0) return found;
     const gte = tokenKey(start);
     for await (const key of this.#node.replica()?.store.keys({ gte, lt: prefixEnd(gte)! }) ?? []) {

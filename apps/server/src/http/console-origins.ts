@@ -32,8 +32,9 @@ export class ConsoleOrigins {
   }
 
   /**
-   * Returns the origins (`http://host:port`) at which the page that asks may go on when its node
-   * fails. A page that was opened through a tunnel or a proxy has none: it must stay on that way.
+   * Returns the origins (`http://host:port`) to which the requesting page may fail over if its node
+   * fails. A page that was opened through a tunnel or a proxy gets none, because it must keep using
+   * that route.
    */
   others(request: Channel): string[] {
     const page = farEndOf(request);
@@ -49,8 +50,8 @@ export class ConsoleOrigins {
   }
 
   /**
-   * Returns why the node does not answer under the name in `Host`. A web page can give its own name
-   * the address of this node (DNS rebinding), but it cannot choose a name that this node has.
+   * Returns why the node refuses the name in `Host`, if it does. This stops DNS rebinding: a
+   * foreign page can point its own name at this node, but it cannot use a name of this node.
    */
   nameRefusal(request: Channel): string | undefined {
     const target = targetOf(request);
@@ -65,7 +66,8 @@ export class ConsoleOrigins {
     const refusal = `pages of ${origin} may not use this console`;
     if (page === undefined) return refusal;
     if (isSame(page, targetOf(request))) return undefined;
-    // The page has asked its own origin, which is therefore a proxy in front of this node.
+    // The page has sent the request to its own origin, which is therefore a proxy in front of this
+    // node.
     if (named === origin) return this.#unknownName(page);
     const isMember = this.#options.others().some((one) => isSame(originFor(page, one), page));
     const staysOnMachine = !isLoopback(page.host) || isLoopback(targetOf(request)?.host ?? '');
@@ -79,7 +81,7 @@ export class ConsoleOrigins {
   }
 }
 
-/** Returns where the browser that shows `page` reaches a console. */
+/** Returns the origin at which the browser that shows `page` can reach a console, if it can. */
 function originFor(page: Origin, { address, http }: ConsoleAddress): Origin | undefined {
   if (http === undefined) return undefined;
   const { isSecure } = page;
@@ -87,7 +89,8 @@ function originFor(page: Origin, { address, http }: ConsoleAddress): Origin | un
   const member = parseAddress(address).host;
   const published = isWildcard(host) ? member : host;
   if (!isLoopback(published)) return { isSecure, host: canonicalHost(published), port };
-  // Only its own machine can reach it, under any of the names of that machine.
+  // The console listens on loopback, so only a browser on its machine can reach it, under the same
+  // name as the page.
   const isHere = isLoopback(member) && isLoopback(page.host);
   return isHere ? { isSecure, host: page.host, port } : undefined;
 }

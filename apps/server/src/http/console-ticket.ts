@@ -36,13 +36,18 @@ export function makeTicket(token: string, expiresAt: number): string {
   return Buffer.concat([hash.subarray(0, HINT_BYTES), id, ...sealed]).toString('base64url');
 }
 
-/** Returns how the hash of the ticket's token begins. Undefined if the text is no ticket. */
+/**
+ * Returns the first bytes of the hash of the ticket's token. Undefined if the text is not a ticket.
+ */
 export function hintIn(ticket: string): Uint8Array | undefined {
   const bytes = Buffer.from(ticket, 'base64url');
   return bytes.length > HEAD_BYTES + TAG_BYTES ? bytes.subarray(0, HINT_BYTES) : undefined;
 }
 
-/** Returns undefined if the ticket was changed, or is not one of the token with this hash. */
+/**
+ * Decrypts a ticket. Returns undefined if it was changed, or does not belong to the token with this
+ * hash.
+ */
 export function readTicket(ticket: string, hash: Uint8Array): Login | undefined {
   const hint = hintIn(ticket);
   if (hint === undefined || !equalBytes(hint, hash.subarray(0, HINT_BYTES))) return undefined;

@@ -35,9 +35,12 @@ import { RecentChanges } from './recent-changes.js';
 
 /** Several tabs share the answers of the cluster for this time, in milliseconds. */
 const SHARED_MS = 500;
-/** Longer than every token and every ticket. */
+/** The limit for the body of a login, which is longer than any token or ticket. */
 const MAX_LOGIN_BYTES = 2_048;
-/** Only values that are shown as a whole can be edited. In JSON, a character has up to 6 bytes. */
+/**
+ * The limit for the body of a write. Only values that are shown as a whole can be edited, and in
+ * JSON, a character takes up to 6 bytes.
+ */
 const MAX_WRITE_BYTES = 512 * 1024;
 /** Maximum number of requests for keys in progress. */
 const MAX_RUNNING = 8;
@@ -45,7 +48,7 @@ const MAX_SLOW_CALLS = 50;
 const PREFIX = '/console/';
 /** The requests that change something. */
 const POSTED: ReadonlySet<string> = new Set(['login', 'logout', 'write', 'queue']);
-/** The requests for which the client of the console may get a value of the largest size. */
+/** The requests during which the console may read a value of the maximum size. */
 const READS_VALUES: ReadonlySet<string> = new Set([
   'value',
   'download',
@@ -76,7 +79,7 @@ export interface ConsoleNode extends Omit<LoginsNode, 'endpoints'> {
   readonly options: ConsoleOptions;
 }
 
-/** A request for data, however the page has sent it. */
+/** A request of the page for data, whether it came with a cookie or with a posted ticket. */
 interface Call {
   /** Method and name, such as `GET keys`. */
   readonly what: string;
@@ -139,24 +142,28 @@ export class Console {
       const message = 'clients of this cluster need a certificate: use the command dle';
       throw new DleError('DLE_FORBIDDEN', message);
     }
-    // The page asks for a token only after status 401, so it sends none on this way.
+    // The page asks for a token only after status 401, so after this 403 it sends none over plain
+    // text.
     if (tls === 'required' && !isPrivate(request)) throw new DleError('DLE_FORBIDDEN', NEEDS_TLS);
     const { what, ticket, body } = await this.#callIn(request, name);
     if (what === 'POST login') {
       const cookie = this.#cookie(request, await this.#logins.logIn((await body()).trim()));
-      // Pages of earlier releases send the token to all `consoles`.
+      // Answer with no `consoles`, because pages of earlier releases would send the token to each
+      // of them.
       return { ...json({ consoles: [] }), headers: cookie };
     }
     if (what === 'POST logout') return this.#logOut(request, ticket);
     const visitor = await this.#logins.visitor(ticket);
     if (what === 'GET cluster') return json(await this.#cluster(request, visitor, ticket));
-    // Without its data, the node still says what is wrong with it, and nothing else.
+    // While its data is not open, the node answers only `GET cluster`, which says what is wrong
+    // with it.
     if (visitor.login !== undefined) this.#logins.requireState();
     if (what === 'GET latency') {
       visitor.caller.check(this.#logins.state, (permissions) => permissions.require('metrics'));
       return json({ ...this.#node.latency(), node: this.#node.status().node });
     }
-    // A port that is open for health checks must not open the keys of a node for one machine.
+    // If the node listens only on loopback, an HTTP port that is public for health checks must not
+    // expose its keys.
     if (visitor.login === undefined && !request.isLocal && isLoopback(host) && !insecure) {
       const message =
         'without tokens, only the machine of this node may use its keys: ' +
@@ -171,7 +178,10 @@ export class Console {
     });
   }
 
-  /** The calls show keys and values, so only administrators get those of other tokens. */
+  /**
+   * Returns the slow calls. They show keys and values, so only administrators get those of other
+   * tokens.
+   */
   async #slowCalls({ caller }: Visitor): Promise<SlowCallsView> {
     const token =
       this.#permissionsOf(caller)?.allows('admin') === false ? caller.tokenId : undefined;
@@ -196,7 +206,7 @@ export class Console {
     };
   }
 
-  /** Returns undefined if the cluster needs no token. */
+  /** Returns the permissions of a caller, or undefined if the cluster needs no token. */
   #permissionsOf(caller: Visitor['caller']): Permissions | undefined {
     let found: Permissions | undefined;
     caller.check(this.#logins.state, (permissions) => {
@@ -241,8 +251,9 @@ export class Console {
   }
 
   /**
-   * The ticket is in a cookie. Browsers send none to another site, so a page that goes on through
-   * another node posts all its requests, with the ticket as the first line.
+   * Extracts the call from a request. The ticket is normally in a cookie. Browsers do not send that
+   * to another site, so a page that has failed over to another node posts all its requests, with
+   * the ticket as the first line.
    */
   async #callIn(request: HttpRequest, name: string): Promise<Call> {
     const { method, query, headers } = request;
@@ -259,7 +270,7 @@ export class Console {
     return { what: `${method} ${name}`, ticket: cookie?.slice(start.length), body };
   }
 
-  /** The browser forgets its cookie even if the cluster cannot store the logout. */
+  /** Ends a login. The browser drops its cookie even if the cluster cannot store the logout. */
   async #logOut(request: HttpRequest, ticket: string | undefined): Promise<HttpAnswer> {
     let answer = json({});
     try {
@@ -270,12 +281,18 @@ export class Console {
     return { ...answer, headers: this.#cookie(request, '') };
   }
 
-  /** Browsers send the cookies of a host to all of its ports, so each cluster has its own name. */
+  /**
+   * The name of the cookie. Each cluster has its own, because browsers send the cookies of a host
+   * to all of its ports.
+   */
   get #cookieName(): string {
     return `dle-${this.#node.status().cluster ?? 'forming'}`;
   }
 
-  /** Without `Path`, the cookie belongs to the folder `console`, wherever a proxy has put it. */
+  /**
+   * Returns the header that sets the cookie. It has no `Path`, so it applies to the folder
+   * `console`, wherever a proxy has put that.
+   */
   #cookie(request: HttpRequest, ticket: string): Record<string, string> {
     const age = `Max-Age=${ticket === '' ? 0 : LOGIN_MS / 1_000}`;
     const secure = farEndOf(request)?.isSecure ? '; Secure' : '';
@@ -294,16 +311,20 @@ export class Console {
     const consoles = this.#origins.others(request);
     const view = { cluster, node, ...found, changes: this.#changes.all, consoles };
     if (visitor.login === undefined) return view;
-    // Scripts get the ticket only if they need it.
+    // The scripts of the page get the ticket only if they need it, to fail over to another console.
     return { ...view, login: { ticket: consoles.length > 0 ? ticket : undefined } };
   }
 
-  /** One survey runs at a time for each token, however many tabs ask. */
+  /**
+   * Returns the health of the cluster. Only one survey runs at a time for each token, however many
+   * tabs ask.
+   */
   #survey({ client, caller }: Visitor, own: NodeStatus): Promise<ClusterHealth> {
     const now = this.#clock.now();
     const last = this.#health.get(client);
     if (last !== undefined && now < last.until) return last.found;
-    // A refused request would count as a failed login in the metrics.
+    // Do not ask without the permission, because a refused request would count as a failed login in
+    // the metrics.
     const readsMetrics = this.#permissionsOf(caller)?.allows('metrics') ?? true;
     const found = viewCluster(client, own, readsMetrics).finally(() => {
       next.until = now + SHARED_MS;
@@ -314,7 +335,7 @@ export class Console {
   }
 }
 
-/** Lets the pages of the other consoles read the answer. */
+/** Adds the CORS headers that let the pages of the other consoles read the answer. */
 function shared({ headers: { origin } }: HttpRequest, answer: HttpAnswer): HttpAnswer {
   const headers = {
     ...SAFE,

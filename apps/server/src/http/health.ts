@@ -50,7 +50,8 @@ export class Health {
 
   /** Checks whether a majority answers and the leader accepts writes. */
   async writable(): Promise<Problem> {
-    // Writes wait for a step and do not fail. A check that waited too would time out at its caller.
+    // Skip the check while a long step blocks the leader. Writes only wait for it, and do not fail,
+    // but a check that waited too would time out at its caller.
     if (this.#view.isLeaderBusy) return this.localProblem();
     const problem = this.localProblem() ?? (await this.catchUp());
     if (problem !== undefined) return problem;

@@ -4,7 +4,7 @@ import { Duplex } from 'node:stream';
 import type { Clock } from '@dle/common';
 import type { Admission, Admitted, MemoryAccount, MemoryHolder, Served } from '@dle/net';
 
-/** The parser gets so many bytes at a time. They hold at most 60 requests. */
+/** The parser gets this many bytes at a time. They hold at most 60 requests. */
 const PIECE_BYTES = 1_024;
 /** A silent connection is closed after this time, in milliseconds. */
 const IDLE_MS = 30_000;
@@ -21,9 +21,9 @@ interface Exchange {
 }
 
 /**
- * Stands between a socket and the HTTP server of Node, which would parse and answer all pipelined
- * requests at once. Here a request is answered when the operating system has taken the answer
- * before it, within the time and the memory of all clients.
+ * A stream between a socket and the HTTP server of Node, which would otherwise parse and answer all
+ * pipelined requests at once. Here a request is answered only when the operating system has
+ * accepted the previous answer, and within the limits on time and memory that all clients share.
  */
 export class HttpConnection extends Duplex implements MemoryHolder, Served {
   readonly admitted: Admitted;
@@ -74,7 +74,10 @@ export class HttpConnection extends Duplex implements MemoryHolder, Served {
     this.destroy();
   }
 
-  /** Health checks have no token, so each request is checked by itself. */
+  /**
+   * A connection counts as authenticated after its first request. Health checks have no token, so
+   * tokens are checked for each request instead.
+   */
   isAuthenticated(): boolean {
     return this.#hasRequest;
   }

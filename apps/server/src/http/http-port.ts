@@ -23,7 +23,8 @@ export interface HttpRequest {
   /** Reads the body. Rejects if it has more than `maxBytes` bytes, or if memory is short. */
   readonly body: (maxBytes: number) => Promise<Uint8Array>;
   /**
-   * Takes memory of all clients for the work on this request, until the handler has answered.
+   * Reserves bytes of the memory that all clients share, until the handler has answered this
+   * request.
    *
    * @throws DleError `DLE_OVERLOADED`
    */
@@ -157,8 +158,9 @@ function refusalOf({ httpVersion, headers }: IncomingMessage): HttpAnswer | unde
 }
 
 /**
- * Returns an error in place of a large answer for which there is no memory. Each answer is the
- * first one of its connection, so the higher limit for those would apply to all.
+ * Replaces a large answer by an error if there is no memory for it. It does not use the higher
+ * limit for the first waiting response of a connection, because here every answer would be the
+ * first.
  */
 function affordable(answer: HttpAnswer, memory: MemoryAccount): HttpAnswer {
   const { length } = answer.body;

@@ -15,7 +15,7 @@ const MAX_SEARCHED = 100_000;
 const MAX_COUNTED = 20_000;
 /** After values of this size, a request reads no further ones. */
 const MAX_READ_BYTES: number = 16 * 1024 * 1024;
-/** So many keys are described together. */
+/** This many keys are described with one batch of commands. */
 const DESCRIBED_AT_ONCE = 10;
 
 /**
@@ -39,7 +39,10 @@ export async function listKeys(reader: KeyReader, query: Query): Promise<KeysVie
   return query.has('tree') ? { ...found, keys: await describe(reader, found.keys) } : found;
 }
 
-/** Skips the keys of each folder, so the time does not depend on their number. */
+/**
+ * Lists the keys and folders directly below `prefix`. It skips the keys in each folder, so its time
+ * does not depend on their number.
+ */
 async function listLevel(
   { client, clock }: KeyReader,
   prefix: Buffer,
@@ -117,7 +120,10 @@ async function search(
   return { keys, hasMore: false };
 }
 
-/** Whether the parts follow each other in the key, with anything before each. The last one ends it. */
+/**
+ * Whether a key matches a pattern: from `start` on, it contains the `parts` in order, with any
+ * bytes before each, and ends with the last one.
+ */
 function matches(key: Buffer, start: number, parts: readonly Buffer[]): boolean {
   let at = start;
   for (let place = 0; place < parts.length - 1; place++) {
@@ -129,7 +135,10 @@ function matches(key: Buffer, start: number, parts: readonly Buffer[]): boolean 
   return key.length - end.length >= at && end.equals(key.subarray(key.length - end.length));
 }
 
-/** Adds type, size and remaining time. That reads the values, so it ends early if they are large. */
+/**
+ * Adds the type, size and remaining time to each key. That reads the values, so it stops early if
+ * they are large.
+ */
 async function describe({ redis, clock }: KeyReader, keys: readonly KeyView[]): Promise<KeyView[]> {
   const described: KeyView[] = [];
   const until = clock.now() + WORK_MS;

@@ -34,7 +34,10 @@ export interface KeyReader {
   readonly grantedBelow: (prefix: Uint8Array) => readonly Buffer[] | undefined;
 }
 
-/** Runs commands as those of a Redis client are run, with retries. It needs no port for Redis. */
+/**
+ * Runs Redis commands on the same path as those of a Redis client, with retries. The node needs no
+ * Redis port for that.
+ */
 export async function runCommands(
   commands: Pick<Backend, 'run'>,
   caller: Caller,

@@ -20,7 +20,7 @@ export async function viewValue(reader: KeyReader, query: Query): Promise<ValueV
   const { client } = reader;
   const key = hexIn(query, 'key');
   const known = Number(query.get('known'));
-  // Large values are not read each time.
+  // Check the revision first, so that a large value is not read again at each refresh.
   for await (const { revision } of client.range({ key }, { keysOnly: true })) {
     if (revision === known) return { revision };
   }
@@ -73,7 +73,8 @@ export async function listChanges(
   };
   try {
     const reached = await read(after, () => hasGap);
-    // People want to see what is being written, so the page must not fall behind.
+    // If there were too many changes, jump to the newest ones, because people want to see what is
+    // being written now.
     if (reached < applied) await read(Math.max(reached, applied - MAX_CHANGES), () => false);
   } catch (thrown) {
     if (!signal.aborted && !isDleError(thrown, 'DLE_HISTORY_GONE')) throw thrown;
@@ -96,7 +97,7 @@ export async function writeValue(reader: KeyReader, request: string): Promise<Wr
     throw invalid('a write needs a key, a revision, and a text or nothing as its value');
   }
   const bytes = Buffer.from(key, 'hex');
-  // If the key becomes a collection after this check, its revision changes. A new key is none.
+  // If the key becomes a collection after this check, `ifRevision` fails. A new key needs no check.
   if (value !== undefined && ifRevision > 0 && (await collectionType(reader, bytes))) {
     throw invalid('this key is a Redis collection: change it with a Redis client');
   }

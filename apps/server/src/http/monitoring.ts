@@ -59,7 +59,7 @@ export class Monitoring {
   #console: Console | undefined;
   #cancelLooking: () => void = () => {};
 
-  /** `host:port` */
+  /** The `host:port` at which the HTTP port listens. */
   readonly address: string;
 
   /** @throws DleError `DLE_ADDRESS_IN_USE`, `DLE_INVALID_ARGUMENT` */
@@ -76,7 +76,10 @@ export class Monitoring {
     this.#port = new HttpPort(components, (request) => this.#answer(request));
   }
 
-  /** Serves a node that has opened its data. Before, each answer says that it is opening it. */
+  /**
+   * Starts to serve a node that has opened its data. Until then, each answer says that the node is
+   * still opening it.
+   */
   serve(node: MonitoredNode): void {
     this.#node = node;
     const health = new Health(this.#components, node.node);
@@ -140,7 +143,10 @@ export class Monitoring {
     return reason === undefined ? availability.problem() : `it is degraded: ${reason}`;
   }
 
-  /** Neither a busy member nor one that hangs answers checks. This tells a load balancer which is which. */
+  /**
+   * Adds headers that list the busy and the silent members. Neither kind answers health checks, so
+   * a load balancer needs another node to tell them apart.
+   */
   #withOthers(answer: HttpAnswer): HttpAnswer {
     const peers = [...(this.#node!.node.running?.transport.peers ?? [])];
     const header = (name: string, state: 'isBusy' | 'isSilent') => {
@@ -152,7 +158,8 @@ export class Monitoring {
   }
 
   #lost({ path, method }: HttpRequest): HttpAnswer {
-    // A browser asks again by itself, and a page that is open goes on through another node.
+    // With `refresh`, a browser retries by itself. A page that is already open fails over to
+    // another node.
     if (this.#console === undefined) {
       return { ...verdict('it is opening its data'), headers: { refresh: '1' } };
     }
@@ -164,14 +171,17 @@ export class Monitoring {
     return { status: 404, type: TEXT, body: `the paths are ${PATHS.join(' ')}\n${proxy}\n` };
   }
 
-  /** Requests need no token if the port is reachable only from this machine. */
+  /**
+   * Returns the answer that refuses a request for metrics, if it lacks the permission. No token is
+   * needed if the port is reachable only from this machine.
+   */
   #refusal(request: HttpRequest): HttpAnswer | undefined {
     const { access } = this.#components;
     const token = bearerIn(request);
     if (isLoopback(this.#address.host)) return undefined;
     if (this.#node === undefined) return verdict('it is opening its data');
     const usesToken = access.isOn || token !== undefined;
-    // Status 401 would ask for a token.
+    // Answer with 403, because 401 would ask the client to send a token over plain text.
     if (usesToken && this.#node.options.tls === 'required' && !isPrivate(request)) {
       return { status: 403, type: TEXT, body: `${NEEDS_TLS}\n` };
     }

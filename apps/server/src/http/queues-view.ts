@@ -6,10 +6,13 @@ import type { KeyReader } from './key-reader.js';
 import { cellOf, fieldsIn, invalid, type Query } from './query.js';
 
 const MAX_JOBS = 100;
-/** After jobs of this size, a request reads no further ones. */
+/** A request reads no further jobs once it has read this many bytes. */
 const MAX_JOB_BYTES: number = 8 * 1024 * 1024;
 
-/** A role that may not list the queues gets those that its prefixes name. */
+/**
+ * Lists the queues with their counts. A role that may not list all queues gets those that its key
+ * prefixes name.
+ */
 export async function listQueues({ client, grantedBelow }: KeyReader): Promise<QueuesView> {
   const granted = grantedBelow(toBytes(QUEUES));
   if (granted === undefined) return { queues: await client.queues() };
@@ -41,7 +44,7 @@ function viewJob({ id, state, tries, error, dueAt, job }: QueuedJob<Uint8Array>)
   return { id, state, tries, error, dueAt, job: cellOf(job) };
 }
 
-/** `request` is a `QueueChange`. */
+/** Pauses or resumes a queue, or retries or removes jobs. `request` is a `QueueChange` as JSON. */
 export async function changeQueue(client: Client, request: string): Promise<QueueChangedView> {
   const { queue: name, action, id } = fieldsIn(request);
   const queue = client.queue(name as string, bytes);

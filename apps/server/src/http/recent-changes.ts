@@ -8,7 +8,7 @@ const MAX_CHANGES = 50;
 export class RecentChanges {
   readonly #changes: ChangeView[] = [];
   readonly #timeOfDay: () => number;
-  /** The members that have answered before, and do not answer. */
+  /** The members that have answered before, and do not answer now. */
   readonly #silent = new Set<number>();
   #before: NodeStatus | undefined;
 
@@ -27,7 +27,8 @@ export class RecentChanges {
     this.#before = status;
     if (before === undefined) this.#add(`Node ${status.node} started.`);
     else if (status.leader !== before.leader) this.#noteLeader(status);
-    // Before the first leader, the node learns who the members are.
+    // Report no changes of members before the first leader, because the node is still learning who
+    // they are.
     if (before?.leader === undefined) return;
     this.#noteMembers(before, status);
   }

@@ -16,9 +16,12 @@ import { type Batch, EntryDraft, type Write } from '../state/batch.js';
 import type { KeyCounts } from '../state/key-counts.js';
 import type { IndexedQueue, Owner } from '../state/queue-index.js';
 
-/** Maximum number of jobs of a queue that one review starts, and of owners that it checks. */
+/**
+ * One review makes at most this many jobs of a queue ready, and checks at most this many of its
+ * owners.
+ */
 const MAX_PER_REVIEW = 10_000;
-/** An entry ends with the job that takes it above this size. */
+/** A log entry takes no further jobs once it exceeds this size. */
 const MAX_ENTRY_BYTES: number = 1024 * 1024;
 /** Number of queues that are reviewed at the same time. */
 const QUEUES_AT_ONCE = 16;
@@ -33,9 +36,15 @@ export interface JobSchedulerComponents {
   readonly push: (write: Write) => void;
 }
 
-/** A change that tests what it needs, because the state may have changed since it was planned. */
+/**
+ * A planned change of one job. It checks its own preconditions, because the state may have changed
+ * since it was planned.
+ */
 interface Move {
-  /** Moves run in this order, so that workers take the jobs of several entries in theirs. */
+  /**
+   * The position of the job. Moves run in this order, so that workers take the jobs in order even
+   * if the moves fill several entries.
+   */
   readonly position: string;
   readonly run: (keys: RequestKeys) => void;
 }
@@ -52,7 +61,10 @@ export class JobScheduler {
     this.#components = components;
   }
 
-  /** After a failure, the next call tries again. */
+  /**
+   * Makes all jobs ready that are due or have lost their owner. After a failure, the next call
+   * tries again.
+   */
   async review(signal: AbortSignal): Promise<void> {
     const { clock, counts } = this.#components;
     if (this.#isReviewing || !counts.isComplete) return;
@@ -84,11 +96,15 @@ export class JobScheduler {
     }
   }
 
-  /** Starts at `nextDueAt`, which avoids reading the tombstones of earlier jobs again. */
+  /**
+   * Returns the moves for the delayed jobs that are due. The scan starts at `nextDueAt`, so that it
+   * does not read the tombstones of earlier jobs again.
+   */
   async #dueSteps(queue: IndexedQueue, now: number, signal: AbortSignal): Promise<Move[]> {
     const layout = queue.keys;
     const [gte, lt] = [layout.delayed(queue.nextDueAt, ''), `${layout.byTime}9`];
-    // The index lowers it again for jobs that are applied while the keys are read.
+    // Reset it before the scan. The index of the queues lowers it again for jobs that are applied
+    // meanwhile.
     queue.nextDueAt = Number.POSITIVE_INFINITY;
     const moves: Move[] = [];
     for await (const found of this.#components.store.keys({ gte, lt, signal })) {
@@ -110,7 +126,10 @@ export class JobScheduler {
     return moves;
   }
 
-  /** An owner that is gone stays unchecked until its jobs have moved. */
+  /**
+   * Returns the moves for the jobs whose owner is gone. Such an owner stays in `unchecked` until
+   * its jobs have moved.
+   */
   #orphanSteps(queue: IndexedQueue): Move[] {
     const applied = this.#components.appliedKeys();
     const moves: Move[] = [];
@@ -119,7 +138,7 @@ export class JobScheduler {
       if (++checked > MAX_PER_REVIEW) break;
       const key = Buffer.from(queue.keys.owner(owner.name));
       applied.work.beginCall();
-      // The key of a timer without a job may belong to an application.
+      // Leave the key of a timer without a job alone, because it may belong to an application.
       const isIdleTimer = owner.jobs.size === 0 && !owner.name.startsWith(WORKER);
       if (isIdleTimer || isAlive(applied, key)) {
         queue.unchecked.delete(owner);
@@ -139,7 +158,10 @@ export class JobScheduler {
     return moves;
   }
 
-  /** Writes one entry with moves from `first` on. Resolves with the next move when it is applied. */
+  /**
+   * Writes one log entry with the moves from `first` on. When it is applied, resolves with the
+   * index of the first move that did not fit.
+   */
   #write(moves: readonly Move[], first: number): Promise<number> {
     let at = first;
     const run = (keys: RequestKeys): void => {
@@ -162,14 +184,18 @@ export class JobScheduler {
   }
 }
 
-/** The key of an owner ends with its session or its time. One from a dump would never end. */
+/**
+ * Whether an owner is alive: its key exists, and ends with a session or a time to live. A key
+ * without a lifetime comes from a dump, and would never end.
+ */
 function isAlive(keys: RequestKeys, ownerKey: Uint8Array): boolean {
   return keys.stored(ownerKey)?.lifetime !== undefined;
 }
 
 /**
- * Workers of earlier releases return each other's jobs, and only they know their limit of attempts.
- * If the leader did it for them, a job that ends its process would never fail.
+ * Whether the leader leaves the jobs of this owner to the workers. Workers of earlier releases
+ * return each other's jobs, and only they know their limit of attempts. If the leader did it for
+ * them, a job that crashes its process would never fail.
  */
 function isLeftToWorkers({ owners }: IndexedQueue, { name }: Owner): boolean {
   if (!name.startsWith(WORKER) || name.startsWith(CURRENT_WORKER)) return false;
@@ -185,7 +211,8 @@ function returnJob(keys: RequestKeys, queue: IndexedQueue, owner: string, positi
   const { state, value } = owner.startsWith(WORKER)
     ? stalledJob(decodeJob(held), owner)
     : ({ state: 'ready', value: held } as const);
-  // Only a record from a plain `put` can lack the room for its description.
+  // Keep the old record if the new one is too large. Only a job that was stored with a plain `put`
+  // can lack the room for its metadata.
   keys.put(
     Buffer.from(queue.keys[state] + position),
     value.length > MAX_VALUE_BYTES ? held : value,

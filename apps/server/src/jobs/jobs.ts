@@ -36,7 +36,10 @@ export interface JobsEvaluation {
   added: number;
 }
 
-/** Evaluates the operations on queues. Each may throw `DLE_UNAVAILABLE` while the node counts. */
+/**
+ * Evaluates the operations on queues. Each may throw `DLE_UNAVAILABLE` while the node is still
+ * counting its keys after a start.
+ */
 export class Jobs {
   readonly #components: JobsComponents;
 
@@ -44,7 +47,7 @@ export class Jobs {
     this.#components = components;
   }
 
-  /** Returns the id of the job, or false if its id is taken. */
+  /** Adds a job. Returns its id, or false if the id is taken. */
   put(
     { queue: name, position: given, id, delayMs, value }: Extract<Operation, { type: 'putJob' }>,
     evaluation: JobsEvaluation,
@@ -64,7 +67,7 @@ export class Jobs {
     return id || idOf({}, position);
   }
 
-  /** Returns the serial number if an `append` to `start` adds a job. */
+  /** If an `append` to the key `start` adds a job, returns the serial number of that job. */
   appendedSerial(start: Uint8Array, evaluation: JobsEvaluation): string | undefined {
     if (!isQueueKey(start)) return undefined;
     const name = APPENDED_JOB.exec(toText(start) ?? '')?.[1];
@@ -72,8 +75,9 @@ export class Jobs {
   }
 
   /**
-   * Returns the key of a job in the applied state, and the keys to read it from. False if only a
-   * scan can tell: an earlier release has added the job, and it may come from a dump.
+   * Finds a job by its id in the applied state. Returns its key, and the keys to read it from.
+   * Returns false if only a scan can find it: an earlier release has added the job, and it may come
+   * from a dump.
    */
   find(
     name: string,
@@ -106,7 +110,10 @@ export class Jobs {
     return all;
   }
 
-  /** A dump has no times to live, so the key of a job that is done also holds its time. */
+  /**
+   * Whether the id of a job is taken. The key of a finished job also stores when its id becomes
+   * free, because a dump can lose the time to live.
+   */
   #isTaken(keys: RequestKeys, idKey: Uint8Array): boolean {
     const found = keys.get(idKey);
     if (found === undefined || found.lifetime !== undefined) return found !== undefined;
@@ -115,7 +122,10 @@ export class Jobs {
   }
 }
 
-/** A new job gets the revision, unless jobs from a dump are ahead of it. */
+/**
+ * Returns the serial number for a new job. It is the revision, unless jobs from a dump have higher
+ * numbers.
+ */
 function nextSerial(queue: IndexedQueue, evaluation: JobsEvaluation): string {
   if (queue.highest < evaluation.index) return serialOf(evaluation.index, evaluation.added++);
   return serialOf(++queue.highest, 0);

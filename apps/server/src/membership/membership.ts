@@ -25,7 +25,10 @@ export interface Membership {
   readonly level: number;
   /** Whether clients need a token. */
   readonly wantsTokens?: boolean;
-  /** The clusters that this one has replaced. Their members must not take part in anything. */
+  /**
+   * The clusters that this one has replaced. Their members must not elect a leader or serve clients
+   * any more.
+   */
   readonly replaced?: readonly ReplacedCluster[];
 }
 

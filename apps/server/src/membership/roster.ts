@@ -33,7 +33,7 @@ export class Roster {
     const membership = membershipOf(configuration?.configuration);
     if (configuration === undefined || membership === undefined) return;
     const { index } = configuration;
-    // A log that is being replaced or caught up passes through configurations of the past.
+    // Ignore an old configuration, which the log passes through while it is replaced or catches up.
     if (index < this.#committedIndex) return;
     // The new configuration has replaced all entries from its index on.
     this.#known = this.#known.filter((known) => known.index < index);

@@ -10,7 +10,7 @@ const BOUNDS: Float64Array = Float64Array.from(
     })
     .concat(10_000),
 );
-/** Prometheus gets only the bounds with these steps: 1, 2.5 and 5. */
+/** The steps within each power of ten whose bounds Prometheus gets: 1, 2.5 and 5. */
 const REPORTED: ReadonlySet<number> = new Set([0, 4, 7]);
 
 /** Builds text in the exposition format of Prometheus. */
@@ -105,7 +105,7 @@ export function quantile(counts: Float64Array, part: number): number | undefined
   for (const count of counts) left += count;
   left *= part;
   if (left === 0) return undefined;
-  // Longer durations than the last bound are not told apart.
+  // All durations above the last bound count as that bound.
   for (let bucket = 0; bucket < BOUNDS.length; bucket++) {
     const count = counts[bucket]!;
     if (left <= count) {

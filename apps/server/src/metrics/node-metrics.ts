@@ -83,8 +83,9 @@ export class NodeMetrics {
   }
 
   /**
-   * To be called when the leader has written to its log, whose last entry is at `index`. One entry
-   * is measured at a time. An idle log writes a frame without a new entry.
+   * To be called when the leader has written to its log, whose last entry is at `index`. It
+   * measures the commit time of one entry at a time. It ignores the frames without a new entry that
+   * an idle log writes.
    */
   appended(index: number): void {
     const isNew = index !== this.#lastIndex;
@@ -154,7 +155,10 @@ export class NodeMetrics {
   }
 }
 
-/** Applications may have a queue for each customer, so only the largest are reported. */
+/**
+ * Writes the metrics of the queues. Only the largest are reported, because an application may have
+ * a queue for each customer.
+ */
 function writeQueues(text: MetricsText, all: readonly QueueCounts[]): void {
   const size = (queue: QueueCounts) => JOB_STATES.reduce((sum, state) => sum + queue[state], 0);
   const queues = [...all].sort((one, other) => size(other) - size(one)).slice(0, MAX_QUEUES);

@@ -70,7 +70,7 @@ export class RequestMetrics {
 
   /** Adds the durations of all requests for data to `counts`. */
   addTo(counts: Float64Array): void {
-    // The console itself asks for these all the time.
+    // Leave out `status` and `usage`, which the console itself requests all the time.
     for (const [op, { durations }] of this.#ops) {
       if (op !== 'status' && op !== 'usage') durations?.addTo(counts);
     }

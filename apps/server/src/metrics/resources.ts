@@ -39,12 +39,18 @@ export function writeResources(text: MetricsText, admission: Admission): void {
   text.metric('counter', 'client_memory_refusals_total', refusals, memory.refusals);
 }
 
-/** Since Linux 6.2, the size of the directory is their number. To list them takes much longer. */
+/**
+ * Returns the number of open file descriptors. Since Linux 6.2, that is the size of their
+ * directory. Listing them takes much longer.
+ */
 function openDescriptors(): number {
   return statSync(DESCRIPTORS).size || readdirSync(DESCRIPTORS).length - 1;
 }
 
-/** Only Linux has these files, and reading them needs a free descriptor. */
+/**
+ * Returns a measurement from /proc, or undefined if it fails. Only Linux has these files, and
+ * reading them needs a free descriptor.
+ */
 function ifKnown(measure: () => number | undefined): number | undefined {
   try {
     const value = measure();

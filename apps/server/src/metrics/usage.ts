@@ -15,7 +15,7 @@ export interface UsageComponents {
 /** Reports the load of a node, and remembers its free disk space for each minute of an hour. */
 export class Usage {
   readonly #components: UsageComponents;
-  /** One for each of the last minutes of `latency`. */
+  /** The free disk space in each of the last minutes of `latency`. */
   readonly #diskFree: (number | undefined)[] = [];
   #minute: number | undefined;
 
@@ -32,7 +32,10 @@ export class Usage {
     if (this.#diskFree.length > MINUTES) this.#diskFree.shift();
   }
 
-  /** If the disk is gone, this value is left out. All others are still reported. */
+  /**
+   * Returns the free disk space, or undefined if the disk is gone, so that all other values are
+   * still reported.
+   */
   diskFreeBytes(): number | undefined {
     try {
       return this.#components.diskFreeBytes();

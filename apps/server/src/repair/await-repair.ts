@@ -61,7 +61,7 @@ export async function awaitRepair(
   }
   const states = lostDataStates(new Map([[CLUSTER_STATE, toBytes(cluster)]]), termCeiling);
   const store = { storeId: instance, states };
-  // The address of this node, which is not asked.
+  // Look up the address of this node, so that it does not ask itself.
   const { address = '' } = members.find((member) => member.id === id) ?? {};
   const self = { id, instance, address };
   const places = { cluster, addresses: [...new Set([...addresses, ...hints])] };

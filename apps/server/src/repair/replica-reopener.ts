@@ -53,7 +53,7 @@ export class ReplicaReopener {
     const now = this.#components.clock.now();
     const leftMs = this.#lastAt + this.#backoffMs - now;
     this.#backoffMs = leftMs > 0 ? Math.min(2 * this.#backoffMs, BACKOFF_MS[1]) : BACKOFF_MS[0];
-    // Damage is still there after a restart, so the other members get time to repair it first.
+    // Reopening does not remove damage, so the other members get time to repair it first.
     const afterMs = Math.max(leftMs, isDamage(error) ? BACKOFF_MS[0] : 0);
     if (afterMs <= 0) this.#reopen(error);
     else void this.#reopenLater(error, now, afterMs);

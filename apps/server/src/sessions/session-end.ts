@@ -17,7 +17,9 @@ import {
 import type { Locks } from './locks.js';
 import type { Sessions } from './sessions.js';
 
-/** The rehearsal of `endSession`. */
+/**
+ * Announces the records that `endSession` will read, so that a rehearsal can load the cold ones.
+ */
 export function expectSessionEnd(keys: RequestKeys, session: Uint8Array): void {
   keys.expect(sessionKey(session), true);
   for (const owned of keys.list([ownedBy(session)], MAX_CALL_KEYS)) {

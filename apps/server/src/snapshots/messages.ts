@@ -50,7 +50,7 @@ export type SnapshotRequest = BeginRequest | ChunkRequest | FinishRequest;
  */
 export type SnapshotRefusal = 'stale' | 'notWanted' | 'elsewhere';
 
-/** `commit` is the commit index of the receiver. */
+/** Returns the error with which a receiver refuses a request. `commit` is its commit index. */
 export function snapshotRefused(
   reason: SnapshotRefusal,
   message: string,

@@ -3,17 +3,17 @@ import { parse } from '../syntax/parser.js';
 import type { Globals } from './emitter.js';
 import { FunctionCompiler } from './statements.js';
 
-/** The longest piece of source that names a chunk in a message. */
+/** The most characters of source that a message shows as the name of a chunk. */
 const SHOWN_SOURCE = 43;
 
 /**
- * Turns source into instructions. The function has no state, so all runs can share it.
+ * Compiles source into a function. The function has no state, so all runs can share it.
  *
- * @throws LuaError for an error of syntax
+ * @throws LuaError for a syntax error
  */
 export function compile(source: string, name: string, globals: Globals): LuaFunction {
   const chunk = { source: name, label: labelOf(name, SHOWN_SOURCE) };
-  // Errors of syntax have room for 20 more characters.
+  // As in Lua, a syntax error shows 20 more characters of the name.
   const body = parse(source, { source: name, label: labelOf(name, SHOWN_SOURCE + 20) });
   return new LuaFunction(undefined, new FunctionCompiler(chunk, globals, body).compile());
 }

@@ -7,7 +7,7 @@ import type { Code, LuaTable, Value } from '../runtime/values.js';
 import type { FunctionBody } from '../syntax/tree.js';
 
 export interface Globals {
-  /** Read-only. */
+  /** The table of the globals. Scripts cannot change it. */
   readonly table: LuaTable;
   /** The names whose values differ from run to run. */
   readonly inputs: readonly string[];
@@ -28,7 +28,7 @@ export class Emitter {
   protected readonly chunk: Chunk;
   protected readonly globals: Globals;
   protected readonly body: FunctionBody;
-  /** The first slot that holds no intermediate value. */
+  /** The first free slot, above the variables and the intermediate values that are in use. */
   protected top: number;
   /** The work of the instructions so far. */
   protected cost = 0;
@@ -72,7 +72,7 @@ export class Emitter {
     this.#jumps.push([instruction, label]);
   }
 
-  /** Makes the label stand for the next instruction. */
+  /** Binds the label to the next instruction. */
   protected place(label: Label = { at: 0 }): Label {
     label.at = this.#instructions.length;
     return label;
@@ -85,7 +85,10 @@ export class Emitter {
     return ~(this.#constants.push(value) - 1);
   }
 
-  /** Returns the first of so many slots for intermediate values. Lowering `top` frees them. */
+  /**
+   * Reserves `count` slots for intermediate values, and returns the first. Lowering `top` frees
+   * them.
+   */
   protected reserve(count = 1): number {
     this.top += count;
     this.#slots = Math.max(this.#slots, this.top);
@@ -97,7 +100,8 @@ export class Emitter {
     const all = this.#instructions;
     work(all.length * 30);
     for (const [instruction, { at }] of this.#jumps) instruction.target = all[at]!;
-    // A plain jump goes forward, so from the end, its target is final already.
+    // Link each instruction past any plain jumps. These go only forward, so in a pass from the end,
+    // their targets are already resolved.
     const final = (found: Instruction) => (found.op === Op.jump ? found.target : found);
     for (let at = all.length - 2; at >= 0; at--) {
       all[at]!.next = final(all[at + 1]!);

@@ -14,17 +14,20 @@ const ARITHMETIC: Readonly<Record<string, Op | undefined>> = {
   '..': Op.concatenate,
 };
 const UNARY = { not: Op.not, '-': Op.negate, '#': Op.length } as const;
-/** A constructor stores so many items at once. */
+/** A table constructor stores this many items with one instruction. */
 const ITEMS_AT_ONCE = 50;
 
-/** An expression that begins with another one. */
+/**
+ * An expression whose left part is another expression, such as `a + b`, `f(x)` or `t[k]`. Such
+ * expressions form chains.
+ */
 type Link = Binary | Call | Extract<Expression, { kind: 'index' }>;
 
-/** The half of the compiler for expressions. */
+/** The part of the compiler that compiles expressions. */
 export abstract class ExpressionCompiler extends Emitter {
   protected abstract compileFunction(body: FunctionBody): Code;
 
-  /** Returns an operand with the value. It may take a slot. */
+  /** Compiles an expression, and returns an operand that has its value. It may reserve a slot. */
   protected operand(node: Expression): number {
     if (node.kind === 'constant') return this.constant(node.value);
     if (node.kind === 'local' && !isBoxed(node.variable)) return node.variable.slot;
@@ -33,7 +36,10 @@ export abstract class ExpressionCompiler extends Emitter {
     return slot;
   }
 
-  /** Puts the value into a slot, which only the last instruction writes, except for `isStepwise`. */
+  /**
+   * Compiles an expression into a slot. Only the last instruction writes the slot, unless the
+   * expression `isStepwise`.
+   */
   protected into(slot: number, node: Expression): void {
     const { top } = this;
     if (this.#isLink(node)) this.#link(slot, node, this.#startOf(node));
@@ -41,7 +47,9 @@ export abstract class ExpressionCompiler extends Emitter {
     this.top = top;
   }
 
-  /** Puts the values into `count` slots from `first` on. */
+  /**
+   * Compiles a list of expressions into `count` slots from `first` on. Missing values become nil.
+   */
   protected intoAll(first: number, count: number, nodes: readonly Expression[]): void {
     for (const [at, node] of nodes.entries()) {
       if (at === nodes.length - 1 && isOpen(node)) {
@@ -55,7 +63,7 @@ export abstract class ExpressionCompiler extends Emitter {
     }
   }
 
-  /** Evaluates a call or `...`. All its values are there for the next instruction. */
+  /** Compiles a call or `...`. All its values are available to the next instruction. */
   protected open(node: Expression, first = 0, count = 0, op: Op = Op.call): void {
     const { top } = this;
     if (node.kind === 'call') this.#call(op, first, count, node, this.#startOf(node));
@@ -64,7 +72,10 @@ export abstract class ExpressionCompiler extends Emitter {
     this.top = top;
   }
 
-  /** Returns the operands of a list. An open end has none. */
+  /**
+   * Compiles a list of expressions, and returns their operands. A call or `...` at the end gets no
+   * operand: the next instruction takes all its values.
+   */
   protected operands(nodes: readonly Expression[]): number[] {
     const last = nodes.at(-1);
     if (!isOpen(last)) return nodes.map((node) => this.operand(node));
@@ -73,7 +84,7 @@ export abstract class ExpressionCompiler extends Emitter {
     return list;
   }
 
-  /** Jumps if the truth of the value is `outcome`. */
+  /** Emits a jump to `label` that is taken if the truth of the expression equals `outcome`. */
   protected branch(node: Expression, outcome: boolean, label: Label): void {
     const { top } = this;
     if (node.kind === 'not') {
@@ -129,7 +140,10 @@ export abstract class ExpressionCompiler extends Emitter {
     return node.kind === 'binary' || node.kind === 'call';
   }
 
-  /** Returns an operand for what a link begins with. Chains have any length, so this is a loop. */
+  /**
+   * Compiles the left part of a link, and returns its operand. It uses a loop instead of recursion,
+   * because a chain can have any length.
+   */
   #startOf(link: Link): number {
     const chain: Link[] = [];
     let node = beginningOf(link);
@@ -185,7 +199,10 @@ export abstract class ExpressionCompiler extends Emitter {
     this.place(end);
   }
 
-  /** Lua reads a local first operand after the second one, in which a call may have changed it. */
+  /**
+   * Compiles the second operand of an operator. If the first one is a local variable, Lua reads it
+   * only afterwards, so a call in the second one may have changed it.
+   */
   #second(first: Expression, operand: number, node: Expression): number {
     const second = this.operand(node);
     const mayChange = first.kind === 'local' && isBoxed(first.variable);
@@ -278,7 +295,10 @@ export abstract class ExpressionCompiler extends Emitter {
     locate(this.withName(instruction, name), line, field < 0 ? `global '${name}'` : undefined);
   }
 
-  /** Returns the value of a library or of one of its fields. Undefined otherwise. */
+  /**
+   * Returns the value of an expression that is known at compile time: a library, or one of its
+   * fields. Otherwise returns undefined.
+   */
   #known(node: Expression): Value {
     const { table, inputs } = this.globals;
     if (node.kind === 'global')
@@ -326,7 +346,10 @@ export abstract class ExpressionCompiler extends Emitter {
   }
 }
 
-/** Closures copy the value of a variable that never changes. They share the others in a box. */
+/**
+ * Whether a variable lives in a box that its closures share. Closures simply copy the value of a
+ * variable that never changes.
+ */
 export function isBoxed({ isCaptured, isAssigned }: Variable): boolean {
   return isCaptured && isAssigned;
 }
@@ -352,7 +375,10 @@ function beginningOf(link: Link): Expression {
   return link.kind === 'call' ? link.callee : link.object;
 }
 
-/** Lua rounds the sizes of a constructor up to four significant bits. */
+/**
+ * Returns the capacity that Lua gives a table constructor: the count, rounded up to four
+ * significant bits.
+ */
 function roomFor(count: number): number {
   let bits = 0;
   let rest = count;
@@ -360,7 +386,7 @@ function roomFor(count: number): number {
   return rest << bits;
 }
 
-/** Says where an instruction is, and what its operands are called, for messages. */
+/** Stores the line of an instruction and the names of its operands, for error messages. */
 export function locate(at: Instruction, line: number, left?: string, right?: string): Instruction {
   at.line = line;
   at.left = left;

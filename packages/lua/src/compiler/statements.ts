@@ -83,7 +83,9 @@ export class FunctionCompiler extends ExpressionCompiler {
     }
   }
 
-  /** Puts the first values of shared variables into boxes. Each pass of a loop has its own. */
+  /**
+   * Moves the initial values of shared variables into boxes. Each pass of a loop gets new boxes.
+   */
   #box(variables: readonly Variable[]): void {
     for (const { slot } of variables.filter(isBoxed)) this.emit(Op.newBox, slot, slot);
   }
@@ -149,7 +151,10 @@ export class FunctionCompiler extends ExpressionCompiler {
     this.jump(this.emit(Op.iterated, state, slot, this.cost - cost + variables.length), pass);
   }
 
-  /** Emits the body of a `for`, which begins at the step after it. Returns its start. */
+  /**
+   * Emits the body of a `for`, after a jump to the step instruction that follows the body. Returns
+   * the label of the body.
+   */
   #pass({ variables, block }: Loop): Label {
     const step: Label = { at: 0 };
     this.jump(this.emit(Op.jump), step);
@@ -190,7 +195,10 @@ export class FunctionCompiler extends ExpressionCompiler {
     }
   }
 
-  /** The slots from `place` on have the table and the key, if the target has such. */
+  /**
+   * Emits the assignment to one target. For an indexed target, the slots from `place` on have the
+   * table and the key.
+   */
   #store(target: Target, place: number, value: number, line: number): void {
     if (target.kind === 'index') {
       locate(

@@ -22,7 +22,7 @@ import {
 } from '../runtime/values.js';
 import { chunkEnvironment } from './environments.js';
 
-/** The most arguments and results of a function of a library. */
+/** The maximum number of arguments and of results of a library function. */
 export const MAX_RESULTS = 8_000;
 const COLLECTOR_OPTIONS = ['stop', 'restart', 'collect', 'count', 'step', 'setpause', 'setstepmul'];
 
@@ -97,7 +97,7 @@ function xpcall(args: Values): Results {
   return [false, isHandled === true ? value : 'error in error handling'];
 }
 
-/** Memory is collected by JavaScript, so only `count` does something. */
+/** JavaScript collects the garbage, so only the option `count` has an effect. */
 function collectgarbage(args: Values): Value {
   const option = stringAt(args, 0, 'collect');
   if (!COLLECTOR_OPTIONS.includes(option)) badArgument(0, `invalid option '${option}'`);

@@ -47,7 +47,7 @@ export function unpackFloat(text: string, start: number, size: number, isLittle:
   return size === 4 ? view.getFloat32(4) : view.getFloat64(0);
 }
 
-/** Puts bytes at the end of the view, the highest first. */
+/** Copies bytes of `text` to the end of the scratch view, in big-endian order. */
 function write(text: string, start: number, size: number, isLittle: boolean): void {
   work(30);
   for (let at = 0; at < size; at++) {

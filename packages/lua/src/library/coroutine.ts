@@ -57,7 +57,10 @@ function proceed(coroutine: Coroutine, args: Values): Results {
   return execute(pause.frame, pause.at.next, args);
 }
 
-/** As in Lua 5.1, only frames of Lua can wait: those of `pcall` or `sort` are on Node's stack. */
+/**
+ * Implements `coroutine.yield`. As in Lua 5.1, it cannot yield across `pcall` or `sort`, whose
+ * frames are on the stack of Node.
+ */
 function pause(values: Values): Results {
   const { coroutine, frame, site, nested } = calls;
   if (coroutine?.nested !== nested) {

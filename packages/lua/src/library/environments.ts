@@ -13,7 +13,10 @@ import { perRun } from './per-run.js';
 /** What `setfenv(0, table)` has set, for the chunks that the script loads. */
 export const chunkEnvironment: () => { table?: LuaTable } = perRun(() => ({}));
 
-/** The functions that `Lua.compile` has returned. Later runs call them too. */
+/**
+ * The functions that `Lua.compile` has returned. Later runs call them too, so `setfenv` on them is
+ * undone after a run.
+ */
 export const SHARED_FUNCTIONS: WeakSet<LuaFunction> = new WeakSet();
 const changedShared = perRun(
   () => new Set<LuaFunction>(),
@@ -22,7 +25,10 @@ const changedShared = perRun(
   },
 );
 
-/** Returns the function that the first argument stands for. Undefined for one of a library. */
+/**
+ * Returns the function that the first argument of `getfenv` or `setfenv` names. Undefined for a
+ * library function.
+ */
 function targetOf(args: Values, absent?: number): LuaFunction | undefined {
   if (args[0] instanceof LuaFunction) return args[0].code && args[0];
   const level = intAt(args, 0, absent);
@@ -33,7 +39,7 @@ function targetOf(args: Values, absent?: number): LuaFunction | undefined {
   return callee;
 }
 
-/** `getfenv` and `setfenv` */
+/** Returns the functions `getfenv` and `setfenv`. */
 export function environmentFunctions(globals: () => LuaTable): Record<string, Native> {
   return {
     getfenv: (args) => targetOf(args, 1)?.environment ?? chunkEnvironment().table ?? globals(),

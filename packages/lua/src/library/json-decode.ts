@@ -6,7 +6,7 @@ import { TextBuilder } from '../runtime/text-builder.js';
 import { LuaTable, type Value } from '../runtime/values.js';
 import { JSON_NULL, type JsonSettings } from './json-settings.js';
 
-/** Tokens have the names that messages show. */
+/** The tokens of one character, with the names that the error messages of cjson use for them. */
 const SYMBOLS = new Map([
   ['{', 'T_OBJ_BEGIN'],
   ['}', 'T_OBJ_END'],
@@ -27,7 +27,7 @@ const PLAIN = byteSet(/[^"\\\0]/);
 /** A character of the basic plane, or a pair of surrogates. */
 const UNICODE =
   /\\u(?![dD][89a-fA-F])([\da-fA-F]{4})|\\u([dD][89abAB][\da-fA-F]{2})\\u([dD][c-fC-F][\da-fA-F]{2})/y;
-/** What `strtod` takes for a number and JSON does not. */
+/** Matches the start of a number that `strtod` accepts and JSON does not. */
 const NOT_JSON = /\+|-?(?:0[x\d]|inf|nan)/iy;
 
 export function decodeJson(text: string, settings: JsonSettings): Value {
@@ -160,7 +160,7 @@ class Decoder {
     }
   }
 
-  /** Returns the bytes in UTF-8. */
+  /** Reads a `\u` escape, and returns its character as UTF-8 bytes. */
   #unicode(): string | undefined {
     work(500);
     UNICODE.lastIndex = this.#at;

@@ -84,13 +84,16 @@ class Encoder {
     ascend();
   }
 
-  /** Returns 0 for a table that becomes an object. */
+  /**
+   * Returns the length of a table that is encoded as an array, or 0 if it is encoded as an object.
+   */
   #arrayLength(table: LuaTable): number {
     let highest = 0;
     let count = 0;
     for (let at = table.seek(0); at >= 0; at = table.seek(at + 1), count++) {
       const key = table.keyAt(at);
-      // Redis keeps the length in 32 bits, so times in milliseconds as keys make an object.
+      // Redis keeps the length in 32 bits, so a table with timestamps in milliseconds as keys
+      // becomes an object.
       if (typeof key !== 'number' || (key | 0) !== key || key < 1) return 0;
       highest = Math.max(highest, key);
     }

@@ -5,9 +5,13 @@ import { hasAt, untilZero } from '../runtime/text.js';
 import type { Value } from '../runtime/values.js';
 
 const MAX_CAPTURES = 32;
-/** The most items of a pattern that can be waiting for another attempt. */
+/**
+ * The maximum depth of backtracking: the number of pattern items that can wait for another attempt.
+ */
 const MAX_DEPTH = 1_000;
-/** Lengths of captures that have no text. */
+/**
+ * Special values for the length of a capture: one that is still open, and a position capture `()`.
+ */
 const OPEN = -1;
 const POSITION = -2;
 const NO_MATCH = -1;
@@ -71,7 +75,7 @@ export class Matcher {
     return values;
   }
 
-  /** The same, or the whole match if the pattern has no captures. */
+  /** Returns the captures, or the whole match if the pattern has none. */
   results(start: number, end: number): Value[] {
     return this.#captures.length === 0 ? [this.capture(0, start, end)] : this.captures();
   }

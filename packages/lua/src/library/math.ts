@@ -13,7 +13,10 @@ const RADIANS_PER_DEGREE = Math.PI / 180;
 let high = 0;
 let low = 0;
 
-/** Takes the place of the generator, so that scripts share no state and do not repeat each other. */
+/**
+ * If set, it replaces the generator, so that scripts share no state and do not get the same
+ * numbers.
+ */
 let source: (() => number) | undefined;
 
 export function startRandom(seed: number, random?: () => number): void {

@@ -28,7 +28,10 @@ function packNumber(value: number): string {
   }
 }
 
-/** `wide` is the tag for a length of two bytes. The next one is for four. */
+/**
+ * Encodes a length with its tag. `wide` is the tag for a length of two bytes, and the next tag is
+ * for four.
+ */
 function packLength(length: number, wide: number): string {
   return length < 2 ** 16 ? tagged(wide, length, 2) : tagged(wide + 1, length, 4);
 }
@@ -125,7 +128,10 @@ class Unpacker {
   }
 }
 
-/** Unless it unpacks all, the first result is the offset to go on at, or -1 at the end. */
+/**
+ * Unpacks values. Unless it unpacks all of them, the first result is the offset at which to
+ * continue, or -1 at the end.
+ */
 function unpack(args: Values, limit: number, offset: number): Values {
   const text = stringAt(args, 0);
   if (offset < 0 || limit < 0) {

@@ -27,7 +27,9 @@ export function absolute(position: number, length: number): number {
   return position >= 0 ? position : Math.max(length + position + 1, 0);
 }
 
-/** Lua looks for special characters only up to a zero byte. */
+/**
+ * Whether a pattern has no special characters. As in Lua, only the part up to a zero byte counts.
+ */
 function isPlain(pattern: string): boolean {
   return (pattern[skip(pattern, 0, ORDINARY)] ?? '\0') === '\0';
 }

@@ -37,13 +37,13 @@ function rep(args: Values): string {
   const count = Math.max(intAt(args, 1), 0);
   const length = text.length * count;
   if (length > MAX_STRING) allocateString(length);
-  // V8 repeats by doubling, and copies when the result is read.
+  // V8 repeats a string by doubling it, and copies the bytes only when the result is read.
   allocate(32 * (33 - Math.clz32(count)));
   work(Math.min(length, SLICE) >> 2);
   return settle(text.repeat(count));
 }
 
-/** The result shares the bytes of the string. */
+/** Implements `string.sub`. The result shares its memory with the original string. */
 function sub(args: Values): string {
   const text = stringAt(args, 0);
   const from = Math.max(absolute(integerAt(args, 1), text.length), 1);
@@ -69,7 +69,10 @@ function onBytes(change: (bytes: Buffer) => void, isBackwards = false): Native {
   };
 }
 
-/** Switches the case of the 26 letters from `a` on. JavaScript would change other bytes too. */
+/**
+ * Returns a function that switches the case of the 26 ASCII letters from the code `a` on. The
+ * methods of JavaScript would change other bytes too.
+ */
 function switchCase(a: number): Native {
   return onBytes((bytes) => {
     for (let at = 0; at < bytes.length; at++) {

@@ -13,7 +13,7 @@ const SIZES = new Map(
   Object.entries({ b: 1, B: 1, h: 2, H: 2, l: 8, L: 8, T: 8, f: 4, d: 8, x: 1, s: 0 }),
 );
 
-/** Reads a format. Its fields describe the current option that stands for data. */
+/** A parser for the format of `struct`. Its fields describe the current data option. */
 class Layout {
   option = '';
   size = 0;

@@ -113,7 +113,7 @@ function quicksort(
       if (down < up) break;
     }
     swap(table, high - 1, up);
-    // Only the smaller part needs stack.
+    // Recurse only into the smaller part, which bounds the depth of the stack.
     if (up - low < high - up) {
       quicksort(table, low, up - 1, isBefore);
       low = up + 1;

@@ -37,12 +37,15 @@ export function numberAt(args: Values, at: number): number {
   return toNumber(args[at]) ?? badType(args, at, 'number');
 }
 
-/** An integer of 64 bits. `absent` makes the argument optional. */
+/**
+ * Reads an argument as a 64-bit integer. If `absent` is given, it is the default for a missing
+ * argument.
+ */
 export function integerAt(args: Values, at: number, absent?: number): number {
   return args[at] === undefined && absent !== undefined ? absent : toInteger(numberAt(args, at));
 }
 
-/** An integer of 32 bits. */
+/** Reads an argument as a 32-bit integer. */
 export function intAt(args: Values, at: number, absent?: number): number {
   return integerAt(args, at, absent) | 0;
 }

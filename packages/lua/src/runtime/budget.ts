@@ -6,23 +6,23 @@ import { CHECKED_BYTES, MemoryLimit } from './memory.js';
  */
 export type Spend = (work: number, bytes: number) => void;
 
-/** So much work is collected for one report. */
+/** Work is reported to `Spend` each time that this much has accumulated. */
 const REPORTED_WORK = 50_000;
 /** Shorter strings cost the same whatever their length. */
 export const LONG_STRING = 256;
 /**
- * JavaScript joins strings without copying, and copies when the result is first read. From this
- * length on, the copy is made at once, because it needs room that may be gone later.
+ * V8 joins strings without copying, and copies the bytes when the result is first read. From this
+ * length on, the copy is forced at once, because the memory for it may be gone later.
  */
 const HUGE_STRING = 4 * 1024 * 1024;
-/** A loop over the bytes of a string reports its work after so many. */
+/** A loop over the bytes of a string reports its work after this many bytes. */
 export const SLICE = 16_384;
 
 const budget = {
   left: REPORTED_WORK,
   bytes: 0,
   total: 0,
-  /** What may have been allocated since the last look at the memory. */
+  /** The bytes that may have been allocated since the last check of the memory. */
   unchecked: 0,
   maxBytes: 0,
   memory: undefined as MemoryLimit | undefined,
@@ -45,7 +45,10 @@ export function closeBudget(): void {
   budget.memory = undefined;
 }
 
-/** Reports what has been collected. `coming` of its bytes are yet to be allocated. */
+/**
+ * Reports the accumulated work and bytes, and checks the memory if that is due. `coming` of these
+ * bytes are not allocated yet.
+ */
 export function report(coming = 0): void {
   const { left, bytes } = budget;
   budget.left = REPORTED_WORK;
@@ -65,7 +68,7 @@ export function work(amount: number): void {
   if (budget.left < 0) report();
 }
 
-/** Must precede taking memory. It also counts the work to fill it. */
+/** Call it before allocating memory. It counts the bytes, and the work of filling them. */
 export function allocate(bytes: number): void {
   budget.bytes += bytes;
   budget.left -= Math.ceil(bytes / 4);
@@ -82,7 +85,9 @@ export function joinStrings(left: string, right: string): string {
   return settle(left + right);
 }
 
-/** Must get each string that JavaScript has joined, before a script gets it. */
+/**
+ * Call it with each concatenated string before a script gets it. It flattens a huge string at once.
+ */
 export function settle(joined: string): string {
   if (joined.length < HUGE_STRING) return joined;
   allocate(joined.length);
@@ -90,17 +95,21 @@ export function settle(joined: string): string {
   return joined;
 }
 
-/** Must precede reading some characters of a string, which may copy all of them. */
+/**
+ * Call it before reading characters of a string. V8 may then flatten the string, which copies all
+ * of it.
+ */
 export function touch(text: string): void {
   const { length } = text;
   if (length < LONG_STRING || length >= HUGE_STRING) return;
   budget.unchecked += length;
-  // Mostly nothing is copied, so this is just enough to have the clock read now and then.
+  // Usually nothing is copied, so count only enough work that the time limit is checked now and
+  // then.
   budget.left -= length >> 10;
   if (budget.unchecked >= CHECKED_BYTES) report();
 }
 
-/** Must precede comparing a string. */
+/** Call it before comparing a string. It counts the work. */
 export function scan(text: string): void {
   if (text.length < LONG_STRING) return;
   touch(text);

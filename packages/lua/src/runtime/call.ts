@@ -32,7 +32,7 @@ export function failOnType(action: string, value: Value, site: Site, variable?: 
   fail(`attempt to ${action} ${variable === undefined ? what : `${variable} (${what})`}`, site);
 }
 
-/** Returns the `__call` of a value that is no function. */
+/** Returns the metamethod `__call` of a value that is not a function. */
 export function callHandler(callee: Value, site: Site): LuaFunction {
   const handler = metamethod(callee, '__call');
   return handler instanceof LuaFunction ? handler : failOnType('call', callee, site, site.right);
@@ -68,12 +68,12 @@ export function call(callee: Value, args: Values, site: Site = NATIVE_SITE): Res
   return results;
 }
 
-/** Counts a call that needs the stack of Node. */
+/** Counts a nested call that uses the stack of Node, and fails if there are too many. */
 export function nest(site: Site): void {
   if (++calls.nested > MAX_NESTED) fail('C stack overflow', site);
 }
 
-/** Prepares the call of a function that has code. */
+/** Creates the frame for a call of a Lua function. */
 export function frameOf(
   callee: LuaFunction,
   args: Values,
@@ -90,7 +90,9 @@ export function frameOf(
   return new Frame(callee, slots, varargs, caller, site);
 }
 
-/** Returns true and the results of `task`, or false and the value of a Lua error. */
+/**
+ * Runs `task` as `pcall` does. Returns true and its results, or false and the value of a Lua error.
+ */
 export function protect(task: () => Results): Values {
   const { frame, site, nested, levels } = calls;
   try {

@@ -1,6 +1,8 @@
 import { SLICE, touch, work } from './budget.js';
 
-/* The hashes of the Lua in Redis. They decide the order of `pairs`, and when a table grows. */
+/*
+ * The hash functions of the Lua in Redis. They decide the order of `pairs`, and when a table grows.
+ */
 
 const double = new Float64Array(1);
 const halves = new Int32Array(double.buffer);

@@ -1,15 +1,15 @@
 /** A piece of source. */
 export interface Chunk {
-  /** As it was given, such as `@file`. */
+  /** The name of the chunk as it was given, such as `@file`. */
   readonly source: string;
-  /** As messages show it. */
+  /** The name as error messages show it. */
   readonly label: string;
 }
 
 /** A place in the source that can fail or call a function. */
 export interface Site {
   readonly chunk: Chunk;
-  /** -1 outside of Lua code. */
+  /** The line in the source, or -1 outside of Lua code. */
   readonly line: number;
   /** The variables that the operands come from, such as `local 'x'`. */
   readonly left: string | undefined;
@@ -17,8 +17,9 @@ export interface Site {
 }
 
 /**
- * What an instruction does with `a`, `b` and `c`. `a` is mostly the slot for the result. An operand
- * is a slot of the frame, or the complement of the number of a constant.
+ * The opcodes. Each comment says what the instruction does with its fields `a`, `b` and `c`. `a` is
+ * usually the slot for the result. An operand is a slot of the frame, or the bitwise complement of
+ * the index of a constant.
  */
 export const Op = {
   /** a = b */
@@ -65,44 +66,54 @@ export const Op = {
   negate: 24,
   not: 25,
   length: 26,
-  /** These go to `target` if their outcome is a: 1 for true, 0 for false. */
+  /**
+   * This and the next ones are conditional jumps. They go to `target` if their outcome equals a: 1
+   * for true, 0 for false.
+   */
   test: 27,
   equal: 28,
-  /** The same, if c is a constant that needs neither work nor metamethods to compare. */
+  /** A test for equality with the constant c, which needs neither work nor metamethods. */
   same: 29,
   less: 30,
   atMost: 31,
   /** The compiler links the instructions around it, so it never runs. */
   jump: 32,
-  /** Reports the work c of a pass, and goes to `target`. */
+  /** Counts the work c of one pass of a loop, and goes to `target`. */
   loop: 33,
-  /** The slots from a on have the start, the limit and the step. */
+  /** Prepares a numeric `for`. The slots from a on have the start, the limit and the step. */
   forStart: 34,
-  /** Begins a pass at `target` with the variable b, for the work c. */
+  /**
+   * Steps a numeric `for`. If there is another pass, it sets the variable b, counts the work c, and
+   * goes to `target`.
+   */
   forStep: 35,
   /**
-   * The slots from a on have the iterator, its state, the last key and its position. For `pairs`
-   * and `ipairs`, it sets the c variables from b on, and skips the call that follows it.
+   * Steps a generic `for`. The slots from a on have the iterator, its state, the last key and its
+   * position. For `pairs` and `ipairs`, it sets the c variables from b on itself, and skips the
+   * call of the iterator that follows.
    */
   iterate: 36,
-  /** Begins a pass at `target` for the work c, unless the variable b is nil. */
+  /** Unless the variable b is nil, it counts the work c, and begins the next pass at `target`. */
   iterated: 37,
   /** Calls b with the list. c results go to the slots from a on. */
   call: 38,
-  /** The same, but a Lua function takes the place of the caller. */
+  /** Like `call`, but the frame of a Lua function replaces that of the caller. */
   tailCall: 39,
   /** c values of `...` go to the slots from a on. */
   varargs: 40,
   /** Returns the list. */
   return: 41,
-  /** a = a closure of the inner function number b. The list has slots, and complements of the numbers of upvalues. */
+  /**
+   * a = a closure of the inner function number b. The list says what it captures: slots, and
+   * bitwise complements of upvalue numbers.
+   */
   closure: 42,
 } as const;
 export type Op = (typeof Op)[keyof typeof Op];
 
 const NO_OPERANDS: readonly number[] = [];
 
-/** All have the same fields, so that V8 reads them without asking for their kind. */
+/** An instruction. All have the same fields, so that V8 keeps the reads of them monomorphic. */
 export class Instruction implements Site {
   readonly op: Op;
   readonly a: number;
@@ -111,7 +122,7 @@ export class Instruction implements Site {
   next: Instruction = this;
   target: Instruction = this;
   list: readonly number[] = NO_OPERANDS;
-  /** Whether the list goes on with all values of the instruction before. */
+  /** Whether the list continues with all values of the previous instruction. */
   isOpen = false;
   name = '';
   hash = 0;

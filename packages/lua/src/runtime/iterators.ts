@@ -4,8 +4,8 @@ import { LuaError } from './stack.js';
 import { LuaFunction, type LuaTable, NO_VALUES, type Value } from './values.js';
 
 /**
- * Returns the position of the key that follows `key`, or -1. `last` is where `key` was: new keys
- * may have moved it.
+ * Returns the position of the key that follows `key`, or -1. `last` is a hint for the position of
+ * `key`, which new keys may have changed.
  */
 export function positionAfter(table: LuaTable, key: Value, last = -1): number {
   if (key === undefined) return table.seek(0);
@@ -21,7 +21,7 @@ export const NEXT: LuaFunction = new LuaFunction((args) => {
   return position < 0 ? undefined : [table.keyAt(position), table.valueAt(position)];
 });
 
-/** The same for `ipairs`. */
+/** The iterator of `ipairs`, which a `for` also recognizes. */
 export const NEXT_INDEX: LuaFunction = new LuaFunction((args) => {
   const key = intAt(args, 1) + 1;
   const value = tableAt(args, 0).get(key);

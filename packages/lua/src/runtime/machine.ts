@@ -32,7 +32,10 @@ import {
 /** The limit of Lua for calls in progress. */
 const MAX_DEPTH = 20_000;
 
-/** A library function returns this to leave the machine, whose frames stay as they are. */
+/**
+ * A library function returns this to suspend a coroutine. `execute` then returns, and leaves its
+ * frames as they are.
+ */
 export const YIELD: Values = [];
 
 type Ops = typeof Op;
@@ -41,7 +44,7 @@ type Ops = typeof Op;
  * Runs instructions from `start` on, until a frame returns that has no `returnsTo`. `given` are
  * the results of the instruction before `start`.
  *
- * The cases are literals, because only these become a jump table.
+ * The cases are number literals, because V8 builds a jump table only from those.
  */
 export function execute(entry: Frame, start: Instruction, given: Results): Results {
   let frame = entry;
@@ -326,7 +329,7 @@ export function execute(entry: Frame, start: Instruction, given: Results): Resul
   }
 }
 
-/** Gives a call or `...` as many values as it wants. */
+/** Stores the results of a call or of `...` in the c slots from a on, filled up with nil. */
 export function store(slots: Value[], { a, c }: Instruction, results: Results): void {
   if (c === 0) return;
   if (isList(results)) {
@@ -368,11 +371,14 @@ function startFor(slots: Value[], at: Instruction): void {
   slots[a + 1] = toNumber(slots[a + 1]) ?? fail("'for' limit must be a number", at);
   const step = toNumber(slots[a + 2]) ?? fail("'for' step must be a number", at);
   slots[a + 2] = step;
-  // Lua steps back and forth before the first pass, which can round the start.
+  // Lua subtracts the step, and adds it again before the first pass, which can round the start.
   slots[a] = start - step;
 }
 
-/** Returns false if the iterator has to be called. */
+/**
+ * Steps a `for` over `pairs` or `ipairs` without a call. Returns false if the iterator has to be
+ * called.
+ */
 function iterate(slots: Value[], at: Instruction): boolean {
   const { a, b, c } = at;
   const table = slots[a + 1];
@@ -398,7 +404,7 @@ function iterate(slots: Value[], at: Instruction): boolean {
 function makeClosure({ callee, slots }: Frame, { a, b, list }: Instruction): void {
   allocate(128 + list.length * 8);
   const upvalues: (Value | Box)[] = nils(list.length);
-  // A local function captures itself.
+  // Store the closure before its upvalues are read, because a local function captures itself.
   slots[a] = new LuaFunction(undefined, callee!.code!.inner[b], upvalues, callee!.environment);
   for (let at = 0; at < list.length; at++) {
     const from = list[at]!;

@@ -10,35 +10,43 @@ import { memoryScale } from '@dle/common/internal';
  */
 
 const MIB = 1024 * 1024;
-/** The heap is looked at whenever so much may have been allocated. Most scripts end before. */
+/**
+ * The heap is checked each time that this much may have been allocated. Most scripts end before the
+ * first check.
+ */
 export const CHECKED_BYTES: number = 16 * MIB;
 const FULL_MAX_BYTES = 640 * MIB;
 export const DEFAULT_MAX_BYTES: number = memoryScale.ofBuffers(FULL_MAX_BYTES);
-/** The part of it that may be on the heap, for which V8 needs more memory than it counts. */
+/**
+ * The share of the limit that may be on the heap, for which V8 needs more memory than it reports.
+ */
 const HEAP_SHARE = 0.7;
-/** So much garbage is not worth a collection. */
+/** Less garbage than this is not worth a collection. */
 const SLACK = 48 * MIB;
 /** The part of V8's limit that is left for the young generation, and for the host. */
 const HEAP_RESERVE = 80 * MIB;
-/** V8 has no strings of twice this size, and its larger arrays are slow. */
+/**
+ * The limit for one string or table. V8 has no strings of twice this size, and its larger arrays
+ * are slow.
+ */
 const MAX_BLOCK = 257 * MIB;
 
 interface Usage {
   readonly heap: number;
-  /** With buffers, and with the long strings that Node keeps outside the heap. */
+  /** The heap plus buffers, and the long strings that Node keeps outside the heap. */
   readonly total: number;
-  /** What V8 can still take for its heap. Pages count whole, however little is in them. */
+  /** How much V8 can still add to its heap. Its pages count in full, however little is in them. */
   readonly room: number;
 }
 
 let collector: (() => void) | undefined;
-/** What the process needed when the last large script began. */
+/** The memory that the process needed, without garbage, when the last large script began. */
 let floor: number | undefined;
 
 function usage(): Usage {
   const found = getHeapStatistics();
   const { used_heap_size: heap, heap_size_limit: limit } = found;
-  // V8 gives up before its limit, when collections free too little.
+  // V8 aborts before it reaches its limit, as soon as collections free too little.
   const reach = Math.max(Math.min(limit - HEAP_RESERVE, limit * 0.85), limit / 2);
   return { heap, total: heap + found.external_memory, room: reach - found.total_heap_size };
 }
@@ -49,7 +57,10 @@ function usageWithoutGarbage(): Usage {
   return usage();
 }
 
-/** V8 gives `gc` to the contexts that are made while the flag is set. */
+/**
+ * Returns the function `gc`. V8 adds it to the contexts that are created while `--expose-gc` is
+ * set.
+ */
 function findCollector(): () => void {
   const exposed = runInNewContext('globalThis.gc');
   if (exposed !== undefined) return exposed;
@@ -74,11 +85,12 @@ export class MemoryLimit {
     floor = this.#start === now ? Math.min(floor ?? now.total, now.total) : this.#start.total;
   }
 
-  /** @throws DleError `DLE_LIMIT` unless there is room for so many more bytes */
+  /** @throws DleError `DLE_LIMIT` unless there is room for `bytes` more bytes */
   check(bytes: number): void {
     if (bytes > MAX_BLOCK) this.#refuse('a string or table of more than 256 MiB', Infinity);
     if (this.#fits(usage(), bytes, this.#slack)) return;
-    // The buffers that a collection frees are counted until the next one.
+    // Collect twice, because the buffers that one collection frees are still counted until the
+    // next.
     if (
       this.#fits(usageWithoutGarbage(), bytes, 0) ||
       this.#fits(usageWithoutGarbage(), bytes, 0)

@@ -7,7 +7,10 @@ const HEX_DIGITS = byteSet(/[\da-f]/i);
 const ZEROS = byteSet(/0/);
 const SPACES = byteSet(/[ \t-\r]/);
 const HEX_START = /0x\.?[\da-f]/iy;
-/** Further digits matter only as far as they are all zero or not. */
+/**
+ * The number of decimal digits that are parsed. Further ones matter only in whether they are all
+ * zero.
+ */
 const DECIMAL_DIGITS_KEPT = 800;
 const HEX_DIGITS_KEPT = 20;
 const NOT_FINITE = /([-+]?)(?:(inf(?:inity)?)|nan)/iy;
@@ -50,7 +53,10 @@ function readExponent(text: string, start: number, letter: string): [value: numb
   return [text[start + 1] === '-' ? -size : size, end];
 }
 
-/** Returns a short integer that rounds like the digits, and by how many places it is too small. */
+/**
+ * Shortens a long run of digits to an integer that rounds in the same way. `shift` is the number of
+ * places by which it must be scaled up.
+ */
 function significant(
   text: string,
   from: number,
@@ -137,7 +143,10 @@ export function toText(value: Value): string | undefined {
   return typeof value === 'number' ? formatNumber(value) : undefined;
 }
 
-/** The cast to a 64-bit integer on x86: what does not fit becomes the smallest one. */
+/**
+ * Converts like a C cast to a 64-bit integer on x86: a value that does not fit becomes the smallest
+ * integer.
+ */
 export function toInteger(value: number): number {
   return Math.abs(value) < 2 ** 63 ? Math.trunc(value) + 0 : -(2 ** 63);
 }
@@ -153,7 +162,8 @@ export function formatNumber(value: number, precision = 14): string {
   const isShort = precision >= 14 && Math.abs(value) < 1e14;
   if (isShort && Number.isInteger(value) && !Object.is(value, -0)) return `${value}`;
   if (precision <= 15 && Math.abs(value) >= 1e-4 && Math.abs(value) < 10 ** precision) {
-    // If the shortest digits that keep the number are few enough, rounding gives the same.
+    // If the shortest text that round-trips has few enough digits, rounding to `precision` gives
+    // the same text.
     work(150);
     const shortest = `${value}`;
     if (shortest.length <= precision) return shortest;
@@ -201,14 +211,17 @@ export function fixed(value: number, decimals: number): string {
   return even ?? value.toFixed(decimals);
 }
 
-/** Whether `value` is exactly between two numbers with so many decimals. */
+/** Whether `value` is exactly between two numbers that have `decimals` decimals. */
 function isHalfway(value: number, decimals: number): boolean {
   if (decimals >= 0) return (value * 2 ** (decimals + 1)) % 2 === 1;
   const unit = 10n ** BigInt(-decimals);
   return Number.isInteger(value) && (BigInt(value) % unit) * 2n === unit;
 }
 
-/** C rounds a tie to the even digit, JavaScript rounds it up. Drops the last 5 if they differ. */
+/**
+ * Rounds digits that end in an exact 5. C rounds a tie to the even digit, and JavaScript rounds it
+ * up. Returns the result of C if the two differ, and otherwise undefined.
+ */
 function evenBelow(digits: string): string | undefined {
   const shorter = digits.slice(0, digits.at(-2) === '.' ? -2 : -1);
   return Number(shorter.at(-1)) % 2 === 0 ? shorter : undefined;

@@ -59,7 +59,10 @@ export function assign(start: Value, key: Value, value: Value, site: Site): void
   fail('loop in settable', site);
 }
 
-/** Without `site`, the message has no place, as for all errors of the core inside a library. */
+/**
+ * Refuses nil and NaN as keys. Without `site`, the message has no position, like all core errors
+ * inside a library function.
+ */
 export function checkKey(key: Value, site?: Site): void {
   if (key !== undefined && !Number.isNaN(key)) return;
   const message = `table index is ${key === undefined ? 'nil' : 'NaN'}`;
@@ -159,7 +162,7 @@ function isBefore(left: string, right: string): boolean {
   return left < right;
 }
 
-/** Returns undefined unless both operands have the same metamethod. */
+/** Compares two values with a metamethod. Returns undefined unless both have the same one. */
 function compareBy(event: string, left: Value, right: Value, site: Site): boolean | undefined {
   const handler = metamethod(left, event);
   if (handler === undefined || !rawEquals(handler, metamethod(right, event))) return undefined;
@@ -171,7 +174,9 @@ function failToCompare(left: Value, right: Value, site: Site): never {
   fail(`attempt to compare ${a === b ? `two ${a} values` : `${a} with ${b}`}`, site);
 }
 
-/** The site as that of the call of a metamethod, which has no name. */
+/**
+ * Returns the site without the names of operands, for the call of a metamethod, which has no name.
+ */
 function unnamed({ chunk, line }: Site): Site {
   return { chunk, line, left: undefined, right: undefined };
 }

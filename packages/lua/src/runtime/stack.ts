@@ -2,7 +2,7 @@ import { settle, work } from './budget.js';
 import type { Site } from './instruction.js';
 import type { Coroutine, Frame, LuaFunction, LuaTable, Value } from './values.js';
 
-/** Where the functions of the libraries call other functions. */
+/** The site of the calls that library functions make. */
 export const NATIVE_SITE: Site = {
   chunk: { source: '=[C]', label: '[C]' },
   line: -1,
@@ -10,7 +10,10 @@ export const NATIVE_SITE: Site = {
   right: undefined,
 };
 
-/** An error that `pcall` catches. It is no `Error`, because a stack trace would only cost time. */
+/**
+ * An error that `pcall` catches. It does not extend `Error`, because a stack trace would only cost
+ * time.
+ */
 export class LuaError {
   readonly value: Value;
   /** The `source` of the chunk that raised it, and the line there. */
@@ -57,8 +60,9 @@ export function currentSite(): Site {
 }
 
 /**
- * Returns the function that is `level` calls below the running library function, and where it is.
- * A tail call has left neither. Returns undefined if there are not so many.
+ * Returns the function that is `level` calls below the running library function, and its current
+ * site. Both are missing for a frame that a tail call has replaced. Returns undefined if the stack
+ * is not that deep.
  */
 export function callAt(
   level: number,

@@ -2,17 +2,19 @@ import { allocate, settle, work } from './budget.js';
 import { MAX_STRING } from './operations.js';
 import { fail } from './stack.js';
 
-/** So many short pieces are joined early, because each takes more memory than its bytes. */
+/**
+ * Pieces are joined in batches of this many, because each piece takes more memory than its bytes.
+ */
 const BATCH = 1_024;
 const SHORT_PIECE = 64;
 
-/** Pays for a new string before it is made. */
+/** Counts the memory of a new string against the budget, before the string is created. */
 export function allocateString(length: number): void {
   allocate(32 + length);
   if (length > MAX_STRING) fail('string length overflow');
 }
 
-/** Builds a string from pieces, and pays for each. */
+/** Builds a string from pieces, and counts each piece against the budget. */
 export class TextBuilder {
   readonly #pieces: string[] = [];
   #length = 0;

@@ -5,7 +5,7 @@ import { SLICE, touch, work } from './budget.js';
 /** `indexOf` gets needles of at most this length, because its worst case grows with it. */
 const MAX_NEEDLE = 16;
 
-/** Has a 1 for each byte that belongs to it. */
+/** A set of bytes: an array of 256 flags. */
 export type ByteSet = Uint8Array;
 
 /** Returns the bytes that `pattern` matches. */
@@ -50,7 +50,7 @@ export function find(text: string, needle: string, start: number): number {
   return -1;
 }
 
-/** What C sees of a string. */
+/** Returns a string up to its first zero byte, which is all that C code sees of it. */
 export function untilZero(text: string): string {
   const zero = find(text, '\0', 0);
   return zero < 0 ? text : text.slice(0, zero);

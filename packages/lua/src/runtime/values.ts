@@ -19,14 +19,20 @@ export function first(results: Results): Value {
   return isList(results) ? results[0] : results;
 }
 
-/** Returns so many nils. All such arrays are of one kind for V8, whatever they come to hold. */
+/**
+ * Returns an array of `length` nils. All such arrays have the same elements kind in V8, whatever
+ * they hold later.
+ */
 export function nils(length: number): Value[] {
   const values: Value[] = new Array(length);
   if (length > 0) values[0] = undefined;
   return values;
 }
 
-/** Objects have numbers in place of addresses. Each run begins with the same one. */
+/**
+ * The next id for an object. Ids take the place of addresses, and each run begins with the same
+ * one.
+ */
 export const ids = { next: 1 };
 
 /** A value without content, such as `cjson.null`. */
@@ -56,7 +62,10 @@ export interface Code {
   readonly isVararg: boolean;
   /** The work of one call, without its loops. */
   readonly cost: number;
-  /** The machine. It needs the operators, which call functions, so they cannot import it. */
+  /**
+   * The interpreter loop. It is passed here to avoid an import cycle: the loop imports the
+   * operators, and they call functions.
+   */
   readonly run: (frame: Frame, start: Instruction, results: Results) => Results;
 }
 
@@ -68,12 +77,12 @@ export class Frame {
   readonly slots: Value[];
   readonly varargs: Values;
   readonly caller: Frame | undefined;
-  /** Where it was called. */
+  /** The site of the call that has created this frame. */
   readonly site: Site;
   readonly depth: number;
-  /** The call that gets its results. Without one, the machine returns them. */
+  /** The call instruction that receives the results. If there is none, `execute` returns them. */
   returnsTo: Instruction | undefined = undefined;
-  /** The number of frames whose place it has taken. */
+  /** The number of frames that this one has replaced through tail calls. */
   tailCalls = 0;
 
   constructor(
@@ -92,7 +101,7 @@ export class Frame {
   }
 }
 
-/** Has either `native` or `code`. */
+/** A function: either a library function, with `native`, or a Lua function, with `code`. */
 export class LuaFunction {
   readonly id: number = ids.next++;
   readonly native: Native | undefined;
@@ -118,7 +127,7 @@ export class Coroutine {
   readonly id: number = ids.next++;
   readonly body: LuaFunction;
   status: 'suspended' | 'running' | 'normal' | 'dead' = 'suspended';
-  /** `calls.nested` while its own code runs. */
+  /** The value of `calls.nested` while the coroutine's own code runs. */
   nested = 0;
   /** The call of `yield` that it waits in. */
   pause: { readonly frame: Frame; readonly at: Instruction; readonly values: Values } | undefined;
@@ -128,17 +137,20 @@ export class Coroutine {
   }
 }
 
-/** A node is four elements of `entries`: its key, and these. */
+/**
+ * A node of the hash part takes four elements of `entries`. The key comes first, and these are the
+ * offsets of the others.
+ */
 const VALUE = 1;
 const NEXT = 2;
 const HASH = 3;
 const NODE = 4;
 /** Up to this length, searching `entries` is faster than hashing a string. */
 const SEARCHED_ENTRIES = 8 * NODE;
-/** Higher keys never go to the array. */
+/** Integer keys above 2 to this power never go to the array part. */
 const MAX_ARRAY_BITS = 26;
 const NO_ENTRIES: Value[] = nils(0);
-/** For each number of bits, how many keys of the table that is growing need just so many. */
+/** Scratch space for a rehash: for each n, the number of integer keys in (2^(n-1), 2^n]. */
 const keysByBits = new Int32Array(MAX_ARRAY_BITS + 1);
 
 /**
@@ -151,14 +163,17 @@ export class LuaTable {
   readonly id: number = ids.next++;
   /** The values of the keys from 1 on. It may contain nil, also at its end. */
   array: Value[];
-  /** The nodes of the other keys, a power of two. A deleted key stays for `next`. */
+  /**
+   * The hash part, for all other keys. Its number of nodes is a power of two. A deleted key keeps
+   * its node, so that `next` can continue from it.
+   */
   entries: Value[] = NO_ENTRIES;
   metatable: LuaTable | undefined = undefined;
   isReadOnly = false;
   /** No node from here on is free. */
   #free = 0;
 
-  /** The table takes `array` over, and has room for so many other keys. */
+  /** The table takes ownership of `array`, and has room for `otherKeys` keys in its hash part. */
   constructor(array: Value[] = NO_ENTRIES, otherKeys = 0) {
     allocate(96 + array.length * 8);
     this.array = array;
@@ -174,7 +189,10 @@ export class LuaTable {
     return table;
   }
 
-  /** Makes a table with the room that it has after so many values were appended one by one. */
+  /**
+   * Creates a table with the capacity that it would have after `length` values were appended one by
+   * one.
+   */
   static forList(length: number): LuaTable {
     const table = new LuaTable();
     if (length > 0) table.#resizeArray(2 ** bitsOf(length));
@@ -269,7 +287,7 @@ export class LuaTable {
     return at < 0 ? -1 : length + at / NODE;
   }
 
-  /** Gives the array this length, and makes new nodes for so many keys. */
+  /** Resizes the array part to `length`, and rebuilds the hash part for `otherKeys` keys. */
   resize(length: number, otherKeys: number = this.entries.length / NODE): void {
     const { array, entries } = this;
     if (length !== array.length) this.#resizeArray(length);
@@ -384,7 +402,7 @@ export class LuaTable {
       entries[home + NEXT] = free;
       return free;
     }
-    // The key that is there belongs to another chain, and moves out.
+    // The key in the home node belongs to another chain, so it moves to the free node.
     for (; entries[before + NEXT] !== home; before = entries[before + NEXT] as number) work(20);
     entries[before + NEXT] = free;
     for (let part = 0; part < NODE; part++) entries[free + part] = entries[home + part];
@@ -430,7 +448,10 @@ function bitsOf(count: number): number {
   return 32 - Math.clz32(count - 1);
 }
 
-/** Counts a key if an array could hold it, and returns 1 then. */
+/**
+ * If the key could be in the array part, counts it in `keysByBits` and returns 1. Otherwise returns
+ * 0.
+ */
 function countIndex(key: Value): number {
   if (typeof key !== 'number' || (key | 0) !== key || key < 1 || key > 1 << MAX_ARRAY_BITS)
     return 0;

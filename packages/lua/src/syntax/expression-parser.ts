@@ -16,7 +16,7 @@ const PRIORITIES = new Map<string, readonly [left: number, right: number]>([
 const UNARY_PRIORITY = 8;
 const MAX_LEVELS = 200;
 
-/** The half of the parser that reads expressions. */
+/** The part of the parser that reads expressions. */
 export abstract class ExpressionParser {
   protected readonly lexer: Lexer;
   protected scope: Scope;

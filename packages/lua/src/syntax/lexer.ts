@@ -14,7 +14,10 @@ const KEYWORDS = new Set(
 const ESCAPES = new Map(
   Object.entries({ a: '\x07', b: '\b', f: '\f', n: '\n', r: '\r', t: '\t', v: '\v' }),
 );
-/** A pattern takes at most so many characters at once, so that the work is reported in between. */
+/**
+ * A regular expression consumes at most this many characters at once, so that the work is reported
+ * in between.
+ */
 const RUN = 1_024;
 /*
  * A script is compiled once, mostly before V8 has optimized this file. A regular expression is
@@ -139,7 +142,10 @@ export class Lexer {
     return '[';
   }
 
-  /** `pattern` matches everywhere up to the end of the source, if only the empty string. */
+  /**
+   * Consumes a run of characters. `pattern` must come from `runOf`, so it always matches, if only
+   * the empty string.
+   */
   #take(pattern: RegExp): string {
     const start = this.#at;
     for (let length = RUN; length === RUN; this.#at += length) {

@@ -54,7 +54,7 @@ class Parser extends ExpressionParser {
     return { parameters, isVararg, slots, upvalues, block };
   }
 
-  /** Leaves the variables of the statements in scope. */
+  /** Parses statements up to the end of a block. Their variables stay in scope. */
   #statements(): Statement[] {
     const block: Statement[] = [];
     this.enterLevel();

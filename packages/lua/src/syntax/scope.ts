@@ -8,7 +8,7 @@ const MAX_UPVALUES = 60;
 /** The variables of the function that is being parsed. */
 export class Scope {
   readonly outer: Scope | undefined;
-  /** In scope, oldest first. */
+  /** The variables that are in scope, oldest first. */
   readonly active: Variable[] = [];
   readonly upvalues: Variable[] = [];
   slots = 0;
@@ -24,7 +24,10 @@ export class Scope {
     this.#line = line;
   }
 
-  /** Makes a variable that is not yet in scope. `pending` others come before it. */
+  /**
+   * Creates a variable that is not yet in scope. `pending` is the number of such variables before
+   * it.
+   */
   create(name: string, pending = 0): Variable {
     const slot = this.active.length + pending;
     if (slot >= MAX_LOCALS) this.#tooMany(MAX_LOCALS, 'local variables');

@@ -31,7 +31,7 @@ export interface Binary {
 
 export interface Call {
   readonly kind: 'call';
-  /** With `method`, the object. */
+  /** The function that is called, or the object if `method` is set. */
   readonly callee: Expression;
   readonly method: string | undefined;
   readonly args: readonly Expression[];

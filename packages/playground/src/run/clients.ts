@@ -8,7 +8,7 @@ interface Write extends WriteView {
   answer: WriteView['answer'];
 }
 
-/** The small logs of a story are full after some writes of this size. */
+/** The size of a write. The small logs of a story are full after a few of them. */
 const WRITE_BYTES = 60;
 
 /** The clients: what they wrote, and what they were told. */

@@ -8,7 +8,9 @@ interface FirstLog {
   readonly entries: readonly TestEntry[];
 }
 
-/** Entries of the past are called x in term 2, y in term 3, and so on. */
+/**
+ * The values of the entries that the logs start with, by term: x in term 2, y in term 3, and so on.
+ */
 const PAST_VALUES = ['v', 'w', 'x', 'y', 'z'];
 
 /** Returns the logs with which the nodes start. Nodes that have the same entry share its object. */

@@ -1,7 +1,7 @@
 import type { CoreEffect, NodeId, Role } from '@dle/raft';
 import type { TestBatch, TestEntry, TestNode } from '@dle/raft/testing';
 
-/** What a reader calls an entry. */
+/** Returns the label under which the page shows an entry. */
 export function labelOf({ index, value, configuration }: TestEntry): string {
   if (configuration === undefined) return value || 'start';
   if (index === 1) return 'setup';
@@ -75,7 +75,8 @@ export class Narrator {
     switch (role) {
       case 'leader':
         return `Node ${id} leads in term ${term}.`;
-      // It asks for votes as soon as its own vote is on its disk.
+      // A candidate is announced later, when it asks for votes, which it does once its own vote is
+      // on its disk.
       case 'candidate':
         return undefined;
       case 'preCandidate':

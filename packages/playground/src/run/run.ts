@@ -45,7 +45,7 @@ const STATE_TRANSFER_MS = 60;
 /** A node with its disk. */
 interface Host {
   readonly node: TestNode;
-  /** Decides how long each flush takes. */
+  /** The random source that decides how long each flush takes. */
   readonly dice: Dice;
   hasSlowDisk: boolean;
   /** The flush that is running. A later one replaces it when the disk becomes fast again. */
@@ -56,7 +56,7 @@ interface Host {
 /** A future event. */
 type Item = () => void;
 
-/** What has changed: an event worth a stop. */
+/** An event that the timeline shows, with the sentence that describes it. */
 export interface Change {
   readonly event: number;
   readonly at: number;
@@ -227,7 +227,7 @@ export class Run implements TestEnvironment {
       this.#clients.write(now, node);
     } else if (verb === 'heal') this.#heal(first, others);
     else if (verb === 'purge') this.#purge();
-    // No node leads that could be meant.
+    // The action names the leader, but there is none.
     else if (host === undefined) return;
     else if (verb === 'start') {
       if (!host.node.isUp) this.#start(host, `Node ${first} starts.`);
@@ -337,7 +337,7 @@ export class Run implements TestEnvironment {
     );
   }
 
-  /** Something travels between two nodes, and is lost if their link is cut meanwhile. */
+  /** Sends a message between two nodes. It is lost if their link is cut when it arrives. */
   #fly(
     { from, to, term, kind }: Pick<MessageView, 'from' | 'to' | 'term' | 'kind'>,
     takes: number,
@@ -371,7 +371,7 @@ export class Run implements TestEnvironment {
     this.#scheduleTick(this.#hosts[node.id - 1]!);
   }
 
-  /** One flush runs at a time. Later writes wait for the next one. */
+  /** Schedules a flush. Only one runs at a time, and later writes wait for the next one. */
   #flushLater(host: Host): void {
     const { node, hasSlowDisk, dice } = host;
     const { incarnation } = node;
@@ -386,7 +386,7 @@ export class Run implements TestEnvironment {
     });
   }
 
-  /** A node has one timer, which may fire too early but not too late. */
+  /** Schedules the next tick. A node has one timer, which may fire too early but never too late. */
   #scheduleTick(host: Host): void {
     const { node } = host;
     if (!node.isUp || node.core.deadline === Number.POSITIVE_INFINITY) return;

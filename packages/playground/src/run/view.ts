@@ -27,7 +27,7 @@ export interface NodeView {
   readonly term: number;
   /** The leader that this node follows, or 0. */
   readonly leader: NodeId;
-  /** When the timer of the node runs down. */
+  /** When the timer of the node expires. */
   readonly deadline: number;
   readonly entries: readonly EntryView[];
 }

@@ -3,7 +3,9 @@ import type { Change } from '../run/run.js';
 
 /** A caption of a story. */
 export interface Beat {
-  /** It appears after the change with this text. Until then, the one before it is shown. */
+  /**
+   * The caption appears after the change with this text. Until then, the previous caption is shown.
+   */
   readonly after: string;
   readonly say: string;
   /** A button with which the reader causes the next change. */
@@ -22,7 +24,7 @@ interface Question {
 export interface Story {
   readonly title: string;
   readonly plan: Plan;
-  /** The story opens with the first one, and ends with the last one. */
+  /** The captions, in their order. */
   readonly beats: readonly Beat[];
 }
 
