@@ -24,8 +24,8 @@ import {
 export { Report } from './report.js';
 
 /**
- * The number of connections to the target. A node runs at most 256 commands of one connection at a
- * time.
+ * The number of connections to the target. A node sends at most 256 commands of one connection to
+ * the leader in one call.
  */
 const LANES = 4;
 const PATIENCE_MS = 120_000;

@@ -27,7 +27,7 @@ const REPORT_MS = 50;
  */
 const SETTLE_MS = 150;
 const RETRY_MS = 1_000;
-/** The maximum number of commands that one report lists. */
+/** A report ends with the group that brings its list of thrown commands to this length. */
 const REPORTED_COMMANDS = 10_000;
 /** A copy remembers which commands have thrown for at least this many groups. */
 const REMEMBERED_GROUPS = 10_000;
