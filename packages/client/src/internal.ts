@@ -1,4 +1,7 @@
-/** For the other packages of this repository. The console says the same as `dle status`. */
+/**
+ * Exports for the other packages of this repository. With them, the console shows the same health
+ * as `dle status`.
+ */
 
 export { describeHealth } from './admin/health.js';
 export { type Finding, refusalIn, type Survey, surveyCluster } from './admin/survey.js';

@@ -4,8 +4,9 @@ import { offAbort, onAbort } from './abort-listeners.js';
 const sources = new WeakMap<AbortSignal, readonly AbortSignal[]>();
 
 /**
- * Returns a signal that aborts with the first of `signals`, and keeps them in memory. Node would
- * collect an `AbortSignal.timeout` without listeners, and the result would then never abort.
+ * Returns a signal that aborts as soon as any of `signals` does. It keeps them in memory, because
+ * Node would collect an `AbortSignal.timeout` without listeners, and the result would then never
+ * abort.
  */
 export function anySignal(signals: readonly AbortSignal[]): AbortSignal {
   const combined = AbortSignal.any([...signals]);
@@ -20,8 +21,9 @@ interface LinkedSignal {
 }
 
 /**
- * Links a new signal to `signals`, of which the first one aborts it. Use this if one of them lives
- * long: with `anySignal`, Node keeps some bytes at each source for as long as that lives.
+ * Returns a signal that aborts as soon as any of `signals` does, and that can be unlinked. Use it
+ * if one of them lives long: with `anySignal`, Node keeps some bytes for each link as long as the
+ * source lives.
  */
 export function linkSignal(...signals: readonly (AbortSignal | undefined)[]): LinkedSignal {
   const given = signals.filter((signal) => signal !== undefined);
@@ -41,7 +43,7 @@ export function linkSignal(...signals: readonly (AbortSignal | undefined)[]): Li
   return { signal: controller.signal, unlink };
 }
 
-/** Runs `work` with a signal that aborts with the first of `signals`. */
+/** Runs `work` with a signal that aborts as soon as any of `signals` does. */
 export async function withSignals<Result>(
   signals: readonly (AbortSignal | undefined)[],
   work: (signal: AbortSignal) => Promise<Result>,
@@ -62,6 +64,6 @@ export function allowListeners(signal: AbortSignal): void {
   try {
     setMaxListeners(0, signal);
   } catch {
-    // It is one of those.
+    // The signal comes from a test runner with a DOM.
   }
 }

@@ -199,7 +199,7 @@ export function isZero(bytes: Uint8Array): boolean {
   const { length } = bytes;
   const first = Math.min(length, FEW_BYTES);
   for (let at = 0; at < first; at++) if (bytes[at] !== 0) return false;
-  // Each further byte must equal the one that many places before it.
+  // The first bytes are zeros, so all are if the array equals itself shifted by that many bytes.
   return length === first || equalBytes(bytes.subarray(0, -first), bytes.subarray(first));
 }
 

@@ -14,13 +14,14 @@ export function cgroupLimitBytes(root: string = ''): number {
   const mount = `${root}/sys/fs/cgroup${first === undefined ? '' : '/memory'}`;
   // Above `memory.high`, the kernel all but stops a process.
   const files = first === undefined ? ['memory.max', 'memory.high'] : ['memory.limit_in_bytes'];
-  // A container may have its own group at the top of the mount, and none of the folders below.
+  // Check each level of the path. In a container, its own cgroup may be at the top of the mount,
+  // and the folders below may not exist.
   const names = path.split('/').filter(Boolean);
   let lowest = Number.POSITIVE_INFINITY;
   for (let depth = 0; depth <= names.length; depth++) {
     for (const file of files) {
       const bytes = Number(read([mount, ...names.slice(0, depth), file].join('/')));
-      // A missing file gives 0, and "max" no number.
+      // A missing file gives 0, and "max" gives NaN.
       if (bytes > 0) lowest = Math.min(lowest, bytes);
     }
   }

@@ -45,8 +45,8 @@ export function checkOptions<Options extends object>(
 }
 
 /**
- * Options that do not say what is written or deleted. Applications often pass them on without a
- * value, such as abstract-level its `snapshot`.
+ * Options that may be undefined in a write, because they do not say what is written or deleted.
+ * Applications often pass them on without a value, as abstract-level does with `snapshot`.
  */
 const MAY_BE_UNDEFINED: ReadonlySet<string> = new Set([
   'timeoutMs',

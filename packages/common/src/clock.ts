@@ -28,8 +28,8 @@ export interface Clock {
   /** Replaces the wall-clock time of this machine in `timeOfDayOn`. For simulations. */
   timeOfDay?(): number;
   /**
-   * Whether another clock of this machine has jumped against the monotonic one, as a count that
-   * rises with each jump. The machine may then have been frozen for a time that `now` lacks.
+   * Returns a count that rises whenever another clock of this machine jumps against the monotonic
+   * one. The machine may then have been frozen for a time that `now` does not show.
    */
   jumps?(): number;
 }

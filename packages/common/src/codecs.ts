@@ -19,14 +19,14 @@ export const utf8: Codec<string> = {
   decode: (value) => textOf(value),
 };
 
-/** Types without fields that JSON stores all the same. */
+/** Types that have no enumerable fields, and that JSON still stores correctly. */
 const STORED_WHOLE: ReadonlySet<string> = new Set(['Array', 'Boolean', 'Number', 'String']);
 
 const JSON_CODEC: Codec<unknown> = {
   encode: (value) => {
     const text = JSON.stringify(value);
     if (text === undefined) throw new TypeError(`JSON cannot hold a value of type ${typeof value}`);
-    // Only then is the slower second pass needed.
+    // Hidden content shows as `{}`, so only such a text needs the slower second pass.
     if (text.includes('{}')) JSON.stringify(value, refuseHiddenContent);
     return text;
   },

@@ -2,13 +2,18 @@ import { totalmem } from 'node:os';
 import { cgroupLimitBytes } from './cgroup.js';
 
 const MIB = 1024 * 1024;
-/** With so much memory, a process has all limits in full. A machine of 2 GiB reports a bit more. */
+/**
+ * A process with this much memory has all limits in full. A machine of 2 GiB reports a bit more.
+ */
 const FULL_BYTES = 1_920 * MIB;
 /** What a busy node needs beside the memory that its limits allow. */
 const BASE_BYTES = 256 * MIB;
-/** A smaller part of the limits would refuse the largest value or call. */
+/**
+ * The smallest share to which limits are scaled. A smaller one would refuse the largest value or
+ * call.
+ */
 const LEAST_SHARE = 1 / 8;
-/** A limit grows in so many steps, so that it is a round number. */
+/** The share is rounded to this many steps, so that scaled limits are round numbers. */
 const STEPS = 64;
 /** `BASE_BYTES` and `FULL_BYTES` for the heap, with its young generation. */
 const BASE_HEAP_BYTES = 96 * MIB;
@@ -50,8 +55,9 @@ export class MemoryScale {
   }
 
   /**
-   * Returns the end of the message for a call that has passed a limit, if that was scaled down: the
-   * memory that the call needs. `needed` is what it has used of the limit when it was stopped.
+   * Returns the end of the error message for a call that has exceeded a scaled-down limit: how much
+   * memory the node would need for it. `needed` is how much of the limit the call had used when it
+   * was stopped.
    */
   advice(limit: number, full: number, needed: number, node: string = 'This node'): string {
     if (limit >= full) return '';
@@ -71,7 +77,8 @@ export class MemoryScale {
 /** The scale of this process. */
 export const memoryScale: MemoryScale = new MemoryScale({
   bytes: memoryBytes(),
-  // Loading `node:v8` takes 4 ms, which a store or a client would spend in vain.
+  // The heap limit is read only on demand, because loading `node:v8` takes 4 ms, and a store or a
+  // client does not need it.
   get heapBytes() {
     return process.getBuiltinModule('node:v8').getHeapStatistics().heap_size_limit;
   },

@@ -10,7 +10,7 @@ type PackrClass = new (
 
 /** How msgpackr writes an object without fields. */
 const EMPTY_OBJECT = 0x80;
-/** Types without fields that msgpackr stores all the same. */
+/** Types that have no enumerable fields, and that msgpackr still stores correctly. */
 const STORED_WHOLE: ReadonlySet<string> = new Set(['ArrayBuffer', 'Date', 'Error', 'RegExp']);
 
 /** Returns the codec behind `msgpack()` of the store and of the client. */
@@ -25,7 +25,7 @@ export function msgpackCodec(Packr: PackrClass): Codec<unknown> {
   return {
     encode: (value) => {
       const packed = packr.pack(value);
-      // Only then is the slower second pass needed.
+      // Hidden content shows as an empty map, so only such bytes need the slower second pass.
       if (packed.includes(EMPTY_OBJECT)) refuseHiddenContent(value);
       return packed;
     },

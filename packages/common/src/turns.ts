@@ -33,9 +33,9 @@ export function nextTurn(turns: TimeBudget): Promise<void> {
 }
 
 /**
- * Runs `work` to its end. Returns a promise only if it continues in later turns. In each turn it
- * goes on for `minMs`, even if requests have used up the time. If it yields a promise, which must
- * not reject, it continues after that.
+ * Runs `work` to its end. Returns a promise only if the work continues in later turns. In each turn
+ * it runs for at least `minMs`, even if requests have used up the time. If it yields a promise,
+ * which must not reject, it continues when that has resolved.
  */
 export function inTurns<T>(
   { clock, turns }: TurnComponents,

@@ -1,4 +1,4 @@
-/** Starts to report the changes that a line waits for, by calling `changed`. */
+/** Starts to observe what a line waits for, and calls `changed` at each change. */
 export type ObserveLine = (changed: () => void) => { close(): void };
 
 interface Line<Waiter> {
@@ -8,16 +8,17 @@ interface Line<Waiter> {
 }
 
 /**
- * Waiters that compete for something, such as a lock or the elements of a list, in the order of
- * their arrival. A change wakes the first waiter of a line, and a waiter that leaves can pass that
- * on. So a change causes about as many attempts as it can serve, however many are waiting.
+ * Queues of waiters that compete for something, such as a lock or the elements of a list, in the
+ * order of their arrival. A change wakes only the first waiter of a line, and a waiter that leaves
+ * can pass the wake-up on to the next. So a change causes about as many attempts as it can serve,
+ * however many are waiting.
  */
 export class WaitingLines<Waiter> {
   readonly #lines = new Map<string, Line<Waiter>>();
   readonly #linesOf = new Map<Waiter, Line<Waiter>[]>();
   readonly #wake: (waiter: Waiter, line: string) => boolean;
 
-  /** `wake` returns whether the change is for the next waiter too. */
+  /** `wake` wakes a waiter, and returns whether the next waiter must be woken too. */
   constructor(wake: (waiter: Waiter, line: string) => boolean = () => false) {
     this.#wake = wake;
   }
@@ -56,7 +57,10 @@ export class WaitingLines<Waiter> {
     line.observation = observe?.(() => this.#wakeFirst(line));
   }
 
-  /** Leaves all lines. `passesOn`: the waiter was woken, and something may be left for the next. */
+  /**
+   * Removes a waiter from all lines. With `passesOn`, the next waiters are woken: this one was
+   * woken, and something may be left for them.
+   */
   leave(waiter: Waiter, passesOn: boolean = false): void {
     const lines = this.#linesOf.get(waiter);
     this.#linesOf.delete(waiter);

@@ -29,7 +29,7 @@ export interface BackupPart {
   /** Log index and term of the last entry in the state. */
   readonly index: number;
   readonly term: number;
-  /** Level of the cluster. See `NodeStatus`. */
+  /** The cluster version. See `NodeStatus`. */
   readonly level: number;
   /** Whether clients need a token. */
   readonly wantsTokens: boolean;

@@ -40,7 +40,7 @@ export interface TransferRequest extends Forwardable {
   readonly target: number | undefined;
 }
 
-/** Raises the level of the cluster to the newest one that all members support. */
+/** Raises the cluster version to the newest one that all members support. */
 export interface FinishUpgradeRequest extends Forwardable {
   readonly op: 'finishUpgrade';
 }

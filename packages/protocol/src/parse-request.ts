@@ -22,7 +22,7 @@ import type { ClientRequest } from './requests.js';
 import { readCall } from './transactions.js';
 import type { DelRequest } from './writes.js';
 
-/** Maximum length of the flags for key-space events. Each flag is one letter. */
+/** Maximum length of the flags for keyspace events. Each flag is one letter. */
 const MAX_EVENT_FLAGS = 16;
 
 /** The range of a request with a cursor. The node already knows the range of its cursor. */

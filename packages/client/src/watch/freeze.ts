@@ -3,7 +3,7 @@
  * values cannot be, such as bytes, dates and objects of a class.
  */
 export function freeze(value: unknown): boolean {
-  // Also true for strings, numbers and other values that are no objects.
+  // This is also true for strings, numbers and other primitive values.
   if (Object.isFrozen(value)) return true;
   const prototype: unknown = Object.getPrototypeOf(value);
   const isPlain = Array.isArray(value) || prototype === Object.prototype || prototype === null;

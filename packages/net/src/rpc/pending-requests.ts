@@ -21,8 +21,8 @@ interface Pending {
   /** The position among the requests of the connection, from 1. */
   readonly position: number;
   /**
-   * The request times out at `deadline`, or at most at `lastDeadline` if a long frame is being
-   * received.
+   * The request times out at `deadline`. While a long frame is being received, that is extended, up
+   * to `lastDeadline`.
    */
   deadline: number;
   readonly lastDeadline: number;

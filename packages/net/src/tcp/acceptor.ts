@@ -14,9 +14,9 @@ export interface Acceptor {
   /** Returns the handler for a new connection. Called before anything is handled. */
   accepted(rpc: Rpc): RpcHandler;
   /**
-   * Asked for each accepted connection when the timeout for its hello ends, and again at this
+   * Called for each accepted connection when the timeout for its hello ends, and again at that
    * interval until the result is true. If it is false and no request has come in the interval, the
-   * connection is closed with DLE_UNAUTHENTICATED. Never rejects. Default: true.
+   * connection is closed with DLE_UNAUTHENTICATED. It must not reject. Default: true.
    */
   isAuthenticated?(hello: Hello): Verdict | Promise<Verdict>;
 }

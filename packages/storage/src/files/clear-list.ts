@@ -28,7 +28,7 @@ export class ClearList {
     return first !== undefined && isWhole(first) ? first.index : 0;
   }
 
-  /** Adds the newest clear. The keys of a whole store must have left the key index. */
+  /** Adds the newest clear. For a clear of the whole store, the key index must already be empty. */
   add(clear: Clear): void {
     // A start can find a clear both in the manifest and in the log.
     if (this.all.some((each) => each.index === clear.index && includesAll(each, clear))) return;
@@ -38,7 +38,10 @@ export class ClearList {
     if (!isWhole(clear)) this.#setPending([...this.#pending, clear]);
   }
 
-  /** The key index has no more keys of `clear`. `files` hold records that it deletes. */
+  /**
+   * Records that the key index has no more keys of `clear`. `files` are those that hold records
+   * which it has deleted.
+   */
   settle(clear: Clear, files: ReadonlySet<number>): void {
     this.#files.set(clear, files);
     this.#setPending(this.#pending.filter((each) => each !== clear));

@@ -6,7 +6,8 @@ import type { Vfs } from '../vfs/vfs.js';
 export const RESERVE_NAME = 'reserve';
 
 /**
- * Number of segments from which on the store reserves space, because there is something to compact.
+ * The store reserves space once it has this many segments, because only then is there something to
+ * compact.
  */
 export const RESERVED_SEGMENTS = 2;
 
@@ -20,7 +21,8 @@ const STEP_BYTES = 4 * 1024 * 1024;
 const TOLERANCE = 1.25;
 
 /**
- * Part of the compaction space that key files must leave, so that a segment can still be rewritten.
+ * Key files must leave this share of the space for compaction free, so that a segment can still be
+ * rewritten.
  */
 const KEPT_OF_COMPACTION = 0.8;
 
@@ -243,7 +245,7 @@ export class DiskReserve {
     const isHeld = this.isHeld;
     const from = isHeld ? this.bytes : 0;
     const to = sumOf(sizes);
-    // Do not allocate a part, which other writes would need meanwhile.
+    // Allocate all or nothing: a partial reserve would only take space that other writes need.
     if (this.freeBytes < to - from) return isHeld;
     try {
       const file = isHeld ? this.#vfs.openSync(this.#path) : this.#vfs.createSync(this.#path);

@@ -41,7 +41,8 @@ async function tryToHold(vfs: Vfs, directory: string): Promise<HeldFiles | undef
     }
   };
   try {
-    // What says how far the log reaches is read before the log. So the log reaches at least as far.
+    // Read the manifest and the flush mark before the log, so that the log reaches at least as far
+    // as they say.
     const manifest = open(MANIFEST_NAME);
     if (manifest !== undefined) files.set(MANIFEST_NAME, manifest);
     const earlier = await vfs.list(directory);
