@@ -74,8 +74,8 @@ async function tryToHold(vfs: Vfs, directory: string): Promise<HeldFiles | undef
 }
 
 /**
- * Keeps the present content of a file that the writer changes or replaces. On Windows, it cannot be
- * replaced while it is open.
+ * Reads a file into memory and closes it. This keeps the present content of a file that the writer
+ * will change or replace. On Windows, the writer could not replace a file that is open.
  */
 async function inMemory(file: VfsFile): Promise<VfsFile> {
   const bytes = new Uint8Array(file.size());

@@ -245,7 +245,10 @@ function joined(gaps: readonly LogGap[]): LogGap[] {
   return all;
 }
 
-/** If the second segment holds no entry, the last entry is in the first one. */
+/**
+ * Returns the end of two consecutive segments. If the second holds no entry, the last entry is in
+ * the first.
+ */
 function endOfBoth(first: SegmentEnd, second: SegmentEnd): SegmentEnd {
   const { lastIndex, lastTerm } = second.lastIndex > 0 ? second : first;
   return { ...second, lastIndex, lastTerm, commit: Math.max(first.commit, second.commit) };

@@ -17,25 +17,33 @@ import type { NativeIndex } from './segment-maps.js';
 import type { SegmentReader } from './segment-reader.js';
 
 /**
- * Each batch takes a thread of the pool, and `readInTurn` a third. Node has four, and a flush must
- * not wait for one.
+ * Batches of reads that run at once. Each takes one thread of Node's pool of four, and `readInTurn`
+ * takes another. That leaves one thread free, so that a flush does not have to wait.
  */
 const BATCHES_AT_ONCE = 2;
-/** The disk gets the reads of a batch together. A larger batch would delay every other read. */
+/**
+ * Records in a batch, which the disk reads together. A larger batch would delay all other reads.
+ */
 const BATCH_RECORDS = 32;
 
-/** A store that is larger than memory reads only what it needs: more would push out other pages. */
+/**
+ * Size of a read if the store is larger than memory. Larger reads would push useful pages out of
+ * the page cache.
+ */
 const SMALL_BLOCK_BYTES = 4 * 1024;
-/** A smaller store fills the page cache with blocks that cost a disk no more than one read. */
+/**
+ * Size of a read if the store fits into memory. It fills the page cache sooner, and takes a disk no
+ * longer than a small read.
+ */
 const BLOCK_BYTES = 64 * 1024;
 const SEQUENTIAL_BLOCK_BYTES = 512 * 1024;
-/** The first read of a record takes a quarter more than the mean size, and at most this. */
+/** Limit for the first read of a record, which is otherwise 1.25 times the mean record size. */
 const MAX_FIRST_BYTES = 32 * 1024;
 
 /** Records by their positions. `true` if the value is needed, and not only the key. */
 export type Wanted = ReadonlyMap<Position, boolean>;
 
-/** What is needed at a position: a record as in `Wanted`, or so many bytes. */
+/** What to load at a position: a record (a boolean, as in `Wanted`), or a number of bytes. */
 type Part = boolean | number;
 
 export interface LoadOptions {
@@ -68,8 +76,8 @@ interface Taken {
 }
 
 /**
- * Brings records into the page cache while the thread goes on. The loads take turns in each batch,
- * so a small one does not wait for the end of a large one.
+ * Loads records into the page cache without blocking the thread. Each batch of reads takes records
+ * from the pending loads in turn, so a small load does not wait for the end of a large one.
  */
 export class RecordLoader {
   /** Keeps the files of a load. Undefined during recovery, which loads nothing. */

@@ -125,7 +125,8 @@ export class SegmentReader {
     if (first.keyLength !== key.length) return false;
     this.heldBytes = first.end;
     if (first.hasKey(key)) return true;
-    // The index hardly ever returns a record of another key, so verify whether this one is damaged.
+    // The index hardly ever returns a record of another key, so this record may be damaged. Read
+    // all of it, which verifies its checksum.
     return this.readSync(position).hasKey(key);
   }
 

@@ -127,7 +127,10 @@ export class KeyFiles {
     });
   }
 
-  /** The start may read the keys of a segment from the key file with this header. */
+  /**
+   * Remembers the header of a key file, so that recovery reads the keys of the segment from that
+   * file.
+   */
   use(header: KeyFileHeader): void {
     this.#headers.set(header.segment, header);
   }
@@ -328,7 +331,7 @@ export class KeyFiles {
     if (!mayHaveKeyFile) return undefined;
     const header = await this.checkpointOf(id);
     if (header?.lastSequence !== lastSequence || header.sorted) return undefined;
-    // A crash can take allocated space from the end of a segment.
+    // The sizes can differ, because a crash can cut allocated space off the end of a segment.
     const path = join(this.#directory, segmentName(id));
     const bytes = await withFile(this.#vfs, path, (file) => file.size());
     if (header.segmentBytes !== bytes) return undefined;

@@ -210,7 +210,7 @@ export class KeyIndex {
     this.#size += keys;
   }
 
-  /** Returns all positions in random order. */
+  /** Returns all positions in no particular order. */
   positions(): Float64Array {
     const found = new Float64Array(this.#size);
     let count = 0;

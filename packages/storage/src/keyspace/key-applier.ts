@@ -55,7 +55,10 @@ export interface KeyApplierComponents {
   readonly clears: ClearList;
 }
 
-/** A smaller batch is not worth a call, and the cache would not hold the data for a larger one. */
+/**
+ * `prepare` skips smaller batches, which are not worth a call of the addon. It stops at the upper
+ * limit, because the processor's cache would not hold more.
+ */
 const LEAST_PREPARED_BYTES = 2 * 1024;
 const MAX_PREPARED_BYTES = 1024 * 1024;
 
@@ -130,8 +133,8 @@ export class KeyApplier {
       const segment = entries.segmentAt(index);
       const from = batch.offsetAt(index);
       const shift = entries.offsetAt(index) - from;
-      // Find the entries that are consecutive both in the batch and in the segment. Gaps only add
-      // up, so all are if the last one is.
+      // Find the entries that are consecutive both in the batch and in the segment. The gaps
+      // between entries add up, so if the last entry is at its expected offset, all entries are.
       const follows = (at: number): boolean =>
         entries.segmentAt(at) === segment && entries.offsetAt(at) - batch.offsetAt(at) === shift;
       if (follows(lastIndex)) index = lastIndex + 1;
@@ -206,8 +209,8 @@ export class KeyApplier {
   }
 
   /**
-   * Maps the segments of all candidates, so that C can read there next time. A new key can have
-   * candidates as well: among 30 million keys, one in five has.
+   * Maps the segments of all candidates of `key`, so that C can read there next time. Even a new
+   * key can have candidates: with 30 million keys in the index, this is so for one new key in five.
    */
   #coverCandidates(key: Uint8Array): void {
     if (this.#native === undefined) return;

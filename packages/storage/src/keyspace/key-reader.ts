@@ -50,7 +50,10 @@ export class KeyReader {
     this.#clears = clears;
   }
 
-  /** Returns the addon, unless it would find cleared keys. */
+  /**
+   * Returns the addon. Returns undefined while a clear is pending, because the addon would still
+   * find the cleared keys.
+   */
   usableNative(): NativeIndex | undefined {
     return this.#clears.isPending ? undefined : this.#native;
   }

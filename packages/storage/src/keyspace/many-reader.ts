@@ -20,7 +20,7 @@ import { MAX_POOLED_BYTES, ValuePool } from './value-pool.js';
 /** A larger table is not kept for the next call. */
 const MAX_KEPT_BYTES = 1024 * 1024;
 
-/** `getMany` asks the page cache for one record in so many. */
+/** `getMany` checks for every 32nd record whether the page cache has it. */
 const SAMPLE_STEP = 32;
 
 type Entries = (StoredValue<StoredBytes> | undefined)[];
@@ -193,7 +193,10 @@ export class ManyReader {
     });
   }
 
-  /** Looks at some candidates first: for data in memory, a look at each would double the time. */
+  /**
+   * Returns the candidates that the page cache lacks. Checks a sample first, because checking each
+   * candidate would double the time of a read from memory.
+   */
   #coldOf(table: KeyTable, candidates: readonly number[]): Wanted | undefined {
     const isCold = (at: number): boolean => !this.#loader.isCached(table.positionAt(at), true);
     for (let place = 0; place < candidates.length; place += SAMPLE_STEP) {

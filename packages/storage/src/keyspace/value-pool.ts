@@ -20,7 +20,7 @@ export class ValuePool {
    */
   bytes: Uint8Array = poolMemory();
   at = 0;
-  /** Asking an array for its buffer is a call into the runtime. */
+  /** Kept in a field, because reading `bytes.buffer` is a slow call into V8's runtime. */
   #buffer = this.bytes.buffer;
 
   /** Returns the `length` bytes that the caller has written at `at`. */
@@ -40,7 +40,10 @@ export class ValuePool {
     return this.take(value.length);
   }
 
-  /** Replaces a detached buffer. Before Node 24, a byte stream detaches that of an enqueued value. */
+  /**
+   * Replaces the buffer if it is detached. Before Node 24, enqueuing a value in a byte stream
+   * detaches its buffer.
+   */
   checkPresent(): void {
     if (isEmpty(this.bytes)) this.#renew();
   }

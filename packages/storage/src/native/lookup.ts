@@ -199,7 +199,10 @@ export interface Lookup extends PageListener {
    * is 0 for the header and the key of a record, 1 for the whole record, or a length in bytes.
    */
   isCached(slot: number, offset: number, part: number): number;
-  /** Returns 1 if it has all candidates of `key`, and 0 if not or without a map. */
+  /**
+   * Returns 1 if the page cache has all candidates of `key`. Returns 0 if not, or if one of them is
+   * not mapped.
+   */
   isKeyCached(key: Uint8Array, isWhole: boolean): number;
   /**
    * Returns `to` if the page cache has all that `applyRecords` reads for the records between `from`

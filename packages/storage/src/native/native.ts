@@ -44,7 +44,7 @@ export class NativeLoading {
     try {
       const binding = loadAddon(path);
       if (binding.version === version) {
-        // There it is several times as fast as zlib, and frames on the network gain from that too.
+        // On x64, the addon's CRC-32 is several times as fast as zlib's. Network frames use it too.
         if (process.arch === 'x64') useFasterCrc32(binding.crc32);
         return new NativeLoading({ loaded: true, mode, path }, binding);
       }

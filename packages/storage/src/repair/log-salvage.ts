@@ -257,7 +257,7 @@ export class LogSalvage {
       const highest = later === undefined ? Number.POSITIVE_INFINITY : later - 1;
       let expectedOffset = from;
       const suits = (record: RecordView, offset: number): boolean => {
-        // Elsewhere, the bytes may be part of a value.
+        // A record at any other offset may be a part of a value that only looks like a record.
         const isInFrame = frame !== undefined && offset === expectedOffset;
         if (isInFrame && record.term > 0) throw ofMember(path);
         const isOwn = changesKeys(record) && record.term === 0;

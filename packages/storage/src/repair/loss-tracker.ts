@@ -5,7 +5,7 @@ interface DamagedRange {
   readonly file: string;
   readonly from: number;
   readonly to: number;
-  /** Whether it may have held a record of an entry of which other records are valid. */
+  /** Whether the range may have held one record of an entry whose other records are valid. */
   readonly mayHoldRecord: boolean;
 }
 

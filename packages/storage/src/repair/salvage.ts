@@ -47,7 +47,7 @@ export class Salvage {
   readonly #index: KeyIndex;
   /** Log indexes of deletes whose records are lost, by key. Key files list them. */
   readonly #lostDeletes = new Map<string, number>();
-  /** By rising index. */
+  /** The clears, in ascending order of their log indexes. */
   #clears: readonly Clear[] = [];
   readonly #lostRecords: LostRecord[] = [];
   readonly #losses: Loss[] = [];

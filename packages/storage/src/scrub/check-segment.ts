@@ -20,7 +20,7 @@ export interface KnownSegment extends SealedSegment {
   readonly header?: KeyFileHeader | undefined;
 }
 
-/** Damage whose last affected entry is not known before the next intact entry is found. */
+/** Damage whose extent is still unknown. The next intact entry will show where it ends. */
 interface OpenDamage {
   readonly error: DleError;
   readonly firstIndex: number;

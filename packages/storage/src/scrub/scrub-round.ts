@@ -57,7 +57,7 @@ export interface CheckedFile {
   readonly harmless: Damage[];
 }
 
-/** Adds damage to `found` or throws it. */
+/** Checks one file. It adds the damage that it finds to `found`, or throws it. */
 type Check = (file: ReadableFile, found: CheckedFile) => Promise<void>;
 
 /**
@@ -190,7 +190,7 @@ export class ScrubRound {
     harmless.push(damageAt(path, end, 'belongs to no flushed write'));
   }
 
-  /** Verifies that a key file has exactly the bytes that its segment results in. */
+  /** Verifies that a key file has exactly the bytes that a rebuild from its segment would give. */
   async #compare(file: ReadableFile, content: SegmentContent, found: CheckedFile): Promise<void> {
     const { checkpoint } = content;
     const { segment, end } = checkpoint;

@@ -37,7 +37,7 @@ export const MAX_IDLE_FLUSH_MS = 60_000;
 
 /**
  * Memory for the newest entries, so that replication and `apply` read them without the disk. It
- * should not be larger than followers are behind. Entries that live longer leave the young
+ * should hold no more than the usual lag of followers. Entries that live longer leave the young
  * generation of the garbage collector, which is expensive: with 32 MiB, a cluster of three nodes
  * accepted one sixth fewer puts.
  */
@@ -57,10 +57,14 @@ export const DEFAULT_KEY_CACHE_BYTES: number = Math.min(
 );
 
 /**
- * Ordered reads look at each clear whose records are still in files. From this many on, a clear
- * record is written only for more keys than one batch can delete.
+ * Ordered reads slow down with each clear whose cleared records are still in the files. Once there
+ * are this many such clears, a clear record is written only if a batch of deletes cannot hold all
+ * the keys.
  */
 export const MANY_CLEARS = 64;
 
-/** Limit for such clears. It takes a billion cleared keys without a compaction to reach it. */
+/**
+ * Most clears whose cleared records are still in the files. It takes a billion cleared keys without
+ * a compaction to reach this limit.
+ */
 export const MAX_CLEARS = 16_384;

@@ -3,7 +3,10 @@ import type { EntryBatchBuilder } from '../log/entry-batch-builder.js';
 import type { KeySpan } from '../log/key-span.js';
 import { RecordKind, RecordView } from '../log/record.js';
 
-/** More new keys than this are sorted together with the others, and fewer are inserted. */
+/**
+ * Up to this many new keys are inserted into the sorted keys one by one. With more, all keys are
+ * sorted again.
+ */
 const MAX_INSERTED = 64;
 
 /**
@@ -61,7 +64,9 @@ export class NewestRecords {
     else for (const key of added) this.#puts.splice(placeOf(this.#puts, key), 0, key);
   }
 
-  /** The memory of the batch moves when it grows. */
+  /**
+   * Returns a view of the batch. It is renewed when the batch has grown and its memory has moved.
+   */
   #view(): RecordView {
     const { bytes } = this.#builder;
     if (this.#record.bytes !== bytes) this.#record = new RecordView(bytes);

@@ -6,7 +6,10 @@ import { ReadOnlyVfs } from '../vfs/read-only-vfs.js';
 import { describeLostLink } from '../vfs/system-error.js';
 import type { Vfs } from '../vfs/vfs.js';
 
-/** A writer can start or end during the first attempt, and also during the second one. */
+/**
+ * Attempts to open the store. An attempt can fail because a writer starts or stops meanwhile, and
+ * that can happen more than once.
+ */
 const MAX_ATTEMPTS = 4;
 
 /**

@@ -74,9 +74,15 @@ export function reserveFor(
   return { compaction, manifest: files * MANIFEST_BYTES_PER_FILE, entries, step };
 }
 
-/** A segment costs a node a dozen flushes and a compaction job, so it should last this long. */
+/**
+ * Each segment costs a dozen flushes and a compaction job, so it should take at least this long to
+ * fill one.
+ */
 const LEAST_SEGMENT_MS = 3_000;
-/** The disk space of a small store would otherwise be mostly segments in use and their reserve. */
+/**
+ * Limit for a segment that is enlarged because of fast writes. Without it, the segments in use and
+ * their reserve would take most of the disk space of a small store.
+ */
 const MOST_FOR_SPEED: number = 16 * 1024 * 1024;
 
 /** Returns the least size of a segment for a log that grows by `bytesPerSecond`. */

@@ -28,7 +28,9 @@ export function absolutePath(directory: string | URL, call: string): string {
   return absolute;
 }
 
-/** Also for a URL from another context, as `isBytes`. Node recognizes URLs in the same way. */
+/**
+ * Whether `directory` is a URL, even one from another realm. Node recognizes URLs in the same way.
+ */
 function isUrl(directory: unknown): directory is URL {
   const { href, protocol } = (directory ?? {}) as Partial<URL>;
   return typeof directory === 'object' && typeof href === 'string' && typeof protocol === 'string';

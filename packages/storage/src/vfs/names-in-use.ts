@@ -16,7 +16,10 @@ const RETRY_MS = 20;
 /** Ten seconds in total. */
 const MAX_RETRIES = 500;
 
-/** Makes the name of a file free that is about to be deleted. Returns the path to delete. */
+/**
+ * Frees the name of a file that is about to be deleted: on Windows, by renaming the file. Returns
+ * the path to delete.
+ */
 export function freeName(path: string): string {
   if (!IS_WINDOWS) return path;
   const other = `${path}.${randomId(systemRandom)}${DELETED}`;
@@ -29,7 +32,7 @@ export function isDeleted(name: string): boolean {
   return IS_WINDOWS && name.endsWith(DELETED);
 }
 
-/** Renames a file. Waits for others that read the file to be replaced, or a new file, for a moment. */
+/** Renames a file. Retries while another process has the old or the new file open for a moment. */
 export function renamePatiently(from: string, to: string): Promise<void> {
   return patiently(IN_USE, () => rename(from, to));
 }

@@ -47,7 +47,8 @@ export class NodeFile implements VfsFile {
     try {
       this.#inode ??= this.#stats();
       const { dev, ino } = this.#inode;
-      // Each flush comes here, and the result of `statSync` costs more than its system call.
+      // This runs for each flush. The addon is faster than `statSync`, which spends more time on
+      // building its result than on the system call.
       if (nativeBinding()?.leadsTo(this.path, dev, ino) === 1) return true;
       const found = fs.statSync(this.path, { bigint: true });
       return found.ino === ino && found.dev === dev;

@@ -24,7 +24,10 @@ const LOCK_FILE = 'lock';
 /** The initial pid namespace. Its number is the same on every Linux. */
 const FIRST_PID_NAMESPACE = 'pid:[4026531836]';
 
-/** A process writes its lock file right after it has taken the kernel locks. */
+/**
+ * Attempts to read from the lock file which process holds the lock. That process writes the file
+ * right after it has taken the kernel locks.
+ */
 const ATTEMPTS_TO_NAME = 10;
 const RETRY_MS = 10;
 
@@ -141,7 +144,7 @@ async function write(directory: string, file: LockFile, self: Required<Holder>):
 async function isGone(directory: string, holder: Holder, self: Required<Holder>): Promise<boolean> {
   const isOnThisHost = (holder.hostname ?? holder.host) === self.hostname;
   if (holder.bootId !== self.bootId) return isOnThisHost || isOfOneMachine(directory);
-  // The lock of a worker thread that was terminated.
+  // A lock file that names this process was left by a worker thread that was terminated.
   if (self.guards.length > 0 && isSameProcess(holder, self)) return true;
   const { guards = [], socket, pidNamespace } = holder;
   const isOfThis = holder.inode === self.inode;

@@ -125,7 +125,10 @@ export class ReadOnlyVfs implements Vfs {
     this.#release(name);
   }
 
-  /** An open file would keep its disk space after the writer has deleted it. */
+  /**
+   * Closes a held file. While it is open, it keeps its disk space even if the writer has deleted
+   * it.
+   */
   #release(name: string): void {
     const file = this.#held?.files.get(name);
     this.#held?.files.delete(name);
@@ -139,9 +142,9 @@ export class ReadOnlyVfs implements Vfs {
 }
 
 interface ReadOnlyFileOptions {
-  /** Whether `close` does not close the file. */
+  /** If true, `close` leaves the underlying file open. */
   readonly isShared?: boolean;
-  /** The content of the file, which may be closed then. */
+  /** The content of the file, in memory. If it is given, the underlying file may be closed. */
   readonly content?: Uint8Array;
 }
 

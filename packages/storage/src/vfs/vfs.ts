@@ -130,7 +130,9 @@ export interface VfsFile {
 /** `lacksBytes` asks for each part of this size. */
 const SECTOR_BYTES = 512;
 
-/** Whether `VfsFile.isCached` denies a part of the `length` bytes at `position`. */
+/**
+ * Whether any of the `length` bytes at `position` is not cached, according to `VfsFile.isCached`.
+ */
 export function lacksBytes(file: VfsFile, position: number, length: number): boolean {
   if (file.isCached === undefined) return false;
   for (let at = position - (position % SECTOR_BYTES); at < position + length; at += SECTOR_BYTES) {
