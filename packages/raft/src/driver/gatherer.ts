@@ -1,5 +1,6 @@
 import type { Clock } from '@dle/common';
 import type { AppendRequest, Heartbeat, NodeId } from '../core/types.js';
+import type { FollowerRotation } from './follower-rotation.js';
 import type { RaftConfig } from './raft-config.js';
 import type { SpareFollowers } from './spare-followers.js';
 
@@ -15,10 +16,16 @@ const SPARE_BYTES = 256 * 1024;
  * only its newest batches in memory.
  */
 const SPARE_BATCHES = 12;
+/**
+ * A follower that the rotation has passed over usually gets its entries with the next batch. If
+ * none follows, it gets them after this many spare intervals.
+ */
+const ROTATION_INTERVALS = 3;
 
 interface GathererComponents {
   readonly clock: Clock;
-  readonly spares: Pick<SpareFollowers, 'has'>;
+  readonly spares: Pick<SpareFollowers, 'has' | 'isReader'>;
+  readonly rotation: Pick<FollowerRotation, 'isChosen'>;
   readonly sender: { send(request: AppendRequest): void };
   /** These callbacks send a message that may have been held back, unless it has become outdated. */
   readonly sendAppend: (request: AppendRequest) => void;
@@ -33,6 +40,7 @@ interface GathererComponents {
  *   get them as one request when that flush begins.
  * - A spare follower gets at most one request and one heartbeat in `spareIntervalMs`. Most of its
  *   work is the same for a request of any size.
+ * - While `FollowerRotation` is on, it replaces both rules for entries.
  */
 export class Gatherer {
   readonly #components: GathererComponents;
@@ -52,9 +60,13 @@ export class Gatherer {
 
   /** Sends or holds back a request with new entries. `bytes` is at least their size. */
   add(request: AppendRequest, bytes: number, isFlushing: boolean, now: number): void {
-    const { spares, sendAppend } = this.#components;
-    const line = this.#lineOf(this.#appends, request.to, sendAppend);
-    const isSpare = line.isEarly(now) && spares.has(request.to, 'index', now);
+    const { spares, rotation, sendAppend } = this.#components;
+    const { to } = request;
+    const line = this.#lineOf(this.#appends, to, sendAppend);
+    const isChosen = this.#intervalMs > 0 ? rotation.isChosen(request, isFlushing, now) : undefined;
+    const isPassedOver = isChosen === false && !spares.isReader(to, now);
+    const isSpare =
+      isChosen === undefined ? line.isEarly(now) && spares.has(to, 'index', now) : isPassedOver;
     const { held } = line;
     const canJoin =
       held?.term === request.term &&
@@ -66,7 +78,8 @@ export class Gatherer {
       : request;
     line.bytes += bytes;
     line.batches++;
-    if (line.bytes >= this.#mostBytes(isSpare)) line.release(now);
+    if (isPassedOver && !line.isPaced) line.postpone(now + ROTATION_INTERVALS * this.#intervalMs);
+    if (isChosen === true || line.bytes >= this.#mostBytes(isSpare)) line.release(now);
     else if (isSpare && line.batches < SPARE_BATCHES) line.pace(now);
     else if (isFlushing) line.isPaced = false;
     else line.release(now);
@@ -142,6 +155,11 @@ class Line<M> {
 
   isEarly(now: number): boolean {
     return now < this.#dueAt;
+  }
+
+  /** Moves the end of the interval. */
+  postpone(dueAt: number): void {
+    this.#dueAt = dueAt;
   }
 
   release(now: number): void {

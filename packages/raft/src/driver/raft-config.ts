@@ -21,8 +21,8 @@ export interface RaftConfig extends CoreOptions {
   readonly requestTimeoutMs: number;
   /**
    * A busy leader sends at most once in this many milliseconds to followers that its quorum does
-   * not need. If a needed follower stalls, a commit or read takes up to this much longer. Default
-   * 0.
+   * not need. If a needed follower stalls, a commit or read takes up to this much longer, and a
+   * commit three times as much while `FollowerRotation` is on. Default 0, which turns both off.
    */
   readonly spareIntervalMs?: number;
 }

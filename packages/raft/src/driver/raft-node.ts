@@ -17,6 +17,7 @@ import { BatchSubmitter } from './batch-submitter.js';
 import { CoreRunner } from './core-runner.js';
 import { EffectWriter } from './effect-writer.js';
 import { notLeader } from './errors.js';
+import { FollowerRotation } from './follower-rotation.js';
 import { FullLogPolicy } from './full-log-policy.js';
 import { Gatherer } from './gatherer.js';
 import { LogPurger } from './log-purger.js';
@@ -41,6 +42,7 @@ export class RaftNode<P extends Proposal> {
   readonly #runner: CoreRunner;
   readonly #gatherer: Gatherer;
   readonly #spares: SpareFollowers;
+  readonly #rotation: FollowerRotation;
   readonly #writer: EffectWriter<P>;
   readonly #space: LogSpace<P>;
   readonly #fullLog: FullLogPolicy;
@@ -109,13 +111,17 @@ export class RaftNode<P extends Proposal> {
     const isCurrent = (message: AppendRequest): boolean => this.#isCurrent(message);
     const sender = new AppendSender(components, isCurrent);
     this.#spares = new SpareFollowers(core);
+    this.#rotation = new FollowerRotation(core);
     this.#gatherer = new Gatherer(
       {
         clock,
         spares: this.#spares,
+        rotation: this.#rotation,
         sender,
         sendAppend: (request) => {
-          if (isCurrent(request)) sender.send(request);
+          if (!isCurrent(request)) return;
+          this.#rotation.sent(request, clock.now());
+          sender.send(request);
         },
         sendHeartbeat: (heartbeat) => {
           if (this.#leadsIn(heartbeat.term)) transport.send(heartbeat);
@@ -233,7 +239,10 @@ export class RaftNode<P extends Proposal> {
     if (this.#stopped !== undefined) return;
     if (entryBytes === undefined || entryBytes.length === 0) {
       const now = this.#now();
-      if (this.#isLeading) this.#spares.note(message, now);
+      if (this.#isLeading) {
+        this.#spares.note(message, now);
+        this.#rotation.note(message);
+      }
       if (message.type === 'readIndexRequest') this.#gatherer.releaseTo(message.from, now);
       this.#runner.step({ type: 'message', now, message });
       return;
@@ -411,6 +420,7 @@ export class RaftNode<P extends Proposal> {
         this.#calls.transfer.onRole(effect);
         this.#roleListener(effect);
         this.#spares.clear();
+        this.#rotation.clear();
         break;
     }
   }

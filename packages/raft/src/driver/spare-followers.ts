@@ -47,13 +47,18 @@ export class SpareFollowers {
   has(id: NodeId, kind: 'index' | 'round', now: number): boolean {
     const own = this.#followers.get(id);
     const { voters, outgoing } = this.#core.configuration!.configuration;
-    if (own === undefined || now - own.readAt < READER_MS || outgoing?.length) return false;
+    if (own === undefined || this.isReader(id, now) || outgoing?.length) return false;
     let ahead = 0;
     for (const voter of voters) {
       const other = this.#followers.get(voter);
       if (voter === this.#core.id || (other && isAhead(other[kind], own[kind]))) ahead++;
     }
     return ahead >= majority(voters.length) && voters.includes(id);
+  }
+
+  /** Whether reads at the follower may wait for its entries, so that none should be held back. */
+  isReader(id: NodeId, now: number): boolean {
+    return now - (this.#followers.get(id)?.readAt ?? Number.NEGATIVE_INFINITY) < READER_MS;
   }
 
   clear(): void {

@@ -2,7 +2,7 @@ import { DleError, SeededRandom, silentLogger, toBytes } from '@dle/common';
 import { ManualClock } from '@dle/common/testing';
 import { LogStore } from '@dle/storage';
 import { recordBytes } from '@dle/storage/internal';
-import { MemVfs } from '@dle/storage/testing';
+import { MemVfs, overrideVfs, withFlush } from '@dle/storage/testing';
 import {
   DEFAULT_RAFT_CONFIG,
   type LogBase,
@@ -30,6 +30,8 @@ export class TestNode {
   hangs = false;
   /** Raft learns of each flush so much later. */
   flushDelayMs = 0;
+  /** The disk takes so long for each flush, and the log starts no other meanwhile. */
+  fsyncMs = 0;
   /** See `StateMachine`. */
   isAwaited = false;
   /** The state machine takes so long for each entry, as if it read a disk. */
@@ -49,7 +51,14 @@ export class TestNode {
     const { clock } = this.#cluster;
     const random = new SeededRandom(this.id);
     const options = { replicated: true, segmentSize: 64 * 1024, tailCacheBytes: 4 * 1024 };
-    this.store = await LogStore.open(DIRECTORY, options, { vfs: this.vfs, clock, random });
+    const vfs = overrideVfs(this.vfs, {}, (file) =>
+      withFlush(file, () =>
+        this.fsyncMs === 0
+          ? file.datasync()
+          : new Promise((done) => clock.setTimer(() => done(file.datasync()), this.fsyncMs)),
+      ),
+    );
+    this.store = await LogStore.open(DIRECTORY, options, { vfs, clock, random });
     const log = new RaftLog(this.store);
     this.log = log;
     if (this.store.log.lastIndex === 0 && this.id === 1) {
@@ -176,6 +185,8 @@ export class TestCluster {
   readonly cut = new Set<number>();
   /** Returns whether a message is lost. */
   loses: (message: Message) => boolean = () => false;
+  /** Returns how many milliseconds a message takes. */
+  delayOf: (message: Message) => number = () => 0;
   readonly config: Partial<RaftConfig>;
 
   constructor(config: Partial<RaftConfig> = {}) {
@@ -196,7 +207,9 @@ export class TestCluster {
   deliver(message: Message, entries?: Uint8Array): void {
     if (this.cut.has(message.from) || this.cut.has(message.to) || this.loses(message)) return;
     const { raft } = this.nodes[message.to - 1]!;
-    this.clock.defer(() => raft?.receive(structuredClone(message), entries?.slice()));
+    const [copy, bytes, ms] = [structuredClone(message), entries?.slice(), this.delayOf(message)];
+    if (ms === 0) this.clock.defer(() => raft?.receive(copy, bytes));
+    else this.clock.setTimer(() => raft?.receive(copy, bytes), ms);
   }
 
   async leader(): Promise<TestNode> {
