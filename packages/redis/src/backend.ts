@@ -235,6 +235,11 @@ export interface Backend {
   /** Whether a node has subscribers of both this channel and keyspace events. Default: true. */
   isHeardWithEvents(channel: Uint8Array, isSharded: boolean): boolean;
   /**
+   * Resolves when this node has reported the key-space events of the writes that were acknowledged
+   * before the call, or has given up waiting. Undefined if no subscriber of the channel gets events.
+   */
+  whenEventsAreDue(channel: Uint8Array, isSharded: boolean): Promise<unknown> | undefined;
+  /**
    * Resolves when the subscriptions made so far are counted, so that later steps and messages take
    * them into account. Returns undefined if they are counted already.
    */

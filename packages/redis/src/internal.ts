@@ -23,6 +23,7 @@ export {
 } from './commands/run-step.js';
 export type { Keyspace } from './keyspace.js';
 export { isNativeKey } from './native-keys.js';
+export { mayCauseEvents } from './port/event-flags.js';
 export { nodeInNumbers } from './port/node-numbers.js';
 export type { PeerRequestName } from './port/peer-request-words.js';
 export { SubscriberCounts } from './port/subscriber-counts.js';

@@ -121,6 +121,10 @@ export class BackendWithDefaults implements Backend {
     return this.#own.isHeardWithEvents?.(channel, isSharded) ?? true;
   }
 
+  whenEventsAreDue(channel: Uint8Array, isSharded: boolean): Promise<unknown> | undefined {
+    return this.#own.whenEventsAreDue?.(channel, isSharded);
+  }
+
   whenCounted(): Promise<void> | undefined {
     return this.#own.whenCounted?.();
   }

@@ -91,9 +91,14 @@ export class SharedSubscribers {
     return this.#own.hasEvents;
   }
 
+  /** Whether this node has subscribers of both this channel and key-space events. */
+  isHeardHereWithEvents(channel: Uint8Array, isSharded: boolean): boolean {
+    return this.#own.hasEvents && this.#own.mayReach(channel, isSharded);
+  }
+
   /** See `Backend.isHeardWithEvents`. */
   isHeardWithEvents(channel: Uint8Array, isSharded: boolean): boolean {
-    if (this.#own.hasEvents && this.#own.mayReach(channel, isSharded)) return true;
+    if (this.isHeardHereWithEvents(channel, isSharded)) return true;
     for (const { counts } of this.#others.values()) {
       if (counts.hasEvents && counts.mayReach(channel, isSharded)) return true;
     }

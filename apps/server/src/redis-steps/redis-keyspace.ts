@@ -104,6 +104,7 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
   #strings: StringStore | undefined;
   /** The `reports` of the step that is running. */
   #reports = 0;
+  #stepsRun = 0;
   /** The expiry time of the last key that was found. For a pop, that is the key it took from. */
   #lastExpiry: number | undefined;
   /** The keys that the step may have changed, as pairs of the client's name and the stored key. */
@@ -165,7 +166,8 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
     if (this.#reports & REPORTS_EXPIRY && this.#lastExpiry !== undefined) {
       if (this.keys.version !== version && isPop(step)) this.#notes().addExpiry(this.#lastExpiry);
     }
-    if (this.#touched !== undefined) this.#noteWritten(this.#touched);
+    if (this.#touched !== undefined) this.#noteWritten(this.#touched, this.#stepsRun > 0);
+    this.#stepsRun++;
     return (this.#messages as StepMessages | undefined)?.attachTo(reply) ?? reply;
   }
 
@@ -337,11 +339,13 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
   }
 
   /** Reports the written keys. A key that the step has put and deleted again does not count. */
-  #noteWritten(touched: readonly (readonly [Uint8Array, Uint8Array])[]): void {
+  #noteWritten(touched: readonly (readonly [Uint8Array, Uint8Array])[], isLater: boolean): void {
     const { keys } = this;
     for (const [key, stored] of touched) {
-      const isWritten = keys.hasChanged(stored) && (keys.get(stored) ?? keys.stored(stored));
-      if (isWritten) this.#notes().note('written', key);
+      if (!keys.hasChanged(stored)) continue;
+      const isInEntry = Boolean(keys.get(stored) ?? keys.stored(stored));
+      // Nodes of an earlier release ignore `isInEntry`, but use this note only in calls of one step.
+      if (isInEntry || isLater) this.#notes().note('written', key, isInEntry);
     }
   }
 

@@ -198,25 +198,20 @@ describe.each([
   });
 
   it.each([['PUBLISH c m'], ['MULTI', 'GET k', 'PUBLISH c m', 'EXEC']])(
-    'the events of later writes do not pass a message: %s',
+    'a message and the events of the writes around it arrive in their order: %s',
     async (...publishing) => {
       const { connection } = await startDistant(id);
       await connection.send('CONFIG SET notify-keyspace-events E$');
       const listen = (at: number) =>
         RawConnection.open(at, 'SUBSCRIBE c', 'SUBSCRIBE __keyevent@0__:set');
-      const subscribers = [await listen(1), await listen(3)];
+      const subscribers = [await listen(1), await listen(2), await listen(3)];
       await world.sleep(ROUND_TRIP_MS);
       const commands = times(3, (at) => [`SET k ${at}`, ...publishing, `SET later${at} 1`]);
       await pipeline(connection, commands);
       await (await stream(connection, commands)).replies;
       await world.sleep(500);
-      for (const { pushes } of subscribers) {
-        const placesOf = (start: string): number[] =>
-          pushes.flatMap(([, , text], at) => (`${text}`.startsWith(start) ? at : []));
-        const messages = placesOf('m');
-        const isBehind = placesOf('later').map((place, at) => place > messages[at]!);
-        expect(isBehind).toEqual(Array(6).fill(true));
-      }
+      const order = times(6, (at) => ['k', 'm', `later${at % 3}`]);
+      for (const { pushes } of subscribers) expect(pushes.map(([, , text]) => text)).toEqual(order);
     },
   );
 
@@ -246,6 +241,47 @@ describe.each([
     // A follower then waits until it has applied the write.
     expect(Math.max(...waits)).toBeLessThan((id === 1 ? 1.4 : 3.4) * ROUND_TRIP_MS);
   });
+
+  it.each(['NOLOOP', 'BCAST NOLOOP'])('the writes of a cache share a commit: %s', async (mode) => {
+    const { redis } = await startDistant(id);
+    const cache = await RawConnection.open(id, 'HELLO 3', 'GET n', `CLIENT TRACKING ON ${mode}`);
+    const mix = (at: number) => [
+      ...[`GET k${at}`, `SET k${at} 1`, 'INCR n', `HSET h ${at} 1`],
+      "EVAL return(redis.call('INCR','n')) 0",
+    ];
+    // A follower then waits until it has applied the writes.
+    const commitMs = (id === 1 ? 1.2 : 3.2) * ROUND_TRIP_MS;
+    let beganAt = world.now;
+    await pipeline(cache, times(20, mix));
+    expect(world.now - beganAt).toBeLessThan(commitMs);
+    const { replies } = await stream(cache, times(20, mix));
+    beganAt = world.now;
+    await replies;
+    expect(world.now - beganAt).toBeLessThan(2 * commitMs);
+    await world.sleep(500);
+    expect(cache.pushes).toEqual([]);
+    await redis.set('k7', 'other');
+    await world.sleep(500);
+    expect(cache.pushes).toEqual([['invalidate', ['k7']]]);
+  });
+
+  it.each(['DEL k', "EVAL return(redis.call('DEL','k')) 0"])(
+    'NOLOOP hides no write of another client behind own writes that cancel out: %s',
+    async (deletion) => {
+      const { redis } = await startDistant(id);
+      const cache = await RawConnection.open(id, 'HELLO 3', 'CLIENT TRACKING ON BCAST NOLOOP');
+      for (let afterMs = 0; afterMs < 3 * ROUND_TRIP_MS; afterMs += 5) {
+        await redis.del('k');
+        await world.sleep(500);
+        cache.pushes.length = 0;
+        cache.pipeline(['SET k own', deletion]);
+        await world.sleep(afterMs);
+        await redis.set('k', 'other');
+        await world.sleep(500);
+        expect(cache.pushes, `after ${afterMs} ms`).toContainEqual(['invalidate', ['k']]);
+      }
+    },
+  );
 
   it.each(['', 'NOLOOP', 'BCAST'])('and keeps no old value of one of them: %s', async (mode) => {
     const { redis } = await startDistant(id);

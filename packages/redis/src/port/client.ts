@@ -439,7 +439,7 @@ export class PortClient implements Subscriber, Popper {
       listener.passed?.(call, replies.length);
       listener.done(call, replies);
     };
-    return pause.run(flight?.steps ?? steps, options, answered, after);
+    return pause.run(steps, options, answered, after);
   }
 
   /** Ends a call with watches, flushes, messages, notes or slices. */

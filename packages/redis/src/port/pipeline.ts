@@ -153,7 +153,8 @@ export class Pipeline implements CallListener<Burst> {
     const { length } = this.#bursts;
     if (length === 0) return true;
     if (length >= thresholds.burstsInFlight || this.#sent < length) return false;
-    return this.#takesCall;
+    // The commands that arrive during a call that runs alone are left unparsed, to form one burst.
+    return this.#takesCall && this.#client.tracker?.hasLoneFlight !== true;
   }
 
   /** The oldest burst that has not gone to the backend. */

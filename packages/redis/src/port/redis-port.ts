@@ -72,8 +72,8 @@ export class RedisPort {
     // Outside of a cluster, the ids of clients end with their process, and begin at 1 as in Redis.
     this.#ids = new NodeNumbers(backend.node, backend.node === 0 ? undefined : random);
     const overflow = (): void => this.#drop(() => true, 'too many messages wait for delivery');
-    const subscriptions = new Subscriptions({ clock, turns }, overflow);
-    const publish = subscriptions.publish.bind(subscriptions);
+    const subscriptions = new Subscriptions({ clock, turns }, backend, overflow);
+    const publish = subscriptions.announce.bind(subscriptions);
     this.#state = {
       backend,
       clock,

@@ -107,23 +107,28 @@ export class Tracker implements Cache {
     if (transaction === undefined && !lastCommand.startsWith('client|')) this.isException = false;
   }
 
+  /** Whether a call is in flight that no other may overlap. */
+  get hasLoneFlight(): boolean {
+    return this.#flights[0]?.isAlone === true;
+  }
+
   /** Whether a call with these steps can begin while others are in flight. */
   mayOverlap(steps: readonly Step[]): boolean {
-    return !this.#flights[0]?.isAlone && !this.#goesAlone(steps);
+    return !this.hasLoneFlight && !this.#goesAlone(steps);
   }
 
   /**
-   * With `NOLOOP`, a write runs alone: only in its own entry can it be told from others' writes.
+   * With `NOLOOP`, a call that writes runs alone. Its entry changes each key once, so any further
+   * change during its flight comes from another client.
    */
   #goesAlone(steps: readonly Step[]): boolean {
     return this.noLoop && !steps.every(isReadOnly);
   }
 
   /** Tracks the keys before they are read, so that no change is missed. */
-  begin(all: readonly Step[]): Flight {
+  begin(steps: readonly Step[]): Flight {
     const client = this.#client!;
-    const isAlone = this.#goesAlone(all);
-    const steps = isAlone ? all.slice(0, 1) : all;
+    const isAlone = this.#goesAlone(steps);
     const reads = new Set<string>();
     const isBroadcast = this.mode === 'bcast';
     let reports = false;
@@ -211,11 +216,16 @@ export class Tracker implements Cache {
     const { changes, steps, reads } = flight;
     const isComplete = changes !== undefined && changes.size <= thresholds.heldKeys;
     const own = new Set<string>();
-    for (const { kind, word, step } of notes) {
+    for (const { kind, word, step, isInEntry } of notes) {
       const isTracked = this.#choices.get(steps[step]!) ?? this.tracksReads;
       const key = latin1(word);
-      // A key that has changed more than once was also written by another client.
-      if (kind === 'written' && this.noLoop && isComplete && changes.get(key) === 1) own.add(key);
+      if (kind === 'written' && this.noLoop && isComplete) {
+        // A key that has changed more than once was also written by another client.
+        if ((isInEntry ?? step === steps.length - 1) && changes.get(key) === 1) own.add(key);
+        else own.delete(key);
+      }
+      // The notes that are left out may have taken back those of earlier steps.
+      if (kind === 'tooManyKeys' && step > 0) own.clear();
       if (kind === 'tooManyKeys' && isTracked) hold(flight, undefined);
       if (kind !== 'read' || !isTracked) continue;
       if (!isComplete || changes.has(key)) hold(flight, [key]);

@@ -45,6 +45,12 @@ export interface StepNote {
   readonly word: Uint8Array;
   /** The index of the note's step among the steps that ran together. */
   readonly step: number;
+  /**
+   * For `written`: whether the entry changes the key, after this step. It is false if the step has
+   * deleted a key that an earlier step created. Undefined from a leader of an earlier release, which
+   * leaves out the note in that case.
+   */
+  readonly isInEntry: boolean | undefined;
 }
 
 export interface StepMessage {
@@ -84,10 +90,11 @@ export class StepMessages {
     this.#noteOnce('expiry', Buffer.from(`${BigInt(Math.ceil(expiresAt))}`));
   }
 
-  /** Notes a key for `REPORTS_KEYS`. */
-  note(kind: 'read' | 'written', key: Uint8Array): void {
+  /** Notes a key for `REPORTS_KEYS`. See `StepNote.isInEntry`. */
+  note(kind: 'read' | 'written', key: Uint8Array, isInEntry?: boolean): void {
+    const detail = isInEntry === undefined ? EMPTY_BYTES : Uint8Array.of(Number(isInEntry));
     if (this.#keyBytes > MAX_NOTE_BYTES) this.#noteOnce('tooManyKeys', EMPTY_BYTES);
-    else if (this.#noteOnce(kind, key)) this.#keyBytes += key.length + MESSAGE_BYTES;
+    else if (this.#noteOnce(kind, key, detail)) this.#keyBytes += key.length + MESSAGE_BYTES;
   }
 
   /**
@@ -100,11 +107,11 @@ export class StepMessages {
     this.#words.push(Uint8Array.of(NOTES.call), call, EMPTY_BYTES);
   }
 
-  #noteOnce(kind: NoteKind, word: Uint8Array): boolean {
+  #noteOnce(kind: NoteKind, word: Uint8Array, detail: Uint8Array = EMPTY_BYTES): boolean {
     const name = `${kind} ${latin1(word)}`;
     if (this.#noted.has(name)) return false;
     this.#noted.add(name);
-    this.#words.push(Uint8Array.of(NOTES[kind]), word, EMPTY_BYTES);
+    this.#words.push(Uint8Array.of(NOTES[kind]), word, detail);
     return true;
   }
 
@@ -133,8 +140,10 @@ export function detachMessages(bytes: Uint8Array, step: number = 0): Detached | 
   for (let at = 0; at < words.length; at += 3) {
     const isSharded = words[at]![0] === SHARDED[0];
     const kind = KINDS.get(words[at]![0]!);
-    if (kind !== undefined) notes.push({ kind, word: words[at + 1]!, step });
-    else messages.push({ channel: words[at + 1]!, message: words[at + 2]!, isSharded });
+    const [word, detail] = [words[at + 1]!, words[at + 2]!];
+    if (kind === undefined) messages.push({ channel: word, message: detail, isSharded });
+    else
+      notes.push({ kind, word, step, isInEntry: detail.length > 0 ? detail[0] === 1 : undefined });
   }
   return { messages, notes, reply: bytes.subarray(end) };
 }
