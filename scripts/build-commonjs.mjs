@@ -48,7 +48,8 @@ function entriesOf(root) {
 }
 
 /**
- * Gives each module the `import.meta.url` of its original, beside which it finds its threads.
+ * Gives each bundled module the `import.meta.url` of its original file, because modules look for
+ * their worker scripts beside that file.
  *
  * @param {string} folder of the copy
  * @returns {import('rolldown').Plugin}

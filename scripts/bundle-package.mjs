@@ -9,9 +9,12 @@ import { build } from 'rolldown';
 import { LICENCES, licencesOf, QUICK_START, READABLE_OUTPUT } from './bundling.mjs';
 import { readJson } from './workspace.mjs';
 
-/** As deep as `dist/native`, from where the store looks for its addon. */
+/**
+ * The bundle is as many folders deep as `dist/native`, because the store finds its addon by a
+ * relative path from there.
+ */
 const FOLDER = 'dist/bundle';
-/** What the code starts by a file name beside its own. */
+/** Further entry points: the programs that the code starts by a relative file name. */
 const INNER_ENTRIES = ['dist/compaction/background-worker.js', 'dist/cli/lock-watchdog.js'];
 
 /**

@@ -1,7 +1,7 @@
 /**
- * What the bundle of `dle` and those of single packages have in common. Node needs about a
- * millisecond to find, read and link each module. The code is not minified, so stack traces keep
- * their names.
+ * Shared by the bundle of `dle` and the bundles of single packages. Bundles start faster, because
+ * Node needs about a millisecond to find, read and link each module. The code is not minified, so
+ * stack traces keep their names.
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -34,8 +34,9 @@ export function licencesOf(modules) {
 }
 
 /**
- * Bundles msgpackr without its streams, and loads its native addon for strings after some large
- * values. The addon takes as long to load as the whole client, and helps only with large values.
+ * Bundles msgpackr without its streams, and loads its native addon for strings only after it has
+ * decoded some large values. The addon takes as long to load as the whole client, and helps only
+ * with large values.
  *
  * @type {import('rolldown').Plugin}
  */
@@ -76,7 +77,8 @@ const leanMsgpackr = {
 };
 
 /**
- * Rewrites the finished files, line for line, so that their source maps still fit.
+ * Rewrites the finished files so that they load faster. No line moves, so their source maps stay
+ * valid.
  *
  * @type {import('rolldown').Plugin}
  */
@@ -91,7 +93,8 @@ const cheaperText = {
 };
 
 /**
- * Most files need nothing but one line of the helpers of rolldown, which are a file more to load.
+ * Inlines the helper `__name` of rolldown. Most files need no other helper, and the helpers would
+ * be one more file to load.
  *
  * @param {string} code
  */
@@ -104,8 +107,9 @@ function withOwnHelper(code) {
 }
 
 /**
- * An import of a module of Node reads all its exports, and so loads the parts that it keeps back.
- * Like an import, the replacement does not follow later changes of the module.
+ * Replaces imports of built-in modules by `process.getBuiltinModule`. An import reads all exports
+ * of the module, and so loads the parts that Node would load lazily. Like an import, the
+ * replacement does not follow later changes of the module.
  *
  * @param {string} code
  */
@@ -124,7 +128,8 @@ function withoutImportsOfNode(code) {
 }
 
 /**
- * V8 keeps a source with one character beyond Latin-1 in two bytes for each, and parses it slower.
+ * Escapes all characters beyond ASCII. A single character beyond Latin-1 makes V8 store the whole
+ * source with two bytes per character, and parse it more slowly.
  *
  * @param {string} code
  */

@@ -8,7 +8,10 @@ import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { REPOSITORY } from './workspace.mjs';
 
-/** Users have other versions of pnpm than this repository. */
+/**
+ * Returns the command for a version of pnpm, because users have other versions than this
+ * repository.
+ */
 const pnpm = (/** @type {number} */ version) => [
   ...['npx', '--yes', `pnpm@${version}`, 'add'],
   // pnpm builds a package from git only with this permission.

@@ -46,14 +46,17 @@ const CHECKED_WITH = [
 /** Scripts that npm would run on the machine of a user. The packages must not have any. */
 const INSTALL_SCRIPTS = ['preinstall', 'install', 'postinstall'];
 
-/** Packages without a command, and what they must not install. */
+/** The packages without a command-line program. They must not install the dependencies of one. */
 const LIBRARIES = ['@dle/common', '@dle/net', '@dle/protocol', '@dle/lua', '@dle/redis'];
 const ONLY_FOR_COMMANDS = ['yargs', 'csv-parse'];
-/** Internal entries. yargs is an ES module, and its types are not installed with it. */
+/**
+ * Internal entry points that need yargs, which is an ES module and comes without types. Some checks
+ * skip them.
+ */
 const NEEDS_YARGS = /\/cli(?:-kit)?$/;
 
 /**
- * The files that a package may load. They stand for the time of its start.
+ * The most files that importing a package may load. The number stands in for its start time.
  *
  * @type {Record<string, number>}
  */
@@ -68,7 +71,7 @@ class CommandFailed extends Error {}
 
 /**
  * @param {readonly WorkspacePackage[]} packages
- * @param {Promise<string>} jest its program
+ * @param {Promise<string>} jest the path of Jest's program
  */
 async function checkPackages(packages, jest) {
   const folder = mkdtempSync(join(tmpdir(), 'dle-packages-'));
@@ -178,7 +181,7 @@ async function importEverything(packages, consumer) {
   const smoke = readFileSync(join(REPOSITORY, 'scripts/smoke.mjs'));
   writeFileSync(join(consumer, 'smoke.mjs'), smoke);
   for (const mode of nativeModes(consumer)) {
-    // With an empty PATH, no compiler is found.
+    // The PATH is empty, to show that the packages need no compiler.
     const environment = { PATH: '', DLE_NATIVE: mode };
     await run(process.execPath, ['smoke.mjs', ...entries], consumer, environment);
   }
@@ -236,10 +239,11 @@ function entriesOf(packages) {
 }
 
 /**
- * Jest is no dependency of the repository, because an installation from git would fetch it too.
+ * Installs Jest. It is not a dependency of the repository, because an installation from git would
+ * then fetch it too.
  *
  * @param {string} folder
- * @returns {Promise<string>} its program
+ * @returns {Promise<string>} the path of Jest's program
  */
 async function installJest(folder) {
   writeFileSync(join(folder, 'package.json'), '{ "private": true }');
@@ -253,7 +257,7 @@ async function installJest(folder) {
  *
  * @param {readonly WorkspacePackage[]} packages
  * @param {string} consumer
- * @param {string} jest its program
+ * @param {string} jest the path of Jest's program
  */
 async function runJest(packages, consumer, jest) {
   const smoke = readFileSync(join(REPOSITORY, 'scripts/smoke-jest.cjs'));

@@ -22,9 +22,14 @@ import { install } from './setup.mjs';
 import { REPOSITORY, readJson, workspacePackages } from './workspace.mjs';
 
 const DESTINATION = join(REPOSITORY, 'dist');
-/** The sources of the native addon are for systems without a prebuilt one. */
+/**
+ * The folders of the native addon. Its sources are included for systems without a prebuilt binary.
+ */
 const ADDON = ['native', 'prebuilds'];
-/** Of `apps/dle/dist`: the bundle, its code cache, and the licences of the libraries in it. */
+/**
+ * The files to copy from `apps/dle/dist`: the bundle, its code cache, and the licences of the
+ * libraries in it.
+ */
 const BUNDLE = /^[^.].*\.(?:c?js|txt|cache)$/;
 /** Of the `dist` of all packages, only the types are included, without those of test helpers. */
 const DECLARATIONS = /^(?!testing[\\/]).*\.d\.ts$/;
@@ -131,7 +136,7 @@ function rewrite(file, all) {
 // Then it runs the program that setup.mjs linked, so there is nothing to build.
 if (process.env.npm_command === 'exec') process.exit();
 
-// `npm pack` in a clone without dependencies.
+// The dependencies are missing if `npm pack` runs in a fresh clone.
 if (!existsSync(join(REPOSITORY, 'node_modules/typescript'))) install();
 const all = parts();
 linkPackages(all.values());

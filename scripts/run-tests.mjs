@@ -11,7 +11,7 @@ if (tier !== 'quick' && tier !== 'all') {
   console.error('usage: node scripts/run-tests.mjs quick|all [name of a failed step]…');
   process.exit(2);
 }
-// The bundle starts in a quarter of the time of the modules.
+// Test clusters start from the bundle, which takes a quarter of the time of the separate modules.
 process.env.DLE_TEST_BIN ??= join(REPOSITORY, 'apps/dle/bin');
 const failed = await runTier(REPOSITORY, tier, failedSteps);
 // Exits also if a test has left something open, but only after the output is written.

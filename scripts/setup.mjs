@@ -43,7 +43,8 @@ export function checkNodeVersion(version = process.versions.node) {
 export function install() {
   const fingerprint = manifestFingerprint();
   if (existsSync(INSTALLED_STAMP) && readFileSync(INSTALLED_STAMP, 'utf8') === fingerprint) return;
-  // No field of package.json names it: another pnpm that installs dle from git would fetch it.
+  // The version of pnpm is a devDependency, not in `packageManager`, because another pnpm that
+  // installs dle from git would then fetch it.
   const { pnpm } = readJson(join(REPOSITORY, 'package.json')).devDependencies;
   console.log('Installing …');
   // Otherwise pnpm asks before it replaces an installation of another version, and waits for an

@@ -12,7 +12,7 @@ import { join } from 'node:path';
 const entries = process.argv.slice(2);
 for (const entry of entries) await import(entry);
 
-// `@dle/storage`, or `dle/storage`.
+// The entry point is `@dle/storage` or `dle/storage`.
 const storage = entries.find((entry) => entry.endsWith('dle/storage'));
 const { DleError, LogStore, msgpack, nativeStatus } = await import(String(storage));
 const { loaded, reason } = nativeStatus();
@@ -26,7 +26,7 @@ try {
   const value = await again.get('key');
   assert.equal(Buffer.from(value).toString(), 'value');
   await again.close();
-  // The entry points of all packages share one class.
+  // The entry points of all packages must share one class `DleError`.
   const client = await import(String(entries.find((entry) => entry.endsWith('dle/client'))));
   assert.equal(client.DleError, DleError);
   // A value of this size loads the addon of msgpackr.

@@ -24,7 +24,8 @@ export function nextVersion(root) {
   const run = spawnSync(process.execPath, [changeset, 'version'], { cwd: root, encoding: 'utf8' });
   if (run.status !== 0) throw new ReleaseError(`${run.stdout}${run.stderr}changesets has failed`);
 
-  // Changesets knows only the packages below the top folder.
+  // The tool `changesets` updates only the packages below the top folder, so the other places
+  // follow here.
   const version = versionOf(root);
   for (const { path, lines } of readTree(root).files) {
     const pattern = versionPattern(path);

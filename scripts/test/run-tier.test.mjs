@@ -10,14 +10,16 @@ import { makeFolder } from './trees.mjs';
 
 const RUN_TIER = new URL('../testing/run-tier.mjs', import.meta.url).href;
 
-/** The package `a` runs in two modes, as the storage package does. */
+/**
+ * A Vitest configuration in which the package `a` runs in two modes, as the storage package does.
+ */
 const CONFIG = `
 const project = (name) => ({
   test: { name, root: 'a', globals: true, isolate: false, tags: [{ name: 'long' }], env: { MODE_NAME: name } },
 });
 export default { test: { tags: [{ name: 'long' }], projects: [project('one'), project('two')] } };`;
 
-/** In two parts, or Vitest would apply it to this file. */
+/** The tag is written in two parts, or Vitest would apply it to this file. */
 const LONG = `// @module${'-tag'} long\n`;
 
 /**

@@ -1,5 +1,5 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: what is tested is source text.
-/** Each rule is shown a small tree that breaks it, and one beside it that does not. */
+/** Each rule is tested with a small tree that breaks it, and with a similar one that does not. */
 import { chmodSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';

@@ -3,7 +3,7 @@ import { sep } from 'node:path';
 import fc from 'fast-check';
 import { expect } from 'vitest';
 
-// Properties have the same cases in each run with the same rotation, which `.ci/run` takes from
+// Property tests have the same cases in each run with the same rotation, which `.ci/run` takes from
 // the commit. A run with more effort has new cases.
 const { DLE_TEST_SEED, DLE_TEST_ROTATION = '1', DLE_TEST_EFFORT = '1' } = process.env;
 if (DLE_TEST_SEED !== undefined || DLE_TEST_EFFORT === '1') {
@@ -14,5 +14,6 @@ if (DLE_TEST_SEED !== undefined || DLE_TEST_EFFORT === '1') {
 const file = /** @type {string} */ (expect.getState().testPath).replaceAll(sep, '/');
 process.chdir(file.slice(0, file.lastIndexOf('/test/')));
 
-// Node prints warnings past Vitest, which then cannot tell which test they belong to.
+// Node prints warnings directly, so Vitest could not tell which test they belong to. They go
+// through `console.warn` instead.
 process.removeAllListeners('warning').on('warning', (warning) => console.warn(warning));

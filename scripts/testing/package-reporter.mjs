@@ -52,7 +52,8 @@ export class PackageReporter extends DefaultReporter {
     ended.push(module);
     const name = relative(this.ctx.config.root, root);
     const now = performance.now();
-    // The details follow at the end, which can be many minutes away.
+    // A failure is named at once, because its details follow only at the end, which can be many
+    // minutes away.
     if (!module.ok()) this.log(`FAIL  ${relative(this.ctx.config.root, module.moduleId)}`);
     if (ended.length === files) {
       const { passed, failures } = count(ended, root);
@@ -68,7 +69,7 @@ export class PackageReporter extends DefaultReporter {
   }
 
   /**
-   * The run ends with its own sum.
+   * Prints nothing, because the run prints its own sum at the end.
    * @override
    */
   reportTestSummary() {}

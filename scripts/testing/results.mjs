@@ -29,7 +29,8 @@ export function count(modules, root, isQuick = false) {
 
   const failures = inState('failed').map(nameOf);
   for (const module of modules) {
-    // An import or a hook has failed, or the worker has died.
+    // A file also fails without a failed test: if an import or a hook has failed, or the worker has
+    // died.
     const hasEnded = module.state() === 'passed' || module.state() === 'skipped';
     const hasFailedTest = [...module.children.allTests('failed')].length > 0;
     if (!hasEnded && !hasFailedTest) failures.push(fileOf(module));

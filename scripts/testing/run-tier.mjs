@@ -5,7 +5,10 @@ import { PackageReporter } from './package-reporter.mjs';
 import { promisesWithoutQuickTest } from './promises.mjs';
 import { count } from './results.mjs';
 
-/** Vitest would import such a file only to skip its tests. */
+/**
+ * Finds the tag `long` of a whole file. Quick runs leave such files out, because Vitest would
+ * import them only to skip their tests.
+ */
 const LONG_FILE = /^(?:\/\/| \*) @module-tag long$/m;
 
 /**
@@ -69,7 +72,8 @@ async function runTests(root, tier) {
 }
 
 /**
- * Returns the files without the tag. A file that runs in several projects runs only in the last.
+ * Returns the files without the tag `long`. A file that runs in several projects runs only in the
+ * last.
  * @param {readonly import('vitest/node').TestSpecification[]} files
  */
 function quickFiles(files) {

@@ -1,4 +1,7 @@
-/** Files that import each other in a circle cannot be understood, tested or moved separately. */
+/**
+ * Finds import cycles. Files that import each other cannot be understood, tested or moved
+ * separately.
+ */
 import { posix } from 'node:path';
 import { lineAt, resolveRelative } from './tree.mjs';
 
@@ -9,7 +12,7 @@ import { lineAt, resolveRelative } from './tree.mjs';
 
 const C_FILE = /\.[ch]$/;
 const C_INCLUDE = /^#include "(.+)"/gm;
-/** Comments, strings, and declarations of functions. They use nothing. */
+/** Comments, strings, and declarations of functions. A name in them is not a use. */
 const C_IGNORED = /\/\*[\s\S]*?\*\/|\/\/.*|"(?:\\.|[^"\\\n])*"|^\w[\w *]*\([^;{]*\);/gm;
 /** The definition of a function that other files can call. */
 const C_DEFINITION = /^(?!static)\w[\w *]*?(\w+)\([^;{]*\{/gm;

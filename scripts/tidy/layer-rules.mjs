@@ -23,7 +23,7 @@ const ALLOWED_IMPORTS = {
   '@dle/harness': ['@dle/common', '@dle/net', '@dle/client'],
   '@dle/lua': ['@dle/common'],
   '@dle/redis': ['@dle/common', '@dle/lua'],
-  // Only the built page, as one of its files.
+  // The console uses only the built page of the playground, as one of its files.
   '@dle/console': ['@dle/playground'],
   '@dle/server': [
     '@dle/common',
@@ -176,7 +176,8 @@ function* mapProblems(tree) {
  */
 function layerProblem(owner, name) {
   if (!owner || !(owner in ALLOWED_IMPORTS) || !name?.startsWith('@dle/')) return undefined;
-  // Any package may use them in its tests. `entryPointProblem` keeps them out of published code.
+  // Any package may use the test packages in its tests. `entryPointProblem` keeps them out of
+  // published code.
   if (FOR_TESTS.has(name)) return undefined;
   if (name === owner || ALLOWED_IMPORTS[owner].includes(name)) return undefined;
   return `${owner} may not import ${name}: imports only point down; move the code, or pass it in`;

@@ -21,7 +21,7 @@ const LEFTOVER = new RegExp(`\\b(?:${['TO' + 'DO', 'FIX' + 'ME', 'X' + 'XX'].joi
 /** An object literal that is spread into another one. It hides wrong fields from the compiler. */
 const PACKED_FIELDS = /^\s*\.\.\.\{.*\},$/;
 
-/** Spaces and umlauts in this path are still encoded. */
+/** Finds `pathname` of a module's URL, in which spaces and umlauts are still percent-encoded. */
 const ENCODED_PATH = /import\.meta\.url\)\.pathname/;
 
 /**

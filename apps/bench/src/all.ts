@@ -5,9 +5,9 @@ import type { All } from './command-line.js';
 import type { Report } from './report.js';
 
 const PROGRAM = fileURLToPath(new URL('./part-process.js', import.meta.url));
-/** Time that a part has to clean up before it is killed. */
+/** The time that a benchmark gets to clean up before it is killed. */
 const GRACE_MS = 10_000;
-/** A part may take so many times its share of the time limit, if that much is left. */
+/** A benchmark may take this many times its share of the time limit, if that much is left. */
 const MAX_SHARES = 2;
 
 interface PartPlan {
@@ -104,7 +104,7 @@ export async function* measureAll(
 function runPart(components: AllComponents, order: PartOrder, limitMs: number): Promise<Part> {
   const { signal, progress } = components;
   const began = performance.now();
-  // In its own process group, so that its nodes can be killed with it.
+  // The benchmark gets its own process group, so that its nodes can be killed with it.
   const child = fork(PROGRAM, { detached: true, serialization: 'advanced' });
   let report: Report | undefined;
   let error: string | undefined;

@@ -9,7 +9,10 @@ export interface RateOptions {
   readonly signal: AbortSignal;
 }
 
-/** Times are milliseconds since the start. Operation `at` was planned for `at * intervalMs`. */
+/**
+ * The result of a load at a fixed rate. Times are milliseconds since the start. Operation `at` was
+ * planned for `at * intervalMs`.
+ */
 export interface Paced {
   readonly intervalMs: number;
   /** The time at which each operation ended, or NaN if it failed. */

@@ -13,7 +13,7 @@ export interface Connection {
   readonly close: () => void;
 }
 
-/** A bare process of the limit probe, with the connections to it. */
+/** One process of the `Probe`, with the connections to it. */
 export class BareProcess {
   readonly #child: ChildProcessByStdio<Writable, Readable, null>;
   readonly #exited: Promise<unknown>;

@@ -27,7 +27,7 @@ export type BenchName =
   | 'operations'
   | 'zones';
 
-/** Each benchmark uses some of them. */
+/** The settings of all benchmarks. Each benchmark uses some of them. */
 export interface Settings extends DistanceOptions {
   readonly operations: number;
   /** Numbers of keys in ascending order. */
@@ -58,7 +58,7 @@ const BENCHES: Readonly<Record<BenchName, Measure>> = {
   zones: measureZones,
 };
 
-/** Runs a benchmark. Each of its reports says at which distance. */
+/** Runs a benchmark, and adds the simulated network distance to each of its reports. */
 export async function runBench(
   name: BenchName,
   components: BenchComponents,

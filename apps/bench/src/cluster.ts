@@ -18,7 +18,7 @@ import { count } from './table.js';
 import { atLeast, atMost, type Target, target } from './targets.js';
 import { CLUSTER_RECORDS, Operations, recordsInWords, seededRandom } from './workload.js';
 
-/** dle and etcd need so many callers to reach their highest rates. */
+/** dle and etcd need this many concurrent callers to reach their highest rates. */
 const MAX_IN_FLIGHT = 1_024;
 const IN_FLIGHT = [1, BUSY, MAX_IN_FLIGHT] as const;
 
@@ -40,7 +40,10 @@ export interface ClusterOptions extends RoundOptions {
   readonly directory: string;
 }
 
-/** Compares three real nodes with three bare processes and with etcd. */
+/**
+ * Compares three real nodes with etcd, and with the limit: three bare processes without consensus
+ * (see `Probe`).
+ */
 export async function measureCluster(
   components: BenchComponents,
   options: ClusterOptions,
@@ -129,7 +132,8 @@ async function* basicRows(
   work: ClusterWork,
   probe: Probe,
 ): AsyncGenerator<Row> {
-  // As many bytes as a record of the log has. Nodes have to send and write at least that.
+  // The payload is as large as a record of the log, which is the least that nodes must send and
+  // write.
   const payload = new Uint8Array(RECORD_BYTES).fill(1);
   const limits: Record<keyof typeof DURABILITY, Operate> = {
     put: () => probe.put(payload),
@@ -138,7 +142,7 @@ async function* basicRows(
   for (const kind of ['put', 'get'] as const) {
     const plan = { operation: kind, etcd: kind, durability: DURABILITY[kind] };
     for (const inFlight of IN_FLIGHT) {
-      // The warm-up of the nodes has had no gets.
+      // The warm-up of the nodes had no gets, so the first row of gets needs its own.
       const compileMs = kind === 'get' && inFlight === 1 ? WARM_UP_MS / 4 : 0;
       const contest = { subject: work[kind], limit: limits[kind], compileMs };
       yield await comparer.row({ ...plan, inFlight, ...contest });

@@ -27,12 +27,18 @@ const DEFAULT_MINUTES = 40;
 const SOAK_SECONDS = 7_200;
 /** `bench compare` takes ten minutes for all rows. */
 const SECONDS_PER_ROW = 35;
-/** With fewer starts, the intervals are wide. */
+/** With fewer starts of each build, the confidence intervals are too wide. */
 const MIN_STARTS = 4;
-/** With shorter starts, the code is not optimized yet. Most of a node's runs only once in a wave. */
+/**
+ * How long one start of the builds needs, in seconds. With less, V8 has not optimized the code yet,
+ * because most code of a node runs only once for each batch of requests.
+ */
 const SECONDS_OF_START = { fixed: 4, perRow: 3.25, withNodes: 60 };
 
-/** The other workloads measure sizes and the work of one node. */
+/**
+ * The Redis workloads that run with `--distance`. The others measure sizes, or the work of one
+ * node.
+ */
 const FAR_REDIS_WORKLOADS = ['commands', 'valkey'] as const;
 
 /** The options of each command, besides those for its outputs. */
@@ -271,7 +277,10 @@ function parseWhole(flag: string, text: string, least: number, most: number): nu
   throw new UsageError(`${flag} must be a number from ${least} to ${most}`);
 }
 
-/** Checks the path now, and not after all measurements. */
+/**
+ * Checks that a report can be written, so that a wrong path fails now and not after all
+ * measurements.
+ */
 function parseFile(flag: string, path: string): string {
   const file = fromWhereTyped(path);
   try {

@@ -11,7 +11,10 @@ const FIRST_ROUND = 1 / 3;
 const MAX_WARM_UP_ROUNDS = 20;
 const FULL_OPERATIONS = 100_000;
 
-/** With fewer operations in a round, warm-ups and numbers of clients shrink in proportion. */
+/**
+ * Returns the size of this run relative to a full one. Warm-ups and numbers of clients shrink by
+ * this factor.
+ */
 export function shareOf(operations: number): number {
   return Math.min(1, operations / FULL_OPERATIONS);
 }
@@ -40,7 +43,7 @@ interface RowPlan extends Pick<Row, 'operation' | 'inFlight' | 'durability'> {
   readonly compileMs?: number;
 }
 
-/** Measures a cluster, its limit and etcd in turns. */
+/** Measures a cluster, its limit (the same work without consensus) and etcd in turns. */
 export class Comparer {
   readonly #components: BenchComponents;
   readonly #etcd: EtcdClients;

@@ -22,7 +22,7 @@ const COUNTER = 'bench/counter';
 
 const CHANGES_PER_SECOND = 10_000;
 const WATCHERS = 10;
-/** Duration of the changes in rounds, and of their first part, which is not counted. */
+/** For how many rounds keys are changed, and how many of the first rounds are not counted. */
 const WATCHED_ROUNDS = 6;
 const UNCOUNTED_ROUNDS = 2;
 const HAND_OVERS = 200;
@@ -102,7 +102,9 @@ export class CoordinationBench {
     });
   }
 
-  /** Puts with the present revision as condition. Concurrent puts have different keys. */
+  /**
+   * Returns puts with the current revision as their condition. Concurrent puts have different keys.
+   */
   #conditional({ exactlyOnce = false }: { readonly exactlyOnce?: boolean }): Operate {
     const { client, records } = this.#parts;
     // These keys have no plain puts, which would change the revisions.

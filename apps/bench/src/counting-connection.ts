@@ -2,8 +2,8 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 
 /**
- * A Redis client that takes little CPU time, because it only counts the replies. They may not be
- * arrays, or have a line break in a value.
+ * A Redis client that takes little CPU time, because it only counts the replies. Replies must not
+ * be arrays, and values must not contain a line break.
  */
 export class CountingConnection {
   readonly #socket: Socket;

@@ -13,7 +13,7 @@ export const NODES = 3;
 export const BUSY = 256;
 /**
  * Duration of the puts before the first measurement, in milliseconds. After that time the runtime
- * has compiled the hot code of the nodes, and a third more puts fit into a second.
+ * has compiled the hot code of the nodes, and the rate of puts is a third higher.
  */
 export const WARM_UP_MS = 12_000;
 
@@ -25,7 +25,10 @@ export const DURABILITY = {
 interface ClusterSetup extends DistanceOptions {
   readonly directory: string;
   readonly redis?: boolean;
-  /** Whether the client has to know all nodes. At a distance, it then may use a relay. */
+  /**
+   * Whether the client has to know all nodes. With `distance`, it may then reach the leader through
+   * a delaying relay.
+   */
   readonly failsOver?: boolean;
 }
 
@@ -50,7 +53,10 @@ export async function withCluster<Result>(
   }
 }
 
-/** At a distance, a follower would send a client to the relay of the leader. */
+/**
+ * Returns the endpoints for a client. With `distance`, that is only the leader, because a follower
+ * would redirect the client to the leader's delaying relay.
+ */
 export async function endpointsAt(
   distance: Distance | undefined,
   cluster: ProcessCluster,

@@ -8,7 +8,7 @@ import { isOutcomeUnknown, untilKnown } from './until-known.js';
 export type Operate = (at: number, caller?: number) => Promise<unknown> | undefined;
 
 export interface DriveOptions {
-  /** Number of concurrent operations, as if so many callers each waited for one. */
+  /** The number of concurrent callers. Each waits for its operation before it starts the next. */
   readonly inFlight: number;
   /** Most operations. */
   readonly count: number;
@@ -62,7 +62,10 @@ export async function drive(operate: Operate, options: DriveOptions): Promise<Ro
   return { elapsedMs: performance.now() - began, latenciesMs: latenciesMs.subarray(0, next) };
 }
 
-/** A closure in the loop of `drive` would allocate a context for each operation. */
+/**
+ * This is a separate function, because a closure in the loop of `drive` would allocate a context
+ * for each operation.
+ */
 function retry(operate: Operate, at: number, caller: number): Promise<unknown> {
   return untilKnown(() => operate(at, caller));
 }

@@ -36,8 +36,9 @@ export class EtcdCluster {
   }
 
   /**
-   * Resolves with the address of the leader. Clients use it alone, as that of dle does, because a
-   * follower would have to forward their calls.
+   * Starts etcd, and resolves with the address of the leader. Clients use only that address,
+   * because a follower would have to forward their calls. The client of dle also talks to the
+   * leader.
    */
   async start(): Promise<string> {
     const ports = await freePorts(2 * NODES);
@@ -94,9 +95,10 @@ export class EtcdCluster {
         const key = `node/${keyText(record)}`;
         revisions[record] = await putIf(client.if(key, 'Mod', '==', revisions[record]!), key, at);
       },
-      // This transaction always writes. A counter would also have retries.
+      // This transaction always succeeds. A real counter would also need retries.
       transact: (at) => putIf(client.if(keys[0]!, 'Version', '>', 0), keys[0]!, at),
-      // With a prefix and a limit, etcd would count all keys of the prefix.
+      // The range has an explicit end, because with a prefix and a limit, etcd would count all keys
+      // of the prefix.
       range: async () => {
         const { kvs } = await client.getAll().inRange(new Range(keys[0]!, keys[RANGE]!)).exec();
         if (kvs.length !== RANGE) throw new Error('a range of etcd is incomplete');

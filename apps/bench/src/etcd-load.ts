@@ -14,7 +14,10 @@ import { RANGE } from './workload.js';
 const SOURCE = fileURLToPath(new URL('../etcd-load/main.go', import.meta.url));
 /** Debian installs the sources of Go libraries here. */
 const GOPATH = '/usr/share/gocode';
-/** On two cores, one connection is a little slower, and so are sixteen. */
+/**
+ * The number of connections with which the Go client is fastest. On two cores, both one and sixteen
+ * are a little slower.
+ */
 const CONNECTIONS = 4;
 const HOUR_MS = 3_600_000;
 
@@ -46,7 +49,7 @@ export class EtcdLoad {
   constructor(program: string, endpoint: string, records: number) {
     const words = [endpoint, records, RANGE].map(String);
     this.#child = spawn(program, words, { stdio: ['pipe', 'pipe', 'inherit'] });
-    // If the program has ended, the missing answer is reported.
+    // The error is ignored: if the program has ended, its missing answer is reported.
     this.#child.stdin.on('error', () => {});
     this.#answers = createInterface(this.#child.stdout)[Symbol.asyncIterator]();
   }

@@ -11,7 +11,10 @@ export interface BenchComponents {
   readonly keep: (report: Report) => void;
 }
 
-/** A subject with the limit to which it is compared. */
+/**
+ * The measured product (the subject), and its limit: the same work without the store or without
+ * consensus.
+ */
 export interface Comparison<Size, Result> {
   readonly name: string;
   readonly subject: (size: Size) => Promise<Result>;

@@ -21,9 +21,12 @@ import { CLUSTER_RECORDS, recordsInWords } from './workload.js';
 
 /** The rates, as shares of the highest rate. */
 const SHARES = [0.25, 0.5, 0.75] as const;
-/** The highest rate must hold for a whole round, so its rounds may have more operations. */
+/**
+ * A round at the highest rate must last its whole time, so it may have this many times the usual
+ * operations.
+ */
 const LONG_ROUND = 10;
-/** The load while leaders are killed. */
+/** The load while leaders are killed, as a share of the highest rate. */
 const FAILOVER_SHARE = 0.25;
 /** Duration of the load before a kill and after the failover, in rounds. */
 const AROUND_TIMELINE = 1.5;

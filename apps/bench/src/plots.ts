@@ -33,7 +33,10 @@ export interface Lines extends Titled {
 
 export type Plot = Bars | Lines;
 
-/** Returns whose figure has this name. Each has the same colour in all plots. */
+/**
+ * Returns to which product a series belongs: dle, a peer or the limit. Each has the same colour in
+ * all plots.
+ */
 export function ownerOf(name: string): 'dle' | 'peer' | 'limit' {
   if (/^(etcd|lmdb|classic-level|redis|Map)\b/.test(name)) return 'peer';
   return /^(limit|pread|write,)/.test(name) ? 'limit' : 'dle';

@@ -9,11 +9,14 @@ import type { Socket } from 'node:net';
  */
 export const PUT = 1;
 export const GET = 2;
-/** Gets a reply on each other connection of the process. */
+/** A request that makes the process send a reply on each of its other connections. */
 export const BROADCAST = 3;
 const LENGTH_BYTES = 4;
 const NOTHING = Buffer.alloc(0);
-/** Copying so many bytes takes longer than passing them to the system as a further buffer. */
+/**
+ * From this size on, copying a payload takes longer than passing it to the system as a separate
+ * buffer.
+ */
 const LARGE_BYTES = 4_096;
 
 /** Splits a stream into the bodies of its frames. They are views of the received chunks. */

@@ -34,13 +34,16 @@ export class Probe {
   #failure: Error | undefined;
   #rejectFailed: (error: Error) => void = () => {};
 
-  /** Starts the processes. They store their data in `directory`. The first one is always near. */
+  /**
+   * Starts the processes. They store their data in `directory`. `distance` does not apply to the
+   * first one.
+   */
   constructor(directory: string, distance?: Distance) {
     this.#distance = distance;
     this.#failed = new Promise((_, reject) => {
       this.#rejectFailed = reject;
     });
-    // Only operations that wait for this promise get the error.
+    // The rejection is handled here, because an operation may not be waiting for it.
     this.#failed.catch(() => {});
     this.#processes = Array.from(
       { length: PROCESSES },

@@ -11,7 +11,7 @@ import { atLeast, type Target, target } from './targets.js';
 const COMMAND = fileURLToPath(new URL('../../dle/bin/dle.js', import.meta.url));
 const FULL_KEYS = 200_000;
 
-/** The Lua that makes the key `k`, for each type. */
+/** For each type, the Lua code that creates the key `k`. */
 const TYPES = {
   strings: "redis.call('SET', k, k .. string.rep('x', 90))",
   hashes: "redis.call('HSET', k, 'a', k, 'b', k, 'c', k)",

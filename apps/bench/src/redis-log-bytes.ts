@@ -11,7 +11,7 @@ import { seededRandom } from './workload.js';
 
 const FULL_MEMBERS = 1_000_000;
 const FILLED_AT_ONCE = 10_000;
-/** The commands of a row come in so many parts of this size. */
+/** The commands of a row are sent in `PARTS` parts of `PART` commands each. */
 const PARTS = 8;
 const PART = 500;
 
@@ -63,7 +63,7 @@ export async function measureLogBytes(
             await Promise.all(Array.from({ length: inFlight }, send));
           }
           const after = (await cluster.status(leader))!;
-          // The log may have dropped its oldest entries.
+          // A part does not count if the log has dropped its oldest entries meanwhile.
           if (after.firstIndex !== before.firstIndex) continue;
           grown += after.logBytes - before.logBytes;
           counted += PART;

@@ -1,6 +1,9 @@
 /** What the benchmarks of the Redis port share. */
 
-/** Each write of Redis is flushed before its reply, as in dle. It never rewrites its file. */
+/**
+ * Settings with which Redis flushes each write before its reply, as dle does, and never rewrites
+ * its append-only file.
+ */
 export const DURABLE: readonly string[] = [
   ...['--appendonly', 'yes', '--appendfsync', 'always'],
   ...['--auto-aof-rewrite-percentage', '0'],
@@ -14,7 +17,7 @@ end`;
 
 export const JOBS = 'BullMQ jobs';
 
-/** Few operations are a trial of the benchmark itself, with one round. */
+/** Whether the run is so short that it is only a test of the benchmark itself, with one round. */
 export function isTrial(operations: number): boolean {
   return operations < 5_000;
 }

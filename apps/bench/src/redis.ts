@@ -47,9 +47,12 @@ import { clusterAt, type DistanceOptions, launcherAt } from './zones/distance.js
 
 /** The runtime compiles the hot code of new nodes within this time. */
 const WARM_UP_MS = 6_000;
-/** A worker takes a moment to reach its concurrency, so a round of jobs takes as long as so many. */
+/**
+ * A round of jobs takes as long as this many other rounds, because a worker needs a moment to reach
+ * its concurrency.
+ */
 const JOB_ROUNDS = 4;
-/** With so many operations, the large steps have their full size. */
+/** With this many operations, the large steps have their full size. */
 const FULL_OPERATIONS = 100_000;
 
 interface Row {
@@ -75,13 +78,16 @@ interface Workload {
   readonly pipeline: number;
   /** What `redis-benchmark` sends, if it is not its own test with the name `command`. */
   readonly words?: readonly string[];
-  /** What it sends once before that, to have something to read. */
+  /** A command that `redis-benchmark` sends once before, so that there is data to read. */
   readonly fill?: readonly string[];
   /** The throughput of one node and of three, relative to that of Redis. */
   readonly goals?: { readonly oneNode?: number; readonly threeNodes: number };
 }
 
-/** Adds members with the names of `__rand_int__`, about ten to the square kilometer. */
+/**
+ * A script that adds places, about ten per square kilometer, with the names that `__rand_int__`
+ * produces.
+ */
 const ADD_PLACES = `math.randomseed(1)
 for at = 0, ARGV[1] - 1, 100 do
   local words = {}
@@ -276,7 +282,7 @@ async function measure(
     const figures = await (command === JOBS
       ? untilAborted(signal, runJobs(port, isTrial(operations) ? 0 : JOB_ROUNDS * ms, CONNECTIONS))
       : runBenchmark('redis-benchmark', port, [...flags, ...words], signal));
-    // The next round takes `ms`, so the benchmark takes as long on a slow machine.
+    // Sizes the next round to take `ms`, so that the benchmark takes no longer on a slow machine.
     const fitting = Math.ceil((figures.operationsPerSecond * ms) / 1_000);
     requests[at] = Math.max(least, Math.min(fitting, operations * pipeline));
     return figures;

@@ -1,10 +1,11 @@
-/** Keys and values as text. They may hold any bytes. */
+/** Converts keys and values, which may hold any bytes, to text and back. */
 
 /**
- * Characters that are invisible or hard to count. A single space between other characters is plain.
+ * Characters that are escaped in a key, because they are invisible or hard to count. A single space
+ * between other characters is not escaped.
  */
 const HIDDEN = /[\p{Cc}\p{Cf}\p{DI}\\]|(?! )\p{Z}|(?<![^ ]) | (?![^ ])/gu;
-/** The same for longer texts, in which spaces and line ends are plain. */
+/** Characters that are escaped in longer texts. Spaces, tabs and line feeds are not. */
 const UNSEEN = /(?![\n\t])[\p{Cc}\p{Cf}]/gu;
 const ESCAPE = /\\(?:x([0-9a-f]{2})|u\{((?:10|[0-9a-f])?[0-9a-f]{1,4})\}|\\)/gi;
 
@@ -20,10 +21,13 @@ function toHex(bytes: Uint8Array): string {
   return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
 }
 
-/** Returns the text, or undefined if the bytes are no UTF-8. `isCut`: the end may be missing. */
+/**
+ * Returns the text, or undefined if the bytes are not UTF-8. `isCut` says that the bytes are
+ * truncated, perhaps within a character.
+ */
 export function textIn(bytes: Uint8Array, isCut: boolean = false): string | undefined {
   try {
-    // A decoder that expects more bytes accepts half a character at the end.
+    // A streaming decoder accepts an incomplete character at the end.
     const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
     return decoder.decode(bytes, { stream: isCut });
   } catch {
@@ -31,7 +35,10 @@ export function textIn(bytes: Uint8Array, isCut: boolean = false): string | unde
   }
 }
 
-/** Returns a key as people read and type it. Bytes and invisible characters are escaped. */
+/**
+ * Returns a key as users read and type it. Bytes that are not text, and invisible characters, are
+ * escaped.
+ */
 export function keyText(hex: string): string {
   const bytes = bytesOfHex(hex);
   const text = textIn(bytes);
@@ -53,7 +60,7 @@ function escaped(letter: string): string {
   return code < 0x80 ? `\\x${toHex(Uint8Array.of(code))}` : `\\u{${code.toString(16)}}`;
 }
 
-/** Returns the bytes of a key that `keyText` has written, or that a person has typed. */
+/** The inverse of `keyText`: returns the key for a displayed or typed text, in hexadecimal. */
 export function keyOfText(text: string): string {
   const encoder = new TextEncoder();
   let hex = '';
@@ -70,7 +77,9 @@ export function keyOfText(text: string): string {
   return hex + toHex(encoder.encode(text.slice(end)));
 }
 
-/** Returns lines of 16 bytes, with their position and as text. */
+/**
+ * Returns a hex dump. Each line has the offset, 16 bytes in hexadecimal, and these bytes as text.
+ */
 export function hexDump(bytes: Uint8Array): string {
   const lines: string[] = [];
   for (let at = 0; at < bytes.length; at += 16) {
@@ -86,8 +95,8 @@ const MAX_INDENTS = 20;
 const TOKENS = /"(?:[^"\\]|\\.)*"|[{}[\],:]|[^\s{}[\],:"]+/g;
 
 /**
- * Returns JSON with line breaks and indents, or undefined if the text is no JSON. Numbers and texts
- * stay as they are: as JavaScript values, long numbers would change.
+ * Returns indented JSON, or undefined if the text is not JSON. Numbers and strings are copied and
+ * not parsed, because long numbers would lose digits.
  */
 export function indentJson(text: string): string | undefined {
   try {
@@ -112,15 +121,18 @@ export function indentJson(text: string): string | undefined {
 }
 
 /**
- * Returns how the lines of a text end, or undefined if they do so in several ways. A field for text
- * turns each way into a line feed.
+ * Returns the line ending of a text, or undefined if it mixes several. The editor has to restore
+ * it, because a textarea turns every line ending into a line feed.
  */
 export function lineEndIn(text: string): string | undefined {
   if (!text.includes('\r')) return '\n';
   return /\r(?!\n)|(?<!\r)\n/.test(text) ? undefined : '\r\n';
 }
 
-/** Returns the start of a member or a job: as text if it is one, and escaped if not. */
+/**
+ * Returns the text for a table cell with the first bytes of a member or a job. Bytes that are not
+ * text are escaped.
+ */
 export function cellText({ start, bytes }: { start: string; bytes: number }): string {
   const isCut = 2 * bytes > start.length;
   const text = textIn(bytesOfHex(start), isCut);
@@ -128,7 +140,9 @@ export function cellText({ start, bytes }: { start: string; bytes: number }): st
   return isCut ? `${shown}\u2026` : shown;
 }
 
-/** Returns what to type for the keys with a prefix. A plain `*` would begin a pattern. */
+/**
+ * Returns the search text for a key prefix. It escapes `*`, which would make the text a pattern.
+ */
 export function prefixText(hex: string): string {
   return keyText(hex).replaceAll('*', '\\x2a');
 }
@@ -139,7 +153,10 @@ export function foldersOf(hex: string): string[] {
   return pairs.flatMap((pair, at) => (/2f|3a/.test(pair) ? hex.slice(0, 2 * at + 2) : []));
 }
 
-/** Returns why a new value that begins like JSON, or one that replaces JSON, is none. */
+/**
+ * Returns the syntax error of an edited value that is meant to be JSON: it replaces JSON, or is new
+ * and begins like JSON.
+ */
 export function jsonProblem(text: string, before: string): string | undefined {
   const wasJson = indentJson(before) !== undefined && /^\s*["[{]/.test(before);
   if (!wasJson && !(before === '' && /^\s*[[{]/.test(text))) return undefined;

@@ -32,14 +32,14 @@ export function Changes({ prefix, begins }: ChangesProps): JSX.Element {
         if (isOver) return;
         setProblem(undefined);
         setGap((before) => before || found.hasGap);
-        // The log has no time for a write.
+        // The log stores no time for a write, so the page shows when it has seen the change.
         const seen = found.changes.map((change) => ({ ...change, at: new Date() }));
         setChanges((before) => [...seen.toReversed(), ...before].slice(0, SHOWN));
         setAfter(found.revision);
       } catch (thrown) {
         if (!isOver) setProblem(thrown as Error);
       }
-      // Without a change of `after`, the effect does not run again.
+      // The effect runs again only if `after` changes, so the next poll is scheduled here.
       if (!isOver) timer = setTimeout(look, EVERY_MS);
     };
     let timer = setTimeout(look, after === undefined ? 0 : EVERY_MS);

@@ -21,7 +21,10 @@ const HEADINGS = [
 /** The command at the end of a line of `dle status`. */
 const COMMAND = /(?:npx )?\bdle (?:up|member) .+$/;
 
-/** Can clients write? What do I type next? Which node is ill? What has changed? */
+/**
+ * The Cluster screen: whether clients can write, advice, the state of each node, and recent
+ * changes.
+ */
 export function Cluster({ view }: { readonly view: ClusterView }): JSX.Element {
   const [summary, ...advice] = view.health;
   return (
@@ -49,7 +52,9 @@ export function Cluster({ view }: { readonly view: ClusterView }): JSX.Element {
   );
 }
 
-/** Takes the place of the last answer, which may say that all is well. */
+/**
+ * Shown while no node answers. It replaces the last status, which may wrongly say that all is well.
+ */
 export function Silence(): JSX.Element {
   return (
     <div role="alert">
@@ -72,7 +77,7 @@ function Advice({ line }: { readonly line: string }): JSX.Element {
 
 function Copy({ text }: { readonly text: string }): JSX.Element | null {
   const [isDone, setDone] = useState(false);
-  // Browsers offer the clipboard only on this machine and over TLS.
+  // Browsers offer the clipboard only on localhost or over HTTPS.
   if (navigator.clipboard === undefined) return null;
   const copy = async (): Promise<void> => {
     await navigator.clipboard.writeText(text);

@@ -1,10 +1,10 @@
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 
-/** How long a person may edit before they have to switch it on again, in milliseconds. */
+/** How long editing stays allowed before the user has to switch it on again, in milliseconds. */
 const ALLOWED_MS = 600_000;
 
-/** The end of the time for editing. All keys and queues share it. */
+/** The time until which editing is allowed. It applies to all keys and queues. */
 let allowedUntil = 0;
 
 export interface Allowed {

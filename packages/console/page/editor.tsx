@@ -9,18 +9,18 @@ import { describeFailure } from './trouble';
 interface EditorProps {
   /** The key in hexadecimal. */
   readonly id: string;
-  /** The revision that the person sees. */
+  /** The revision of the value that the page shows. */
   readonly revision: number;
-  /** Undefined if the value is no text, or too large. */
+  /** Undefined if the value is not text, or is too large. */
   readonly text: string | undefined;
   readonly isCollection: boolean;
 }
 
-/** Changes a value, once the person has switched it on, and never over a newer one. */
+/** Edits or deletes a value while editing is allowed. It never overwrites a newer revision. */
 export function Editor({ id, revision, text, isCollection }: EditorProps): JSX.Element {
   const isAllowed = useAllowed();
   const [draft, setDraft] = useState<{ readonly revision: number; readonly text: string }>();
-  /** The revision that the person wants to delete. */
+  /** The revision for which the user has asked for a delete, and has yet to confirm it. */
   const [doomed, setDoomed] = useState<number>();
   const isDeleting = doomed === revision;
   const [outcome, setOutcome] = useState<string>();

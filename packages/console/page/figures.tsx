@@ -9,7 +9,7 @@ interface FiguresProps {
   readonly members: ClusterView['members'];
 }
 
-/** The cluster at a glance. */
+/** The key figures at the top of the Cluster screen. */
 export function Figures({ figures, members }: FiguresProps): JSX.Element {
   const { load, minutes, disk, keys, dataBytes, backupAgeMs } = figures;
   const connections = members.flatMap((member) => member.connections ?? []);
@@ -77,10 +77,13 @@ function Figure({ name, value, note, history }: FigureProps): JSX.Element {
   );
 }
 
-/** The scale begins at 0, so that a small change looks small. The present is at the right. */
+/**
+ * A small plot with the newest value at the right. The scale begins at 0, so that a small change
+ * looks small.
+ */
 function Sparkline({ values }: { readonly values: readonly number[] }): JSX.Element {
   const highest = Math.max(...values) || 1;
-  // One minute is no line yet.
+  // A line needs two points, so a single value is drawn twice.
   const drawn = values.length === 1 ? [...values, ...values] : values;
   const width = Math.max(1, drawn.length - 1);
   const line = drawn.map((value, at) => `${at},${HEIGHT - (value / highest) * HEIGHT}`).join(' ');

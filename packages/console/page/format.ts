@@ -1,4 +1,4 @@
-/** Numbers as people read them. A dash stands for a number that is not known. */
+/** Formats numbers for display. A dash stands for a number that is not known. */
 
 export const UNKNOWN = '\u2013';
 
@@ -28,7 +28,7 @@ export function sizeText(bytes: number | undefined): string {
   return `${amount.toFixed(amount < 9.95 ? 1 : 0)} ${SIZES[unit]}`;
 }
 
-/** Returns a duration with two digits. */
+/** Returns a duration with two significant digits. */
 export function milliseconds(ms: number | undefined): string {
   return ms === undefined ? UNKNOWN : `${Number(ms.toPrecision(2))} ms`;
 }
@@ -43,7 +43,7 @@ export function durationText(ms: number | undefined): string {
   return small ? `${first} ${Math.floor((seconds % large![1]) / small[1])} ${small[0]}` : first;
 }
 
-/** A shorter time says nothing about a trend, in milliseconds. */
+/** A trend is shown only for a history of at least this many milliseconds. */
 const TREND_MS = 15 * 60_000;
 const HOUR_MS = 3_600_000;
 const MONTH_MS = 30 * 86_400_000;
@@ -51,7 +51,8 @@ const MONTH_MS = 30 * 86_400_000;
 /** Says whether a disk is filling up. `history` is its free space over `ms` milliseconds. */
 export function trendText(history: readonly number[], ms: number): string {
   if (ms < TREND_MS) return 'too early for a trend';
-  // Compactions take space and give it back. Only a new low counts.
+  // Compaction takes space for a while and frees it again, so the trend uses only the lowest value
+  // so far.
   let lowest = Infinity;
   const lows = history.map((free) => (lowest = Math.min(lowest, free)));
   const stepMs = ms / (lows.length - 1);
@@ -64,8 +65,8 @@ export function trendText(history: readonly number[], ms: number): string {
 }
 
 /**
- * Returns the fall from one value to the next, in the third of `values` that falls least. So a
- * single step is no trend, such as the files that a node allocates when it starts.
+ * Returns the average decrease per step in the third of `values` that decreases least. So a single
+ * drop, as when a node allocates its files at the start, is not taken for a trend.
  */
 function steadyFall(values: readonly number[]): number {
   const steps = Math.floor((values.length - 1) / 3);

@@ -33,12 +33,12 @@ interface JobsProps {
   /** Undefined if the queue is empty and has no workers. */
   readonly queue: QueueView | undefined;
   readonly state: JobState;
-  /** The job that the person looks for, or nothing. */
+  /** The id of the job that the user searches for, or ''. */
   readonly id: string;
   readonly changed: () => void;
 }
 
-/** The jobs of one queue in one state, and what can be done with them. */
+/** Lists the jobs of one queue in one state, with buttons to retry and remove them. */
 export function Jobs({ name, queue, state, id, changed }: JobsProps): JSX.Element {
   const query = new URLSearchParams(id === '' ? { queue: name, state } : { queue: name, id });
   const { answer, problem, again } = useAnswer<JobsView>(`jobs?${query}`, REFRESH_MS);
@@ -160,12 +160,15 @@ function Job({ job: { id, state, tries, error, dueAt, job }, change }: JobProps)
 
 interface ConfirmedProps {
   readonly label: string;
-  /** The label of the second button, which acts. */
+  /** The label of the confirmation button. */
   readonly sure: string;
   readonly act: () => void;
 }
 
-/** The first button keeps its place, so that a double click does not act. */
+/**
+ * A button that asks for confirmation. The first button keeps its place, so that a double click
+ * does not confirm.
+ */
 function Confirmed({ label, sure, act }: ConfirmedProps): JSX.Element {
   const [isAsking, setAsking] = useState(false);
   const confirm = (): void => {

@@ -10,7 +10,7 @@ import { useSizes } from './use-sizes';
 
 interface KeyTableProps {
   readonly view: KeysView;
-  /** The start that all rows share and do not show, in hexadecimal. */
+  /** The prefix that all rows share, in hexadecimal. The rows do not show it. */
   readonly folder: string;
   readonly selected: string | undefined;
   readonly linkTo: (key: string) => string;

@@ -11,10 +11,10 @@ import { useAnswer } from './use-answer';
 import { Value } from './value';
 
 const REFRESH_MS = 5_000;
-/** A search may read 100,000 keys each time. */
+/** A search is refreshed seldom, because it may read 100,000 keys each time. */
 const SEARCH_REFRESH_MS = 60_000;
 
-/** Which keys are there? What takes the space? What is in them? What is being written? */
+/** The Keys screen: browses and searches keys, and shows their sizes, values and changes. */
 export function Keys({ place: { query } }: { readonly place: Place }): JSX.Element {
   const begins = query.get('begins') ?? '';
   const after = query.get('after') ?? undefined;
@@ -96,7 +96,7 @@ function describeNone(begins: string, isPattern: boolean, hasMore: boolean): str
   return 'Database 0 has no keys yet. To create one, type its name and press Show.';
 }
 
-/** Links to the folders above. */
+/** Breadcrumbs: links to the parent folders. */
 function Trail({ folders }: { readonly folders: readonly string[] }): JSX.Element {
   return (
     <nav class="trail" aria-label="Folders">

@@ -8,7 +8,7 @@ import { useAnswer } from './use-answer';
 
 const REFRESH_MS = 10_000;
 
-/** What is slow: the requests, the other nodes, or the disk? Since when? */
+/** The Latency screen: plots the latency of requests, commits and flushes over the last hour. */
 export function Latency({ node }: { readonly node: number }): JSX.Element {
   const { answer, problem } = useAnswer<LatencyView>('latency', REFRESH_MS);
   return (

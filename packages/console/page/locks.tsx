@@ -11,7 +11,7 @@ import { useAnswer } from './use-answer';
 const REFRESH_MS = 2_000;
 const HEADINGS = ['Lock', 'Holder', '#Held for', '#Waiting', '#Fencing token'];
 
-/** Who holds which lock since when? How many wait for it? */
+/** The Locks screen: lists the held locks with their holders and the number of waiting calls. */
 export function Locks({ place: { query } }: { readonly place: Place }): JSX.Element {
   const begins = query.get('begins') ?? '';
   const { answer, problem } = useAnswer<LocksView>(`locks?prefix=${keyOfText(begins)}`, REFRESH_MS);

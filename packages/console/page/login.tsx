@@ -3,12 +3,12 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import { logIn, logOut, otherConsoles, Refusal } from './node';
 
 interface LoginProps {
-  /** What the node says about the last login. */
+  /** The node's explanation of why a login is needed. */
   readonly reason: string;
   readonly done: () => void;
 }
 
-/** Asks for a token, as `dle --token-file` does. */
+/** The login form. It asks for the same token that `dle --token-file` takes. */
 export function Login({ reason, done }: LoginProps): JSX.Element {
   const [problem, setProblem] = useState<Error>();
   const input = useRef<HTMLInputElement>(null);
@@ -39,7 +39,10 @@ export function Login({ reason, done }: LoginProps): JSX.Element {
   );
 }
 
-/** The page sends a token only to its own address, so the person has to choose another one. */
+/**
+ * Links to the other consoles, for when this node is down. The page sends a token only to its own
+ * address, so the user has to log in at another one.
+ */
 function Elsewhere(): JSX.Element {
   const others = otherConsoles();
   return (
@@ -55,7 +58,7 @@ function Elsewhere(): JSX.Element {
   );
 }
 
-/** `done` gets a warning if the login may still be valid. */
+/** The logout button. `done` gets a warning if the login may still be valid. */
 export function Logout({ done }: { readonly done: (warning?: string) => void }): JSX.Element {
   const [isBusy, setBusy] = useState(false);
   const click = async (): Promise<void> => {

@@ -36,7 +36,7 @@ interface MembersProps {
 
 /** Shows a Redis collection, page by page. */
 export function Members({ id, type, children }: MembersProps): JSX.Element {
-  /** Where the pages up to the present one begin. */
+  /** The start positions of all pages up to the current one, for paging back. */
   const [starts, setStarts] = useState<readonly string[]>([]);
   const path = `members?key=${id}&from=${starts.at(-1) ?? ''}`;
   const { answer, problem } = useAnswer<MembersView>(path, REFRESH_MS);

@@ -3,17 +3,17 @@ import type { ClusterView, ProblemView } from '@dle/console';
 
 /** A node that is silent for this time counts as failed, in milliseconds. */
 const SILENT_MS = 6_000;
-/** A large value may take longer. */
+/** The timeout for the download of a value, which may be large. */
 const DOWNLOAD_MS = 300_000;
 /** The address of this page. It is relative, because a proxy may serve the page below a path. */
 const OWN = '.';
 
-/** Where the consoles are. The first one is asked. */
+/** The base addresses of all consoles. Requests go to the first one. */
 let consoles: readonly string[] = [OWN];
 /** Proves the login to the other consoles, to which the browser does not send its cookie. */
 let ticket: string | undefined;
 
-/** The node has answered that it cannot do what was asked. */
+/** An error that a node has answered with, as opposed to a node that does not answer. */
 export class Refusal extends Error {
   readonly code: string;
   readonly mayHaveEffect: boolean;
@@ -29,7 +29,7 @@ export function needsLogin(problem: unknown): problem is Refusal {
   return problem instanceof Refusal && problem.code === 'DLE_UNAUTHENTICATED';
 }
 
-/** To be called with each answer about the cluster. */
+/** Records the addresses of the other consoles, and the ticket. Call it with each `ClusterView`. */
 export function learnConsoles(view: ClusterView): void {
   const found = view.consoles.map((other) => (other === window.location.origin ? OWN : other));
   consoles = [...new Set([...consoles, ...found])];
@@ -60,7 +60,7 @@ async function request(base: string, path: string, sent: Sent = {}): Promise<Res
     headers: base === OWN ? { 'dle-page': window.location.origin } : {},
     // A redirect could lead the token to another address.
     redirect: 'error',
-    // With less, some browsers hide the origin of a POST.
+    // With a stricter policy, some browsers omit the origin of a POST.
     referrerPolicy: 'strict-origin',
     signal: AbortSignal.timeout(sent.timeoutMs ?? SILENT_MS),
   });
@@ -68,7 +68,10 @@ async function request(base: string, path: string, sent: Sent = {}): Promise<Res
   throw await failureIn(response);
 }
 
-/** A proxy answers with a page of its own if the node is down, or if it refuses the request. */
+/**
+ * Returns the error for a failed response. It may come from a proxy, which sends its own page if
+ * the node is down or if it refuses the request.
+ */
 async function failureIn(response: Response): Promise<Error> {
   const { status } = response;
   const problem = (await response.json().catch(() => undefined)) as ProblemView | undefined;
@@ -98,12 +101,17 @@ export async function ask<Answer>(path: string, sent?: Sent): Promise<Answer> {
   throw failure;
 }
 
-/** A node without its data cannot check a login, and one of an earlier release knows no tickets. */
+/**
+ * Whether another node may accept a request that this one has refused. A node without its data
+ * cannot check a login, and a node of an earlier release knows no tickets.
+ */
 function mayOthersDo(base: string, refusal: Refusal): boolean {
   return refusal.code === 'DLE_UNAVAILABLE' || (base !== OWN && needsLogin(refusal));
 }
 
-/** Asks this node first from now on, and those that have just failed last. */
+/**
+ * Moves this console to the front of the list, and those before it, which have failed, to the end.
+ */
 function prefer(base: string): void {
   const at = consoles.indexOf(base);
   if (at > 0) consoles = [...consoles.slice(at), ...consoles.slice(0, at)];
@@ -113,15 +121,18 @@ export async function load(path: string): Promise<Blob> {
   return (await request(consoles[0]!, path, { timeoutMs: DOWNLOAD_MS })).blob();
 }
 
-/** Sends something to the current node. Another one could do the same again. */
+/**
+ * Sends a change to the current node. There is no failover, because the change could then be made
+ * twice.
+ */
 export async function send<Answer>(path: string, body: string): Promise<Answer> {
   return (await (await request(consoles[0]!, path, { body })).json()) as Answer;
 }
 
 /** Sends the token to the address of this page, and never to another one. */
 export async function logIn(token: string): Promise<void> {
-  // A node that requires TLS refuses this first if the way to it has none. It may have restarted
-  // with that setting since the form appeared.
+  // A harmless request goes first: a node that requires TLS refuses it over plain HTTP, before the
+  // token is sent. The node may have restarted with that setting since the form appeared.
   await request(OWN, 'cluster').catch((thrown: unknown) => {
     if (!needsLogin(thrown)) throw thrown;
   });

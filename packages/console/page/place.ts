@@ -1,6 +1,9 @@
 import { useEffect, useState } from 'preact/hooks';
 
-/** Where the person is: the part of the address after `#`, such as `keys?begins=orders/`. */
+/**
+ * The current screen and its parameters: the part of the address after `#`, such as
+ * `keys?begins=orders/`.
+ */
 export interface Place {
   readonly screen: string;
   readonly query: URLSearchParams;

@@ -15,7 +15,9 @@ interface PlotProps {
   readonly minutes: readonly LatencyMinuteView[];
 }
 
-/** A table beside it has the same numbers, so that people who see no plot miss nothing. */
+/**
+ * Plots p50 and p99 for each minute. A table beside it has the same numbers, for screen readers.
+ */
 export function Plot({ minutes }: PlotProps): JSX.Element {
   const place = useRef<HTMLDivElement>(null);
   const plot = useRef<UPlot>(undefined);
@@ -49,7 +51,10 @@ export function Plot({ minutes }: PlotProps): JSX.Element {
   return <div ref={place} class="plot" aria-hidden="true" />;
 }
 
-/** `last` returns the time of the last minute. uPlot would guess another one if there is no other. */
+/**
+ * Returns the options for uPlot. `last` returns the time of the last minute, because uPlot would
+ * choose a wrong time axis for a single point.
+ */
 function optionsFor(parent: HTMLElement, last: () => number): Options {
   const style = getComputedStyle(parent);
   const grid = { stroke: style.borderColor, width: 1 };
@@ -79,7 +84,10 @@ function optionsFor(parent: HTMLElement, last: () => number): Options {
   };
 }
 
-/** A minute between two quiet ones is no line, so each minute is a point as well. */
+/**
+ * Returns the style of a line. It also draws points, because a minute between two idle ones would
+ * otherwise be invisible.
+ */
 function lineIn(colour: string): Series {
   return { stroke: colour, width: 2, points: { show: true, size: 6, fill: colour } };
 }

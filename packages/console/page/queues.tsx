@@ -10,7 +10,7 @@ import { useAnswer } from './use-answer';
 const REFRESH_MS = 2_000;
 const HEADINGS = ['Queue', '#Failed', '#Ready', '#Delayed', '#Running', '#Workers', 'State'];
 
-/** How many jobs wait? Does a worker take them? Which job has failed, and why? */
+/** The Queues screen: lists the queues with their counts and workers, and the jobs of one queue. */
 export function Queues({ place: { query } }: { readonly place: Place }): JSX.Element {
   const { answer, problem, again } = useAnswer<QueuesView>('queues', REFRESH_MS);
   const name = query.get('name') ?? undefined;

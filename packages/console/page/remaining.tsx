@@ -2,7 +2,10 @@ import type { JSX } from 'preact';
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import { durationText } from './format';
 
-/** Counts down from the time that the node has named. The time of day of the browser plays no part. */
+/**
+ * Counts down from the time to live that the node has reported. It does not use the browser's wall
+ * clock.
+ */
 export function Remaining({
   of,
 }: {

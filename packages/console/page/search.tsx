@@ -3,13 +3,16 @@ import type { ComponentChildren, JSX, TargetedEvent } from 'preact';
 interface SearchProps {
   readonly label: string;
   readonly example?: string;
-  /** What the screen shows at present. */
+  /** The search text whose result the screen shows. */
   readonly text: string;
   readonly linkTo: (text: string) => string;
   readonly children?: ComponentChildren;
 }
 
-/** A field whose text becomes part of the address. New answers do not disturb the typing. */
+/**
+ * A search field whose text becomes part of the address. A refresh of the page's data does not
+ * disturb typing.
+ */
 export function Search({ label, example, text, linkTo, children }: SearchProps): JSX.Element {
   const show = (event: TargetedEvent<HTMLFormElement, SubmitEvent>): void => {
     event.preventDefault();

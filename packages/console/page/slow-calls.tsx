@@ -8,7 +8,7 @@ import { useAnswer } from './use-answer';
 const REFRESH_MS = 5_000;
 const HEADINGS = ['Time', '#Ran for', 'Call', 'Client', 'Token', '#Node'];
 
-/** Which client holds up the others, and with what? */
+/** Lists the slow calls of all nodes, with their clients. */
 export function SlowCalls(): JSX.Element {
   const { answer, problem } = useAnswer<SlowCallsView>('slow', REFRESH_MS);
   return (

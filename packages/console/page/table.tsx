@@ -2,7 +2,7 @@ import type { ComponentChildren, JSX } from 'preact';
 
 interface TableProps {
   readonly label: string;
-  /** A heading that begins with `#` is that of a column of numbers. */
+  /** A heading that begins with `#` marks a column of numbers. */
   readonly headings: readonly string[];
   readonly children: ComponentChildren;
 }

@@ -5,7 +5,7 @@ import { Refusal } from './node';
 /** Whether the top of the page already says that something is wrong. */
 export const IsTold = createContext(false);
 
-/** Says why there is no answer. */
+/** Shows why a request has failed. */
 export function Trouble({ problem }: { readonly problem: Error | undefined }): JSX.Element | null {
   if (useContext(IsTold) || problem === undefined) return null;
   return (
@@ -19,7 +19,7 @@ export function Loading(): JSX.Element {
   return <p class="empty loading">Loading…</p>;
 }
 
-/** Says what became of a change that has failed. */
+/** Returns the message for a failed change. It says whether the change may have taken effect. */
 export function describeFailure(thrown: unknown): string {
   if (!(thrown instanceof Refusal) || thrown.mayHaveEffect) {
     return 'No answer: the outcome is unknown. Check what the page shows.';

@@ -2,7 +2,7 @@ import { useEffect, useState } from 'preact/hooks';
 import { ask, needsLogin } from './node';
 
 export interface Answered<Answer> {
-  /** The last answer. It stays while the nodes do not answer, but not after the end of a login. */
+  /** The last answer. It is kept while no node answers, and dropped when the login ends. */
   readonly answer: Answer | undefined;
   readonly problem: Error | undefined;
   /** Asks again at once. */
@@ -10,7 +10,7 @@ export interface Answered<Answer> {
 }
 
 /**
- * Asks a node regularly while the tab is visible. `update` gets the next answer if it depends on
+ * Polls a node while the tab is visible. If `update` is given, it fetches each further answer from
  * the last one.
  */
 export function useAnswer<Answer>(
@@ -38,7 +38,8 @@ export function useAnswer<Answer>(
         if (needsLogin(thrown)) answer = undefined;
         if (!isOver) setState({ path, answer, problem: thrown as Error });
       }
-      // Two requests are on their way if the tab was hidden and shown meanwhile.
+      // Two requests can be in flight if the tab was hidden and shown again. Only one may schedule
+      // the next.
       clearTimeout(timer);
       if (!isOver) timer = setTimeout(look, everyMs);
     };

@@ -2,16 +2,19 @@ import type { SizeView } from '@dle/console';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { ask } from './node';
 
-/** Counting reads the values. After so many keys or bytes, it goes on only if the person asks. */
+/**
+ * Counting reads the values, so it pauses after this many keys or bytes, until the user asks for
+ * the rest.
+ */
 const FREE_KEYS = 200_000;
 const FREE_BYTES = 128_000_000;
 
 export interface Sizes {
-  /** By folder. The count of a folder with `last` is not finished. */
+  /** The size of each folder. If a size has `last`, its count is not finished. */
   readonly sizes: ReadonlyMap<string, SizeView>;
   readonly isCounting: boolean;
   readonly problem: Error | undefined;
-  /** Counts to the end, or from the start if all is counted. */
+  /** Finishes the count, or starts it again if it is finished. */
   readonly count: () => void;
   readonly stop: () => void;
 }

@@ -11,7 +11,10 @@ import { Loading, Trouble } from './trouble';
 import { useAnswer } from './use-answer';
 
 const REFRESH_MS = 2_000;
-/** How much the node reads for each refresh of a remaining time, on average. */
+/**
+ * Refreshing the time to live means reading the value again. Large values are refreshed less often,
+ * so that the node reads about this many bytes per poll.
+ */
 const BYTES_PER_REFRESH = 512 * 1024;
 
 type Format = 'JSON' | 'Text' | 'Bytes';
@@ -21,7 +24,7 @@ export function Value({ id }: { readonly id: string }): JSX.Element {
   const path = `value?key=${id}`;
   const skipped = useRef(0);
   const { answer, problem } = useAnswer<ValueView>(path, REFRESH_MS, async (last) => {
-    // The remaining time comes with the value. A large value is not read each time.
+    // The time to live comes only with the value, so a large value is not fetched at every poll.
     const { ttlMs, bytes = 0 } = last.value ?? {};
     const isDue = ttlMs !== undefined && ++skipped.current * BYTES_PER_REFRESH >= bytes;
     const next = await ask<ValueView>(isDue ? path : `${path}&known=${last.revision}`);
@@ -53,14 +56,16 @@ export function Value({ id }: { readonly id: string }): JSX.Element {
   );
 }
 
-/** Returns the value if it is a text, and the page has all of it. A new key begins empty. */
+/**
+ * Returns the value if it is text and the page has all of it, and '' for a key that does not exist.
+ */
 function wholeText({ value }: ValueView): string | undefined {
   if (value === undefined) return '';
   const bytes = bytesOfBase64(value.start);
   return value.bytes > bytes.length ? undefined : textIn(bytes);
 }
 
-/** A link would not do: it cannot prove the login to another node. */
+/** Downloads a value with a request. A plain link could not prove the login to another node. */
 async function download(id: string): Promise<void> {
   const link = document.createElement('a');
   link.href = URL.createObjectURL(await load(`download?key=${id}`));

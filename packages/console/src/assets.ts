@@ -11,7 +11,9 @@ export interface Asset {
   readonly gzipped: Uint8Array;
   /** Changes with the content. */
   readonly etag: string;
-  /** The hashes of the scripts inside a page, as a content security policy names them. */
+  /**
+   * The hashes of the inline scripts of a page, in the form that a content security policy needs.
+   */
   readonly scripts?: readonly string[];
 }
 

@@ -1,3 +1,3 @@
-/** The files of the console, and the data that it asks a node for. */
+/** The files of the console, and the types of the data that it gets from a node. */
 export { type Asset, findAsset } from './assets.js';
 export type * from './views.js';

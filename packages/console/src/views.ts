@@ -4,15 +4,15 @@ export interface MemberView {
   readonly id: number | undefined;
   /** `host:port` for members and clients. */
   readonly address: string;
-  /** What the node does, in a few words. */
+  /** The state of the node, in a few words. */
   readonly state: string;
   readonly isLeader: boolean;
   readonly hasProblem: boolean;
   /** Number of log entries that the node lacks. Undefined if unknown. */
   readonly lag: number | undefined;
   /**
-   * This field and the following ones are undefined if the node does not report them, or the role
-   * may not read metrics.
+   * This field and the following ones are undefined if the node does not report them, or if the
+   * user's role may not read metrics.
    */
   readonly version?: string | undefined;
   /** Whether another member runs a later version. */
@@ -27,7 +27,7 @@ export interface MemberView {
 /** The requests of all nodes in one minute. */
 export interface LoadView {
   readonly perSecond: number;
-  /** The highest p99 of a node, in milliseconds. Undefined without requests. */
+  /** The highest p99 latency of any node, in milliseconds. Undefined without requests. */
   readonly p99?: number | undefined;
 }
 
@@ -46,7 +46,7 @@ export interface FiguresView {
   readonly dataBytes: number | undefined;
   /** Time since a backup was last verified. Undefined if none ever was. */
   readonly backupAgeMs: number | undefined;
-  /** The last one of `minutes`. */
+  /** The load of the last minute in `minutes`. */
   readonly load: LoadView | undefined;
   /** The last hour, the oldest minute first. */
   readonly minutes: readonly LoadView[];
@@ -68,9 +68,9 @@ export interface ClusterView {
   /** The lines of `dle status`. The first one says whether clients can read and write. */
   readonly health: readonly string[];
   readonly members: readonly MemberView[];
-  /** Nodes of earlier releases send none. */
+  /** Nodes of earlier releases send no figures. */
   readonly figures?: FiguresView;
-  /** What has changed while the node was running. The newest comes first. */
+  /** The changes of the cluster that this node has seen since its start, newest first. */
   readonly changes: readonly ChangeView[];
   /**
    * Addresses (`http://host:port`) of the consoles of the other members. Empty if the page was
@@ -85,7 +85,7 @@ export interface ProblemView {
   /** Code of the error, such as `DLE_FORBIDDEN`. */
   readonly code: string;
   readonly message: string;
-  /** Whether a write may have been stored all the same. */
+  /** Whether a write may have taken effect despite the error. */
   readonly mayHaveEffect?: boolean;
 }
 
@@ -107,7 +107,7 @@ export interface KeysView {
   readonly keys: readonly KeyView[];
   /** Whether there are further keys. */
   readonly hasMore: boolean;
-  /** In a tree: the prefixes that have further keys, each up to the next `/` or `:`. */
+  /** In the tree view: the prefixes that have further keys, each up to the next `/` or `:`. */
   readonly folders?: readonly Hex[];
   /** The next page begins after this key. Default: the last one of `keys`. */
   readonly last?: Hex | undefined;
@@ -202,7 +202,7 @@ export interface ValueView {
     readonly start: string;
     /** The remaining time in milliseconds. Undefined if the key does not expire. */
     readonly ttlMs?: number | undefined;
-    /** The same as a time of day, in milliseconds since 1970, for pages of earlier releases. */
+    /** The expiry in milliseconds since 1970. Only pages of earlier releases use it. */
     readonly expiresAt: number | undefined;
     /** Set if the key is a Redis collection. `start` is then only its label. */
     readonly collection?: CollectionType | undefined;
@@ -233,9 +233,9 @@ export interface LatencyMinuteView {
   /** When the minute began, in milliseconds since 1970. */
   readonly at: number;
   readonly count: number;
-  /** Half of the durations were not longer. Undefined if there were none. */
+  /** The median. Undefined if there were no durations. */
   readonly p50?: number | undefined;
-  /** 99 % of the durations were not longer. */
+  /** The 99th percentile. */
   readonly p99?: number | undefined;
 }
 

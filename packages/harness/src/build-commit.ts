@@ -90,7 +90,7 @@ async function removeAbandonedDrafts(): Promise<void> {
 
 async function run(cwd: string, program: string, ...words: string[]): Promise<string> {
   const { stdout } = await promisify(execFile)(program, words, { cwd }).catch((cause) => {
-    // tsc prints its errors on stdout, which the message lacks.
+    // tsc prints its errors on stdout, which the message of the error does not include.
     throw new Error(`${cause.message}${cause.stdout}`, { cause });
   });
   return stdout;

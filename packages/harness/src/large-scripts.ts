@@ -1,6 +1,7 @@
 /**
- * Each native operation on what a script can make large, by the name of its function if it has
- * one. `n` is the size. `r(x)` repeats `x` to that length, and `list(x)` has `n / 32` of them.
+ * Scripts that run each built-in operation of Lua on large input, named after the function if there
+ * is one. `n` is the size. `r(x)` repeats `x` to that length, and `list(x)` is a table with
+ * `n / 32` copies of `x`.
  */
 export const LARGE_OPERATIONS: readonly (readonly [name: string, source: string])[] = [
   ['..', "local s = r('a') local _ = s .. 'b'"],
@@ -108,9 +109,9 @@ export const GREEDY_SCRIPTS: readonly string[] = [
   'local t = {} for i = 1, 1e9 do t[i] = i + 0.5 end',
   'local t = {} for i = 1, 1e9 do t[-i] = i end',
   'local f while true do local g = f f = function() return g end end',
-  // Joined strings take no memory until they are read.
+  // V8 concatenates strings lazily, so they take memory only when they are read.
   "local s, t = ('a'):rep(3e6), {} for i = 1, 999 do t[i] = s .. i end for i = 1, 999 do t[i]:byte() end",
-  // A short piece keeps all of its string.
+  // In V8, a short substring keeps its whole parent string alive.
   "local t = {} for i = 1, 1e9 do t[i] = (('a'):rep(1e7) .. i):sub(1, 20) end",
   "local t = {} for i = 1, 1e9 do t[i] = redis.call('echo', ('a'):rep(1e7)) end",
   "local s, t = ('a'):rep(1e8), {} for i = 1, 7000 do t[i] = s end redis.call('del', unpack(t))",

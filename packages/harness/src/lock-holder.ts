@@ -63,11 +63,11 @@ while (!isOver) {
     try {
       await workWith(lock);
     } finally {
-      // Otherwise nobody would get the lock while the session lives.
+      // Without the release, no other client would get the lock while this session lives.
       await lock.release();
     }
   } catch (thrown) {
-    // Faults cause only errors of this type.
+    // Injected faults cause only a `DleError`. Any other error is a bug.
     if (!isDleError(thrown)) await tell({ type: 'problem', text: `${thrown}` });
   }
   await new Promise((resolve) => setTimeout(resolve, REST_MS));

@@ -8,7 +8,10 @@ import { idleSockets, type Socket } from '@dle/net';
  * cluster at any point.
  */
 
-/** `count` counts itself, `kill` kills the process, and `keep` never ends its first try. */
+/**
+ * A job of the kind `count` increments a counter, `kill` kills the process, and `keep` never ends
+ * its first attempt.
+ */
 export interface TestJob {
   readonly name: string;
   readonly kind: 'count' | 'kill' | 'keep';
@@ -27,7 +30,7 @@ export type ToWorker = { readonly type: 'cutOff'; readonly ms: number } | { read
 const SESSION_TTL_MS = 5_000;
 const CONCURRENCY = 3;
 const MAX_WORK_MS = 20;
-/** The first try of every such job fails. */
+/** The first attempt fails for each job whose id is a multiple of this. */
 const FAILING = 10;
 
 const [name = '', results = '', tries = '', ...endpoints] = process.argv.slice(2);
@@ -76,7 +79,7 @@ while (worker === undefined) {
   try {
     worker = await client.queue(name, json<TestJob>()).work(handle, options);
   } catch (thrown) {
-    // Faults cause only errors of this type.
+    // Injected faults cause only a `DleError`. Any other error is a bug.
     if (!isDleError(thrown)) throw thrown;
     if (isDleError(thrown, 'DLE_CLOSED')) break;
   }

@@ -1,4 +1,7 @@
-/* The module. It is initialized once in each thread that loads it. Threads share no state. */
+/*
+ * The entry point of the addon. It is initialized once in each thread that loads it. Threads share
+ * no state.
+ */
 #include "calls.h"
 #include "crc32.h"
 

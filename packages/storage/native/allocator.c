@@ -8,7 +8,7 @@ extern int mallopt(int parameter, int value) __attribute__((weak));
 
 /* The parameters of glibc's mallopt. */
 enum { TRIM_THRESHOLD = -1, MMAP_THRESHOLD = -3 };
-/* glibc starts both thresholds at the first value, and raises them up to the others. */
+/* glibc starts both thresholds at LEAST_BYTES, and raises each by itself up to its MOST value. */
 enum { LEAST_BYTES = 128 << 10, MOST_TRIM_BYTES = 64 << 20, MOST_MMAP_BYTES = 32 << 20 };
 #endif
 
@@ -23,7 +23,10 @@ napi_value dle_keep_free_memory(napi_env env, napi_callback_info info) {
   if (malloc_trim == NULL || mallopt == NULL) return NULL;
   /* After any mallopt, glibc raises neither threshold by itself. */
   mallopt(MMAP_THRESHOLD, keeps ? MOST_MMAP_BYTES : LEAST_BYTES);
-  /* malloc_trim leaves the ends of the arenas of other threads. Their next free trims those. */
+  /*
+   * malloc_trim does not trim the arenas of other threads. With this threshold, the next free in
+   * each thread does.
+   */
   mallopt(TRIM_THRESHOLD, keeps ? MOST_TRIM_BYTES : LEAST_BYTES);
   if (!keeps) malloc_trim(0);
 #endif

@@ -1,6 +1,7 @@
 /*
- * Applies the puts and deletes of the log to the key index. Each needs a bucket and the old record
- * of its key. These are requested for a whole group first, so that the waits for memory overlap.
+ * Applies the puts and deletes of the log to the key index. Each change reads a bucket and the old
+ * record of its key. These are prefetched for a whole group of changes, so that the cache misses
+ * overlap.
  */
 #include "calls.h"
 #include "lookup.h"
@@ -36,7 +37,7 @@ static int read_group(const uint8_t *bytes, uint32_t from, uint32_t to, change *
   return count;
 }
 
-/* Hashes the keys of a group, and requests their buckets. */
+/* Hashes the keys of a group, and prefetches their buckets. */
 static void hash_group(const dle_index *index, change *changes, int count) {
   for (change *one = changes; one < changes + count; one++) {
     one->hash = dle_hash(index, one->key, one->key_length);
@@ -44,7 +45,7 @@ static void hash_group(const dle_index *index, change *changes, int count) {
   }
 }
 
-/* Hashes the keys of a group, and loads their buckets and the records found there. */
+/* Hashes the keys of a group, and loads their buckets and old records into the CPU cache. */
 static void touch_group(const dle_index *index, change *changes, int count) {
   hash_group(index, changes, count);
   const uint8_t *records[2 * GROUP];
@@ -58,7 +59,7 @@ static void touch_group(const dle_index *index, change *changes, int count) {
       else dle_request_head(index, entry);
     }
   }
-  /* Loads overlap best in a loop that does nothing else. */
+  /* Cache misses overlap best in a loop that does nothing else. */
   for (int at = 0; at < found; at++) {
     dle_touch(records[at]);
     dle_prefetch(records[at] + 63);
@@ -141,7 +142,7 @@ napi_value dle_apply_records(napi_env env, napi_callback_info info) {
   uint32_t from, to;
   run run = {0};
   if (self == NULL || !dle_bytes_of(env, arguments[0], &bytes, &length)) return NULL;
-  /* A negative shift wraps around, and so does the sum with it. */
+  /* A negative shift is read as an unsigned number. Adding it wraps around to the right offset. */
   uint32_t *numbers[] = {&from, &to, &run.slot, &run.shift};
   for (int at = 0; at < 4; at++) {
     if (!dle_number_of(env, arguments[at + 1], numbers[at])) return NULL;

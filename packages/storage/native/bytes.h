@@ -10,8 +10,8 @@ static inline void dle_prefetch(const void *at) {
 }
 
 /*
- * Loads a byte into the cache. For many places in a loop, this is faster than a prefetch, which a
- * processor may drop if it misses the TLB.
+ * Loads a byte into the CPU cache. In a loop over many addresses, this is faster than a prefetch,
+ * which a processor may drop if it misses the TLB.
  */
 static inline void dle_touch(const void *at) { (void)*(const volatile uint8_t *)at; }
 

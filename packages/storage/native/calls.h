@@ -1,7 +1,7 @@
 #ifndef DLE_CALLS_H
 #define DLE_CALLS_H
 
-/* The functions that JavaScript calls. addon.c and lookup-calls.c give them their names there. */
+/* The functions that JavaScript calls. addon.c and lookup-calls.c define their JavaScript names. */
 #include "dle.h"
 
 /* Functions of a Lookup. */

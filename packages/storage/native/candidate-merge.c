@@ -31,7 +31,7 @@ typedef struct {
   uint32_t *key_ends;
   uint32_t *hashes;
   uint8_t *kinds;
-  /* Highest number of records, and size of `keys`. */
+  /* How many records fit into the columns, and the size of `keys` in bytes. */
   size_t capacity;
   size_t key_bytes;
 } candidate_columns;
@@ -40,7 +40,7 @@ static size_t used_key_bytes(const candidate_columns *columns) {
   return columns->count == 0 ? 0 : columns->key_ends[columns->count - 1];
 }
 
-/* Adds the current entry of a source. */
+/* Appends the current entry of a source to the columns. */
 static void add(const candidate_merge *self, candidate_columns *columns,
                 const dle_key_cursor *cursor) {
   const uint8_t *entry = cursor->entry;

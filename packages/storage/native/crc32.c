@@ -1,8 +1,8 @@
 /*
- * CRC-32 (IEEE 802.3, reflected). Short data and the rest of long data use slicing-by-8 (Kounavis
- * and Berry, 2005). Processors with carry-less multiplication fold 16 bytes at a time (Gopal et
- * al., "Fast CRC Computation for Generic Polynomials Using PCLMULQDQ Instruction", 2009). For a
- * common record of 100 to 200 bytes, that takes a quarter of the time.
+ * CRC-32 (IEEE 802.3, reflected). Short inputs, and the last bytes of long ones, use slicing-by-8
+ * (Kounavis and Berry, 2005). Processors with carry-less multiplication fold 16 bytes at a time
+ * (Gopal et al., "Fast CRC Computation for Generic Polynomials Using PCLMULQDQ Instruction", 2009).
+ * For a common record of 100 to 200 bytes, that takes a quarter of the time.
  */
 #include <string.h>
 

@@ -11,7 +11,7 @@ enum {
   BLOCK_HEADER = 40,
   BLOCK_COUNT = 20,
   BLOCK_LENGTH = 24,
-  /* Size of the position of an entry, and the unit of these positions. */
+  /* The size of an item in the table of entry offsets, and the unit of these offsets. */
   PLACE = 2,
   PLACE_STEP = 4,
   ENTRY = 16,

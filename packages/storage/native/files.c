@@ -162,14 +162,14 @@ static napi_value free_bytes(napi_env env, napi_callback_info info) {
 }
 
 /*
- * leadsTo(path, device, inode). Uses the number of the system call, because glibc exports stat only
- * since 2.33. On these two machines, the kernel and the C libraries have the same struct.
+ * leadsTo(path, device, inode). Makes the system call directly, because glibc exports stat only
+ * since 2.33. On x64 and arm64, the kernel and the C libraries have the same struct stat.
  */
 static napi_value leads_to(napi_env env, napi_callback_info info) {
 #if defined(__linux__) && (defined(__x86_64__) || defined(__aarch64__))
   napi_value arguments[3];
   size_t given = 3, length;
-  /* A path that was cut to fit is still too long for the kernel. */
+  /* The buffer is larger than PATH_MAX, so the kernel refuses a path that was truncated to fit. */
   char path[PATH_MAX + 8];
   uint64_t device, inode;
   bool is_exact;
@@ -190,8 +190,8 @@ static napi_value leads_to(napi_env env, napi_callback_info info) {
 }
 
 /*
- * Reads as many bytes as the page cache has. Returns -1 if the system cannot read in that way. Uses
- * the number of the system call, because musl has preadv2 only since 1.2.5. The kernel takes the
+ * Reads as many bytes as the page cache has. Returns -1 if the system cannot read in that way.
+ * Makes the system call directly, because musl has preadv2 only since 1.2.5. The kernel takes the
  * position in two halves, and a 64-bit kernel ignores the second.
  */
 static int32_t read_cached(int fd, uint8_t *target, size_t length, off_t position) {

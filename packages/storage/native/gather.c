@@ -32,8 +32,8 @@ napi_value dle_find_records(napi_env env, napi_callback_info info) {
 }
 
 /*
- * Creates a run of sorted records. The first pass computes its size. Returns NULL if an error was
- * thrown.
+ * Returns a run (see run.h) with the keys of the sorted records. A first pass only computes its
+ * size. Returns NULL if an error was thrown.
  */
 static napi_value run_of(napi_env env, const uint8_t *bytes, uint64_t offset, uint64_t first_index,
                          const dle_sortable *items, uint32_t count) {

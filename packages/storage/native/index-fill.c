@@ -10,17 +10,20 @@ enum {
   MERGE_DONE = -1,
   MERGE_SPLIT = -2,
   /*
-   * Keys wait in bins, by the first bits of their hashes. The keys of one bin go to a small part of
-   * the index. In a large index, each key would otherwise wait for the translation of its address.
+   * Keys are collected in bins by the first bits of their hashes, so that the keys of one bin go to
+   * a small part of the index. In a large index, each key would otherwise cause a TLB miss.
    */
   BIN_BITS = 8,
   BINS = 1 << BIN_BITS,
   /* The bins grow with the page table, within these limits. */
   MIN_BIN_KEYS = 64,
   MAX_BIN_KEYS = 8192,
-  /* Distance between bins. With a power of two, their ends would share a few sets of the cache. */
+  /*
+   * The distance between bins. It is not a power of two, because the ends of all bins would then
+   * compete for a few sets of the CPU cache.
+   */
   BIN_STEP = MAX_BIN_KEYS + 16,
-  /* Distance between the key whose bucket is prefetched and the key that is added. */
+  /* The bucket of a key is prefetched this many keys before the key is added. */
   AHEAD = 16,
 };
 
@@ -42,11 +45,16 @@ struct dle_merge {
   /* The bin that is being emptied, or NULL. */
   bin *emptying;
   bin bins[BINS];
-  /* Memory of `keys`, and then of the bins. The system provides it only where it is used. */
+  /*
+   * The memory of `keys`, followed by that of the bins. Pages that are never touched cost nothing.
+   */
   uint64_t memory[];
 };
 
-/* Adds the keys of a bin, from the last one on. Returns 0 if the page of the next key is full. */
+/*
+ * Adds the keys of a bin to the index, last key first. Returns 0 if the index page of a key is
+ * full.
+ */
 static int empty_bin(bin *bin, dle_index *index, uint32_t *added) {
   for (; bin->count > 0; bin->count--) {
     const pending_key *key = &bin->keys[bin->count - 1];
@@ -76,7 +84,10 @@ static void take(struct dle_merge *merge, dle_index *index) {
   if (bin->count >= enough || bin->count == MAX_BIN_KEYS) merge->emptying = bin;
 }
 
-/* Returns the source that needs its next block, MERGE_DONE, or MERGE_SPLIT for the key of `hash`. */
+/*
+ * Merges until it has to stop. Returns the number of the source that needs its next block,
+ * MERGE_DONE, or MERGE_SPLIT if the index page for `hash` is full.
+ */
 static int32_t run_merge(struct dle_merge *merge, dle_index *index, uint32_t *added,
                          uint32_t *hash) {
   for (int last = 0;;) {

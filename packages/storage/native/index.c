@@ -40,10 +40,13 @@ uint32_t dle_hash_key(uint32_t seed_low, uint32_t seed_high, const uint8_t *key,
   return v1 ^ v3;
 }
 
-/* The first read of a record during recovery: its header and a key of up to 156 bytes. */
+/*
+ * During recovery, the first read of a record takes this many bytes: its header and a key of up to
+ * 156 bytes.
+ */
 enum { FIRST_READ = 192 };
 
-/* Returns the file of an entry during recovery, and -1 otherwise. */
+/* Returns the file descriptor for the segment of an entry during recovery, and -1 otherwise. */
 static int descriptor_of(const dle_index *index, const uint32_t *entry) {
   uint32_t slot = dle_entry_slot(entry);
   return slot < index->descriptor_count ? index->descriptors[slot] : -1;
@@ -59,7 +62,7 @@ void dle_request_head(const dle_index *index, const uint32_t *entry) {
 
 /*
  * Returns the header and the key of the record of an entry, from the map or, during recovery, from
- * the file. Returns NULL if both are impossible.
+ * the file. Returns NULL if neither can be read.
  */
 static const uint8_t *entry_head(dle_index *index, const uint32_t *entry, dle_record *record) {
   size_t available;
@@ -102,8 +105,8 @@ int64_t dle_find(const dle_index *index, uint32_t hash, const uint8_t *key, size
     if (!dle_read_mapped(map, at, record)) return DLE_ASK;
     if (record->key_length != length || memcmp(record->key, key, length) != 0) {
       /*
-       * The record has another key. That is possible if both keys have the same tag and home
-       * bucket. Otherwise the wrong record is here.
+       * The record has another key. That is normal if both keys have the same tag and home bucket.
+       * Otherwise the entry points to a wrong record, and TypeScript has to decide.
        */
       uint32_t differs = dle_hash(index, record->key, record->key_length) ^ hash;
       if ((differs & TAG_AND_HOME) != 0) return DLE_ASK;
@@ -145,7 +148,10 @@ static inline int release_old(dle_index *index, uint32_t hash, const uint8_t *ke
     const uint8_t *at = entry_head(index, entry, &record);
     if (at == NULL) return DLE_ASK;
     if (record.key_length != length || memcmp(record.key, key, length) != 0) {
-      /* As in dle_find. The key of the record is used only if its payload is intact. */
+      /*
+       * A hash collision is handled as in dle_find. The key of the record is trusted only if its
+       * payload is intact.
+       */
       uint32_t differs = dle_hash(index, record.key, record.key_length) ^ hash;
       int is_whole = at == index->head || dle_payload_is_intact(at, &record);
       if (!is_whole || (differs & TAG_AND_HOME) != 0) return DLE_ASK;
@@ -169,7 +175,7 @@ int dle_put(dle_index *index, uint32_t hash, const uint8_t *key, size_t length, 
   return existed;
 }
 
-/* Returns an entry after `bucket` that can move back to it, or NULL. */
+/* Returns an entry of a later bucket that may move back into `bucket`, or NULL. */
 static uint32_t *entry_to_move_back(uint32_t *bucket, const uint32_t *page_end) {
   const uint32_t *end = bucket + DISTANCES * BUCKET_WORDS;
   for (uint32_t *entry = bucket + BUCKET_WORDS; entry < end && entry < page_end; entry += 2) {

@@ -8,9 +8,9 @@
 #include "record.h"
 
 /*
- * The pages of a KeyIndex (src/key-index/index-page.ts has the layout), and the memory maps of the
- * segments. TypeScript owns the pages and splits them. C finds and removes entries, and adds
- * entries to pages with free space.
+ * The hash table pages of a KeyIndex (src/key-index/index-page.ts has the layout), and the memory
+ * maps of the segments. TypeScript owns the pages and splits them. C finds and removes entries, and
+ * adds entries to pages with free space.
  */
 enum {
   TAG_BITS = 18,
@@ -26,7 +26,7 @@ enum {
   SLAB_PAGES = SLAB_BYTES / (PAGE_WORDS * 4),
 };
 
-/* The bits of a hash that an entry determines: its tag, and its home bucket. */
+/* The bits of a hash that the index stores for an entry: its tag, and its home bucket. */
 #define TAG_AND_HOME (~((1u << (32 - TAG_BITS)) - 1) | (HOME_BUCKETS - 1))
 
 typedef struct {
@@ -49,7 +49,7 @@ typedef struct {
   uint8_t head[RECORD_HEADER + MAX_KEY];
   /* Live bytes of each segment by slot, followed by the bytes of deletes by slot (LiveBytes). */
   double *live;
-  /* Whether a lookup leaves a record to TypeScript unless the page cache has it. */
+  /* If set, a lookup returns DLE_ASK for a record that is not in the page cache. */
   int checks_page_cache;
 } dle_index;
 
@@ -90,7 +90,10 @@ typedef struct {
   uint32_t matches;
 } dle_search;
 
-/* Compares all entries, because the processor cannot predict where a loop would stop. */
+/*
+ * Returns a bit for each entry of the bucket that has the signature. It compares all entries,
+ * because an early exit would be a mispredicted branch.
+ */
 static inline uint32_t dle_matches_in(const uint32_t *bucket, uint32_t signature) {
   uint32_t matches = 0;
 #pragma GCC unroll 8
@@ -146,14 +149,15 @@ static inline const uint8_t *dle_entry_record(const dle_index *index, const uint
   return map->base + offset;
 }
 
-/* Begins to look at the page cache. */
+/* Returns the current time and the number of slots, which the checks of page-cache.h need. */
 static inline dle_look dle_look_now(const dle_index *index) {
   return (dle_look){dle_coarse_ms(), index->map_count};
 }
 
 /*
- * Whether the page cache has what a change of a key reads: the beginning of each candidate. Reads
- * no record. Returns 0 if a candidate is not mapped.
+ * Whether the page cache has what a put or delete of the key reads: the header and key of each
+ * record that may be the old one. This check reads no record. Returns 0 if one of them is not
+ * mapped.
  */
 static inline int dle_has_heads(const dle_index *index, uint32_t hash, size_t key_length,
                                 dle_look look) {
@@ -167,8 +171,8 @@ static inline int dle_has_heads(const dle_index *index, uint32_t hash, size_t ke
 }
 
 /*
- * During recovery: lets the system begin to read the record of an entry from its file. If the
- * records are not in the page cache, the disk then reads many at once.
+ * During recovery: asks the kernel to read ahead the record of an entry. If the records are not in
+ * the page cache, the disk then reads many of them in parallel.
  */
 void dle_request_head(const dle_index *index, const uint32_t *entry);
 

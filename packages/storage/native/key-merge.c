@@ -34,7 +34,7 @@ static void sink(dle_key_merge *merge) {
   uint32_t *heap = merge->heap;
   uint32_t size = merge->heap_size, parent = 0, source = heap[0];
   for (uint32_t child; (child = 2 * parent + 1) < size; parent = child) {
-    /* A sum and not a branch, which the processor could not predict. */
+    /* Adds the result in place of a branch, which the processor could not predict. */
     if (child + 1 < size) child += precedes(merge, heap[child + 1], heap[child]);
     if (!precedes(merge, heap[child], source)) break;
     heap[parent] = heap[child];
@@ -43,8 +43,8 @@ static void sink(dle_key_merge *merge) {
 }
 
 /*
- * Returns the eight bytes of the key after the common prefix. Different heads have the order of
- * their keys.
+ * Returns the head of a key: its first eight bytes after the common prefix, as a number. If two
+ * heads differ, they have the same order as their keys.
  */
 static uint64_t head_of(const dle_key_merge *merge, const uint8_t *entry) {
   const uint8_t *rest = entry + ENTRY + merge->common;
@@ -63,7 +63,7 @@ static void move_to(const dle_key_merge *merge, dle_key_cursor *cursor, uint32_t
   cursor->place = place;
   cursor->entry = dle_entry_at(cursor, place);
   cursor->head = head_of(merge, cursor->entry);
-  /* The processor does not follow so many sources by itself. */
+  /* The hardware prefetcher cannot follow so many sources at once. */
   __builtin_prefetch(merge->reverse ? cursor->entry - 128 : cursor->entry + 128);
 }
 
@@ -82,7 +82,10 @@ static void share(dle_key_merge *merge, const uint8_t *entry) {
   merge->common = common;
 }
 
-/* All keys of a block share the common prefix of its first and its last key. */
+/*
+ * Shortens the common prefix for a new block. Its keys are sorted, so it is enough to look at the
+ * first and the last.
+ */
 static void share_block(dle_key_merge *merge, const dle_key_cursor *cursor) {
   uint32_t before = merge->common;
   share(merge, dle_entry_at(cursor, 0));

@@ -10,7 +10,7 @@ typedef struct {
   /* The positions of the entries, which are at the end of the block. */
   const uint8_t *places;
   uint64_t first_index;
-  /* The next eight bytes of the key after the common prefix. */
+  /* The head of the key: its first eight bytes after the common prefix. */
   uint64_t head;
   uint32_t place;
   uint32_t count;
@@ -47,13 +47,19 @@ typedef struct {
 /* Returns the memory that the cursors and the heap need. */
 size_t dle_key_merge_size(uint32_t sources);
 
-/* `memory` must have this size and be aligned to 8 bytes. */
+/* `memory` must have the size that dle_key_merge_size returns, and be aligned to 8 bytes. */
 void dle_key_merge_begin(dle_key_merge *merge, void *memory, uint32_t sources, uint32_t reverse);
 
-/* Continues `source` at the entry `cursor.place`. The source must not have a block. */
+/*
+ * Gives `source` its next block, starting at the entry `cursor.place`. The source must have used up
+ * its previous block.
+ */
 void dle_key_merge_fill(dle_key_merge *merge, uint32_t source, dle_key_cursor cursor);
 
-/* Moves the first source to its next entry. Returns 0 if the source needs its next block. */
+/*
+ * Moves the source at the top of the heap to its next entry. Returns 0 if the source needs its next
+ * block.
+ */
 int dle_key_merge_advance(dle_key_merge *merge);
 
 static inline const uint8_t *dle_entry_at(const dle_key_cursor *cursor, uint32_t place) {
@@ -62,15 +68,18 @@ static inline const uint8_t *dle_entry_at(const dle_key_cursor *cursor, uint32_t
 
 static inline uint32_t dle_key_merge_source(const dle_key_merge *merge) { return merge->heap[0]; }
 
-/* Returns the cursor of the first source. For each key, the newest record comes first. */
+/* Returns the cursor at the top of the heap. For each key, the newest record comes first. */
 static inline dle_key_cursor *dle_key_merge_top(const dle_key_merge *merge) {
   return &merge->cursors[merge->heap[0]];
 }
 
-/* Whether the first source is at the last key again. Otherwise its key becomes the last key. */
+/*
+ * Whether the entry at the top of the heap repeats the last key, and so is an older record.
+ * Otherwise its key becomes the last key.
+ */
 int dle_key_merge_repeats(dle_key_merge *merge);
 
-/* Call it before a block is released, because the last key may be in it. */
+/* Copies the last key out of its block. Call it before any block is released. */
 void dle_key_merge_keep_last(dle_key_merge *merge);
 
 static inline uint64_t cursor_index(const dle_key_cursor *cursor) {

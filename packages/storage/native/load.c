@@ -17,7 +17,7 @@ enum { LOAD_SLOT, LOAD_OFFSET, LOAD_PART, LOAD_BLOCK, LOAD_WORDS };
 typedef struct {
   dle_map *map;
   size_t offset;
-  /* The end of what is requested so far. */
+  /* The offset up to which a read from the disk has been requested. */
   size_t end;
   uint32_t part;
   size_t block;
@@ -30,7 +30,7 @@ typedef struct {
   wanted records[];
 } load_job;
 
-/* Lets the disk begin to read the aligned blocks that contain a part of a map. */
+/* Asks the kernel to read ahead the aligned blocks that contain a part of a map. */
 static void request_blocks(const wanted *one, size_t from, size_t to) {
   size_t block = one->block;
   dle_map_request(one->map, from / block * block, (to + block - 1) / block * block);

@@ -200,7 +200,7 @@ static napi_value show(napi_env env, napi_callback_info info) {
   if (!dle_number_of(env, arguments[1], &size) || size == 0) return NULL;
   if (slot >= self->index.map_count || self->index.maps[slot] == NULL) return NULL;
   dle_map *map = self->index.maps[slot];
-  /* V8 ends the process if two buffers have the same address. */
+  /* A map gets only one buffer, because V8 aborts if two buffers have the same address. */
   if (map->shown > 0 || size > map->size) return NULL;
   /* An application that writes to a view must not damage the file or crash. */
   if (!dle_map_unseal(map)) return NULL;
@@ -227,7 +227,7 @@ static napi_value get(napi_env env, napi_callback_info info) {
   size_t key_length, target_length;
   uint32_t at;
   if (self == NULL || !dle_bytes_of(env, arguments[0], &key, &key_length)) return NULL;
-  /* The bucket arrives while the other arguments are read. */
+  /* Prefetches the bucket first, so that it loads while the other arguments are read. */
   uint32_t hash = dle_find_begin(&self->index, key, key_length);
   if (!dle_bytes_of(env, arguments[1], &target, &target_length)) return NULL;
   if (!dle_number_of(env, arguments[2], &at)) return NULL;

@@ -9,7 +9,7 @@
 typedef struct {
   dle_shared shared;
   dle_index index;
-  /* These references keep the arrays of JavaScript in memory. */
+  /* These references keep the JavaScript arrays from being garbage-collected. */
   napi_ref page_table_reference;
   napi_ref results_reference;
   napi_ref live_reference;

@@ -59,7 +59,7 @@ void dle_map_set_random(dle_map *map, int is_random) {
 
 void dle_map_request(const dle_map *map, size_t from, size_t to) {
   if (to > map->size) to = map->size;
-  /* Linux shortens a larger request. */
+  /* Requests the range in parts, because Linux would shorten one large request. */
   for (from -= from % ((size_t)1 << map->page_shift); from < to; from += REQUEST_BYTES) {
     madvise(map->base + from, to - from < REQUEST_BYTES ? to - from : REQUEST_BYTES, MADV_WILLNEED);
   }

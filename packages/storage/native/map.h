@@ -8,7 +8,10 @@ enum {
   MAX_SLOTS = 65536,
   /* Largest part of a map that is unmapped at once. */
   UNMAPPED_BYTES = 4 * 1024 * 1024,
-  /* In a map for random access: the size of a read ahead, and of a value that is worth one. */
+  /*
+   * For a map with random access: the size of one read-ahead, and the size above which a value gets
+   * a read-ahead.
+   */
   REQUEST_BYTES = 128 * 1024,
   REQUESTED_VALUE = 16 * 1024,
 };
@@ -20,14 +23,14 @@ typedef struct dle_map {
   int holders;
   /* Size of the buffer that JavaScript has; 0 if there is none. */
   size_t shown;
-  /* Whether the system reads only the page that is missing, and nothing around it. */
+  /* Whether read-ahead is off (MADV_RANDOM), so that a page fault reads only the missing page. */
   _Atomic int is_random;
-  /* A bit for each page that the page cache has (page-cache.h). NULL until the first look. */
+  /* A bit for each page that the page cache has (page-cache.h). NULL until the first check. */
   uint64_t *cached;
   int64_t cached_until_ms;
   /* Until this time, the map counts as partly cold, because a page was missing. */
   int64_t cold_until_ms;
-  /* A page has two to the power of this many bytes. */
+  /* The base-2 logarithm of the page size. */
   int page_shift;
   /* The next map in the list of maps to unmap. */
   struct dle_map *next;
@@ -40,7 +43,7 @@ typedef struct dle_map {
 int dle_map_slot(dle_map ***maps, uint32_t *count, uint32_t slot, int fd, size_t size);
 void dle_map_release(dle_map *map);
 void dle_map_set_random(dle_map *map, int is_random);
-/* Lets the system begin to read a part of the file. */
+/* Asks the kernel to read ahead a part of the file. Does not wait. */
 void dle_map_request(const dle_map *map, size_t from, size_t to);
 
 /* Reads and verifies the put at `at` in a map. Returns 0 if TypeScript has to read it. */
@@ -57,8 +60,8 @@ static inline int dle_read_mapped(const dle_map *map, const uint8_t *at, dle_rec
 int dle_map_unseal(dle_map *map);
 
 /*
- * Unmaps the end of a map that has no other user. Returns 0 if only a small part is left, or if the
- * map has another user.
+ * Unmaps up to UNMAPPED_BYTES at the end of a map. Returns 0, and unmaps nothing, if only a small
+ * part is left or if the map has another user.
  */
 int dle_map_shrink(dle_map *map);
 

@@ -99,7 +99,10 @@ static inline uint64_t take(const uint8_t **at, const uint8_t *end, uint32_t byt
   return value;
 }
 
-/* Parts of a key up to this length are copied with one instruction, and with what follows them. */
+/*
+ * A part of a key up to this length is copied with one fixed-size move, which also copies the bytes
+ * after it.
+ */
 enum { SHORT = 16 };
 
 static inline void copy_short(uint8_t *to, const uint8_t *from) {

@@ -17,7 +17,7 @@ typedef struct {
   /* End of the first key in the block, and its length. */
   size_t first_key_end;
   size_t first_key_length;
-  /* The values that the next entry does not need to repeat. */
+  /* The fields of the previous entry. The next entry omits what it shares with them. */
   uint32_t place;
   uint32_t length_and_kind;
   const uint8_t *key;

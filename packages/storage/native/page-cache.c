@@ -6,12 +6,13 @@
 #include <sys/mman.h>
 
 /*
- * How long the bits of a map count. In a store that fits into memory, pages seldom go, and the time
- * grows with the number of maps: asking again then takes about a hundredth of the time at any size.
+ * How long the bits of a map stay valid. If the store fits into memory, pages are seldom evicted,
+ * and the time grows with the number of maps. Refreshing the bits then takes about 1 % of the time,
+ * whatever the size of the store.
  */
 enum { RANDOM_CACHED_MS = 250, CACHED_MS = 2500, CACHED_MS_PER_SLOT = 16 };
 
-/* For so long after a page was missing, more may go, as in a store that is larger than memory. */
+/* For this long after a miss, further evictions are expected, as in a store larger than memory. */
 enum { COLD_MS = 10000 };
 
 static int loses_pages(const dle_map *map, dle_look look) {
@@ -32,11 +33,14 @@ int dle_ask_page_cache(dle_map *map, size_t first, size_t last, dle_look look) {
   for (size_t word = first / 64; word <= last / 64; word++) {
     size_t from = word * 64, to = from + 64 < pages ? from + 64 : pages;
     size_t needed_from = from > first ? from : first, needed_to = to <= last ? to : last + 1;
-    /* The neighbours may be read too, but the system drops first what nothing has read. */
+    /*
+     * Under memory pressure, only the needed pages get their bits: the kernel evicts unread
+     * neighbours first, so their bits would soon be wrong.
+     */
     if (loses_pages(map, look)) from = needed_from, to = needed_to;
     unsigned char states[64];
     uint8_t *start = map->base + (from << map->page_shift);
-    /* If the system does not tell, the read may wait. */
+    /* If mincore fails, the pages count as cached, and the read may block. */
     if (mincore(start, (to - from) << map->page_shift, (void *)states) != 0) memset(states, 1, 64);
     for (size_t page = from; page < to; page++) {
       map->cached[word] |= (uint64_t)(states[page - from] & 1) << page % 64;

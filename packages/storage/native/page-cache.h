@@ -2,33 +2,42 @@
 #define DLE_PAGE_CACHE_H
 
 /*
- * Tells whether the page cache has a record, so that a read of it does not wait for the disk. Each
- * map has a bit for each of its pages, because asking the system takes far longer than the read.
- * The system can drop a page at any time, so the bits count only for a short time.
+ * Tells whether the page cache has a record, so that reading it does not block on the disk. Each
+ * map remembers the answer in a bit for each of its pages, because mincore takes far longer than
+ * the read. The kernel can evict a page at any time, so the bits are valid only for a short time.
  */
 #include <time.h>
 
 #include "map.h"
 
-/* The time of a look at the page cache, and the number of slots of the store. */
+/* What a check of the page cache needs: the current time, and the number of slots of the store. */
 typedef struct {
   int64_t now_ms;
   uint32_t slots;
 } dle_look;
 
-/* How much a caller needs at an offset. A larger number is a length in bytes. */
+/*
+ * Which part of a record a caller needs: header and key, or all of it. A larger number is a length
+ * in bytes.
+ */
 enum { DLE_PART_KEY, DLE_PART_RECORD };
 
-/* Asks the system for the pages from `first` to `last`. Returns whether it has them all. */
+/*
+ * Asks the kernel (mincore) whether all pages from `first` to `last` are cached, and sets their
+ * bits.
+ */
 int dle_ask_page_cache(dle_map *map, size_t first, size_t last, dle_look look);
 
-/* Clears the bits of a map, and sets the time until which the next ones count. */
+/* Clears the bits of a map, and sets the time until which new bits are valid. */
 void dle_forget_pages(dle_map *map, dle_look look);
 
 /* Notes that the bytes from `from` to `to` of the file have just been written. */
 void dle_note_written(dle_map *map, size_t from, size_t to);
 
-/* The resolution of a few milliseconds makes this clock as fast as a read of memory. */
+/*
+ * Returns a coarse monotonic time. Its resolution is a few milliseconds, and it is as fast as a
+ * read of memory.
+ */
 static inline int64_t dle_coarse_ms(void) {
   struct timespec now;
 #ifdef CLOCK_MONOTONIC_COARSE

@@ -1,6 +1,6 @@
 /*
- * Reads many keys in one call. A read waits for memory twice: for a bucket of the index, and for
- * the record. Here, the memory of many keys is requested first, so these waits overlap.
+ * Reads many keys in one call. Each read has two cache misses: for the bucket of the index, and for
+ * the record. The memory for many keys is prefetched first, so that these misses overlap.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -9,13 +9,16 @@
 #include "lookup.h"
 
 enum {
-  /* Number of buckets, or of records, that are requested before the first is used. */
+  /* Number of buckets, or of records, that are prefetched before the first is used. */
   GROUP = 128,
   /* The rest of a record is prefetched this many records before it is verified. */
   AHEAD = 12,
 };
 
-/* The index has one candidate for the key. Its record is not verified yet. */
+/*
+ * The index has an entry that matches the hash of the key: a candidate. Its record is not verified
+ * yet.
+ */
 enum { CANDIDATE = -3 };
 
 /* What is known about one key. src/keyspace/key-table.ts describes the fields. */
@@ -84,7 +87,10 @@ static uint32_t hash_of(const dle_index *index, const key_table *table, uint32_t
   return dle_hash(index, key, length);
 }
 
-/* The index is in large pages, so prefetching works here. */
+/*
+ * Looks up all keys in the index. The index is in huge pages, so its prefetches do not miss the
+ * TLB.
+ */
 static void find_candidates(const dle_index *index, const key_table *table) {
   uint32_t hashes[GROUP];
   for (uint32_t from = 0; from < table->count; from += GROUP) {
@@ -112,7 +118,10 @@ static void note_record(records *group, const dle_map *map, size_t offset) {
   group->starts[group->count++] = map->base + offset;
 }
 
-/* As note_record, for the main thread: it must not touch what only the disk has. */
+/*
+ * As note_record, but skips a record that is not in the page cache, because touching it would block
+ * the main thread.
+ */
 static void note_cached(records *group, const dle_index *index, uint32_t slot, size_t offset) {
   dle_map *map = dle_map_at(index, slot);
   if (map == NULL) return;
@@ -132,8 +141,8 @@ static void note_row(records *group, const dle_index *index, const key_table *ta
 }
 
 /*
- * Requests the rest of the next small record. The file may end before it, so it cannot be touched.
- * A prefetch works here, because the touch has put the page into the TLB.
+ * Prefetches the next cache lines of the next record. Touching them could fault, because the file
+ * may end before them. The prefetch works because touch_records has put the page into the TLB.
  */
 static void prefetch_next(records *group) {
   if (group->prefetched == group->count) return;
@@ -143,7 +152,10 @@ static void prefetch_next(records *group) {
   dle_prefetch(start + 159);
 }
 
-/* Loads overlap best in a loop that does nothing else. */
+/*
+ * Touches the first byte of each record. Cache misses overlap best in a loop that does nothing
+ * else.
+ */
 static void touch_records(records *group) {
   for (uint32_t at = 0; at < group->count; at++) dle_touch(group->starts[at]);
   for (int at = 0; at < AHEAD; at++) prefetch_next(group);
@@ -157,7 +169,10 @@ static void describe(row *row, const dle_map *map, const dle_record *record) {
   row->index_high = (uint32_t)(index >> 32);
 }
 
-/* A record that is damaged, not mapped, or of another key stays a candidate. */
+/*
+ * Verifies the candidate of a row. The row stays a CANDIDATE if the record is damaged, is not
+ * mapped, or has another key.
+ */
 static void verify_record(const dle_map *map, const key_table *table, uint32_t at) {
   row *row = &table->rows[at];
   if (map == NULL || row->length != CANDIDATE || row->offset >= map->size) return;
@@ -170,7 +185,10 @@ static void verify_record(const dle_map *map, const key_table *table, uint32_t a
   }
 }
 
-/* Also handles candidates of other keys. Among ten million keys, one in twenty has one. */
+/*
+ * As verify_record, but does a full lookup if the candidate belongs to another key. In a store of
+ * ten million keys, one key in twenty has such a hash collision.
+ */
 static void verify_row(const dle_index *index, const key_table *table, uint32_t at,
                        dle_look look) {
   row *row = &table->rows[at];

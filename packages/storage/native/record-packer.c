@@ -8,7 +8,7 @@
 #include "index.h"
 #include "pack.h"
 
-/* The highest log index so far follows the results of the block. */
+/* In `results`, the highest log index so far comes after the results of the block. */
 enum { HIGHEST_INDEX = DLE_PACK_RESULTS, RESULTS };
 
 typedef struct {

@@ -44,8 +44,8 @@ static const uint8_t *find_record(const record_reader *reader, const expected_re
 }
 
 /*
- * Reads one byte per cache line. The records of a group are touched first, because they are in
- * random order.
+ * Loads the beginning of a record into the CPU cache, by reading one byte per cache line. All
+ * records of a group are touched before any is copied, because they are in random order.
  */
 static void touch_record(const uint8_t *record, size_t length) {
   if (record == NULL) return;
@@ -122,7 +122,7 @@ static napi_value map(napi_env env, napi_callback_info info) {
   return dle_integer(env, dle_map_slot(&self->maps, &self->map_count, slot, (int)fd, size));
 }
 
-/* Unmaps in steps, because other threads cannot allocate memory during a step. */
+/* Unmaps in small steps, because munmap keeps other threads from allocating memory. */
 static void release_maps(record_reader *self) {
   for (uint32_t slot = 0; slot < self->map_count; slot++) {
     if (self->maps[slot] == NULL) continue;

@@ -2,7 +2,7 @@
 
 #include "crc32.h"
 
-/* Reads a header without its first word and its namespace. */
+/* Verifies a header and reads its lengths. The caller checks the first word and the namespace. */
 static int read_fields(const uint8_t *at, size_t available, dle_record *record) {
   if (at[4] > 1) return 0;
   if (dle_crc32(0, at, RECORD_HEADER - 4) != read32(at + RECORD_HEADER - 4)) return 0;

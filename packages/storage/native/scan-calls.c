@@ -104,7 +104,7 @@ static napi_value ask(napi_env env, const dle_scan_entry *entry, uint32_t *page)
   return buffer;
 }
 
-/* What TypeScript has done since the last call of runScan (SCAN_RESUME). */
+/* Flags for what TypeScript has done since the last call of runScan (SCAN_RESUME). */
 enum { RESUME_SKIP = 1, RESUME_LOADED = 2 };
 
 /* runScan(memory, most, page, resume) */

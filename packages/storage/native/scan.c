@@ -33,8 +33,8 @@ enum { SEEK_GROUP = 16 };
 
 /*
  * Finds the first entry of each block that is at or above the start of the range. With `above`, an
- * entry at the start does not count. All blocks are searched side by side, because each step waits
- * for memory.
+ * entry at the start does not count. All blocks are searched in one interleaved loop, so that their
+ * cache misses overlap.
  */
 static void seek_together(const dle_scan *scan, const uint32_t *sources, uint32_t count,
                           int above, uint32_t *places) {
@@ -84,7 +84,9 @@ static void seek(dle_scan *scan) {
   scan->seeking_count = 0;
 }
 
-/* Moves the first source to its next entry. Returns 0 if it needs its next block. */
+/*
+ * Moves the source at the top of the heap to its next entry. Returns 0 if it needs its next block.
+ */
 static int advance(dle_scan *scan) {
   uint32_t source = dle_key_merge_source(&scan->merge);
   scan->taken = 0;
@@ -100,7 +102,10 @@ static int is_beyond_end(const dle_scan *scan, const uint8_t *key, size_t length
   return (order > 0) != (scan->flags & DLE_SCAN_REVERSE);
 }
 
-/* Size of the header of a packed entry, and its value length if there is no value. */
+/*
+ * The size of the header of a packed entry. NO_VALUE is the value length of an entry without a
+ * value.
+ */
 enum { PACKED_HEADER = 14 };
 #define NO_VALUE UINT32_MAX
 
@@ -114,7 +119,7 @@ static const uint8_t *record_of(const dle_index *index, const dle_scan_entry *en
   return map->base + offset;
 }
 
-/* Returns the bytes that an entry takes in a page. */
+/* Returns the bytes that an entry takes in a page of results. */
 static size_t shown_bytes(const dle_scan *scan, const uint8_t *entry) {
   size_t key = key_length(entry), value = value_length(entry);
   if (scan->flags & DLE_SCAN_PACKED) key += PACKED_HEADER;
@@ -123,8 +128,9 @@ static size_t shown_bytes(const dle_scan *scan, const uint8_t *entry) {
 }
 
 /*
- * In a map for random access, the system does not read ahead. A record that crosses a multiple of
- * REQUEST_BYTES does it here, so that a sorted segment is not read page by page.
+ * The kernel does not read ahead in a map for random access. So this function requests a read-ahead
+ * whenever a record crosses a multiple of REQUEST_BYTES. Otherwise a sorted segment would be read
+ * page by page.
  */
 static void read_ahead(const dle_map *map, size_t offset, size_t bytes, int reverse) {
   size_t step = (offset + bytes) / REQUEST_BYTES;

@@ -7,17 +7,20 @@
 enum {
   /* All sources are at their end. */
   DLE_SCAN_DONE = -1,
-  /* The page is full, or has as many entries as requested. */
+  /* The page of results is full, or has as many entries as requested. */
   DLE_SCAN_MORE = -2,
   /* TypeScript has to read the next record, because it is damaged or not mapped. */
   DLE_SCAN_ASK = -3,
-  /* The page cache lacks a record of the next page. */
+  /* A record of the next page of results is not in the page cache. */
   DLE_SCAN_COLD = -4,
 
-  /* Limits of a page. A single entry may be larger. */
+  /* The limits of a page of results. A single entry may be larger. */
   DLE_SCAN_ENTRIES = 256,
   DLE_SCAN_BYTES = 32 * 1024,
-  /* A scan that has to wait for the disk looks this far ahead, so that the reads overlap. */
+  /*
+   * A scan that has to wait for the disk requests this many bytes of records, so that the reads
+   * overlap.
+   */
   DLE_SCAN_COLD_BYTES = 1024 * 1024,
 };
 

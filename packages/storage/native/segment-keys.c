@@ -28,7 +28,7 @@ typedef struct {
   dle_shared shared;
   double *results;
   napi_ref results_reference;
-  /* Heads and keys. Each begins at a multiple of eight. */
+  /* Each key with its key_head in front of it, at a multiple of eight. */
   uint8_t *bytes;
   size_t used;
   size_t size;
@@ -40,8 +40,8 @@ typedef struct {
 } segment_keys;
 
 /*
- * Larger arrays do not come from malloc. It holds a lock while it copies an array or returns it to
- * the system, and that lock can stop the main thread for 80 ms.
+ * Larger arrays come from mmap and not from malloc. malloc holds a lock while it copies an array or
+ * returns it to the system, and that lock can block the main thread for 80 ms.
  */
 enum { MAX_ALLOCATED = 1024 * 1024 };
 
@@ -217,7 +217,7 @@ static int pack_block(segment_keys *self, uint8_t *target, uint32_t place, uint6
   dle_pack_begin(&packer, target);
   for (; place < self->sort.count; place++) {
     const dle_sortable *item = &self->items[place];
-    /* The keys are in the order of writing, so each one would wait for memory. */
+    /* The keys lie in the order of writing, so without a prefetch each would be a cache miss. */
     if (place + AHEAD < self->sort.count) {
       dle_prefetch(self->bytes + item[AHEAD].start - sizeof(key_head));
       dle_prefetch(self->bytes + item[AHEAD].start + item[AHEAD].length);

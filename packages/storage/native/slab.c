@@ -11,8 +11,8 @@ static void release_slab(napi_env env, void *data, void *hint) {
 }
 
 /*
- * slab(). Returns zeroed memory for index pages, in large pages if the system supports them.
- * Aligned memory keeps each bucket in one cache line. Returns undefined if there is no memory.
+ * slab(). Returns zeroed memory for index pages, in huge pages if the system supports them. Aligned
+ * memory keeps each bucket in one cache line. Returns undefined if there is no memory.
  */
 napi_value dle_slab(napi_env env, napi_callback_info info) {
   napi_value buffer;

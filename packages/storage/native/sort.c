@@ -2,7 +2,9 @@
 
 #include "entry.h"
 
-/* So many keys with the same head are sorted by further heads, and not by comparisons. */
+/*
+ * If at least this many keys have the same head, they get another radix sort, and not a merge sort.
+ */
 enum { MANY_TIES = 256 };
 
 static const uint8_t *key_of(const dle_sort *sort, const dle_sortable *item) {
@@ -58,8 +60,9 @@ static void take_heads(dle_sort *sort) {
 }
 
 /*
- * Sorts by one byte of the heads, from the last byte to the first. This radix sort is stable and
- * several times as fast as comparisons. Bytes that are equal in all heads are skipped.
+ * One pass of the radix sort, by one byte of the heads. The passes go from the last byte to the
+ * first. This sort is stable and several times as fast as comparisons. Bytes that are equal in all
+ * heads are skipped.
  */
 static void sort_by_byte(dle_sort *sort, int shift) {
   if ((sort->different >> shift & 0xff) == 0) return;
@@ -76,8 +79,9 @@ static void sort_by_byte(dle_sort *sort, int shift) {
 static void sort_ties(dle_sort *sort, int may_take_heads);
 
 /*
- * Sorts keys with the same head by the bytes behind their own common prefix. The pages of a Redis
- * collection are such keys, and a single other key leaves them no prefix in the first pass.
+ * Sorts keys with the same head by new heads, taken after the longer prefix that these keys share.
+ * The pages of a Redis collection need this: they share a long prefix, but a single other key in
+ * the segment makes the common prefix of the first pass empty.
  */
 static void sort_by_next_heads(const dle_sort *sort, dle_sortable *items, uint32_t count) {
   uint64_t head = items[0].head;

@@ -13,7 +13,7 @@ typedef struct {
 
 /* Sorts keys in steps, and keeps only the last added record of each key. */
 typedef struct {
-  /* The base of `start`. */
+  /* The buffer with the keys. `start` of an item is an offset into it. */
   const uint8_t *bytes;
   /* An array with space for twice `count` items. */
   dle_sortable *items;

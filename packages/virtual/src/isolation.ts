@@ -11,7 +11,7 @@ const OUTSIDE: readonly (readonly [owner: object, name: string])[] = [
   [Socket.prototype, 'connect'],
 ];
 
-/** Some code sets a timer only to keep the process alive. This is 12 days in milliseconds. */
+/** A timer of at least this length (12 days) only keeps the process alive, and is allowed. */
 const NEVER_MS = 2 ** 30;
 
 /**
@@ -33,7 +33,8 @@ export async function isolated<T>(action: () => Promise<T>, timeOfDay?: () => nu
   const { setInterval } = globalThis;
   define(globalThis, 'setInterval', (callback: () => void, delayMs: number) => {
     if (delayMs < NEVER_MS) throw new InvariantViolation('the code uses the real setInterval');
-    // Such a timer would keep the memory of a crashed process alive, which never clears it.
+    // The timer is cleared at once. A crashed virtual process would never clear it, and it would
+    // keep that process's memory alive.
     const timer = setInterval(callback, delayMs);
     clearInterval(timer);
     return timer;

@@ -22,7 +22,7 @@ const CALM_NETWORK: NetworkPlan = {
 const START_OF_TIME = Date.UTC(2030, 0, 1);
 /** Hosts below this number are free for nodes, whose host is their id. */
 const FIRST_FREE_HOST = 256;
-/** A test that needs more virtual time hangs. */
+/** A test that needs more virtual time than this counts as hanging. */
 const RUN_TIMEOUT_MS = 30 * 60_000;
 const UNTIL_TIMEOUT_MS = 60_000;
 /** Virtual time between two calls of a condition that sends requests. */
@@ -41,7 +41,7 @@ export interface VirtualProcess {
   /** As SIGSTOP. Without a duration, it lasts until `resume`. */
   pause(forMs?: number): void;
   resume(): void;
-  /** As a host that freezes a virtual machine: of its clocks, only the wall clock notices. */
+  /** As when a host freezes a virtual machine: afterwards, only the wall clock has advanced. */
   freeze(forMs: number): void;
   /** As a long computation: the main thread handles no event for `forMs`, and other threads do. */
   block(forMs: number): void;
@@ -69,7 +69,7 @@ export class World {
   /** The IP addresses of host names. A test can add and change names. */
   readonly names: Map<string, readonly string[]> = new Map([['localhost', ['127.0.0.1']]]);
   readonly #dice: Dice;
-  /** Each returns true once it has settled its `until`. */
+  /** The conditions of pending `until` calls. Each returns true once it has settled its promise. */
   readonly #conditions = new Set<() => boolean>();
   #processes = 0;
   #freeHost = FIRST_FREE_HOST;
@@ -157,7 +157,7 @@ export class World {
     timeoutMs: number = UNTIL_TIMEOUT_MS,
   ): Promise<T> {
     const deadline = this.now + timeoutMs;
-    // Also keeps the world going when nothing else is scheduled.
+    // The timer makes time advance to the deadline even if nothing else is scheduled.
     const cancel = this.clock.setTimer(() => {}, timeoutMs);
     try {
       for (let found = condition(); ; ) {
@@ -174,7 +174,10 @@ export class World {
     }
   }
 
-  /** Resolves with the first result of `condition` that is a find, or that is the last in time. */
+  /**
+   * Checks `condition` after each event. Resolves with its first result other than undefined or
+   * false, or with its result at the deadline.
+   */
   #afterEvents<T>(condition: () => T | Missing, deadline: number): Promise<T | Missing> {
     return new Promise((resolve, reject) => {
       this.#conditions.add(() => {

@@ -5,15 +5,18 @@ import { Child } from '../storage/child.js';
 import { bytesWrittenBy, cpuMicrosecondsOf, NODE_FLAGS } from './counters.js';
 import { groupOf, type RowName, SETUP_VARIABLE, type Setup } from './rows.js';
 
-/** CPU times in microseconds, and bytes. A store counts as a leader without a client. */
+/**
+ * CPU times in microseconds, and written bytes. The costs of an embedded store count as those of a
+ * leader without a client.
+ */
 export interface Costs {
   readonly client: number;
   readonly leader: number;
-  /** The mean of the two. */
+  /** The mean of the two followers. */
   readonly follower: number;
-  /** All processes that run code of the build. The Redis client is not one of them. */
+  /** The sum of all processes that run code of the build. The Redis client is not one of them. */
   readonly all: number;
-  /** The same with their background threads. */
+  /** `all` plus the background threads of these processes. */
   readonly total: number;
   readonly bytes: number;
 }
@@ -107,7 +110,9 @@ export class Contestant {
     };
   }
 
-  /** After an election, `costs` takes the wrong node for the leader. */
+  /**
+   * Whether the leader is still the same. After an election, `costs` would measure the wrong node.
+   */
   async hasKeptLeader(): Promise<boolean> {
     return (await this.#cluster?.status(this.#leader))?.term === this.#term;
   }

@@ -1,22 +1,31 @@
-/** What Linux counts for a process of Node that was started with `NODE_FLAGS`. */
+/**
+ * Reads the CPU and I/O counters of Linux for a Node process that was started with `NODE_FLAGS`.
+ */
 import { readdirSync, readFileSync } from 'node:fs';
 
 export const NODE_FLAGS: readonly string[] = [
   // V8 then has one helper thread, which only compiles. Garbage is collected in the main thread.
   '--v8-pool-size=1',
   '--single-threaded-gc',
-  // A new process makes a few full collections whatever it does. Each would spoil one row.
+  // A new process would make a few full garbage collections whatever it does, and each would spoil
+  // one row.
   '--no-memory-reducer',
   '--initial-old-space-size=256',
 ];
-/** Node starts that helper after the main thread and a thread for timers. */
+/**
+ * The position of the compiler thread. Node starts it after the main thread and a thread for
+ * timers.
+ */
 const COMPILER = 2;
-/** The thread of the inspector and four for files follow. Later ones do background work. */
+/**
+ * The position of the first background thread. Before it come the inspector's thread and four
+ * threads for files.
+ */
 const BACKGROUND = 8;
 
 /**
- * Returns the CPU time without and with the background thread. The compiler never counts. It works
- * in bursts for many seconds after a start, which would hide the cost of the operations.
+ * Returns the CPU time without and with the background thread. The compiler thread is left out: it
+ * works in bursts for many seconds after a start, which would hide the cost of the operations.
  */
 export function cpuMicrosecondsOf(pid: number): { foreground: number; total: number } {
   const time = { foreground: 0, total: 0 };
@@ -36,7 +45,7 @@ export function compilerOf(pid: number): number {
   return threadsOf(pid)[COMPILER]!;
 }
 
-/** Returns the ids, oldest first. They start again from the lowest when they run out. */
+/** Returns the thread ids of a process, oldest first. Ids can wrap around. */
 function threadsOf(pid: number): number[] {
   const age = (id: number): number => (id - pid) >>> 0;
   const threads = readdirSync(`/proc/${pid}/task`).map(Number);

@@ -3,13 +3,13 @@ import type { Costs } from './contestant.js';
 /** The costs of one operation, and the operations in a second. */
 export type Figures = Costs & { readonly rate: number };
 
-/** What one build has used in some rounds that follow each other. */
+/** What one build has used in several consecutive rounds. */
 export type Block = Costs & { readonly operations: number; readonly elapsedMs: number };
 
 /**
- * Returns the figures of two builds from their blocks of one row. A full segment costs as much as
- * many rounds, and comes at another moment in each build. So the CPU times, except `total`, are
- * those of the middle half of the blocks, by their ratio.
+ * Returns the figures of two builds from their blocks of one row. Sealing a full segment costs as
+ * much as many rounds, and happens at a different moment in each build. So the blocks are sorted by
+ * the ratio between the builds, and the CPU times, except `total`, come from the middle half.
  */
 export function figuresOf(blocks: readonly (readonly Block[])[]): Figures[] {
   const ratioOf = (pair: readonly Block[]): number => pair[0]!.all / pair[1]!.all;

@@ -16,19 +16,22 @@ import { confine, moveCompilers, outerCores } from './scheduling.js';
 
 const CHECKOUT = join(import.meta.dirname, '../../../..');
 /**
- * The memory of a shared machine can become four times slower from one tenth of a second to the
- * next. Both builds must see the same speed.
+ * The builds take turns this often, so that both see the same speed. The memory of a shared machine
+ * can become four times slower from one tenth of a second to the next.
  */
 const ROUND_MS = 8;
-/** Shorter blocks would often have no garbage collection, and those that have one would not count. */
+/**
+ * The number of blocks per row. Shorter blocks would often have no garbage collection, and those
+ * with one would be dropped as outliers.
+ */
 const BLOCKS_OF_ROW = 12;
-/** The part of the time of a start in which the runtime compiles the hot code. */
+/** The fraction of each start that is warm-up, in which V8 compiles the hot code. */
 const WARM_UP_SHARE = 0.4;
 
 export interface CompareOptions {
   /** A commit, or the folder of a built checkout. */
   readonly old: string;
-  /** The same. Default: this checkout, as it was last built. */
+  /** A commit or a folder, as `old`. Default: this checkout, as it was last built. */
   readonly new: string | undefined;
   readonly rows: readonly RowName[];
   /** Duration of the whole run, without building. */
@@ -64,7 +67,7 @@ export async function measureCompare(
     const data = join(directory, `${start}`);
     const old = new Contestant(builds.old, join(data, 'old'));
     const fresh = new Contestant(builds.new, join(data, 'new'));
-    // What comes first may have an advantage, so the builds take turns in that too.
+    // The build that goes first may have an advantage, so the order alternates.
     const pair: Pair = start % 2 === 0 ? [old, fresh] : [fresh, old];
     const measure = async (): Promise<void> => {
       const wanted = rows.filter((row) => !skipped.has(row));
@@ -72,7 +75,8 @@ export async function measureCompare(
       const known = await Promise.all(pair.map((one) => one.start(wanted)));
       for (const row of wanted) if (!known.every((some) => some.includes(row))) skipped.add(row);
       const common = wanted.filter((row) => !skipped.has(row));
-      // Segments become full at the same points of each start. That must not hit the same rows.
+      // Rotates the order of the rows. Segments become full at the same points of each start, and
+      // that must not always hit the same rows.
       common.push(...common.splice(0, Math.floor((start * common.length) / starts)));
       // On a busy machine, starting can use up the time. The run then takes longer.
       const until = Math.max(deadline, performance.now() + (seconds * 1_000) / starts / 2);
@@ -119,7 +123,9 @@ async function* measureStart(
   }
 }
 
-/** Gives both builds the same operations at the same time. Returns the waves of a round. */
+/**
+ * Runs the same operations on both builds at the same time. Returns how many waves fill a round.
+ */
 async function warmUp(pair: Pair, row: RowName, ms: number): Promise<number> {
   const deadline = performance.now() + ms;
   let waves = 1;
@@ -127,15 +133,15 @@ async function warmUp(pair: Pair, row: RowName, ms: number): Promise<number> {
     const began = performance.now();
     await Promise.all(pair.map((one) => one.run(row, Math.round(waves))));
     const factor = ROUND_MS / (performance.now() - began);
-    // Small corrections, so that one slow round does not decide.
+    // The number is corrected in small steps, so that one slow round does not decide it.
     waves = Math.max(1, waves * factor ** 0.2);
   } while (performance.now() < deadline);
   return Math.round(waves);
 }
 
 /**
- * Both builds run the same operations, so their data is the same. Costs count from the first round
- * to the last, so work that a build puts off until its pause is not lost.
+ * Measures one row. Both builds run the same operations, so their data is the same. Costs also
+ * count between rounds, so work that a build defers until the other's turn is included.
  */
 async function measureRow(pair: Pair, row: RowName, waves: number, ms: number): Promise<Figures[]> {
   const deadline = performance.now() + ms;

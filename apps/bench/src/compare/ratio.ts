@@ -8,13 +8,13 @@ export interface Ratio {
 /** The two-sided 95 % points of Student's t, for 1 to 10 degrees of freedom. */
 const T = [12.706, 4.303, 3.182, 2.776, 2.571, 2.447, 2.365, 2.306, 2.262, 2.228];
 
-/** Of so many ratios, the lowest and the highest one are trimmed. */
+/** For each this many ratios, the lowest and the highest one are trimmed. */
 const RATIOS_PER_TRIM = 8;
 
 /**
  * Returns the trimmed geometric mean of independent ratios, with the interval of Tukey and
- * McLaughlin. A stall of the machine counts as CPU time, and can spoil one ratio by far. Undefined
- * if there are fewer than two, or if one is of something that was not there.
+ * McLaughlin. A stall of the machine counts as CPU time, and can make one ratio an outlier.
+ * Undefined if there are fewer than two ratios, or if one is zero or not finite.
  */
 export function meanRatio(ratios: readonly number[]): Ratio | undefined {
   const logs = ratios.map(Math.log).sort((one, other) => one - other);
@@ -37,15 +37,19 @@ function meanOf(numbers: readonly number[]): number {
   return numbers.reduce((sum, one) => sum + one, 0) / numbers.length;
 }
 
-/** A change may cost so much CPU time. */
+/** The highest ratio of CPU times that does not count as slower. */
 const ALLOWED = 1.03;
 
-/** Each part is one more chance of a false alarm, so its interval must begin above this. */
+/**
+ * A single process counts as slower only if its interval begins above this ratio, because each
+ * process is one more chance of a false alarm.
+ */
 const SLOWER_PART = 1.01;
 
 /**
- * Says what an interval of CPU times proves. The noise of two parts can hide the loss of a third,
- * so `parts` has the ratios of each, by name. `total` includes the upkeep.
+ * Returns the verdict for a confidence interval of CPU times. The noise of two processes can hide a
+ * slowdown of a third, so `parts` has the ratio of each, by name. `total` includes background work
+ * (upkeep).
  */
 export function verdictOf(
   { low, high }: Ratio,

@@ -1,4 +1,7 @@
-/** The rows of `bench compare`. Each is an action of the subject of its group. */
+/**
+ * The rows of `bench compare`. Each is an action of the process (the subject) that generates the
+ * load for its group.
+ */
 
 const STORE_ROWS = ['store-get', 'store-put', 'store-batch'] as const;
 const CLIENT_ROWS = ['put', 'get', 'put-single'] as const;

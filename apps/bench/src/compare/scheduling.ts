@@ -13,9 +13,9 @@ export function outerCores(): [number, number] {
 }
 
 /**
- * Keeps all threads of the processes on one core, where none interrupts another when it wakes up.
- * A node then reads a whole wave at once. Otherwise chance decides the size of its batches, and
- * with it the CPU time of an operation.
+ * Pins all threads of the processes to one core, with batch scheduling, so that a thread that wakes
+ * up does not preempt another. A node then reads a whole wave at once. Otherwise chance would
+ * decide the size of its batches, and with it the CPU time of an operation.
  */
 export async function confine(pids: readonly number[], core: number): Promise<void> {
   for (const pid of pids) {
@@ -24,7 +24,10 @@ export async function confine(pids: readonly number[], core: number): Promise<vo
   }
 }
 
-/** The time of a compiler does not count, but it empties the caches of its core. */
+/**
+ * Moves the compiler threads to another core. Their time is not counted, but they would evict the
+ * CPU caches of the measured threads.
+ */
 export async function moveCompilers(pids: readonly number[], core: number): Promise<void> {
   for (const pid of pids)
     await run('taskset', ['--cpu-list', '--pid', `${core}`, `${compilerOf(pid)}`]);

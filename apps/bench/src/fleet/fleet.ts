@@ -14,7 +14,9 @@ import { CLUSTER_RECORDS } from '../workload.js';
 
 /** Time of the puts before a row that compares dle with others. */
 const WARM_UP_MS = 6_000;
-/** A round of the steady puts ends by its time, so it may have more operations than others. */
+/**
+ * A round of steady puts is limited by time, so it may have this many times the usual operations.
+ */
 const LONG_ROUND = 10;
 const CONNECTED_AT_ONCE = 100;
 
@@ -36,7 +38,7 @@ export class Fleet {
   readonly cluster: ProcessCluster;
   readonly client: Client;
   readonly work: ClusterWork;
-  /** The part of the full sizes that this run has. */
+  /** The size of this run relative to a full one. */
   readonly share: number;
   #writtenMs = 0;
   #probe: Probe | undefined;

@@ -14,7 +14,10 @@ const WRITERS = 32;
 /** Concurrent puts have different keys. */
 const KEYS = 2 * WRITERS;
 const COMPILE_MS = 1_000;
-/** In rounds: how long the large puts run before the small ones start, and then beside them. */
+/**
+ * For how many rounds the large puts run before the small ones start, and for how many both run
+ * together.
+ */
 const LEAD = 0.25;
 const BESIDE = 2;
 
@@ -75,7 +78,8 @@ export async function measureBesideLarge(fleet: Fleet, { rows, targets }: Result
       const durability = DURABILITY.put;
       const row = { operation, inFlight: 1, durability, ...summarizeOutcome(outcome) };
       rows.push(row);
-      // The writes of one client keep their order, so there the small put has to wait.
+      // The writes of one client keep their order, so a small put in the same client has to wait,
+      // and has no target.
       if (writer === fleet.client) continue;
       targets.push(target(`${operation}, p99`, undefined, below(50, 'ms'), row.measured.p99Ms));
     }

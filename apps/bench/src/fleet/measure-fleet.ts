@@ -27,7 +27,7 @@ export type FleetWorkloadName =
 
 interface Workload {
   readonly measure: (fleet: Fleet, results: Results) => Promise<void>;
-  /** Explains its rows. */
+  /** The text that explains the rows of the workload. */
   readonly note: string;
 }
 

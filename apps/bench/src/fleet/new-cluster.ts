@@ -16,7 +16,7 @@ const STEADY_KEYS = 3_000;
 const STEADY_VALUE_BYTES = 1_000;
 /** A fixed amount, 500 MB, so that a slow machine also fills the log that a node retains. */
 const STEADY_PUTS = 500_000;
-/** Files come and go, so the highest of several samples counts. */
+/** The size of the files varies with compaction, so the highest of this many samples counts. */
 const SAMPLES = 20;
 const BYTES_PER_BLOCK = 512;
 const BYTES_PER_MB = 1e6;
@@ -63,7 +63,7 @@ export async function measureFootprint(fleet: Fleet, { targets }: Results): Prom
   );
 }
 
-/** Counts as `du` does. The node may delete a file meanwhile. */
+/** Returns the disk space of a directory, as `du` does. The node may delete a file meanwhile. */
 function allocatedBytes(directory: string): number {
   const names = readdirSync(directory, { recursive: true, encoding: 'utf8' });
   const files = names.map((name) => statSync(join(directory, name), { throwIfNoEntry: false }));

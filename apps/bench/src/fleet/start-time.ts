@@ -16,7 +16,8 @@ const STARTS_A_ROUND = 3;
 export async function measureStart(fleet: Fleet, { rows, targets }: Results): Promise<void> {
   const { components, cluster, client, options } = fleet;
   const { signal } = components;
-  // Both would add the same time to each start, and so improve the ratio.
+  // These variables are removed, because they would add the same time to each start and so flatter
+  // the ratio.
   const env = { ...process.env, NODE_EXTRA_CA_CERTS: undefined, NODE_OPTIONS: undefined };
   const starts = (words: readonly string[]) => (count: number) => {
     const start = () => promisify(execFile)(process.execPath, words, { env, signal });

@@ -13,7 +13,7 @@ const WATCHERS = 1_000;
 const PREFIX = 'watched/';
 const KEY = `${PREFIX}key`;
 const CHANGES_A_ROUND = 4;
-/** Each change finds the watchers waiting. */
+/** The pause between two changes, so that all watchers are waiting again. */
 const REST_MS = 100;
 const COMPILE_MS = 2_500;
 

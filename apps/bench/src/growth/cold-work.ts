@@ -8,7 +8,10 @@ const MANY = 500;
 const SCRIPT_KEYS = 20;
 const FIELDS = 100;
 const CALLERS = 50;
-/** A prime. Neighbours in a call are so far apart in the log. */
+/**
+ * The distance between the values of one call, so that they lie far apart in the log. It is a
+ * prime.
+ */
 const STRIDE = 7_919;
 const SCRIPT = `local bytes = 0
 for _, key in ipairs(KEYS) do bytes = bytes + #redis.call('GET', key) end
@@ -21,20 +24,20 @@ export interface ColdClients {
   readonly redis: readonly Redis[];
 }
 
-/** Calls that each meet records which no call has read before. */
+/** A workload whose calls each touch records that no call has read before. */
 export interface ColdWork {
   readonly name: string;
   readonly callers: number;
   /** The number of values that one call reads or replaces. */
   readonly values: number;
-  /** `first` is the number of its first value among those of this work. */
+  /** Makes one call. `first` is the number of its first value among the values of this workload. */
   readonly call: (clients: ColdClients, first: number, caller: number) => Promise<unknown>;
 }
 
-/** The data of a cluster: a set of values for each work, which are mixed in the log. */
+/** The data of a cluster: a set of values for each workload, which are mixed in the log. */
 export class ColdData {
   readonly works: readonly ColdWork[];
-  /** The number of values of each work. */
+  /** The number of values of each workload. */
   readonly share: number;
 
   constructor(bytes: number) {

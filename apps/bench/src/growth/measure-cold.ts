@@ -71,8 +71,8 @@ export function coldTargets(rows: readonly ColdRow[]): Target[] {
 }
 
 /**
- * Fills a cluster with `bytes` of data, and starts it with empty page caches. A full run then does
- * that again, in a tenth of that memory. Notes nothing if it cannot limit the disk.
+ * Fills a cluster with `bytes` of data, and starts it with empty page caches. A full run repeats
+ * the measurement with memory for a tenth of the data. Reports no row if it cannot limit the disk.
  */
 export async function measureCold(
   { signal, progress }: BenchComponents,
@@ -118,7 +118,8 @@ export async function measureCold(
         const [, warm] = await besideProbe(clients.probe, () => sleep(workMs));
         note({ setting, call: 'none', rate: undefined, ...warm, elections: 0 });
         for (const work of data.works) {
-          // The blocks that the work before has read also hold values of this one.
+          // The cache is emptied again, because the blocks that the previous workload has read also
+          // hold values of this one.
           dropCaches(directory);
           const part = { first: place * values, values, signal };
           note({ setting, ...(await measureWork(cluster, clients, work, part)) });

@@ -25,7 +25,7 @@ import { recordOf, Scattered, SMALL_VALUE_BYTES } from './scattered.js';
 /** Most keys in the cluster. */
 const CLUSTER_KEYS = 5_000_000;
 const CLUSTER_READS = 200_000;
-/** A prime. Reads of the cluster skip so many records. */
+/** The distance between the records that the cluster reads. It is a prime. */
 const STRIDE = 7_919;
 const FIRST_WRITE_MS = 120_000;
 /** Most entries that are scanned before the compaction. */
@@ -42,7 +42,7 @@ export interface GrowthOptions {
   readonly sizes: readonly number[];
 }
 
-/** Notes a figure, with its value in each round. That is NaN if it could not be measured. */
+/** Records a figure, with its value in each round. A value is NaN if it could not be measured. */
 type Note = (name: FigureName, ...rounds: number[]) => void;
 
 interface Size extends BenchComponents {

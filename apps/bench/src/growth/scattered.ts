@@ -3,16 +3,19 @@ import { KEY_BYTES } from '../workload.js';
 export const SMALL_VALUE_BYTES = 20;
 const PREFIX = 'key-';
 const ZERO = '0'.charCodeAt(0);
-/** It is odd, so different records get different keys. */
+/** Scrambles the numbers of records. It is odd, so different records get different keys. */
 const MULTIPLIER = 0x9e3779b1;
 
-/** A key and a value with memory that is used for one record after the other. */
+/** A put whose key and value buffers are reused for one record after the other. */
 export class Scattered {
   readonly type = 'put';
   readonly key: Buffer = Buffer.allocUnsafe(KEY_BYTES).fill(PREFIX);
   readonly value: Buffer = Buffer.allocUnsafe(SMALL_VALUE_BYTES).fill('v');
 
-  /** Becomes record number `record`. The keys of successive records are far apart. */
+  /**
+   * Sets key and value to those of record number `record`. The keys of successive records are far
+   * apart.
+   */
   set(record: number): this {
     let rest = Math.imul(record, MULTIPLIER) >>> 0;
     for (let at = KEY_BYTES - 1; at >= PREFIX.length; at--) {

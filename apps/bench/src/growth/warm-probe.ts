@@ -1,6 +1,7 @@
 /*
- * A thread that calls a warm key, so that the large replies of the cold calls do not delay it. Each
- * message starts or ends a measurement. It answers an end with the latencies of each call.
+ * A thread that reads and writes a warm key. It is a separate thread, so that the large replies of
+ * the cold calls do not delay it. Each message starts or ends a measurement. At the end, the thread
+ * answers with the latencies of all calls.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parentPort, workerData } from 'node:worker_threads';

@@ -29,7 +29,7 @@ export function largeTable(rows: readonly LargeRow[]): Table {
   return tableOf('largeSteps', COLUMNS, rows);
 }
 
-/** A step that has failed reaches no target. */
+/** Returns the targets of a step. A step that has failed reaches none of them. */
 export function largeTargets([tenth, full]: readonly [LargeRow, LargeRow]): Target[] {
   const { step, size } = full;
   const done = full.error === undefined ? full : undefined;

@@ -31,13 +31,16 @@ export const LARGE_STEPS: Readonly<Record<LargeStepName, LargeStep>> = {
 /** Members in one command that writes or checks the data. */
 const PAGE = 1_000;
 const JOB_BYTES = 1_000;
-/** A Bloom filter of 12 MB for a million bits that are set. */
+/** The size of the Bloom filter for each bit that is set: 12 MB for a million bits. */
 const FILTER_BYTES_PER_BIT = 12;
 const PIPELINE = 20;
 /** A prime above all sizes. Its multiples visit each number below a size once, out of order. */
 const STRIDE = 2_654_435_761;
 
-/** Moves the jobs that are due from a sorted set to a list, with a token for each in another. */
+/**
+ * Moves the jobs that are due from a sorted set to a list, and pushes a token for each to a second
+ * list.
+ */
 const MOVE_DUE_JOBS = `local due = redis.call('ZRANGEBYSCORE', KEYS[1], '-inf', ARGV[1])
 if #due > 0 then redis.call('ZREMRANGEBYRANK', KEYS[1], 0, #due - 1) end
 for first = 1, #due, 100 do
@@ -83,7 +86,9 @@ async function drain(redis: Redis, key: string, size: number): Promise<Prepared>
   };
 }
 
-/** Both sets have every fifth member. The others are in one of them. */
+/**
+ * Prepares a union of two sets. Every fifth member is in both, and the others are in one of them.
+ */
 async function union(redis: Redis, key: string, size: number): Promise<Prepared> {
   const sources = [`${key}:a`, `${key}:b`];
   const isInBoth = (at: number) => at % 5 === 0;

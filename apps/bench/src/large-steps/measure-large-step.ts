@@ -9,7 +9,7 @@ import { messageOf } from '../steps.js';
 import { anonymousBytesOf } from '../storage/process-memory.js';
 import { LARGE_STEPS, type LargeStep, type LargeStepName } from './large-steps.js';
 
-/** For one size at one server, with writing and checking the data. */
+/** The time limit for one size at one server, including the writing and checking of the data. */
 const LIMIT_MS = 90_000;
 const MEMORY_EVERY_MS = 10;
 
@@ -28,7 +28,7 @@ export interface LargeRow {
 }
 
 export interface LargeStepOptions {
-  /** The part of the full size. */
+  /** The fraction of the full size. */
   readonly scale: number;
   readonly directory: string;
 }
@@ -112,7 +112,8 @@ async function timeStep(
   step: LargeStep,
   { port, key, size }: { readonly port: number; readonly key: string; readonly size: number },
 ): Promise<number> {
-  // A client that reconnects would send the step again. Errors also reject the calls.
+  // The client must not reconnect, because it would send the step again. Errors also reject its
+  // calls.
   const redis = new Redis({ host: '127.0.0.1', port, retryStrategy: () => null });
   redis.on('error', () => {});
   const work = async (): Promise<number> => {

@@ -65,7 +65,7 @@ function linesHtml({ title, series, isLog, better, xLabel, mark }: Lines): strin
 ${points.length > MAX_DOTS ? '' : each(points, dot)}</g>`;
   });
   const legend = each(series, ({ name, points }, at) => {
-    // Values are hard to read from a logarithmic scale.
+    // The legend shows the best value, because values are hard to read from a logarithmic scale.
     const best = (better === 'higher' ? Math.max : Math.min)(...points.map(([, value]) => value));
     const value = isLog ? `: at best <b>${short(best)}</b>` : '';
     return `<li class="${classOf(series, at)}">${escaped(name)}${value}</li>`;
@@ -74,7 +74,10 @@ ${points.length > MAX_DOTS ? '' : each(points, dot)}</g>`;
 <svg role="img" aria-label="${escaped(title)}">${grid}${axis}${event ?? ''}${lines}</svg></div>`;
 }
 
-/** Returns the owner of a series, and its number among those of this owner. */
+/**
+ * Returns the CSS classes of a series: its `ownerOf`, and its number among the series of this
+ * owner.
+ */
 function classOf(series: readonly Series[], at: number): string {
   const owners = series.slice(0, at + 1).map(({ name }) => ownerOf(name));
   return `${owners[at]} n${owners.filter((owner) => owner === owners[at]).length}`;

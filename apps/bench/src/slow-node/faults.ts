@@ -4,7 +4,7 @@ import type { ServerProcess } from '@dle/server/testing';
 /** The node that a fault hits. */
 interface Victim {
   readonly server: ServerProcess;
-  /** Delays what it and the other members send each other, in each direction. */
+  /** Delays the messages between this node and the other members, in both directions. */
   readonly delayLinks: (ms: number) => void;
   /** Whether the measurement is over. */
   readonly isOver: () => boolean;
@@ -12,7 +12,7 @@ interface Victim {
 
 export interface Fault {
   readonly name: string;
-  /** The query for `slow-disk.ts`. */
+  /** The query string with the settings of `slow-disk.ts`. */
   readonly disk?: string;
   readonly begin: (victim: Victim) => unknown;
 }

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { freePorts, type ProcessCluster } from '@dle/server/testing';
 
 const CONFIGURATION = new URL('../../../../deploy/haproxy.cfg', import.meta.url);
-/** Debian has it in a folder that only root searches. */
+/** Debian installs HAProxy in a folder that is only in the `PATH` of root. */
 const PATH = `${process.env.PATH}:/usr/sbin`;
 
 export interface Haproxy {

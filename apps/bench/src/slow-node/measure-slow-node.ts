@@ -13,12 +13,15 @@ import type { Fault } from './faults.js';
 import { type Haproxy, startHaproxy } from './haproxy.js';
 
 const BEFORE_MS = 3_000;
-/** The latency is usual again when no call was slow for this time. */
+/** The cluster counts as recovered when no call was slow for this time. */
 const QUIET_MS = 3_000;
 const LONGEST_MS = 20_000;
 const PAUSE_MS = 50;
 const TIMEOUT_MS = 3_000;
-/** A call may take this much beyond twice the usual time, for the noise of a shared machine. */
+/**
+ * A call counts as slow if it takes this much more than twice the usual time. That allows for the
+ * noise of a shared machine.
+ */
 const NOISE_MS = 25;
 const TARGET_SECONDS = 10;
 
@@ -27,7 +30,9 @@ export interface SlowNodeRow {
   /** Seconds from the fault to the end of the last slow or failed call. */
   readonly native: number;
   readonly redis: number;
-  /** The worst of one client at each node. Undefined without HAProxy. */
+  /**
+   * The worst time among the clients behind HAProxy, one at each node. Undefined without HAProxy.
+   */
   readonly haproxy: number | undefined;
 }
 
@@ -91,7 +96,7 @@ export async function measureSlowNode(directory: string, fault: Fault): Promise<
     // The sentinels choose the leader when a client first asks.
     await redis.set('key', 'value');
     haproxy = await startHaproxy(cluster);
-    // Each connection goes to the node with the fewest.
+    // HAProxy gives each connection to the node with the fewest, so each node gets one.
     while (haproxy !== undefined && balanced.length < NODES) {
       const one = new Redis(haproxy.port, '127.0.0.1', { commandTimeout: TIMEOUT_MS });
       balanced.push(one.on('error', () => {}));

@@ -96,7 +96,7 @@ async function waitingTransaction(take: Take): Promise<void> {
   check(succeeded, true);
 }
 
-/** Every other range is given up after its first key. */
+/** Reads a range. Every other time, it stops after the first key. */
 async function cursor(take: Take): Promise<void> {
   const isWhole = take.number % 2 === 0;
   const count = async (): Promise<number> => {
@@ -156,8 +156,8 @@ async function http(take: Take, path: string, init?: RequestInit): Promise<HttpA
 }
 
 /**
- * Now and then the leadership goes round. Node 1 gets it back, also after an election, because a
- * node that stays leader needs the most memory.
+ * Now and then, transfers leadership to each node in turn. Node 1 always gets it back, also after
+ * an election, because a node that stays leader needs the most memory.
  */
 async function changeLeader(take: Take): Promise<void> {
   for (let node = take.number % TAKES_PER_ROUND === 1 ? NODES : 1; node >= 1; node--) {

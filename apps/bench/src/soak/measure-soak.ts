@@ -102,7 +102,10 @@ async function takeSample(world: World, minute: number): Promise<Sample> {
   };
 }
 
-/** The result returns NaN if the node has not answered. */
+/**
+ * Fetches the metrics of a node, and returns a function that looks one up. That returns NaN if the
+ * node has not answered.
+ */
 async function metricsOf(world: World, at: number): Promise<(name: string) => number> {
   const init = { signal: AbortSignal.timeout(SAMPLE_MS) };
   const { text } = await world.http(at, '/metrics', init).catch(() => ({ text: '' }));

@@ -27,7 +27,7 @@ export const REDIS_SCENES: readonly Scene[] = [
   { name: 'Redis: cursor', everyMs: 10_000, play: cursor },
 ];
 
-/** Opens a connection that ends with the take, without a goodbye. */
+/** Opens a connection that is dropped at the end of the take, without `QUIT`. */
 function connect(take: Take, options?: RedisOptions): Redis {
   const redis = take.world.newRedis(take.number, { retryStrategy: () => null, ...options });
   take.atEnd(() => redis.disconnect());
@@ -144,7 +144,7 @@ async function trackedKey(take: Take): Promise<void> {
   await take.call(invalidated);
 }
 
-/** Every other scan is given up after its first page. */
+/** Scans the keys. Every other time, it stops after the first page. */
 async function cursor(take: Take): Promise<void> {
   const redis = take.world.redis(take.number);
   const found = new Set<string>();
@@ -158,7 +158,10 @@ async function cursor(take: Take): Promise<void> {
   check(found.size, LIVE_KEYS);
 }
 
-/** The take may fail before it waits for the event. */
+/**
+ * Waits for an event. A rejection counts as handled, because the take may fail before it awaits the
+ * promise.
+ */
 function next(redis: Redis, event: string): Promise<unknown[]> {
   const happened = once(redis, event);
   happened.catch(() => {});

@@ -4,7 +4,10 @@ import { untilAborted } from '@dle/common';
 import { messageOf } from '../steps.js';
 import type { World } from './world.js';
 
-/** One thing that comes and goes, from its beginning to its end. */
+/**
+ * A short scenario that the soak repeats. It creates something, such as a watch or a connection,
+ * and releases it again. One run of a scene is a take.
+ */
 export interface Scene {
   readonly name: string;
   readonly everyMs: number;
@@ -27,7 +30,10 @@ export interface SceneRow {
 
 /** Longer than the timeouts of the clients, so this ends only a wait for a message or a job. */
 const CALL_MS = 30_000;
-/** The second one is the word of ioredis for a command whose connection has closed. */
+/**
+ * The errors that mean an unknown outcome. The second is the message of ioredis for a command whose
+ * connection has closed.
+ */
 const UNKNOWN = /DLE_OUTCOME_UNKNOWN|Command aborted due to connection close/;
 const UNANSWERED =
   /^(DLE_(TIMEOUT|UNAVAILABLE|TRANSFER_FAILED|CURSOR_LOST|SESSION_ENDED|LOCK_LOST)|LOADING)|timed out|Connection is closed/;

@@ -25,9 +25,12 @@ interface MemoryRow {
   readonly heapGrowthMb: number;
 }
 
-/** What the manual says about a leader with light load. */
+/** The resident memory that the manual promises for a leader with light load. */
 const LEVEL_MB = 120;
-/** Resident memory moves by some MB with garbage collections and with the active segment. */
+/**
+ * The growth that is allowed. Resident memory varies by some MB with garbage collections and with
+ * the active segment.
+ */
 const GROWTH_MB = { resident: 10, heap: 2 };
 
 const megabytes = (value: number): string => value.toFixed(1);
@@ -127,7 +130,10 @@ function smallestHeap(all: readonly Memory[]): number {
   return all.length === 0 ? Number.NaN : Math.min(...all.map(({ heap }) => heap));
 }
 
-/** The resident memory of the clients follows the defaults of V8, and says little about them. */
+/**
+ * Returns the targets of a process. The clients have none for resident memory, which follows the
+ * defaults of V8 and says little about them.
+ */
 function targetsOf(row: MemoryRow, isNode: boolean): Target[] {
   const of = (what: string, most: number, measured: number) =>
     target(`${row.process}, ${what}`, undefined, atMost(most, 'MB'), measured);

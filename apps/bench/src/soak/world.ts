@@ -36,7 +36,8 @@ export class World {
       removeOnComplete: { count: 0 },
       removeOnFail: { count: 0 },
     });
-    // Both go on after an error. A job that does not arrive is counted by its scene.
+    // The queue and the worker continue after an error. A job that does not arrive is counted by
+    // its scene.
     this.bullQueue.on('error', () => {});
     this.#bullWorker.on('error', () => {});
   }
@@ -50,7 +51,10 @@ export class World {
     await this.queue.work(async (job) => void this.jobs.emit(job), { onError: () => {} });
   }
 
-  /** Returns the lasting connection to a node. `turn` goes round the nodes, here and below. */
+  /**
+   * Returns the permanent connection to a node. Here and below, `turn` selects the node
+   * round-robin.
+   */
   redis(turn: number): Redis {
     return this.#redis[turn % NODES]!;
   }

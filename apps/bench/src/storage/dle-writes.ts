@@ -6,7 +6,7 @@ import { batchRound } from './rounds.js';
 import type { RoundResult, Subject } from './subject.js';
 
 const FLUSHED = { durability: 'flush' } as const;
-/** More than a disk can flush in a round. */
+/** The limit for the puts of a round. It is more than a disk can flush in that time. */
 const MAX_PUTS = 2_000_000;
 /** Percentage of writes in the mixed workload. */
 const MIXED_WRITES = 20;

@@ -69,8 +69,8 @@ export class Draws {
   }
 
   /**
-   * Returns the position of the next `count` operations. `count` is at most the number of
-   * operations.
+   * Returns the position of the next `count` drawn operations, of which there must be at least that
+   * many.
    */
   take(count: number): number {
     if (this.#next + count > this.#records.length) this.#next = 0;
@@ -95,7 +95,7 @@ export class Draws {
     return Uint8Array.from({ length: this.#records.length }, draw);
   }
 
-  /** Returns the position of the next batch. The first one follows the last. */
+  /** Returns the position of the next batch. After the last one, it starts over. */
   takeBatch(): number {
     return this.#nextBatch++ % this.batches.length;
   }

@@ -66,7 +66,7 @@ function putAll(database: Lmdb, batch: readonly Put[]): void {
 function copied(database: Lmdb, key: Buffer): Buffer {
   const borrowed = database.getBinaryFast(key)!;
   const copy = Buffer.allocUnsafe(borrowed.length);
-  // lmdb overrides `length` of a larger buffer, which `set` would not see.
+  // lmdb returns a larger buffer with an overridden `length`, which `set` would ignore.
   copy.set(borrowed.subarray(0, copy.length));
   return copy;
 }

@@ -10,7 +10,7 @@ const BATCH_PUTS = 20;
 const RECORD_BYTES = 152;
 const SPARE_BYTES = 1_024;
 const MAX_READ_MS = 2_000;
-/** With fewer keys, the reads end before `MAX_READ_MS`. */
+/** Limits the duration of the reads to a millisecond for each this many keys. */
 const KEYS_A_READ_MS = 100;
 const READS_AT_ONCE = 1_000;
 
@@ -19,7 +19,7 @@ export interface ManySegments {
   readonly openSeconds: number;
   readonly descriptors: number;
   readonly maps: number;
-  /** Reads per second, and those with the same keys in segments of the default size. */
+  /** Reads per second, and the rate for the same keys in segments of the default size. */
   readonly rate: number;
   readonly usualRate: number;
 }

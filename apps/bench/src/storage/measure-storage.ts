@@ -15,10 +15,13 @@ import { Stage } from './stage.js';
 import { storageReport } from './storage-report.js';
 import { WORKLOADS, type WorkloadName } from './workloads.js';
 
-/** A round of reads has a fixed size, at about the rate of the peers. */
+/**
+ * The size of a round of reads is fixed, at this many for each millisecond: about the rate of the
+ * other stores.
+ */
 const READS_A_MS = 500;
 const MIN_ROUND_MS = 50;
-/** With fewer keys, rounds of writes are shorter than `roundMs`. */
+/** Limits a round of writes to a millisecond for each this many keys. */
 const KEYS_A_ROUND_MS = 1_000;
 
 export interface StorageOptions {
@@ -28,7 +31,7 @@ export interface StorageOptions {
   readonly rounds: number;
   readonly roundMs: number;
   readonly workloads: readonly WorkloadName[];
-  /** Those of them that also run with more than the smallest number of keys. */
+  /** The workloads that also run with more than the smallest number of keys. */
   readonly largeWorkloads: readonly WorkloadName[];
 }
 

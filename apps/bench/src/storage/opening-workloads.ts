@@ -4,7 +4,7 @@ import type { OpenedStore } from './dle-subject.js';
 import { type Figure, figure } from './figures.js';
 import type { Measured, WorkloadContext, WorkloadPlan } from './workload-plan.js';
 
-/** Number of keys of the targets for memory and opening. */
+/** The number of keys to which the targets for memory and opening refer. */
 const MANY_KEYS = 10_000_000;
 /** Largest factor by which the time of opening may grow faster than the number of keys. */
 const LINEAR = 1.3;

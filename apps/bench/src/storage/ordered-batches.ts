@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { LogStore } from '@dle/storage';
 import { BATCH_PUTS, type Draws } from './draws.js';
 
-/** Number of batches between two iterators of which the first page is read. */
+/** After each this many batches, the first page of an iterator is read. */
 const BATCHES_AN_ITERATOR = 10;
 const PAGE_ENTRIES = 100;
 const ROUNDS = 5;

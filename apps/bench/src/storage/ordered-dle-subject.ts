@@ -7,7 +7,7 @@ import type { Subject, SubjectOptions } from './subject.js';
 
 /** Entries of one `nextv` call. */
 const PAGE_ENTRIES = 1_000;
-/** A store that has something to compact starts within this time. */
+/** A store that has something to compact starts its compaction within this time. */
 const BEGINS_MS = 1_000;
 
 /** Ordered reads of dle. The records were written in random order. */

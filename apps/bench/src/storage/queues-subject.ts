@@ -32,7 +32,7 @@ class Queue {
     this.#name = name;
   }
 
-  /** Puts and deletes `count` keys. One key is left behind them. */
+  /** Puts and deletes `count` keys, and leaves one key after them. */
   async advance(count: number): Promise<void> {
     for (const end = this.#head + count; this.#head < end; ) {
       const length = Math.min(BATCH_PUTS, end - this.#head);

@@ -7,7 +7,9 @@ import type { WorkloadPlan } from './workload-plan.js';
 const WORKLOAD = 'queues';
 const FIRST_KEY = below(200, 'µs');
 
-/** A queue leaves deleted keys in front of its first key. Finding that key must not pay for them. */
+/**
+ * A queue leaves tombstones in front of its first key. They must not make finding that key slow.
+ */
 export const FIRST_OF_QUEUES: WorkloadPlan = {
   title: 'the first key of a range after many puts and deletes in it',
   sizes: 'smallest',

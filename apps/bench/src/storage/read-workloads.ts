@@ -4,7 +4,7 @@ import { KEYS_A_CALL } from './draws.js';
 import { timesTheFastest } from './ratios.js';
 import type { WorkloadPlan } from './workload-plan.js';
 
-/** Largest number of keys with the higher targets for reads. */
+/** Up to this number of keys, reads have higher targets. */
 const FEW_KEYS = 1_000_000;
 const READS_OF_FEW = 1_000_000;
 /** Most reads that are timed one by one. */
@@ -67,7 +67,10 @@ export const READ_COPY: WorkloadPlan = {
   },
 };
 
-/** lmdb is fastest with one key after the other, although each value then replaces the last. */
+/**
+ * Reads many keys in one call. lmdb reads them one after the other, which is its fastest way,
+ * although each value then overwrites the last.
+ */
 export const READ_MANY: WorkloadPlan = {
   title: `reads together, ${KEYS_A_CALL} random keys a call`,
   counts: 'keys',

@@ -72,7 +72,8 @@ export class Stage {
     this.#filled.add(subject);
     const child = this.start(subject);
     await this.#until(child.ask(isFilled ? 'open' : 'fill'));
-    // Otherwise the system would write the data in the background during the rounds.
+    // The files are flushed now, or the system would write them in the background during the
+    // rounds.
     if (!isFilled) await this.#until(flushFiles(this.#directory(subject)));
     return child;
   }

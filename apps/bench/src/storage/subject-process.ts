@@ -48,7 +48,7 @@ async function load(kind: SubjectKind, options: SubjectOptions): Promise<Subject
 const [kind, directory, keys] = process.argv.slice(2);
 const options = { directory: directory!, keys: Number(keys) };
 const subject = load(kind as SubjectKind, options);
-// A failure is the answer to the first action, which may come later.
+// The rejection is handled later: it becomes the answer to the first action.
 subject.catch(() => {});
 
 async function answer({ id, action, amount }: Ask): Promise<Answer> {

@@ -6,7 +6,7 @@ import type { OrderedBatches } from './ordered-batches.js';
 import type { Overwritten } from './overwriting.js';
 import type { Measured, WorkloadContext, WorkloadPlan } from './workload-plan.js';
 
-/** Values for which headers hardly matter, and values for which they do. */
+/** A size of values at which record headers hardly matter, and one at which they do. */
 const VALUE_SIZES = [1_000, 100] as const;
 
 const WITH_ORDERED_READS = { relation: '≥', value: 0.7, unit: '×' } as const;

@@ -7,7 +7,7 @@ import { timesAsLong, timesTheFastest } from './ratios.js';
 import type { LatencyResult } from './subject.js';
 import type { WorkloadContext, WorkloadPlan } from './workload-plan.js';
 
-/** Ten times the figure of the original description. */
+/** The target for the mixed workload, in operations per second. */
 const MIXED_TARGET = 500_000;
 /** The speed of a disk changes over time, so the subjects take turns after a few puts. */
 const BLOCK = 50;

@@ -14,7 +14,7 @@ import { type Cost, GOALS, type ValkeyRow, type WriteName } from './valkey-repor
 import { ValkeyTrio, WAIT, WaitingRedis } from './valkey-trio.js';
 
 const RANDOM = '__rand_int__';
-/** Each changes something, also when its member exists. */
+/** The measured writes. Each changes something, even if its member exists. */
 const WRITES: Readonly<Record<Exclude<WriteName, typeof JOBS>, readonly string[]>> = {
   SET: ['SET', `key:${RANDOM}`, '__data__'],
   HSET: ['HSET', 'hash', RANDOM, `${MEMBER.slice(RANDOM.length)}${RANDOM}`],
@@ -23,8 +23,8 @@ const WRITES: Readonly<Record<Exclude<WriteName, typeof JOBS>, readonly string[]
   ZADD: ['ZADD', 'sorted', RANDOM, `member:${RANDOM}`],
 };
 /**
- * Rounds at each node of dle in which the runtime compiles the code: for the first row and for
- * scripts, and for other rows.
+ * The number of warm-up rounds at each node of dle, in which V8 compiles the code. The first row
+ * and scripts need more than other rows.
  */
 const FIRST_WARM_UPS = 5;
 const WARM_UPS = 2;
@@ -125,7 +125,8 @@ async function measureRound(
   } else {
     const commands = waits ? 2 : 1;
     const length = isShort ? ['-n', count * commands] : ['--duration', seconds];
-    // The default seed repeats, and a repeated `ZADD` changes nothing.
+    // Each round gets a new seed. The default seed would repeat the members, and a repeated `ZADD`
+    // changes nothing.
     const flags = [...length, '--seed', randomBelow(systemRandom, 2 ** 30)];
     const words = [...flags, '--', ...WRITES[write], ...(waits ? [';', ...WAIT] : [])];
     const figures = await runBenchmark('valkey-benchmark', port, words, signal);

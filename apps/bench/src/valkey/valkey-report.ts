@@ -18,7 +18,10 @@ const FOLLOWER_SHARE = 0.33;
 
 export interface Cost {
   readonly operationsPerSecond: number;
-  /** The CPU time of an operation in microseconds. A follower is the mean of both. */
+  /**
+   * The CPU time of an operation in microseconds. The figure of a follower is the mean of both
+   * followers.
+   */
   readonly leaderUs: number;
   readonly followerUs: number;
 }

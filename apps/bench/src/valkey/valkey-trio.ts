@@ -10,13 +10,13 @@ import { commandAt, type Distance, portAt } from '../zones/distance.js';
 
 /** Waits until the primary and one replica have flushed the earlier writes of the connection. */
 export const WAIT: readonly string[] = ['WAITAOF', '1', '1', '0'];
-/** Valkey ends some waits only in its periodic tasks. */
+/** Makes Valkey run its periodic tasks often, because it ends some waits only there. */
 const OFTEN = ['--hz', '500'];
 const START_MS = 20_000;
 
 /** A Valkey primary with two replicas, all of which flush each write. */
 export class ValkeyTrio {
-  /** That of the primary. */
+  /** The port of the primary. */
   readonly port: number;
   readonly #processes: readonly ChildProcess[];
 
@@ -78,7 +78,10 @@ export class ValkeyTrio {
   }
 }
 
-/** Does what `WAIT` does. A replica can leave that waiting for its next report, so this asks again. */
+/**
+ * Has the effect of the command `WAIT` above. It polls, because a single `WAITAOF` can block until
+ * the next periodic report of a replica.
+ */
 export async function untilFlushed(redis: Redis): Promise<void> {
   for (;;) {
     const counts = (await redis.call('WAITAOF', 1, 1, 1)) as number[];
@@ -87,8 +90,8 @@ export async function untilFlushed(redis: Redis): Promise<void> {
 }
 
 /**
- * Returns the result of a script or `SET` only after `WAITAOF`. That blocks its connection, so all
- * writes that are sent meanwhile share the next one.
+ * A client that returns the result of a script or `SET` only after `WAITAOF`. That command blocks
+ * its connection, so all writes that are sent meanwhile share the next `WAITAOF`.
  */
 export class WaitingRedis extends Redis {
   #last: Promise<unknown> = Promise.resolve();
@@ -109,7 +112,7 @@ export class WaitingRedis extends Redis {
     });
     const { resolve, reject } = command;
     const next = this.#next;
-    // Nothing else waits for it if the script fails.
+    // The rejection is handled here, because nothing awaits the promise if the script fails.
     next.catch(() => {});
     command.resolve = (reply) => void next.then(() => resolve(reply), reject);
   }

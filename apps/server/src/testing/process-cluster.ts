@@ -40,7 +40,7 @@ const BLOCKS = 16;
 const BLOCK_SIZE = Math.floor((HIGHEST_PORT - LOWEST_PORT + 1) / BLOCKS);
 /** Vitest numbers its workers from 1. */
 const FIRST_PORT = LOWEST_PORT + BLOCK_SIZE * (Number(process.env.VITEST_POOL_ID ?? 0) % BLOCKS);
-/** The position in the block of the last port that was checked. */
+/** The position of the last checked port within the block. */
 let lastPosition = randomBelow(systemRandom, BLOCK_SIZE);
 
 /**
@@ -263,7 +263,10 @@ function isFree(port: number): Promise<boolean> {
   });
 }
 
-/** Creates the data of node 1 at 127.0.0.1:`port`, in a cluster of one node with this level. */
+/**
+ * Creates the data of node 1 at 127.0.0.1:`port`, in a cluster of one node with this cluster
+ * version (`level`).
+ */
 export async function createClusterOfLevel(
   level: number,
   dataDir: string,

@@ -18,7 +18,10 @@ export interface ServerProcessOptions {
   readonly logFile: string;
   /** Further flags of dle-server. */
   readonly flags?: readonly string[];
-  /** A command in front of that of Node. It must become the node, as with `exec`. */
+  /**
+   * A command that is put before `node`, such as a wrapper that sets limits. It must replace itself
+   * with the node's process, as `exec` does.
+   */
   readonly launcher?: readonly string[] | undefined;
 }
 

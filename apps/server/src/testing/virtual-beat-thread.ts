@@ -50,7 +50,8 @@ class Inbox<Message> {
   }
 
   add(message: Message): void {
-    // A timer, so that a real thread is not faster than this one.
+    // Delivery takes a millisecond, so that a test cannot rely on a thread that is faster than a
+    // real one.
     if (this.#messages.push(message) === 1) this.#clock.setTimer(() => this.drain(), 1);
   }
 

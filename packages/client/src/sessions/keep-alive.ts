@@ -35,7 +35,8 @@ export function sendKeepAlive(
   let witness: NodeConnection | undefined;
   const pick = (now: number): NodeConnection | undefined => {
     const usual = pool.leaderRoute.pick(now);
-    // A witness refuses unless the leader is busy, so attempts alternate between the two.
+    // A witness accepts a keep-alive only while the leader is busy, so attempts alternate between a
+    // witness and the usual route to the leader.
     const isUsual = usual !== undefined && (usual.isHealthy(now) || witness !== undefined);
     witness = isUsual ? undefined : pool.witnesses.find();
     return witness ?? usual;

@@ -19,9 +19,10 @@ interface Source<Range, Event> {
 }
 
 /**
- * Does the same as `source.watch`. When the loop is left, it reads on until the events result in
- * the keys that the cluster has. The loop ends with an error if they do not, so no test can pass
- * with a lost, repeated or reordered event. No other client may write to the range at that time.
+ * Wraps `source.watch` with a check. When the caller leaves the loop, it reads further events until
+ * they add up to the keys that the cluster has. The loop ends with an error if they do not, so no
+ * test can pass with a lost, repeated or reordered event. No other client may write to the range at
+ * that time.
  */
 export function comparedWatch<Range, Event extends AnyWatchEvent>(
   source: Source<Range, Event>,

@@ -22,8 +22,8 @@ const MAX_DIFFERENCES = 5;
 const SHOWN = 20;
 
 /**
- * What the events of a watch result in. A lost, repeated or reordered event is an error at once, or
- * makes the state differ from the one that the cluster has at the same revision.
+ * The keys and values that the events of a watch add up to. A lost, repeated or reordered event
+ * either throws at once, or makes this state differ from the cluster's at the same revision.
  */
 export class WatchedState {
   /** Keys in Latin-1, with their revisions and values. */
@@ -44,10 +44,10 @@ export class WatchedState {
     return this.#revision;
   }
 
-  /** Adds an event. Throws if it cannot follow the one before. */
+  /** Applies an event. Throws if it cannot follow the previous one. */
   take({ revision, reset, changes }: AnyWatchEvent): void {
-    // A state and a report of progress may repeat the last revision. A change may not. The first
-    // state may be older than `after`, if the cluster does not have that revision.
+    // A reset and a progress event may repeat the last revision, but a change may not. The first
+    // reset may be older than `after`, if the cluster does not have that revision.
     const minRevision = this.#revision + (reset || changes.length === 0 ? 0 : 1);
     if (revision < minRevision && !(reset && !this.#hasEvents)) {
       throw new Error(`the watch returned revision ${revision} after ${this.#revision}`);

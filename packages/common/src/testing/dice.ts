@@ -5,8 +5,8 @@ export class Dice {
   readonly random: Random;
 
   /**
-   * Uses random numbers of `source`, or of a new source with that seed. 0 <= `stream` < 2^21.
-   * Streams of one seed do not affect each other.
+   * Draws from `source`, or from a new generator with that seed. Each `stream` of a seed is an
+   * independent sequence; 0 <= `stream` < 2^21.
    */
   constructor(source: number | Random, stream: number = 0) {
     this.random =

@@ -6,10 +6,11 @@
  */
 export class Backlog {
   /**
-   * The reported backlog. It is 0 while within the usual limit, which the follower itself checks.
+   * The reported backlog in bytes. A follower reports none while it is within the usual limit, so
+   * this is then 0.
    */
   #bytes = 0;
-  /** 0 unless `allow` has raised the limit. */
+  /** The raised limit in bytes. It is 0 unless `allow` has raised the limit. */
   #allowedBytes = 0;
 
   get isTooLarge(): boolean {

@@ -185,9 +185,9 @@ export class CoreState {
   }
 
   /**
-   * Clears the mark of lost data once the log holds a durable entry of a leader that was elected
-   * after the loss. That leader's first entry follows all entries that were committed before, so
-   * this log holds them too. Terms from before the loss are lower by at least `DATA_LOSS_TERM_GAP`.
+   * Clears `lostData` once the log holds a durable entry of a leader that was elected after the
+   * loss. That leader's first entry follows all entries that were committed before, so this log
+   * holds them too. Terms from before the loss are lower by at least `DATA_LOSS_TERM_GAP`.
    */
   #clearLostData(): void {
     if (this.log.termAt(this.writes.durableIndex) + DATA_LOSS_TERM_GAP <= this.#term) return;

@@ -29,12 +29,15 @@ export class Election {
   /** This node withholds its vote until this time. */
   #withheldUntil = Number.NEGATIVE_INFINITY;
   /**
-   * The promise not to vote that an earlier process of this node may have made with a longer
-   * timeout, and that process's last term.
+   * The promise not to vote that this node may have made before its restart, possibly with a longer
+   * election timeout: when it ends, and the last term before the restart.
    */
   #inherited: { readonly until: number; readonly term: number } | undefined;
   #deadline = 0;
-  /** The deadline after a pause that the leader has announced. Later entries do not shorten it. */
+  /**
+   * The election deadline after a pause that the leader has announced. Later append requests do not
+   * shorten it.
+   */
   #pausedUntil = Number.NEGATIVE_INFINITY;
   /** Detects that all voters have restarted. It exists from a restart until there is a leader. */
   #poll: RestartPoll | undefined;
@@ -95,7 +98,10 @@ export class Election {
     this.#keepInheritedPromise();
   }
 
-  /** Withholds votes until the inherited promise ends. Campaigning waits too, as it is a vote. */
+  /**
+   * Withholds votes until the inherited promise ends. This node does not campaign until then
+   * either, because it would vote for itself.
+   */
   #keepInheritedPromise(): void {
     if (this.#inherited === undefined) return;
     const { random, options } = this.#state;
@@ -121,7 +127,10 @@ export class Election {
     else this.#inherited = undefined;
   }
 
-  /** To be called for each heartbeat, after `heardFromLeader`. It ends an earlier pause. */
+  /**
+   * Postpones the election by the pause that a heartbeat announces; 0 ends an earlier pause. Call
+   * it for each heartbeat, after `heardFromLeader`.
+   */
   leaderPauses(pauseMs: number): void {
     const mostMs = MAX_PAUSE_TIMEOUTS * this.#state.options.electionTimeoutMs;
     this.#pausedUntil =
@@ -254,7 +263,7 @@ export class Election {
   onPreVoteResponse(message: PreVoteResponse): void {
     const state = this.#state;
     if (state.role !== 'preCandidate') return;
-    // The response grants an earlier request for another term.
+    // Ignores a late response, which grants an earlier request for another term.
     if (message.granted && message.term !== state.term + 1) return;
     this.#recordVote(message);
     const result = this.#result();
@@ -291,7 +300,7 @@ export class Election {
     const { id, term, commit, log, now, diskDeadline, lostData } = this.#state;
     // With a hanging disk, the node could neither save its vote nor lead.
     if (term >= MAX_TERM || now >= diskDeadline) return false;
-    // The log may lack committed entries.
+    // A node that has lost data may lack committed entries, so it must not lead.
     if (lostData) return false;
     if (votersOf(log.members).includes(id)) return true;
     return (log.configuration?.index ?? 0) > commit && votersOf(log.previousMembers).includes(id);

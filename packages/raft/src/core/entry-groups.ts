@@ -30,13 +30,13 @@ export class EntryGroups {
     else this.#groups.push({ first: index, last: index + 1 });
   }
 
-  /** Returns the highest index up to `index` at which no group is open. */
+  /** Returns `index`, or the index before its group if that group continues after `index`. */
   endAtOrBefore(index: number): number {
     const group = this.#openAt(index);
     return group === undefined ? index : group.first - 1;
   }
 
-  /** Returns the lowest index from `index` on at which no group is open. */
+  /** Returns `index`, or the last index of its group if that group continues after `index`. */
   endAtOrAfter(index: number): number {
     return this.#openAt(index)?.last ?? index;
   }

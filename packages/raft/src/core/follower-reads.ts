@@ -2,7 +2,7 @@ import type { CoreState } from './core-state.js';
 import { MAX_PENDING_READS } from './read-index-rounds.js';
 import type { NodeId, ReadIndexResponse } from './types.js';
 
-/** Request numbers per start of a node. They follow a random prefix. */
+/** How many request numbers one start of a node has. Their higher bits are a random prefix. */
 const REQUESTS_PER_START = 2 ** 20;
 /** Maximum number of unanswered requests. */
 const MAX_REQUESTS = 64;

@@ -13,7 +13,7 @@ import type {
 /** Handles the messages of the current leader (paper section 5.3). */
 export class Follower {
   readonly #state: CoreState;
-  /** The newest read index, while this log may lack its entry. */
+  /** The newest read index response, kept until the entry at its index has arrived in this log. */
   #readIndex: ReadIndexResponse | undefined;
 
   constructor(state: CoreState) {
@@ -52,8 +52,9 @@ export class Follower {
   }
 
   /**
-   * A read index is a committed entry of the leader's term. A log with that entry has all earlier
-   * ones, so the read need not wait for the next heartbeat.
+   * Takes a read index as the commit index, so that the read need not wait for the next heartbeat.
+   * This is safe if the log has that entry: it is a committed entry of the leader's term, so the
+   * log also has all earlier ones.
    */
   onReadIndex(response: ReadIndexResponse): void {
     const { log, commit } = this.#state;

@@ -39,7 +39,7 @@ export class HeldMessages {
     return released;
   }
 
-  /** Drops all messages, because they are useless once their term has ended. */
+  /** Drops all messages. Called when their term has ended. */
   clear(): void {
     this.#held = [];
   }

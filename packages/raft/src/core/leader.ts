@@ -59,10 +59,16 @@ export class Leader {
   readonly #lease: Lease;
   #nextHeartbeat: number;
   #announceAt = Number.POSITIVE_INFINITY;
-  /** The commit index at the last check, and the time since when it has not changed. */
+  /**
+   * The commit index at the last call of `#isCommitStalled`, and the time since which it has
+   * stalled.
+   */
   #stalledCommit = 0;
   #stalledSince = 0;
-  /** The last entry at an earlier heartbeat, and since when its commit is awaited. */
+  /**
+   * For `#isCommitOverdue`: the last log index at an earlier heartbeat, and the time of that
+   * heartbeat.
+   */
   #awaitedIndex = 0;
   #awaitedSince = 0;
   /** The end of the last announced pause. Members do not count as silent before it. */
@@ -215,7 +221,8 @@ export class Leader {
   }
 
   /**
-   * Excuses the members' silence during the `ms` for which this node was blocked. No lease grows.
+   * Does not count the `ms` for which this node was blocked as silence of the members. Leases are
+   * not extended.
    */
   excuse(ms: number): void {
     for (const peer of this.#peers) peer.lastHeard = Math.min(peer.lastHeard + ms, this.#state.now);
@@ -271,8 +278,9 @@ export class Leader {
   }
 
   /**
-   * Whether too many disks are full to commit the end of this log. These entries would also block
-   * all later deletes. A new leader without them can continue.
+   * Whether the commit index has stalled because too many disks are full for the last entries of
+   * this log. These entries would also block all later deletes. A new leader that lacks them can
+   * continue.
    */
   #isCommitStalled(): boolean {
     const { now, commit, log, options } = this.#state;
@@ -369,7 +377,10 @@ export class Leader {
     return hasCommittedInTerm && commit > this.#transfer.askedAt && this.#lease.isValidAt(now);
   }
 
-  /** After a failed transfer, the lease needs another commit, also if no client writes. */
+  /**
+   * Appends an empty entry after a failed transfer. The lease is valid again only after another
+   * commit (see `LeadershipTransfer.askedAt`), and there may be no client write to cause one.
+   */
   #regainLease(): void {
     const { log, options, isFull } = this.#state;
     const { askedAt, target } = this.#transfer;

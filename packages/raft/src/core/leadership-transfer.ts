@@ -38,9 +38,10 @@ export class LeadershipTransfer {
   }
 
   /**
-   * The longest log with which a receiver of `timeoutNow` may campaign, or 0. The message can
-   * arrive late, and no voter withholds its vote from that campaign. But it cannot win once a later
-   * entry is committed.
+   * The last index that a `timeoutNow` message has named, `Infinity` if one has named none, or 0 if
+   * none was sent. Such a message can arrive late, and voters do not withhold their votes from the
+   * campaign that it starts. So the leader has no lease until it has committed a later entry, after
+   * which that campaign cannot win.
    */
   get askedAt(): number {
     return this.#askedAt;
@@ -109,9 +110,9 @@ export class LeadershipTransfer {
   }
 
   /**
-   * Asks a voter to campaign that lacks the uncommitted end of this log, because the other disks
-   * have no space for it. Chooses the voter with the shortest log that can still win. Returns false
-   * if there is none.
+   * Asks a voter that lacks the uncommitted end of this log to campaign, because the other disks
+   * have no space for these entries. Chooses the voter with the shortest log that can still win.
+   * Returns false if there is none.
    */
   transferToShorterLog(): boolean {
     const { voters } = this.#state.log.members;
@@ -128,9 +129,9 @@ export class LeadershipTransfer {
   }
 
   /**
-   * Returns the next up-to-date voter by id after this node, and after the last target when the
-   * leader retries. Leaders that cannot lead thus do not transfer back and forth, and a target
-   * that did not take over is not the only one that is tried. 0 if no other voter is up to date.
+   * Returns the next up-to-date voter in the order of ids, or 0 if there is none. The search begins
+   * after this node, so that two nodes that cannot lead do not transfer back and forth. After a
+   * failed transfer it begins after the last target, so that another voter gets a try.
    */
   #nextVoter(): NodeId {
     const { id, log } = this.#state;
@@ -161,8 +162,9 @@ export class LeadershipTransfer {
     const { id: from, term, log } = this.#state;
     const { lastIndex } = log;
     const { match, makesPromises } = this.#peers.get(to)!;
-    // The request is limited to `lastIndex` only if the receiver has all entries of this leader.
-    // Otherwise its log may be longer, with entries of an earlier leader.
+    // The message names `lastIndex` only if the receiver has all entries of this leader. Otherwise
+    // the receiver's log may be longer, with entries of an earlier leader, and it would ignore the
+    // message.
     const isLimited = match === lastIndex && makesPromises;
     this.#askedAt = isLimited ? Math.max(this.#askedAt, lastIndex) : Number.POSITIVE_INFINITY;
     this.#state.send({ type: 'timeoutNow', from, to, term, ...(isLimited && { lastIndex }) });

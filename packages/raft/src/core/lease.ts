@@ -10,7 +10,7 @@ export function allowsLease(level: ReadLevel | undefined): boolean {
   return level === 'lease' || level === 'followerLease';
 }
 
-/** Returns for how long after a heartbeat a leader may rely on the answer of this node. */
+/** Returns for how long after a heartbeat this node promises not to vote for another node. */
 export function promiseMsOf({ electionTimeoutMs, maxLeaseMs }: CoreOptions): number {
   return Math.min(electionTimeoutMs, maxLeaseMs ?? electionTimeoutMs);
 }
@@ -64,7 +64,7 @@ export class Lease {
     peer.leaseEnd = Math.max(peer.leaseEnd, known.at + promiseMs * share);
   }
 
-  /** Forgets all rounds so far, also those whose answers are still on their way. */
+  /** Ends the lease. Answers to earlier rounds that are still on their way do not renew it. */
   end(): void {
     this.#rounds.length = 0;
     for (const peer of this.#peers) peer.leaseEnd = Number.NEGATIVE_INFINITY;

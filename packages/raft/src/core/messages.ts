@@ -72,8 +72,8 @@ export interface AppendResponse extends MessageBase {
   readonly hintTerm: number;
   readonly round: number;
   /**
-   * Whether something at the follower waits for a commit, which then should not wait for a
-   * heartbeat.
+   * Whether something at the follower, such as a watch, waits for commits. The leader then
+   * announces a commit without waiting for the next heartbeat.
    */
   readonly awaitsCommit?: boolean;
   /** The size of the committed entries that the follower has not applied, if it is large. */

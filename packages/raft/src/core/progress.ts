@@ -85,7 +85,9 @@ export class Progress {
     return this.#next;
   }
 
-  /** Whether the follower awaits commits, and no request has told it of this one. */
+  /**
+   * Whether the follower waits for commits, and no append request has told it of this commit index.
+   */
   lacksCommit(commit: number): boolean {
     return this.awaitsCommit && this.#state === 'replicate' && this.sentCommit < commit;
   }

@@ -288,7 +288,7 @@ export class RaftCore {
   }
 
   /**
-   * Extends timeouts after long steps: a blocked node cannot hear the other members or its disk.
+   * Extends timeouts after long steps, because a blocked node notices neither messages nor flushes.
    */
   #excuse(blockedMs: number, heldUpMs: number): void {
     (this.#leader ?? this.#election).excuse(blockedMs);
@@ -297,8 +297,8 @@ export class RaftCore {
   }
 
   /**
-   * Reports a change of disk space to the leader at once, because the leader accepts entries for
-   * it.
+   * Reports a change of disk space to the leader at once, because the leader uses it to decide
+   * which proposals to accept.
    */
   #onDiskSpace(isFull: boolean): void {
     if (isFull === this.isFull) return;

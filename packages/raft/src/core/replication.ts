@@ -33,7 +33,7 @@ export class Replication {
     if (!this.#needsSnapshot(peer)) this.#append(peer, peer.next - 1);
   }
 
-  /** Takes note of the backlog in a response, and goes on sending if it has shrunk enough. */
+  /** Records the backlog that a response reports, and resumes sending if it has shrunk enough. */
   onBacklog(peer: Progress, bytes: number): void {
     const wasTooLarge = peer.backlog.isTooLarge;
     peer.backlog.onReport(bytes);
@@ -58,8 +58,8 @@ export class Replication {
       peer.updateCatchUpRound(now, log.lastIndex);
       return isNew;
     }
-    // The follower has skipped entries that cannot be in its log. The leader now skips entries that
-    // cannot be in the leader's log.
+    // The follower's hint skips entries that cannot match the leader's log. The leader now also
+    // skips its own entries that cannot match the hint.
     const hint = log.lastPossibleMatch(message.hintIndex, message.hintTerm);
     return peer.onRejected(message.index, hint);
   }
@@ -72,7 +72,8 @@ export class Replication {
     if (peer.state === 'snapshot') return true;
     const { log, now, options } = this.#state;
     if (peer.next > log.baseIndex) return false;
-    // A snapshot for a silent member would only keep log entries and files that could be deleted.
+    // A silent member gets no snapshot: the transfer would only pin log entries and files that
+    // could be deleted.
     const isAway = peer.lastHeard + options.electionTimeoutMs <= now;
     if (isAway || now < peer.nextSnapshotAt) return true;
     peer.onSnapshotStarted();

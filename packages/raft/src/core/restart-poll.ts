@@ -6,10 +6,10 @@ import type { NodeId, PreVoteRequest } from './types.js';
  * Detects that all voters have restarted, so that no leader relies on their promises not to vote,
  * and an election can begin at once.
  *
- * Only the leader that wrote this node's last entry matters. Earlier leases ended before its
- * election, and a later leader with a lease has committed an entry without which this node cannot
- * win. If that leader asks for pre-votes with an entry of its term, it has stopped leading. If it
- * is not a voter of the committed configuration, it has stepped down.
+ * Only the leader that wrote this node's last entry can still hold a lease that matters. The leases
+ * of earlier leaders ended before its election. A later leader with a lease has committed an entry
+ * that this node lacks, so this node cannot win. That one leader has stopped leading if it asks for
+ * pre-votes with an entry of its term, or if it is not a voter of the committed configuration.
  */
 export class RestartPoll {
   readonly #state: CoreState;
@@ -29,7 +29,10 @@ export class RestartPoll {
     this.#endsAt = endsAt;
   }
 
-  /** When this node has to ask again: the others may not have been listening. */
+  /**
+   * When this node has to send its pre-vote requests again, because the others may not have been
+   * listening yet.
+   */
   get deadline(): number {
     const isOn = this.#nextAt < this.#endsAt && this.#state.term === this.#term;
     return isOn ? this.#nextAt : Number.POSITIVE_INFINITY;

@@ -128,9 +128,8 @@ export type Event =
    */
   | { readonly type: 'pause'; readonly now: number; readonly pauseMs: number }
   /**
-   * Long work has delayed messages since the last event: for `heldUpMs` here or at other members,
-   * of which this node was blocked for `blockedMs`. Only timeouts change, so this cannot affect
-   * safety.
+   * Long work has delayed messages since the last event. `heldUpMs` counts such work on any member,
+   * and `blockedMs` only that on this node. Only timeouts change, so this cannot affect safety.
    */
   | {
       readonly type: 'busy';
@@ -139,8 +138,8 @@ export type Event =
       readonly heldUpMs: number;
     }
   /**
-   * The clock may have stood still at some time since the last such event. A leader has no lease
-   * until a quorum has answered a later heartbeat.
+   * The monotonic clock may have stood still since the last such event, as in a suspended machine.
+   * A leader then has no lease until a quorum has answered a later heartbeat.
    */
   | { readonly type: 'clockJump'; readonly now: number }
   /** All effects up to this `write` number are flushed. */
@@ -367,7 +366,7 @@ export interface CoreOptions {
    */
   readonly maxUncommittedBytes: number;
   /**
-   * Size of the newest entries that always stay in the log for members that are away. A member that
+   * Size of the newest entries that always stay in the log for members that are down. A member that
    * lacks older entries receives a snapshot. Default 256 MiB, the load of some busy minutes.
    */
   readonly logRetentionBytes: number;

@@ -36,8 +36,8 @@ export class WriteTracker {
   }
 
   /**
-   * Gives the unflushed writes `ms` more time, because the last write is large and shares their
-   * flush.
+   * Extends the disk timeout of all unflushed writes by `ms`, because the last write is large and
+   * shares their flush.
    */
   allow(ms: number): void {
     this.#times = this.#times.map(({ write, at }) => ({ write, at: at + ms }));

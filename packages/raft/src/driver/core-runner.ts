@@ -26,7 +26,7 @@ export class CoreRunner {
   readonly #clock: Clock;
   readonly #handlers: CoreRunnerHandlers;
   readonly #busyTime: BusyTime;
-  /** The busy time that the core knows of. */
+  /** The busy time that has been reported to the core so far. */
   #told: BusyTime;
   #jumps: number | undefined;
   #isStepping = false;
@@ -47,7 +47,7 @@ export class CoreRunner {
     this.#handlers = handlers;
   }
 
-  /** The time for the timeouts of calls. It stands still while long steps hold up the cluster. */
+  /** The clock for the timeouts of calls. It stands still while long steps block the cluster. */
   get callTime(): number {
     return this.#clock.now() - this.#busyTime.heldUpMs;
   }

@@ -1,16 +1,17 @@
 import type { RaftCore } from '../core/raft-core.js';
 import type { StateMachine } from './ports.js';
 
-/** Each purge costs a flush, so it must remove at least this fraction of the retained size. */
+/** Each purge costs a flush, so it must remove at least this fraction of `logRetentionBytes`. */
 const MIN_PURGED_PART = 1 / 8;
 /**
- * A log that is kept shorter than `logRetentionBytes` is purged in steps of up to this fraction.
+ * If the state machine wants a shorter log, that step is limited to this fraction of the shorter
+ * size.
  */
 const SHORT_LOG_PART = 1 / 2;
 
 /**
- * On a full disk, the log retains only this fraction for absent members, because on a small disk
- * those entries may be all that can be deleted.
+ * On a full disk, the log retains only this fraction of its usual size for members that are down,
+ * because on a small disk those entries may be all that can be deleted.
  */
 const FULL_DISK_PART = 1 / 8;
 const FULL_DISK_BYTES = 4 * 1024 * 1024;

@@ -52,7 +52,8 @@ export class LogSpace<P extends Proposal> {
     isCommitted?: boolean,
   ): DleError | undefined {
     const { clock, logger } = this.#components;
-    // The refused size is tried too, because a smaller reservation that succeeds proves nothing.
+    // Reserves at least the size that was refused before, because the success of a smaller
+    // reservation does not show that the disk has space again.
     const error = this.#tryReserve(Math.max(bytes, this.#refusedBytes));
     if (error === undefined) {
       if (this.#refusal !== undefined) logger.info({}, 'the log accepts entries again');
@@ -66,7 +67,8 @@ export class LogSpace<P extends Proposal> {
     }
     this.#refusal = error;
     this.#refusedBytes ||= bytes;
-    // These entries may be smaller, or the log may have reserved space for entries of their kind.
+    // Tries again with only these entries. They may be smaller, or may be allowed to use the
+    // reserve.
     const refusal = this.#tryReserve(bytes, entries, isCommitted);
     if (refusal !== undefined) this.#refusedBytes = Math.min(bytes, this.#refusedBytes);
     return refusal;

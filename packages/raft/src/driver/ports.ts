@@ -234,7 +234,10 @@ export interface StateMachine {
   apply(index: number): void;
 }
 
-/** How long work that cannot pause has delayed messages, in milliseconds. Both sums only grow. */
+/**
+ * How long synchronous work, such as a long script, has delayed messages, in milliseconds. Both
+ * sums only grow.
+ */
 export interface BusyTime {
   /** How long such work has blocked this node. No member or disk counts as silent for this time. */
   readonly blockedMs: number;
@@ -249,7 +252,7 @@ export interface RaftNodeComponents<P extends Proposal> {
   readonly stateMachine: StateMachine;
   /** Optional. Without it, the log is never purged. */
   readonly snapshots?: SnapshotTransfer;
-  /** Optional. Without it, all time counts. */
+  /** Optional. Without it, no timeout is extended for long work. */
   readonly busyTime?: BusyTime;
   readonly clock: Clock;
   readonly random: Random;

@@ -20,9 +20,10 @@ export interface RaftConfig extends CoreOptions {
    */
   readonly requestTimeoutMs: number;
   /**
-   * A busy leader sends at most once in this many milliseconds to followers that its quorum does
-   * not need. If a needed follower stalls, a commit or read takes up to this much longer, and a
-   * commit three times as much while `FollowerRotation` is on. Default 0, which turns both off.
+   * A busy leader sends at most once in this many milliseconds to spare followers: those that its
+   * quorum does not need. If a needed follower stalls, a commit or read takes up to this much
+   * longer. While `FollowerRotation` is on, a commit takes up to three times this much longer.
+   * Default 0, which turns off both spare followers and rotation.
    */
   readonly spareIntervalMs?: number;
 }

@@ -34,7 +34,7 @@ export class SpareFollowers {
     this.#core = core;
   }
 
-  /** To be called for each message that a leader gets. */
+  /** Records the progress that a message shows. Call it for each message that a leader receives. */
   note(message: Message, now: number): void {
     if (message.term !== this.#core.term) return;
     if (message.type === 'appendResponse') {
@@ -56,7 +56,10 @@ export class SpareFollowers {
     return ahead >= majority(voters.length) && voters.includes(id);
   }
 
-  /** Whether reads at the follower may wait for its entries, so that none should be held back. */
+  /**
+   * Whether the follower has recently asked for a read index. Its reads may then wait for entries,
+   * so none should be held back.
+   */
   isReader(id: NodeId, now: number): boolean {
     return now - (this.#followers.get(id)?.readAt ?? Number.NEGATIVE_INFINITY) < READER_MS;
   }

@@ -61,7 +61,8 @@ export class CommandMachine implements StateMachine {
     this.#store = store;
     this.#apply = apply;
     this.#storedIndex = appliedIndex;
-    // A crash can lose the newest commit index, and the driver must not be told of a higher one.
+    // A crash can lose the newest commit index, and the driver needs an applied index that is not
+    // above it.
     this.#appliedIndex = Math.min(appliedIndex, commit);
   }
 

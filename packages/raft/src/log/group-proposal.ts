@@ -19,7 +19,9 @@ export class GroupProposal implements LogProposal {
   readonly firstIndex: number;
   readonly #term: number;
   readonly #pieces: EntryBatch[] = [];
-  /** The newest piece. It is not known yet whether more follow. */
+  /**
+   * The builder of the newest piece. It stays open until it is known whether another piece follows.
+   */
   #open: EntryBatchBuilder | undefined;
 
   constructor(firstIndex: number, term: number) {
@@ -37,7 +39,7 @@ export class GroupProposal implements LogProposal {
     this.givesBack &&= piece.givesBack === true;
   }
 
-  /** To be called after the last piece. */
+  /** Completes the newest piece. Call it after the last `add`. */
   finish(): void {
     const builder = this.#open;
     if (builder === undefined) return;

@@ -40,9 +40,9 @@ export class RaftLog implements LogPort<LogProposal> {
   readonly #store: RaftStore;
   readonly #log: Log;
   #state: HardState;
-  /** The base to store after the current purge. */
+  /** The base that is stored when the purge in progress has ended. */
   #nextBase: LogBase | undefined;
-  /** The current purge. */
+  /** The purge in progress. */
   #purging: Promise<void> | undefined;
   #failed: (error: DleError) => void = () => {};
   #stopListening: readonly (() => void)[] = [];
@@ -79,7 +79,8 @@ export class RaftLog implements LogPort<LogProposal> {
       // saved vote.
       term: Math.max(term, lastTerm),
       vote: lastTerm > term ? 0 : vote,
-      // A node saves the term of a leader before it acknowledges anything.
+      // A node saves the term of a leader before it acknowledges anything, so with term 0 it has
+      // promised nothing.
       restarted: term > 0,
       silentMs: log.takeTimeSinceLock(),
       commit,
@@ -238,7 +239,10 @@ export class RaftLog implements LogPort<LogProposal> {
     return ticket;
   }
 
-  /** Returns what consensus has written into the entries after the entry `base`. */
+  /**
+   * Returns the configurations, and the indexes at which a group continues, among the entries after
+   * `base`.
+   */
   async #marksAfter(base: number): Promise<Pick<LogBatch, 'configurations' | 'continued'>> {
     const marks: Pick<LogBatch, 'configurations' | 'continued'> = {
       configurations: [],
@@ -255,8 +259,9 @@ export class RaftLog implements LogPort<LogProposal> {
 }
 
 /**
- * Returns which reserved space these entries may use. The leader has already accepted the entries
- * that it sends, and deletes may follow them.
+ * Returns how much of the disk reserve these entries may use. Entries from the leader may use more
+ * than new proposals, because the leader has already accepted them, and deletes may wait behind
+ * them.
  */
 function needOf(entries: CoreBatch | readonly LogProposal[]): WriteNeed {
   if (entries instanceof LogBatch) return entries.stored.deletesOnly ? 'vital' : 'promised';

@@ -4,7 +4,7 @@ import type { TestNode } from './test-node.js';
 
 /**
  * Checks that a leader respects its limits for uncommitted entries and for unanswered requests. A
- * single entry may exceed a limit, and an atomic group that for uncommitted entries.
+ * single entry may exceed either limit, and an atomic entry group may exceed the first.
  */
 export function checkBounds(
   node: TestNode,

@@ -3,7 +3,7 @@ export class InvariantViolation extends Error {
   override readonly name: string = 'InvariantViolation';
 }
 
-/** @throws InvariantViolation with the message `problem`, unless `holds` is true. */
+/** @throws InvariantViolation with the message `broken`, unless `holds` is true. */
 export function check(holds: boolean, broken: string): void {
   if (!holds) throw new InvariantViolation(broken);
 }

@@ -6,8 +6,8 @@ import type { TestFunction } from '@dle/storage/testing';
 export interface ClockUnderTest {
   readonly clock: Clock;
   /**
-   * Resolves when at least so many milliseconds have passed on the clock, and all timers and
-   * deferred calls that are due by then have come.
+   * Resolves when at least this many milliseconds have passed on the clock, and all timers and
+   * deferred calls that are due by then have run.
    */
   pass(milliseconds: number): Promise<void>;
 }

@@ -12,7 +12,7 @@ interface ContactState {
    * The pre-votes that the node has received, such as `2@7` for node 2 in term 7. They may be old.
    */
   readonly preVotes: Set<string>;
-  /** The same for the requests of pre-votes. */
+  /** The pre-vote requests that the node has received, in the same form. */
   readonly askers: Set<string>;
   /** For a leader: its term, and when each voter last answered or became a voter. */
   leadsTerm: number;
@@ -105,7 +105,7 @@ export class ContactInvariants {
           effect.term === message.term &&
           effect.vote === message.from,
       ) &&
-      // The same vote may be saved again with another mark of lost data.
+      // Saving the same vote again, with another `lostData`, is no new vote.
       !(log.durable.term === message.term && log.durable.vote === message.from);
     const wouldVote = effects.some(
       (effect) =>
@@ -117,7 +117,10 @@ export class ContactInvariants {
     return `node ${id} votes only ${now - lastLeaderContact} ms after it has heard from a leader`;
   }
 
-  /** A leader notices the loss of contact with the first heartbeat after an election timeout. */
+  /**
+   * Checks that a leader without a quorum steps down, at the first heartbeat after an election
+   * timeout.
+   */
   #contactProblem(
     node: TestNode,
     { answers, pausedUntil }: ContactState,
@@ -159,7 +162,7 @@ export class ContactInvariants {
       if (effect.type !== 'send' || effect.message.type !== 'timeoutNow') continue;
       const { to } = effect.message;
       const { entries, lostData } = this.#nodes.find((node) => node.id === to)!.log.durable;
-      // The leader does not know what the node has lost since.
+      // A node that has lost data is exempt, because the leader cannot know of the loss.
       const holdsAll = lostData || entries[core.lastIndex - 1] === log.entries.at(-1);
       if (!holdsAll || core.commit < core.lastIndex)
         return `node ${id} sends timeoutNow to node ${to} too early`;

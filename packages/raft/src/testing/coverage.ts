@@ -2,7 +2,7 @@ import { isJoint, membersOf, votersOf } from '../core/configuration.js';
 import type { CoreEffect, Event, IndexedConfiguration, Message, Role } from '../core/types.js';
 import type { TestNode } from './test-node.js';
 
-/** The rare events that the simulation must cover. It tests nothing that it never reaches. */
+/** The rare events that the simulation must reach, because it cannot test what never happens. */
 const RARE_EVENTS = [
   'leader elected',
   'election without a winner',

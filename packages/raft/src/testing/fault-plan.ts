@@ -54,7 +54,7 @@ export type Fault =
   | 'replay'
   | 'heal';
 
-/** Repeated faults are drawn more often. */
+/** The faults to draw from. Those that are listed several times are drawn more often. */
 const FAULTS: readonly Fault[] = [
   'crash',
   'crash',

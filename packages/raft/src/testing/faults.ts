@@ -73,7 +73,7 @@ export class Faults {
         break;
       case 'transferAndCutInbound': {
         const leader = this.#transfer();
-        // When `timeoutNow` is sent.
+        // The cut comes at the moment when the leader sends `timeoutNow`.
         this.#cluster.schedule(1, () => {
           if (leader !== undefined && !this.#isOver) this.#cutInbound(leader);
         });
@@ -120,7 +120,7 @@ export class Faults {
     const candidate = this.#dice.pick(others.length === 0 ? nodes : others);
     links.split([leader.id], [candidate.id]);
     const { electionTimeoutMs } = this.#plan.options;
-    // Otherwise the candidate would lack entries and lose the election.
+    // Proposals pause, because the candidate would otherwise lack entries and lose the election.
     this.noProposalsUntil = this.#cluster.now + 3 * electionTimeoutMs;
     this.#cluster.schedule(this.#dice.between(electionTimeoutMs, 2 * electionTimeoutMs), () => {
       if (this.#isOver || !leader.leads) return;
@@ -151,7 +151,7 @@ export class Faults {
       others.map(({ id }) => id),
     );
     if (leader.id === this.#plan.slowDisk) this.#replaceUnflushed(leader);
-    // Several candidates would split the votes.
+    // Only one node campaigns, because several candidates would split the votes.
     const [candidate] = others
       .filter(({ isUp }) => isUp)
       .sort((some, other) => other.core.lastIndex - some.core.lastIndex);
@@ -177,7 +177,10 @@ export class Faults {
     for (const { id } of nodes) if (id !== leader.id) links.cut(leader.id, id);
   }
 
-  /** The leader announces a pause, keeps it or overstays it, and ends it. */
+  /**
+   * Lets the leader announce a pause, stay silent for less or more than that time, and end the
+   * pause.
+   */
   #announcePause(): void {
     const cluster = this.#cluster;
     const isAwake = (node: TestNode): boolean => node.leads && !cluster.isPaused(node);

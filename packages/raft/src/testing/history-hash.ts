@@ -75,7 +75,8 @@ export class HistoryHash {
 
   #message(message: Message): void {
     this.#mix(MESSAGE_TYPES.indexOf(message.type));
-    // These fields only repeat the state. Without them, links to the playground outlast releases.
+    // These fields only repeat the state, so the hash leaves them out. Links to the playground from
+    // releases without these fields then stay valid.
     if (message.type === 'timeoutNow') this.#fields({ ...message, lastIndex: undefined });
     else this.#fields('promiseMs' in message ? { ...message, promiseMs: undefined } : message);
   }

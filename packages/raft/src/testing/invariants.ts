@@ -20,7 +20,7 @@ import { ReadInvariants } from './read-invariants.js';
 import type { TestEntry } from './test-entry.js';
 import type { TestNode } from './test-node.js';
 
-/** What a node has made known. It must not take this back, not even after a crash. */
+/** What a node has told others. It must not contradict this later, not even after a crash. */
 interface NodeRecord {
   term: number;
   commit: number;
@@ -136,7 +136,10 @@ export class Invariants {
     known.commit = commit;
   }
 
-  /** The oldest unflushed write is at least as old as `busySince`. */
+  /**
+   * Checks that a leader with a hanging disk steps down. The oldest unflushed write is at least as
+   * old as `busySince`.
+   */
   #checkDisk(node: TestNode, known: NodeRecord, event: Event): void {
     if (event.type === 'flushed' || known.isIdle) known.busySince = event.now;
     known.isIdle = node.log.unflushed === 0;
@@ -156,7 +159,7 @@ export class Invariants {
     );
     const { entries } = node.log;
     check(!entries[purgeableIndex - 1]?.isContinued, `node ${node.id} may purge a part of a group`);
-    // A group stays as long as its last entry is needed.
+    // An atomic entry group stays in the log as long as its last entry is needed.
     let first = purgeableIndex;
     while (entries[first]?.isContinued) first++;
     const kept = entries.slice(first).reduce((sum, { bytes }) => sum + bytes, 0);

@@ -7,8 +7,8 @@ import { type KnownEntry, type LogUnderTest, OpenedLog } from './opened-log.js';
 /** A log on a disk that can be made to fail. */
 export interface FaultyLogUnderTest<P extends Proposal> extends LogUnderTest<P> {
   /**
-   * The power fails, in place of `close`: any part of what was not flushed may go, and nothing that
-   * the process had begun goes on.
+   * Simulates a power failure, in place of `close`: any unflushed data may be lost, and no
+   * operation of the process continues.
    */
   crash(): Promise<void>;
   /** Makes the disk full. Only space that the log has already allocated remains. */
@@ -207,7 +207,7 @@ function failure<P extends Proposal>(check: Check<P>): void {
 
   check('never reports the writes of a failed flush as flushed', async (subject) => {
     const log = await failed(subject);
-    // The disk works again, but the failed writes may be lost.
+    // The disk works again, but the failed writes may be lost, so no later flush may report them.
     await log.read(1, 1);
     await subject.close();
     const reported = log.tickets.at(-1) ?? -1;

@@ -101,7 +101,8 @@ export class LogInvariants {
     if (!isNew) return;
     const { term, configuration } = node.core;
     this.#configuration = configuration!.configuration;
-    // The leader may already have stepped down because it has committed its own removal.
+    // The check uses the leader of the term, because the node may have stepped down after
+    // committing its own removal.
     check(leader === node.id, `node ${node.id} commits ${to} before any leader does`);
     const entryTerm = entries[to - 1]!.term;
     check(
@@ -110,7 +111,10 @@ export class LogInvariants {
     );
   }
 
-  /** By log matching, a node with the last committed entry also has all earlier ones. */
+  /**
+   * Checks that a majority has the last committed entry on disk. By log matching, these nodes also
+   * have all earlier ones.
+   */
   checkCommittedIsDurable(): void {
     const last = this.#committed.at(-1);
     if (last === undefined) return;
@@ -123,7 +127,8 @@ export class LogInvariants {
     let holders = 0;
     for (const { id, log } of this.#nodes) {
       if (!voters.includes(id)) continue;
-      // A voter that has lost data does not help to elect a leader without the entry.
+      // A voter that has lost data counts as a holder, because its vote cannot elect a leader that
+      // lacks the entry.
       const { entries, lostData } = log.durable;
       const isDurable = entries[entry.index - 1] === entry;
       if (isDurable || lostData || this.#damagedNodes.has(id)) holders++;

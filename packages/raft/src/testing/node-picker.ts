@@ -17,7 +17,10 @@ export class NodePicker {
     return running.length === 0 ? undefined : this.#dice.pick(running);
   }
 
-  /** Mostly a node that leads or believes that it leads. There may be several. */
+  /**
+   * Usually returns a node that believes that it leads, of which there may be several. Otherwise
+   * returns any running node.
+   */
   likelyLeader(): TestNode | undefined {
     const running = this.running;
     const leaders = running.filter((node) => node.leads);
@@ -29,7 +32,10 @@ export class NodePicker {
     return this.#cluster.nodes.filter((node) => node.isUp && !this.#cluster.isPaused(node));
   }
 
-  /** Faults find most errors on leaders and on nodes with unflushed writes. */
+  /**
+   * Returns a node for a fault. It prefers leaders and nodes with unflushed writes, where faults
+   * find the most bugs.
+   */
   faultTarget(): TestNode | undefined {
     const { running } = this;
     if (running.length === 0) return undefined;

@@ -215,7 +215,7 @@ export class SimCluster implements TestEnvironment {
     this.#isUndisturbed = true;
     this.links.heal();
     this.#stalledUntil.clear();
-    // The ticks of paused nodes were postponed.
+    // The ticks of paused nodes were postponed, so they are scheduled again.
     for (const node of this.#pausedUntil.keys()) {
       this.#nextTicks.delete(node);
       if (node.isUp) this.#scheduleTick(node);
@@ -233,7 +233,7 @@ export class SimCluster implements TestEnvironment {
   }
 
   onSend(_node: TestNode, sent: Message, entries: TestBatch | undefined): void {
-    // A driver adds this to some answers.
+    // Sets `awaitsCommit` in some responses, as a driver does.
     const awaitsCommit = sent.type === 'appendResponse' && sent.index % 3 === 0;
     const message = awaitsCommit ? { ...sent, awaitsCommit } : sent;
     this.#recordSent({ type: 'deliver', message, entries });
@@ -365,7 +365,10 @@ export class SimCluster implements TestEnvironment {
     if (node.log.unflushed > 0 && !this.#flushing.has(node)) this.#flushLater(node);
   }
 
-  /** Like a driver, a node has one timer, which may fire too early but not too late. */
+  /**
+   * Fires the timer of a node. As with a driver, a node has one timer, which may fire too early but
+   * not too late.
+   */
   #tick(node: TestNode): void {
     this.#nextTicks.delete(node);
     if (node.core.deadline <= this.#clock(node))

@@ -76,7 +76,7 @@ function traceOf(seed: number, options: SimulationOptions): readonly string[] {
   try {
     new Simulation(seed, { ...options, trace }).run();
   } catch {
-    // It fails like the first run.
+    // The run is expected to fail like the first one. Only its trace is needed.
   }
   return lines.slice(-TRACE_LINES);
 }
@@ -223,7 +223,8 @@ class Simulation {
   #changeMembers(): void {
     const node = this.#picker.likelyLeader();
     if (node === undefined) return;
-    // A single voter that has lost its disk has lost everything.
+    // No change begins while a node has lost data: if it became the only voter, all entries would
+    // be lost.
     if (this.#cluster.nodes.some(({ log }) => log.durable.lostData)) return;
     const ids = this.#cluster.nodes.map(({ id }) => id);
     const before = node.core.configuration;

@@ -3,9 +3,7 @@ import { systemClock } from '@dle/common';
 /** How long a compliance suite waits for a port, in milliseconds. */
 const DEFAULT_TIMEOUT_MS = 10_000;
 
-/**
- * Returns the result of `promise`, or throws after `timeoutMs` with the message what was awaited.
- */
+/** Returns the result of `promise`. After `timeoutMs`, throws an error that names `what`. */
 export async function withTimeout<T>(
   promise: Promise<T>,
   what: string,

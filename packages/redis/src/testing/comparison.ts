@@ -8,16 +8,19 @@ import type { Batch, Scenario } from './random-commands.js';
 import { RawClient } from './raw-client.js';
 import { commandsFor70, commonWith70, partsFrom70 } from './redis-7-0.js';
 
-/** What two servers have answered differently. */
+/** A difference between the replies of two servers. */
 export interface Difference {
-  /** The commands of the scenario that are needed to see it, in order. The last one shows it. */
+  /**
+   * The commands of the scenario that are needed to reproduce the difference, in order. The last
+   * one shows it.
+   */
   readonly commands: readonly string[];
   readonly expected: string;
   readonly actual: string;
 }
 
 /**
- * Does the same at two servers, and compares the replies byte for byte. Deletes all their keys
+ * Runs the scenario on two servers, and compares the replies byte for byte. Deletes all their keys
  * first. Returns undefined if there is no difference.
  */
 export async function compareServers(
@@ -34,7 +37,7 @@ export async function compareServers(
     commands.map((command) => ({ connection, commands: [command] })),
   );
   found = (await find(single)) ?? found;
-  // Leave out what is not needed to see a difference, in smaller and smaller parts.
+  // Shrinks the scenario: drops ever smaller runs of batches while the difference remains.
   for (let size = found.batches.length >> 1; size >= 1; size >>= 1) {
     for (let start = 0; start < found.batches.length; ) {
       const smaller = await find(found.batches.toSpliced(start, size));
@@ -116,7 +119,10 @@ class Pair {
     return new Pair(await RawClient.connect(expected), await RawClient.connect(actual));
   }
 
-  /** Returns the commands with their replies, also those of a transaction. */
+  /**
+   * Sends the commands to both servers, and returns each with its two replies. The commands of a
+   * transaction get their parts of the reply to `EXEC`.
+   */
   async send(commands: readonly Command[]): Promise<Answered[]> {
     const [left, right] = await Promise.all([
       this.#expected.send(commands),

@@ -4,7 +4,10 @@ import { latin1 } from '@dle/common/internal';
 import type { Endpoint } from '../backend.js';
 import { RawClient } from './raw-client.js';
 
-/** What clients send in one piece, a line for each command. At the end, the server hangs up. */
+/**
+ * Commands that a client sends in one write, separated by `|`. The server closes the connection
+ * after the last reply.
+ */
 export const DIALOGUES: Readonly<Record<string, string>> = {
   client: `CLIENT FOO|CLIENT|CLIENT GETNAME a|CLIENT GETNAME|CLIENT SETNAME "a b"|
     CLIENT SETNAME ab|CLIENT GETNAME|CLIENT NO-EVICT on|CLIENT NO-EVICT foo`,
@@ -29,7 +32,7 @@ export const DIALOGUES: Readonly<Record<string, string>> = {
     CONFIG GET hash-max-listpack-value|CONFIG GET list-max-ziplist-size|
     CONFIG SET list-compress-depth x|CONFIG GET set-max-intset-entries|CONFIG GET databases|
     CONFIG SET hash-max-ziplist-value 64 list-max-listpack-size -2|CONFIG SET constructor 1`,
-  // Redis 7.2 omits the error for a wrong password if other replies wait.
+  // Redis 7.2 omits the error for a wrong password if other replies are pending.
   greeting: `AUTH foo bar|AUTH x|AUTH default x|AUTH a b c|HELLO a|HELLO 4|HELLO 2 FOO|
     HELLO 2 AUTH a|HELLO 2 SETNAME|HELLO 3 AUTH default x SETNAME me|CLIENT GETNAME|HELLO|RESET|
     CLIENT GETNAME|HELLO`,
@@ -67,7 +70,7 @@ export const DIALOGUES: Readonly<Record<string, string>> = {
   'end in a command': 'PING|*2|$3|GET',
 };
 
-/** The same, where Redis 7.0 answers otherwise. */
+/** Further dialogues, which Redis 7.0 answers differently. */
 export const DIALOGUES_OF_7_2: Readonly<Record<string, string>> = {
   'shard channels': `SPUBLISH a b|SUNSUBSCRIBE|SUBSCRIBE c|SSUBSCRIBE a b|SSUBSCRIBE a|GET a|
     UNSUBSCRIBE|PING|SUNSUBSCRIBE b|RESET|HELLO 3|SSUBSCRIBE a|PSUBSCRIBE *|SPUBLISH a hi|PING|
@@ -100,7 +103,10 @@ export const DIALOGUES_OF_7_2: Readonly<Record<string, string>> = {
     CONFIG GET notify-keyspace-events|CONFIG SET notify-keyspace-events ""`,
 };
 
-/** Returns all bytes that the server sends, without the number of the connection and its version. */
+/**
+ * Sends a dialogue, and returns all bytes that the server sends, without the connection's id and
+ * the server's version.
+ */
 export async function converse(endpoint: Endpoint, dialogue: string): Promise<string> {
   const socket = connect({ ...endpoint, allowHalfOpen: true });
   const received: Buffer[] = [];
@@ -115,7 +121,7 @@ export async function converse(endpoint: Endpoint, dialogue: string): Promise<st
     .replace(/(id\r\n):\d+/g, '$1…');
 }
 
-/** Commands with key-space events, in this order. */
+/** Commands that cause key-space events. They run in this order. */
 const CHANGES = `SET a 1|SET a 1 EX 100|INCR a|DECRBY a 3|APPEND a 1|SETRANGE a 1 x|SET b 1|
     INCRBYFLOAT b 1.5|EXPIRE b 100|PERSIST b|PERSIST b|RENAME b c|COPY c d|GETDEL c|GETEX d|
     GETEX d EX 100|GETEX d PERSIST|GETEX d PXAT 1|MSET x 1 y 2|MSETNX z 1|GETSET z 1|SETEX z 100 1|
@@ -145,7 +151,7 @@ export async function collectEvents(endpoint: Endpoint): Promise<string[]> {
   while (!events.at(-1)?.endsWith('\r\nthe-end\r\n')) {
     events.push(latin1((await subscriber.receive(1))[0]!));
   }
-  // Events that a node has not sent yet would be dropped.
+  // Turns the events off only now, because that drops those which a node has not sent yet.
   await send(writer, 'CONFIG SET notify-keyspace-events ""');
   subscriber.close();
   writer.close();

@@ -3,32 +3,32 @@ import type { Command } from '../backend.js';
 import { replyEnd } from '../protocol/split-array.js';
 import { bulkText, replyOf } from './reply-texts.js';
 
-/** Whether two replies to the command are as good as equal, although their bytes differ. */
+/** Whether two replies to the command are equivalent, although their bytes differ. */
 type AreAlike = (left: Uint8Array, right: Uint8Array, command: Command) => boolean;
 
 const TIMES = ['idle', 'inactive', 'seen-time', 'active-time'];
 
-/** The commands whose replies are free in their order or content, by name in lower case. */
+/** The commands whose replies may differ in order or content, by name in lower case. */
 export const FREE_REPLIES: Readonly<Record<string, AreAlike>> = {
-  // The number of a connection, and the version.
+  // The reply has the id of the connection and the version of the server.
   hello: () => true,
-  // One server is slower, by up to a minute.
+  // Times may differ by up to a minute, because one server runs the commands later.
   ttl: within(60),
   expiretime: within(60),
   pttl: within(60_000),
   pexpiretime: within(60_000),
   keys: same(inAnyOrder(1)),
   scan: same(scanned(1)),
-  // A value has several encodings.
+  // The same value can be dumped in several encodings.
   dump: same(shapeOf),
-  // `PFCOUNT` of Redis stores its result in the header of the counter.
+  // Ignores the header field in which Redis caches the result of `PFCOUNT`.
   get: same((reply) => latin1(reply).replace(/(?<=^\$\d+\r\nHYLL.{4}).{8}/s, '')),
 
   xpending: equalButForTimes,
   xinfo: equalButForTimes,
 };
 
-/** The same for replies that have an order only if the collections are small. */
+/** Further commands, whose replies have a defined order only if the collections are small. */
 export const FREE_ORDERS: Readonly<Record<string, AreAlike>> = {
   hgetall: same(inAnyOrder(2)),
   hkeys: same(inAnyOrder(1)),
@@ -48,7 +48,7 @@ export const FREE_ORDERS: Readonly<Record<string, AreAlike>> = {
   zrandmember: same(shapeOf),
 };
 
-/** Returns what must be equal in two replies. */
+/** Returns the part of a reply that must be equal at both servers. */
 type Essence = (reply: Uint8Array) => string;
 
 function same(essenceOf: Essence): AreAlike {
@@ -65,7 +65,10 @@ function timeIn(reply: Uint8Array): number {
   return time < 0 ? Number.NaN : time;
 }
 
-/** Times of streams may differ by a minute, and the sizes of their trees by any number. */
+/**
+ * Compares replies about streams. Times may differ by a minute, and the sizes of the radix trees by
+ * any number.
+ */
 function equalButForTimes(left: Uint8Array, right: Uint8Array): boolean {
   const lines = latin1(left).split('\r\n');
   const others = latin1(right).split('\r\n');
@@ -80,7 +83,7 @@ function equalButForTimes(left: Uint8Array, right: Uint8Array): boolean {
   return lines.length === others.length && lines.every(isAlike);
 }
 
-/** Groups of `size` items come in any order. */
+/** Compares arrays whose items come in groups of `size`, with the groups in any order. */
 function inAnyOrder(size: number): Essence {
   return (reply) => {
     const [head, ...items] = partsOf(reply).map((part) => latin1(part));
@@ -91,18 +94,21 @@ function inAnyOrder(size: number): Essence {
   };
 }
 
-/** A cursor, and groups of `size` items in any order. */
+/** Compares replies of a scan: a cursor, and groups of `size` items in any order. */
 function scanned(size: number): Essence {
   return (reply) => partsOf(reply).map(inAnyOrder(size)).join('');
 }
 
-/** In a scan of a large set, Redis prints 17 digits of a score. */
+/** Normalizes scores, because Redis prints them with 17 digits in a scan of a large sorted set. */
 function withPlainNumbers(reply: Uint8Array): Uint8Array {
   const large = /\$\d+\r\n(-?(?:\d{18,25}|\d+\.\d+|[\d.]+e[+-]\d+))\r\n/g;
   return replyOf(latin1(reply).replace(large, (_, number) => bulkText(`${Number(number)}`)));
 }
 
-/** Members that are chosen at random: only their number and nesting must be equal. */
+/**
+ * Returns only the types, lengths and nesting of a reply, for commands that choose members at
+ * random.
+ */
 function shapeOf(reply: Uint8Array): string {
   const text = latin1(reply);
   if (/^(?:\$\d|,)/.test(text)) return text[0]!;

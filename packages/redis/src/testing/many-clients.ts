@@ -7,13 +7,17 @@ import { commandOf, RawClient } from './raw-client.js';
 
 const [MULTI, EXEC] = [commandOf('MULTI'), commandOf('EXEC')];
 const DRAW = commandOf('INCR', 'the-order');
-/** They would end the transaction, or show or delete the counter. */
+/**
+ * These commands are left out, because they would end the transaction, or show or delete the
+ * counter that orders the batches.
+ */
 const LEFT_OUT = /^(multi|exec|discard|watch|unwatch|select|flushall|flushdb|keys|scan)$/;
 
 /**
- * Lets `clients` connections to the nodes `actual` send the batches of a scenario at the same time.
- * Each batch is a transaction that draws a number. `expected` then gets them one after the other,
- * in the order of these numbers, and has to give the same replies. Deletes all keys first.
+ * Lets `clients` connections to the nodes `actual` send the batches of a scenario concurrently.
+ * Each batch is a transaction that also increments a counter. The server `expected` then gets the
+ * batches one after the other, in the order of the counter, and has to give the same replies.
+ * Deletes all keys first.
  */
 export async function compareAtOnce(
   expected: Endpoint,
@@ -57,7 +61,10 @@ export async function compareAtOnce(
   }
 }
 
-/** Returns undefined if a command has a wrong name or length, so that none has run. */
+/**
+ * Runs the commands as a transaction and returns their replies. Returns undefined if the
+ * transaction was aborted, because a command is unknown or has the wrong number of arguments.
+ */
 async function transact(
   client: RawClient,
   commands: readonly Command[],

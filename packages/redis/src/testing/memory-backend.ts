@@ -5,7 +5,7 @@ import { errorReply } from '../protocol/errors.js';
 import { abortedReply, MAX_RUN_BYTES } from '../protocol/replies.js';
 import { MemoryKeyspace, type MemoryWatch, type Now } from './memory-keyspace.js';
 
-/** What a port does with the events of its backend. */
+/** Receives the key-space events of a backend. */
 export interface Listener {
   changed(event: string, key: Uint8Array, database?: number): void;
 }
@@ -13,7 +13,7 @@ export interface Listener {
 export interface MemoryBackendOptions {
   /** Default: the time of day. */
   readonly now?: Now;
-  /** If set, clients need it. */
+  /** If set, clients must authenticate with this password. */
   readonly password?: string;
   /** The size of the pages of collections. Tests use tiny ones to get deep trees. Default: 512. */
   readonly pageBytes?: number;
@@ -23,7 +23,7 @@ export interface MemoryBackendOptions {
 export class MemoryBackend implements MinimalBackend {
   readonly node = 0;
   eventFlags = '';
-  /** The port of this backend. */
+  /** The Redis port that receives the events of this backend. */
   listener: Listener | undefined;
   own: Endpoint = { host: '127.0.0.1', port: 0 };
   readonly #keyspace: MemoryKeyspace;

@@ -2,17 +2,17 @@ import { Collection, type CollectionType } from '../collections/collection.js';
 import { type KeptPages, PageImages } from '../collections/page-images.js';
 import type { CollectionHost, Subtree } from '../collections/pages.js';
 
-/** So small that pages often replace each other. */
+/** The size of the page cache. It is so small that pages often evict each other. */
 const IMAGE_BYTES = 64 * 1024;
 
 /** The records of a collection. */
 export interface StoredCollection {
   head: Uint8Array | undefined;
-  /** With their patches. */
+  /** The pages by number. The patch of a page has the negated number. */
   readonly pages: Map<number, Uint8Array>;
   patches: number;
   keptPages?: KeptPages | undefined;
-  /** Whether its head may have the wrong number of pages. */
+  /** Whether the number of pages in the head may be only an estimate. */
   isEstimated?: boolean;
 }
 
@@ -24,7 +24,7 @@ export class MemoryCollections {
   readonly #pageBytes: number;
   readonly #spend: (work: number) => void;
   #images: PageImages | undefined;
-  /** The collections of the present step. */
+  /** The collections that the current step has opened. */
   #open = new Map<StoredCollection, Collection>();
   #records = new Map<Collection, StoredCollection>();
 

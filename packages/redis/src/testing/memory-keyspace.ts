@@ -11,7 +11,7 @@ import { MemoryStrings, type StringRecords } from './memory-strings.js';
 export type Now = () => number;
 type OnEvent = (name: string, key: Uint8Array, database: number) => void;
 
-/** A step may do this much work: some seconds. */
+/** The limit for the work of one step. It allows some seconds. */
 const MAX_WORK = 2 ** 31;
 
 interface Value {
@@ -30,7 +30,7 @@ export class MemoryKeyspace implements MinimalKeyspace {
   readonly strings: StringStore;
   readonly #now: Now;
   readonly #onEvent: OnEvent;
-  /** By `nameOf` the key. */
+  /** The values, by the `nameOf` of their keys. */
   readonly #values = new Map<string, Value>();
   readonly #collections: MemoryCollections;
   readonly #strings: MemoryStrings;
@@ -40,7 +40,7 @@ export class MemoryKeyspace implements MinimalKeyspace {
   readonly #mortal = new Set<string>();
   #sorted: readonly string[] | undefined;
   readonly #watches = new Set<MemoryWatch>();
-  /** What the present step has changed, to undo it. */
+  /** The undo log of the current step. */
   #changes: [name: string, before: Value | undefined][] = [];
   #messages: StepMessages | undefined;
   #work = 0;
@@ -50,7 +50,7 @@ export class MemoryKeyspace implements MinimalKeyspace {
     this.#onEvent = onEvent;
     const collections = new MemoryCollections(pageBytes, (work) => this.spend(work));
     this.#collections = collections;
-    // Tests of small strings meet several pages as well.
+    // Pages of strings are smaller still, so that short strings also span several pages.
     const strings = new MemoryStrings(Math.ceil(pageBytes / 8), (work) => this.spend(work));
     this.#strings = strings;
     this.strings = {
@@ -84,7 +84,7 @@ export class MemoryKeyspace implements MinimalKeyspace {
     return this.#namesIn(database).length;
   }
 
-  /** Runs a step: as a whole or, if it throws, not at all. */
+  /** Runs a step atomically: if it throws, its changes are undone. */
   run(step: Step, protocol: Protocol): Uint8Array {
     this.now = this.#now();
     this.#changes = [];
@@ -232,7 +232,10 @@ export class MemoryKeyspace implements MinimalKeyspace {
   }
 }
 
-/** The database, and then one character for each byte, so that names sort like bytes. */
+/**
+ * Returns the name of a key in the maps: its database, then one character for each byte, so that
+ * names sort like bytes.
+ */
 function nameOf(database: number, key: Uint8Array): string {
   return String.fromCharCode(database) + latin1(key);
 }

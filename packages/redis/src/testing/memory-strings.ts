@@ -12,7 +12,7 @@ export interface StringRecords {
 export class MemoryStrings {
   readonly #pageBytes: number;
   readonly #spend: (work: number) => void;
-  /** The strings of the present step. */
+  /** The strings that the current step has opened. */
   readonly #open = new Map<StringRecords, PagedString>();
   readonly #records = new Map<PagedString, StringRecords>();
 

@@ -31,7 +31,7 @@ function field(dice: Dice): Words {
   return [type, dice.chance(0.3) ? `#${dice.below(4)}` : offset(dice)];
 }
 
-/** Without the least integer, at which the check of Redis for an overflow overflows. */
+/** Returns an integer other than -2^63, for which the overflow check of Redis itself overflows. */
 function operand(dice: Dice): string {
   return integer(dice).replace('-9223372036854775808', '-4611686018427387904');
 }

@@ -19,7 +19,7 @@ export interface Scenario {
 }
 
 export type Words = readonly (string | Uint8Array)[];
-/** Makers of commands, and how often each is used. */
+/** Generators of commands, each with its weight. */
 export type RandomCommands = readonly (readonly [weight: number, make: (dice: Dice) => Words])[];
 
 const KEYS = ['a', 'b', 'c', 'k:1', 'k:2', 'k*?[x]', 'ü\n\0'];
@@ -38,10 +38,10 @@ const INTEGERS = [
 ];
 const NO_INTEGERS = ['01', '+1', '-0', ' 1', '1 ', '', '1.5', 'abc', '1e3', '--1'];
 const FLOATS = ['0.1', '0.2', '-1.5', '1e3', '1234.1', '.5', '3.', 'inf', '-1e-20', '1e30', 'nan'];
-/** A text that is too long for most replies to be equal by chance. */
+/** A long text, so that replies are unlikely to be equal by chance. */
 const LONG = 'x'.repeat(300);
 
-/** Returns a scenario. The same seed always gives the same. */
+/** Returns a random scenario. The same seed always gives the same one. */
 export function randomScenario(
   seed: number,
   commandCount: number,
@@ -123,7 +123,10 @@ function setOptions(dice: Dice): Words {
   return some(dice, [dice.pick(['NX', 'XX'])], ['GET'], ['KEEPTTL'], expiry(dice), expiry(dice));
 }
 
-/** `EXPIRE` and its like, with times that are no matter of milliseconds. */
+/**
+ * Returns `EXPIRE` or a similar command. Its times are so far apart that the duration of the test
+ * does not matter.
+ */
 function expire(dice: Dice): Words {
   const hundreds = dice.between(1, 100_000);
   const [name, time] = dice.weighted([
@@ -138,8 +141,8 @@ function expire(dice: Dice): Words {
 }
 
 /**
- * What goes with the commands of a type, whose weights add up to about 100: keys of another type,
- * expiry, moves and transactions.
+ * Commands to mix with those of one type, whose weights add up to about 100. They make keys of
+ * another type, set expiries, move keys and run transactions.
  */
 export const COMPANION_COMMANDS: RandomCommands = [
   [0.5, (dice) => ['SET', key(dice), value(dice)]],
@@ -225,12 +228,12 @@ export function several(dice: Dice, make: () => Words): Words {
   return Array.from({ length }, make).flat();
 }
 
-/** The timeout of a blocking command: very short, or wrong. */
+/** The timeout of a blocking command: very short, or invalid. */
 export function timeout(dice: Dice): string {
   return dice.chance(0.85) ? '0.002' : dice.pick(['-1', 'x', '', 'inf', '1e30', ' 1', 'nan']);
 }
 
-/** The cursor and options of `HSCAN` and its like, such that one reply has all members. */
+/** The cursor and options of `HSCAN`, `SSCAN` or `ZSCAN`, such that one reply has all members. */
 export function wholeScan(dice: Dice): Words {
   const wrong = dice.pick([['COUNT', '0'], ['COUNT', 'x'], ['MATCH'], ['TYPE', 'set']]);
   const match = some(dice, ['MATCH', dice.pick(['k:1*', '*2', '?', '[1-5]*', '*'])]);
@@ -243,7 +246,10 @@ export function wholeScan(dice: Dice): Words {
   ];
 }
 
-/** The count of `SRANDMEMBER` and its like. A huge negative one would ask for a huge reply. */
+/**
+ * The count for `SRANDMEMBER` and similar commands. It is never a huge negative number, which would
+ * ask for a huge reply.
+ */
 export function pickCount(dice: Dice): string {
   if (dice.chance(0.1)) return dice.pick(['x', '', '9223372036854775807', '-9223372036854775808']);
   return `${dice.pick([1, -1]) * (dice.magnitude(200) - 1)}`;

@@ -1,12 +1,18 @@
 import type { Dice } from '@dle/common/testing';
 import { key, keys, type RandomCommands, value, type Words } from './random-commands.js';
 
-/** A wrong encoding, a dense counter of a wrong length, and sparse ones without registers. */
+/**
+ * Damaged HyperLogLogs: an unknown encoding, a dense one of the wrong length, and a sparse one
+ * without registers.
+ */
 const DAMAGED = ['HYLL\x02', 'HYLL\0', 'HYLL\x01'].map((start) =>
   Buffer.from(`${start.padEnd(15, '\0')}\x80`, 'latin1'),
 );
 
-/** A counter becomes dense at about 1,700 elements. */
+/**
+ * Returns elements for `PFADD`, sometimes many, because a HyperLogLog becomes dense at about 1,700
+ * elements.
+ */
 function elements(dice: Dice): Words {
   const length = dice.chance(0.15) ? dice.between(100, 900) : dice.below(4);
   const element = (): string => `${dice.below(50_000)}`.padEnd(dice.magnitude(12), 'é');

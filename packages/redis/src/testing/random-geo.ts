@@ -1,7 +1,10 @@
 import type { Dice } from '@dle/common/testing';
 import { key, type RandomCommands, several, some, type Words } from './random-commands.js';
 
-/** Where points gather: in a town, at the equator, at the date line and at both edges of the map. */
+/**
+ * The places around which points are drawn: a town, the equator, the date line, and both edges of
+ * the map.
+ */
 const CENTERS = [
   [13.4, 52.5],
   [0, 0],
@@ -77,7 +80,10 @@ function additions(dice: Dice): Words {
   return [...flags, ...several(dice, () => [...point(dice), member(dice)])];
 }
 
-/** The last digit of a stored distance depends on the sine of the machine, so only ranks count. */
+/**
+ * The geo commands. The last digit of a stored distance depends on the machine's sine function, so
+ * only the ranks of such members are compared.
+ */
 export const GEO_COMMANDS: RandomCommands = [
   [25, (dice) => ['GEOADD', key(dice), ...additions(dice)]],
   [1, (dice) => ['GEOADD', key(dice), dice.pick(WRONG), dice.pick(WRONG), 'wrong']],

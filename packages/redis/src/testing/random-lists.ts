@@ -11,7 +11,9 @@ import {
   type Words,
 } from './random-commands.js';
 
-/** Often one of a few, so that searches find something. */
+/**
+ * Returns an element of a list. It is often one of a few values, so that searches find something.
+ */
 function element(dice: Dice): string | Uint8Array {
   return dice.chance(0.5) ? dice.pick(['x', 'x', 'y', '7']) : member(dice);
 }
@@ -60,7 +62,7 @@ export const LIST_COMMANDS: RandomCommands = [
   [5, (dice) => ['LRANGE', key(dice), index(dice), index(dice)]],
   [6, (dice) => ['LRANGE', key(dice), '0', '-1']],
   [7, (dice) => ['LPOS', key(dice), element(dice), ...search(dice)]],
-  // Redis 7.2 cuts this index to 32 bits in a small list.
+  // The index is shortened, because Redis 7.2 truncates it to 32 bits in a small list.
   [4, (dice) => ['LSET', key(dice), index(dice).slice(0, 9), element(dice)]],
   [
     5,

@@ -90,7 +90,8 @@ function format(dice: Dice): string {
   const flags = many(dice, 0, 2, () => dice.pick([...'-+ #0']), '');
   const size = dice.pick(['', '', '1', '12']) + dice.pick(['', '', '.', '.1', '.2', '.17']);
   const value = 'sq'.includes(letter) ? text : letter === 'c' ? () => '65' : number;
-  // `%#g` of the C library drops zeros when rounding adds a digit.
+  // The flag `#` is not used with `%g`, because the C library then drops zeros when rounding adds a
+  // digit.
   const used = /g/i.test(letter) ? flags.replaceAll('#', '') : flags;
   return `string.format("<%${used}${size}${letter}%%>", ${value(dice)})`;
 }

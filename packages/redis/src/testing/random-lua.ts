@@ -2,8 +2,8 @@ import type { Dice } from '@dle/common/testing';
 import { libraryCall, many, number, text } from './random-lua-calls.js';
 
 /**
- * `log` shows values without what Lua leaves open: addresses, the order of keys, and the signs of
- * NaN and zero. `meta` is a table with all metamethods.
+ * The start of each program. `log` records values without what Lua leaves unspecified: addresses,
+ * the order of keys, and the signs of NaN and zero. `meta` is a table with all metamethods.
  */
 const PRELUDE = `local out = {}
 local function show(v, depth)
@@ -36,7 +36,10 @@ const TOKENS = [
   ...['\n', '\n', 'a = 1', 'f()', '--[[', '"\\300"', "'\\\n'"],
 ];
 
-/** Returns a program that ends, and that returns what it has seen as a list of strings. */
+/**
+ * Returns a random program that terminates, and that returns what it has logged as a list of
+ * strings.
+ */
 export function randomProgram(dice: Dice): string {
   const parts = [
     many(dice, 8, 8, () => `try(function() log(${libraryCall(dice)}) end)`, '\n'),
@@ -47,7 +50,7 @@ export function randomProgram(dice: Dice): string {
   return `${PRELUDE}${parts.join('\n')}\nreturn out`;
 }
 
-/** Returns a few tokens, which are seldom a program. */
+/** Returns a few random tokens, which are seldom a valid program. */
 export function randomTokens(dice: Dice): string {
   return many(dice, 1, 7, () => dice.pick(TOKENS), ' ');
 }
@@ -56,7 +59,7 @@ class Writer {
   readonly #dice: Dice;
   /** The variables in scope. Most hold numbers. */
   #variables = ['a', 'b'];
-  /** A function sees only older ones, so nothing recurses. */
+  /** The functions in scope. A function can call only older ones, so there is no recursion. */
   #functions: string[] = [];
   #names = 0;
   #depth = 0;
@@ -171,12 +174,12 @@ class Writer {
     return `plain(${this.#operand()}${many(dice, 0, 3, tail, '')})`;
   }
 
-  /** Now and then it is no number, for the metamethods and the messages of errors. */
+  /** Returns an operand. Sometimes it is not a number, to test metamethods and error messages. */
   #operand(): string {
     const dice = this.#dice;
     return dice.weighted<() => string>([
       [30, () => dice.pick(this.#variables)],
-      // Lua takes the constants 0 and -0 of a function for the same, so none may arise.
+      // Lua merges the constants 0 and -0 of a function, so `plain` replaces a zero by 1.
       [15, () => `plain(${number(dice)})`],
       [8, () => dice.pick(['t.x', 't[1]', '#t', 'meta.z'])],
       [3, () => dice.pick(['meta', 'other', '"12"'])],

@@ -16,7 +16,10 @@ const PAYLOADS = [
   '00034142430900ff',
 ].map((hex) => Buffer.from(hex, 'hex'));
 
-/** The servers write different payloads, so each restores its own. */
+/**
+ * A script that dumps a key and restores it under another name. The servers write different
+ * payloads, so each must restore its own.
+ */
 const COPY = `local payload = redis.call('DUMP', KEYS[1])
 return payload and redis.call('RESTORE', KEYS[2], 0, payload, 'REPLACE')`;
 

@@ -54,8 +54,9 @@ function script(dice: Dice, isFor70: boolean): string {
 }
 
 /**
- * Returns commands on scripts: random programs, scripts that call commands, and wrong source.
- * `isFor70`: commands get no numbers, to which Redis 7.0 gives other digits.
+ * Returns a scenario of script commands: random programs, scripts that call commands, and invalid
+ * source. With `isFor70`, scripts pass no numbers to commands, because Redis 7.0 formats them
+ * differently.
  */
 export function randomScripts(seed: number, count: number, isFor70 = false): Scenario {
   const dice = new Dice(seed);
@@ -78,7 +79,8 @@ export function randomScripts(seed: number, count: number, isFor70 = false): Sce
         ],
       ],
       [12, () => ['EVAL', kept(script(dice, isFor70)), ...inputs()]],
-      // It stores no script, unlike that of Redis, so its scripts differ from all others.
+      // Unlike in Redis, `EVAL_RO` does not store its script, so these scripts are made to differ
+      // from all others.
       [3, () => ['EVAL_RO', `${script(dice, isFor70)} -- read`, ...inputs()]],
       [
         3,

@@ -27,7 +27,7 @@ export const SET_COMMANDS: RandomCommands = [
   [28, (dice) => ['SADD', key(dice), ...members(dice)]],
   [10, (dice) => ['SREM', key(dice), ...members(dice)]],
   [7, (dice) => ['SMOVE', key(dice), key(dice), member(dice)]],
-  // The two servers would choose different members, so it takes all or none.
+  // The two servers would choose different members, so `SPOP` takes all or none.
   [3, (dice) => ['SPOP', key(dice), dice.pick(['9999', '9999', '0', '-1', 'x'])]],
   [8, (dice) => [dice.pick(['SCARD', 'SMEMBERS']), key(dice)]],
   [4, (dice) => ['SISMEMBER', key(dice), member(dice)]],

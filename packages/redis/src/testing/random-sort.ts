@@ -23,7 +23,10 @@ function lookup(dice: Dice): string {
   return dice.pick(['w:*', 'w:*', 'h:*->f', 'h:*->f', 'h:*->g', 'h:*', 'h:*->', 'w:*->f', '*:*']);
 }
 
-/** Leaves out what has a free order: ties with `BY` and `ALPHA`, and a set that is not sorted. */
+/**
+ * Returns a `SORT` command. It avoids cases with an unspecified order: ties with `BY` and `ALPHA`,
+ * and a set that is not sorted.
+ */
 function sort(dice: Dice, name: string): Words {
   const key = source(dice);
   const store = some(dice, ['STORE', dice.pick(['sorted', 'sorted', 'w:2'])]);

@@ -35,7 +35,7 @@ function lexKey(dice: Dice): string {
   return dice.pick(['lex:1', 'lex:2']);
 }
 
-/** Never -0, which Redis keeps only in large sets. */
+/** Returns a score. It is never -0, which Redis keeps only in large sorted sets. */
 function score(dice: Dice): string {
   const text = dice.weighted<() => string>([
     [12, () => `${dice.between(-10, 10)}`],
@@ -104,7 +104,7 @@ function weighted(dice: Dice, weights: readonly string[]): Words {
   ];
 }
 
-/** Without weights that make -0. */
+/** The weights for commands that store their result. None of them can produce -0. */
 const STORED_WEIGHTS = ['1', '2', '1.1', 'inf'];
 const WEIGHTS = [...STORED_WEIGHTS, '0', '-1', '-0.3'];
 

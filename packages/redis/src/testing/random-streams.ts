@@ -2,8 +2,9 @@ import type { Dice } from '@dle/common/testing';
 import { integer, key, type RandomCommands, some, value, type Words } from './random-commands.js';
 
 /*
- * Nearly all ids are in millisecond 5, so that commands meet the entries of others. The id `*`
- * depends on the clock, and a trim with `~` on the layout of the server: other tests have them.
+ * Nearly all ids have the millisecond 5, so that commands find the entries of other commands. The
+ * id `*` depends on the clock, and a trim with `~` on the internal layout of the server, so other
+ * tests cover those.
  */
 
 const MAX = '18446744073709551615';
@@ -11,7 +12,10 @@ const ODD_IDS = [
   ...['0', '0-0', '0-1', '4', '5', '6', '005-01', '+5', '-', '+', '$', '>', '(', '(-', '(0-0'],
   ...['', 'x', '5-', '-5', '5-1-1', '5-x', '5.0', '18446744073709551616', `5-${MAX}0`],
 ];
-/** Not the last id of millisecond 5: the error of Redis for the next `5-*` varies. */
+/**
+ * The largest id of millisecond 5 is left out, because Redis then gives varying errors for the next
+ * `5-*`.
+ */
 const HUGE_IDS = [`6-${MAX}`, '5-255', '5-9007199254740993', '4294967296-*', `${MAX}-${MAX}`];
 
 type Pick = (dice: Dice) => string;
@@ -41,7 +45,10 @@ function consumer(dice: Dice): string {
   return dice.pick(['ann', 'ann', 'an', 'b 1', '', 'c'.repeat(130)]);
 }
 
-/** Entries are idle for some milliseconds, or for a multiple of a million. */
+/**
+ * Returns a minimum idle time. Entries are idle for a few milliseconds or for a multiple of a
+ * million, so the duration of the test does not matter.
+ */
 function idle(dice: Dice): string {
   return dice.pick(['0', '0', '0', '-1', '500000', '1500000', 'x']);
 }
@@ -88,7 +95,7 @@ function claimOptions(dice: Dice): Words {
   return some(dice, time, time, ['FORCE'], ['JUSTID'], ['RETRYCOUNT', count(dice)], ...last);
 }
 
-/** The commands that abort a transaction of `WATCH` in both servers alike. */
+/** Returns the commands on entries. They abort a transaction with `WATCH` in both servers alike. */
 function entryCommands(stream: Pick): RandomCommands {
   const range = (dice: Dice, name: string, from: string, to: string): Words => [
     ...[name, stream(dice), bound(dice, from), bound(dice, to)],
@@ -148,7 +155,10 @@ export const STREAM_COMMANDS: RandomCommands = [
   ...groupCommands(mostlyOneKey),
 ];
 
-/** For scenarios with `WATCH`, which in Redis misses changes of groups. Those have their own key. */
+/**
+ * The stream commands for scenarios with `WATCH`. Commands on consumer groups use a separate key,
+ * because `WATCH` in Redis misses their changes.
+ */
 export const MIXED_STREAM_COMMANDS: RandomCommands = [
   ...entryCommands((dice) => (dice.chance(0.6) ? 'stream' : key(dice))),
   ...groupCommands(() => 'stream'),

@@ -7,7 +7,7 @@ import { replyEnd } from '../protocol/split-array.js';
 export class RawClient {
   readonly #socket: Socket;
   #received: Buffer = Buffer.alloc(0);
-  /** Called when there is more, or there will be no more. */
+  /** Called when bytes arrive, or when the connection ends. */
   #wake = (): void => {};
 
   private constructor(socket: Socket) {
@@ -33,7 +33,7 @@ export class RawClient {
     return await this.receive(commands.length);
   }
 
-  /** Waits for so many replies or messages. */
+  /** Waits for `count` replies or messages. */
   async receive(count: number): Promise<Buffer[]> {
     const replies: Buffer[] = [];
     while (replies.length < count) {

@@ -2,7 +2,7 @@ import { latin1 } from '@dle/common/internal';
 import type { Command } from '../backend.js';
 import { bulkText, replyOf } from './reply-texts.js';
 
-/* dle answers as Redis 7.2. This is what a comparison with Redis 7.0 has to allow for. */
+/* dle answers as Redis 7.2 does. This file hides the differences of Redis 7.0 from a comparison. */
 
 const CREATE_CONSUMER = [Buffer.from('XGROUP'), Buffer.from('CREATECONSUMER')];
 const DOUBLE = /(?:\$\d+\r\n|,)(-?\d+(?:\.\d+)?e[+-]\d+|-?\d+\.\d+|-?\d{18,25})\r\n/g;
@@ -18,7 +18,7 @@ export function commandsFor70(words: Command): Command[] {
   const [name] = texts;
   // 7.0 has no `WITHSCORE`.
   if (name === 'zrank' || name === 'zrevrank') return [words.slice(0, 3)];
-  // It creates no consumer that gets nothing.
+  // 7.0 does not create a consumer that gets no entries.
   if ((name === 'xclaim' || name === 'xautoclaim') && words.length > 3) {
     return [[...CREATE_CONSUMER, ...words.slice(1, 4)], words];
   }
@@ -33,12 +33,15 @@ export function commandsFor70(words: Command): Command[] {
   return [...creations, words];
 }
 
-/** Whether the reply refuses what 7.0 does, so that the data of the two servers may now differ. */
+/**
+ * Whether the reply refuses a command that 7.0 accepts, so that the data of the two servers may now
+ * differ.
+ */
 export function partsFrom70(reply: Uint8Array): boolean {
   return latin1(reply).includes('smaller than current max_deleted_entry_id');
 }
 
-/** Takes out of a reply of either version what the two have differently. */
+/** Removes from a reply of either version the parts in which the two versions differ. */
 export function commonWith70(reply: Uint8Array): Uint8Array {
   const text = latin1(reply)
     .replace(DOUBLE, (all, number) =>

@@ -16,7 +16,7 @@ export interface ReadableFiles {
 
 const CHUNK_BYTES = 1024 * 1024;
 
-/** Small enough to stay in the cache of the processor. */
+/** The size of a reused buffer: small enough to stay in the CPU cache. */
 const REUSED_BYTES = 256 * 1024;
 
 /** Reads a file sequentially in large pieces. Returned bytes never change, except with `reusing`. */

@@ -34,7 +34,7 @@ export async function readClear(
 ): Promise<Clear | undefined> {
   const { path } = file;
   const start = { sequence: firstSequence - 1, checksum: previousChecksum };
-  // The first frame holds local state, and the second one begins with the clear.
+  // The first frame of a segment holds local state, and the second one begins with the clear.
   const last = Math.min(firstSequence + 1, lastSequence);
   let found: Clear | undefined;
   const reader = new ChunkReader(file);

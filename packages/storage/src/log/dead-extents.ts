@@ -1,6 +1,9 @@
 import type { EntryBatch } from './entry-batch.js';
 
-/** A range of bytes in a segment that holds only replaced entries. */
+/**
+ * A range of bytes in a segment that holds only replaced entries: uncommitted ones that a new
+ * leader has overwritten.
+ */
 export interface Extent {
   readonly from: number;
   /** The end, which is excluded. A frame ends there. */
@@ -14,7 +17,7 @@ export interface DeadExtent extends Extent {
 interface DeadOfSegment {
   /** In order, not adjacent. */
   readonly extents: readonly Extent[];
-  /** Sequence number of the newest frame that replaced entries there. */
+  /** The sequence number of the newest frame that has replaced entries of this segment. */
   readonly replacedBy: number;
 }
 

@@ -54,7 +54,7 @@ export class EntryBatchBuilder {
     return this.#starts.length - 1;
   }
 
-  /** The memory that holds the records. Another call can replace it. */
+  /** The memory that holds the records. Adding a record can move them to a larger buffer. */
   get bytes(): Uint8Array {
     return this.#bytes;
   }
@@ -75,8 +75,8 @@ export class EntryBatchBuilder {
 
   /**
    * Adds a put whose key and value are adjacent in `source` from `start` on. The caller has
-   * verified `payloadChecksum` there. The copy is verified as well: a difference fails an
-   * assertion, here or in `finish`. Throws as `put` does.
+   * verified `payloadChecksum` there. The copied bytes are verified against it again: a mismatch
+   * fails an assertion, here or in `finish`. Throws as `put` does.
    */
   putChecked(
     source: Uint8Array,

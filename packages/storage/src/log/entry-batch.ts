@@ -5,7 +5,7 @@ import { corrupt, type Origin } from '../shared/errors.js';
 import { MAX_BATCH_BYTES, MAX_ENTRY_RECORDS } from '../shared/limits.js';
 import { type Namespace, RECEIVED, RecordKind, RecordView } from './record.js';
 
-/** An entry, or a part of one, that changes no key. It shares the bytes of its batch. */
+/** A record that changes no key, such as a Raft configuration. It shares the bytes of its batch. */
 export interface OpaqueEntry {
   readonly index: number;
   readonly namespace: Namespace;
@@ -31,7 +31,10 @@ export class EntryBatch {
    */
   readonly #starts: Uint32Array;
 
-  /** For bytes that are verified already, or were just encoded. */
+  /**
+   * Takes only bytes that are already verified, or were just encoded. For other bytes, use
+   * `decode`.
+   */
   constructor(
     bytes: Uint8Array,
     firstIndex: number,
@@ -167,7 +170,8 @@ export class EntryBatch {
       throw new DleError('DLE_INVALID_ARGUMENT', `${bytes.length} bytes of entries at once`);
     }
     const record = new RecordView(bytes, origin);
-    // The addon verifies the valid records. TypeScript verifies the rest and finds the error.
+    // The addon verifies records up to the first invalid one. TypeScript verifies the rest, and
+    // reports the error.
     const verified = nativeBinding()?.verify(bytes) ?? 0;
     const starts: number[] = [];
     const opaque: number[] = [];

@@ -134,7 +134,7 @@ export class EntryTable {
     const number = chunkOf(index) - this.#firstChunk;
     const chunk = this.#chunks[number]!;
     const end = placeOf(index);
-    // Most calls are about the last few entries.
+    // Most calls are about the last few entries, so it is shorter to add up from the end.
     if (chunkOf(index) === chunkOf(this.#lastIndex) && placeOf(this.#lastIndex) < 2 * end) {
       let bytes = 0;
       for (let place = placeOf(this.#lastIndex); place >= end; place -= FIELDS) {
@@ -143,7 +143,7 @@ export class EntryTable {
       return bytes;
     }
     let before = this.#bytesBefore[number]!;
-    // If a chunk was begun in its middle, the fields before that are zero.
+    // If the first entry of the table lies in the middle of a chunk, the sizes before it are zero.
     for (let place = 2; place < end; place += FIELDS) before += chunk[place]!;
     return this.#bytes - before;
   }
@@ -177,7 +177,10 @@ export class EntryTable {
     }
   }
 
-  /** `before` is the size of the entries of the same call that precede `index`. */
+  /**
+   * Returns the chunk for `index`, and creates it if needed. `before` is the size of the entries
+   * that the current `add` has placed before `index`.
+   */
   #chunkFor(index: number, before: number): Uint32Array {
     const place = chunkOf(index) - this.#firstChunk;
     let chunk = this.#chunks[place];
@@ -194,7 +197,10 @@ function chunkOf(index: number): number {
   return Math.floor(index / CHUNK_ENTRIES);
 }
 
-/** Returns the first field of an entry in its chunk. `%` is slow for indexes that are floats. */
+/**
+ * Returns the position of an entry's first field in its chunk. `%` is slow for indexes that are
+ * floats.
+ */
 function placeOf(index: number): number {
   return (index & (CHUNK_ENTRIES - 1)) * FIELDS;
 }

@@ -44,7 +44,7 @@ export interface FlushedEnd {
 /** The content of the file. */
 export interface FoundMark extends FlushedEnd {
   readonly storeId: string;
-  /** Offset of the copy that was read. Undefined if both copies are equal. */
+  /** The offset of the copy that was read. Undefined if both copies are equal. */
   readonly offset?: number;
 }
 
@@ -157,15 +157,15 @@ function fill(view: DataView, mark: FlushedEnd): void {
  * - It is written after each flush of the log. It is flushed itself only when the log is idle or
  *   closed. It never claims more than the log has flushed, so the system may write it at any time.
  * - The two copies are written in turn. A crash during a write leaves the other copy valid.
- * - It is not written through a memory map. A full disk on a copy-on-write file system would end
- *   the process.
+ * - It is not written through a memory map, because a full disk on a copy-on-write file system
+ *   would then crash the process.
  */
 export class FlushMark {
   #file: VfsFile;
   readonly #storeId: string;
   readonly #bytes: Uint8Array;
   readonly #view: DataView;
-  /** Offset of the next write. Never overwrites the only valid copy. */
+  /** The offset of the copy that is written next. It is never the only valid copy. */
   #offset: number;
   #recorded: number;
   /** The last frame that both copies record on the disk; -1 if unknown. */
@@ -251,7 +251,10 @@ export class FlushMark {
     return this.#file.close();
   }
 
-  /** Returns false if a copy-on-write file system has no space. The older content is still true. */
+  /**
+   * Writes the next copy. Returns false if a copy-on-write file system has no space. That is safe,
+   * because the older mark only claims less.
+   */
   #write(): boolean {
     try {
       this.#file.writeSync([this.#bytes], this.#offset);

@@ -33,10 +33,12 @@ export interface LogSegment {
   readonly gap: SegmentEnd | undefined;
 }
 
-/** The frames that follow each other without a gap from the beginning of the log. */
+/**
+ * The chain: the valid frames that follow each other without a gap from the beginning of the log.
+ */
 export interface Chain {
   readonly end: ChainEnd;
-  /** Where the chain ends: place in the list of segments, and offset. */
+  /** Where the chain ends: the position in the list of segments, and the offset in that segment. */
   readonly place: number;
   readonly offset: number;
   /** Offset after the last frame, in the segment of that frame. */
@@ -103,8 +105,8 @@ export async function followChain(
       flushed = Math.max(flushed, sealed.flushed);
       lastIndex = end.lastIndex || lastIndex;
       while (unflushed.length > 0 && unflushed[0]!.sequence <= flushed) unflushed.shift();
-      // The position of the first unflushed frame is unknown, so the whole segment is written
-      // again.
+      // The position of the first unflushed frame is unknown, so recovery rewrites the whole
+      // segment.
       const unknown = { place: candidate, offset: 0, sequence: end.lastSequence };
       if (flushed < end.lastSequence) unflushed.push(unknown);
       clean = false;
@@ -173,14 +175,18 @@ async function sealedEnd(
     return { end: checkpoint, flushed: checkpoint.lastSequence, isCheckpoint: true };
   }
   const lastSequence = next.firstSequence - 1;
-  // Without any known frame, the header of the next segment may have reached the disk too late.
+  // If this segment is not known to hold any frame, the header of the next one may be a leftover of
+  // a torn write, and proves nothing.
   if (segment.header === undefined || lastSequence < segment.header.firstSequence) return undefined;
   const read = await observer.readSealed({ id: segment.id, lastSequence });
   if (read === undefined || !agrees(read.end, files, segment, next)) return undefined;
   return { ...read, isCheckpoint: false };
 }
 
-/** Returns the valid checkpoints of `appliedEndOf` for the first of `segments`, without a gap. */
+/**
+ * Returns the checkpoints that `appliedEndOf` has for `segments`, up to the first segment without a
+ * valid one.
+ */
 async function appliedEnds(
   files: SegmentFiles,
   segments: readonly LogSegment[],

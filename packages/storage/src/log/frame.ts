@@ -82,7 +82,8 @@ export function readFrameHeader(
     throw unknownFormat(place.origin, at, `frame version ${version}, flags ${flags}`);
   }
   const header = readFields(view, at, flags === FLAG_CLEAN_CLOSE);
-  // A value can contain a copy of a frame from another position.
+  // A stored value can contain the bytes of a frame, so a header is valid only at the position that
+  // it names.
   if (header.segment !== place.segment || header.offset !== offset) return undefined;
   return hasSaneNumbers(header) ? header : undefined;
 }

@@ -3,7 +3,10 @@ import { type Origin, unknownFormat } from '../shared/errors.js';
 
 /** In every format version, the last four bytes of a header are its checksum. */
 const SMALLEST_HEADER = 8;
-/** Larger than the headers of all versions. Bounds the length before its checksum is verified. */
+/**
+ * Larger than the headers of all versions. It limits a length field whose checksum is not verified
+ * yet.
+ */
 const LARGEST_HEADER = 4_096;
 
 /** Returns the CRC-32 of the header at `offset` without its last four bytes. */

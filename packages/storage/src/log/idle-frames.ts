@@ -58,7 +58,7 @@ export class IdleFrames {
     this.#timer.touch();
   }
 
-  /** Stops writing idle frames by itself. */
+  /** Stops the automatic idle frames. `append` still works. */
   stop(): void {
     this.#isStopped = true;
     this.#timer.stop();
@@ -103,7 +103,7 @@ export class IdleFrames {
     try {
       this.append(false);
     } catch (thrown) {
-      // The idle frame can wait for the next write, which reports the same problem.
+      // The error is ignored: the idle frame can wait, and the next write reports the same problem.
       if (!isDleError(thrown) || thrown.code === 'DLE_INTERNAL') throw thrown;
     }
   }

@@ -124,7 +124,9 @@ export class LogEntries {
     this.#commit = Math.max(this.#commit, index);
   }
 
-  /** All entries are written to the files, so the cache may drop the oldest ones. */
+  /**
+   * Called when all entries are written to the files, so that the cache may drop the oldest ones.
+   */
   written(): void {
     this.#cache.trim(this.appliedIndex);
     this.#cache.dropOld(Math.min(this.#commit, this.appliedIndex));

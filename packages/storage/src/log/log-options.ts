@@ -25,8 +25,9 @@ export interface LogOptions {
    */
   readonly reachesSegment?: number | undefined;
   /**
-   * Whether to keep a milestone, which reveals old files that were copied over newer ones. A node
-   * recognizes old data by its identity. Default false.
+   * Whether to keep a milestone file (see milestone.ts), which reveals old files that were copied
+   * over newer ones. A cluster node needs none, because it recognizes old data by its identity.
+   * Default false.
    */
   readonly hasMilestone?: boolean | undefined;
   /** Writes nothing, and requires an existing log. Default false. */
@@ -36,7 +37,10 @@ export interface LogOptions {
    * Default false.
    */
   readonly isWritten?: boolean | undefined;
-  /** Accept the log as it is if the flush mark is lost, and create a new mark. Default false. */
+  /**
+   * Whether to accept the log as it is if the flush mark is lost, and create a new mark, because no
+   * other copy of the data exists. Default false.
+   */
   readonly isOnlyCopy?: boolean | undefined;
   /** Bytes of a segment file, 4 KiB to 1 GiB; default 64 MiB. */
   readonly segmentSize?: number | undefined;
@@ -93,7 +97,7 @@ export interface KnownLog {
   readonly nextId: number;
   /** As in `LogOptions`, concluded from the other files of the directory. */
   readonly reachesSegment?: number;
-  /** The entries that Raft no longer needs by their indexes. */
+  /** The log base (floor): Raft does not need the entries up to it. */
   readonly floor?: KnownFloor | undefined;
 }
 
@@ -148,8 +152,8 @@ export interface LogObservers {
    */
   readonly recovered?: (entries: LogEntries) => void;
   /**
-   * The log is about to write at the end of a turn. Appends the writes that were collected. Must
-   * not throw.
+   * Called at the end of an event-loop turn, just before the log writes. It must append the writes
+   * that were collected, and must not throw.
    */
   readonly gather?: () => void;
 }

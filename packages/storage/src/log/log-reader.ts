@@ -106,9 +106,9 @@ export class LogReader {
 }
 
 /**
- * Groups the extents that one read can cover. Frame headers and other records separate the entries
- * of each flush. A read for each extent would take a turn of the event loop, which adds up to
- * minutes for a follower of a slow leader.
+ * Groups neighbouring extents, so that one read covers each group. Each flush has its own extent,
+ * because frame headers lie between them. One read per extent would take a turn of the event loop
+ * each, which adds up to minutes if the log was written in many small flushes.
  */
 function neighborsOf(extents: readonly Extent[]): Extent[][] {
   const groups: Extent[][] = [];

@@ -17,7 +17,7 @@ import { type Placement, SegmentSpace } from './segment-space.js';
  */
 const MAX_UNWRITTEN_BYTES = 16 * 1024 * 1024;
 
-/** Time between two checks of the files while writes do not wait for the disk. */
+/** While writes request no flush, `#checkInPlace` runs at most once in this many milliseconds. */
 const CHECK_MS = 10;
 
 /** A segment that is complete: it is flushed, and so is the first frame of the next segment. */
@@ -110,7 +110,7 @@ export class LogWriter {
    * Whether a file was created since the last flush began. Its name needs a flush of the directory.
    */
   #newNames = false;
-  /** When the open segments were last seen in their place. */
+  /** When `#checkInPlace` last ran. */
   #checkedAt = Number.NEGATIVE_INFINITY;
   #scheduled = false;
   #flushing = false;
@@ -425,7 +425,8 @@ export class LogWriter {
         this.#open.delete(segment);
         await segment.close();
       }
-      // The flush mark must know of the flush before anything is acknowledged.
+      // The flush mark is written before any write is acknowledged, so that recovery can detect a
+      // lost end.
       if (end !== undefined) this.marks.record(end);
     } catch (thrown) {
       this.#flushing = false;
@@ -468,7 +469,7 @@ export class LogWriter {
     this.#flushed = sequence;
   }
 
-  /** Refuses all writes from the start, for `reason`. */
+  /** Makes all writes fail with `reason`, as for a read-only log. */
   refuse(reason: DleError): void {
     this.#failure = reason;
   }

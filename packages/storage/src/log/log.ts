@@ -47,8 +47,8 @@ export class Log {
   /** The random id of the store: 32 hexadecimal digits. */
   readonly storeId: string;
   /**
-   * Called when a file system that never writes in place has no space for accepted data. Frees
-   * reserved space and returns whether there was any.
+   * Called when a copy-on-write file system has no space for data that the log has accepted. Frees
+   * the disk reserve, and returns whether there was any.
    */
   freeSpace: () => boolean = () => false;
   readonly #localState: LocalState;
@@ -241,8 +241,8 @@ export class Log {
   }
 
   /**
-   * Read-only log: call it before `follow` gets the first frame of `segment`. Returns the segment
-   * before, which is complete.
+   * For a read-only log: call it before `follow` gets the first frame of `segment`. Returns the
+   * previous segment, which is now sealed.
    */
   followInto(segment: number): SealedSegment {
     const sealed = { id: this.lastSegment, lastSequence: this.accepted };
@@ -346,8 +346,8 @@ export class Log {
   }
 
   /**
-   * Whether the log can hold a clear. That needs a flush mark, which the header of the clear's
-   * segment promises.
+   * Whether the log can hold a clear. That needs a flush mark, because the header of a clear's
+   * segment always says that one exists.
    */
   get canClear(): boolean {
     return this.#writer.marks.exists;
@@ -499,9 +499,9 @@ export class Log {
   }
 
   /**
-   * Returns the milliseconds since the directory was locked. No node has sent a message based on
-   * this data since, because earlier processes had ended by then. Returns 0 from the second call on
-   * because the first caller may have sent messages.
+   * Returns the milliseconds since the directory was locked. Earlier processes had ended by then,
+   * so the node has sent no message for at least this long. Later calls return 0, because the first
+   * caller may have sent messages.
    */
   takeTimeSinceLock(): number {
     const since = this.#lockedAt;

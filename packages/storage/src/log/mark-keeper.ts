@@ -4,7 +4,10 @@ import type { Vfs } from '../vfs/vfs.js';
 import type { FlushedEnd, FlushMark } from './flush-mark.js';
 import { moveMilestone } from './milestone.js';
 
-/** Longest time until the milestone moves while files are added and the log is never idle. */
+/**
+ * If files were added, the milestone is moved after at most this time, even if the log is never
+ * idle.
+ */
 const MOVE_MS = 1_000;
 
 export interface MarkKeeperOptions {
@@ -47,7 +50,7 @@ export class MarkKeeper {
     this.#options.mark?.record(end);
   }
 
-  /** A file was added to the store. The milestone must move on. */
+  /** Notes that a file was added to the store, so that the next `sync` moves the milestone. */
   noteChange(): void {
     this.#hasChanged = this.#options.hasMilestone;
   }

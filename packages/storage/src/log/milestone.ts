@@ -37,12 +37,12 @@ export async function checkMilestone(
   directory: string,
   names: readonly string[],
 ): Promise<void> {
-  // The fixed length puts the highest sequence last.
+  // The names have a fixed length, so sorting puts the highest sequence number last.
   const newest = names.filter(isMilestoneName).sort().at(-1);
   if (newest === undefined) return;
   const mark = await readFlushMark(vfs, directory);
   const [, sequence, , storeId] = NAME.exec(newest)!;
-  // Without a readable mark, recovery decides.
+  // If the flush mark is unreadable or of another store, recovery decides what that means.
   if (typeof mark === 'string' || mark.storeId !== storeId) return;
   const reached = Number.parseInt(sequence!, 16);
   if (mark.lastSequence > reached || newest === nameOf(mark)) return;

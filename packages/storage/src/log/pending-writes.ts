@@ -32,7 +32,7 @@ export function ownFrame(records: Uint8Array, behind: SpaceBehind): Content {
   };
 }
 
-/** A frame that is accepted and not written yet. */
+/** A frame that the log has accepted but not written yet. */
 export interface PendingFrame {
   readonly sequence: number;
   readonly segment: Segment;

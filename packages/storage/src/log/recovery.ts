@@ -25,7 +25,10 @@ export interface Recovered {
   /** Index of the last entry; 0 if there is none. */
   readonly lastIndex: number;
   readonly nextSegment: number;
-  /** Position to continue at after a clean close. Otherwise the log continues in a new segment. */
+  /**
+   * After a clean close, the position at which writing continues. Otherwise undefined: the log
+   * continues in a new segment.
+   */
   readonly resume: { readonly segment: number; readonly tail: number } | undefined;
   /** Id of the last segment; 0 if there is none. */
   readonly lastSegment: number;
@@ -38,7 +41,7 @@ export interface Recovered {
   readonly segmentBytes: number;
   /**
    * Whether new segment headers say that there is a flush mark. The first release cannot read such
-   * segments, so a log that it began continues without.
+   * segments, so the headers of a log that this release began do not say it.
    */
   readonly marksSegments: boolean;
 }
@@ -164,8 +167,8 @@ async function findSegments(
 }
 
 /**
- * Compaction removes a segment only after the next one has begun on the disk. So the next one must
- * exist.
+ * Returns the error for a log that ends with a removed segment. Compaction removes a segment only
+ * after the next one has begun on the disk, so the next one must exist.
  */
 function nothingBehind(files: SegmentFiles, gone: number): DleError {
   const name = files.pathOf(gone + 1);
@@ -198,7 +201,8 @@ async function writeAgain(vfs: Vfs, path: string, from: number, to: number): Pro
     for (let at = from; at < to; at += STEP_BYTES) {
       file.writeSync([await reader.read(at, Math.min(STEP_BYTES, to - at))], at);
     }
-    // The size of the file may not be on the disk either, and the key file will state it.
+    // Rewrites the last byte too, so that the file size is flushed. The key file will record that
+    // size.
     const last = reader.size - 1;
     if (to <= last) file.writeSync([await reader.read(last, 1)], last);
     await file.datasync();

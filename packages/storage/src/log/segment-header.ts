@@ -16,7 +16,7 @@ import {
 export const SEGMENT_HEADER_BYTES: number = FILE_HEADER_BYTES;
 /** Version of segments that were begun while a flush mark existed. */
 const MARKED_VERSION = 2;
-/** Version of segments that were begun for a clear. They are marked as well. */
+/** The version of segments that were begun for a clear. It also says that a flush mark existed. */
 const CLEARING_VERSION = 3;
 const FORMAT: FileHeaderFormat = {
   name: 'segment',
@@ -34,7 +34,9 @@ export interface SegmentHeader {
   readonly previousChecksum: number;
   /** 32 hexadecimal digits. */
   readonly storeId: string;
-  /** Whether a flush mark existed when the segment was begun. If it is missing now, it is lost. */
+  /**
+   * Whether a flush mark existed when the segment was begun. If so, a missing flush mark is damage.
+   */
   readonly isMarked?: boolean;
   /** Whether the segment was begun for a clear, which is then its first entry. */
   readonly isClearing?: boolean;

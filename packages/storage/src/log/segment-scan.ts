@@ -72,7 +72,7 @@ export async function scanSegment(
   return { chain: { sequence, checksum }, offset, damage };
 }
 
-/** Separates damaged records from errors of `visit`. */
+/** Wraps the error of a damaged record, to tell it from an error that `visit` throws. */
 class TornRecords extends Error {}
 
 function continues(header: ReadFrameHeader, sequence: number, checksum: number): boolean {

@@ -42,7 +42,7 @@ export interface Placement {
   /** Offset of the records in the segment, after the frame header. */
   readonly offset: number;
   readonly fromPiece: number;
-  /** Excluded. */
+  /** The first piece after these. */
   toPiece: number;
   bytes: number;
 }
@@ -69,9 +69,9 @@ export interface SegmentSpaceOptions {
 }
 
 /**
- * Assigns positions to accepted data and allocates their disk space at once. If that fails for lack
- * of space, nothing changes except for allocated zeros, and perhaps an empty file that the next
- * segment will use.
+ * Assigns positions to accepted data and allocates their disk space at once. If the disk is full,
+ * no position changes. Only some allocated space may remain, and perhaps an empty file that the
+ * next segment will use.
  */
 export class SegmentSpace implements SegmentAccounts {
   readonly #vfs: Vfs;
@@ -131,7 +131,7 @@ export class SegmentSpace implements SegmentAccounts {
     this.#fullBytes -= segment.reserved;
   }
 
-  /** The next data begins a new frame. */
+  /** Makes the next data begin a new frame. */
   closeFrame(): void {
     this.#openBytes = Number.POSITIVE_INFINITY;
   }
@@ -159,7 +159,7 @@ export class SegmentSpace implements SegmentAccounts {
     this.#fullBytes += bytes;
   }
 
-  /** The next data begins a new segment. */
+  /** Makes the next data begin a new segment. */
   endSegment(): void {
     this.#endsHere = this.#segment !== undefined;
   }
@@ -266,8 +266,8 @@ export class SegmentSpace implements SegmentAccounts {
     const capacity = Math.max(this.#options.nextSegmentBytes(), bytes);
     const spare = this.#spares[ahead];
     if (spare !== undefined) {
-      // The spare may have been created for a larger entry, whose size would cause larger
-      // allocation steps.
+      // The spare may have been created for a larger entry. Its capacity is reset, because it
+      // decides the size of allocation steps.
       spare.capacity = Math.max(spare.reserved, capacity);
       return spare;
     }
@@ -281,7 +281,7 @@ export class SegmentSpace implements SegmentAccounts {
 
 /** Returns the space for records of `bytes` bytes with any framing, and a few small frames. */
 function framedBytes(bytes: number): number {
-  // Two consecutive frames together always hold more than one frame may.
+  // Any two consecutive frames hold more than `MAX_FRAME_RECORD_BYTES`, which bounds their number.
   const frames = 2 + 2 * Math.ceil(bytes / MAX_FRAME_RECORD_BYTES);
   return bytes + frames * FRAME_HEADER_BYTES + SMALL_FRAMES_BYTES;
 }

@@ -9,7 +9,7 @@ import { segmentName } from './segment-header.js';
  * zeros blocks the thread only briefly.
  */
 export const RESERVE_STEP_BYTES: number = 1024 * 1024;
-/** Step for space that the system allocates without writing zeros. */
+/** The allocation step if the system can allocate without writing zeros (fallocate). */
 const SET_ASIDE_STEP_BYTES: number = 4 * 1024 * 1024;
 
 const LEAST_STEP_BYTES = 256 * 1024;
@@ -23,16 +23,17 @@ export function stepBytes(capacity: number): number {
   return Math.min(capacity, part, SET_ASIDE_STEP_BYTES);
 }
 /**
- * On ext4, a flush of a small write into allocated but unwritten space takes half as long again.
- * Therefore zeros are written this many bytes ahead. A large write goes into such space directly,
- * because zeros would double the bytes written.
+ * On ext4, a flush of a small write into allocated but unwritten space takes 50 % longer. Therefore
+ * zeros are written this many bytes ahead. A large write goes into such space directly, because
+ * zeros would double the bytes written.
  */
 const FILL_STEP_BYTES = 256 * 1024;
 const LARGE_WRITE_BYTES = 32 * 1024;
 const ZEROS: Uint8Array = new Uint8Array(FILL_STEP_BYTES);
 /**
- * A write to a part of a block waits until the disk has read the rest, unless the page cache has
- * it. The zeros may have left the cache by then, so a write fills each block that it begins.
+ * A write to a part of a block has to wait until the disk has read the rest, unless the page cache
+ * has it. The zeros that were written ahead may have been evicted, so a write pads each block that
+ * it begins.
  */
 const BLOCK_BYTES = 4_096;
 
@@ -56,7 +57,7 @@ export class Segment {
   #reserved: number;
   /** Zeros are written only from here on. All data lies before it. */
   #filled: number;
-  /** Whether the system fills allocated space with zeros itself. */
+  /** Whether allocating space writes zeros into it, so that it needs no separate filling. */
   #comesFilled = true;
 
   private constructor(id: number, capacity: number, file: VfsFile) {

@@ -1,8 +1,9 @@
 import { EntryBatch } from './entry-batch.js';
 
 /**
- * Applied entries are read again within a few round trips, or much later. Batches that stay longer
- * survive the young generation, and take memory until a full garbage collection.
+ * The cache keeps this many batches of applied entries. Such entries are read again within a few
+ * round trips, or much later. Batches that stayed longer would reach V8's old generation, and take
+ * memory until a full garbage collection.
  */
 const RECENT_BATCHES = 16;
 

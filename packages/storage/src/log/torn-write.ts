@@ -41,7 +41,8 @@ export async function checkTornWrite(
   chain: Chain,
   evidence: EndEvidence,
 ): Promise<Remains> {
-  // The writer may have added frames since the end of the chain was read.
+  // If another process writes the log, it may have added frames meanwhile, so the bytes after the
+  // chain are not examined.
   const remains = evidence.isWritten
     ? { empty: false, emptyBehind: false, flushed: chain.flushed }
     : await searchRemains(files, segments, chain);
@@ -138,8 +139,8 @@ function lostFrames(
 async function checkBeginning(files: SegmentFiles, segments: readonly LogSegment[]): Promise<void> {
   const first = segments[0];
   if (first === undefined) return;
-  // A second segment, a larger file, or data after the first frames exist only after those were
-  // flushed.
+  // A second segment, a larger file, or data after the first frames would prove that the first
+  // frames were flushed.
   if (segments.length === 1 && files.get(first.id).size() <= RESERVE_STEP_BYTES) {
     const reader = new ChunkReader(files.get(first.id));
     const { empty } = await searchFrames(reader, first, MADE_BYTES, 0);
@@ -158,7 +159,8 @@ export interface MarkNeeds {
 
 /**
  * Returns the flush mark if it belongs to this log. Returns undefined for a log of the first
- * release, which has none, and `lost` if there must be one.
+ * release, which has none, and `lost` if the mark is damaged, is of another store, or is missing
+ * although the log had one.
  */
 export function trustedMark(
   mark: FoundMark | 'missing' | 'damaged',
@@ -176,7 +178,9 @@ function lostMark(directory: string, mark: FoundMark | 'missing' | 'damaged'): D
   return corrupt({ name, offset: 0 }, 0, `the flush mark is ${what}, ${why}`);
 }
 
-/** Names the lost entries in an error message. Empty if fewer entries have replaced them. */
+/**
+ * Returns the part of an error message that names the lost entries, or '' if the range is empty.
+ */
 function lostEntries(from: number, to: number): string {
   if (to < from) return '';
   if (to === from) return `; entry ${to} is lost`;

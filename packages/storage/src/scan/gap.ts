@@ -125,7 +125,10 @@ export class Gap {
     return !this.#host.emptySpans.isEmpty || (this.#isOpen && this.#passed >= this.#long);
   }
 
-  /** Returns where the next span after `start` begins. A scan should end there. */
+  /**
+   * Returns where the next range that is known to hold only deleted keys (an `EmptySpan`) begins
+   * after `start`. A scan should end there, so that it can skip the range.
+   */
   nextSpan(start: Bound | undefined): Bound | undefined {
     const { emptySpans } = this.#host;
     if (emptySpans.isEmpty) return undefined;

@@ -47,7 +47,7 @@ export class DependentWrites {
     if (value !== undefined || present !== undefined) {
       await this.#writer.writeOne(key, value, durable, true);
     } else {
-      // The key is already deleted. Wait until that delete is certain.
+      // The key is already absent. If a pending delete is the reason, wait until it has succeeded.
       await found?.applied;
     }
     return value && storedView(value);
@@ -65,7 +65,8 @@ export class DependentWrites {
       areMet = conditions.every((condition) => this.#isMet(condition, seen));
       return areMet;
     });
-    // If nothing was written, the answer is certain once the writes that it depends on succeed.
+    // Without a write, the answer still depends on the pending writes that the conditions have
+    // seen.
     await (written ?? Promise.all(seen));
     return areMet;
   }

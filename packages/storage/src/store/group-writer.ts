@@ -14,7 +14,10 @@ import type { BatchOperation } from './types.js';
 /** Entries of a standalone store have no term. */
 const NO_TERM = 0;
 
-/** Largest batch, unless a single write is larger. Longer turns append several batches. */
+/**
+ * The size limit of a group, unless a single write is larger. A turn with more writes appends
+ * several groups.
+ */
 const GATHER_BYTES = 1024 * 1024;
 
 /** The newest accepted change of a key that is not visible to reads yet. */
@@ -28,7 +31,7 @@ export interface Unapplied {
 }
 
 export interface BatchTarget {
-  /** Makes a later `apply` of the batch faster, and changes nothing. */
+  /** Prefetches what a later `apply` of the batch needs. It changes nothing. */
   prepare(batch: EntryBatch): void;
   /** Makes a batch visible to reads. It is called in order. */
   apply(batch: EntryBatch): void;
@@ -99,7 +102,7 @@ export class GroupWriter {
     this.#keys = keys;
     log.onSubmitted(() => {
       this.#settle();
-      // The flush begins in this turn, after the listeners.
+      // The flush starts after the listeners, so the microtask runs while the disk is working.
       if (this.#groups.length > 0) queueMicrotask(() => this.#prepare());
     });
     log.onFlushed(() => this.#settle());
@@ -194,7 +197,7 @@ export class GroupWriter {
     const outcome = this.#endEntry(durable);
     const refusal = this.append();
     if (refusal === undefined) return outcome;
-    // The caller gets this error at once.
+    // The caller gets the error as an exception, so nothing else handles the rejection.
     outcome.catch(() => undefined);
     throw refusal;
   }
@@ -318,7 +321,8 @@ export class GroupWriter {
 
   #fail(error: DleError): void {
     for (const group of this.#groups.splice(0)) group.outcome.reject(error);
-    // The log refuses this group, so it certainly has no effect.
+    // The failed log refuses the group that is still being collected, which so fails with no
+    // effect.
     this.append();
   }
 }
@@ -342,7 +346,10 @@ function firstRecordOf({ bytes }: EntryBatchBuilder): RecordView {
   return record;
 }
 
-/** Thrown before all operations are read, because there may be millions. */
+/**
+ * Returns the error for a batch that is too large. It is thrown before all operations are read,
+ * because there may be millions.
+ */
 function tooLarge(what: string): DleError {
   const limits = `at most ${MAX_ENTRY_RECORDS} operations and ${MAX_BATCH_BYTES} bytes are allowed`;
   return new DleError('DLE_INVALID_ARGUMENT', `a batch of ${what}; ${limits}`);
@@ -386,7 +393,7 @@ class BatchBuffers {
     return allocate(Math.max(SMALLEST_BYTES, 2 ** Math.ceil(Math.log2(bytes))));
   }
 
-  /** Returns the memory of `bytes` for reuse. Nothing may use it any more. */
+  /** Takes back the memory of `bytes` for reuse. The caller must not use it afterwards. */
   give(bytes: Uint8Array): void {
     const { byteLength } = bytes.buffer;
     if (byteLength > LARGEST_BYTES || this.#free.length >= MAX_KEPT) return;

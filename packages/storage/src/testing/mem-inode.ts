@@ -6,8 +6,8 @@ import { Unflushed } from './unflushed.js';
 const SECTOR_BYTES = 512;
 
 /**
- * Part of the unflushed data that survives a crash. The extremes are as likely as the values
- * between.
+ * The percentages of unflushed data that can survive a crash. The extremes are as likely as the
+ * values between.
  */
 const SURVIVAL_PERCENT = [0, 10, 50, 90, 100];
 
@@ -61,7 +61,9 @@ export class MemInode {
   #seen = new Image();
   #device = new Image();
   readonly #unflushed = new Unflushed<Write>();
-  /** Whether a flush has failed since the last crash. Then the disk may miss data for good. */
+  /**
+   * Whether a flush has failed since the last crash. The disk may then permanently lack some data.
+   */
   #forgotten = false;
   /** The sectors in the page cache. Undefined if it has all. */
   #cached: Set<number> | undefined;

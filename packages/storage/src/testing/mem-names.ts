@@ -20,7 +20,7 @@ export class MemNames {
     return this.#seen.get(path);
   }
 
-  /** Returns the file that has this name if a crash loses all unflushed changes. */
+  /** Returns the file that would have this name after a crash that loses all unflushed changes. */
   getDurable(path: string): MemInode | undefined {
     return this.#device.get(path);
   }
@@ -49,7 +49,7 @@ export class MemNames {
     this.#change({ removes: path, inode: this.#seen.get(path)! });
   }
 
-  /** Removes a file from the disk as well. */
+  /** Deletes a name, both for processes and on the disk. */
   lose(path: string): void {
     this.#seen.delete(path);
     this.#device.delete(path);

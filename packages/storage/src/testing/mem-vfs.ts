@@ -9,7 +9,7 @@ import { MemNames } from './mem-names.js';
 export interface MemVfsComponents {
   /** Decides what a crash loses. */
   readonly random: Random;
-  /** Flushes and reads complete at the end of its turn. */
+  /** Flushes and reads complete at the end of a turn of this clock. */
   readonly clock: Clock;
 }
 
@@ -130,7 +130,7 @@ export class MemVfs implements Vfs {
     this.#faults = { ...faults };
   }
 
-  /** Calls `look` for the test itself. No planned fault happens in it. */
+  /** Calls `look` with the planned faults turned off, for the test's own inspections. */
   undisturbed<T>(look: () => T): T {
     const faults = this.#faults;
     this.#faults = {};
@@ -173,7 +173,7 @@ export class MemVfs implements Vfs {
     this.#life++;
   }
 
-  /** Empties the page cache. It has a part of a file again when that was read or written. */
+  /** Empties the page cache. A sector is cached again once it is read or written. */
   dropCaches(): void {
     for (const inode of this.#names.inodes()) inode.dropCache();
   }

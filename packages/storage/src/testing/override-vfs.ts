@@ -1,6 +1,9 @@
 import type { Vfs, VfsFile } from '../vfs/vfs.js';
 
-/** Returns `vfs` with some of its methods replaced, to test that a test finds defects. */
+/**
+ * Returns `vfs` with some of its methods replaced, to check that a test detects a faulty
+ * implementation.
+ */
 export function overrideVfs(
   vfs: Vfs,
   changes: Partial<Vfs>,

@@ -15,9 +15,9 @@ export interface Wire extends MessageFate {
   /** Returns the latency of the next packet in milliseconds. */
   latency(from: number, to: number): number;
   isLost(): boolean;
-  /** Returns for how many milliseconds a packet is held back beside its latency. */
+  /** Returns for how many milliseconds a packet is held back, in addition to its latency. */
   holdOf(packet: Uint8Array, from: LaneEnd): number;
-  /** Damages a packet of `host` if that is planned. */
+  /** Corrupts a packet from `host`, if `damagePackets` has asked for that. */
   damage(packet: Uint8Array, host: number): void;
   isUp(from: number, to: number): boolean;
   /** Whether the host is on. */
@@ -111,7 +111,10 @@ export class Lane {
     time.schedule(this.#lastDue - time.now, NETWORK, () => this.#arrive(plan.resendMs, time.now));
   }
 
-  /** Delivers the first packet, or loses it. There is one such event for each packet. */
+  /**
+   * Delivers the first packet, or retransmits it later if the link is down. There is one such event
+   * for each packet.
+   */
   #arrive(resendMs: number, since: number): void {
     if (this.#dropped) return;
     const { host, remoteHost } = this.#from;
@@ -152,7 +155,7 @@ export class Lane {
     time.schedule(waitMs, NETWORK, () => retry(waitMs * 2));
   }
 
-  /** The other end no longer exists. */
+  /** Answers with a reset, because the other end of the connection does not exist any more. */
   #refuse(): void {
     const { host, remoteHost } = this.#from;
     this.drop();

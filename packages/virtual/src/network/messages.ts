@@ -3,7 +3,9 @@ const HEADER_BYTES = 32;
 const KIND_AT = 5;
 const CONTROL_LENGTH_AT = 12;
 const RAW_LENGTH_AT = 16;
-/** The kind of frame without an answer. Its sender relies on nothing. */
+/**
+ * The kind of frame that has no answer. Raft uses it, and must tolerate duplicates and reordering.
+ */
 const MESSAGE = 6;
 
 export interface MessageFate {
@@ -30,7 +32,7 @@ export class MessageShuffle {
     this.#fate = fate;
   }
 
-  /** Returns the bytes that arrive after `bytes` were sent. */
+  /** Takes the sent `bytes`, and returns the bytes that arrive in their place. */
   pass(bytes: Uint8Array): Uint8Array {
     const passed: Uint8Array[] = [];
     for (let at = 0; at < bytes.length; ) {

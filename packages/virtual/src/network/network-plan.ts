@@ -4,13 +4,13 @@ import type { Dice } from '@dle/common/testing';
 export interface NetworkPlan {
   /** Longest latency of a packet in milliseconds. */
   readonly maxLatencyMs: number;
-  /** Part of the packets that are lost and sent again. */
+  /** The fraction of packets that are lost and sent again. */
   readonly lost: number;
-  /** Part of the messages between nodes that arrive twice. */
+  /** The fraction of messages between nodes that arrive twice. */
   readonly doubled: number;
-  /** Part of the messages between nodes that arrive after the next one. */
+  /** The fraction of messages between nodes that arrive after the next one. */
   readonly overtaken: number;
-  /** Part of the packets that arrive in several pieces. */
+  /** The fraction of packets that arrive in several pieces. */
   readonly cut: number;
   /** Bytes that one side may send before the other has read them. */
   readonly windowBytes: number;
@@ -21,7 +21,8 @@ export interface NetworkPlan {
 }
 
 export function drawNetworkPlan(dice: Dice): NetworkPlan {
-  // Shuffled frames always arrive whole. So most runs do not shuffle, and see incomplete frames.
+  // Shuffling delivers only whole frames. Most runs do not shuffle, so that they also test
+  // incomplete frames.
   const isShuffled = dice.chance(0.25);
   return {
     maxLatencyMs: dice.pick([0.2, 1, 5, 20]),

@@ -6,7 +6,7 @@ import { NETWORK, type VirtualTime } from '../time/virtual-time.js';
 import type { NetworkPlan } from './network-plan.js';
 import { type SocketWire, VirtualSocket } from './virtual-socket.js';
 
-/** Longest latency after the faults, in milliseconds. */
+/** The longest latency after `calmDown`, in milliseconds. */
 const CALM_LATENCY_MS = 1;
 const FIRST_RETRY_MS = 500;
 const MAX_RETRY_MS = 4_000;
@@ -15,12 +15,15 @@ const FIRST_FREE_PORT = 40_000;
 /** What the network can do to a message. */
 type Mishap = 'message lost' | 'message duplicated' | 'message reordered';
 
-/** Counts the mishaps, so that a simulation can show that they happened. */
+/** Counts the faults of messages, so that a simulation can show that they have happened. */
 interface Coverage {
   count(event: Mishap): void;
 }
 
-/** Returns for how many milliseconds a packet is held back, with all that its socket sends later. */
+/**
+ * Returns for how many milliseconds a packet is held back. Later packets of its socket wait behind
+ * it.
+ */
 export type HoldRule = (packet: Buffer, from: VirtualSocket) => number;
 
 interface Door {
@@ -39,16 +42,22 @@ export class VirtualNetwork implements SocketWire {
   readonly links: Links = new Links();
   /** Called with each socket that begins to connect. */
   onConnect: ((socket: VirtualSocket) => void) | undefined;
-  /** The longest hold counts. It lasts beyond the end of the faults. */
+  /**
+   * A packet is held for the longest time that any rule returns. The rules also apply after
+   * `calmDown`.
+   */
   readonly holdRules: Set<HoldRule> = new Set();
   readonly #dice: Dice;
   readonly #coverage: Coverage | undefined;
   readonly #doors = new Map<string, Door>();
   readonly #sockets = new Set<VirtualSocket>();
   readonly #unpowered = new Set<number>();
-  /** Slowdown factor of each host. */
-  /** By host: returns how much longer its next packet takes, in milliseconds, in either direction. */
+  /**
+   * For each host, a function that returns the extra latency of its next packet in milliseconds. It
+   * applies in both directions.
+   */
   readonly addedDelays: Map<number, () => number> = new Map();
+  /** Slowdown factor of each host. */
   readonly #slow = new Map<number, number>();
   /** Number of next packets that will be damaged, by the host that sends them. */
   readonly #damagedPackets = new Map<number, number>();

@@ -49,7 +49,7 @@ export class VirtualSocket extends EventEmitter implements Socket {
   #peerHasEnded = false;
   #paused = false;
   #waking = false;
-  /** Whether the process has received the socket. */
+  /** Whether the socket has been passed to its process. */
   #exposed: boolean;
   #isOpen = false;
 
@@ -92,7 +92,7 @@ export class VirtualSocket extends EventEmitter implements Socket {
     return this.#writing.reduce((sum, { bytes }) => sum + bytes.length, 0);
   }
 
-  /** The virtual network never holds back small writes. */
+  /** Does nothing, because the virtual network never delays small writes. */
   setNoDelay(): void {}
 
   isPaused(): boolean {

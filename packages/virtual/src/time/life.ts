@@ -59,7 +59,10 @@ export class Life implements Actor {
     };
   }
 
-  /** Setting it pauses all threads of the process. */
+  /**
+   * The time until which this thread handles no events. Setting it pauses all threads of the
+   * process.
+   */
   get pausedUntil(): number {
     return Math.max((this.process ?? this).#frozenUntil, this.#blockedUntil);
   }

@@ -1,6 +1,9 @@
 import { EventQueue, InvariantViolation } from '@dle/raft/testing';
 
-/** Most events without time passing. More of them mean that the simulation hangs. */
+/**
+ * The maximum number of events at one instant. More of them mean that the simulation is in an
+ * endless loop.
+ */
 const MAX_EVENTS_AT_ONCE = 200_000;
 
 /** Interval in which an event of a paused process checks whether the pause is over. */
@@ -8,7 +11,7 @@ const LOOK_AGAIN_MS = 100;
 
 /** The receiver of events: a process or the network. */
 export interface Actor {
-  /** Identifies it in the history. */
+  /** The number that identifies the actor in the history. */
   readonly number: number;
   /** Whether it has ended and receives no more events. */
   readonly gone: boolean;
@@ -18,10 +21,10 @@ export interface Actor {
   readonly isPlain?: boolean;
 }
 
-/** Faults and clients of the simulation itself, which are never paused or ended. */
+/** The actor for the faults and clients of the simulation itself. It is never paused or ended. */
 export const WORLD: Actor = { number: 0, gone: false, pausedUntil: 0 };
 
-/** Packets between hosts. Processes receive them in separate events. */
+/** The actor for packets between hosts. Processes receive them in separate events. */
 export const NETWORK: Actor = { ...WORLD, isPlain: true };
 
 interface Happening {
@@ -56,15 +59,15 @@ export class VirtualTime {
   }
 
   /**
-   * Schedules `action` for `actor`, unless that has ended by then. Returns a function that cancels
-   * it.
+   * Schedules `action` for `actor`, which does not run if the actor has ended by then. Returns a
+   * function that cancels it.
    */
   schedule(afterMs: number, actor: Actor, action: () => void): () => void {
     const happening = { actor, action, cancelled: false };
     this.#queue.schedule(this.#now + afterMs, happening);
     return () => {
       happening.cancelled = true;
-      // The event stays in the queue until its time, and must keep nothing in memory.
+      // The cancelled event stays in the queue until its time, so its closure is released now.
       happening.action = nothing;
     };
   }

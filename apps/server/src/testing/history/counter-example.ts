@@ -11,7 +11,8 @@ const MAX_POSSIBILITIES = 200_000;
  */
 export function counterExample(operations: readonly Operation[], failed: Operation): Operation[] {
   const begun = upTo(operations, failed.ended);
-  // A delete can report later than `end` that its result is wrong.
+  // If the shortened history is valid, start from the whole one: a delete can report its wrong
+  // result after `failed` has ended.
   let kept = isViolated(begun) ? begun : operations.filter(({ outcome }) => outcome !== 'failed');
   for (let before = Number.POSITIVE_INFINITY; kept.length < before; ) {
     before = kept.length;
@@ -64,7 +65,7 @@ function withoutDetails(operations: Operation[]): Operation[] {
   return kept;
 }
 
-/** Removes `chunk`, except for operations on which others depend. */
+/** Removes `chunk`, except for the writes whose effect a remaining operation has seen. */
 function without(operations: readonly Operation[], chunk: readonly Operation[]): Operation[] {
   const leaving = new Set(chunk);
   const staying = operations.filter((operation) => !leaving.has(operation));
@@ -74,7 +75,7 @@ function without(operations: readonly Operation[], chunk: readonly Operation[]):
   const revisions = new Set(staying.flatMap(({ found, ifRevision }) => [found, ifRevision]));
   const needed = ({ kind, outcome, value, index }: Operation): boolean => {
     if (outcome === 'refused') return false;
-    // A write of unknown outcome may have any revision.
+    // A write of unknown outcome may have any revision, so it stays if any operation asks for one.
     const isAskedFor = index === undefined ? revisions.size > 1 : revisions.has(index);
     if (kind === 'put') return values.has(value) || existences.has(true) || isAskedFor;
     return kind === 'del' && (values.has(undefined) || existences.has(false) || revisions.has(0));

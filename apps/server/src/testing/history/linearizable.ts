@@ -26,11 +26,11 @@ export interface CheckOptions {
 interface Possibility {
   readonly state: State;
   /**
-   * Numbers of the steps that have happened and have not ended, and negative numbers of the unnamed
-   * states that have occurred. Sorted.
+   * The numbers of the operations that have taken effect but not returned yet, and the negated
+   * numbers of the states in `SearchInput.unnamed` that have occurred. Sorted.
    */
   readonly done: readonly number[];
-  /** Number of optional writes that were used. */
+  /** How many optional writes (see `SearchInput`) of each kind were used. */
   readonly puts: number;
   readonly dels: number;
   readonly creations: number;
@@ -139,7 +139,10 @@ class Search {
     return nexts;
   }
 
-  /** Returns the unnamed states that an operation needs and that have not occurred yet. */
+  /**
+   * Returns the states of `SearchInput.unnamed` that an operation needs and that have not occurred
+   * yet.
+   */
   #neededUnnamed({ done }: Possibility, now: number): State[] {
     const { unnamed, optionalChanges } = this.#input;
     if (unnamed.size === 0) return [];
@@ -149,7 +152,7 @@ class Search {
     return [...needed].filter((state) => unnamed.has(state) && !done.includes(-state));
   }
 
-  /** Applies all steps that have no effect on the state. */
+  /** Applies all open operations that do not change the state, such as matching reads. */
   #settle(possibility: Possibility): Possibility {
     let { done } = possibility;
     for (const step of this.#open.values()) {
@@ -184,8 +187,8 @@ function isAsGood(one: Possibility, other: Possibility): boolean {
 }
 
 /**
- * Returns begins and ends in order of time. At equal times, begins come first, so the operations
- * overlap.
+ * Returns the begins and ends of all operations in order of time. At equal times, begins come
+ * first, so that the operations count as concurrent.
  */
 function moments(steps: readonly Step[]): { readonly step: Step; readonly ends: boolean }[] {
   const begins = steps.map((step) => ({ step, ends: false, at: step.began }));

@@ -26,7 +26,10 @@ export interface Step {
   readonly ended: number;
 }
 
-/** A write of unknown outcome that requires a certain revision, which a key has only once. */
+/**
+ * A conditional write of unknown outcome. It can take effect at most once, because a key has the
+ * required revision only once.
+ */
 interface OptionalChange {
   readonly needs: State;
   readonly value: State;
@@ -98,7 +101,7 @@ export function isFree(step: Step, state: State): boolean {
   return kind === 'del' && existed === false && state === ABSENT;
 }
 
-/** Assigns a state to each value and each revision that operations refer to. */
+/** Assigns a `State` number to each value and each revision that operations refer to. */
 class Names {
   readonly #states = new Map<string, State>();
   readonly #revisions = new Map<string, number>();
@@ -164,7 +167,7 @@ class Names {
   }
 }
 
-/** Returns a name that no test uses as a value. */
+/** Returns a placeholder for the unknown value of a revision. No test uses it as a real value. */
 function nameOf(revision: number): string {
   return `\n${revision}`;
 }
