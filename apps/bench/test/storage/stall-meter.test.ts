@@ -9,6 +9,13 @@ function stall(): void {
   while (performance.now() < end);
 }
 
+/** Returns after the timer of the meter has fired. A late `setTimeout` alone can come before it. */
+async function tick(): Promise<void> {
+  await setTimeout(10);
+  await setImmediate();
+  await setImmediate();
+}
+
 describe('the stall meter', () => {
   it('measures a pause between two turns', async () => {
     const meter = new StallMeter();
@@ -23,9 +30,9 @@ describe('the stall meter', () => {
   it('measures a pause without counted turns', async () => {
     const meter = new StallMeter();
     meter.start();
-    await setTimeout(10);
+    await tick();
     stall();
-    await setTimeout(10);
+    await tick();
     // The timer may be due during the first millisecond of the stall.
     expect(meter.stop().longestMs).toBeGreaterThan(STALL_MS - 5);
   });

@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { readConfiguration } from '../../src/cli/configuration.js';
 import { serverCommandLine, withFlags } from '../../src/cli/flags.js';
 import { resolveOptions } from '../../src/node/options.js';
@@ -110,7 +110,10 @@ describe('resolveOptions', () => {
     [['--join', '--no-join'], false],
     [['--no-join', '--join', '--join'], true],
   ])('lets the last of several switches count: %j', async (words, join) => {
+    const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+    onTestFinished(() => write.mockRestore());
     expect(await settingsOf(words)).toMatchObject({ join });
+    expect(`${write.mock.calls}`).toContain('only the last one counts');
   });
 
   it('refuses a repeated flag, also in two spellings', async () => {
