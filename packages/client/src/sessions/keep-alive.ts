@@ -2,7 +2,10 @@ import { keepAliveRequest } from '@dle/protocol';
 import { type CallComponents, perform } from '../transport/call.js';
 import type { NodeConnection } from '../transport/node-connection.js';
 
-/** Number of keep-alive requests within the time to live of a session, apart from an election. */
+/**
+ * The number of keep-alive requests within the time to live of a session, after the time for an
+ * election is subtracted.
+ */
 const KEEP_ALIVES = 3;
 /** How long the cluster may take to elect a leader and answer again, in milliseconds. */
 const ELECTION_MS = 2_000;

@@ -12,7 +12,7 @@ const OWN_BYTES: number = 256 * 1024;
 const MAX_HEIRS = 128;
 /**
  * If a new span replaces several, older views inherit only this many, those with the highest
- * weight. One span may replace all others.
+ * weight. The limit is needed because one span may replace all others.
  */
 const MAX_HANDED_DOWN = 32;
 
@@ -36,7 +36,7 @@ export class EmptySpans {
   readonly #shared = new SpanList(SHARED_BYTES);
   readonly #own = new WeakMap<Indexed, SpanList>();
 
-  /** `views` are the views that are open at any time. */
+  /** `views` is a live collection of the store's open views. */
   constructor(views: Iterable<Indexed>) {
     this.#views = views;
   }

@@ -63,7 +63,10 @@ export class Gap {
   readonly #range: Range;
   /** Throws if the iterator is closed or aborted. */
   readonly #check: () => void;
-  /** Whether a gap is being measured. It is false from a result until the next block ends. */
+  /**
+   * Whether deleted keys are being counted. After a result, counting starts again only when the
+   * next block ends.
+   */
   #isOpen = false;
   /** The gap begins here, in reading direction, or earlier if `#followsResult`. */
   #start: Bound | undefined;
