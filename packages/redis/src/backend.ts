@@ -236,7 +236,8 @@ export interface Backend {
   isHeardWithEvents(channel: Uint8Array, isSharded: boolean): boolean;
   /**
    * Resolves when this node has reported the key-space events of the writes that were acknowledged
-   * before the call, or has given up waiting. Undefined if no subscriber of the channel gets events.
+   * before the call, or has given up waiting. Undefined if no subscriber of the channel gets
+   * events.
    */
   whenEventsAreDue(channel: Uint8Array, isSharded: boolean): Promise<unknown> | undefined;
   /**

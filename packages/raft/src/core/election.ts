@@ -34,6 +34,10 @@ export class Election {
    */
   #inherited: { readonly until: number; readonly term: number } | undefined;
   #deadline = 0;
+  /** When this node last became a candidate. */
+  #campaignedAt = 0;
+  /** The last term in which this candidate has left the next attempt to a rival. */
+  #yieldedIn = 0;
   /**
    * The election deadline after a pause that the leader has announced. Later append requests do not
    * shorten it.
@@ -202,6 +206,7 @@ export class Election {
     const state = this.#state;
     state.become('candidate', state.term + 1, 0);
     state.voteFor(state.id);
+    this.#campaignedAt = state.now;
     this.#votes.clear();
     this.resetTimeout();
     const { id: from, term, lostData } = state;
@@ -246,8 +251,26 @@ export class Election {
     if (granted) {
       state.voteFor(message.from);
       this.resetTimeout();
-    }
+    } else if (state.role === 'candidate' && state.options.eagerElections) this.#breakTie(message);
     this.#answer(message, granted);
+  }
+
+  /**
+   * Decides which of two candidates of one term tries again if the vote is split: the one with the
+   * better log, or else with the lower id. Random timeouts alone split the next vote too if messages
+   * or flushes take a large part of them. The next attempt leaves time for the other votes of this
+   * term: as long as the rival's request has taken, and a heartbeat interval.
+   */
+  #breakTie({ from, lastIndex, lastTerm }: VoteRequest): void {
+    const { id, term, log, now, options } = this.#state;
+    const isEqual = lastIndex === log.lastIndex && lastTerm === log.lastTerm;
+    if (isEqual ? from < id : log.isUpToDate(lastIndex, lastTerm)) {
+      this.#yieldedIn = term;
+      this.resetTimeout();
+    } else if (this.#yieldedIn !== term) {
+      const waitMs = now - this.#campaignedAt + options.heartbeatIntervalMs;
+      this.#deadline = Math.min(this.#deadline, now + waitMs);
+    }
   }
 
   /** Refuses a request of an older term. The response contains the current term. */

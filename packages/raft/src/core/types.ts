@@ -327,7 +327,8 @@ export interface CoreOptions {
   readonly failoverSpreadPercent?: number;
   /**
    * Whether a node campaigns before its timeout when that is safe: after all voters have restarted,
-   * and when it is the only one of three that can replace a silent leader. Default false.
+   * when it is the only one of three that can replace a silent leader, and as the better one of two
+   * candidates that have split the vote. Default false.
    */
   readonly eagerElections?: boolean;
   /**

@@ -62,3 +62,22 @@ it.each([0, 1])('elects follower %i when the other one asks with a shorter log',
   await cluster.clock.run(10);
   expect(longer!.raft.isLeader).toBe(true);
 });
+
+it.each([1, 100, 200])('splits no second vote if a message takes %i ms', async (delayMs) => {
+  for (let round = 0; round < 5; round++) {
+    const { term } = leader.raft.core;
+    const rivals = cluster.followers(leader);
+    // No timeout of the followers has an effect until both campaign in the same moment.
+    cluster.loses = () => true;
+    cluster.cut.add(leader.id);
+    await cluster.clock.run(2 * electionTimeoutMs);
+    cluster.loses = () => false;
+    cluster.delayOf = () => delayMs;
+    for (const { raft } of rivals) raft.campaign();
+    await cluster.clock.run(8 * delayMs + heartbeatIntervalMs + 20);
+    expect([leaders(), rivals[0]!.raft.core.term]).toEqual([[rivals[0]!.id], term + 2]);
+    cluster.cut.clear();
+    cluster.delayOf = () => 0;
+    leader = await cluster.settledLeader();
+  }
+});
