@@ -257,9 +257,9 @@ export class Election {
 
   /**
    * Decides which of two candidates of one term tries again if the vote is split: the one with the
-   * better log, or else with the lower id. Random timeouts alone split the next vote too if messages
-   * or flushes take a large part of them. The next attempt leaves time for the other votes of this
-   * term: as long as the rival's request has taken, and a heartbeat interval.
+   * better log, or else with the lower id. Random timeouts alone split the next vote too if
+   * messages or flushes take a large part of them. The next attempt leaves time for the other votes
+   * of this term: as long as the rival's request has taken, and a heartbeat interval.
    */
   #breakTie({ from, lastIndex, lastTerm }: VoteRequest): void {
     const { id, term, log, now, options } = this.#state;
