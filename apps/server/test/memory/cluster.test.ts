@@ -412,7 +412,8 @@ async function expectNoGrowth(
   expect(records.at(-1)! - records[0]!).toBeLessThan(50);
 }
 
-it('nothing grows with a few rounds of each use', { timeout: 300_000 }, () =>
+// The test needs most of a minute of processor time. The timeout leaves room for a busy machine.
+it('nothing grows with a few rounds of each use', { timeout: 900_000 }, () =>
   expectNoGrowth(Object.assign({}, ...GROUPS.map(([, uses]) => uses)), 'small', 1),
 );
 
