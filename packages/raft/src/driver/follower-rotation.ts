@@ -18,6 +18,8 @@ interface Follower {
   /** The last index of each request that the follower has not acknowledged, oldest first. */
   readonly inFlight: number[];
   sentAt: number;
+  /** As in its last response. */
+  awaitsCommit: boolean;
 }
 
 /**
@@ -65,11 +67,16 @@ export class FollowerRotation {
     return this.#chosen?.includes(to);
   }
 
+  /** Whether the rotation is on, and nothing at the follower waits for the next commit. */
+  mayWait(id: NodeId): boolean {
+    return this.#chosen !== undefined && this.#followers.get(id)?.awaitsCommit === false;
+  }
+
   /** To be called when a request with new entries leaves. */
   sent({ to, lastIndex }: AppendRequest, now: number): void {
     let follower = this.#followers.get(to);
     if (follower === undefined) {
-      follower = { inFlight: [], sentAt: now };
+      follower = { inFlight: [], sentAt: now, awaitsCommit: false };
       this.#followers.set(to, follower);
     }
     follower.inFlight.push(lastIndex);
@@ -82,6 +89,7 @@ export class FollowerRotation {
     const follower = this.#followers.get(message.from);
     if (follower === undefined || message.term !== this.#core.term) return;
     const { inFlight } = follower;
+    follower.awaitsCommit = message.awaitsCommit === true;
     while (inFlight.length > 0 && inFlight[0]! <= message.index) inFlight.shift();
   }
 

@@ -25,7 +25,7 @@ const ROTATION_INTERVALS = 3;
 interface GathererComponents {
   readonly clock: Clock;
   readonly spares: Pick<SpareFollowers, 'has' | 'isReader'>;
-  readonly rotation: Pick<FollowerRotation, 'isChosen'>;
+  readonly rotation: Pick<FollowerRotation, 'isChosen' | 'mayWait'>;
   readonly sender: { send(request: AppendRequest): void };
   /** These callbacks send a message that may have been held back, unless it has become outdated. */
   readonly sendAppend: (request: AppendRequest) => void;
@@ -85,9 +85,21 @@ export class Gatherer {
     else line.release(now);
   }
 
-  /** Sends a request now, after the one that is held for the same follower. */
+  /**
+   * Sends a request now, after the one that is held for the same follower. A probe without entries
+   * joins those that the rotation holds, so that a heartbeat makes no follower flush out of turn.
+   */
   send(request: AppendRequest, now: number): void {
-    this.releaseTo(request.to, now);
+    const { to, term, previousIndex, lastIndex, commit } = request;
+    const line = this.#appends.get(to);
+    const held = line?.isPaced ? line.held : undefined;
+    const isProbe =
+      lastIndex === previousIndex && held?.term === term && held.lastIndex === lastIndex;
+    if (isProbe && this.#components.rotation.mayWait(to)) {
+      line!.held = { ...held, commit };
+      return;
+    }
+    line?.release(now);
     this.#components.sender.send(request);
   }
 

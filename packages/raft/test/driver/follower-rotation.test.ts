@@ -48,10 +48,9 @@ async function timesOf(count: number): Promise<number[]> {
   return times;
 }
 
-it('lets hardly a write wait for the flush of an earlier one at a follower', async () => {
+it('lets no write wait for the flush of an earlier one at a follower', async () => {
   await write(30);
-  // A heartbeat ends the hold on the entries of a follower, which then flushes out of turn.
-  expect((await timesOf(50)).filter((ms) => ms > commitMs).length).toBeLessThan(8);
+  expect((await timesOf(50)).filter((ms) => ms > commitMs)).toEqual([]);
 });
 
 it('gives every follower the last write, although no other follows', async () => {
