@@ -10,6 +10,10 @@ const HELP = `Simulates whole clusters and their clients with faults, and checks
   --first S        first seed (1)
   --jobs N         number of threads (one per core)
   --until-failure  start no more seeds after the first failure
+  --where LIST     run only the seeds whose plan meets these conditions, for example
+                   faults=freeze,nodes=3..5,redis. The first line of a trace prints a plan
+  --short          run only the seeds with three nodes, plain clients and few phases, except
+                   for what --where asks for
   --seed S         run only this seed
   --trace          print the events of the run
   --hash           print the hash of the history of each seed
@@ -42,6 +46,8 @@ async function main(): Promise<void> {
       first: { type: 'string', default: '1' },
       jobs: { type: 'string', default: `${availableParallelism()}` },
       'until-failure': { type: 'boolean', default: false },
+      where: { type: 'string', default: '' },
+      short: { type: 'boolean', default: false },
       seed: { type: 'string' },
       trace: { type: 'boolean', default: false },
       hash: { type: 'boolean', default: false },
@@ -74,7 +80,6 @@ async function main(): Promise<void> {
     return;
   }
   const { Coverage } = await import('./checks/coverage.js');
-  const { runSeed } = await import('./seed-report.js');
   const { runOnAllCores } = await import('./run-on-all-cores.js');
   const coverage = new Coverage();
   const started = performance.now();
@@ -86,6 +91,9 @@ async function main(): Promise<void> {
   if (one === undefined) {
     const jobs = wholeNumber('--jobs', values.jobs);
     const untilFailure = values['until-failure'];
+    const { matchingSeeds } = await import('./seed-filter.js');
+    const where = values.where === '' ? [] : values.where.split(',');
+    const seeds = matchingSeeds(first, { where, short: values.short, redis });
     const progress = setInterval(() => {
       const failed = failures.length === 0 ? '' : `, ${failures.length} failed`;
       process.stderr.write(`${totals.done} of ${count} seeds${failed}\n`);
@@ -96,9 +104,12 @@ async function main(): Promise<void> {
       interrupted.abort();
     });
     const { signal } = interrupted;
-    await runOnAllCores({ first, count, jobs, untilFailure, signal }, { events, redis }, done);
+    await runOnAllCores({ seeds, count, jobs, untilFailure, signal }, { events, redis }, done);
     clearInterval(progress);
-  } else done(await runSeed(first, { ...options, trace }));
+  } else {
+    const { runSeed } = await import('./seed-report.js');
+    done(await runSeed(first, { ...options, trace }));
+  }
   const seconds = (performance.now() - started) / 1_000;
   if (!values['no-shrink'] && trace === undefined) {
     for (const failure of failures.slice(0, MOST_SHRUNK)) await printShorter(failure, options);

@@ -34,8 +34,8 @@ export interface Plan {
   /** How long the cluster starts in two halves without a link; 0 for no partition. */
   readonly partitionedStartMs: number;
   readonly msBetweenFaults: number;
-  /** Whether one more fault follows after all others, which clients must hardly notice. */
-  readonly hasSingleFault: boolean;
+  /** One more fault that follows after all others, which clients must hardly notice. */
+  readonly singleFault?: SingleFault;
   /** Whether the files are verified at the end, and the cluster is started once more. */
   readonly endsVerified: boolean;
   readonly opensAgain: boolean;
@@ -51,6 +51,16 @@ export interface Plan {
   readonly redis?: RedisPlan;
 }
 
+/** With these faults, the node goes on answering. */
+export const SLOW_FAULTS = ['slowDisk', 'starve', 'farAway'] as const;
+const STOPPING_FAULTS = ['crash', 'kill', 'pause', 'isolate', 'hangDisk'] as const;
+
+export interface SingleFault {
+  readonly kind: (typeof SLOW_FAULTS)[number] | (typeof STOPPING_FAULTS)[number];
+  /** Whether the fault hits the leader. Otherwise it hits any voter. */
+  readonly hitsLeader: boolean;
+}
+
 export interface RedisPlan {
   /** Clients that each have keys of one type to themselves. */
   readonly owners: readonly OwnedType[];
@@ -64,12 +74,25 @@ export interface RedisPlan {
   readonly writers: number;
   /** Whether a client sends the commands of an operator. */
   readonly hasInspector: boolean;
+  readonly further: readonly FurtherClient[];
+  /** The limit of the tracking tables of the nodes, or 0 for none. */
+  readonly trackedKeys: number;
   readonly maxMemberBytes: number;
   readonly maxRestMs: number;
   /** Seed for the random numbers of these clients. */
   readonly seed: number;
 }
 
+export const FURTHER_CLIENTS = [
+  'caches',
+  'channels',
+  'failedPops',
+  'keyEvents',
+  'lateWrites',
+  'sharedConnection',
+] as const;
+
+type FurtherClient = (typeof FURTHER_CLIENTS)[number];
 export type OwnedType = 'hash' | 'list' | 'zset' | 'string';
 export type Take = 'BLPOP' | 'BLMOVE' | 'XREADGROUP';
 
@@ -393,7 +416,6 @@ export function drawPlan(dice: Dice, extra: Dice): Plan {
     skew: dice.pick([0, mostSkew(maxClockDriftPercent)]),
     ...drawStart(dice, isOfLoss, scenario !== undefined),
     ...(surroundings.nodes && { nodes: dice.pick(surroundings.nodes) }),
-    hasSingleFault: dice.chance(0.4),
     endsVerified: dice.chance(0.3),
     opensAgain: dice.chance(0.2),
     losesData: isOfLoss,
@@ -505,4 +527,11 @@ export function drawPriorities(dice: Dice): Pick<Plan, 'priorities'> {
 
 export function drawColdness(dice: Dice): Pick<Plan, 'coldTimeouts'> {
   return dice.chance(0.3) ? { coldTimeouts: dice.pick([0.05, 0.2, 1]) } : {};
+}
+
+export function drawSingleFault(dice: Dice): Pick<Plan, 'singleFault'> {
+  if (!dice.chance(0.4)) return {};
+  // A cluster needs seconds to step around a slow node, which makes such a run longer.
+  const kind = dice.chance(0.2) ? dice.pick(SLOW_FAULTS) : dice.pick(STOPPING_FAULTS);
+  return { singleFault: { kind, hitsLeader: dice.chance(0.6) } };
 }

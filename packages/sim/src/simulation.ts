@@ -6,6 +6,7 @@ import { nativeStatus } from '@dle/storage';
 import type { Vfs } from '@dle/storage/internal';
 import type { MemVfs } from '@dle/storage/testing';
 import { isolated, type VirtualSocket } from '@dle/virtual';
+import { checkColdErrors } from './checks/cold-errors.js';
 import { Coverage } from './checks/coverage.js';
 import { RunHistory } from './checks/run-history.js';
 import { contentOf } from './checks/state.js';
@@ -26,10 +27,11 @@ import { type Machine, REDIS_PORT } from './cluster/machine.js';
 import { SimCluster } from './cluster/sim-cluster.js';
 import { Nemesis } from './faults/nemesis.js';
 import { OneFault } from './faults/one-fault.js';
-import { drawColdness, drawPlan, drawPriorities, type Plan } from './plan.js';
+import type { SingleFault } from './plan.js';
+import { Bystander } from './redis/bystander.js';
 import { pageProblems } from './redis/page-problems.js';
-import { hasRedisClients, withRedisClients } from './redis/redis-plan.js';
-import { drawThresholds, type ThresholdPlan, withThresholds } from './thresholds.js';
+import { planOf, type SeedPlan } from './seed-plan.js';
+import { type ThresholdPlan, withThresholds } from './thresholds.js';
 
 const OPERATOR_HOST = 509;
 /** Events with faults for each node, and the largest number of nodes that count. */
@@ -48,6 +50,8 @@ const TIMEOUTS_TO_TAKE_OVER = 30;
 const MS_TO_FIND_ANOTHER = 10_000;
 /** Earlier faults count for ten seconds, and may have made another node degraded for longer. */
 const MS_TO_STEP_AROUND = 30_000;
+/** A failed transfer of the leadership is retried after up to 30 seconds. */
+const BYSTANDER_MS = 45_000;
 /** Longest time until every client operation has ended. */
 const CLIENTS_END_MS = 30_000;
 /** Redis clients empty their queues and read all their keys at the end. */
@@ -166,7 +170,7 @@ class Simulation {
   readonly #seed: number;
   readonly #runHistory: RunHistory;
   readonly #options: SimulationOptions;
-  readonly #plan: Plan;
+  readonly #plan: SeedPlan;
   readonly #cluster: SimCluster;
   readonly #history: History;
   readonly #coverage = new Coverage();
@@ -179,17 +183,10 @@ class Simulation {
     this.#seed = seed;
     this.#runHistory = runHistory;
     const dice = new Dice(seed, 0);
-    const plan = {
-      ...drawPlan(dice, new Dice(seed, 1)),
-      ...drawPriorities(new Dice(seed, 4)),
-      ...drawColdness(new Dice(seed, 5)),
-    };
-    const hasRedis = options.redis === true || hasRedisClients(seed);
-    this.thresholds = drawThresholds(new Dice(seed, 3));
-    const hasChunkedTransfers = hasRedis && this.thresholds.server.transferChunkBytes !== undefined;
-    this.#plan = hasRedis
-      ? withRedisClients(plan, new Dice(seed, 2), this.thresholds.server)
-      : plan;
+    this.#plan = planOf(seed, options.redis, dice);
+    this.thresholds = this.#plan.thresholds;
+    const hasChunkedTransfers =
+      this.#plan.redis !== undefined && this.thresholds.server.transferChunkBytes !== undefined;
     this.#options = options;
     const { wrapDisk = (vfs: MemVfs) => vfs } = options;
     const components = { dice, runHistory, coverage: this.#coverage, wrapDisk };
@@ -200,13 +197,15 @@ class Simulation {
       options.onConnect?.(socket);
       if (hasChunkedTransfers && socket.host <= machines.length)
         checkTransferIds({ coverage, fail }, socket);
+      if (this.#plan.coldTimeouts !== undefined && socket.host > machines.length)
+        checkColdErrors(fail, socket);
     };
     this.#history = new History({ now: () => time.now });
   }
 
   async run(): Promise<SimulationResult> {
     const cluster = this.#cluster;
-    cluster.say('plan', JSON.stringify({ ...this.#plan, thresholds: this.thresholds }));
+    cluster.say('plan', JSON.stringify(this.#plan));
     if (this.#plan.skew > 0) cluster.coverage.count('clocks with different speeds');
     for (const machine of cluster.machines) cluster.startLater(machine);
     if (this.#plan.formsWithoutFaults) {
@@ -217,7 +216,8 @@ class Simulation {
     workload.calmDown();
     await this.#calmDown(operator);
     if (this.#cluster.damaged.size > 0) await this.#makeWhole(operator);
-    if (this.#plan.hasSingleFault) await this.#injectOneFault(workload, operator);
+    const { singleFault } = this.#plan;
+    if (singleFault !== undefined) await this.#injectOneFault(singleFault, workload, operator);
     operator.finish(this.#plan.operator.lastChanges);
     await this.#within(CLIENTS_END_MS, 'end its changes', () => !operator.isWorking);
     workload.becomeUndisturbed();
@@ -311,18 +311,35 @@ class Simulation {
   /**
    * Injects a fault into one node. A cluster of three or more must work again after a short time.
    */
-  async #injectOneFault(workload: Workload, operator: Operator): Promise<void> {
+  async #injectOneFault(
+    single: SingleFault,
+    workload: Workload,
+    operator: Operator,
+  ): Promise<void> {
     operator.hold();
     await this.#within(CLIENTS_END_MS, 'end its change', () => !operator.isChanging);
     await this.#eventually('come to rest', () => isServing(this.#cluster, 0));
     const voters = settledConfiguration(this.#cluster)?.voters ?? [];
-    if (voters.length >= 3 && operator.isSure) await this.#outlive(voters, workload);
+    if (voters.length >= 3 && operator.isSure) await this.#outlive(single, voters, workload);
     operator.goOn();
   }
 
-  async #outlive(voters: readonly number[], workload: Workload): Promise<void> {
+  async #outlive(
+    single: SingleFault,
+    voters: readonly number[],
+    workload: Workload,
+  ): Promise<void> {
     const cluster = this.#cluster;
-    const fault = new OneFault(cluster, voters, workload.hosts);
+    const { redis } = this.#plan;
+    const bystander = redis && new Bystander(cluster, redis, voters);
+    if (bystander !== undefined) {
+      await this.#catchUp();
+      await this.#letCheck(bystander, (one) => one.forceElection());
+      await this.#catchUp();
+    }
+    const fault = new OneFault(cluster, single, voters);
+    await this.#letCheck(bystander, (one) => one.cacheAt(fault.machine));
+    fault.begin(workload.hosts);
     const since = cluster.time.now;
     const ms = cluster.timeouts(TIMEOUTS_TO_TAKE_OVER) + MS_TO_FIND_ANOTHER;
     await this.#within(ms, `continue to serve after: ${fault.what}`, () =>
@@ -335,9 +352,33 @@ class Simulation {
       await this.#within(ms, `serve after it did ${what}`, () => workload.isServedSince(at));
       cluster.coverage.count('slow node stepped around');
     }
+    await this.#letCheck(bystander, (one) => one.checkDuring(fault));
     cluster.coverage.count('single fault survived');
     fault.end();
     await this.#eventually('repair its data', () => isServing(cluster, cluster.invariants.commit));
+    await this.#letCheck(bystander, (one) => one.checkAfter(fault));
+  }
+
+  #catchUp(): Promise<void> {
+    const { commit } = this.#cluster.invariants;
+    return this.#eventually('catch up', () => isServing(this.#cluster, commit));
+  }
+
+  /** Runs a check of the bystander. Only runs with Redis clients have one. */
+  async #letCheck(
+    bystander: Bystander | undefined,
+    check: (bystander: Bystander) => Promise<void>,
+  ): Promise<void> {
+    if (bystander === undefined) return;
+    let isDone = false;
+    void check(bystander).then(() => {
+      isDone = true;
+    });
+    await this.#within(
+      BYSTANDER_MS,
+      () => bystander.awaited,
+      () => isDone,
+    );
   }
 
   async #removeReplacedFiles(): Promise<void> {

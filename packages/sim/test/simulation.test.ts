@@ -1,10 +1,9 @@
-import { Dice, rounds } from '@dle/common/testing';
+import { rounds } from '@dle/common/testing';
 import type { Vfs } from '@dle/storage/internal';
 import { type MemVfs, overrideVfs, withFlush } from '@dle/storage/testing';
 import { describe, expect, it } from 'vitest';
 import { Coverage, type SimEvent } from '../src/checks/coverage.js';
-import { drawPlan } from '../src/plan.js';
-import { hasRedisClients, withRedisClients } from '../src/redis/redis-plan.js';
+import { planOf } from '../src/seed-plan.js';
 import { runSeed, runSeeds, type SeedReport } from '../src/seed-report.js';
 import { shrink } from '../src/shrink.js';
 import { simulate } from '../src/simulation.js';
@@ -22,11 +21,8 @@ const MAX_FURTHER_SEEDS = 60;
  * changes with each change of the product, so a fixed seed would not do.
  */
 function seedsWith(event: SimEvent): number[] {
-  const isPlanned = (seed: number): boolean => {
-    const plan = drawPlan(new Dice(seed, 0), new Dice(seed, 1));
-    const { faults } = hasRedisClients(seed) ? withRedisClients(plan, new Dice(seed, 2)) : plan;
-    return faults.some((one) => `fault: ${one}` === event);
-  };
+  const isPlanned = (seed: number): boolean =>
+    planOf(seed).faults.some((one) => `fault: ${one}` === event);
   const further = Array.from({ length: 2_000 }, (_, at) => SEEDS + 1 + at);
   return further.filter(isPlanned).slice(0, MAX_FURTHER_SEEDS);
 }

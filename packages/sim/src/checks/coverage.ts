@@ -126,6 +126,8 @@ const EVENTS = [
   'redis: key-space event heard',
   'redis: chunked transfer named',
   'redis: chunk of a reply fetched',
+  'redis: master leads',
+  'redis: clients sent away from an unfit node',
   'redis: value cached',
   'redis: cached value compared',
   'redis: cached key invalidated',

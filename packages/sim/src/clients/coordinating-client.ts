@@ -189,14 +189,25 @@ export class CoordinatingClient implements ClientProcess {
   async #write(): Promise<boolean> {
     const { dice } = this.#components;
     const key = this.#key();
-    if (dice.chance(PLAIN)) {
-      const put: Operation = { put: key, value: this.#value(), lifetime: 'unlimited' };
-      return this.#call(content([put]), { exactlyOnce: false });
-    }
+    if (dice.chance(PLAIN)) return this.#putPlain(key);
     const session = await this.#ownSession();
+    if (session !== undefined && dice.chance(0.05)) return this.#disown(key, session);
     const operation = dice.chance(0.8) ? this.#put(key, session) : { del: key };
     const conditions = dice.chance(0.7) ? [this.#revisionOf(key)] : [];
     return this.#call(content([operation], conditions), { session });
+  }
+
+  /** After a plain put, a key must outlive the session that has owned it. */
+  async #disown(key: string, session: Session): Promise<boolean> {
+    const lifetime = { session: latin1(session.id) };
+    const owned = content([{ put: key, value: this.#value(), lifetime }]);
+    if (!(await this.#call(owned, { session }))) return false;
+    return (await this.#putPlain(key)) && this.#changeSession();
+  }
+
+  #putPlain(key: string): Promise<boolean> {
+    const put: Operation = { put: key, value: this.#value(), lifetime: 'unlimited' };
+    return this.#call(content([put]), { exactlyOnce: false });
   }
 
   async #transact(): Promise<boolean> {

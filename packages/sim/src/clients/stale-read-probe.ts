@@ -2,34 +2,38 @@ import type { ReadLevel } from '@dle/client';
 import { DleError, isDleError } from '@dle/common';
 import { sleep } from '@dle/common/internal';
 import { Dice } from '@dle/common/testing';
+import { thresholds } from '@dle/server/internal';
 import { type History, nameOfPayload, PinnedClient, payloadOf } from '@dle/server/testing';
 import type { Life } from '@dle/virtual';
+import { membersOf } from '../cluster/at-rest.js';
 import type { Machine } from '../cluster/machine.js';
 import type { SimCluster } from '../cluster/sim-cluster.js';
-import { Connection } from '../redis/connection.js';
+import { Connection, type Words } from '../redis/connection.js';
 import { EXPECTED_CODES } from './call-log.js';
 
 /** The key that only this client writes. */
 const KEY = 'probe';
 /**
- * Consistency levels that must see all acknowledged writes. Lease reads are the most interesting
- * ones at a deposed leader.
+ * Further consistency levels that must see all acknowledged writes. Each node also gets a lease
+ * read, which is the most interesting one at a deposed leader.
  */
-const LEVELS: readonly ReadLevel[] = ['lease', 'lease', 'linearizable', 'follower'];
+const LEVELS: readonly ReadLevel[] = ['linearizable', 'follower'];
 const WRITE_TIMEOUT_MS = 1_000;
 /** As short as for other clients that stay with one node, for the same reason. */
 const READ_TIMEOUT_MS = 250;
 /** A node that is paused now answers when it wakes up. */
 const REDIS_TIMEOUT_MS = 2_500;
 const SCRIPT = "return redis.call('get', KEYS[1])";
-const REDIS_READS = [
-  ['GET', KEY],
-  ['GET', KEY],
+const SCRIPT_READS = [
   ['EVAL_RO', SCRIPT, 1, KEY],
+  ['EVAL', SCRIPT, 1, KEY],
   ['EVAL', SCRIPT, 1, KEY],
 ];
 const TRIES = 4;
 const BYTES = 40;
+/** Only a run with such a window for large writes ends with large writes. */
+const SMALL_WINDOW_BYTES = 5_000;
+const LAST_WRITE_TIMEOUT_MS = 10_000;
 
 /**
  * Writes to each new leader at once, and then reads the value from all other nodes. An old leader,
@@ -68,10 +72,18 @@ export class StaleReadProbe {
     return this.#working > 0;
   }
 
-  /** Stops reading. */
+  /** Stops reading. Each member must then accept a write that needs its whole window. */
   async stop(): Promise<void> {
     this.#stopped = true;
     this.#working++;
+    const { maxWindowBytes } = thresholds;
+    const bytes = maxWindowBytes <= SMALL_WINDOW_BYTES ? 2 * maxWindowBytes : BYTES;
+    for (const machine of membersOf(this.#cluster)) {
+      const isMember = (): boolean => membersOf(this.#cluster).includes(machine);
+      while (isMember() && !(await this.#write(machine, bytes, LAST_WRITE_TIMEOUT_MS))) {
+        await sleep(this.#life.clock, this.#cluster.timeouts(0.5));
+      }
+    }
     await Promise.all(Array.from(this.#clients.values(), (client) => client.close()));
     this.#working--;
   }
@@ -85,23 +97,26 @@ export class StaleReadProbe {
       const others = this.#cluster.machines.filter((machine) => machine !== leader);
       const atRedisPorts = this.#cluster.plan.redis === undefined ? [] : others;
       await Promise.all([
-        ...others.map((machine) => this.#read(machine)),
-        ...atRedisPorts.map((machine) => this.#readWithRedis(machine)),
+        ...others.map((machine) => this.#read(machine, 'lease')),
+        ...others.map((machine) => this.#read(machine, this.#dice.pick(LEVELS))),
+        ...atRedisPorts.map((machine) => this.#readWithRedis(machine, ['GET', KEY])),
+        ...atRedisPorts.map((machine) =>
+          this.#readWithRedis(machine, this.#dice.pick(SCRIPT_READS)),
+        ),
       ]);
       break;
     }
     this.#working--;
   }
 
-  #write(machine: Machine): Promise<boolean> {
+  #write(machine: Machine, bytes = BYTES, timeoutMs = WRITE_TIMEOUT_MS): Promise<boolean> {
     const value = `probe.${++this.#writes}`;
     const intent = { client: `probe at ${machine.id}`, key: KEY, kind: 'put', value } as const;
     const client = this.#clients.get(machine)!;
-    return this.#record(intent, () => client.put(KEY, payloadOf(value, BYTES), WRITE_TIMEOUT_MS));
+    return this.#record(intent, () => client.put(KEY, payloadOf(value, bytes), timeoutMs));
   }
 
-  #read(machine: Machine): Promise<boolean> {
-    const level = this.#dice.pick(LEVELS);
+  #read(machine: Machine, level: ReadLevel): Promise<boolean> {
     const intent = { client: `probe at ${machine.id}`, key: KEY, kind: 'get' } as const;
     const client = this.#clients.get(machine)!;
     return this.#record(intent, async () => {
@@ -110,8 +125,7 @@ export class StaleReadProbe {
     });
   }
 
-  #readWithRedis(machine: Machine): Promise<boolean> {
-    const words = this.#dice.pick(REDIS_READS);
+  #readWithRedis(machine: Machine, words: Words): Promise<boolean> {
     const intent = { client: `Redis probe at ${machine.id}`, key: KEY, kind: 'get' } as const;
     return this.#record(intent, async () => {
       const connection = new Connection(this.#cluster, this.#life, this.#host, machine);

@@ -34,11 +34,14 @@ const REQUEST_TIMEOUT_MS = 2_500;
  * have acknowledged newer writes.
  */
 const PINNED_READ_TIMEOUT_MS = 250;
-const PINNED_WRITE_TIMEOUT_MS = 1_000;
+/** A follower reports a lost answer of its leader only after a lease of up to two seconds. */
+const PINNED_WRITE_TIMEOUTS_MS = [1_000, 3_000];
 const REST_AFTER_FAILURE_MS = 30;
 /** Probability and size of several puts at once. */
 const BURSTS = 0.03;
 const MOST_AT_ONCE = 4;
+/** The probability in runs with cold records, where a put may wait for the disk and be overtaken. */
+const COLD_BURSTS = 0.3;
 
 interface Result {
   readonly value?: string | undefined;
@@ -179,7 +182,7 @@ export class Workload {
     for (let number = 0; !this.#stopped; number++) {
       const began = this.#cluster.time.now;
       const name = `${client.replace(' ', '')}.${number}`;
-      const isBurst = dice.chance(BURSTS);
+      const isBurst = dice.chance(this.#cluster.plan.coldTimeouts ? COLD_BURSTS : BURSTS);
       const ok = isBurst
         ? await this.#putMany(hands, client, name, dice)
         : await this.#operate(hands, client, name, dice);
@@ -256,8 +259,8 @@ export class Workload {
     const sockets = network.socketsOf(life, host);
     const client = new PinnedClient({ clock: life.clock, random: dice.random, sockets }, address);
     return {
-      put: (key, value) => client.put(key, value, PINNED_WRITE_TIMEOUT_MS),
-      del: (key) => client.del(key, PINNED_WRITE_TIMEOUT_MS),
+      put: (key, value) => client.put(key, value, dice.pick(PINNED_WRITE_TIMEOUTS_MS)),
+      del: (key) => client.del(key, dice.pick(PINNED_WRITE_TIMEOUTS_MS)),
       get: (key, level) => client.get(key, PINNED_READ_TIMEOUT_MS, level),
       close: () => client.close(),
     };

@@ -46,6 +46,8 @@ export class Machine {
   readonly priority: number;
   readonly device: Device;
   readonly removal: FileRemoval;
+  /** How often a process of this machine has logged that it is degraded. */
+  degradations = 0;
   readonly #components: MachineComponents;
   readonly #plan: Plan;
   readonly #peers: readonly string[];
@@ -72,7 +74,12 @@ export class Machine {
     const own = new Dice(dice.random.nextUint32(), 0);
     this.removal = new FileRemoval({ ...components, dice: own, isDamaged }, this);
     this.#vfs = this.#newDisk();
-    this.#logger = loggerFor(time, runHistory, this.name);
+    const logger = loggerFor(time, runHistory, this.name);
+    const warn: Logger['warn'] = (fields, message) => {
+      if (message.includes('is degraded')) this.degradations++;
+      logger.warn(fields, message);
+    };
+    this.#logger = { ...logger, warn };
     this.#life = this.#begin();
     this.#life.end();
   }

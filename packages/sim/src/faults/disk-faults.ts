@@ -30,11 +30,7 @@ export const DISK_FAULTS: Readonly<Record<DiskFault, FaultAction>> = {
     return true;
   },
   fillDisk,
-  failFlush: ({ cluster, machine, dice }) => {
-    cluster.allowDiskErrors(machine);
-    machine.vfs.plan({ failFlush: dice.magnitude(MAX_CALLS) });
-    return true;
-  },
+  failFlush,
   failWrite: ({ cluster, machine, dice }) => {
     cluster.allowDiskErrors(machine);
     machine.vfs.plan({ failWrite: dice.magnitude(MAX_CALLS) });
@@ -118,6 +114,31 @@ function flipBits(machine: Machine, path: string, dice: Dice): void {
   for (let left = flips; left > 0; left--) {
     vfs.flipBit(path, dice.between(0, size - 1), dice.between(0, 7));
   }
+}
+
+/**
+ * Fails any flush, or the next one of the log. The data of a failed flush stays in the page cache,
+ * so a power failure follows the second kind and shows whether the node has relied on that data.
+ */
+function failFlush({ cluster, machine, dice }: FaultContext): boolean {
+  const { life, vfs, device } = machine;
+  cluster.allowDiskErrors(machine);
+  if (dice.chance(0.5)) {
+    vfs.plan({ failFlush: dice.magnitude(MAX_CALLS) });
+    return true;
+  }
+  const crash = (): void => {
+    if (machine.life !== life || !machine.isRunning || device.isCalm) return;
+    machine.crash();
+    cluster.startLater(machine);
+  };
+  vfs.unflushable = (path) => {
+    if (device.isCalm || !isLogEnd(machine, path)) return false;
+    vfs.unflushable = undefined;
+    cluster.schedule(dice.between(1, cluster.timeouts(1)), crash);
+    return true;
+  };
+  return true;
 }
 
 function fillDisk({ cluster, machine, dice }: FaultContext): boolean {

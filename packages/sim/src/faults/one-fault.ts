@@ -1,11 +1,7 @@
 import type { Machine } from '../cluster/machine.js';
 import type { SimCluster } from '../cluster/sim-cluster.js';
+import { type SingleFault, SLOW_FAULTS } from '../plan.js';
 
-/** With these, the node goes on answering. */
-const SLOW_KINDS = ['slowDisk', 'starve', 'farAway'] as const;
-const KINDS = ['crash', 'kill', 'pause', 'isolate', 'hangDisk'] as const;
-/** A cluster needs seconds to step around a slow node, which makes such a run longer. */
-const SLOW_CHANCE = 0.2;
 /** How long a slow disk, process or network takes, in milliseconds. */
 const SLOW_MS = 60;
 /** Longer than any timeout. */
@@ -16,21 +12,29 @@ export class OneFault {
   /** Description of the fault. */
   readonly what: string;
   readonly isSlowness: boolean;
+  readonly kind: SingleFault['kind'];
+  readonly machine: Machine;
   readonly #cluster: SimCluster;
-  readonly #machine: Machine;
   #isOver = false;
 
-  constructor(cluster: SimCluster, voters: readonly number[], clientHosts: readonly number[]) {
-    const { dice, machines, network } = cluster;
+  constructor(cluster: SimCluster, { kind, hitsLeader }: SingleFault, voters: readonly number[]) {
+    const { dice, machines } = cluster;
     this.#cluster = cluster;
-    const ids = machines.map(({ id }) => id);
     const among = machines.filter(({ id }) => voters.includes(id));
     const leading = among.filter(({ node }) => node?.internals.consensus?.raft.isLeader);
-    const machine = dice.pick(leading.length > 0 && dice.chance(0.6) ? leading : among);
-    this.isSlowness = dice.chance(SLOW_CHANCE);
-    const kind = this.isSlowness ? dice.pick(SLOW_KINDS) : dice.pick(KINDS);
-    this.#machine = machine;
+    const machine = dice.pick(leading.length > 0 && hitsLeader ? leading : among);
+    this.isSlowness = SLOW_FAULTS.some((slow) => slow === kind);
+    this.machine = machine;
     this.what = `${machine.name} gets fault ${kind}`;
+    this.kind = kind;
+  }
+
+  /** With `isolate`, the clients at `clientHosts` lose the node as well. */
+  begin(clientHosts: readonly number[]): void {
+    const cluster = this.#cluster;
+    const { machines, network } = cluster;
+    const { machine, kind } = this;
+    const ids = machines.map(({ id }) => id);
     cluster.say(machine.name, `gets the single fault ${kind}`);
     switch (kind) {
       case 'crash':
@@ -64,8 +68,8 @@ export class OneFault {
 
   /** Whether the slow node does not lead, and knows its state unless its priority explains that. */
   get isSteppedAround(): boolean {
-    const { raft, health } = this.#machine.node?.internals.consensus ?? {};
-    const better = this.#cluster.machines.filter((one) => one.priority > this.#machine.priority);
+    const { raft, health } = this.machine.node?.internals.consensus ?? {};
+    const better = this.#cluster.machines.filter((one) => one.priority > this.machine.priority);
     // Earlier faults can make a node with a higher priority back off for minutes.
     if (better.some(({ node }) => node?.internals.consensus?.leaderChoice.isBackingOff))
       return true;
@@ -74,13 +78,13 @@ export class OneFault {
 
   #starve(): void {
     if (this.#isOver) return;
-    const { life } = this.#machine;
+    const { life } = this.machine;
     life.pausedUntil = this.#cluster.time.now + 2 * SLOW_MS;
     life.clock.setTimer(() => life.clock.setTimer(() => this.#starve(), 5), 1);
   }
 
   end(): void {
-    const machine = this.#machine;
+    const { machine } = this;
     const { network } = this.#cluster;
     this.#cluster.say(machine.name, 'has recovered from the fault');
     this.#isOver = true;

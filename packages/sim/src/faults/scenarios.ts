@@ -98,9 +98,9 @@ function* deposeLeader({ cluster, dice }: FaultContext): ScenarioSteps {
   const { leader: old, others, term } = found;
   const standsStill = dice.chance(0.7);
   try {
-    if (dice.chance(standsStill ? 0.5 : 1)) keepTogether(cluster, others);
+    if (dice.chance(standsStill ? 0.8 : 1)) keepTogether(cluster, others);
     const stillMs = 2 * electionMs(cluster);
-    if (standsStill && dice.chance(0.5) && !old.isPaused) {
+    if (standsStill && dice.chance(0.8) && !old.isPaused) {
       old[dice.pick(['sleep', 'freeze'] as const)](stillMs);
     } else if (standsStill) old.pause(stillMs);
     yield until(() => leadsAfter(leaderOf(others), term), electionMs(cluster));
@@ -110,6 +110,11 @@ function* deposeLeader({ cluster, dice }: FaultContext): ScenarioSteps {
     const { maxLatencyMs } = cluster.network.plan;
     if (standsStill) old.pause(dice.within(2 * maxLatencyMs, 5 * maxLatencyMs + 20));
     yield pauseOf(cluster.timeouts(1));
+    // The first entries of the new leader are then lost, and the old one returns with its own.
+    if (old.isRunning && dice.chance(0.4)) {
+      old.kill();
+      cluster.startLater(old);
+    }
     return true;
   } finally {
     old.goOn();

@@ -1,10 +1,12 @@
 import { OF_REDIS } from '../checks/system-records.js';
+import type { Machine } from '../cluster/machine.js';
 import { Caller, type RedisRun } from './caller.js';
 import type { Connection, Reply, Words } from './connection.js';
-import { Resident } from './resident.js';
+import { leaderOf, Resident } from './resident.js';
 
 const PREFIX = `${OF_REDIS}cached/`;
-const KEYS = [0, 1, 2].map((at) => `${PREFIX}${at}`);
+/** One key is the prefix itself. */
+const KEYS = ['', '1', '2'].map((name) => `${PREFIX}${name}`);
 const MODES: readonly Words[] = [[], ['BCAST', 'PREFIX', PREFIX], ['OPTIN'], ['OPTOUT']];
 const READ = "return redis.call('GET', KEYS[1])";
 /** Commands meet each other most often without faults and rests. So many follow the faults. */
@@ -149,6 +151,9 @@ class Cache {
       tracking.push('REDIRECT', id);
     }
     const setup = [['HELLO', isRedirected ? 2 : 3], ['SELECT', this.#database], tracking];
+    // A table that is too small for all keys evicts the oldest ones.
+    const { trackedKeys } = this.#run.plan;
+    if (trackedKeys > 0) setup.push(['CONFIG', 'SET', 'tracking-table-max-keys', trackedKeys]);
     const connection = await client.open(await client.pickNode(), setup, invalidate);
     if (connection === undefined) return void listener?.close();
     return { connection, listener, isOptIn: mode[0] === 'OPTIN', noLoop, values };
@@ -178,6 +183,7 @@ class Cache {
     const { connection, listener, noLoop, values } = session;
     const client = this.#client;
     const earlier = new Map(this.#acknowledged);
+    if (this.#run.isCalm && client.dice.chance(0.2)) this.#delayApplying(connection.machine);
     const replies = await client.ask(connection, [['INCR', key]], ([reply]) => {
       note(this.#acknowledged, key, reply!);
       if (typeof reply !== 'number') values.delete(key);
@@ -186,6 +192,14 @@ class Cache {
     });
     if (typeof replies?.[0] !== 'number' || listener !== undefined) return;
     await client.ask(connection, [['PING']], () => this.#compare(session, earlier));
+  }
+
+  /** Lets a follower apply the next write later than the answer of its leader arrives. */
+  #delayApplying(machine: Machine): void {
+    const { cluster } = this.#run;
+    if (leaderOf(cluster, machine) === machine) return;
+    const ms = 8 * cluster.network.plan.maxLatencyMs + 5;
+    machine.device.hang(Math.min(ms, cluster.timeouts(0.3)));
   }
 
   #compare(session: Session, least: Acknowledged): void {

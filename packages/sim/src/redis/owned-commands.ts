@@ -83,6 +83,10 @@ export function drawKeyCommand(dice: Dice, key: string, other: string): Command 
         ? ['OK', { ...keys, [key]: undefined, [other]: keys[key] }]
         : [{ error: 'ERR' }, keys],
   };
+  const expire: Command = {
+    sent: [['PEXPIRE', key, ttlMs]],
+    run: (keys) => [keys[key] ? 1 : 0, expiring(keys, true)],
+  };
   return dice.pick<Command>([
     copy,
     copy,
@@ -91,7 +95,9 @@ export function drawKeyCommand(dice: Dice, key: string, other: string): Command 
     remove(key),
     remove(key),
     overwrite(key),
-    { sent: [['PEXPIRE', key, ttlMs]], run: (keys) => [keys[key] ? 1 : 0, expiring(keys, true)] },
+    expire,
+    expire,
+    expire,
     {
       sent: [['PERSIST', key]],
       run: (keys) => [keys[key]?.expires ? 1 : 0, expiring(keys, false)],

@@ -16,9 +16,14 @@ import { Queue } from './queue.js';
 import { SharedConnection } from './shared-connection.js';
 
 const HOSTS = [300, 301, 302];
-const FURTHER_CLIENTS = [Caches, Channels, FailedPops, KeyEvents, LateWrites, SharedConnection];
-/** The share of the runs that have each of these. */
-const FURTHER_SHARE = 0.5;
+const FURTHER = {
+  caches: Caches,
+  channels: Channels,
+  failedPops: FailedPops,
+  keyEvents: KeyEvents,
+  lateWrites: LateWrites,
+  sharedConnection: SharedConnection,
+};
 /** Most examples in the report of a broken cluster. */
 const MOST_PROOFS = 5;
 
@@ -39,7 +44,7 @@ export class RedisClients {
       ...(plan.tellers > 0 ? [new Bank(run)] : []),
       ...(plan.writers > 0 ? [new Journal(run)] : []),
       ...(plan.hasInspector ? [new Inspector(run)] : []),
-      ...FURTHER_CLIENTS.filter(() => dice.chance(FURTHER_SHARE)).map((Kind) => new Kind(run)),
+      ...plan.further.map((name) => new FURTHER[name](run)),
     ];
     const stopped = new Promise<void>((resolve) => {
       this.#stop = resolve;

@@ -1,9 +1,19 @@
 import type { Dice } from '@dle/common/testing';
-import type { Change, Fault, OwnedType, Plan, Take } from '../plan.js';
+import {
+  type Change,
+  type Fault,
+  FURTHER_CLIENTS,
+  type OwnedType,
+  type Plan,
+  SLOW_FAULTS,
+  type Take,
+} from '../plan.js';
 import type { ThresholdPlan } from '../thresholds.js';
 
 const OWNED_TYPES: readonly OwnedType[] = ['hash', 'list', 'zset', 'string'];
 const TAKES: readonly Take[] = ['BLPOP', 'BLMOVE', 'XREADGROUP'];
+/** The single faults after which a node has to send its Redis clients away. */
+const UNFIT = ['isolate', 'isolate', 'hangDisk', ...SLOW_FAULTS] as const;
 
 /** One seed in six has Redis clients, because these runs take longer. */
 export function hasRedisClients(seed: number): boolean {
@@ -58,6 +68,11 @@ export function withRedisClients(plan: Plan, dice: Dice, tiny: ThresholdPlan['se
       maxMemberBytes: dice.pick([150, 600, 1_000]),
       maxRestMs: Math.ceil(options.electionTimeoutMs * dice.pick([0.05, 0.2, 0.5])),
       seed: dice.random.nextUint32(),
+      further: FURTHER_CLIENTS.filter(() => dice.chance(0.5)),
+      trackedKeys: dice.pick([0, 0, 1, 2]),
     },
+    ...(dice.chance(0.3) && {
+      singleFault: { kind: dice.pick(UNFIT), hitsLeader: dice.chance(0.6) },
+    }),
   };
 }

@@ -48,13 +48,17 @@ export class Resident extends Caller {
     }
   }
 
+  connect(machine: Machine): Connection {
+    return new Connection(this.#run.cluster, this.#life, this.#host, machine);
+  }
+
   /** Connects and sends `setup`. Resolves with undefined, after a rest, if any of that fails. */
   async open(
     machine: Machine,
     setup: readonly Words[],
     onMessage?: Connection['onMessage'],
   ): Promise<Connection | undefined> {
-    const connection = new Connection(this.#run.cluster, this.#life, this.#host, machine);
+    const connection = this.connect(machine);
     connection.onMessage = (message) => {
       this.#run.cluster.say(`${this.name} at ${machine.id}`, `hears ${brief(message)}`);
       onMessage?.(message);

@@ -10,6 +10,9 @@ import { leaderOf, Resident } from './resident.js';
 const MOST_STATES = 2_000;
 /** The faults leave time for about one stream on each. */
 const CONNECTIONS = 4;
+/** So many streams follow the faults. Each may take so many times the patience of a client. */
+const CALM_STREAMS = 8;
+const CALM_PATIENCE = 2;
 
 /** What the three keys of one stream hold. */
 interface State {
@@ -39,16 +42,23 @@ export class SharedConnection {
   }
 
   async work(): Promise<void> {
-    await Promise.all(Array.from({ length: CONNECTIONS }, () => this.#stream()));
+    await Promise.all(
+      Array.from({ length: CONNECTIONS }, () => this.#stream(() => !this.#run.isCalm)),
+    );
   }
 
-  audit(): void {}
+  /** Calls overlap most in a healthy cluster. There, each command must also get its reply. */
+  audit(): Promise<void> {
+    let left = CALM_STREAMS;
+    return this.#stream(() => left-- > 0);
+  }
 
-  async #stream(): Promise<void> {
+  async #stream(goesOn: () => boolean): Promise<void> {
     const client = this.#client;
     const { dice } = client;
     const { cluster } = this.#run;
-    while (!this.#run.isCalm) {
+    const isAudit = this.#run.isCalm;
+    while (goesOn()) {
       const isAny = dice.chance(0.25);
       const machine = await client.pickNode((one) => leaderOf(cluster, one) !== one || isAny);
       const connection = await client.open(machine, [['SELECT', 0]]);
@@ -56,17 +66,25 @@ export class SharedConnection {
       const prefix = `${OF_REDIS}service/${++this.#streams}/`;
       const commands = Array.from({ length: dice.between(5, 40) }, () => this.#draw(prefix));
       const gapMs = dice.pick([0.2, 2, cluster.timeouts(0.05)]);
-      const replies = connection.stream(commands.length, client.patienceMs);
+      const timeoutMs = (isAudit ? CALM_PATIENCE : 1) * client.patienceMs;
+      const deadline = cluster.time.now + 0.9 * timeoutMs;
+      const replies = connection.stream(commands.length, timeoutMs);
       const breaksAt = dice.chance(0.5) ? dice.between(1, 5) : 0;
       for (const [at, { words }] of commands.entries()) {
         connection.write([words]);
         if (dice.chance(0.7)) await client.sleep(dice.within(0, gapMs));
         const leader = at + 1 === breaksAt ? leaderOf(cluster, machine) : undefined;
-        if (leader !== undefined && !this.#run.isCalm) this.#loseAnswers(machine, leader, gapMs);
+        if (leader !== undefined && (isAudit || !this.#run.isCalm))
+          this.#loseAnswers(machine, leader, gapMs);
       }
       await replies;
       const sent = commands.map(({ words }) => brief(words)).join(' ');
       cluster.say(`${client.name} at ${machine.id}`, `${sent}: ${connection.replies.map(brief)}`);
+      const isHanging = connection.replies.length < commands.length && cluster.time.now > deadline;
+      if (isAudit && breaksAt === 0 && isHanging) {
+        client.complain(`${brief(commands[connection.replies.length]!.words)} has got no reply`);
+        return;
+      }
       this.#check(commands, connection.replies);
       connection.close();
       await client.rest();

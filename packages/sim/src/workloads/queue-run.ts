@@ -61,7 +61,7 @@ class QueueRun {
     for (let at = 0; at < WORKERS; at++) this.#startWorker(at);
     for (const [at, fault] of [...FAULTS, ...FAULTS].entries()) {
       const afterMs = (at + this.#dice.within(0.5, 1.5)) * BETWEEN_FAULTS_MS;
-      cluster.schedule(afterMs, () => this.#inject(fault));
+      cluster.schedule(afterMs, () => this.#inject(fault, at >= FAULTS.length));
     }
     let counts: readonly string[] | undefined;
     void this.#produce().then((found) => {
@@ -128,13 +128,14 @@ class QueueRun {
     void persist(sleep, work);
   }
 
-  #inject(fault: (typeof FAULTS)[number]): void {
+  #inject(fault: (typeof FAULTS)[number], isLong: boolean): void {
     const cluster = this.#cluster;
     const { network, machines, time } = cluster;
     // Each worker has its own fault, so that a paused one is not killed before it wakes up.
     const at = FAULTS.indexOf(fault) % WORKERS;
     const life = this.#workers[at]!;
-    const ms = this.#dice.between(SESSION_MS, 3 * SESSION_MS);
+    // Each new leader renews all sessions, so only a long fault is sure to end one.
+    const ms = this.#dice.between(SESSION_MS, 3 * SESSION_MS) + (isLong ? 2 * SESSION_MS : 0);
     switch (fault) {
       case 'kill':
         life.end();

@@ -45,6 +45,7 @@ class ReplicateRun {
     await this.#until('a cluster', () => isServing(cluster, 0));
     for (const at of HOSTS.keys()) this.#start(at);
     await this.#until('a command', () => this.history.items.length > 0);
+    await this.#restartFarAway();
     const operator = new Operator(cluster, this.#plan.operator, OPERATOR_HOST);
     const mayWipe = (machine: Machine) => operator.isSure && mayLoseData(cluster, machine);
     const components = { cluster, clientHosts: [...HOSTS, OPERATOR_HOST], mayWipe };
@@ -69,6 +70,18 @@ class ReplicateRun {
       if (wrong !== undefined) throw new Error(`a copy has ${wrong} at another position`);
     }
     this.history.audit();
+  }
+
+  /** Restarts a copy behind a slow link, so that commands commit between its reads of the log. */
+  async #restartFarAway(): Promise<void> {
+    const { network, time } = this.#cluster;
+    const [at, delayMs] = [1, this.#cluster.timeouts(0.05)];
+    network.addedDelays.set(HOSTS[at]!, () => delayMs);
+    this.#processes[at]!.kill();
+    this.#start(at);
+    const end = time.now + this.#cluster.timeouts(3);
+    await this.#until('the end of a slow start', () => time.now > end);
+    network.addedDelays.clear();
   }
 
   /** Keeps a copy on disk down until snapshots have replaced commands that it lacks. */

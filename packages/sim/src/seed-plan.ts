@@ -1,0 +1,22 @@
+import { Dice } from '@dle/common/testing';
+import { drawColdness, drawPlan, drawPriorities, drawSingleFault, type Plan } from './plan.js';
+import { hasRedisClients, withRedisClients } from './redis/redis-plan.js';
+import { drawThresholds, type ThresholdPlan } from './thresholds.js';
+
+/** Everything that a seed decides before its run. The first line of a trace prints it. */
+export interface SeedPlan extends Plan {
+  readonly thresholds: ThresholdPlan;
+}
+
+/** Draws the plan of a seed. With `redis`, it has Redis clients whatever the seed is. */
+export function planOf(seed: number, redis = false, dice: Dice = new Dice(seed, 0)): SeedPlan {
+  const plan = {
+    ...drawPlan(dice, new Dice(seed, 1)),
+    ...drawPriorities(new Dice(seed, 4)),
+    ...drawColdness(new Dice(seed, 5)),
+    ...drawSingleFault(new Dice(seed, 6)),
+  };
+  const thresholds = drawThresholds(new Dice(seed, 3));
+  if (!redis && !hasRedisClients(seed)) return { ...plan, thresholds };
+  return { ...withRedisClients(plan, new Dice(seed, 2), thresholds.server), thresholds };
+}
