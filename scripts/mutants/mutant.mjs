@@ -10,8 +10,10 @@ import { join } from 'node:path';
  * @property {string} file
  * @property {string} mistake a description of the mistake, as a sentence
  * @property {number} seeds the simulation must find the mistake within the seeds 1 to this number
+ * @property {string[]} flags the flags of the simulation that choose the runs for this mutant
  */
 
+const FLAGS = /^# Simulate with (?<flags>--.+)\.$/m;
 const HEADING = /^# (?<mistake>.+\.) Caught within (?<seeds>\d+) seeds\.$/;
 
 /**
@@ -33,10 +35,12 @@ export function readMutants(folder) {
  * @returns {Mutant}
  */
 function readMutant(file, name) {
-  const [first = ''] = readFileSync(file, 'utf8').split('\n', 1);
+  const text = readFileSync(file, 'utf8');
+  const [first = ''] = text.split('\n', 1);
   const { mistake, seeds } = HEADING.exec(first)?.groups ?? {};
   if (mistake === undefined) {
     throw new Error(`${name}: it must begin with "# What is wrong. Caught within N seeds."`);
   }
-  return { name, file, mistake, seeds: Number(seeds) };
+  const flags = FLAGS.exec(text)?.groups?.flags?.split(' ') ?? [];
+  return { name, file, mistake, seeds: Number(seeds), flags };
 }

@@ -1,12 +1,15 @@
 /** Tests a simulation with mutants: it must find each deliberate mistake. */
 import { resolve } from 'node:path';
 import { readMutants } from './mutant.mjs';
+import { sharesOf } from './shares.mjs';
 import { Workbench } from './workbench.mjs';
 
 const OPTIONS = `  --only NAME    this one; may be given more than once
+  --share N      the share that this number chooses; N to N + shares - 1 give all mutants
+  --margin N     search N times as many seeds as a mutant names, before it counts as missed (1)
   --jobs N       how many at a time (1)
   --seed S       the first seed (1)
-  --check        only see whether every patch applies
+  --check        only see whether every patch applies and compiles
   --patches DIR  where they are
 `;
 
@@ -40,6 +43,8 @@ async function run({ about, patches, subject, parseFlags }) {
     args: process.argv.slice(2).filter((argument) => argument !== '--'),
     options: {
       only: { type: 'string', multiple: true, default: [] },
+      share: { type: 'string' },
+      margin: { type: 'string', default: '1' },
       jobs: { type: 'string', default: '1' },
       seed: { type: 'string', default: '1' },
       check: { type: 'boolean', default: false },
@@ -52,90 +57,100 @@ async function run({ about, patches, subject, parseFlags }) {
     return;
   }
   const jobs = wholeNumber('--jobs', values.jobs);
+  const margin = wholeNumber('--margin', values.margin);
   const first = wholeNumber('--seed', values.seed);
   const all = readMutants(resolve(values.patches));
   for (const name of values.only) {
     if (!all.some((mutant) => mutant.name === name)) throw new Error(`there is no mutant ${name}`);
   }
   const { only } = values;
-  const chosen = only.length === 0 ? all : all.filter(({ name }) => only.includes(name));
-  if (!(await allApply(subject, chosen)) || values.check) return;
-  if (!(await isSound(subject, chosen, first))) return;
+  let chosen = only.length === 0 ? all : all.filter(({ name }) => only.includes(name));
+  if (values.share !== undefined) {
+    const shares = sharesOf(chosen, subject.costs);
+    const at = wholeNumber('--share', values.share, 0) % shares.length;
+    chosen = shares[at] ?? [];
+    say(`share ${at} of the shares 0 to ${shares.length - 1}`);
+  }
+  if (!(await onWorkbench(subject, (workbench) => allFit(workbench, chosen))) || values.check)
+    return;
 
   let caught = 0;
   const queue = [...chosen];
-  const work = async () => {
+  /** @type {Search} */
+  const search = { first, margin, passing: new Set() };
+  /** @param {Workbench} workbench */
+  const work = async (workbench) => {
     for (let mutant = queue.shift(); mutant !== undefined; mutant = queue.shift()) {
-      if (await isCaught(subject, mutant, first)) caught++;
+      if (await isCaught(workbench, mutant, search)) caught++;
     }
   };
-  await Promise.all(Array.from({ length: jobs }, work));
+  await Promise.all(Array.from({ length: jobs }, () => onWorkbench(subject, work)));
   say(`${caught} of ${chosen.length} mutants caught`);
   if (caught < chosen.length) process.exitCode = 1;
 }
 
 /**
- * @param {Subject} subject
- * @param {readonly Mutant[]} mutants
- */
-async function allApply(subject, mutants) {
-  return onWorkbench(subject, async (workbench) => {
-    const misfits = [];
-    for (const { name, file } of mutants) {
-      const problem = await workbench.apply(file, { isTrial: true });
-      if (problem !== undefined) misfits.push(`${name} does not apply any more:\n${problem}`);
-    }
-    for (const misfit of misfits) fail(misfit);
-    if (misfits.length === 0) say(`${mutants.length} patches apply`);
-    return misfits.length === 0;
-  });
-}
-
-/**
- * Whether the simulation finds nothing in the unchanged sources, with all seeds of the mutants.
+ * Whether all patches apply and compile. A patch with an outdated name in its new lines would be
+ * caught for the wrong reason.
  *
- * @param {Subject} subject
+ * @param {Workbench} workbench
  * @param {readonly Mutant[]} mutants
- * @param {number} first
  */
-async function isSound(subject, mutants, first) {
-  return onWorkbench(subject, async (workbench) => {
-    const folders = new Set(mutants.map(({ file }) => workbench.packageFolderOf(file)));
-    for (const packageFolder of folders) {
-      const problem = await workbench.compile(packageFolder);
-      if (problem !== undefined) throw new Error(`without a patch it does not compile: ${problem}`);
-    }
-    /** @param {Mutant} mutant */
-    const workloadOf = ({ name }) => subject.workloadOf?.(name);
-    for (const workload of new Set(mutants.map(workloadOf))) {
-      const own = mutants.filter((mutant) => workloadOf(mutant) === workload);
-      const seeds = Math.max(...own.map((mutant) => mutant.seeds));
-      const found = await workbench.simulate(seeds, first, workload);
-      if (found !== undefined) {
-        fail(`without a patch, seed ${found.seed} fails: ${found.violation}`);
-        return false;
-      }
-      say(`without a patch, ${seeds} seeds${workload ? ` of ${workload}` : ''} pass`);
-    }
-    return true;
-  });
+async function allFit(workbench, mutants) {
+  const misfits = [];
+  for (const { name, file } of mutants) {
+    const problem = await workbench.apply(file, '--check');
+    if (problem !== undefined) misfits.push(`${name} does not apply any more:\n${problem}`);
+  }
+  // Checking types is slow, so each round checks all patches that apply together.
+  for (let left = mutants.map(({ file }) => file); left.length > 0 && misfits.length === 0; ) {
+    /** @type {string[]} */
+    const applied = [];
+    for (const file of left) if ((await workbench.apply(file)) === undefined) applied.push(file);
+    const problem = await workbench.checkTypes(applied);
+    if (problem !== undefined) misfits.push(`a patch does not compile:\n${problem}`);
+    left = left.filter((file) => !applied.includes(file));
+    for (const file of applied.reverse()) await workbench.apply(file, '--reverse');
+  }
+  for (const misfit of misfits) fail(misfit);
+  if (misfits.length === 0) say(`${mutants.length} patches apply`);
+  return misfits.length === 0;
 }
 
 /**
- * @param {Subject} subject
- * @param {Mutant} mutant
- * @param {number} first
+ * @typedef {object} Search
+ * @property {number} first the first seed
+ * @property {number} margin the factor by which a mutant may exceed its number of seeds
+ * @property {Set<string>} passing the runs that are known to pass without a patch
  */
-async function isCaught(subject, { name, file, mistake, seeds }, first) {
-  return onWorkbench(subject, async (workbench) => {
-    const problem =
-      (await workbench.apply(file)) ?? (await workbench.compile(workbench.packageFolderOf(file)));
-    if (problem !== undefined) throw new Error(`${name}: ${problem}`);
-    const found = await workbench.simulate(seeds, first, subject.workloadOf?.(name));
-    if (found === undefined) fail(`missed  ${name} in ${seeds} seeds: ${mistake}`);
-    else say(`caught  ${name} by seed ${found.seed}, of ${seeds}: ${found.violation}`);
-    return found !== undefined;
-  });
+
+/**
+ * Whether a seed fails with the patch, and passes without it.
+ *
+ * @param {Workbench} workbench
+ * @param {Mutant} mutant
+ * @param {Search} search
+ */
+async function isCaught(workbench, { name, file, mistake, seeds, flags }, search) {
+  const most = seeds * search.margin;
+  const found = await workbench.withPatch(file, () =>
+    workbench.simulate(most, search.first, flags),
+  );
+  if (found === undefined) {
+    fail(`missed  ${name} in ${most} seeds: ${mistake}`);
+    return false;
+  }
+  const { seed, ran, violation } = found;
+  const control = `${seed} ${flags.join(' ')}`;
+  const anyway = search.passing.has(control) ? undefined : await workbench.simulate(1, seed, flags);
+  if (anyway !== undefined) {
+    fail(`without a patch, seed ${seed} fails: ${anyway.violation}`);
+    return false;
+  }
+  search.passing.add(control);
+  const late = ran > seeds ? ', which is late' : '';
+  say(`caught  ${name} by seed ${seed}, run ${ran} of ${seeds}${late}: ${violation}`);
+  return true;
 }
 
 /**
@@ -156,10 +171,10 @@ async function onWorkbench(subject, task) {
  * @param {string} name
  * @param {string} text
  */
-function wholeNumber(name, text) {
+function wholeNumber(name, text, least = 1) {
   const value = Number(text);
-  if (Number.isSafeInteger(value) && value >= 1) return value;
-  throw new Error(`${name} must be a whole number of at least 1, not ${text}`);
+  if (Number.isSafeInteger(value) && value >= least) return value;
+  throw new Error(`${name} must be a whole number of at least ${least}, not ${text}`);
 }
 
 /** @param {string} line */

@@ -13,16 +13,17 @@ import { fileURLToPath } from 'node:url';
  * @property {string} [patched] the folder that all patches apply to; default: each patch contains
  *   it
  * @property {string} program the simulation, which ends with exit code 0 if it finds nothing
- * @property {(name: string) => string | undefined} [workloadOf] the workload that finds a mutant
- * @property {(seeds: number, first: number, workload?: string) => readonly string[]} argumentsFor
+ * @property {(seeds: number, first: number) => readonly string[]} argumentsFor
+ * @property {import('./shares.mjs').Costs} costs
  */
 
 const REPOSITORY = fileURLToPath(new URL('../..', import.meta.url));
 /** Files that are not copied: caches and source maps. */
 const LEFT_OUT = /node_modules\/\.|\.map$|\.tsbuildinfo$/;
+const CHANGED_FILE = /^\+\+\+ b\/(?:((?:packages|apps)\/[^/]+)\/)?(src\/\S+)/gm;
 /**
- * The timeout of a run. It is several hundred times the normal duration, because a mutant may cause
- * an endless loop.
+ * The timeout of a run. It is far longer than any search, and ends a mutant that causes an endless
+ * loop.
  */
 const MAX_RUN_MS = 30 * 60 * 1_000;
 const MAX_OUTPUT_BYTES = 64 * 1024 * 1024;
@@ -42,6 +43,7 @@ const COMPILER_OPTIONS = {
   isolatedDeclarations: false,
   noUnusedLocals: false,
   noUnusedParameters: false,
+  typeRoots: [join(REPOSITORY, 'node_modules/@types')],
 };
 
 export class Workbench {
@@ -69,28 +71,13 @@ export class Workbench {
   }
 
   /**
-   * Returns the folder of the package that a patch changes.
+   * Applies `patch`, or takes it back. Returns the error if it does not apply, otherwise undefined.
    *
    * @param {string} patch
+   * @param {('--check' | '--reverse')[]} mode
    */
-  packageFolderOf(patch) {
-    if (this.subject.patched !== undefined) return this.subject.patched;
-    const [, packageFolder] =
-      /^\+\+\+ b\/((?:packages|apps)\/[^/]+)\//m.exec(readFileSync(patch, 'utf8')) ?? [];
-    if (packageFolder === undefined) throw new Error(`${patch} changes no package that is copied`);
-    return packageFolder;
-  }
-
-  /**
-   * Applies `patch`, or only tests whether it applies if `isTrial`. Returns the error if it does
-   * not apply, otherwise undefined.
-   *
-   * @param {string} patch
-   * @param {{ isTrial?: boolean }} [options]
-   */
-  async apply(patch, { isTrial = false } = {}) {
+  async apply(patch, ...mode) {
     const { patched } = this.subject;
-    const mode = isTrial ? ['--check'] : [];
     const place = patched === undefined ? [] : [`--directory=${patched}`];
     // Prevents git from using a repository that contains the temporary folder.
     const env = { ...process.env, GIT_CEILING_DIRECTORIES: dirname(this.folder) };
@@ -100,34 +87,109 @@ export class Workbench {
   }
 
   /**
-   * Compiles a package. Returns the errors, or undefined if there are none.
+   * Checks the types of the packages that `patches` change. Returns the errors, or undefined if
+   * there are none.
    *
-   * @param {string} packageFolder
+   * @param {readonly string[]} patches
    */
-  async compile(packageFolder) {
-    const compiler = join(REPOSITORY, 'node_modules/typescript');
-    const { bin } = JSON.parse(await readFile(join(compiler, 'package.json'), 'utf8'));
-    const project = join(this.folder, packageFolder);
-    const compiled = await run(process.execPath, [join(compiler, bin.tsc), '-p', project]);
-    return compiled.code === 0 ? undefined : compiled.output.trim();
+  async checkTypes(patches) {
+    for (const packageFolder of this.#changedFiles(patches).keys()) {
+      const settings = { compilerOptions: { noEmit: true }, include: ['src'] };
+      const problem = await this.#compile(packageFolder, settings);
+      if (problem !== undefined) return problem;
+    }
+    return undefined;
   }
 
   /**
-   * Runs the simulation with `seeds` seeds from `first` on. Returns the first failing seed and the
-   * failure, or undefined if there is none.
+   * Runs `task` while `patch` is applied and compiled, and then restores the files.
+   *
+   * @template T
+   * @param {string} patch
+   * @param {() => Promise<T>} task
+   */
+  async withPatch(patch, task) {
+    await this.#change(patch);
+    try {
+      return await task();
+    } finally {
+      await this.#change(patch, '--reverse');
+    }
+  }
+
+  /**
+   * Runs the simulation with `seeds` seeds from `first` on. Returns the first failing seed, the
+   * number of seeds up to it, and the failure, or undefined if there is none.
    *
    * @param {number} seeds
    * @param {number} first
-   * @param {string} [workload]
+   * @param {readonly string[]} flags
    */
-  async simulate(seeds, first, workload) {
+  async simulate(seeds, first, flags) {
     const { program, argumentsFor } = this.subject;
-    const options = [join(this.folder, program), ...argumentsFor(seeds, first, workload)];
+    const options = [join(this.folder, program), ...argumentsFor(seeds, first), ...flags];
     const { code, output } = await run(process.execPath, options);
     if (code === 0) return undefined;
     const [, seed, violation] = /^seed (\d+): (.*)$/m.exec(output) ?? [];
     if (seed === undefined) throw new Error(`the simulation ended with ${code}: ${output}`);
-    return { seed: Number(seed), violation };
+    // A simulation that skips seeds says how many it has run.
+    const [, ran = Number(seed) - first + 1] =
+      /^(\d+) seeds from \d+: \d+ failed/m.exec(output) ?? [];
+    return { seed: Number(seed), ran: Number(ran), violation };
+  }
+
+  /**
+   * Compiles only the changed files and checks no types, which takes a tenth of the time.
+   *
+   * @param {string} patch
+   * @param {'--reverse'[]} mode
+   */
+  async #change(patch, ...mode) {
+    let problem = await this.apply(patch, ...mode);
+    for (const [packageFolder, changed] of this.#changedFiles([patch])) {
+      const files = changed.filter((file) => existsSync(join(this.folder, packageFolder, file)));
+      if (files.length === 0) continue;
+      const compilerOptions = { noCheck: true, noResolve: true, types: [] };
+      problem ??= await this.#compile(packageFolder, { compilerOptions, files });
+    }
+    if (problem !== undefined) throw new Error(`${patch}: ${problem}`);
+  }
+
+  /**
+   * Returns the files that `patches` change, by the folders of their packages.
+   *
+   * @param {readonly string[]} patches
+   */
+  #changedFiles(patches) {
+    /** @type {Map<string, string[]>} */
+    const changed = new Map();
+    for (const patch of patches) {
+      for (const [, prefix, file] of readFileSync(patch, 'utf8').matchAll(CHANGED_FILE)) {
+        const packageFolder = this.subject.patched ?? prefix;
+        if (packageFolder === undefined) throw new Error(`${patch} names no package`);
+        changed.set(packageFolder, [...(changed.get(packageFolder) ?? []), `${file}`]);
+      }
+    }
+    return changed;
+  }
+
+  /**
+   * @param {string} packageFolder
+   * @param {{ compilerOptions: object, files?: string[], include?: string[] }} settings
+   */
+  async #compile(packageFolder, settings) {
+    const project = join(this.folder, packageFolder);
+    const configuration = {
+      ...settings,
+      extends: join(REPOSITORY, 'tsconfig.base.json'),
+      compilerOptions: { ...COMPILER_OPTIONS, ...settings.compilerOptions },
+    };
+    await writeFile(join(project, 'tsconfig.json'), JSON.stringify(configuration));
+    const compiler = join(REPOSITORY, 'node_modules/typescript');
+    const { bin } = JSON.parse(await readFile(join(compiler, 'package.json'), 'utf8'));
+    const options = [join(compiler, bin.tsc), '-p', packageFolder];
+    const compiled = await run(process.execPath, options, { cwd: this.folder });
+    return compiled.code === 0 ? undefined : compiled.output.trim();
   }
 
   async remove() {
@@ -187,13 +249,4 @@ async function copyPackage(folder, packageFolder) {
       filter: (path) => !LEFT_OUT.test(path.slice(from.length)),
     });
   }
-  const configuration = {
-    extends: join(REPOSITORY, 'tsconfig.base.json'),
-    compilerOptions: {
-      ...COMPILER_OPTIONS,
-      typeRoots: [join(REPOSITORY, 'node_modules/@types')],
-    },
-    include: ['src'],
-  };
-  await writeFile(join(to, 'tsconfig.json'), JSON.stringify(configuration));
 }

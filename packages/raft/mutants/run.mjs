@@ -11,6 +11,7 @@ await runMutants({
     folder: 'packages/raft',
     patched: 'packages/raft',
     program: 'packages/raft/dist/testing/sim-cli.js',
+    costs: { share: 40, start: 2, seedOf: () => 0.04 },
     argumentsFor: (seeds, first) => ['--seed', `${first}`, '--seeds', `${seeds}`],
   },
 });

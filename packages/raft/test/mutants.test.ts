@@ -8,8 +8,10 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 const PROGRAM = fileURLToPath(new URL('../mutants/run.mjs', import.meta.url));
-/** Mutants that are found within a few seeds. `pnpm --filter @dle/raft mutants` runs all of them. */
-const QUICK = ['03-commit-of-older-term', '01-vote-before-flush', '18-no-pre-vote'];
+/** `.ci/run` takes this number from the commit. */
+const SHARE = process.env.DLE_TEST_ROTATION ?? '1';
+/** Any change of the code moves the seeds that find a mutant, so the search may pass its bound. */
+const MARGIN = '5';
 
 function mutants(...args: string[]): Promise<{ code: unknown; output: string }> {
   return new Promise((resolve) => {
@@ -25,11 +27,10 @@ describe('mutants', () => {
     expect(code, output).toBe(0);
   });
 
-  it('are found by the simulation', async () => {
-    const { code, output } = await mutants(...QUICK.flatMap((name) => ['--only', name]));
+  it('of one share are found by the simulation', { timeout: 1_800_000 }, async () => {
+    const { code, output } = await mutants('--share', SHARE, '--margin', MARGIN);
     expect(code, output).toBe(0);
-    expect(output).toContain(`${QUICK.length} of ${QUICK.length} mutants caught`);
-    for (const name of QUICK) expect(output).toMatch(new RegExp(`caught +${name} by seed \\d+`));
+    expect(output).toMatch(/^([1-9]\d*) of \1 mutants caught$/m);
   });
 
   describe('with a faulty patch', () => {
@@ -51,6 +52,15 @@ describe('mutants', () => {
       expect(code).toBe(1);
       expect(output).toContain('01-misfit does not apply any more');
       await rm(join(patches, '01-misfit.patch'));
+    });
+
+    it('fail if the patch does not compile', async () => {
+      const change = ['@@ -0,0 +1 @@', '+export const value: number = renamed;'];
+      await write('01-outdated', '--- /dev/null', '+++ b/src/core/outdated.ts', ...change);
+      const { code, output } = await mutants('--patches', patches, '--check');
+      expect(code).toBe(1);
+      expect(output).toMatch(/does not compile:\n.*outdated\.ts.*renamed/);
+      await rm(join(patches, '01-outdated.patch'));
     });
 
     it('fail if the simulation does not find the mistake', async () => {

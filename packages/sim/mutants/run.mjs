@@ -3,6 +3,16 @@ import { fileURLToPath } from 'node:url';
 import { parseFlags } from '@dle/cli-kit';
 import { runMutants } from '../../../scripts/mutants/run.mjs';
 
+/**
+ * Returns about how many seconds one seed of a mutant takes.
+ *
+ * @param {{ flags: string[] }} mutant
+ */
+function seedOf({ flags }) {
+  if (flags.includes('replicate')) return 12;
+  return /redis|coordination|singleFault|queue/.test(flags.join()) ? 5 : 2;
+}
+
 await runMutants({
   about:
     'Compiles dle with one mistake at a time, and simulates clusters until the mistake is found.',
@@ -11,9 +21,8 @@ await runMutants({
   subject: {
     folder: 'packages/sim',
     program: 'packages/sim/dist/cli.js',
-    workloadOf: (name) => /^(queue|replicate)-/.exec(name)?.[1],
-    argumentsFor: (seeds, first, workload) => [
-      ...(workload === undefined ? [] : ['--workload', workload]),
+    costs: { share: 170, start: 9, seedOf },
+    argumentsFor: (seeds, first) => [
       ...['--first', `${first}`, '--seeds', `${seeds}`],
       ...['--jobs', '1', '--until-failure', '--no-shrink'],
     ],

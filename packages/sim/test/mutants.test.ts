@@ -7,13 +7,10 @@ import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 
 const FOLDER = fileURLToPath(new URL('../mutants', import.meta.url));
-/** Mutants that are found within a few seeds. All of them take some minutes: `pnpm sim mutants`. */
-const QUICK = [
-  '02-applied-when-proposed',
-  '09-votes-of-previous-members',
-  '01-vote-in-memory',
-  '07-follower-reads-what-it-has',
-];
+/** `.ci/run` takes this number from the commit. */
+const SHARE = process.env.DLE_TEST_ROTATION ?? '1';
+/** Any change of the code moves the seeds that find a mutant, so the search may pass its bound. */
+const MARGIN = '5';
 
 function mutants(...args: string[]): Promise<{ code: unknown; output: string }> {
   return new Promise((resolve) => {
@@ -26,21 +23,21 @@ function mutants(...args: string[]): Promise<{ code: unknown; output: string }> 
 describe('mutants', () => {
   it('name the source of their defect', () => {
     const files = readdirSync(FOLDER).filter((name) => name.endsWith('.patch'));
-    expect(files.length).toBeGreaterThan(QUICK.length);
+    expect(files.length).toBeGreaterThan(100);
     for (const file of files) {
       const [, second] = readFileSync(join(FOLDER, file), 'utf8').split('\n');
       expect(second, file).toMatch(/^# Seen in .+\.$/);
     }
   });
 
-  it('all apply to the current sources', async () => {
+  it('all apply to the current sources, and compile', { timeout: 600_000 }, async () => {
     const { code, output } = await mutants('--check');
     expect(code, output).toBe(0);
   });
 
-  it('are found by the simulation', async () => {
-    const { code, output } = await mutants(...QUICK.flatMap((name) => ['--only', name]));
+  it('of one share are found by the simulation', { timeout: 1_800_000 }, async () => {
+    const { code, output } = await mutants('--share', SHARE, '--margin', MARGIN);
     expect(code, output).toBe(0);
-    expect(output).toContain(`${QUICK.length} of ${QUICK.length} mutants caught`);
+    expect(output).toMatch(/^([1-9]\d*) of \1 mutants caught$/m);
   });
 });
