@@ -4,6 +4,7 @@ import { onVirtualTime } from '@dle/virtual/testing';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { ObservedKeys, onlyKey } from '../../src/feed/observed-keys.js';
 import { Subscription } from '../../src/feed/subscription.js';
+import { followKeys } from '../../src/redis-port/changed-keys.js';
 import { LongPolls } from '../../src/waiting/long-polls.js';
 import { Watches } from '../../src/watches/watches.js';
 import { put, ScriptedNode } from '../coordination/support/scripted-node.js';
@@ -94,4 +95,29 @@ it('a subscriber that cannot be given a change is told so, and gets the later on
   await node.txn({ do: [put('second', '')] });
   await node.live(10);
   expect(keys).toEqual(['lost', 'second']);
+});
+
+it('a subscriber gets the changes that have to be loaded from the disk first', async () => {
+  const keys = subscribe();
+  const load = vi.spyOn(node.feed, 'load').mockResolvedValueOnce(undefined);
+  await node.txn({ do: [put('cold', '')] });
+  await node.live(10);
+  expect(load).toHaveBeenCalled();
+  expect(keys).toEqual(['cold']);
+});
+
+it('changes that cannot be read invalidate all keys of Redis caches', async () => {
+  const changed: unknown[] = [];
+  const following = followKeys(
+    partsOf(node),
+    async (keys) => void changed.push(...keys),
+    async () => 0,
+  );
+  vi.spyOn(node.feed, 'read').mockImplementationOnce(() => {
+    throw new Error('damaged');
+  });
+  await node.txn({ do: [put('key', '')] });
+  await node.live(10);
+  following.close();
+  expect(changed).toStrictEqual([undefined]);
 });
