@@ -36,7 +36,7 @@ export function loseEnd(context: FaultContext): boolean {
   cluster.coverage.count('end of a log lost');
   const mark = join(dirname(path), FLUSH_MARK_NAME);
   const whole = machine.vfs.contentOf(mark);
-  // Data of a killed process reaches the disk soon. A later power failure must not remove it.
+  // The flush mark is written to the disk, as the kernel soon would, so a power failure keeps it.
   machine.vfs.damage(mark, whole);
   if (dice.chance(0.5)) return true;
   cluster.markDamaged(machine, mark);

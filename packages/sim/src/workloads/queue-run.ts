@@ -122,7 +122,7 @@ class QueueRun {
         this.starts++;
         await sleep(this.#dice.between(500, 2_000));
         done({ increment: `count/${job}` });
-        // These have no id, so a second end would add them twice.
+        // Follow-up jobs have no id, so a job that ended twice would add its follow-up twice.
         if (job < FOLLOWERS) done(queue.adding(ADDED + job, { delayMs: (job % 2) * 500 }));
       }, options);
     void persist(sleep, work);
