@@ -26,6 +26,8 @@ export {
   type MinimalKeyspace as Keyspace,
   runStepWithDefaults as runStep,
 } from './minimal-keyspace.js';
+export { type SlowCall, SlowLog } from './port/admin/slow-log.js';
+export type { PortSocket } from './port/connection/port-socket.js';
 export type {
   CommandKind,
   ConnectionMemory,
@@ -33,9 +35,7 @@ export type {
   Outcome,
   PortHost,
 } from './port/host.js';
-export type { PortSocket } from './port/port-socket.js';
 export { RedisPort, type RedisPortOptions } from './port/redis-port.js';
-export { type SlowCall, SlowLog } from './port/slow-log.js';
 export { errorReply } from './protocol/errors.js';
 export { StepMessages } from './protocol/messages.js';
 export { abortedReply, MAX_RUN_BYTES } from './protocol/replies.js';

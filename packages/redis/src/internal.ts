@@ -23,10 +23,10 @@ export {
 } from './commands/run-step.js';
 export type { Keyspace } from './keyspace.js';
 export { isNativeKey } from './native-keys.js';
-export { mayCauseEvents } from './port/event-flags.js';
 export { nodeInNumbers } from './port/node-numbers.js';
 export type { PeerRequestName } from './port/peer-request-words.js';
-export { SubscriberCounts } from './port/subscriber-counts.js';
+export { mayCauseEvents } from './port/pubsub/event-flags.js';
+export { SubscriberCounts } from './port/pubsub/subscriber-counts.js';
 export { MAX_COMMAND_BYTES } from './protocol/command-limit.js';
 export { copyBytes } from './protocol/copy-bytes.js';
 export { failureOf, isRetryableReply } from './protocol/errors.js';

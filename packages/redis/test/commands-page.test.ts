@@ -1,10 +1,10 @@
 /** Generates docs/redis-commands.md from the table in which the port looks up commands. */
 import { generatedPartOf, HOW_TO_RENEW } from '@dle/harness';
 import { expect, test } from 'vitest';
-import { docsOf } from '../src/port/command-docs.js';
-import { CommandList, type Listed } from '../src/port/command-list.js';
-import { syntaxOf } from '../src/port/command-syntax.js';
-import { COMMANDS } from '../src/port/commands.js';
+import { docsOf } from '../src/port/catalog/command-docs.js';
+import { CommandList, type Listed } from '../src/port/catalog/command-list.js';
+import { syntaxOf } from '../src/port/catalog/command-syntax.js';
+import { COMMANDS } from '../src/port/connection/commands.js';
 import { decode } from './command-store.js';
 import { send, startPort } from './support.js';
 

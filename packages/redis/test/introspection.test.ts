@@ -3,7 +3,7 @@
 import { latin1 } from '@dle/common/internal';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { Command } from '../src/index.js';
-import { Totals } from '../src/port/totals.js';
+import { Totals } from '../src/port/admin/totals.js';
 import {
   COMMANDS_BY_TYPE,
   hasRedis,

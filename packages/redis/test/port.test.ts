@@ -3,7 +3,7 @@ import { connect } from 'node:net';
 import { DleError, SeededRandom } from '@dle/common';
 import { afterEach, expect, test } from 'vitest';
 import type { Command, Protocol } from '../src/index.js';
-import { ScanCursors } from '../src/port/scan-cursors.js';
+import { ScanCursors } from '../src/port/keys/scan-cursors.js';
 import {
   encodeCommand,
   type MemoryServer,

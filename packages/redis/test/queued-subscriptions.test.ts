@@ -1,6 +1,6 @@
 import { systemClock } from '@dle/common';
 import { describe, expect, it } from 'vitest';
-import { QueuedSubscriptions } from '../src/port/queued-subscriptions.js';
+import { QueuedSubscriptions } from '../src/port/pubsub/queued-subscriptions.js';
 import { RequestParser } from '../src/protocol/request-parser.js';
 
 const resp = (...words: string[]): string =>

@@ -1,10 +1,10 @@
 import { inTurns, latin1, type Sliced } from '@dle/common/internal';
 import type { Command } from '../backend.js';
+import { killClients, listClients, unblockClient } from './admin/client-list.js';
 import type { PortState } from './client.js';
-import { killClients, listClients, unblockClient } from './client-list.js';
-import { packTopics } from './packed-topics.js';
 import { numberIn, numberWord, type PeerRequestName } from './peer-request-words.js';
-import { redirectTo } from './tracker.js';
+import { packTopics } from './pubsub/packed-topics.js';
+import { redirectTo } from './tracking/tracker.js';
 
 const ABOUT_SUBSCRIPTIONS: ReadonlySet<string> = new Set<PeerRequestName>([
   'subscribers',

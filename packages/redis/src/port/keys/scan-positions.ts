@@ -1,0 +1,50 @@
+import { DleError } from '@dle/common';
+import { latin1 } from '@dle/common/internal';
+import type { Command } from '../../backend.js';
+import { SCAN_START } from '../../commands/scan.js';
+import { arrayReply, textReply } from '../../protocol/replies.js';
+import { contentOf, splitArray } from '../../protocol/split-array.js';
+import type { PortClient } from '../client.js';
+import { nodeOf } from '../node-numbers.js';
+import { numberWord, peerRequest } from '../peer-request-words.js';
+
+/** Stands in for the position of an unknown cursor. Backends answer it with an error. */
+const NO_POSITION = new Uint8Array(0);
+const CURSOR = /^[0-9]{1,20}$/;
+
+/**
+ * Returns the `SCAN` command for the backend, with the client's numeric cursor replaced by the
+ * position that it stands for.
+ */
+export async function withPosition(words: Command, client: PortClient): Promise<Command> {
+  const [name, cursor, ...options] = words;
+  return [name!, (await findPosition(latin1(cursor!), client)) ?? NO_POSITION, ...options];
+}
+
+/** Returns the reply for the client, in which a number stands for the position. */
+export function withCursor(reply: Uint8Array, { port }: PortClient): Uint8Array {
+  const parts = splitArray(reply);
+  if (parts instanceof Uint8Array) return reply;
+  const position = contentOf(parts[0]!);
+  if (position[0] === SCAN_START[0]) return reply;
+  const cursor = port.cursors.add(position);
+  port.backend.tell(peerRequest('cursor', [numberWord(cursor), position]));
+  return arrayReply([textReply(`${cursor}`), parts[1]!]);
+}
+
+async function findPosition(text: string, { port }: PortClient): Promise<Uint8Array | undefined> {
+  if (!CURSOR.test(text)) return undefined;
+  const cursor = Number(text);
+  if (cursor === 0) return SCAN_START;
+  const { backend, cursors } = port;
+  const known = cursors.find(cursor);
+  if (known !== undefined) return known;
+  // The cursor is unknown here, because this node has restarted or forgotten it. Others are asked.
+  const request = peerRequest('position', [numberWord(cursor)]);
+  const node = nodeOf(cursor);
+  const [answer] = cursors.owns(cursor) ? [[]] : await backend.ask(request, node);
+  const position = answer?.[0] ?? (await backend.ask(request)).flat()[0];
+  if (position !== undefined || answer !== undefined || node === 0) return position;
+  const message = `invalid cursor: it is from node ${node}, which does not answer; begin again with SCAN 0`;
+  throw new DleError('DLE_INVALID_ARGUMENT', message);
+}

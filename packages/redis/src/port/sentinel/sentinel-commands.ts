@@ -1,0 +1,69 @@
+import { latin1 } from '@dle/common/internal';
+import type { Endpoint, Protocol } from '../../backend.js';
+import { CommandTable } from '../../commands/table.js';
+import { SYNTAX_ERROR } from '../../protocol/errors.js';
+import {
+  abortedReply,
+  arrayReply,
+  EMPTY_ARRAY,
+  errorMessage,
+  mapReply,
+  textReply,
+} from '../../protocol/replies.js';
+import type { PortClient } from '../client.js';
+import { type PortCommand, portCommand } from '../port-command.js';
+
+const NO_MASTER = errorMessage('ERR No such master with that name');
+const DEFAULT_NAME = 'dle';
+
+/** The command `SENTINEL`. All nodes name the same master under any name: see `Masters`. */
+export const SENTINEL_COMMAND: PortCommand = {
+  ...portCommand('sentinel', -2, () => SYNTAX_ERROR),
+  subcommands: new CommandTable([
+    portCommand('get-master-addr-by-name', 3, (words, client) => async () => {
+      const master = await client.port.masters.find(latin1(words[2]!));
+      if (master === undefined) return abortedReply(client.protocol);
+      return arrayReply([textReply(master.host), textReply(`${master.port}`)]);
+    }),
+    portCommand(
+      'master',
+      3,
+      (words, client) => async () => (await describeMaster(latin1(words[2]!), client)) ?? NO_MASTER,
+    ),
+    portCommand('masters', 2, (_words, client) => async () => {
+      const master = await describeMaster(DEFAULT_NAME, client);
+      return master === undefined ? EMPTY_ARRAY : arrayReply([master]);
+    }),
+    portCommand('sentinels', 3, (_words, { port, protocol }) => {
+      const { others } = port.backend.endpoints();
+      return arrayReply(others.map((other) => instance(other, { flags: 'sentinel' }, protocol)));
+    }),
+    portCommand('replicas', 3, () => EMPTY_ARRAY),
+    portCommand('slaves', 3, () => EMPTY_ARRAY),
+  ]),
+};
+
+async function describeMaster(name: string, client: PortClient): Promise<Uint8Array | undefined> {
+  const master = await client.port.masters.find(name);
+  if (master === undefined) return undefined;
+  const { others } = client.port.backend.endpoints();
+  const facts = {
+    flags: 'master',
+    'role-reported': 'master',
+    'config-epoch': `${master.epoch}`,
+    'num-slaves': '0',
+    'num-other-sentinels': `${others.length}`,
+    quorum: `${Math.floor((others.length + 1) / 2) + 1}`,
+  };
+  return instance(master, facts, client.protocol, name);
+}
+
+function instance(
+  { host, port }: Endpoint,
+  facts: Readonly<Record<string, string>>,
+  protocol: Protocol,
+  name = `${host}:${port}`,
+): Uint8Array {
+  const all = { name, ip: host, port: `${port}`, runid: `${host}:${port}`, ...facts };
+  return mapReply(Object.entries(all).flat().map(textReply), protocol);
+}
