@@ -44,5 +44,6 @@ export { variableIn, withoutQuotes } from './variable.js';
 export {
   markOperands,
   unmarkArguments,
+  WORDS_AS_THEY_STAND,
   wordsBehind,
 } from './words.js';
