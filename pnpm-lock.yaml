@@ -436,6 +436,9 @@ importers:
       '@dle/common':
         specifier: workspace:*
         version: link:../common
+      '@dle/net':
+        specifier: workspace:*
+        version: link:../net
       '@dle/storage':
         specifier: workspace:*
         version: link:../storage

@@ -15,7 +15,8 @@ const config: UserConfig = defineConfig({
     modulePreload: false,
     // Otherwise the script would add the style sheet, which the content policy of a node forbids.
     cssCodeSplit: false,
-    rolldownOptions: { external: /^node:/, output: { format: 'iife' } },
+    // The page uses no part of @dle/raft that imports these.
+    rolldownOptions: { external: /^(?:node:|@dle\/(?:net|storage)$)/, output: { format: 'iife' } },
   },
   plugins: [
     {

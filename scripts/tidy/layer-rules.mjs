@@ -16,7 +16,7 @@ const ALLOWED_IMPORTS = {
   '@dle/cli-kit': ['@dle/common'],
   '@dle/storage': ['@dle/common', '@dle/cli-kit'],
   '@dle/net': ['@dle/common'],
-  '@dle/raft': ['@dle/common', '@dle/cli-kit', '@dle/storage'],
+  '@dle/raft': ['@dle/common', '@dle/cli-kit', '@dle/net', '@dle/storage'],
   '@dle/virtual': ['@dle/common', '@dle/net', '@dle/raft'],
   '@dle/protocol': ['@dle/common', '@dle/net'],
   '@dle/client': ['@dle/common', '@dle/cli-kit', '@dle/net', '@dle/protocol'],
@@ -65,7 +65,7 @@ const ROWS = {
     ['store'],
     ['cli'],
   ],
-  'packages/net': [['sockets'], ['wire'], ['rpc', 'tls'], ['admission'], ['tcp']],
+  'packages/net': [['sockets'], ['wire'], ['rpc', 'tls'], ['admission'], ['tcp'], ['members']],
   'packages/client': [
     ['base'],
     ['transport'],
@@ -107,7 +107,7 @@ const FOLDER = new RegExp(`^(${Object.keys(ROWS).join('|')})/src/(?!testing/)([^
 const FOR_TESTS = new Set(['@dle/virtual', '@dle/harness']);
 const RAFT = /^packages\/raft\//;
 /** The only folders of @dle/raft that may import @dle/storage. */
-const RAFT_WITH_STORAGE = /^packages\/raft\/(?:src\/log|src\/testing|test)\//;
+const RAFT_WITH_STORAGE = /^packages\/raft\/(?:src\/log|src\/member|src\/testing|test)\//;
 /** Files that may import test helpers. */
 const TESTS =
   /^(?:(?:packages|apps)\/[^/]+\/(?:test|src\/testing)|apps\/bench|packages\/(?:sim|virtual|playground))\//;
@@ -225,7 +225,7 @@ function entryPointProblem(path, specifier) {
     return `${specifier} is for tests: use it in test/ or src/testing/, not in published code`;
   }
   if (name === '@dle/storage' && RAFT.test(path) && !RAFT_WITH_STORAGE.test(path)) {
-    return 'only src/log of @dle/raft may import @dle/storage: use the interface of the log';
+    return 'only src/log and src/member of @dle/raft may import @dle/storage: use the interface of the log';
   }
   return undefined;
 }

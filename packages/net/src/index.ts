@@ -11,6 +11,13 @@ export type {
   Served,
   Verdict,
 } from './admission/listener.js';
+export type { MemberMessage } from './members/lanes.js';
+export {
+  type Contact,
+  MemberTransport,
+  type MemberTransportComponents,
+  type MemberTransportOptions,
+} from './members/member-transport.js';
 export {
   DeferredAnswer,
   /** @deprecated Use `DeferredAnswer`. */

@@ -1,3 +1,4 @@
+export { DleError, type DleErrorCode, isDleError } from '@dle/common';
 export { membersOf } from './core/configuration.js';
 export { DEFAULT_CORE_OPTIONS, validateCoreOptions } from './core/core-options.js';
 export { parseMessage } from './core/message-validation.js';
@@ -59,3 +60,6 @@ export {
 } from './log/hard-state.js';
 export type { LogProposal } from './log/log-proposal.js';
 export { RaftLog, type RaftStore } from './log/raft-log.js';
+export type { MemberInfo } from './member/membership.js';
+export type { RaftMemberOptions, ReplicatedState, SnapshotData } from './member/options.js';
+export { type MemberStatus, RaftMember } from './member/raft-member.js';

@@ -1,30 +1,16 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { describe, expect, it, onTestFinished } from 'vitest';
-
-const PACKAGE = new URL('..', import.meta.url);
-
-/** Returns a folder with the packages that the README installs. */
-function installation(): string {
-  const folder = mkdtempSync(join(tmpdir(), 'dle-raft-readme-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
-  mkdirSync(join(folder, 'node_modules/@dle'), { recursive: true });
-  for (const name of ['raft', 'common', 'net', 'storage']) {
-    const source = fileURLToPath(new URL(`../${name}`, PACKAGE));
-    symlinkSync(source, join(folder, 'node_modules/@dle', name), 'junction');
-  }
-  return folder;
-}
+import { readFileSync } from 'node:fs';
+import { describe, expect, it } from 'vitest';
+import { installation, PACKAGE } from './installation.js';
+import { freeAddresses } from './member/addresses.js';
 
 /** Runs the example below a heading, and returns its output. */
 async function run(heading: string): Promise<string> {
-  const readme = readFileSync(new URL('README.md', PACKAGE), 'utf8');
+  const readme = readFileSync(new URL('DRIVER.md', PACKAGE), 'utf8');
   const section = readme.slice(readme.indexOf(`\n## ${heading}\n`));
   const program = /```js\n([\s\S]*?)```/.exec(section)![1]!;
+  const addresses = await freeAddresses(3);
   const options = { cwd: installation(), stdio: 'pipe' } as const;
   const child = spawn(process.execPath, ['--input-type=module', '-'], options);
   let printed = '';
@@ -33,13 +19,13 @@ async function run(heading: string): Promise<string> {
       printed += chunk;
     });
   }
-  child.stdin.end(program);
+  child.stdin.end(program.replace(/127\.0\.0\.1:700(\d)/g, (_, id) => addresses[id - 1]!));
   const [code] = await once(child, 'close');
   expect(code, printed).toBe(0);
   return printed;
 }
 
-describe('the examples of the README', () => {
+describe('the examples of DRIVER.md', () => {
   it('run three cores', async () => {
     const printed = await run('Use of the core');
     expect(printed).toContain('node 1 is leader in term 2\n');

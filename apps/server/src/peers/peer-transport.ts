@@ -8,6 +8,7 @@ import {
   type Rpc,
   type RpcHandler,
 } from '@dle/net';
+import { checkEnds, laneOf, newestFrom, sendOrDrop } from '@dle/net/internal';
 import { NEWEST_LEVEL } from '@dle/protocol';
 import { type Message, parseMessage, type Transport } from '@dle/raft';
 import type { ReplacedCluster } from '../membership/membership.js';
@@ -172,18 +173,9 @@ export class PeerTransport implements Transport {
       this.leaderWatch.note(message);
     }
     if (message.type === 'heartbeatResponse') this.busyHeartbeats.responded(message);
-    // All append requests use one lane, also those without entries. On another lane such a request
-    // could overtake the entries before it. The follower would reject it, and the leader would send
-    // all entries in flight again.
-    const lane: Lane = message.type === 'appendRequest' ? 'log' : 'control';
+    const lane = laneOf(message);
     const rpc = this.#peers.get(message.to)?.rpc(lane) ?? this.#inboundOf(message.to, 'control');
-    if (rpc === undefined) return;
-    try {
-      rpc.send(message as unknown as Control, entries);
-    } catch (thrown) {
-      const { code, message: text } = DleError.from(thrown);
-      this.#components.logger.debug({ peer: message.to, code }, `message dropped: ${text}`);
-    }
+    if (rpc !== undefined) sendOrDrop(rpc, message, entries, this.#components.logger);
   }
 
   flush(): void {
@@ -250,17 +242,8 @@ export class PeerTransport implements Transport {
     await stopped;
   }
 
-  /**
-   * Returns the newest open connection from a member on a lane. After a partition, a connection
-   * that the member has given up can arrive last. When it closes, the previous connection is used
-   * again.
-   */
   #inboundOf(id: number, lane: Lane): Rpc | undefined {
-    let newest: Rpc | undefined;
-    for (const rpc of this.#inbound) {
-      if (rpc.hello.node === id && rpc.hello.lane === lane) newest = rpc;
-    }
-    return newest;
+    return newestFrom(this.#inbound, id, lane);
   }
 
   #disconnectLater(peer: Peer): void {
@@ -334,15 +317,7 @@ export class PeerTransport implements Transport {
 
   #onMessage(control: Readonly<Record<string, unknown>>, raw: Uint8Array, rpc: Rpc): void {
     const message = parseMessage(control);
-    const { self } = this.#options;
-    const sender = rpc.hello.node === self.id ? rpc.welcome.node : rpc.hello.node;
-    if (message.to !== self.id || message.from !== sender) {
-      throw new DleError(
-        'DLE_FORMAT',
-        `node ${self.id} received a message from node ${message.from} to node ${message.to} on ` +
-          `the connection of node ${sender}`,
-      );
-    }
+    checkEnds(message, rpc, this.#options.self.id);
     this.leaderWatch.note(message);
     this.#receive(message, raw);
     if (rpc.hello.lane === BUSY_HEARTBEAT_LANE) this.#heardBusyHeartbeat(message.from);

@@ -1,6 +1,7 @@
 import { type Clock, DleError, type Logger } from '@dle/common';
 import type { FaultLog } from '@dle/common/internal';
 import { type Hello, type Rpc, type RpcHandler, TcpClient } from '@dle/net';
+import { laneTiming } from '@dle/net/internal';
 import { FIRST_LEVEL } from '@dle/protocol';
 import { wipedAdvice } from '../membership/identity-conflicts.js';
 import { outdated } from '../shared/level.js';
@@ -26,16 +27,6 @@ export const SNAPSHOT_LANE = 'snapshot';
 
 /** Lane that the heartbeat thread opens. Each message on it says that its sender is busy. */
 export const BUSY_HEARTBEAT_LANE = 'beat';
-
-/** The backoff for reconnecting. It reaches a restarted member well within an election timeout. */
-const BACKOFF = { minMs: 20, maxMs: 400 };
-
-/**
- * Keepalive interval, in connection timeouts. A member that is silent for one interval gets a ping.
- * A dead connection is closed after two to three intervals. Otherwise it could keep two members
- * from electing a leader while the third is down.
- */
-const KEEPALIVE_TIMEOUTS = 2;
 
 /** How often the error of a failing connection is checked, in milliseconds. */
 const CHECK_MS = 1_000;
@@ -115,9 +106,7 @@ export class Peer {
         {
           addresses: this.#addresses,
           hello: () => ({ ...hello(lane), target: member.id }),
-          connectTimeoutMs,
-          keepaliveMs: KEEPALIVE_TIMEOUTS * connectTimeoutMs,
-          backoff: BACKOFF,
+          ...laneTiming(connectTimeoutMs),
         },
       );
       client.onConnected((rpc) => this.#check(rpc));

@@ -38,7 +38,8 @@ export class LogPurger {
       : Math.min(this.#retainedBytes * MIN_PURGED_PART, retained * SHORT_LOG_PART);
     const { logBytes, baseIndex } = this.#core;
     if (logBytes <= retained + step) return undefined;
-    const index = Math.min(this.#core.purgeableBeyond(retained), this.#stateMachine.appliedIndex);
+    const { appliedIndex, savedIndex = appliedIndex } = this.#stateMachine;
+    const index = Math.min(this.#core.purgeableBeyond(retained), appliedIndex, savedIndex);
     if (index <= baseIndex) return undefined;
     const purgedBytes = this.#core.bytesBetween(baseIndex + 1, index);
     return purgedBytes >= step ? index : undefined;

@@ -182,6 +182,12 @@ export interface Transport {
  */
 export interface SnapshotTransfer {
   /**
+   * For a port that sends a saved snapshot in place of the current state: the index of its last
+   * entry, which is at least `StateMachine.savedIndex`.
+   */
+  readonly index?: number | undefined;
+
+  /**
    * Sends the current state, which ends with the entry `base.index`, to the member `to`. The
    * implementation must fix that state before this method returns. The promise resolves when the
    * member uses this state or a newer one, and rejects if the transfer is given up. `signal` aborts
@@ -205,6 +211,12 @@ export interface StateMachine {
    * replaced.
    */
   readonly appliedIndex: number;
+
+  /**
+   * The index up to which the state survives a crash without the log. The driver purges no later
+   * entry. Leave it out only if everything that is applied is also durable, as in `LogStore`.
+   */
+  readonly savedIndex?: number | undefined;
 
   /**
    * How many bytes of the log are worth keeping now, if that can be less than `logRetentionBytes`:

@@ -29,7 +29,7 @@ import { type RaftConfig, validateRaftConfig } from './raft-config.js';
 import { Responder } from './responder.js';
 import { SnapshotSender } from './snapshot-sender.js';
 import { SpareFollowers } from './spare-followers.js';
-import type { Settle } from './waiting-calls.js';
+import { type Settle, settled } from './waiting-calls.js';
 
 /**
  * The driver: runs a core with its ports. It handles one event at a time, synchronously and with
@@ -59,7 +59,11 @@ export class RaftNode<P extends Proposal> {
   #configuration: Configuration | undefined;
   #roleListener: (change: RoleChange) => void = () => {};
   #configurationListener: (configuration: Configuration) => void = () => {};
-  #failureListener: (error: DleError) => void = () => {};
+  #failureListener: (error: DleError) => void = (err) =>
+    this.#components.logger.error(
+      { code: err.code, err },
+      `Raft has stopped on this node: ${err.message}`,
+    );
 
   /**
    * Recovers from the log and starts as a follower.
@@ -157,8 +161,9 @@ export class RaftNode<P extends Proposal> {
     return this.#core;
   }
 
+  /** Whether this node leads. A node that has stopped or failed does not. */
   get isLeader(): boolean {
-    return this.#core.role === 'leader';
+    return this.#stopped === undefined && this.#core.role === 'leader';
   }
 
   /** Whether this node leads, and knows without a message that no other node has been elected. */
@@ -188,7 +193,8 @@ export class RaftNode<P extends Proposal> {
 
   /**
    * Sets the listener that is called once if the node fails, for example because its log has
-   * failed. The node then takes no part in the cluster. Its state can still be read.
+   * failed. The node then takes no part in the cluster. Its state can still be read. The default
+   * listener logs the error.
    */
   onFailure(listener: (error: DleError) => void): void {
     this.#failureListener = listener;
@@ -206,6 +212,11 @@ export class RaftNode<P extends Proposal> {
     const error = this.#leaderError() ?? this.#calls.proposals.push(proposal, settle);
     if (error !== undefined) settle(error, 0);
     else this.#submitter.schedule();
+  }
+
+  /** As `propose`, with a promise of the index. */
+  proposeAsync(proposal: P): Promise<number> {
+    return settled((settle) => this.propose(proposal, settle));
   }
 
   /**
@@ -229,6 +240,11 @@ export class RaftNode<P extends Proposal> {
     const error = refusal ?? this.#calls.reads.push(level, settle);
     if (error !== undefined) settle(error, 0);
     else this.#submitter.schedule();
+  }
+
+  /** As `read`, with a promise of the index. */
+  readAsync(level?: ReadLevel): Promise<number> {
+    return settled((settle) => this.read(settle, level));
   }
 
   /**
@@ -349,7 +365,7 @@ export class RaftNode<P extends Proposal> {
   }
 
   #leadsIn(term: number): boolean {
-    return this.#stopped === undefined && this.isLeader && term === this.#core.term;
+    return this.isLeader && term === this.#core.term;
   }
 
   #stepped(event: Event): void {
@@ -453,15 +469,23 @@ export class RaftNode<P extends Proposal> {
 
   #fail(error: DleError): void {
     if (this.#stopped !== undefined) return;
-    // A leader asks another node to take over at once, unless the core itself has failed.
-    const isCoreBroken = error.code === 'DLE_INTERNAL';
-    for (const effect of isCoreBroken
-      ? []
-      : this.#core.step({ type: 'resign', now: this.#now() })) {
+    const effects = this.#resignAfterFailure();
+    // A leader asks another node to take over at once, unless the core itself may have failed.
+    for (const effect of error.code === 'DLE_INTERNAL' ? [] : effects) {
       if (effect.type === 'send') this.#components.transport.send(effect.message);
     }
     this.#end(error);
     this.#failureListener(error);
+    if (this.#isLeading) this.#roleListener({ role: 'follower', term: this.#core.term, leader: 0 });
+  }
+
+  #resignAfterFailure(): readonly CoreEffect[] {
+    try {
+      return this.#core.step({ type: 'resign', now: this.#now() });
+    } catch {
+      // The core is broken, and its first error is the one to report.
+      return [];
+    }
   }
 
   #end(error: DleError): void {

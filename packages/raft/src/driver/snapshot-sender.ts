@@ -32,7 +32,7 @@ export class SnapshotSender {
   /** Sends `peer` a snapshot of the current state. */
   start(peer: NodeId): void {
     const { core, stateMachine, snapshots } = this.#components;
-    const base = core.baseAt(stateMachine.appliedIndex);
+    const base = core.baseAt(snapshots.index ?? stateMachine.appliedIndex);
     // An old transfer exists if the member was removed and added again.
     this.#transfers.get(peer)?.abort();
     const controller = new AbortController();

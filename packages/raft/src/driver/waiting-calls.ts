@@ -142,3 +142,10 @@ export class PendingCall {
     settle?.(error, index);
   }
 }
+
+/** Returns the result of a call that takes a `Settle` as a promise. */
+export function settled(call: (settle: Settle) => void): Promise<number> {
+  return new Promise((resolve, reject) => {
+    call((error, index) => (error === undefined ? resolve(index) : reject(error)));
+  });
+}

@@ -45,6 +45,7 @@ export class CommandMachine implements StateMachine {
   /** The commands up to this index are skipped. */
   readonly #storedIndex: number;
   #appliedIndex: number;
+  #savedIndex: number;
 
   /** @throws DleError `DLE_INVALID_ARGUMENT` */
   constructor(store: LogStore, { apply, appliedIndex = 0 }: CommandMachineOptions) {
@@ -61,6 +62,7 @@ export class CommandMachine implements StateMachine {
     this.#store = store;
     this.#apply = apply;
     this.#storedIndex = appliedIndex;
+    this.#savedIndex = appliedIndex;
     // A crash can lose the newest commit index, and the driver needs an applied index that is not
     // above it.
     this.#appliedIndex = Math.min(appliedIndex, commit);
@@ -68,6 +70,30 @@ export class CommandMachine implements StateMachine {
 
   get appliedIndex(): number {
     return this.#appliedIndex;
+  }
+
+  /** The log is purged at most up to this index: the option `appliedIndex`, or that of `saved`. */
+  get savedIndex(): number {
+    return this.#savedIndex;
+  }
+
+  /**
+   * Says that the state with all commands up to `index` is flushed to disk, and that the next start
+   * will pass at least this `appliedIndex`.
+   *
+   * @throws DleError `DLE_INVALID_ARGUMENT`
+   */
+  saved(index: number): void {
+    if (
+      !Number.isSafeInteger(index) ||
+      index > Math.max(this.#store.log.commit, this.#savedIndex)
+    ) {
+      throw new DleError(
+        'DLE_INVALID_ARGUMENT',
+        `saved: ${index} is not the index of an applied command`,
+      );
+    }
+    this.#savedIndex = Math.max(this.#savedIndex, index);
   }
 
   apply(index: number): void {

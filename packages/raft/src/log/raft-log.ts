@@ -105,7 +105,9 @@ export class RaftLog implements LogPort<LogProposal> {
   }
 
   /**
-   * Writes the first configuration into an empty log. Resolves when it is durable.
+   * Writes the first configuration into an empty log. Resolves when it is durable. Call it only
+   * when the cluster is created, never because the log is empty: a node with a wiped disk would
+   * then vote under its old id, and could elect a leader that lacks committed entries.
    *
    * @throws DleError `DLE_INVALID_ARGUMENT` for an invalid configuration.
    */

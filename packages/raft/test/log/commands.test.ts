@@ -1,8 +1,15 @@
-import { systemClock as clock, SeededRandom, toText } from '@dle/common';
+import { systemClock as clock, SeededRandom, silentLogger, toText } from '@dle/common';
 import { LogStore } from '@dle/storage';
 import { MemVfs } from '@dle/storage/testing';
-import { describe, expect, it, onTestFinished } from 'vitest';
-import { CommandMachine, commandProposal, RaftLog } from '../../src/index.js';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import {
+  CommandMachine,
+  type CommandMachineOptions,
+  commandProposal,
+  DEFAULT_RAFT_CONFIG,
+  RaftLog,
+  RaftNode,
+} from '../../src/index.js';
 import { stateMachineComplianceSuite } from '../../src/testing/index.js';
 
 /** They have the indexes from 3 on, after a configuration and an empty entry. */
@@ -83,4 +90,42 @@ it('refuses a state that is older than the log, and a command above 8 MiB', asyn
   await store.setFloor(new RaftLog(store).floorOf({ index: 4, term: 2, configuration: undefined }));
   expect(() => collecting(store, [], 3)).toThrow('the log begins at index 5');
   expect(() => commandProposal(new Uint8Array(8 * 1024 * 1024 + 1))).toThrow('at most 8388608');
+});
+
+/** Starts the only voter, with a port for snapshots and a log that retains nothing. */
+async function leading(apply: CommandMachineOptions['apply']) {
+  const store = await (await stored())();
+  const stateMachine = new CommandMachine(store, { apply });
+  const logger = { ...silentLogger, error: vi.fn() };
+  const ports = {
+    log: new RaftLog(store),
+    transport: { send() {} },
+    snapshots: { async send() {} },
+  };
+  const raft = await RaftNode.start(
+    { ...ports, stateMachine, clock, logger, random: new SeededRandom(1) },
+    { ...DEFAULT_RAFT_CONFIG, id: 1, logRetentionBytes: 0 },
+  );
+  onTestFinished(() => raft.stop());
+  await vi.waitFor(() => raft.readAsync(), { timeout: 60_000 });
+  return { raft, stateMachine, logger };
+}
+
+it('the log keeps the commands that the application has not saved', async () => {
+  const { raft, stateMachine } = await leading(() => {});
+  const index = await raft.proposeAsync(commandProposal('c'));
+  expect(raft.core.baseIndex).toBe(0);
+  expect(() => stateMachine.saved(index + 1)).toThrow('not the index of an applied command');
+  stateMachine.saved(index);
+  await raft.proposeAsync(commandProposal('d'));
+  expect(raft.core.baseIndex).toBe(index);
+});
+
+it('a node whose apply has thrown logs that, and no longer claims to lead', async () => {
+  const { raft, logger } = await leading((_, index) => index > LAST_INDEX && JSON.parse('{'));
+  const roles: string[] = [];
+  raft.onRole(({ role }) => roles.push(role));
+  await expect(raft.proposeAsync(commandProposal('c'))).rejects.toThrow('the node stopped');
+  expect([raft.isLeader, raft.core.role, roles]).toEqual([false, 'follower', ['follower']]);
+  expect(logger.error).toHaveBeenCalledOnce();
 });

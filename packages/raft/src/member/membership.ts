@@ -1,0 +1,137 @@
+import type { MemberTransport } from '@dle/net';
+import { membersOf } from '../core/configuration.js';
+import type { MembershipChange } from '../core/types.js';
+import { changeRefused } from '../driver/errors.js';
+import type { RaftNode } from '../driver/raft-node.js';
+import { settled } from '../driver/waiting-calls.js';
+import type { LogProposal } from '../log/log-proposal.js';
+import type { Runtime } from './options.js';
+
+/** A node and its address. While a wiped member catches up, two nodes have the same address. */
+export interface Seat {
+  readonly node: number;
+  readonly address: string;
+}
+
+export interface MemberInfo {
+  readonly address: string;
+  /** False while a new or wiped member catches up. */
+  readonly isVoter: boolean;
+}
+
+/** How long the leader keeps connecting to an address after it was last asked to add it. */
+const INVITATION_MS = 10_000;
+
+/** Maps addresses to nodes. On the leader, it also adds, promotes, replaces and removes members. */
+export class Membership {
+  readonly #runtime: Runtime;
+  readonly #raft: RaftNode<LogProposal>;
+  readonly #transport: MemberTransport;
+  readonly #self: Seat & { readonly cluster: string };
+  /** The addresses that are about to be added, each with the end of its invitation. */
+  readonly #invited = new Map<string, number>();
+
+  constructor(
+    runtime: Runtime,
+    raft: RaftNode<LogProposal>,
+    transport: MemberTransport,
+    self: Seat & { readonly cluster: string },
+  ) {
+    this.#runtime = runtime;
+    this.#raft = raft;
+    this.#transport = transport;
+    this.#self = self;
+  }
+
+  get members(): MemberInfo[] {
+    const addresses = new Set(this.#seats().map(({ address }) => address));
+    const { voters } = this.#raft.core.status();
+    return [...addresses].sort().map((address) => {
+      const nodes = this.#nodesAt(address);
+      const present = this.#presentAt(address) ?? nodes[0]!;
+      return { address, isVoter: [present, ...nodes].every((node) => voters.includes(node)) };
+    });
+  }
+
+  /** Undefined if the node is not a member. */
+  addressOf(id: number): string | undefined {
+    return this.#seats().find(({ node }) => node === id)?.address;
+  }
+
+  /** Connects to all members. A leader also starts the next change that is due. */
+  review(): void {
+    const now = this.#runtime.clock.now();
+    for (const [address, end] of this.#invited) if (end < now) this.#invited.delete(address);
+    const addresses = [...this.#seats().map(({ address }) => address), ...this.#invited.keys()];
+    this.#transport.setPeers(addresses.filter((address) => address !== this.#self.address));
+    if (!this.#raft.isLeader) return;
+    for (const { address } of this.#seats()) {
+      const change = this.#dueAt(address);
+      // A change that fails is due again in the next review.
+      if (change !== undefined) this.#change(address, change).catch(() => {});
+    }
+  }
+
+  /** Adds the node at `address` as a learner, unless the address is that of a member. */
+  async add(address: string): Promise<void> {
+    await this.#confirm();
+    if (this.#nodesAt(address).length > 0) return;
+    this.#invited.set(address, this.#runtime.clock.now() + INVITATION_MS);
+    const node = this.#presentAt(address);
+    if (node === undefined) {
+      const message = `no new member answers at ${address}: start it, with an empty directory`;
+      throw changeRefused({ reason: 'notReady', message });
+    }
+    await this.#change(address, { add: [node], members: [...this.#seats(), { node, address }] });
+  }
+
+  async remove(address: string): Promise<void> {
+    await this.#confirm();
+    const remove = this.#nodesAt(address);
+    if (remove.length > 0) await this.#change(address, { remove });
+  }
+
+  /** Rejects unless this node leads, and its configuration is committed. */
+  async #confirm(): Promise<void> {
+    await this.#raft.readAsync();
+    const { configurationIndex, commit, outgoing } = this.#raft.core.status();
+    if (configurationIndex <= commit && outgoing.length === 0) return;
+    const message = 'another membership change is in progress; try again later';
+    throw changeRefused({ reason: 'changeUnderWay', message });
+  }
+
+  /** Returns the next step that makes the node that answers at `address` its only voter. */
+  #dueAt(address: string): MembershipChange | undefined {
+    const node = this.#presentAt(address);
+    if (node === undefined) return undefined;
+    const { learners, peers } = this.#raft.core.status();
+    const others = this.#nodesAt(address).filter((other) => other !== node);
+    const gone = others.filter((other) => learners.includes(other));
+    if (gone.length > 0) return { remove: gone };
+    const known = this.addressOf(node);
+    if (known === undefined) return { add: [node], members: [...this.#seats(), { node, address }] };
+    const isReady = learners.includes(node) && peers.find(({ id }) => id === node)?.isCaughtUp;
+    return isReady && known === address ? { promote: [node], remove: others } : undefined;
+  }
+
+  async #change(address: string, change: MembershipChange): Promise<void> {
+    await settled((settle) => this.#raft.changeMembers(change, settle));
+    this.#runtime.logger.info({ address, ...change }, `the member at ${address} has changed`);
+  }
+
+  #presentAt(address: string): number | undefined {
+    if (address === this.#self.address) return this.#self.node;
+    const contact = this.#transport.contactAt(address);
+    return contact?.cluster === this.#self.cluster ? contact.id : undefined;
+  }
+
+  #nodesAt(address: string): number[] {
+    return this.#seats().flatMap((seat) => (seat.address === address ? seat.node : []));
+  }
+
+  #seats(): Seat[] {
+    const { configuration } = this.#raft.core.configuration!;
+    const ids = membersOf(configuration);
+    return (configuration.members as Seat[]).filter(({ node }) => ids.includes(node));
+  }
+}

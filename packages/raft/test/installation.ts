@@ -1,0 +1,19 @@
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { onTestFinished } from 'vitest';
+
+export const PACKAGE = new URL('..', import.meta.url);
+
+/** Returns a folder with the packages that the README installs. */
+export function installation(): string {
+  const folder = mkdtempSync(join(tmpdir(), 'dle-raft-readme-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  mkdirSync(join(folder, 'node_modules/@dle'), { recursive: true });
+  for (const name of ['raft', 'common', 'net', 'storage']) {
+    const source = fileURLToPath(new URL(`../${name}`, PACKAGE));
+    symlinkSync(source, join(folder, 'node_modules/@dle', name), 'junction');
+  }
+  return folder;
+}

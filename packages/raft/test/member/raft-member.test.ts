@@ -1,0 +1,280 @@
+// @module-tag long
+
+import { execFileSync } from 'node:child_process';
+import { mkdtempSync, readFileSync, rmSync, truncateSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setImmediate } from 'node:timers/promises';
+import { silentLogger } from '@dle/common';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { RaftMember, type RaftMemberOptions, type ReplicatedState } from '../../src/index.js';
+import { freeAddresses } from './addresses.js';
+
+/** A list of all commands. Its snapshot reads the live list over several turns of the event loop. */
+class List implements ReplicatedState<number> {
+  items: string[] = [];
+  restores = 0;
+  apply(command: Buffer): number {
+    return this.items.push(command.toString());
+  }
+  async *snapshot(): AsyncGenerator<string> {
+    await setImmediate();
+    for (const item of this.items) yield `${item}\n`;
+  }
+  async restore(snapshot: Buffer): Promise<void> {
+    await setImmediate();
+    this.items = snapshot.toString().split('\n').slice(0, -1);
+    this.restores++;
+  }
+}
+
+const until = (condition: () => unknown) => vi.waitUntil(condition, { timeout: 60_000 });
+const codeOf = (call: Promise<unknown>) =>
+  call.then(
+    () => 'no error',
+    ({ code }) => code,
+  );
+const IMPATIENT = { requestTimeoutMs: 1_500 };
+
+async function cluster(size: number) {
+  const peers = await freeAddresses(size);
+  const folder = mkdtempSync(join(tmpdir(), 'dle-member-'));
+  const members: RaftMember[] = [];
+  const lists: List[] = [];
+  const logged: string[] = [];
+  const note = (_: object, message: string) => void logged.push(message);
+  const directory = (at: number) => join(folder, `${at}`);
+  const closeAll = () => Promise.all(members.map((member) => member.close()));
+  onTestFinished(async () => {
+    await closeAll();
+    rmSync(folder, { recursive: true });
+  });
+  async function start(at: number, options: Partial<RaftMemberOptions> = {}, changes: object = {}) {
+    await members[at]?.close();
+    lists[at] = Object.assign(new List(), changes);
+    members[at] = await RaftMember.start({
+      address: peers[at]!,
+      peers,
+      directory: directory(at),
+      machine: lists[at],
+      logger: { ...silentLogger, warn: note, error: note },
+      logRetentionBytes: 1_000,
+      electionTimeoutMs: 300,
+      requestTimeoutMs: 60_000,
+      ...options,
+    });
+    return members[at];
+  }
+  return {
+    peers,
+    folder,
+    members,
+    lists,
+    logged,
+    directory,
+    start,
+    closeAll,
+    async startAll(options: Partial<RaftMemberOptions> = {}) {
+      for (const at of peers.keys()) await start(at, options);
+      await Promise.all(members.map((member) => member.read()));
+    },
+    async wipe(at: number) {
+      await members[at]!.close();
+      rmSync(directory(at), { recursive: true });
+    },
+    async leader() {
+      let at = -1;
+      await until(() => {
+        at = members.findIndex(({ isLeader }) => isLeader);
+        return at >= 0;
+      });
+      return at;
+    },
+    async items(at: number) {
+      await members[at]!.read();
+      return lists[at]!.items;
+    },
+    fill: (at: number, count: number, bytes = 0) =>
+      Promise.all(
+        Array.from({ length: count }, (_, n) => members[at]!.propose(`${n}`.padEnd(bytes))),
+      ),
+  };
+}
+
+it('a wiped member and a lagging one elect no leader that lacks commands', async () => {
+  const { startAll, start, members, fill, closeAll, wipe, items } = await cluster(3);
+  await startAll();
+  await fill(2, 10);
+  await members[2]!.close();
+  await fill(0, 90);
+  await closeAll();
+  await wipe(0);
+  const two = [await start(0, IMPATIENT), await start(2, IMPATIENT)];
+  const calls = two.flatMap((member) => [member.propose('x'), member.read()]);
+  expect(await Promise.all(calls.map(codeOf))).toEqual(Array(4).fill('DLE_UNAVAILABLE'));
+  await startAll();
+  for (const at of [0, 1, 2]) expect(await items(at)).toHaveLength(100);
+});
+
+it('two wiped members form no new cluster while the third is down', async () => {
+  const { startAll, start, closeAll, wipe, peers } = await cluster(3);
+  await startAll();
+  await closeAll();
+  for (const at of [0, 1]) await wipe(at);
+  await start(1);
+  await expect((await start(0, IMPATIENT)).propose('x')).rejects.toThrow(
+    `${peers[2]} does not answer`,
+  );
+});
+
+it('the commands of 50 callers at a follower take effect once while leaders stop', async () => {
+  const { startAll, start, members, leader, items } = await cluster(3);
+  await startAll({ logRetentionBytes: 2 ** 26 });
+  const acknowledged: string[] = [];
+  let count = 0;
+  for (let round = 0; round < 3; round++) {
+    const old = await leader();
+    const from = count;
+    let isOver = false;
+    const callers = Array.from({ length: 50 }, async () => {
+      while (!isOver) {
+        const command = `${count++}`;
+        acknowledged[Number(await members[(old + 1) % 3]!.propose(command)) - 1] = command;
+      }
+    });
+    await until(() => count > from + 200);
+    await start(old, { logRetentionBytes: 2 ** 26 });
+    isOver = true;
+    await Promise.all(callers);
+  }
+  expect(acknowledged).toHaveLength(count);
+  for (const at of [0, 1, 2]) expect(await items(at)).toEqual(acknowledged);
+});
+
+it('a wiped member gets a snapshot of many chunks, although the saved ones are damaged', async () => {
+  const { startAll, start, members, lists, fill, wipe, items, directory } = await cluster(3);
+  await startAll();
+  await fill(0, 50, 100_000);
+  await until(() => members.every((member) => member.status().snapshotIndex > 20));
+  await wipe(2);
+  for (const at of [0, 1]) truncateSync(join(directory(at), 'snapshot'), 100);
+  expect(await (await start(2)).propose('last')).toBe(51);
+  expect(lists[2]!.restores).toBeGreaterThan(0);
+  await start(2);
+  expect((await items(2)).join() === (await items(0)).join()).toBe(true);
+});
+
+it('a snapshot that is taken under load has no later command', async () => {
+  const { start, fill, items } = await cluster(1);
+  let pending: Promise<unknown> | undefined;
+  const member: RaftMember = await start(
+    0,
+    {},
+    {
+      async snapshot(this: List) {
+        pending = member.propose('during');
+        await Promise.race([pending, new Promise((resolve) => setTimeout(resolve, 200))]);
+        return `${this.items.join('\n')}\n`;
+      },
+    },
+  );
+  await fill(0, 1, 2_000);
+  await until(() => member.status().snapshotIndex > 0);
+  await pending;
+  await start(0);
+  expect(await items(0)).toHaveLength(2);
+});
+
+it('a leader whose apply throws says so, and catches up with corrected code', async () => {
+  const { startAll, start, members, lists, leader, logged, items } = await cluster(3);
+  const onFailure = vi.fn();
+  await startAll({ onFailure });
+  const at = await leader();
+  lists[at]!.apply = () => JSON.parse('{');
+  expect(await codeOf(members[at]!.propose('x'))).toBe('DLE_OUTCOME_UNKNOWN');
+  await until(() => onFailure.mock.calls.length === 1);
+  expect(members[at]).toMatchObject({
+    isLeader: false,
+    stopped: { cause: expect.any(SyntaxError) },
+  });
+  expect(logged.join()).toContain('apply has failed');
+  expect(await codeOf(members[at]!.read())).toBe('DLE_COPY_STOPPED');
+  expect(await members[(at + 1) % 3]!.propose('y')).toBe(2);
+  await start(at);
+  expect(await items(at)).toEqual(['x', 'y']);
+});
+
+it('mistakes of the state machine and damaged files lose no command silently', async () => {
+  const { start, fill, items, logged, directory, members } = await cluster(1);
+  await start(0, {}, { snapshot: () => ({ not: 'bytes' }) });
+  await fill(0, 100);
+  await until(() => logged.join().includes('snapshot must return bytes'));
+  await expect(start(0, {}, { apply: async () => {} }).then(() => items(0))).rejects.toThrow(
+    'must be synchronous',
+  );
+  await start(0);
+  expect(await items(0)).toHaveLength(100);
+  await until(() => members[0]!.status().snapshotIndex > 0);
+  // The purge needs a few flushes.
+  for (let round = 0; round < 20; round++) await fill(0, 1);
+  expect(await codeOf(start(0, {}, { restore: () => JSON.parse('{') }))).toBe('DLE_COPY_STOPPED');
+  const peers = await freeAddresses(1);
+  await expect(start(0, { address: peers[0]!, peers })).rejects.toThrow('belongs to the member');
+  truncateSync(join(directory(0), 'snapshot'), 200);
+  expect(await codeOf(start(0))).toBe('DLE_CORRUPT');
+  rmSync(join(directory(0), 'snapshot'));
+  expect(await codeOf(start(0))).toBe('DLE_CORRUPT');
+});
+
+it('a cluster of one grows, takes back its wiped founder, and removes its leader', async () => {
+  const { start, peers, members, fill, wipe, items, leader } = await cluster(3);
+  const alone = { peers: [peers[0]!] };
+  const allVote = () =>
+    until(() =>
+      members.every((one) => one.status().members.filter(({ isVoter }) => isVoter).length === 3),
+    );
+  const founder = await start(0, alone);
+  await fill(0, 100);
+  expect(await codeOf(founder.removeMember(peers[0]!))).toBe('DLE_CHANGE_REFUSED');
+  for (const at of [1, 2]) await start(at);
+  await Promise.all(peers.map((peer) => founder.addMember(peer)));
+  await allVote();
+  await wipe(0);
+  await start(0, { peers: peers.slice(0, 2) });
+  expect(await items(0)).toHaveLength(100);
+  await allVote();
+  const old = await leader();
+  await members[(old + 1) % 3]!.removeMember(peers[old]!);
+  expect(await members[(old + 1) % 3]!.propose('x')).toBe(101);
+  await expect((await start(old, IMPATIENT)).propose('y')).rejects.toThrow('is not a member');
+});
+
+it('members with TLS refuse one with a foreign certificate or none (needs openssl)', async () => {
+  const { startAll, start, folder, fill } = await cluster(3);
+  const [tls, foreign] = ['own', 'foreign'].map((name) => {
+    const words = `req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=${name} -addext subjectAltName=IP:127.0.0.1 -keyout key -out cert`;
+    execFileSync('openssl', words.split(' '), { cwd: folder, stdio: 'ignore' });
+    const cert = readFileSync(join(folder, 'cert'));
+    return { cert, key: readFileSync(join(folder, 'key')), ca: cert };
+  });
+  await startAll({ tls });
+  await fill(2, 1);
+  for (const other of [undefined, { ...foreign, ca: tls!.ca }]) {
+    expect(await codeOf((await start(2, { ...IMPATIENT, tls: other })).read())).toBe(
+      'DLE_UNAVAILABLE',
+    );
+  }
+});
+
+it.each([
+  { peers: [] },
+  { machine: { apply() {} } },
+  { id: 1 },
+  { directory: undefined },
+  { electionTimeoutMs: -1 },
+  { tls: {} },
+  { listen: 7001 },
+])('refuses the option %o', async (options) => {
+  const { start } = await cluster(1);
+  expect(await codeOf(start(0, options as never))).toBe('DLE_INVALID_ARGUMENT');
+});
