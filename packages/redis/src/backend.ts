@@ -163,9 +163,9 @@ export interface Backend {
   /**
    * Does the same as `run`, but orders the steps behind the call `after`, which may still be in
    * flight. `done` is called after the `done` of that call. If that call has not run all its steps,
-   * has a `rest` or has blocked, none of these steps run. Returns a handle for the next call, or
-   * undefined if no call can be queued behind this one. Without this method, a connection has one
-   * call in flight at a time.
+   * has a `rest`, has blocked or has failed with a retryable error, none of these steps run.
+   * Returns a handle for the next call, or undefined if no call can be queued behind this one.
+   * Without this method, a connection has one call in flight at a time.
    */
   enqueue(
     steps: readonly Step[],
@@ -331,6 +331,11 @@ export interface Backend {
    * turns true.
    */
   readonly hasLeader: boolean;
+  /**
+   * The term of the leader, or 0 while this node knows none. If it changes after a client has ended
+   * its side, the port begins no more commands of that client.
+   */
+  readonly leaderTerm: number;
   /** Whether the leader is another node, and is blocked by a long step. */
   readonly isLeaderBusy: boolean;
   /**

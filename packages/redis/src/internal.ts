@@ -23,6 +23,7 @@ export {
 } from './commands/run-step.js';
 export type { Keyspace } from './keyspace.js';
 export { isNativeKey } from './native-keys.js';
+export { CLIENT_LEFT, isDropped, STALE_MS } from './port/dropped.js';
 export { nodeInNumbers } from './port/node-numbers.js';
 export type { PeerRequestName } from './port/peer-request-words.js';
 export { mayCauseEvents } from './port/pubsub/event-flags.js';

@@ -221,6 +221,10 @@ export class BackendWithDefaults implements Backend {
     return this.#own.hasLeader ?? true;
   }
 
+  get leaderTerm(): number {
+    return this.#own.leaderTerm ?? 0;
+  }
+
   get isLeaderBusy(): boolean {
     return this.#own.isLeaderBusy ?? false;
   }

@@ -229,7 +229,9 @@ test('a command that fails says whether clients may repeat it', async () => {
   server.backend.watch = async () => {
     throw failures.shift()!;
   };
-  expect(await send(client, 'WATCH a', 'WATCH a', 'WATCH a', 'WATCH a', 'PING')).toEqual([
+  const replies: string[] = [];
+  while (failures.length > 0) replies.push(...(await send(client, 'WATCH a')));
+  expect([...replies, ...(await send(client, 'PING'))]).toEqual([
     '-LOADING no leader',
     '-ERR DLE_OUTCOME_UNKNOWN the leader was lost',
     '-OOM the disk is full',
@@ -245,7 +247,9 @@ test('a transaction does not run if its WATCH has failed', async () => {
     throw new DleError('DLE_UNAVAILABLE', 'no leader', { retryable: true });
   };
   const transaction = ['MULTI', 'INCR a', 'EXEC'];
-  expect((await send(client, 'WATCH a', ...transaction)).at(-1)).toBe('*-1');
+  expect((await send(await open(server), 'WATCH a', ...transaction)).at(-1)).toBe('*-1');
+  await send(client, 'WATCH a');
+  expect((await send(client, ...transaction)).at(-1)).toBe('*-1');
   expect((await send(client, ...transaction)).at(-1)).toBe('*1 :1');
 });
 

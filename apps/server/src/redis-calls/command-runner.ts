@@ -1,21 +1,25 @@
-import { DleError } from '@dle/common';
+import { assert, DleError, isDleError, type Random } from '@dle/common';
+import type { EarlierCall, SessionCall } from '@dle/protocol';
 import { errorReply, type QueuedCall, type RunOptions, type Step } from '@dle/redis';
-import { isListing } from '@dle/redis/internal';
+import { CLIENT_LEFT, isBasic, isDropped, isListing, STALE_MS } from '@dle/redis/internal';
+import { NOT_IN_MEMORY } from '@dle/storage/internal';
 import type { Consensus } from '../consensus/raft-runner.js';
-import type { StepsResult } from '../redis-steps/steps-write.js';
-import { Attempts, type AttemptsComponents } from './attempts.js';
-import type { Call, CallRun } from './call-run.js';
+import { OUT_OF_ORDER } from '../redis-steps/call-chains.js';
+import type { SettleSteps, StepsCall, StepsResult } from '../redis-steps/steps-write.js';
+import { unavailable, upgradeNotFinished } from '../shared/errors.js';
+import { levelOf, REDIS_LEVEL } from '../shared/level.js';
+import { RETRY_MS } from '../shared/waits.js';
+import { type Attempt, Call, lineFrom, mayRetry } from './call.js';
+import { CallFence, type CallFenceComponents } from './call-fence.js';
 import { knowsChains } from './commands.js';
-import { GroupCommit, type RedisWrite } from './group-commit.js';
+import { GroupCommit, isWoken, type RedisWrite } from './group-commit.js';
 import { LongStrings } from './long-strings.js';
-import { OrderedCall } from './ordered-call.js';
-import { FATAL } from './suspects.js';
+import { NodeSession } from './node-session.js';
+import { FATAL, Suspects } from './suspects.js';
 
-const TWO_LEADERS = errorReply(
-  new DleError(
-    'DLE_LIMIT',
-    'two leaders were lost during this command, so it is not sent to a third. It has changed nothing',
-  ),
+const TWO_LEADERS = new DleError(
+  'DLE_LIMIT',
+  'two leaders were lost during this command, so it is not sent to a third. It has changed nothing',
 );
 
 const IN_DOUBT = new DleError(
@@ -24,49 +28,48 @@ const IN_DOUBT = new DleError(
   { effect: 'unknown' },
 );
 
+export interface CommandRunnerComponents extends CallFenceComponents {
+  readonly random: Random;
+}
+
 /**
- * Runs the calls of the Redis clients of this node, and keeps the order of those of a connection.
- * `GroupCommit` joins the writes of different connections, and `Attempts` sends and retries them.
+ * Runs the calls of the Redis clients of this node, by moving each `Call` through its states.
  *
- * | call       | how to tell it           | what it may do                                      |
- * | ---------- | ------------------------ | --------------------------------------------------- |
- * | queued     | `previous`, no `attempt` | a read behind reads alone asks for its read index   |
- * | ahead      | `previous` and `attempt` | one attempt, which names the call in front of it    |
- * | taken back | its `attempt` is a retry | wait for its turn, and then ask its slot            |
- * | oldest     | no `previous`            | join a group, be retried, and get its replies       |
- * | answered   | `isWhole` is set         | pass the turn on. Unless it is whole, no other runs |
- *
- * Invariants:
- *
- * - The calls of a connection are answered in their order, each once.
- * - The outcome of an attempt ahead counts only if the first attempt of each call in front of it
- *   has succeeded. Otherwise the calls are retried one by one, and their slots tell what has run.
- * - A failed call is handled only when the attempts behind it have ended: the entry of one of them
- *   may have stored its replies.
+ * - The oldest call of a connection is retried while there is no leader. A later call can be sent
+ *   **ahead**, and the leader then runs it only if the whole call in front of it has run.
+ * - A failure is handled only when the attempts behind it have ended. If any of them may have run,
+ *   `CallFence` finds out which, and the others are sent again together.
+ * - No call starts behind one that was dropped, and none is sent again for a client that is gone.
  */
 export class CommandRunner {
-  readonly #components: AttemptsComponents;
-  readonly #attempts: Attempts;
+  readonly #components: CommandRunnerComponents;
+  readonly #suspects = new Suspects();
+  readonly #session: NodeSession;
+  readonly #fence: CallFence;
   readonly #groupCommit: GroupCommit;
 
-  constructor(components: AttemptsComponents) {
+  constructor(components: CommandRunnerComponents) {
     this.#components = components;
-    this.#attempts = new Attempts(components, {
-      sent: (run) => this.#sent(run),
-      ended: (run, outcome) => this.#ended(run, outcome),
-    });
+    this.#session = new NodeSession(components);
+    this.#fence = new CallFence(components, this.#session, this.#suspects);
     const strings = new LongStrings(() => components.consensus()?.replica);
     this.#groupCommit = new GroupCommit(
       components.clock,
-      (write, parts) =>
-        this.#attempts.attempt(this.#attempts.runOf(write, true, parts as Call[] | undefined)),
+      (write, parts = [write]) => this.#sendWithSlot(write, parts as readonly Call[]),
       (step) => strings.isChangedBy(step),
     );
   }
 
-  /** See `Attempts.isOutdated`. */
+  /** Whether the cluster version allows only strings in database 0. */
   get isOutdated(): boolean {
-    return this.#attempts.isOutdated;
+    const configuration = this.#components.consensus()?.raft.core.configuration?.configuration;
+    return configuration !== undefined && levelOf(configuration) < REDIS_LEVEL;
+  }
+
+  /** See `Backend.leaderTerm`. */
+  leaderTerm(): number {
+    const core = this.#components.consensus()?.raft.core;
+    return core === undefined || core.leader === 0 ? 0 : core.term;
   }
 
   /** See `Backend.enqueue`. */
@@ -76,14 +79,14 @@ export class CommandRunner {
     done: RedisWrite['done'],
     after?: QueuedCall,
   ): QueuedCall {
-    const call = new OrderedCall(steps, options, done, this.#takeTurn);
+    const call = new Call(steps, options, this.leaderTerm(), done, this.#takeTurn);
     const previous = after as Call | undefined;
-    if (previous === undefined) this.#begin(call);
-    else if (previous.isWhole !== undefined) this.#takeTurn(call, previous.isWhole);
+    if (previous === undefined || previous.isWhole) this.#start(call, 'merged');
+    else if (previous.state === 'answered') call.done([]);
     else {
       previous.next = call;
       call.previous = previous;
-      call.queuedAt = this.#components.patientClock.now();
+      call.queuedAt = this.#components.clock.now();
       this.#goAhead(call);
     }
     return call;
@@ -96,21 +99,62 @@ export class CommandRunner {
 
   /** Stops asking for the outcomes of calls that have failed. */
   close(): void {
-    this.#attempts.close();
+    this.#fence.close();
   }
 
-  #begin(call: Call): void {
-    const lostTerm = this.#attempts.suspects.termOf(call.steps);
-    if (lostTerm === FATAL) call.done([TWO_LEADERS]);
-    else if (call.isRead) {
-      this.#attempts.send(this.#attempts.runOf(call, false), call.round);
-      this.#goAhead(call.next);
-    } else if (lostTerm === undefined) this.#groupCommit.add(call);
-    else this.#attempts.attempt({ ...this.#attempts.runOf(call, true), isRetry: true, lostTerm });
+  readonly #takeTurn = (call: Call, mayRun: boolean): void => {
+    if (call.state === 'fenced') this.#answerFenced(call);
+    else if (!mayRun) this.#giveBack(call);
+    else if (call.state === 'ended') this.#handle(call.attempt!);
+    else if (call.state === 'queued') {
+      if (this.#needsPort(call)) this.#giveBack(call);
+      else this.#start(call, 'merged');
+    }
+  };
+
+  /** Whether the port has to check that the client still reads, before a queued call may start. */
+  #needsPort(call: Call): boolean {
+    if (call.isGone?.() !== true) return call.hasLargeBacklog;
+    if (call.isAbandoned(this.leaderTerm())) return false;
+    return call.hasLargeBacklog || this.#components.clock.now() - call.queuedAt > STALE_MS;
   }
 
-  #sent(run: CallRun): void {
-    for (const { next, attempt } of run.calls) if (attempt === run) this.#goAhead(next);
+  /** Gives a call back to the port unanswered. The leader has refused its attempt, or will. */
+  #giveBack(call: Call): void {
+    if (call.state === 'ended') this.#discard(call.attempt!);
+    call.done([]);
+  }
+
+  #discard(attempt: Attempt): void {
+    assert(attempt.outcome instanceof DleError, 'the leader refuses a call behind a partial one');
+    this.#release(attempt);
+  }
+
+  /** Begins an attempt of the oldest call of a connection. */
+  #start(call: Call, how: 'merged' | 'alone' | 'withoutSlot'): void {
+    const lostTerm = this.#suspects.termOf(call.steps);
+    if (call.isAbandoned(this.leaderTerm())) this.#drop(call, CLIENT_LEFT);
+    else if (lostTerm === FATAL) call.done([errorReply(TWO_LEADERS)]);
+    else {
+      call.start();
+      if (call.isRead || how === 'withoutSlot') this.#send(call, [call], undefined);
+      else if (how === 'merged' && lostTerm === undefined) this.#groupCommit.add(call);
+      else this.#sendWithSlot(call, [call]);
+    }
+  }
+
+  #sendWithSlot(write: RedisWrite, calls: readonly Call[]): void {
+    const { clock, consensus } = this.#components;
+    if (levelOf(consensus()?.raft.core.configuration?.configuration) < REDIS_LEVEL) {
+      this.#send(write, calls, undefined);
+      return;
+    }
+    this.#session.take(write.caller, clock.now(), (slot) => {
+      if (!(slot instanceof DleError)) this.#send(write, calls, slot);
+      else if (lacksRoom(slot)) this.#send(write, calls, undefined);
+      // Whatever has happened to the session, the steps have not run.
+      else this.#retry(calls, new DleError(slot.code, slot.message, { retryable: mayRetry(slot) }));
+    });
   }
 
   /**
@@ -118,7 +162,7 @@ export class CommandRunner {
    * answered, as far as that is possible.
    */
   #goAhead(first: Call | undefined): void {
-    for (let call = first; call !== undefined && call.attempt === undefined; call = call.next) {
+    for (let call = first; call?.state === 'queued'; call = call.next) {
       const consensus = this.#components.consensus();
       if (consensus === undefined) return;
       // A read with only reads in front of it stays at this node, and asks for its read index now.
@@ -129,102 +173,209 @@ export class CommandRunner {
   }
 
   #sendAhead(call: Call, consensus: Consensus): boolean {
-    const earlier = call.previous!.attempt;
-    if (earlier?.call === undefined || earlier.isRetry || earlier.outcome !== undefined)
-      return false;
+    const { state, attempt: earlier } = call.previous!;
+    if (state !== 'sent' || earlier?.slot === undefined || earlier.isRetry) return false;
     if (earlier.term !== consensus.raft.core.term || !knowsChains(consensus)) return false;
-    if (isListing(call.steps[0]!) || this.#attempts.suspects.termOf(call.steps) !== undefined)
-      return false;
-    const slot = this.#attempts.slotBehind(earlier.call);
-    if (slot === undefined) return false;
+    if (isListing(call.steps[0]!) || call.isAbandoned(this.leaderTerm())) return false;
+    if (this.#suspects.termOf(call.steps) !== undefined) return false;
+    const own = this.#session.takeBehind(earlier.slot);
+    if (own === undefined) return false;
     let open = 0;
     for (let other = call.previous; other !== undefined; other = other.previous) open++;
-    const run = this.#attempts.runOf(call, true);
-    const { steps, call: earlierSlot } = earlier;
-    run.call = slot;
-    run.after = {
-      slot: earlierSlot.slot,
-      sequence: earlierSlot.sequence,
-      steps: steps.length,
-      open,
-    };
-    call.round = undefined;
-    this.#attempts.send(run);
+    const { slot, sequence } = earlier.slot;
+    call.start();
+    this.#send(call, [call], own, { slot, sequence, steps: earlier.steps.length, open });
     return true;
   }
 
-  /** Called when a call has become the oldest unanswered call of its connection. */
-  readonly #takeTurn = (call: Call, mayRun: boolean): void => {
-    const run = call.attempt;
-    if (!mayRun || (run === undefined && call.hasLargeBacklog)) this.#leave(call);
-    else if (run === undefined) this.#begin(call);
-    else if (run.isRetry) {
-      call.attempt = undefined;
-      this.#attempts.attempt(run);
-    } else if (run.outcome !== undefined) this.#handle(run);
-  };
-
-  /**
-   * Gives a call back to the port unanswered. The leader has refused its attempt, or will do so.
-   */
-  #leave(call: Call): void {
-    const run = call.attempt;
-    if (run !== undefined && (run.outcome !== undefined || run.isRetry))
-      this.#attempts.release(run);
-    call.done([]);
+  #send(
+    write: RedisWrite,
+    calls: readonly Call[],
+    slot: SessionCall | undefined,
+    after?: EarlierCall,
+  ): void {
+    const { commands, consensus } = this.#components;
+    const { steps, protocol, caller } = write;
+    const { from, round } = calls[0]!;
+    const attempt: Attempt = {
+      steps,
+      protocol,
+      caller,
+      slot,
+      // The leader runs the suspects in a retry one at a time: see `RunningSteps`.
+      isRetry: slot !== undefined && this.#suspects.termOf(steps) !== undefined,
+      from,
+      after,
+      link: undefined,
+      // Blocked clients that were woken together keep their order.
+      isGroup: calls.length > 1 && !isWoken(write),
+      countSubscribers: commands.countSubscribers,
+      calls,
+      write,
+      term: consensus()?.raft.core.term ?? 0,
+      outcome: undefined,
+    };
+    for (const call of calls) call.send(attempt);
+    const settle: SettleSteps = (error, result) => this.#ended(attempt, error ?? result!);
+    try {
+      // A client can leave while its call waits for a slot.
+      const leaderTerm = this.leaderTerm();
+      for (const call of calls) if (call.isAbandoned(leaderTerm)) throw CLIENT_LEFT;
+      commands.run(this.isOutdated ? basicPartOf(attempt) : attempt, settle, round);
+    } catch (thrown) {
+      settle(DleError.from(thrown));
+    }
+    if (after !== undefined) return;
+    // While a call is being refused, the calls behind it would be refused with each of its retries.
+    for (const call of calls) if (call.refusedAt === undefined) this.#goAhead(call.next);
   }
 
-  /** Records the outcome of a first attempt that has a slot. */
-  #ended(run: CallRun, outcome: DleError | StepsResult): void {
-    let call = run.calls[0]!;
-    if (call.attempt !== run) {
-      this.#attempts.release(run);
+  #ended(attempt: Attempt, outcome: DleError | StepsResult): void {
+    let oldest = attempt.calls[0]!;
+    attempt.outcome = outcome;
+    if (oldest.state === 'answered') {
+      this.#discard(attempt);
       return;
     }
-    run.outcome = outcome;
-    while (call.previous !== undefined) call = call.previous;
-    if (call.attempt?.outcome !== undefined) this.#handle(call.attempt);
+    for (const call of attempt.calls) call.end();
+    while (oldest.previous !== undefined) oldest = oldest.previous;
+    if (oldest.attempt?.outcome !== undefined) this.#handle(oldest.attempt);
   }
 
-  /** Handles the outcome of the first attempt of a connection's oldest call. */
-  #handle(run: CallRun): void {
-    const { outcome, after, calls } = run;
+  /** Handles the outcome of an attempt whose calls are the oldest of their connections. */
+  #handle(attempt: Attempt): void {
+    const { outcome, calls } = attempt;
     const hasFailed = outcome instanceof DleError;
-    if (hasFailed && calls.some(hasAttemptsBehind)) return;
-    run.outcome = undefined;
-    run.after = undefined;
-    let isInDoubt = false;
-    for (const call of calls) {
-      call.attempt = undefined;
-      if (hasFailed && this.#takeBack(call.next)) isInDoubt = true;
+    if (hasFailed && calls.some(hasAttemptInFlight)) return;
+    attempt.outcome = undefined;
+    if (hasFailed) this.#fail(attempt, outcome);
+    else this.#succeed(attempt, outcome!);
+  }
+
+  #succeed(attempt: Attempt, { replies, rest, slices, isLocal = false }: StepsResult): void {
+    const { calls, write } = attempt;
+    calls[0]!.hasReadLocally = isLocal;
+    this.#release(attempt);
+    if (replies.length > 0) {
+      write.done(replies, slices);
+      return;
     }
-    if (!hasFailed) this.#attempts.succeed(run, outcome!);
-    else if (outcome.effect === 'unknown') this.#attempts.fail(run, outcome);
-    // The call may have taken effect: the entry of a later call may have stored its replies.
-    else if (isInDoubt) this.#attempts.fail(run, IN_DOUBT);
-    else if (after === undefined) this.#attempts.fail(run, outcome);
-    else {
-      this.#attempts.release(run);
-      this.#begin(calls[0]!);
+    // The first step is an unfinished flush, or a large read that was sent ahead.
+    Object.assign(calls[0]!, { from: rest, failedAt: undefined, refusedAt: undefined });
+    this.#startAgain(calls, 'alone');
+  }
+
+  #fail(attempt: Attempt, error: DleError): void {
+    const { calls, slot, after } = attempt;
+    const isUnknown = error.effect === 'unknown';
+    // If a later call has run, its entry has stored the replies of this one.
+    const isInDoubt = calls.map(({ next }) => this.#recall(next)).includes(true) || isUnknown;
+    if (isInDoubt && slot !== undefined) {
+      this.#resolveDoubt(calls, isUnknown ? error : IN_DOUBT);
+      return;
+    }
+    const hasEnded = slot !== undefined && error.code === 'DLE_SESSION_ENDED';
+    this.#release(attempt, hasEnded);
+    if (isUnknown && !calls[0]!.isRead) for (const call of calls) call.drop(error);
+    else if (slot !== undefined && lacksRoom(error) && calls.length === 1 && after === undefined)
+      this.#startAgain(calls, 'withoutSlot');
+    else if (hasEnded || (after !== undefined && !isFault(error)))
+      this.#startAgain(calls, 'merged');
+    else this.#retry(calls, error);
+  }
+
+  /**
+   * Queues the calls from `call` on again, if their attempts and all later ones were refused.
+   * Returns whether any are left, because they may have run.
+   */
+  #recall(call: Call | undefined): boolean {
+    if (call?.state !== 'ended') return false;
+    const attempt = call.attempt!;
+    const isRefused = attempt.outcome instanceof DleError && attempt.outcome.effect === 'none';
+    if (this.#recall(call.next) || !isRefused) return true;
+    call.requeue();
+    this.#release(attempt);
+    return false;
+  }
+
+  #resolveDoubt(calls: readonly Call[], doubt: DleError): void {
+    const { patientClock, waits } = this.#components;
+    for (const call of calls) call.failedAt ??= patientClock.now();
+    this.#fence.resolve(calls, doubt, () => {
+      for (const call of calls) {
+        delay(call);
+        // A leader has answered the fence, so the wait for a leader begins anew.
+        call.refusedAt = undefined;
+        if (call.state === 'fenced') this.#answerFenced(call);
+        else if (patientClock.now() - call.failedAt! > waits.unknownOutcomeMs)
+          this.#drop(call, unavailable('no leader has committed the command in time; try again'));
+        else this.#start(call, 'merged');
+      }
+    });
+  }
+
+  #answerFenced(call: Call): void {
+    const found = call.found!;
+    if (found instanceof DleError) call.drop(found);
+    else if (found.length < call.steps.length && call.isGone?.()) call.drop(CLIENT_LEFT, found);
+    else call.done(found);
+  }
+
+  /** Retries calls that were refused, or answers them with the error. */
+  #retry(calls: readonly Call[], error: DleError): void {
+    const { clock, patientClock, waits } = this.#components;
+    if (isFault(error)) calls.forEach(delay);
+    // The error of merged calls may concern only one client, so each is retried alone. But woken
+    // clients could then overtake each other, so the port begins again with the first of them.
+    const isMerged = calls.length > 1;
+    if (isMerged && !(isWoken(calls[0]!) && mayRetry(error))) {
+      this.#startAgain(calls, 'alone');
+      return;
+    }
+    const now = patientClock.now();
+    for (const call of calls) {
+      call.requeue();
+      call.failedAt ??= now;
+      call.refusedAt ??= now;
+      if (isMerged || !mayRetry(error) || now - call.refusedAt >= waits.leaderMs)
+        this.#drop(call, error);
+      else clock.setTimer(() => this.#start(call, 'alone'), RETRY_MS);
     }
   }
 
-  /** Discards the attempts from `call` on. Returns whether one of them may have taken effect. */
-  #takeBack(call: Call | undefined): boolean {
-    const run = call?.attempt;
-    if (run === undefined) return false;
-    const { outcome } = run;
-    const isRefused = outcome instanceof DleError && outcome.effect === 'none';
-    if (!this.#takeBack(call!.next) && isRefused) {
-      this.#attempts.release(run);
-      call!.attempt = undefined;
-      return false;
+  #startAgain(calls: readonly Call[], how: 'merged' | 'alone' | 'withoutSlot'): void {
+    for (const call of calls) {
+      call.requeue();
+      this.#start(call, how);
     }
-    const now = this.#components.patientClock.now();
-    const retry = { isRetry: true, doubt: IN_DOUBT, lostTerm: run.term, failedAt: now, ledAt: now };
-    Object.assign(run, retry, { outcome: undefined, after: undefined });
-    return true;
   }
+
+  /**
+   * Answers a queued call with an error. A permanent error may concern only the first step, so the
+   * port then gets the other steps back.
+   */
+  #drop(call: Call, error: DleError): void {
+    const reply = errorReply(error);
+    if (!mayRetry(error) && !isDropped(reply)) call.done([reply]);
+    // An unfinished flush has deleted some keys already.
+    else call.drop(call.from === undefined ? error : IN_DOUBT);
+  }
+
+  /** Frees the slot. `hasEnded`: the cluster does not know the session of the slot any more. */
+  #release({ slot }: Attempt, hasEnded?: boolean): void {
+    if (slot !== undefined) this.#session.release(slot, hasEnded);
+  }
+}
+
+/** Notes that a fault has held up a call, and so all calls behind it. */
+function delay(first: Call): void {
+  for (const call of lineFrom(first)) call.isDelayed = true;
+}
+
+/** Whether a refusal is a fault of the cluster. A healthy cluster refuses some attempts too. */
+function isFault(error: DleError): boolean {
+  const isUsual = ({ message }: DleError): boolean => error.message.includes(message);
+  return mayRetry(error) && ![NOT_IN_MEMORY, OUT_OF_ORDER, CLIENT_LEFT].some(isUsual);
 }
 
 /** Whether an earlier unanswered call of the connection may change something. */
@@ -235,10 +386,25 @@ function followsWrite({ previous }: Call): boolean {
   return false;
 }
 
-/** Whether an attempt of a later call of the connection has not ended yet. */
-function hasAttemptsBehind({ next }: Call): boolean {
-  for (let call = next; call?.attempt !== undefined; call = call.next) {
-    if (call.attempt.outcome === undefined && !call.attempt.isRetry) return true;
-  }
-  return false;
+function hasAttemptInFlight(first: Call): boolean {
+  return lineFrom(first).some(({ state }) => state === 'sent');
+}
+
+/**
+ * Returns the call with only its leading steps that every cluster version allows.
+ *
+ * @throws DleError if there are none
+ */
+function basicPartOf(call: StepsCall): StepsCall {
+  const end = call.steps.findIndex((step) => !isBasic(step));
+  if (end === 0) throw upgradeNotFinished();
+  return end < 0 ? call : { ...call, steps: call.steps.slice(0, end) };
+}
+
+/**
+ * Whether the cluster has no room for a session or a slot. The steps then run without a slot,
+ * because deletes must still work.
+ */
+function lacksRoom(error: DleError): boolean {
+  return isDleError(error, 'DLE_DISK_FULL', 'DLE_LIMIT');
 }

@@ -123,7 +123,7 @@ export class Commands implements MemberCommands {
     const end = whole.steps.findIndex(isListing);
     const call = end > 0 ? { ...whole, steps: whole.steps.slice(0, end) } : whole;
     if (end === 0) this.#list(call, settleMapped);
-    else if (call.call === undefined && onlyReads(call))
+    else if (call.slot === undefined && onlyReads(call))
       this.#read(consensus, call, settleMapped, round);
     else this.#writePaced(consensus, call, settleMapped);
   }
@@ -177,7 +177,7 @@ export class Commands implements MemberCommands {
       steps,
       protocol: resp3 ? 3 : 2,
       caller,
-      call,
+      slot: call,
       isRetry,
       from,
       readsWhole: request.readsWhole || isOutdated,
@@ -435,13 +435,18 @@ export class Commands implements MemberCommands {
       this.#write(consensus, call, settle);
       return;
     }
+    const { core } = consensus.raft;
+    const { term, leader } = core;
     const start = (leave: Leave): void => {
       const end: SettleSteps = (error, result) => {
         leave(error === undefined);
         settle(error, result);
       };
       try {
-        this.#write(this.#consensus(), call, end);
+        // Whether the call may go to another leader is for its runner to decide.
+        if (this.#consensus() !== consensus || core.term !== term || core.leader !== leader)
+          throw leaderChanged();
+        this.#write(consensus, call, end);
       } catch (thrown) {
         end(DleError.from(thrown));
       }
@@ -462,7 +467,7 @@ export class Commands implements MemberCommands {
   }
 
   async #forward(consensus: Consensus, stepsCall: StepsCall): Promise<StepsResult> {
-    const { protocol, caller, call, isRetry, after } = stepsCall;
+    const { protocol, caller, slot, isRetry, after } = stepsCall;
     const isCurrent = knowsChains(consensus);
     if (after !== undefined && !isCurrent) throw OUT_OF_ORDER;
     const steps = isCurrent ? stepsCall.steps : upToBlocking(stepsCall.steps);
@@ -484,7 +489,7 @@ export class Commands implements MemberCommands {
       op: 'commands',
       raw: isChunked ? EMPTY_BYTES : raw,
       resp3: protocol === 3,
-      call,
+      call: slot,
       repeated: isRetry,
       from: isOutdated ? undefined : stepsCall.from,
       parcel: sent,
@@ -526,7 +531,7 @@ function upToBlocking(steps: readonly Step[]): readonly Step[] {
 }
 
 function leaderChanged(): DleError {
-  return unavailable('the leader has changed while it received a large call; try again');
+  return unavailable('the leader has changed before it had a large call; try again');
 }
 
 /** Reports an unknown outcome, so that the call is retried and gets the replies from its slot. */

@@ -1,12 +1,5 @@
 import { type Clock, equalBytes } from '@dle/common';
-import {
-  isReadOnly,
-  type Protocol,
-  REPORTS_KEYS,
-  type ReplyRest,
-  type RunOptions,
-  type Step,
-} from '@dle/redis';
+import { isReadOnly, type Protocol, REPORTS_KEYS, type ReplyRest, type Step } from '@dle/redis';
 import { isOnMembers, visitKeys } from '@dle/redis/internal';
 import type { Caller } from '../access/access.js';
 import { thresholds } from '../shared/thresholds.js';
@@ -35,9 +28,6 @@ export interface RedisWrite {
   readonly steps: readonly Step[];
   readonly protocol: Protocol;
   readonly caller: Caller;
-  /** See `RunOptions`. A merged write has neither `isGone` nor `late`. */
-  readonly isGone?: RunOptions['isGone'];
-  readonly late?: RunOptions['late'];
   done(replies: readonly Uint8Array[], rest?: ReplyRest): void;
 }
 

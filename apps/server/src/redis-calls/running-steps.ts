@@ -41,7 +41,7 @@ export class RunningSteps {
   /** Like `writeAtLeader`, with poison detection. `node` is the member that forwarded the call. */
   write(consensus: Consensus, call: StepsCall, settle: SettleSteps, node?: number): void {
     const { busyHeartbeats } = consensus.transport;
-    const { call: slot, isRetry, after } = call;
+    const { slot, isRetry, after } = call;
     call.link = slot && !isRetry ? this.#chains.add(node ?? 0, slot, after) : undefined;
     if (busyHeartbeats.holdsBack(call.steps))
       busyHeartbeats.whenReady(() => this.#write(consensus, call, settle, node));
@@ -49,7 +49,7 @@ export class RunningSteps {
   }
 
   #write(consensus: Consensus, call: StepsCall, settle: SettleSteps, node?: number): void {
-    const end = call.isRetry && call.call ? call.steps.findIndex(isUnbounded) : -1;
+    const end = call.isRetry && call.slot ? call.steps.findIndex(isUnbounded) : -1;
     const part = end < 0 ? call : { ...call, steps: call.steps.slice(0, Math.max(end, 1)) };
     if (end !== 0) writeAtLeader(part, consensus.coordinator.writeParts, settle);
     else this.#last = this.#last.then(() => this.#writeAlone(consensus, part, settle, node));
@@ -84,7 +84,7 @@ export class RunningSteps {
     const knowsIt = peer?.isAnswering === true && (peer.level ?? 0) >= LARGE_STEPS_LEVEL;
     const rpc = knowsIt && raft.isLeader ? peer.rpc('control') : undefined;
     const control = { op: RUNNING, term: raft.core.term };
-    const { session, sequence } = call.call!;
+    const { session, sequence } = call.slot!;
     // This wait also lets the notice that the previous step has ended leave the node.
     await (this.#tell(rpc, { ...control, session, sequence }) ?? sleep(this.#components.clock, 1));
     await new Promise<void>((evaluated) =>

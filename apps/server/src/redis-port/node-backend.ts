@@ -3,7 +3,7 @@ import { endOfTurn } from '@dle/common/internal';
 import { type Address, type Admission, parseAddress } from '@dle/net';
 import type { Command, Endpoint, Following, QueuedCall, TopicKind, Watch } from '@dle/redis';
 import { errorReply } from '@dle/redis';
-import { type Backend, type DatabaseSize, mayCauseEvents } from '@dle/redis/internal';
+import { type Backend, CLIENT_LEFT, type DatabaseSize, mayCauseEvents } from '@dle/redis/internal';
 import type { Access, Caller, ReadableState } from '../access/access.js';
 import type { Permissions } from '../access/permissions.js';
 import { killScripts } from '../api/busy-leader.js';
@@ -13,17 +13,17 @@ import { waitForReadIndex } from '../consensus/read-index.js';
 import { type ObservedKeys, onlyKey } from '../feed/observed-keys.js';
 import type { Subscription, SubscriptionComponents } from '../feed/subscription.js';
 import type { Peer } from '../peers/peer.js';
-import { type AttemptsComponents, RETRY_MS } from '../redis-calls/attempts.js';
-import { CommandRunner } from '../redis-calls/command-runner.js';
+import { CommandRunner, type CommandRunnerComponents } from '../redis-calls/command-runner.js';
 import type { Commands } from '../redis-calls/commands.js';
 import { unavailable, upgradeNotFinished } from '../shared/errors.js';
 import { LARGE_STEPS_LEVEL, levelOf } from '../shared/level.js';
+import { RETRY_MS } from '../shared/waits.js';
 import { eventFlagsIn } from '../state/key-events.js';
 import { databaseKey } from '../state/system-keys.js';
 import { followKeys } from './changed-keys.js';
 import { PeerQuestions } from './peer-questions.js';
 
-export interface NodeBackendComponents extends AttemptsComponents, SubscriptionComponents {
+export interface NodeBackendComponents extends CommandRunnerComponents, SubscriptionComponents {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly access: Access;
@@ -89,6 +89,10 @@ export class NodeBackend implements Omit<Backend, 'provides'> {
     return this.#components.availability.hasLeader;
   }
 
+  get leaderTerm(): number {
+    return this.#runner.leaderTerm();
+  }
+
   problem(isCheck?: boolean): ReturnType<Availability['problem']> {
     const { availability } = this.#components;
     const { cause, reason } = availability.degradation ?? {};
@@ -121,10 +125,13 @@ export class NodeBackend implements Omit<Backend, 'provides'> {
       this.#runner.run(steps, options, done);
       return;
     }
-    this.#catchUp(this.#components.waits.leaderMs).then(
-      () => this.#runner.run(steps, options, done),
-      (thrown) => done(steps.map(() => errorReply(DleError.from(thrown)))),
-    );
+    const { leaderTerm } = this;
+    const fail = (thrown: unknown): void =>
+      done(steps.map(() => errorReply(DleError.from(thrown))));
+    this.#catchUp(this.#components.waits.leaderMs).then(() => {
+      if (leaderTerm !== this.leaderTerm && options.isGone?.()) fail(CLIENT_LEFT);
+      else this.#runner.run(steps, options, done);
+    }, fail);
   }
 
   enqueue(

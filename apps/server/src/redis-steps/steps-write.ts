@@ -51,7 +51,7 @@ export interface StepsCall {
   readonly protocol: Protocol;
   readonly caller: Caller;
   /** The slot that keeps the replies. Without one, the call must not be retried. */
-  readonly call: SessionCall | undefined;
+  readonly slot: SessionCall | undefined;
   /** Whether an earlier copy of the call may have arrived, or may still arrive. */
   readonly isRetry: boolean;
   /** The key from which the first step, a `FLUSHALL`, goes on. */
@@ -111,7 +111,7 @@ export interface EvaluatedSteps extends StepsResult {
  * @throws DleError if the first step should be retried, here or at another node
  */
 export function runSteps(
-  call: Pick<StepsCall, 'steps' | 'protocol' | 'call' | 'from' | 'readsWhole' | 'memberScale'>,
+  call: Pick<StepsCall, 'steps' | 'protocol' | 'slot' | 'from' | 'readsWhole' | 'memberScale'>,
   begin: () => RedisKeyspace,
   state?: LatestState,
   haveFitted = false,
@@ -131,7 +131,7 @@ export function runSteps(
     const { version } = keys;
     const at = replies.length;
     if (at > 0 && !haveFitted && isFull(keys, bytes)) break;
-    if (call.call !== undefined && bytes > thresholds.earlierReplyBytes && !isReadOnly(step)) break;
+    if (call.slot !== undefined && bytes > thresholds.earlierReplyBytes && !isReadOnly(step)) break;
     keys.beginStep();
     // A script may block for longer than its work suggests: the first one loads Lua, unoptimized.
     if (hasScript(step)) keys.work.renew(false);
@@ -249,7 +249,7 @@ class StepsWrite implements Write {
   }
 
   #evaluate(batch: Batch): void {
-    const { caller, call, from, after } = this.#call;
+    const { caller, slot: call, from, after } = this.#call;
     this.#link?.begin(after, batch.term);
     const slot = call && slotOf(batch.state, call);
     // Stored replies are returned before the caller is checked: the steps have run, even if the
@@ -269,11 +269,11 @@ class StepsWrite implements Write {
   }
 
   settle(error: DleError | undefined): void {
-    const { steps, call } = this.#call;
+    const { steps, slot } = this.#call;
     if (error !== undefined) this.#link?.break();
     const isDiskFull = error?.code === 'DLE_DISK_FULL' && error.effect === 'none';
     // On a full disk, a call with a slot fails, and its node sends it again without a slot.
-    if (!isDiskFull || call !== undefined) this.#settle(error, this.#result);
+    if (!isDiskFull || slot !== undefined) this.#settle(error, this.#result);
     else if (steps.length === 1 && (this.#clearsLittle || !this.#hasCleared)) {
       this.#settle(undefined, refused(error));
     } else {
@@ -321,7 +321,7 @@ class StepsWrite implements Write {
         new EntryDraft(),
       ];
     }
-    const { call, isRetry } = this.#call;
+    const { slot: call, isRetry } = this.#call;
     // A key that was put and deleted again has no record, but `WATCH` needs an entry to see it.
     const hasChanges = !draft.isEmpty || (run.keyspace?.keys.changed ?? 0) > 0;
     // The slot is written after a change, and for a retry, so that a delayed earlier copy of the

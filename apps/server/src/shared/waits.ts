@@ -1,3 +1,6 @@
+/** The backoff of a Redis command that has found no leader, in milliseconds. */
+export const RETRY_MS = 25;
+
 /** The settings from which all timeouts in `Waits` are derived. */
 export interface WaitSettings {
   readonly electionTimeoutMs: number;

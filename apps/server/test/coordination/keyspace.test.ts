@@ -282,23 +282,23 @@ describe('commands in a slot', () => {
     const call = (await node.openSession()).call();
     const lines = ['INCR n', 'GET n', 'INCR n', 'GET n'];
     node.isQuick = false;
-    const first = node.send(lines, { call });
+    const first = node.send(lines, { slot: call });
     node.clock.endTurn();
     await node.loseLead(1);
     expect(first.result).toMatchObject({ effect: 'unknown' });
     node.isQuick = true;
     await node.lead();
     // The last step has changed nothing, so the port sends it again.
-    expect(await node.redis(lines, { call, isRetry: true })).toEqual([':1', '$1 1', ':2']);
+    expect(await node.redis(lines, { slot: call, isRetry: true })).toEqual([':1', '$1 1', ':2']);
     expect(node.text('n')).toBe('2');
   });
 
   it('do not run when a late copy arrives after a repetition that has changed nothing', async () => {
     const call = (await node.openSession()).call();
     await node.redis(['SET lock other']);
-    expect(await node.redis(['SETNX lock me'], { call, isRetry: true })).toEqual([':0']);
+    expect(await node.redis(['SETNX lock me'], { slot: call, isRetry: true })).toEqual([':0']);
     await node.redis(['DEL lock']);
-    await node.redis(['SETNX lock me'], { call });
+    await node.redis(['SETNX lock me'], { slot: call });
     expect(node.text('lock')).toBeUndefined();
   });
 
@@ -309,8 +309,8 @@ describe('commands in a slot', () => {
     node.level = level;
     const call = (await node.openSession()).call();
     await node.redis([`SETRANGE k ${8 * 1024 * 1024 - 1} x`]);
-    expect((await node.redis(['GETDEL k'], { call }))[0]).toMatch(/^\$8388608 /);
-    const [again] = await node.redis(['GETDEL k'], { call, isRetry: true });
+    expect((await node.redis(['GETDEL k'], { slot: call }))[0]).toMatch(/^\$8388608 /);
+    const [again] = await node.redis(['GETDEL k'], { slot: call, isRetry: true });
     expect(again).toMatch(kept);
   });
 });

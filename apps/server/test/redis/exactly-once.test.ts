@@ -25,7 +25,7 @@ it('a node whose session has ended opens another one', async () => {
   const { coordinator } = cluster.node(1).internals.consensus!;
   const run = interceptSteps();
   await redis.incr('n');
-  const call = { ...run.mock.calls[0]![0].call! };
+  const call = { ...run.mock.calls[0]![0].slot! };
   const { store } = cluster.node(1).internals;
   const session = (await store.keys().all()).find((key) => key[4] === 's'.charCodeAt(0))!;
   const close = {

@@ -209,7 +209,7 @@ describe('what goes back', () => {
   it.each([true, false])('is there once if its own outcome is unknown (run: %s)', async (isRun) => {
     const { cluster, redis } = await start(HOUR_MS);
     const spy = interceptSteps((call, settle, run) => {
-      if (call.steps[0]!.commands.length === 0) return run(call, settle);
+      if (call.steps.length === 0) return run(call, settle);
       spy.mockRestore();
       cluster.partition(2);
       if (isRun) run(call, settle);

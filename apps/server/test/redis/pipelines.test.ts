@@ -430,50 +430,6 @@ describe('a waiter at the leader', () => {
   });
 });
 
-describe('a client that closes its side during an election', () => {
-  async function sendAndEnd(afterMs: number, how: 'end' | 'close' = 'end') {
-    const { cluster, connect } = await startRedisCluster(3);
-    const connection = await RawConnection.open(2, 'SET session open');
-    cluster.killNode(1);
-    await world.sleep(50);
-    connection.pipeline(['RPUSH l a b', 'LPOP l', 'LLEN l']);
-    await world.sleep(afterMs);
-    connection[how]();
-    await world.until('the end', () => connection.isClosed);
-    await cluster.leader();
-    await world.sleep(1_000);
-    return { replies: connection.heard, list: await connect(2).lrange('l', 0, -1) };
-  }
-
-  it('gets its replies if it does so at once, as nc does', async () => {
-    expect(await sendAndEnd(0)).toEqual({ replies: [2, 'a', 1], list: ['b'] });
-  });
-
-  it('has given up if it has waited before, and its commands do not run', async () => {
-    const { replies, list } = await sendAndEnd(150);
-    expect([replies[0], list]).toEqual(['-LOADING the client has left', []]);
-  });
-
-  it.each([0, 5, 10, 15, 20])('does not overwrite its write of %d ms later', async (ms) => {
-    const { cluster, connect } = await startRedisCluster(3);
-    const first = await RawConnection.open(2, 'SET session open');
-    const second = await RawConnection.open(2, 'PING');
-    cluster.killNode(1);
-    await world.sleep(50);
-    first.pipeline(['SET key old']);
-    await world.sleep(150);
-    first.close();
-    await world.sleep(ms);
-    expect(await second.send('SET key new')).toBe('OK');
-    await world.sleep(1_000);
-    expect(await connect(2).get('key')).toBe('new');
-  });
-
-  it('leaves no element behind if it has closed its whole socket', async () => {
-    expect(await sendAndEnd(0, 'close')).toEqual({ replies: [], list: ['a', 'b'] });
-  });
-});
-
 it('the replies of a group are stored once, although each connection sends a write behind it', async () => {
   const { cluster, connection } = await startDistant(2);
   const other = await RawConnection.open(2, 'PING');

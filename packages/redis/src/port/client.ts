@@ -1,4 +1,4 @@
-import { type Clock, DleError, EMPTY_BYTES } from '@dle/common';
+import { assert, type Clock, DleError, EMPTY_BYTES } from '@dle/common';
 import { latin1, type TimeBudget } from '@dle/common/internal';
 import {
   type Backend,
@@ -89,14 +89,14 @@ export interface Link {
   readonly memory: ConnectionMemory;
   readonly buffers: Buffers;
   readonly isOpen: boolean;
-  /** Whether the client has closed the connection, or its own side of it. */
-  readonly isGone: boolean;
   /**
-   * Like `isGone`, but false if the client has closed only its side directly after its commands.
-   * The commands of a client that has given up are not retried: a retry could overwrite what the
-   * client has written since through a new connection.
+   * Whether the client has closed the connection, or its own side of it. Both look alike, so in
+   * neither case are its commands retried: a retry could overwrite what the client has written
+   * since through a new connection.
    */
-  readonly hasGivenUp: boolean;
+  readonly isGone: boolean;
+  /** The reply of each command that has not begun, if none may begin. See `isDropped`. */
+  refusal(): Uint8Array | undefined;
   /** Whether the client has sent a command as a line of text. */
   readonly hasSentInline: boolean;
   /**
@@ -258,6 +258,7 @@ export class PortClient implements Subscriber, Popper {
 
   /** Whether a call would reach the backend at once, and so can follow one that is in flight. */
   get passesCallsAtOnce(): boolean {
+    if (this.link.refusal() !== undefined) return false;
     return this.port.pause.mode === undefined && this.port.subscriptions.starting === undefined;
   }
 
@@ -368,7 +369,6 @@ export class PortClient implements Subscriber, Popper {
   }
 
   readonly #isGone = (): boolean => this.link.isGone;
-  readonly #hasGivenUp = (): boolean => this.link.hasGivenUp;
 
   /**
    * Runs steps, closes their watches, and calls `done` with the replies. If there are fewer replies
@@ -417,7 +417,6 @@ export class PortClient implements Subscriber, Popper {
     const { monitors, backend, pause } = this.port;
     // The steps are inspected now, because they have left the CPU cache when the replies arrive.
     let isPlain = tracker === undefined;
-    let isGone = this.waiter === undefined ? this.#hasGivenUp : this.#isGone;
     for (const step of steps) {
       const pops = isPop(step);
       if (pops) step.popNumber = ++this.#pops;
@@ -426,9 +425,8 @@ export class PortClient implements Subscriber, Popper {
       else if (monitors.isOn && backend.supportsLevel5 && hasScript(step))
         step.reports = REPORTS_CALLS;
       if (hasWatchOrFlush(step)) isPlain = false;
-      if (step.mayBlock) isGone = this.#isGone;
     }
-    const options = { protocol, caller: caller!, isGone, late: this.giveBack };
+    const options = { protocol, caller: caller!, isGone: this.#isGone, late: this.giveBack };
     const flight = tracker?.begin(steps);
     const answered = (replies: readonly Uint8Array[], rest?: ReplyRest): void => {
       if (!isPlain || rest !== undefined || replies.some(hasMessages)) {
@@ -439,7 +437,11 @@ export class PortClient implements Subscriber, Popper {
       listener.passed?.(call, replies.length);
       listener.done(call, replies);
     };
-    return pause.run(steps, options, answered, after);
+    const refusal = this.link.refusal();
+    if (refusal === undefined) return pause.run(steps, options, answered, after);
+    assert(after === undefined, 'a call is refused only when the earlier calls are answered');
+    answered(steps.map(() => refusal));
+    return undefined;
   }
 
   /** Ends a call with watches, flushes, messages, notes or slices. */

@@ -1,6 +1,7 @@
 import { inTurns, latin1, type Sliced } from '@dle/common/internal';
-import type { Command } from '../backend.js';
+import type { Backend, Command } from '../backend.js';
 import { killClients, listClients, unblockClient } from './admin/client-list.js';
+import type { Pause } from './admin/pause.js';
 import type { PortState } from './client.js';
 import { numberIn, numberWord, type PeerRequestName } from './peer-request-words.js';
 import { packTopics } from './pubsub/packed-topics.js';
@@ -50,7 +51,7 @@ export function answerRequest(
       return run(listClients(clients, words));
     case 'catchUp':
       if (!backend.provides('catchUp')) return [];
-      return backend.catchUp().then(
+      return (words.length === 0 ? backend.catchUp() : whenFlowing(backend, pause)).then(
         () => [numberWord(1)],
         () => [numberWord(0)],
       );
@@ -86,6 +87,12 @@ export function answerRequest(
     default:
       return [];
   }
+}
+
+/** Resolves when the node reaches a leader, and has answered the commands that waited for one. */
+async function whenFlowing(backend: Backend, pause: Pause): Promise<void> {
+  await backend.catchUp();
+  await pause.whenAnswered();
 }
 
 /** Answers a request of another port, and spreads long work over several event-loop turns. */

@@ -224,7 +224,7 @@ export class RedisPort {
 
   /** Makes this node the master in place of the current master, and tells the subscribers. */
   claimMaster(): void {
-    this.#state.masters.claim();
+    void this.#state.masters.claim();
   }
 
   /** For a node that stops: if it is the master, names another node and tells the subscribers. */

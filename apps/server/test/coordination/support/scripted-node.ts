@@ -305,7 +305,7 @@ export class ScriptedNode {
       countSubscribers: () => 0,
     } as const;
     writeAtLeader(
-      { ...call, call: undefined, from: undefined, steps, ...more },
+      { ...call, slot: undefined, from: undefined, steps, ...more },
       this.coordinator.writeParts,
       (error, result) => {
         sent.result = error ?? result!;

@@ -1,15 +1,18 @@
-import type { Clock } from '@dle/common';
+import { type Clock, DleError } from '@dle/common';
 import type { Backend, QueuedCall, Step } from '../../backend.js';
 import { isReadOnly } from '../../commands/run-step.js';
-import { errorMessage } from '../../protocol/replies.js';
+import { errorReply } from '../../protocol/errors.js';
+import { CLIENT_LEFT } from '../dropped.js';
 
-const STOPPING = errorMessage('LOADING the node stops while its clients are paused');
+const STOPPING = errorReply(
+  new DleError('DLE_CLOSED', 'the node stops while its clients are paused'),
+);
 /** The longest pause, in milliseconds, because timers have 31 bits. Longer pauses are capped. */
 const MAX_MS = 2 ** 31 - 1;
 
 type Call = Parameters<Backend['run']>;
 
-/** The calls that have begun between two pauses, and are not answered yet. */
+/** The calls that have begun between two calls of `whenAnswered`, and are not answered yet. */
 interface Running {
   count: number;
   ended?: () => void;
@@ -44,6 +47,11 @@ export class Pause {
     if (!this.#isStopping) {
       this.#cancelTimer = this.#clock.setTimer(() => this.end(), this.#until - now);
     }
+    await this.whenAnswered();
+  }
+
+  /** Resolves when the steps that are at the backend now are answered. */
+  async whenAnswered(): Promise<void> {
     const running = this.#running;
     this.#running = { count: 0 };
     if (running.count > 0) {
@@ -77,7 +85,12 @@ export class Pause {
   run(steps: Call[0], options: Call[1], done: Call[2], after?: QueuedCall): QueuedCall | undefined {
     if (this.mode !== undefined && this.#concerns(steps[0]!)) {
       if (this.#isStopping) done(steps.map(() => STOPPING));
-      else this.#held.push(() => this.run(steps, options, done));
+      else {
+        this.#held.push(() => {
+          if (options.isGone?.()) done(steps.map(() => errorReply(CLIENT_LEFT)));
+          else this.run(steps, options, done);
+        });
+      }
       return undefined;
     }
     // Only the steps before the first paused step run now. The port sends the rest again.

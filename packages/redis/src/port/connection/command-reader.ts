@@ -31,6 +31,8 @@ export class CommandReader {
   /** The burst that is being collected, during `collect`. */
   burst: Burst | undefined;
   work: PortWork | undefined;
+  /** Whether the first piece of `work` has run. */
+  hasWorkBegun = false;
   /** When `work` was taken, or when its last wait for a key has ended. */
   workBeganAt = 0;
   readonly #client: PortClient;
@@ -85,6 +87,7 @@ export class CommandReader {
 
   endWork(): void {
     this.work = undefined;
+    this.hasWorkBegun = false;
     this.#workFrom = NOWHERE;
     this.#client.runningBytes = 0;
     this.#client.reservedBytes = 0;

@@ -1,4 +1,4 @@
-import { DleError, EMPTY_BYTES } from '@dle/common';
+import { assert, DleError, EMPTY_BYTES } from '@dle/common';
 import { pooledBytes } from '@dle/common/internal';
 import type { ReplyRest } from '../../backend.js';
 import { hasScript, isReadOnly } from '../../commands/run-step.js';
@@ -6,6 +6,7 @@ import { errorReply } from '../../protocol/errors.js';
 import { thresholds } from '../../thresholds.js';
 import { failure, type PortWork, workOf } from '../answers.js';
 import type { Buffers, Link, PortClient } from '../client.js';
+import { BEHIND_DROPPED, CLIENT_LEFT, isDropped, STALE_MS } from '../dropped.js';
 import type { ConnectionMemory, HostedConnection, PortHost } from '../host.js';
 import { blockAfterAttempt } from '../keys/blocking.js';
 import { mayCauseEvents } from '../pubsub/event-flags.js';
@@ -23,8 +24,7 @@ import { Tally } from './tally.js';
 const NEGLIGIBLE_BYTES = 4_096;
 /** Up to this many bytes, copying in a loop is faster than making a view of them. */
 const LOOP_BYTES = 192;
-/** A client that ends its side within this time after its commands, as `nc` does, still waits. */
-const PROMPT_END_MS = 100;
+const LEFT = errorReply(CLIENT_LEFT);
 
 /** The commands of the port that send messages or count subscribers, and can be `PortWork`. */
 const PUBLISHING_WORK = /^(s?publish|pubsub|exec)/;
@@ -52,7 +52,8 @@ const PUBLISHING_WORK = /^(s?publish|pubsub|exec)/;
  * - Only `#advance` begins commands, and it is never entered twice.
  * - Work of the port runs only while the pipeline is empty, so its reply is the next one.
  * - A client that ends its side (`#hasEnded`) gets all replies. Waits for keys end, and so do
- *   retries if it has waited for a reply before (`#hasEndedLate`).
+ *   retries. After a change of leader, its remaining commands fail.
+ * - Behind a dropped command, no command runs that the client has sent before it got the error.
  * - A closed connection (`#isClosed`) begins nothing. It keeps its memory while it is busy.
  */
 export class Connection implements HostedConnection, Link, PipelineOwner {
@@ -82,7 +83,12 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
   #hasQueued = false;
   /** Whether the client has sent its last command. */
   #hasEnded = false;
-  #hasEndedLate = false;
+  /** The value of `Backend.leaderTerm` at that time. */
+  #endedIn = 0;
+  /** Whether a probe has shown that a client that has ended its side still reads. */
+  #isReading = false;
+  /** Whether the client has ever sent a command before it had all earlier replies. */
+  #hasPipelined = false;
   #isClosed = false;
 
   constructor(socket: PortSocket, host: PortHost, clientOf: (link: Link) => PortClient) {
@@ -119,8 +125,7 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
       this.#receive(chunk);
     });
     socket.on('end', () => {
-      const beganAt = this.#pipeline.beganAt ?? this.#reader.workBeganAt;
-      this.#hasEndedLate = this.#isRunning() && host.now() - beganAt > PROMPT_END_MS;
+      this.#endedIn = this.client.port.backend.leaderTerm;
       this.#hasEnded = true;
       this.client.waiter?.interrupt(EMPTY_BYTES);
       this.#advance();
@@ -164,8 +169,10 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
     return this.#hasEnded || this.#isClosed || !this.#socket.writable;
   }
 
-  get hasGivenUp(): boolean {
-    return this.#hasEndedLate || this.#isClosed || !this.#socket.writable;
+  refusal(): Uint8Array | undefined {
+    if (this.#pipeline.isBroken) return BEHIND_DROPPED;
+    if (!this.#hasEnded) return this.#isClosed ? LEFT : undefined;
+    return this.#endedIn === this.client.port.backend.leaderTerm ? undefined : LEFT;
   }
 
   get buffers(): Buffers {
@@ -285,6 +292,7 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
     const { totals } = this.client.port;
     totals.reads++;
     totals.receivedBytes += chunk.length;
+    this.#hasPipelined ||= this.#isRunning();
     this.#reader.push(chunk);
     this.#advance();
   }
@@ -303,6 +311,7 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
       if (this.#end.phase === 'finished' || this.#isReplyDue) break;
       if (this.#pipeline.isBusy && !this.#canOverlap()) break;
       if (!this.#reader.hasInput && !this.#isRunning()) {
+        if (this.#pipeline.isBroken) this.#endBreak();
         if (this.#hasEnded && !this.#waitForOutput()) this.#socket.end();
         break;
       }
@@ -314,6 +323,16 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
     this.#noteQueued();
     if (this.#isClosed) this.#release();
     else this.#flow.regulate();
+  }
+
+  /**
+   * Called when all commands that have arrived behind a dropped one have failed. A client that
+   * pipelines may have more on their way, which look like the commands that it sends after it has
+   * read the error. So its connection ends.
+   */
+  #endBreak(): void {
+    if (this.#hasPipelined) this.hangUp();
+    else this.#pipeline.isBroken = false;
   }
 
   /** Whether further commands can begin while earlier ones are in flight. */
@@ -337,6 +356,8 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
     const { blocked } = pipeline;
     if (blocked === undefined && pipeline.next === undefined && this.#reader.work === undefined) {
       const burst = this.#reader.collect(now);
+      const commands = burst.replies.length + (this.#reader.work === undefined ? 0 : 1);
+      this.#hasPipelined ||= commands > 1 || (commands > 0 && this.#reader.parser.waitingBytes > 0);
       if (burst.replies.length > 0) pipeline.add(burst);
       if (this.client.port.queued.size > 0 && this.#waitForSubscriptions()) return;
     }
@@ -346,8 +367,17 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
       this.#continue(this.#blocked, now);
     } else if (pipeline.next !== undefined) pipeline.start();
     else if (this.#reader.work !== undefined && pipeline.length === 0) {
-      this.#continue(this.#reader.work, this.host.now());
+      this.#continue(this.#admitted(this.#reader.work), this.host.now());
     }
+  }
+
+  /** Returns the work of the port, or its refusal if it may not begin. */
+  #admitted(work: PortWork): PortWork {
+    const refusal = this.#reader.hasWorkBegun ? undefined : this.refusal();
+    this.#reader.hasWorkBegun = true;
+    // A subscription ends with the connection. Libraries renew it then, but not after an error.
+    if (refusal === undefined || this.client.lastCommand.endsWith('subscribe')) return work;
+    return workOf(refusal);
   }
 
   #noteQueued(): void {
@@ -443,15 +473,25 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
     const pipeline = this.#pipeline;
     if (this.#writer.rest !== undefined) return;
     const pops = this.isGone && client.replyMode === 'on' ? pipeline.unsentPops() : undefined;
-    if (!pops?.steps.length) this.#writeReplies();
+    if (pops === undefined || (pops.steps.length === 0 && !this.#mayBeStale()))
+      this.#writeReplies();
     // All pops are put back together, which keeps their order.
     else if (!pipeline.isBusy) {
       const asked = this.#writer.probe(pipeline.firstReply).then((isReceived) => {
+        this.#isReading = isReceived;
         if (!isReceived) void client.giveBack(pops.steps, client.caller!, pops.replies);
         this.#writeReplies();
       });
       this.#replyAfter(asked);
     }
+  }
+
+  /** Whether commands have waited so long to begin that their client may have given them up. */
+  #mayBeStale(): boolean {
+    const pipeline = this.#pipeline;
+    if (this.#isReading || pipeline.length === 0 || pipeline.firstReply.length === 0) return false;
+    const hasMore = pipeline.hasUnsent || this.#reader.hasInput || this.#reader.work !== undefined;
+    return hasMore && this.#socket.writable && this.host.now() - pipeline.beganAt! > STALE_MS;
   }
 
   #replyAfter(ready: Promise<void>): void {
@@ -520,6 +560,8 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
       this.#reply();
       return;
     }
+    assert(this.#pipeline.length === 0, 'the reply of work of the port is the next one');
+    this.#pipeline.isBroken ||= isDropped(reply);
     this.#reader.endWork();
     this.#tally.answered([reply], false, this.#reader.workBeganAt);
     this.#send([reply]);

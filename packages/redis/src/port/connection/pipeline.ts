@@ -1,4 +1,4 @@
-import { DleError } from '@dle/common';
+import { assert, DleError } from '@dle/common';
 import { type Resolvers, withResolvers } from '@dle/common/internal';
 import type { QueuedCall, ReplyRest, Step } from '../../backend.js';
 import { isPop } from '../../commands/give-back.js';
@@ -7,6 +7,7 @@ import { errorReply } from '../../protocol/errors.js';
 import { thresholds } from '../../thresholds.js';
 import { failure, isStep, Message } from '../answers.js';
 import type { CallListener, PortClient } from '../client.js';
+import { BEHIND_DROPPED, isDropped } from '../dropped.js';
 import type { Tally } from './tally.js';
 
 /** A reply of this size needs no check of the memory. */
@@ -45,6 +46,8 @@ export class Burst {
   holdsWrites = false;
   /** Whether the burst has started, so that its messages may be sent. */
   isStarted = false;
+  /** The value of `Link.refusal` when the burst started. */
+  refusal: Uint8Array | undefined;
   /** How many commands of the burst have run (`passed`), and how many replies are written. */
   passed = 0;
   written = 0;
@@ -97,11 +100,13 @@ export class Burst {
  *
  * If the backend runs only some steps of a call, or a blocking command finds nothing, the pipeline
  * is **cut**: the backend runs none of the later calls. They are sent again when all earlier
- * replies are written.
+ * replies are written. If a command is dropped, the pipeline is **broken**: the later commands fail.
  */
 export class Pipeline implements CallListener<Burst> {
   /** The memory of the bursts in addition to the received bytes. */
   bytes = 0;
+  /** Whether a command was dropped. The connection decides when commands may run again. */
+  isBroken = false;
   readonly #client: PortClient;
   readonly #tally: Tally;
   readonly #owner: PipelineOwner;
@@ -122,6 +127,8 @@ export class Pipeline implements CallListener<Burst> {
    */
   #cuts = 0;
   #blocked: Step | undefined;
+  /** The first dropped step of a call, until the messages in front of it are sent. */
+  #dropped: Step | undefined;
 
   constructor(client: PortClient, tally: Tally, owner: PipelineOwner) {
     this.#client = client;
@@ -155,6 +162,11 @@ export class Pipeline implements CallListener<Burst> {
     if (length >= thresholds.burstsInFlight || this.#sent < length) return false;
     // The commands that arrive during a call that runs alone are left unparsed, to form one burst.
     return this.#takesCall && this.#client.tracker?.hasLoneFlight !== true;
+  }
+
+  /** Whether steps have yet to go to the backend, for the first time or again. */
+  get hasUnsent(): boolean {
+    return this.#isCut || this.#sent < this.#bursts.length;
   }
 
   /** The oldest burst that has not gone to the backend. */
@@ -205,6 +217,8 @@ export class Pipeline implements CallListener<Burst> {
   start(): void {
     const burst = this.#bursts[this.#sent++]!;
     const { steps } = burst;
+    assert(!this.#isCut, 'no burst starts behind steps that have not run');
+    burst.refusal = this.#client.link.refusal();
     burst.isStarted = true;
     this.#pass(0);
     if (steps.length === 0) {
@@ -219,6 +233,10 @@ export class Pipeline implements CallListener<Burst> {
   ran(burst: Burst, replies: readonly Uint8Array[], rest: ReplyRest | undefined): void {
     const { steps } = burst;
     const { length } = replies;
+    assert(length <= steps.length && this.#calls > 0, 'the backend answers each step once');
+    if (length > 0 && isDropped(replies[length - 1]!)) {
+      this.#dropped = steps[replies.findIndex(isDropped)];
+    }
     burst.firstRun = burst.passed;
     burst.isStuck = length === 0 && !this.#isCut;
     if (--this.#calls === 0) this.#lastCall = undefined;
@@ -263,6 +281,8 @@ export class Pipeline implements CallListener<Burst> {
   /** Gives `blocked` its reply. An empty reply ends the connection, so nothing runs after it. */
   unblock(reply: Uint8Array): void {
     const burst = this.#bursts[0]!;
+    assert(burst.sources[burst.passed] === this.#blocked, 'only the oldest command is blocked');
+    this.isBroken ||= isDropped(reply);
     this.#blocked = undefined;
     this.#cuts = 0;
     burst.replies[burst.passed] = reply;
@@ -335,6 +355,7 @@ export class Pipeline implements CallListener<Burst> {
 
   /** Drops all commands. Nothing may be in flight. */
   close(): void {
+    assert(!this.isBusy, 'a pipeline closes only when nothing is in flight');
     this.#endWaits();
     for (const { steps, sliced } of this.#bursts.splice(0)) {
       for (const { watches } of steps) for (const watch of watches) watch.close();
@@ -367,7 +388,10 @@ export class Pipeline implements CallListener<Burst> {
       for (; burst.passed < sources.length; burst.passed++) {
         const source = sources[burst.passed];
         if (hasMessages && source instanceof Message) this.#publish(burst, burst.passed, source);
-        else if (source !== undefined && left-- === 0) return;
+        else if (source !== undefined) {
+          if (left-- === 0) return;
+          if (source === this.#dropped) [this.isBroken, this.#dropped] = [true, undefined];
+        }
       }
     }
   }
@@ -378,7 +402,9 @@ export class Pipeline implements CallListener<Burst> {
       burst.replies[at] = reply;
       this.#arrive(burst, false);
     };
-    message.send().then(end, (error) => end(failure(error)));
+    const refusal = this.isBroken ? BEHIND_DROPPED : burst.refusal;
+    const sent = refusal === undefined ? message.send() : Promise.resolve(refusal);
+    sent.then(end, (error) => end(failure(error)));
   }
 
   /** Returns the error for a step that has run, and for whose reply there is no memory. */

@@ -4,6 +4,8 @@ import type { Backend, Command, Endpoint } from '../../backend.js';
 import { bytesOf, numberIn, numberWord, peerRequest } from '../peer-request-words.js';
 
 const CHANNEL = bytesOf('+switch-master');
+/** See `whenFlowing`. A node of 0.3.0 ignores the word, and only catches up. */
+const FLOWING = peerRequest('catchUp', [bytesOf('flowing')]);
 /**
  * A silent master counts as lost after this many reviews in a row, so a brief pause moves no
  * client.
@@ -95,14 +97,22 @@ export class Masters {
     else this.#backend.tell(this.#request);
   }
 
-  /** Makes this node the master in place of the current master, if this node is eligible. */
-  claim(): void {
-    const { node } = this.#backend;
-    if (this.#master === undefined || this.#master.node === node || !this.#serves(node)) return;
-    const { own, others } = this.#backend.endpoints();
+  /**
+   * Makes this node the master in place of the current master, if this node is eligible. Clients
+   * end their side of a connection when the master changes, and their commands are then not
+   * retried. So the change waits until the commands at the old master flow again.
+   */
+  async claim(): Promise<void> {
+    const backend = this.#backend;
+    const { node, leaderTerm } = backend;
+    const old = this.#master;
+    if (old === undefined || old.node === node || !this.#serves(node)) return;
+    await backend.ask(FLOWING, old.node);
+    if (this.#master !== old || backend.leaderTerm !== leaderTerm || !this.#serves(node)) return;
+    const { own, others } = backend.endpoints();
     if (others.some(({ isOutdated }) => isOutdated === true)) return;
     void this.#name({ ...own, node });
-    this.#backend.tell(this.#request);
+    backend.tell(this.#request);
   }
 
   /** Returns this node's state and its view of the master, for the other ports. */
