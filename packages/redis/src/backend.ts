@@ -232,14 +232,6 @@ export interface Backend {
   readonly isStarting: boolean;
   /** Counts a new subscription (1) or an ended one (-1), for the reply of `Keyspace.publish`. */
   countSubscriber(kind: TopicKind, name: string, by: number): void;
-  /** Whether a node has subscribers of both this channel and keyspace events. Default: true. */
-  isHeardWithEvents(channel: Uint8Array, isSharded: boolean): boolean;
-  /**
-   * Resolves when this node has reported the key-space events of the writes that were acknowledged
-   * before the call, or has given up waiting. Undefined if no subscriber of the channel gets
-   * events.
-   */
-  whenEventsAreDue(channel: Uint8Array, isSharded: boolean): Promise<unknown> | undefined;
   /**
    * Resolves when the subscriptions made so far are counted, so that later steps and messages take
    * them into account. Returns undefined if they are counted already.

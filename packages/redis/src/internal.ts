@@ -26,7 +26,6 @@ export { isNativeKey } from './native-keys.js';
 export { CLIENT_LEFT, isDropped, STALE_MS } from './port/dropped.js';
 export { nodeInNumbers } from './port/node-numbers.js';
 export type { PeerRequestName } from './port/peer-request-words.js';
-export { mayCauseEvents } from './port/pubsub/event-flags.js';
 export { SubscriberCounts } from './port/pubsub/subscriber-counts.js';
 export { MAX_COMMAND_BYTES } from './protocol/command-limit.js';
 export { copyBytes } from './protocol/copy-bytes.js';

@@ -37,6 +37,10 @@ export interface MinimalBackend
     DatabaseSize {
   /** The earlier name of `supportsLevel5`. */
   readonly hasClock?: boolean;
+  /** @deprecated The port does not call this method. */
+  isHeardWithEvents?(channel: Uint8Array, isSharded: boolean): boolean;
+  /** @deprecated The port does not call this method. */
+  whenEventsAreDue?(channel: Uint8Array, isSharded: boolean): Promise<unknown> | undefined;
 }
 
 const NO_CHANGES: Following = { close: () => {}, caughtUp: () => Promise.resolve() };
@@ -115,14 +119,6 @@ export class BackendWithDefaults implements Backend {
 
   countSubscriber(kind: TopicKind, name: string, by: number): void {
     this.#own.countSubscriber?.(kind, name, by);
-  }
-
-  isHeardWithEvents(channel: Uint8Array, isSharded: boolean): boolean {
-    return this.#own.isHeardWithEvents?.(channel, isSharded) ?? true;
-  }
-
-  whenEventsAreDue(channel: Uint8Array, isSharded: boolean): Promise<unknown> | undefined {
-    return this.#own.whenEventsAreDue?.(channel, isSharded);
   }
 
   whenCounted(): Promise<void> | undefined {

@@ -91,20 +91,6 @@ export class SharedSubscribers {
     return this.#own.hasEvents;
   }
 
-  /** Whether this node has subscribers of both this channel and key-space events. */
-  isHeardHereWithEvents(channel: Uint8Array, isSharded: boolean): boolean {
-    return this.#own.hasEvents && this.#own.mayReach(channel, isSharded);
-  }
-
-  /** See `Backend.isHeardWithEvents`. */
-  isHeardWithEvents(channel: Uint8Array, isSharded: boolean): boolean {
-    if (this.isHeardHereWithEvents(channel, isSharded)) return true;
-    for (const { counts } of this.#others.values()) {
-      if (counts.hasEvents && counts.mayReach(channel, isSharded)) return true;
-    }
-    return false;
-  }
-
   /**
    * Starts sending counts to the other members. Call it when one turns out to have a Redis port.
    */

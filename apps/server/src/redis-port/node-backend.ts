@@ -1,9 +1,8 @@
 import { type Clock, DleError, type Logger } from '@dle/common';
-import { endOfTurn } from '@dle/common/internal';
 import { type Address, type Admission, parseAddress } from '@dle/net';
 import type { Command, Endpoint, Following, QueuedCall, TopicKind, Watch } from '@dle/redis';
 import { errorReply } from '@dle/redis';
-import { type Backend, CLIENT_LEFT, type DatabaseSize, mayCauseEvents } from '@dle/redis/internal';
+import { type Backend, CLIENT_LEFT, type DatabaseSize } from '@dle/redis/internal';
 import type { Access, Caller, ReadableState } from '../access/access.js';
 import type { Permissions } from '../access/permissions.js';
 import { killScripts } from '../api/busy-leader.js';
@@ -232,20 +231,6 @@ export class NodeBackend implements Omit<Backend, 'provides'> {
     subscribers.change(kind, name, by);
     if (subscribers.hasOwnEvents) this.#options.events.start();
     else this.#options.events.stop();
-  }
-
-  isHeardWithEvents(channel: Uint8Array, isSharded: boolean): boolean {
-    return this.#components.commands.subscribers.isHeardWithEvents(channel, isSharded);
-  }
-
-  whenEventsAreDue(channel: Uint8Array, isSharded: boolean): Promise<unknown> | undefined {
-    const { clock, commands, consensus } = this.#components;
-    const mayPass = commands.subscribers.isHeardHereWithEvents(channel, isSharded);
-    if (!mayPass || !mayCauseEvents(this)) return undefined;
-    // The feed reports the entries of a turn at its end.
-    const reported = (): Promise<void> => endOfTurn(clock);
-    if (consensus()?.raft.isLeader || !this.hasLeader) return reported();
-    return this.#catchUp(this.#waitMs / 2, true).then(reported, reported);
   }
 
   whenCounted(): Promise<void> | undefined {

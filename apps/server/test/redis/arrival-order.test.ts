@@ -113,8 +113,9 @@ describe.each([
       ['a transaction', ['MULTI', 'INCR n', 'EXEC'], ['OK', 'QUEUED', [1]]],
       ['its own message', ['SET k 1', 'PUBLISH a own'], ['OK', 0]],
       ['a subscription', ['SET k 1', 'SSUBSCRIBE b'], ['OK', ['ssubscribe', 'b', 1]]],
-    ])('gets the messages that arrive later: %s', async (_, commands, replies) => {
+    ])('gets the messages after its confirmation: %s', async (_, commands, replies) => {
       const { second, heard } = await startWith(...commands, 'subscribe a');
+      await heard();
       expect(await second.send('PUBLISH a hello')).toBe(1);
       expect(await heard()).toEqual([...replies, ['subscribe', 'a', 1], MESSAGE]);
     });
@@ -124,12 +125,14 @@ describe.each([
       [['MULTI', 'PUBLISH a hello', 'EXEC'], [1]],
       [['PUBSUB NUMSUB a'], ['a', 1]],
     ])('counts for %j', LONG, async (commands, count) => {
-      const { second } = await startWith('INCR n', 'INCR n', `SUBSCRIBE ${MANY} a`);
+      const { first, second } = await startWith('INCR n', 'INCR n', `SUBSCRIBE ${MANY} a`);
+      await world.until('the confirmations', () => first.pushes.length === 5_001);
       expect((await Promise.all(commands.map((one) => second.send(one)))).at(-1)).toEqual(count);
     });
 
-    it('ends before a later message', async () => {
+    it('ends with its confirmation', async () => {
       const { second, heard } = await startWith('SUBSCRIBE a', 'SET k 1', 'UNSUBSCRIBE a');
+      await heard();
       expect(await second.send('PUBLISH a hello')).toBe(0);
       expect(await heard()).toEqual([['subscribe', 'a', 1], 'OK', ['unsubscribe', 'a', 0]]);
     });
@@ -146,25 +149,19 @@ describe.each([
     const { second, sendFirst, heard } = await start(node);
     await second.send('CONFIG SET notify-keyspace-events KEA');
     await sendFirst('SET own 1', 'SUBSCRIBE __keyevent@0__:set');
+    await heard();
     await second.send('SET later 1');
     expect((await heard()).slice(2)).toEqual([['message', '__keyevent@0__:set', 'later']]);
   });
-
-  it('does not make two connections wait for each other', async () => {
-    const { first, second } = await start(node);
-    for (const one of [first, second]) one.pipeline(['INCR n', 'PUBLISH a x', 'SUBSCRIBE a']);
-    await world.sleep(1_000);
-    for (const { heard } of [first, second]) expect(heard[2]).toEqual(['subscribe', 'a', 1]);
-  });
 });
 
-it('a subscription behind a write that hangs holds up messages once, for two seconds', async () => {
+it('a subscription behind a write that hangs holds up no message', async () => {
   const { second, sendFirst } = await start(3);
   const spy = interceptSteps(() => spy.mockRestore());
   await sendFirst('SET k 1', 'SUBSCRIBE a');
   const beganAt = world.clock.now();
   for (const text of ['one', 'two']) expect(await second.send(`PUBLISH a ${text}`)).toBe(0);
-  expect(world.clock.now() - beganAt).toBeLessThan(2_500);
+  expect(world.clock.now() - beganAt).toBeLessThan(500);
 });
 
 it('tracking reports a write that arrives while a slow node checks the REDIRECT', async () => {

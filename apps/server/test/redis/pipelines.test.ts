@@ -198,7 +198,7 @@ describe.each([
   });
 
   it.each([['PUBLISH c m'], ['MULTI', 'GET k', 'PUBLISH c m', 'EXEC']])(
-    'a message and the events of the writes around it arrive in their order: %s',
+    'a subscriber of messages and events gets all of both, and the events in order: %s',
     async (...publishing) => {
       const { connection } = await startDistant(id);
       await connection.send('CONFIG SET notify-keyspace-events E$');
@@ -210,16 +210,19 @@ describe.each([
       await pipeline(connection, commands);
       await (await stream(connection, commands)).replies;
       await world.sleep(500);
-      const order = times(6, (at) => ['k', 'm', `later${at % 3}`]);
-      for (const { pushes } of subscribers) expect(pushes.map(([, , text]) => text)).toEqual(order);
+      for (const { pushes } of subscribers) {
+        const texts = pushes.map(([, , text]) => text);
+        const events = times(6, (at) => ['k', `later${at % 3}`]);
+        expect([texts.filter((text) => text !== 'm'), texts.length]).toEqual([events, 18]);
+      }
     },
   );
 
-  it('writes do not wait for a message if no subscriber has events too', async () => {
+  it('writes do not wait for a message', async () => {
     const { connection } = await startDistant(id);
     await connection.send('CONFIG SET notify-keyspace-events KEA');
     await RawConnection.open(1, 'SUBSCRIBE c');
-    await RawConnection.open(3, 'PSUBSCRIBE __keyevent@0__:*');
+    await RawConnection.open(3, 'PSUBSCRIBE __keyevent@0__:*', 'SUBSCRIBE c');
     const beganAt = world.now;
     await pipeline(
       connection,

@@ -18,14 +18,9 @@ export type PortWork<Result = Uint8Array> = Sliced<Result, Promise<void>>;
  */
 export class Message {
   readonly send: () => Promise<Uint8Array>;
-  /**
-   * Whether later writes wait for this message, so that their keyspace events cannot overtake it.
-   */
-  readonly holdsWrites: boolean;
 
-  constructor(send: () => Promise<Uint8Array>, holdsWrites: boolean = false) {
+  constructor(send: () => Promise<Uint8Array>) {
     this.send = send;
-    this.holdsWrites = holdsWrites;
   }
 }
 

@@ -15,7 +15,7 @@ import {
 } from '../backend.js';
 import { isPop } from '../commands/give-back.js';
 import { isFlush } from '../commands/keys.js';
-import { hasScript, isReadOnly } from '../commands/run-step.js';
+import { hasScript } from '../commands/run-step.js';
 import { failureOf } from '../protocol/errors.js';
 import { hasMessages, type StepNote } from '../protocol/messages.js';
 import { isError, isNull } from '../protocol/replies.js';
@@ -31,9 +31,7 @@ import type { ScanCursors } from './keys/scan-cursors.js';
 import type { TransactionQueue } from './keys/transaction-queue.js';
 import type { Waiter, Waiters } from './keys/waiters.js';
 import { Names } from './names.js';
-import { mayCauseEvents } from './pubsub/event-flags.js';
 import { Outbox, publishAttached } from './pubsub/publishing.js';
-import type { QueuedSubscriptions } from './pubsub/queued-subscriptions.js';
 import type { Subscriber, Subscriptions } from './pubsub/subscriptions.js';
 import type { Masters } from './sentinel/masters.js';
 import type { SlicedQueue } from './sliced-queue.js';
@@ -49,10 +47,6 @@ export interface PortState {
   readonly waiters: Waiters;
   readonly clients: Map<number, PortClient>;
   readonly subscriptions: Subscriptions;
-  /**
-   * The connections that may have a `SUBSCRIBE` or `UNSUBSCRIBE` queued behind running commands.
-   */
-  readonly queued: Set<QueuedSubscriptions>;
   readonly masters: Masters;
   readonly returns: Returns;
   readonly cursors: ScanCursors;
@@ -258,8 +252,7 @@ export class PortClient implements Subscriber, Popper {
 
   /** Whether a call would reach the backend at once, and so can follow one that is in flight. */
   get passesCallsAtOnce(): boolean {
-    if (this.link.refusal() !== undefined) return false;
-    return this.port.pause.mode === undefined && this.port.subscriptions.starting === undefined;
+    return this.port.pause.mode === undefined && this.link.refusal() === undefined;
   }
 
   get isAdmin(): boolean {
@@ -385,29 +378,12 @@ export class PortClient implements Subscriber, Popper {
     this.enqueue(steps, undefined, listener, undefined);
   }
 
-  /** Like `run`, ordered after the call `after`: see `Backend.enqueue`. `listener` gets `call`. */
-  enqueue<Call>(
-    steps: readonly Step[],
-    after: QueuedCall | undefined,
-    listener: CallListener<Call>,
-    call: Call,
-  ): QueuedCall | undefined {
-    const { subscriptions, backend } = this.port;
-    // A write waits until earlier subscribers of keyspace events know their starting revision, so
-    // that they get its events.
-    const { starting } = subscriptions;
-    if (starting === undefined || !mayCauseEvents(backend) || steps.every(isReadOnly)) {
-      return this.#run(steps, after, listener, call);
-    }
-    void starting.then(this.#run.bind(this, steps, after, listener, call));
-    return undefined;
-  }
-
   async #join(replies: readonly Uint8Array[], rest: ReplyRest): Promise<readonly Uint8Array[]> {
     return this.port.wholeReads.run(withRest(replies, rest));
   }
 
-  #run<Call>(
+  /** Like `run`, ordered after the call `after`: see `Backend.enqueue`. `listener` gets `call`. */
+  enqueue<Call>(
     steps: readonly Step[],
     after: QueuedCall | undefined,
     listener: CallListener<Call>,

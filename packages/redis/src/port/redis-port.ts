@@ -72,8 +72,9 @@ export class RedisPort {
     // Outside of a cluster, the ids of clients end with their process, and begin at 1 as in Redis.
     this.#ids = new NodeNumbers(backend.node, backend.node === 0 ? undefined : random);
     const overflow = (): void => this.#drop(() => true, 'too many messages wait for delivery');
-    const subscriptions = new Subscriptions({ clock, turns }, backend, overflow);
-    const publish = subscriptions.announce.bind(subscriptions);
+    const subscriptions = new Subscriptions({ clock, turns }, overflow);
+    const publish = (channel: Uint8Array, message: Uint8Array): unknown =>
+      subscriptions.publish(channel, message, false);
     this.#state = {
       backend,
       clock,
@@ -81,7 +82,6 @@ export class RedisPort {
       waiters: new Waiters(backend),
       clients: new Map(),
       subscriptions,
-      queued: new Set(),
       masters: new Masters({ backend, clock, reviewMs, publish }),
       returns: new Returns(backend, clock),
       cursors: new ScanCursors(backend.node, random),

@@ -1,5 +1,4 @@
 import { StoredBytes } from '@dle/common';
-import { latin1 } from '@dle/common/internal';
 
 /** The memory that a queued chunk takes in addition to its bytes. */
 const CHUNK_OVERHEAD = 256;
@@ -89,17 +88,6 @@ export class ByteQueue {
       this.#later -= next.length;
       this.#use(next);
     }
-  }
-
-  /** Returns the unread bytes from position `from` on as Latin-1 text, without consuming them. */
-  peek(from: number): string {
-    let skipped = Math.max(this.at, from - this.bufferFrom);
-    let text = '';
-    for (const chunk of [this.buffer, ...this.#chunks]) {
-      if (skipped < chunk.length) text += latin1(chunk.subarray(Math.max(0, skipped)));
-      skipped -= chunk.length;
-    }
-    return text;
   }
 
   /** Returns a view of the next `count` bytes, which have arrived. */

@@ -1,5 +1,4 @@
 import { EMPTY_BYTES, MAX_VALUE_BYTES } from '@dle/common';
-import { latin1 } from '@dle/common/internal';
 import type { Command } from '../backend.js';
 import { thresholds } from '../thresholds.js';
 import { ByteQueue } from './byte-queue.js';
@@ -112,15 +111,6 @@ export class RequestParser {
     if (this.#wordLength >= 0) this.#unwanted = this.#input.drop(this.#wordLength + 2);
     this.#input.trim();
     return true;
-  }
-
-  /**
-   * Returns the unread bytes from position `from` on as Latin-1 text. If a command was partly read,
-   * its name comes first, as in an inline command.
-   */
-  peek(from: number): string {
-    const name = this.#words[0]?.subarray(0, MAX_NAME_BYTES);
-    return (name === undefined ? '' : `${latin1(name)} `) + this.#input.peek(from);
   }
 
   push(chunk: Buffer): void {

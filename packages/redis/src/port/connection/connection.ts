@@ -1,7 +1,6 @@
 import { assert, DleError, EMPTY_BYTES } from '@dle/common';
 import { pooledBytes } from '@dle/common/internal';
 import type { ReplyRest } from '../../backend.js';
-import { hasScript, isReadOnly } from '../../commands/run-step.js';
 import { errorReply } from '../../protocol/errors.js';
 import { thresholds } from '../../thresholds.js';
 import { failure, type PortWork, workOf } from '../answers.js';
@@ -9,8 +8,6 @@ import type { Buffers, Link, PortClient } from '../client.js';
 import { BEHIND_DROPPED, CLIENT_LEFT, isDropped, STALE_MS } from '../dropped.js';
 import type { ConnectionMemory, HostedConnection, PortHost } from '../host.js';
 import { blockAfterAttempt } from '../keys/blocking.js';
-import { mayCauseEvents } from '../pubsub/event-flags.js';
-import { QueuedSubscriptions } from '../pubsub/queued-subscriptions.js';
 import { CommandReader } from './command-reader.js';
 import { ConnectionEnd } from './connection-end.js';
 import { type ConnectionState, FlowControl } from './flow-control.js';
@@ -25,9 +22,6 @@ const NEGLIGIBLE_BYTES = 4_096;
 /** Up to this many bytes, copying in a loop is faster than making a view of them. */
 const LOOP_BYTES = 192;
 const LEFT = errorReply(CLIENT_LEFT);
-
-/** The commands of the port that send messages or count subscribers, and can be `PortWork`. */
-const PUBLISHING_WORK = /^(s?publish|pubsub|exec)/;
 
 /**
  * Runs the commands of a socket, and answers them in their order. It decides what happens next, and
@@ -67,7 +61,6 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
   readonly #writer: ReplyWriter;
   readonly #flow: FlowControl;
   readonly #end: ConnectionEnd;
-  readonly #queued: QueuedSubscriptions;
   readonly #pipeline: Pipeline;
   /** The work that waits for a key on behalf of the blocking command in `Pipeline.blocked`. */
   #blocked: PortWork | undefined;
@@ -79,8 +72,6 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
   #isReplyDue = false;
   /** Whether the connection waits for a later turn of the event loop. */
   #isPostponed = false;
-  /** Whether `#queued` may hold subscription changes or waits of this connection. */
-  #hasQueued = false;
   /** Whether the client has sent its last command. */
   #hasEnded = false;
   /** The value of `Backend.leaderTerm` at that time. */
@@ -99,8 +90,7 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
     this.#tally = new Tally(host, this.client);
     this.#reader = new CommandReader(this.client, host, this.#tally);
     this.#pipeline = new Pipeline(this.client, this.#tally, this);
-    const { queued, clock } = this.client.port;
-    this.#queued = new QueuedSubscriptions(queued, this.#reader.parser, clock);
+    const { clock } = this.client.port;
     const taken = (): void => {
       this.memory.hasMoved = true;
       if (this.#flow.hasUnsent) this.#advance();
@@ -187,7 +177,6 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
   beginWait(): void {
     // During a wait, no reply is in flight that messages would have to follow.
     this.#writer.releaseMessages();
-    this.#noteQueued();
     this.#flow.regulate();
   }
 
@@ -320,7 +309,6 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
       else this.#postpone();
     }
     this.#isAdvancing = false;
-    this.#noteQueued();
     if (this.#isClosed) this.#release();
     else this.#flow.regulate();
   }
@@ -359,7 +347,6 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
       const commands = burst.replies.length + (this.#reader.work === undefined ? 0 : 1);
       this.#hasPipelined ||= commands > 1 || (commands > 0 && this.#reader.parser.waitingBytes > 0);
       if (burst.replies.length > 0) pipeline.add(burst);
-      if (this.client.port.queued.size > 0 && this.#waitForSubscriptions()) return;
     }
     if (this.#output.delay !== undefined && !this.#passesDelay() && this.#waitForOutput()) return;
     if (blocked !== undefined) {
@@ -378,38 +365,6 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
     // A subscription ends with the connection. Libraries renew it then, but not after an error.
     if (refusal === undefined || this.client.lastCommand.endsWith('subscribe')) return work;
     return workOf(refusal);
-  }
-
-  #noteQueued(): void {
-    if (
-      !this.#hasQueued &&
-      this.#reader.work === undefined &&
-      this.#reader.parser.waitingBytes === 0
-    )
-      return;
-    const { caller, waiter, lastCommand } = this.client;
-    const goesOn = (this.#isBusy || this.#isPostponed) && waiter?.isBlocked !== true;
-    this.#hasQueued = this.#queued.update(
-      goesOn && caller !== undefined && !this.#isClosed,
-      this.#reader.work !== undefined && lastCommand.endsWith('subscribe'),
-    );
-  }
-
-  /**
-   * Makes commands that can publish wait for the subscriptions that other connections have received
-   * before them. Returns whether they have to wait.
-   */
-  #waitForSubscriptions(): boolean {
-    const { lastCommand, port } = this.client;
-    const { steps = [], hasMessages = false } = this.#pipeline.unsent ?? {};
-    const mayPublish =
-      hasMessages ||
-      (this.#reader.work !== undefined && PUBLISHING_WORK.test(lastCommand)) ||
-      steps.some(hasScript) ||
-      (!steps.every(isReadOnly) && mayCauseEvents(port.backend));
-    const done = mayPublish ? this.#queued.ofOthers() : undefined;
-    if (done !== undefined) this.#wait(done);
-    return done !== undefined;
   }
 
   /**

@@ -42,8 +42,6 @@ export class Burst {
   /** The steps that have not run. */
   steps: Step[] = NONE;
   hasMessages = false;
-  /** Whether the burst ends with a message that has `Message.holdsWrites`. */
-  holdsWrites = false;
   /** Whether the burst has started, so that its messages may be sent. */
   isStarted = false;
   /** The value of `Link.refusal` when the burst started. */
@@ -76,7 +74,7 @@ export class Burst {
 
   /** Whether another command can join the burst. */
   get isOpen(): boolean {
-    return this.replies.length < thresholds.stepsAtOnce && !this.holdsWrites;
+    return this.replies.length < thresholds.stepsAtOnce;
   }
 
   add(answer: Uint8Array | Step | Message): void {
@@ -85,18 +83,14 @@ export class Burst {
     this.sources = pushed(this.sources, isReply ? undefined : answer);
     if (isReply) return;
     if (isStep(answer)) this.steps = pushed(this.steps, answer);
-    else {
-      this.hasMessages = true;
-      this.holdsWrites = answer.holdsWrites;
-    }
+    else this.hasMessages = true;
   }
 }
 
 /**
  * Holds the commands of a connection from parsing until their replies are written. A burst goes to
  * the backend while earlier bursts are in flight, if the backend keeps their order. A published
- * message is sent when the steps before it have run. Later steps do not wait for the message,
- * except for writes whose keyspace events could overtake it.
+ * message is sent when the steps before it have run. Later steps do not wait for the message.
  *
  * If the backend runs only some steps of a call, or a blocking command finds nothing, the pipeline
  * is **cut**: the backend runs none of the later calls. They are sent again when all earlier
@@ -118,8 +112,6 @@ export class Pipeline implements CallListener<Burst> {
   #lastCall: QueuedCall | undefined;
   /** The sum of `Burst.awaited`. */
   #awaited = 0;
-  /** The number of bursts with `holdsWrites`. */
-  #holders = 0;
   #isCut = false;
   /**
    * How often the pipeline was cut since a call last ran completely. After two cuts, calls stop
@@ -169,16 +161,13 @@ export class Pipeline implements CallListener<Burst> {
     return this.#isCut || this.#sent < this.#bursts.length;
   }
 
-  /** The oldest burst that has not gone to the backend. */
-  get unsent(): Burst | undefined {
-    return this.#bursts.at(this.#sent);
-  }
-
   /** The burst that `start` would send. Undefined if there is none, or if it has to wait. */
   get next(): Burst | undefined {
     if (this.#sent >= this.#bursts.length || !this.#takesCall) return undefined;
     const burst = this.#bursts[this.#sent]!;
-    return this.isBusy && this.#isHeld(burst) ? undefined : burst;
+    return this.isBusy && this.#client.tracker?.mayOverlap(burst.steps) === false
+      ? undefined
+      : burst;
   }
 
   /** A blocking command that has found nothing, when it is the oldest command. See `unblock`. */
@@ -192,13 +181,6 @@ export class Pipeline implements CallListener<Burst> {
     return this.#lastCall !== undefined && this.#cuts < 2 && this.#client.passesCallsAtOnce;
   }
 
-  /** Whether the next burst has to wait for the replies of those that are in flight. */
-  #isHeld({ steps }: Burst): boolean {
-    if (this.#client.tracker?.mayOverlap(steps) === false) return true;
-    if (this.#holders === 0 || steps.every(isReadOnly)) return false;
-    return this.#bursts.findIndex(({ holdsWrites }) => holdsWrites) < this.#sent;
-  }
-
   /** See `Link.whenAnswered`. */
   whenAnswered(): Promise<void> | undefined {
     if (!this.isBusy) return undefined;
@@ -210,7 +192,6 @@ export class Pipeline implements CallListener<Burst> {
   add(burst: Burst): void {
     this.#bursts.push(burst);
     this.bytes += burst.bytes;
-    if (burst.holdsWrites) this.#holders++;
   }
 
   /** Sends the messages of `next` that are due, and its steps. */
@@ -322,7 +303,6 @@ export class Pipeline implements CallListener<Burst> {
       bursts.shift();
       burst.answered?.resolve();
       this.bytes -= burst.bytes;
-      if (burst.holdsWrites) this.#holders--;
       if (this.#sent > 0) this.#sent--;
     }
     if (this.#isCut && !this.isBusy && this.#blocked === undefined) {

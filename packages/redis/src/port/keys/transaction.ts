@@ -16,7 +16,6 @@ import { type Answer, type PortWork, waitFor, workOf } from '../answers.js';
 import type { PortClient } from '../client.js';
 import { NAME_OVERHEAD } from '../names.js';
 import { NOT_IN_TRANSACTION, type PortCommand, portCommand } from '../port-command.js';
-import { mayMeetEvents } from '../pubsub/event-flags.js';
 import { withCursor, withPosition } from './scan-positions.js';
 import { type Queued, TransactionQueue } from './transaction-queue.js';
 
@@ -128,17 +127,16 @@ function execute(_words: Command, client: PortClient): Answer {
 
 /**
  * Makes the `PUBLISH` commands of a transaction part of its step, so that the transaction can share
- * a commit with its neighbours. The port sends the messages itself if one is too long for the log,
- * or could be overtaken by later keyspace events. With a script in the transaction, they always
- * join the step, to keep their order with the script's messages.
+ * a commit with its neighbours. The port sends the messages itself if one is too long for the log.
+ * With a script in the transaction, they always join the step, to keep their order with the
+ * script's messages.
  */
 function withMessagesInOrder(queued: readonly Queued[], { port }: PortClient): readonly Queued[] {
   const isMessage = ({ words, answer }: Queued): boolean =>
     answer !== undefined && PUBLISH_COMMANDS.some(({ name }) => isWord(words[0]!, name));
   const isScript = ({ words }: Queued): boolean => isWord(words[0]!.subarray(0, 4), 'eval');
-  const staysOut = ({ words: [name, channel, message] }: Queued): boolean =>
-    channel!.length + message!.length > MAX_LOGGED_MESSAGE_BYTES ||
-    mayMeetEvents(port.backend, channel!, isWord(name!, 'spublish'));
+  const staysOut = ({ words: [, channel, message] }: Queued): boolean =>
+    channel!.length + message!.length > MAX_LOGGED_MESSAGE_BYTES;
   // A leader of 0.2.0 knows `PUBLISH` only in scripts.
   if (!queued.some(isMessage) || !port.backend.supportsLevel5) return queued;
   const hasKeys = queued.some(({ answer }) => answer === undefined);

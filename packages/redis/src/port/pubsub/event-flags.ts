@@ -1,6 +1,3 @@
-import { isDleError } from '@dle/common';
-import type { Backend } from '../../backend.js';
-
 /** The kinds of events that `A` stands for. */
 const ALL = 'g$lshzxetd';
 /** The order in which Redis returns the flags. */
@@ -50,21 +47,4 @@ export function shownFlags(flags: string): string {
 export function includesEvent(flags: string, event: string): boolean {
   if (event === 'new') return flags.includes('n');
   return flags.includes('A') || flags.includes(FLAG_OF_EVENT.get(event) ?? 'g');
-}
-
-/** Whether writes may cause keyspace events. Also true if the backend cannot read the setting. */
-export function mayCauseEvents(backend: Pick<Backend, 'eventFlags'>): boolean {
-  try {
-    return backend.eventFlags !== '';
-  } catch (thrown) {
-    if (isDleError(thrown)) return true;
-    throw thrown;
-  }
-}
-
-/**
- * Whether a subscriber of `channel` may also get keyspace events, which could overtake a message.
- */
-export function mayMeetEvents(backend: Backend, channel: Uint8Array, isSharded: boolean): boolean {
-  return backend.isHeardWithEvents(channel, isSharded) && mayCauseEvents(backend);
 }

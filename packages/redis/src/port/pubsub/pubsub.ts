@@ -20,7 +20,6 @@ import { NAMES_AT_ONCE, type PortClient } from '../client.js';
 import { bytesOf, numberIn, peerRequest } from '../peer-request-words.js';
 import { askAll } from '../peer-requests.js';
 import { NOT_IN_TRANSACTION, type PortCommand, portCommand } from '../port-command.js';
-import { mayMeetEvents } from './event-flags.js';
 import { unpackTopics } from './packed-topics.js';
 import { hasEvents, type Kind, MAX_BYTES, refuseLong } from './subscriptions.js';
 
@@ -163,9 +162,7 @@ function publish(words: Command, client: PortClient, isSharded: boolean): Answer
   if (channel.length > MAX_BYTES.channels) return refuseLong('channels', [channel])!;
   const send = async (): Promise<Uint8Array> =>
     integerReply(await client.outbox.send([{ channel, message, isSharded }]));
-  if (client.subscriptionCount === 0) {
-    return new Message(send, mayMeetEvents(client.port.backend, channel, isSharded));
-  }
+  if (client.subscriptionCount === 0) return new Message(send);
   return () => {
     // A client gets its own message after the reply.
     client.link.holdMessages();

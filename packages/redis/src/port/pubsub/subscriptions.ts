@@ -1,11 +1,5 @@
 import { latin1, memoryScale, type Sliced, type TurnComponents } from '@dle/common/internal';
-import {
-  type Backend,
-  DATABASES,
-  type KeyChange,
-  type Protocol,
-  type TopicKind,
-} from '../../backend.js';
+import { DATABASES, type KeyChange, type Protocol, type TopicKind } from '../../backend.js';
 import { GlobMatch, globPrefix, matchInSlices, STEPS_PER_SLICE } from '../../commands/glob.js';
 import { bulkReply, errorMessage, pushReply, textReply } from '../../protocol/replies.js';
 import { bytesOf } from '../peer-request-words.js';
@@ -104,19 +98,11 @@ export class Subscriptions {
   readonly #messages: SlicedQueue;
   readonly #events: SlicedQueue;
   readonly #overflow: () => void;
-  readonly #backend: Pick<Backend, 'whenEventsAreDue'>;
-  /** Resolves when the newest message that waits for keyspace events can go. */
-  #held: Promise<unknown> | undefined;
   #lastNumber = 0;
   #backlogBytes = 0;
 
   /** `overflow` is called when a message is dropped because too many are waiting. */
-  constructor(
-    time: TurnComponents,
-    backend: Pick<Backend, 'whenEventsAreDue'>,
-    overflow: () => void,
-  ) {
-    this.#backend = backend;
+  constructor(time: TurnComponents, overflow: () => void) {
     this.#messages = new SlicedQueue(time);
     this.#events = new SlicedQueue(time);
     this.#overflow = overflow;
@@ -140,31 +126,11 @@ export class Subscriptions {
     this.starting = starting;
   }
 
-  /** Publishes a message of the port itself, which waits for no keyspace events. */
-  announce(channel: Uint8Array, message: Uint8Array): number | Promise<number> {
-    return this.isEmpty ? 0 : this.#messages.run(this.#deliveryOf(channel, message, false));
-  }
-
-  /**
-   * Publishes the message of a client, and returns how many subscriptions it has reached. Messages
-   * keep their order, and follow the keyspace events of the writes that were acknowledged before.
-   */
+  /** Publishes a message behind the earlier ones. Returns how many subscriptions it has reached. */
   publish(channel: Uint8Array, message: Uint8Array, isSharded: boolean): number | Promise<number> {
     if (this.isEmpty) return 0;
-    const delivery = this.#deliveryOf(channel, message, isSharded);
-    const due = this.#backend.whenEventsAreDue(channel, isSharded);
-    if (due === undefined && this.#held === undefined) return this.#messages.run(delivery);
-    const held = Promise.all([this.#held, due]);
-    this.#held = held;
-    return held.then(() => {
-      if (this.#held === held) this.#held = undefined;
-      return this.#messages.run(delivery);
-    });
-  }
-
-  #deliveryOf(channel: Uint8Array, message: Uint8Array, isSharded: boolean): Sliced<number> {
     const delivery = { channel, message, last: this.#lastNumber, change: undefined };
-    return isSharded ? this.#deliverSharded(delivery) : this.#deliver(delivery);
+    return this.#messages.run(isSharded ? this.#deliverSharded(delivery) : this.#deliver(delivery));
   }
 
   /** Publishes a message of another node. Its sender may not wait, so the backlog has a limit. */
