@@ -10,7 +10,8 @@ let shared: Codec<unknown> | undefined;
  *
  * It writes only types that every MessagePack library knows: as in JSON, an undefined field is left
  * out, and an undefined element is null. A bigint is an int 64, and an int 64 is read as a bigint.
- * A `Set` is read as an array, and a `Map` as a plain object.
+ * A `Set` is read as an array, and a `Map` as a plain object. It refuses all other built-in
+ * types, such as a `Float32Array` or an `Error`.
  *
  * All calls return the same object, so that live maps can share their content.
  */

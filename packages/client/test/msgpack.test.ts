@@ -19,7 +19,7 @@ describe('msgpack', () => {
   it('writes only types that other libraries know', () => {
     // As in JSON, an undefined field is left out, and an undefined element is null.
     expect(encode({ a: 1, b: undefined })).toBe('81a16101');
-    expect(encode([1, undefined, new Date(Number.NaN)])).toBe('9301c0c0');
+    expect(encode([1, undefined])).toBe('9201c0');
     expect(encode(undefined)).toBe('c0');
   });
 

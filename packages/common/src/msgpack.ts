@@ -1,4 +1,5 @@
-import { type Codec, hiddenContentOf } from './codecs.js';
+import type { Codec } from './codecs.js';
+import { checkStorable } from './storable.js';
 
 /** `Packr` of msgpackr. This package has no dependencies, so its users pass the class. */
 type PackrClass = new (
@@ -8,25 +9,18 @@ type PackrClass = new (
   unpack(bytes: Uint8Array): unknown;
 };
 
-/** How msgpackr writes an object without fields. */
-const EMPTY_OBJECT = 0x80;
-/** Types that have no enumerable fields, and that msgpackr still stores correctly. */
-const STORED_WHOLE: ReadonlySet<string> = new Set(['ArrayBuffer', 'Date', 'Error', 'RegExp']);
-
 /** Returns the codec behind `msgpack()` of the store and of the client. */
 export function msgpackCodec(Packr: PackrClass): Codec<unknown> {
   const options = {
     useRecords: false,
     skipValues: [undefined],
     encodeUndefinedAsNil: true,
-    onInvalidDate: () => null,
   };
   const packr = new Packr(options);
   return {
     encode: (value) => {
       const packed = packr.pack(value);
-      // Hidden content shows as an empty map, so only such bytes need the slower second pass.
-      if (packed.includes(EMPTY_OBJECT)) refuseHiddenContent(value);
+      checkStorable(value, 'MessagePack');
       return packed;
     },
     decode: (value) => {
@@ -35,21 +29,6 @@ export function msgpackCodec(Packr: PackrClass): Codec<unknown> {
       return packr.unpack(Object.assign(value, { dataView }));
     },
   };
-}
-
-/** Throws for an object that has content, but would be stored as an empty one. */
-function refuseHiddenContent(value: unknown): void {
-  if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) return;
-  if ('toJSON' in value) return;
-  const isCollection = value instanceof Map || value instanceof Set;
-  const type = isCollection ? undefined : hiddenContentOf(value);
-  if (type !== undefined && !STORED_WHOLE.has(type)) {
-    throw new TypeError(
-      `MessagePack would store the ${type} as {}: convert it, or give it a toJSON`,
-    );
-  }
-  for (const inner of isCollection ? value.values() : Object.values(value))
-    refuseHiddenContent(inner);
 }
 
 /**

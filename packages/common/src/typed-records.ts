@@ -41,7 +41,12 @@ export class TypedRecords<Value> {
     try {
       return this.codec.encode(value);
     } catch (cause) {
-      throw this.#unfit('DLE_INVALID_ARGUMENT', `the value for "${key}" cannot be encoded`, cause);
+      throw this.#unfit(
+        'DLE_INVALID_ARGUMENT',
+        `the value for "${key}" cannot be encoded`,
+        key,
+        cause,
+      );
     }
   }
 
@@ -50,12 +55,20 @@ export class TypedRecords<Value> {
     try {
       return value === undefined ? undefined : this.codec.decode(value);
     } catch (cause) {
-      throw this.#unfit('DLE_FORMAT', `the value of "${key}" cannot be decoded`, cause);
+      throw this.#unfit('DLE_FORMAT', `the value of "${key}" cannot be decoded`, key, cause);
     }
   }
 
-  #unfit(code: 'DLE_INVALID_ARGUMENT' | 'DLE_FORMAT', what: string, cause: unknown): DleError {
+  #unfit(
+    code: 'DLE_INVALID_ARGUMENT' | 'DLE_FORMAT',
+    what: string,
+    key: string,
+    cause: unknown,
+  ): DleError {
     const why = cause instanceof Error ? cause.message : String(cause);
-    return new DleError(code, `space "${this.prefix}": ${what}: ${why}`, { cause });
+    return new DleError(code, `space "${this.prefix}": ${what}: ${why}`, {
+      cause,
+      details: { key },
+    });
   }
 }

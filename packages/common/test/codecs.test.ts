@@ -19,8 +19,8 @@ it.each([
   ['URLSearchParams', new URLSearchParams('a=1')],
   ['Account', new Account()],
 ])('json() refuses a %s, which it would store as {}', (type, value) => {
-  expect(() => json().encode(value)).toThrow(`the ${type} as {}`);
-  expect(() => json().encode([{ inner: value }])).toThrow(`the ${type} in the field "inner"`);
+  expect(() => json().encode(value)).toThrow(`cannot hold the ${type}:`);
+  expect(() => json().encode([{ inner: value }])).toThrow(`the ${type} in the field "0.inner"`);
 });
 
 it('json() stores objects that are really empty, and those with toJSON', () => {

@@ -197,8 +197,10 @@ it('stores dates and bytes with msgpack(), and refuses what it would lose', asyn
   const packed = store.space('user.packed/', msgpack<typeof value>());
   await packed.put('a', value);
   const any = store.space('user.packed/', msgpack());
-  await any.put('b', [{}, new Date(), new Set([1]), new Map([[1, {}]]), new Error('kept')]);
-  await expect(any.put('c', { user: Promise.resolve(ANNA) })).rejects.toThrow('Promise as {}');
+  await any.put('b', [{}, new Date(), new Set([1]), new Map([[1, {}]])]);
+  await expect(any.put('c', [Float32Array.of(0.5)])).rejects.toThrow('the Float32Array');
+  await expect(any.put('c', new Error('lost'))).rejects.toThrow('the Error');
+  await expect(any.put('c', { user: Promise.resolve(ANNA) })).rejects.toThrow('the Promise');
   expect(packed.getSync('a')?.date).toEqual(value.date);
   expect([...(await packed.get('a'))!.bytes]).toEqual([1]);
 });
