@@ -83,6 +83,14 @@ describe.concurrent('on a healthy cluster', () => {
     expect(String(await client.get('total/revenue'))).toBe('2500');
   });
 
+  it('tracing: a call is a span in that of its request or job', async (test) => {
+    const run = start(test, 'tracing.ts');
+    await run.prints(/queue.add: span \w+ in (\w+), ok.*sign up: span \1 in none/s);
+    await run.prints(/increment: span \w+ in (\w+), ok.*process greetings: span \1 in none, ok/s);
+    await run.prints(/process greetings: .*the name is empty/);
+    await run.stop('SIGTERM');
+  });
+
   it('leader election: the write of a paused leader is refused', async (test) => {
     const runs = [start(test, 'leader-election.ts'), start(test, 'leader-election.ts')];
     for (const run of runs) await run.prints(/waiting to lead/);

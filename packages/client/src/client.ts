@@ -3,7 +3,6 @@ import {
   type Clock,
   type Codec,
   checkOptions,
-  checkWriteOptions,
   DleError,
   type Logger,
   type Random,
@@ -41,16 +40,21 @@ import {
   type CallLimits,
   type CallOptions,
   type ClientOptions,
+  type CloseOptions,
   checkClientOptions,
   checkSignal,
   clientOptionsOf,
+  closeTimeoutOf,
   type DumpOptions,
   type Endpoints,
   READ_OPTIONS,
   type ReadOptions,
 } from './base/client-options.js';
+import { checkGuarded, type Guarded } from './base/guards.js';
 import type { KeyRange } from './base/key-range.js';
+import { warningsTo } from './base/logging.js';
 import { quietly } from './base/quiet-end.js';
+import { areCallsTraced, traceCall } from './base/tracing.js';
 import { type Written, writtenWith } from './base/written.js';
 import { Gets } from './kv/gets.js';
 import { Puts } from './kv/puts.js';
@@ -79,7 +83,7 @@ import { type Lock, type LockOptions, Locks } from './sessions/locks.js';
 import type { Session } from './sessions/session.js';
 import { type SessionOptions, Sessions } from './sessions/sessions.js';
 import { closedError } from './sessions/shared-session.js';
-import { StateEvents, type StateListener } from './sessions/state-events.js';
+import { logState, StateEvents, type StateListener } from './sessions/state-events.js';
 import { Transactions } from './sessions/transactions.js';
 import { WriteGate } from './sessions/write-gate.js';
 import {
@@ -136,6 +140,7 @@ export class Client implements AsyncDisposable {
   readonly #copies: CopyComponents['copies'] = new Set();
 
   readonly #states: StateEvents;
+  #idle: Promise<void> | undefined;
   #closing: Promise<void> | undefined;
   // Created once, because thousands of calls may be queued.
   readonly #parseDel = (
@@ -155,11 +160,13 @@ export class Client implements AsyncDisposable {
     const given = second === undefined ? {} : ((first as ClientComponents) ?? {});
     const options =
       second === undefined ? clientOptionsOf(first as Endpoints | ClientOptions) : second;
-    const { endpoints, requestTimeoutMs, token, tls } = checkClientOptions(options);
-    const { clock = systemClock, random = systemRandom, logger = silentLogger } = given;
+    const { endpoints, requestTimeoutMs, token, tls, logger: own } = checkClientOptions(options);
+    const { clock = systemClock, random = systemRandom, logger = own ?? silentLogger } = given;
     const { sockets = tls === undefined ? idleSockets : new TlsSockets(tls) } = given;
-    const shared = { clock, random, logger, sockets, token };
-    const states = new StateEvents({ clock });
+    const warn = warningsTo(own);
+    const shared = { clock, random, logger, warn, sockets, token };
+    const states = new StateEvents({ clock, warn });
+    if (own !== undefined) states.on('state', (state) => logState(own, state));
     const components = openTransport({ ...shared, states, keepAlive: new KeepAlive() }, endpoints);
     const { expectedCluster } = components.pool;
     const openConnections = () =>
@@ -211,21 +218,25 @@ export class Client implements AsyncDisposable {
    * @throws DleError `DLE_KEY_TOO_LARGE`, `DLE_VALUE_TOO_LARGE`, `DLE_OUTCOME_UNKNOWN`,
    *   `DLE_CONFLICT`, `DLE_LOCK_LOST`
    */
+  put<Given>(key: Bytes, value: Bytes, options?: Guarded<Given, PutOptions>): Promise<Written>;
   put(key: Bytes, value: Bytes, options?: PutOptions): Promise<Written> {
+    if (!areCallsTraced()) return this.#put(key, value, options);
+    return traceCall('put', key, this.#put.bind(this, key, value, options));
+  }
+
+  #put(key: Bytes, value: Bytes, options: PutOptions | undefined): Promise<Written> {
     try {
       if ((options && !isPlain(options)) || this.#writes.isLed(key)) {
-        return this.#writes.put(
-          transientKeyOf(key),
-          transientBytesOf(value, 'value'),
-          options ?? {},
+        return this.#calls.components.pending.add(
+          this.#writes.put(transientKeyOf(key), transientBytesOf(value, 'value'), options ?? {}),
         );
       }
-      checkWriteOptions(options, PUT_OPTIONS, 'put');
+      checkGuarded(options, PUT_OPTIONS, 'put');
       const put = newPut(transientBytesOf(key, 'key'), transientBytesOf(value, 'value'));
       const timeoutMs = this.#calls.timeout(options);
       const signal = checkSignal(options?.signal);
       if (this.#gate.tryPass()) return this.#puts.add(put, timeoutMs, signal);
-      return this.#putLater(put, { timeoutMs, signal });
+      return this.#calls.components.pending.add(this.#putLater(put, { timeoutMs, signal }));
     } catch (thrown) {
       return Promise.reject(thrown);
     }
@@ -244,9 +255,17 @@ export class Client implements AsyncDisposable {
    * @returns `existed`: whether the key existed before
    * @throws DleError `DLE_KEY_TOO_LARGE`, `DLE_OUTCOME_UNKNOWN`, `DLE_CONFLICT`, `DLE_LOCK_LOST`
    */
-  async del(key: Bytes, options?: WriteOptions): Promise<Written & { existed: boolean }> {
+  del<Given>(
+    key: Bytes,
+    options?: Guarded<Given, WriteOptions>,
+  ): Promise<Written & { existed: boolean }>;
+  del(key: Bytes, options?: WriteOptions): Promise<Written & { existed: boolean }> {
+    return this.#calls.run('del', key, () => this.#del(key, options));
+  }
+
+  #del(key: Bytes, options: WriteOptions | undefined): Promise<Written & { existed: boolean }> {
     if (options && !isPlain(options)) return this.#writes.del(keyOf(key), options);
-    checkWriteOptions(options, WRITE_OPTIONS, 'del');
+    checkGuarded(options, WRITE_OPTIONS, 'del');
     const envelope = delRequest(bytesOf(key, 'key'));
     const send = ({ timeoutMs, signal }: CallLimits) => {
       // A plain delete is sent in its own request, after the requests of earlier writes.
@@ -276,6 +295,11 @@ export class Client implements AsyncDisposable {
    * @throws DleError `DLE_KEY_TOO_LARGE`
    */
   get(key: Bytes, options?: ReadOptions): Promise<StoredBytes | undefined> {
+    if (!areCallsTraced()) return this.#get(key, options);
+    return traceCall('get', key, this.#get.bind(this, key, options));
+  }
+
+  #get(key: Bytes, options: ReadOptions | undefined): Promise<StoredBytes | undefined> {
     try {
       checkOptions(options, READ_OPTIONS, 'get');
       const level = options?.level ?? 'linearizable';
@@ -290,14 +314,18 @@ export class Client implements AsyncDisposable {
    * Returns the value of `key` with its revision. The revision is 0 if the key does not exist.
    * `put` and `del` take it as `ifRevision`.
    */
-  async entry(key: Bytes, options?: ReadOptions): Promise<Entry> {
-    return readEntry(this.#calls, bytesOf(key, 'key'), options);
+  entry(key: Bytes, options?: ReadOptions): Promise<Entry> {
+    return this.#calls.run('entry', key, () =>
+      readEntry(this.#calls, bytesOf(key, 'key'), options),
+    );
   }
 
   /** Returns the entries of `keys` in the same order, all read at one revision. */
-  async getMany(keys: readonly Bytes[], options?: ReadOptions): Promise<readonly Entry[]> {
-    const all = keys.map((key) => transientBytesOf(key, 'key'));
-    return readEntries(this.#calls, all, options);
+  getMany(keys: readonly Bytes[], options?: ReadOptions): Promise<readonly Entry[]> {
+    return this.#calls.run('getMany', undefined, () => {
+      const all = keys.map((key) => transientBytesOf(key, 'key'));
+      return readEntries(this.#calls, all, options);
+    });
   }
 
   /**
@@ -337,28 +365,37 @@ export class Client implements AsyncDisposable {
    * number of keys in several steps. `timeoutMs` then applies to each request. If a step fails,
    * `details.deleted` of the error is the number of keys that are deleted.
    */
-  async deleteRange(
+  deleteRange<Bounds, Given>(
+    range: Guarded<Bounds, KeyRange>,
+    options?: Guarded<Given, RangeWriteOptions>,
+  ): Promise<Written & { deleted: number }>;
+  deleteRange(
     range: KeyRange,
     options?: RangeWriteOptions,
   ): Promise<Written & { deleted: number }> {
-    return this.#writes.deleteRange(range, options);
+    return this.#calls.run('deleteRange', undefined, () =>
+      this.#writes.deleteRange(range, options),
+    );
   }
 
   /**
    * Adds `by` to the number under `key`, which is stored as decimal text. A missing key counts as
    * 0. The increment takes effect once, even if the request is sent several times.
    */
-  async increment(
+  increment(
     key: Bytes,
     by: number = 1,
     options?: IncrementOptions,
   ): Promise<Written & { value: number }> {
-    return this.#writes.increment(transientKeyOf(key), by, options);
+    return this.#calls.run('increment', key, () =>
+      this.#writes.increment(transientKeyOf(key), by, options),
+    );
   }
 
   /** Tests and changes several keys atomically. */
-  async txn(txn: Txn, options?: TxnOptions): Promise<TxnAnswer> {
-    return this.#writes.txn(txn, options);
+  txn<Given>(txn: Guarded<Given, Txn>, options?: TxnOptions): Promise<TxnAnswer>;
+  txn(txn: Txn, options?: TxnOptions): Promise<TxnAnswer> {
+    return this.#calls.run('txn', undefined, () => this.#writes.txn(txn, options));
   }
 
   /**
@@ -367,12 +404,19 @@ export class Client implements AsyncDisposable {
    * the new value. The key keeps its time to live or its session. `timeoutMs` applies to each
    * request.
    */
-  async update(
+  update<Given>(
+    key: Bytes,
+    change: Change,
+    options?: Guarded<Given, UpdateOptions>,
+  ): Promise<Written & { value: StoredBytes | undefined }>;
+  update(
     key: Bytes,
     change: Change,
     options?: UpdateOptions,
   ): Promise<Written & { value: StoredBytes | undefined }> {
-    return this.#calls.components.keepAlive.hold(this.#updates.update(keyOf(key), change, options));
+    return this.#calls.run('update', key, () =>
+      this.#calls.components.keepAlive.hold(this.#updates.update(keyOf(key), change, options)),
+    );
   }
 
   /**
@@ -386,7 +430,9 @@ export class Client implements AsyncDisposable {
    *   not answer
    */
   lock(key: Bytes, options?: LockOptions): Promise<Lock> {
-    return quietly(async () => this.#locks.take(keyOf(key), undefined, options));
+    return quietly(() =>
+      this.#calls.run('lock', key, () => this.#locks.take(keyOf(key), undefined, options)),
+    );
   }
 
   /**
@@ -394,7 +440,9 @@ export class Client implements AsyncDisposable {
    * it or waits for it.
    */
   tryLock(key: Bytes, options?: LockOptions): Promise<Lock | undefined> {
-    return quietly(async () => this.#locks.takeIfFree(keyOf(key), options));
+    return quietly(() =>
+      this.#calls.run('tryLock', key, () => this.#locks.takeIfFree(keyOf(key), options)),
+    );
   }
 
   /**
@@ -406,14 +454,16 @@ export class Client implements AsyncDisposable {
     work: (lock: Lock) => Promise<Result>,
     options?: LockOptions,
   ): Promise<Result> {
-    return quietly(async () => {
-      const lock = await this.lock(key, options);
-      try {
-        return await work(lock);
-      } finally {
-        await lock.release();
-      }
-    });
+    return quietly(() =>
+      this.#calls.run('withLock', key, async () => {
+        const lock = await this.lock(key, options);
+        try {
+          return await work(lock);
+        } finally {
+          await lock.release();
+        }
+      }),
+    );
   }
 
   /**
@@ -430,11 +480,13 @@ export class Client implements AsyncDisposable {
    * leader. The leader can change the value with every write. It is deleted when the lock ends.
    */
   campaign(key: Bytes, value: Bytes, options?: LockOptions): Promise<Lock> {
-    return quietly(async () => {
-      const lock = await this.#locks.take(keyOf(key), bytesOf(value, 'value'), options);
-      this.#writes.lead(lock);
-      return lock;
-    });
+    return quietly(() =>
+      this.#calls.run('campaign', key, async () => {
+        const lock = await this.#locks.take(keyOf(key), bytesOf(value, 'value'), options);
+        this.#writes.lead(lock);
+        return lock;
+      }),
+    );
   }
 
   /**
@@ -470,17 +522,19 @@ export class Client implements AsyncDisposable {
     machine: StateMachine<Command, Result>,
     options?: ReplicateOptions<Command>,
   ): Promise<MachineCopy<Command, Result>> {
-    if (this.#closing !== undefined) return Promise.reject(closedError(true, undefined));
-    const components = { client: this, calls: this.#calls, copies: this.#copies };
-    return MachineCopy.open(components, name, machine, options);
+    return this.#calls.run('replicate', name, () => {
+      if (this.#closing !== undefined) return Promise.reject(closedError(true, undefined));
+      const components = { client: this, calls: this.#calls, copies: this.#copies };
+      return MachineCopy.open(components, name, machine, options);
+    });
   }
 
   /**
    * Opens a session. The session ends if the cluster hears nothing from this client for `ttlMs`, 30
    * seconds by default.
    */
-  async session(options?: SessionOptions): Promise<Session> {
-    return this.#sessions.open(options);
+  session(options?: SessionOptions): Promise<Session> {
+    return this.#calls.run('session', undefined, () => this.#sessions.open(options));
   }
 
   /**
@@ -492,11 +546,8 @@ export class Client implements AsyncDisposable {
    *   `DLE_OUTCOME_UNKNOWN`: check the members with `status`, then call again
    */
   addMember(id: number, address: string, options?: CallOptions): Promise<{ index: number }> {
-    return changeMembers(
-      this.#calls,
-      'addition of a member',
-      addMemberRequest(id, address),
-      options,
+    return this.#calls.run('addMember', undefined, () =>
+      changeMembers(this.#calls, 'addition of a member', addMemberRequest(id, address), options),
     );
   }
 
@@ -505,7 +556,9 @@ export class Client implements AsyncDisposable {
    * those of `addMember`.
    */
   promoteMember(id: number, options?: CallOptions): Promise<{ index: number }> {
-    return changeMembers(this.#calls, 'promotion of a member', promoteMemberRequest(id), options);
+    return this.#calls.run('promoteMember', undefined, () =>
+      changeMembers(this.#calls, 'promotion of a member', promoteMemberRequest(id), options),
+    );
   }
 
   /**
@@ -513,7 +566,9 @@ export class Client implements AsyncDisposable {
    * `addMember`.
    */
   removeMember(id: number, options?: CallOptions): Promise<{ index: number }> {
-    return changeMembers(this.#calls, 'removal of a member', removeMemberRequest(id), options);
+    return this.#calls.run('removeMember', undefined, () =>
+      changeMembers(this.#calls, 'removal of a member', removeMemberRequest(id), options),
+    );
   }
 
   /**
@@ -528,19 +583,21 @@ export class Client implements AsyncDisposable {
    *
    * @throws DleError `DLE_INVALID_ARGUMENT`: `id` and `by` are equal
    */
-  async replaceMember(
+  replaceMember(
     id: number,
     by: number,
     address: string,
     options?: CallOptions,
   ): Promise<{ index: number }> {
-    if (by === id) {
-      const message = `node ${id} cannot replace itself: give the new node another id`;
-      throw new DleError('DLE_INVALID_ARGUMENT', message);
-    }
-    await this.addMember(by, address, options);
-    const request = replaceMemberRequest(id, by);
-    return changeMembers(this.#calls, 'replacement of a member', request, options);
+    return this.#calls.run('replaceMember', undefined, async () => {
+      if (by === id) {
+        const message = `node ${id} cannot replace itself: give the new node another id`;
+        throw new DleError('DLE_INVALID_ARGUMENT', message);
+      }
+      await this.addMember(by, address, options);
+      const request = replaceMemberRequest(id, by);
+      return changeMembers(this.#calls, 'replacement of a member', request, options);
+    });
   }
 
   /**
@@ -553,7 +610,9 @@ export class Client implements AsyncDisposable {
    *   earlier release; `DLE_OUTCOME_UNKNOWN`: call again
    */
   finishUpgrade(options?: CallOptions): Promise<{ index: number }> {
-    return changeMembers(this.#calls, 'end of the upgrade', finishUpgradeRequest(), options);
+    return this.#calls.run('finishUpgrade', undefined, () =>
+      changeMembers(this.#calls, 'end of the upgrade', finishUpgradeRequest(), options),
+    );
   }
 
   /**
@@ -564,20 +623,24 @@ export class Client implements AsyncDisposable {
    * @throws DleError `DLE_TRANSFER_FAILED` (`details.reason` says why), `DLE_OUTCOME_UNKNOWN`
    */
   transferLeadership(target?: number, options?: CallOptions): Promise<{ node: number }> {
-    return transferLeadership(this.#calls, target, options);
+    return this.#calls.run('transferLeadership', undefined, () =>
+      transferLeadership(this.#calls, target, options),
+    );
   }
 
   /**
    * Returns what a node reports about itself and its cluster. Asks the node at `endpoint`, or any
    * node by default.
    */
-  async status(endpoint?: string, options?: CallOptions): Promise<NodeStatus> {
-    return askStatus(this.#calls, endpoint, options);
+  status(endpoint?: string, options?: CallOptions): Promise<NodeStatus> {
+    return this.#calls.run('status', undefined, () => askStatus(this.#calls, endpoint, options));
   }
 
   /** Returns the load of one node, its memory and its free disk space. Default: any node. */
   usage(endpoint?: string, options?: CallOptions): Promise<NodeUsage> {
-    return askNode(this.#calls, usageRequest(), parseUsage, endpoint, options);
+    return this.#calls.run('usage', undefined, () =>
+      askNode(this.#calls, usageRequest(), parseUsage, endpoint, options),
+    );
   }
 
   /**
@@ -607,8 +670,10 @@ export class Client implements AsyncDisposable {
    * Records when a backup was verified, in milliseconds since 1970. The metrics of the nodes show
    * this time.
    */
-  async noteBackup(verifiedAt: number): Promise<void> {
-    await noteBackup(this.#calls, verifiedAt);
+  noteBackup(verifiedAt: number): Promise<void> {
+    return this.#calls.run('noteBackup', undefined, async () => {
+      await noteBackup(this.#calls, verifiedAt);
+    });
   }
 
   /**
@@ -622,11 +687,28 @@ export class Client implements AsyncDisposable {
 
   /**
    * Closes all copies, workers, sessions and connections. Calls in progress reject, the loops of
-   * watches end, and the client accepts no more calls. Idempotent.
+   * watches end, and the client accepts no more calls.
+   *
+   * With `timeoutMs`, workers take no more jobs, and the client first waits up to that long until no
+   * job runs and no call is pending. It accepts calls meanwhile, so that work of several steps can
+   * end. A further call of `close` can shorten the time.
    */
-  close(): Promise<void> {
+  close(options?: CloseOptions): Promise<void> {
+    try {
+      const timeoutMs = closeTimeoutOf(options);
+      if (timeoutMs > 0 && this.#closing === undefined) return this.#closeWhenIdle(timeoutMs);
+    } catch (thrown) {
+      return Promise.reject(thrown);
+    }
     this.#closing ??= this.#close();
     return this.#closing;
+  }
+
+  async #closeWhenIdle(timeoutMs: number): Promise<void> {
+    const { clock, keepAlive, pending, pool } = this.#calls.components;
+    this.#idle ??= this.#queues.close(timeoutMs).then(() => pending.idle(clock));
+    await keepAlive.hold(Promise.race([this.#idle, pool.closing.wait(timeoutMs, undefined)]));
+    await this.close();
   }
 
   async #close(): Promise<void> {
@@ -640,7 +722,7 @@ export class Client implements AsyncDisposable {
     this.#puts.flush();
     this.#gets.flush();
     if (this.#copies.size > 0) await Promise.all([...this.#copies].map((copy) => copy.close()));
-    if (this.#queues.workers.size > 0) await this.#queues.close();
+    if (this.#queues.workers.size > 0) await this.#queues.close(0);
     if (this.#sessions.isInUse) await this.#sessions.close();
     const closed = components.pool.close();
     this.#gate.close();

@@ -5,6 +5,7 @@ export {
   type DleErrorCode,
   isDleError,
   json,
+  type Logger,
   utf8,
 } from '@dle/common';
 export type {
@@ -32,12 +33,14 @@ export type { Bytes } from './base/bytes.js';
 export type {
   CallOptions,
   ClientOptions,
+  CloseOptions,
   DumpOptions,
   Endpoints,
   ReadOptions,
 } from './base/client-options.js';
 export type { KeyRange } from './base/key-range.js';
 export type { SpaceChange } from './base/space-change.js';
+export type { CallTrace, JobTrace } from './base/tracing.js';
 export type { Written } from './base/written.js';
 export { Client, type ClientComponents, connect } from './client.js';
 export type { DeleteProgress } from './kv/range-deletes.js';
@@ -80,6 +83,7 @@ export type {
   SpaceTxn,
   SpaceTxnResult,
   SpaceWatchEvent,
+  SpaceWatchOptions,
 } from './space.js';
 export type { Live, LiveListener, LiveOptions } from './watch/live.js';
 export type { Change, WatchEvent, WatchOptions } from './watch/watch.js';

@@ -1,8 +1,10 @@
-import { type Codec, prefixEnd, toBytes } from '@dle/common';
+import { type Codec, checkOptions, DleError, pooledCopy, prefixEnd, toBytes } from '@dle/common';
 import { TypedRecords } from '@dle/common/internal';
 import type { FoundEntry, KeyEntry } from '@dle/protocol';
 import { keyOf } from './base/bytes.js';
 import type { ReadOptions } from './base/client-options.js';
+import { inThisContext } from './base/context.js';
+import type { Guarded } from './base/guards.js';
 import { deletedBoundsOf, type KeyRange } from './base/key-range.js';
 import { quietly } from './base/quiet-end.js';
 import type { SpaceChange } from './base/space-change.js';
@@ -15,8 +17,8 @@ import type { IncrementOptions, RangeWriteOptions, TxnAnswer, TxnOptions } from 
 import type { KvCalls } from './kv-calls.js';
 import type { Lock, LockOptions } from './sessions/locks.js';
 import type { PutOptions, WriteOptions } from './sessions/write-options.js';
-import type { Live, LiveOptions } from './watch/live.js';
-import type { Change, WatchEvent, WatchOptions } from './watch/watch.js';
+import { checkListener, type Live, type LiveOptions } from './watch/live.js';
+import { type Change, WATCH_OPTIONS, type WatchEvent, type WatchOptions } from './watch/watch.js';
 
 /**
  * One key of a space, the keys that begin with `prefix`, or the keys from `gte` up to but not
@@ -41,6 +43,15 @@ export type SpaceTxnResult<Value> = TxnResult<
   Typed<Omit<FoundEntry, 'key'>, Value> & { readonly key?: string }
 >;
 
+export interface SpaceWatchOptions extends WatchOptions {
+  /**
+   * Is called for each change that cannot be decoded, and the event leaves that change out. `key` is
+   * undefined if it is not UTF-8. Default: the watch ends with the error, whose `details.revision`
+   * is the revision of the event.
+   */
+  readonly onError?: ((key: string | undefined, error: DleError) => unknown) | undefined;
+}
+
 export interface SpaceWatchEvent<Value> extends Omit<WatchEvent, 'changes'> {
   readonly changes: readonly SpaceChange<Value>[];
 }
@@ -56,6 +67,7 @@ export class Space<Value> {
   readonly prefix: string;
   readonly #client: KvCalls;
   readonly #records: TypedRecords<Value>;
+  #readsCounters: boolean | undefined;
 
   /** @internal */
   constructor(client: KvCalls, prefix: string, codec: Codec<Value>) {
@@ -112,12 +124,15 @@ export class Space<Value> {
 
   watch(
     range: SpaceRange = {},
-    options?: WatchOptions,
+    options?: SpaceWatchOptions,
   ): AsyncGenerator<SpaceWatchEvent<Value>, void, undefined> {
-    return mapped(this.#client.watch(this.#rangeOf(range), options), (event) => ({
-      ...event,
-      changes: event.changes.map((change) => this.#changeOf(change)),
-    }));
+    checkOptions(options, { ...WATCH_OPTIONS, onError: true }, 'watch');
+    const { after, initial = false, until, signal, onError } = options ?? {};
+    if (onError !== undefined) checkListener(onError, 'watch: onError');
+    const report = onError && inThisContext(onError);
+    const plain = { after, initial, until, ...(signal !== undefined && { signal }) };
+    const events = this.#client.watch(this.#rangeOf(range), plain);
+    return mapped(events, (event) => this.#eventOf(event, report));
   }
 
   /** Resolves with the keys of this space as a map in memory, which follows all changes. */
@@ -125,14 +140,23 @@ export class Space<Value> {
     return this.#client.live(this.prefix, this.#records.codec, options);
   }
 
+  put<Given>(key: string, value: Value, options?: Guarded<Given, PutOptions>): Promise<Written>;
   async put(key: string, value: Value, options?: PutOptions): Promise<Written> {
     return this.#client.put(this.#records.keyOf(key), this.#records.encode(key, value), options);
   }
 
+  del<Given>(
+    key: string,
+    options?: Guarded<Given, WriteOptions>,
+  ): Promise<Written & { existed: boolean }>;
   async del(key: string, options?: WriteOptions): Promise<Written & { existed: boolean }> {
     return this.#client.del(this.#records.keyOf(key), options);
   }
 
+  deleteRange<Bounds, Given>(
+    range: Guarded<Bounds, SpaceRange>,
+    options?: Guarded<Given, RangeWriteOptions>,
+  ): Promise<Written & { deleted: number }>;
   async deleteRange(
     range: SpaceRange,
     options?: RangeWriteOptions,
@@ -140,15 +164,20 @@ export class Space<Value> {
     return this.#client.deleteRange(this.#deletedRangeOf(range), options);
   }
 
-  /** The number is stored as decimal text, whatever the codec. */
+  /** The number is stored as decimal text. The call is refused if the codec cannot read that. */
   async increment(
     key: string,
     by?: number,
     options?: IncrementOptions,
   ): Promise<Written & { value: number }> {
-    return this.#client.increment(this.#records.keyOf(key), by, options);
+    return this.#client.increment(this.#counterKeyOf(key), by, options);
   }
 
+  update<Given>(
+    key: string,
+    change: (value: Value | undefined) => Promise<Value | undefined> | Value | undefined,
+    options?: Guarded<Given, UpdateOptions>,
+  ): Promise<Written & { value: Value | undefined }>;
   async update(
     key: string,
     change: (value: Value | undefined) => Promise<Value | undefined> | Value | undefined,
@@ -166,6 +195,10 @@ export class Space<Value> {
     return Object.assign(written, { value: next });
   }
 
+  txn<Given>(
+    txn: Guarded<Given, SpaceTxn<Value>>,
+    options?: TxnOptions,
+  ): Promise<TxnAnswer<SpaceTxnResult<Value>>>;
   async txn(txn: SpaceTxn<Value>, options?: TxnOptions): Promise<TxnAnswer<SpaceTxnResult<Value>>> {
     const answer = await this.#client.txn(this.#txnOf(txn), options);
     const done = (answer.succeeded ? txn.do : txn.else) ?? [];
@@ -203,14 +236,25 @@ export class Space<Value> {
     );
   }
 
+  #counterKeyOf(key: string): string {
+    this.#readsCounters ??= readsDecimalText(this.#records.codec);
+    if (this.#readsCounters) return this.#records.keyOf(key);
+    const message =
+      `space "${this.prefix}": increment stores decimal text, which this codec does not read: ` +
+      'use update, or keep counters in a space with json()';
+    throw new DleError('DLE_INVALID_ARGUMENT', message);
+  }
+
   #rangeOf(range: SpaceRange): KeyRange {
     // The client reports the invalid range.
     if (typeof range !== 'object' || range === null) return range;
-    if ('key' in range) return { ...range, key: this.#records.keyOf(range.key) };
-    if ('prefix' in range) return { ...range, prefix: this.#records.keyOf(range.prefix) };
-    const { gte = '', lt } = range;
+    if ('key' in range && range.key !== undefined)
+      return { ...range, key: this.#records.keyOf(range.key) };
+    if ('prefix' in range && range.prefix !== undefined)
+      return { ...range, prefix: this.#records.keyOf(range.prefix) };
+    const { gte = '', lt } = range as { readonly gte?: string; readonly lt?: string };
     const end = lt === undefined ? prefixEnd(toBytes(this.prefix)) : this.#records.keyOf(lt);
-    return { ...range, gte: this.#records.keyOf(gte), lt: end };
+    return { ...range, gte: this.#records.keyOf(gte), ...(end !== undefined && { lt: end }) };
   }
 
   #deletedRangeOf(range: SpaceRange): KeyRange {
@@ -256,10 +300,29 @@ export class Space<Value> {
       return { move: this.#records.keyOf(move), to: this.#records.keyOf(to) };
     }
     if ('increment' in operation) {
-      return { ...operation, increment: this.#records.keyOf(operation.increment) };
+      return { ...operation, increment: this.#counterKeyOf(operation.increment) };
     }
     if (!('deleteRange' in operation)) return operation;
     return { ...operation, deleteRange: this.#deletedRangeOf(operation.deleteRange) };
+  }
+
+  async #eventOf(
+    event: WatchEvent,
+    onError: SpaceWatchOptions['onError'],
+  ): Promise<SpaceWatchEvent<Value>> {
+    const changes: SpaceChange<Value>[] = [];
+    for (const change of event.changes) {
+      try {
+        changes.push(this.#changeOf(change));
+      } catch (thrown) {
+        const { code, message, cause, details } = DleError.from(thrown);
+        const { revision } = event;
+        const error = new DleError(code, message, { cause, details: { ...details, revision } });
+        if (onError === undefined) throw error;
+        await onError(details?.key as string | undefined, error);
+      }
+    }
+    return { ...event, changes };
   }
 
   #changeOf(change: Change): SpaceChange<Value> {
@@ -276,13 +339,21 @@ export class Space<Value> {
   }
 }
 
+function readsDecimalText(codec: Pick<Codec<unknown>, 'decode'>): boolean {
+  try {
+    return String(codec.decode(pooledCopy(toBytes('10')))) === '10';
+  } catch {
+    return false;
+  }
+}
+
 /**
  * Applies `map` to each item. Ends the source at once if the caller leaves the loop or `map`
  * throws.
  */
 function mapped<From, To>(
   source: AsyncGenerator<From, void, undefined>,
-  map: (item: From) => To,
+  map: (item: From) => To | Promise<To>,
 ): AsyncGenerator<To, void, undefined> {
   const step = async (
     result: Promise<IteratorResult<From, void>>,
@@ -290,7 +361,8 @@ function mapped<From, To>(
     const { done, value } = await result;
     if (done === true) return { done, value: undefined };
     try {
-      return { done: false, value: map(value as From) };
+      const item = map(value as From);
+      return { done: false, value: item instanceof Promise ? await item : item };
     } catch (thrown) {
       await source.return();
       throw thrown;

@@ -19,14 +19,14 @@ describe('Client', () => {
   it('puts, gets and deletes any bytes', async () => {
     const client = createClient([await startNode()]);
     const everyByte = Uint8Array.from({ length: 256 }, (_, byte) => byte);
-    expect(await client.put('Zürich', everyByte)).toEqual({ index: 1 });
+    expect(await client.put('Zürich', everyByte)).toEqual({ revision: 1, index: 1 });
     expect(new Uint8Array((await client.get(Buffer.from('Zürich')))!)).toEqual(everyByte);
     await client.put(everyByte, 'text');
     expect(await new Response(await client.get(everyByte)).text()).toBe('text');
     await client.put('', '');
     expect(await client.get('')).toHaveLength(0);
-    expect(await client.del('Zürich')).toEqual({ index: 4, existed: true });
-    expect(await client.del('Zürich')).toEqual({ index: 5, existed: false });
+    expect(await client.del('Zürich')).toEqual({ revision: 4, index: 4, existed: true });
+    expect(await client.del('Zürich')).toEqual({ revision: 5, index: 5, existed: false });
     expect(await client.get('Zürich')).toBeUndefined();
   });
 
@@ -95,7 +95,7 @@ describe('Client', () => {
     await connectTo(client, [node]);
     const keys = Array.from({ length: 100 }, (_, number) => `key ${number}`);
     const results = await Promise.all(keys.map((key) => put(client, key)));
-    expect(results).toEqual(keys.map((_, number) => ({ index: number + 1 })));
+    expect(results).toEqual(keys.map((_, number) => ({ revision: number + 1, index: number + 1 })));
     expect(node.requests).toHaveLength(1);
     expect(node.asked).toEqual(keys.map((key) => `put ${key}`));
   });

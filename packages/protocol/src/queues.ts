@@ -40,6 +40,8 @@ export interface JobRecord {
   readonly tries?: number | undefined;
   /** Why the last attempt has failed. */
   readonly error?: string | undefined;
+  /** The stack trace of the last error that a handler has thrown. */
+  readonly stack?: string | undefined;
   /** How often a worker was lost with the job. The job may not be the cause. */
   readonly stalls?: number | undefined;
   /** The worker that has run the last attempt without any other job at the same time. */

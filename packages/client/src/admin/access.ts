@@ -1,5 +1,5 @@
 import { createHash, randomBytes } from 'node:crypto';
-import { checkOptions, checkWriteOptions, type OptionNames, timeOfDay, toBytes } from '@dle/common';
+import { checkOptions, type OptionNames, timeOfDay, toBytes } from '@dle/common';
 import {
   type AccessChange,
   type AccessList,
@@ -12,6 +12,7 @@ import {
   type TokenInfo,
 } from '@dle/protocol';
 import { CALL_OPTIONS, type CallOptions } from '../base/client-options.js';
+import { checkGuarded, type Guarded } from '../base/guards.js';
 import type { Calls } from '../transport/calls.js';
 
 /** Helps secret scanners to find tokens in repositories and logs. */
@@ -80,7 +81,7 @@ export class Access {
 
   /** Creates a role or replaces its permissions. */
   async setRole(role: string, grants: Grants, options?: CallOptions): Promise<void> {
-    checkWriteOptions(grants, GRANTS, 'setRole');
+    checkGuarded(grants, GRANTS, 'setRole');
     await this.#ask({ action: 'setRole', role, grants }, options);
   }
 
@@ -90,10 +91,14 @@ export class Access {
   }
 
   /** Creates a token. The first token of a cluster must have the role `admin`. */
-  async createToken(given: TokenOptions = {}, options?: CallOptions): Promise<NewToken> {
+  createToken<Given>(
+    given?: Guarded<Given, TokenOptions>,
+    options?: CallOptions,
+  ): Promise<NewToken>;
+  async createToken(given?: TokenOptions, options?: CallOptions): Promise<NewToken> {
     // Without this check, a variable that was never set would give the role `admin`.
-    checkWriteOptions(given, TOKEN_OPTIONS, 'createToken');
-    const { role = ADMIN_ROLE, note = '' } = given;
+    checkGuarded(given, TOKEN_OPTIONS, 'createToken');
+    const { role = ADMIN_ROLE, note = '' } = given ?? {};
     const token = TOKEN_PREFIX + randomBytes(TOKEN_BYTES).toString('base64url');
     const hash = hashOfToken(token);
     await this.#ask({ action: 'addToken', hash, role, note, createdAt: timeOfDay() }, options);
@@ -138,7 +143,9 @@ export class Access {
       // Doing these twice has the same effect as doing them once.
       idempotent: ['list', 'addToken', 'logOut'].includes(change.action),
     };
-    return this.#calls.askLeader(request, parseAccessList, options);
+    return this.#calls.run(`access.${change.action}`, undefined, () =>
+      this.#calls.askLeader(request, parseAccessList, options),
+    );
   }
 }
 

@@ -1,7 +1,8 @@
-import { checkOptions, DleError, type OptionNames } from '@dle/common';
+import { checkOptions, DleError, type Logger, type OptionNames } from '@dle/common';
 import { parseAddress, type TlsMaterial } from '@dle/net';
 import type { ReadLevel } from '@dle/protocol';
 import { NO_TIMEOUT_MS } from './duration.js';
+import { checkLogger } from './logging.js';
 
 export interface ClientOptions {
   /**
@@ -21,6 +22,16 @@ export interface ClientOptions {
    * Node trusts. Default `false`.
    */
   readonly tls?: boolean | TlsMaterial | undefined;
+  /**
+   * Receives changes of the connection, and the warnings of the client. Default: warnings go to the
+   * process.
+   */
+  readonly logger?: Logger | undefined;
+}
+
+export interface CloseOptions {
+  /** How long to wait for pending calls and running jobs, in milliseconds. Default 0. */
+  readonly timeoutMs?: number | undefined;
 }
 
 export interface CallOptions {
@@ -49,6 +60,7 @@ const CLIENT_OPTIONS: OptionNames<ClientOptions> = {
   requestTimeoutMs: true,
   token: true,
   tls: true,
+  logger: true,
 };
 export const CALL_OPTIONS: OptionNames<CallOptions> = { timeoutMs: true, signal: true };
 export const READ_OPTIONS: OptionNames<ReadOptions> = { level: true, ...CALL_OPTIONS };
@@ -71,6 +83,7 @@ export interface CheckedOptions {
   readonly endpoints: readonly string[];
   readonly requestTimeoutMs: number;
   readonly token: string | undefined;
+  readonly logger: Logger | undefined;
   /** Undefined without TLS. */
   readonly tls: TlsMaterial | undefined;
 }
@@ -97,6 +110,7 @@ export function checkClientOptions(options: ClientOptions): CheckedOptions {
     requestTimeoutMs: checkTimeout(requestTimeoutMs),
     token: checkToken(token),
     tls: checkTls(tls),
+    logger: checkLogger(options.logger),
   };
 }
 
@@ -148,4 +162,15 @@ export function checkTimeout(timeoutMs: number): number {
 export interface CallLimits {
   readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
+}
+
+/** Returns how long `close` waits. @throws DleError `DLE_INVALID_ARGUMENT` */
+export function closeTimeoutOf(options: CloseOptions | undefined): number {
+  // As a listener, `close` gets the name of a signal or an event, which are no options.
+  const timeoutMs = options?.timeoutMs ?? 0;
+  if (options?.constructor === Object) checkOptions(options, { timeoutMs: true }, 'close');
+  if (typeof timeoutMs === 'number' && !Number.isNaN(timeoutMs)) {
+    return Math.max(0, Math.min(timeoutMs, NO_TIMEOUT_MS));
+  }
+  throw new DleError('DLE_INVALID_ARGUMENT', 'timeoutMs must be a number of milliseconds');
 }

@@ -1,6 +1,5 @@
 import {
   checkOptions,
-  checkWriteOptions,
   concatBytes,
   DleError,
   EMPTY_BYTES,
@@ -10,6 +9,7 @@ import {
 } from '@dle/common';
 import type { KeyBounds } from '@dle/protocol';
 import { type Bytes, keyOf } from './bytes.js';
+import { checkGuarded } from './guards.js';
 
 /**
  * One key, all keys that begin with `prefix`, or the keys from `gte` up to but not including `lt`.
@@ -35,7 +35,7 @@ const NAMES: OptionNames<AnyRange> = { key: true, prefix: true, gte: true, lt: t
  * @throws DleError `DLE_INVALID_ARGUMENT`
  */
 export function deletedBoundsOf(range: KeyRange): KeyBounds {
-  checkWriteOptions(range as AnyRange, NAMES, 'deleteRange');
+  checkGuarded(range as AnyRange, NAMES, 'deleteRange');
   return boundsOf(range, 'deleteRange');
 }
 

@@ -1,8 +1,11 @@
+import type { Warn } from './logging.js';
+
 /**
  * Calls a listener of the application. Turns its error into a warning, so that it does not end the
  * process. `name` describes the listener.
  */
 export async function callListener<Event>(
+  warn: Warn,
   name: string,
   listener: (event: Event) => unknown,
   event: Event,
@@ -11,6 +14,6 @@ export async function callListener<Event>(
     await listener(event);
   } catch (thrown) {
     const detail = thrown instanceof Error ? (thrown.stack ?? thrown.message) : String(thrown);
-    process.emitWarning(`a ${name} of a dle client has failed`, { detail });
+    warn(`a ${name} of a dle client has failed`, detail);
   }
 }

@@ -1,18 +1,16 @@
-/** The result of a write: its position in the order of all writes. */
-export class Written {
+/** The result of a write. */
+export interface Written {
+  /** The position of the write in the order of all writes. `ifRevision` takes it. */
+  readonly revision: number;
+  /** Same as `revision`. */
   readonly index: number;
+}
 
-  constructor(index: number) {
-    this.index = index;
-  }
-
-  /** Same as `index`. `put` and `del` take it as `ifRevision`. */
-  get revision(): number {
-    return this.index;
-  }
+export function written(revision: number): Written {
+  return { revision, index: revision };
 }
 
 /** Returns a `Written` with the additional fields `more`. */
-export function writtenWith<More extends object>(index: number, more: More): Written & More {
-  return Object.assign(new Written(index), more);
+export function writtenWith<More extends object>(revision: number, more: More): Written & More {
+  return Object.assign(written(revision), more);
 }

@@ -84,6 +84,7 @@ export class Gets {
   ): Promise<Value> {
     const { open } = this.#batcher;
     const fits = open instanceof GetBatch && open.accepts(level, timeoutMs, signal);
+    if (!fits) this.#calls.components.pending.begin();
     const { gets } = fits
       ? open
       : this.#batcher.begin(new GetBatch(this, level, timeoutMs, signal));
@@ -103,6 +104,8 @@ export class Gets {
     // follow, which share one write to the socket.
     if (isSingle || this.#now < this.#aloneUntil) this.#sendEach(batch, 0, isSingle && isEndOfTurn);
     else this.#sendTogether(batch);
+    // From here on, the requests count in place of the batch.
+    this.#calls.components.pending.end();
   }
 
   get #now(): number {
@@ -112,7 +115,8 @@ export class Gets {
   #sendTogether(batch: GetBatch): void {
     const { level, timeoutMs, signal, gets } = batch;
     const keys = gets.map(({ key }) => key);
-    perform(this.#calls.components, {
+    const { pending } = this.#calls.components;
+    const answered = perform(this.#calls.components, {
       name: 'get',
       envelope: readRequest(keys, level),
       operations: gets.length,
@@ -133,7 +137,8 @@ export class Gets {
       },
       timeoutMs,
       signal,
-    }).catch((error: unknown) => {
+    });
+    pending.add(answered).catch((error: unknown) => {
       for (const { reject } of gets) reject(error);
     });
   }
@@ -149,6 +154,7 @@ export class Gets {
       this.#answered(level, connection, leader, raw.length);
       return value;
     };
+    const { pending } = this.#calls.components;
     for (const { key, resolve, reject } of gets) {
       const call = {
         name: 'get',
@@ -161,7 +167,19 @@ export class Gets {
         timeoutMs,
         signal,
       };
-      begin(this.#calls.components, call, resolve, reject);
+      pending.begin();
+      begin(
+        this.#calls.components,
+        call,
+        (value) => {
+          pending.end();
+          resolve(value);
+        },
+        (error) => {
+          pending.end();
+          reject(error);
+        },
+      );
     }
   }
 

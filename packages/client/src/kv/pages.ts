@@ -1,6 +1,7 @@
 import { DleError, isDleError } from '@dle/common';
 import type { Reply } from '@dle/net';
 import { type Envelope, releaseRequest } from '@dle/protocol';
+import { traceCall } from '../base/tracing.js';
 import { type CallComponents, perform } from '../transport/call.js';
 import type { NodeConnection } from '../transport/node-connection.js';
 import { type Route, routeTo } from '../transport/route.js';
@@ -40,9 +41,10 @@ export async function* pagesOf<P extends Page>(
   components: CallComponents,
   call: PagesCall<P>,
 ): AsyncGenerator<P, void, undefined> {
-  const first = await askForPage(components, call, call.route, undefined);
+  const first = await components.pending.add(askForPage(components, call, call.route, undefined));
   const { connection } = first;
   let { page } = first;
+  components.pending.begin();
   try {
     for (;;) {
       yield page;
@@ -50,6 +52,7 @@ export async function* pagesOf<P extends Page>(
       page = await nextPage(components, call, connection, page);
     }
   } finally {
+    components.pending.end();
     if (page.cursor !== undefined) releaseCursor(connection, page.cursor);
   }
 }
@@ -89,18 +92,20 @@ function askForPage<P extends Page>(
   route: Route,
   cursor: string | undefined,
 ): Promise<{ page: P; connection: NodeConnection }> {
-  return perform(components, {
-    name,
-    envelope: request(cursor),
-    idempotent: cursor === undefined,
-    route,
-    parse: (reply, connection) => ({ page: parse(reply), connection }),
-    late: ({ control }, connection) => {
-      if (typeof control.cursor === 'string') releaseCursor(connection, control.cursor);
-    },
-    timeoutMs,
-    signal,
-  });
+  return traceCall(name, undefined, () =>
+    perform(components, {
+      name,
+      envelope: request(cursor),
+      idempotent: cursor === undefined,
+      route,
+      parse: (reply, connection) => ({ page: parse(reply), connection }),
+      late: ({ control }, connection) => {
+        if (typeof control.cursor === 'string') releaseCursor(connection, control.cursor);
+      },
+      timeoutMs,
+      signal,
+    }),
+  );
 }
 
 function cursorLost(name: string, why: string, cause?: unknown): DleError {

@@ -1,7 +1,7 @@
 import type { Reply } from '@dle/net';
 import { MAX_PUTS, type Put, parsePutResult, putBytes, putRequest } from '@dle/protocol';
 import type { Batch, Batcher } from '../base/batcher.js';
-import { Written } from '../base/written.js';
+import { type Written, written } from '../base/written.js';
 import { begin, type CallComponents } from '../transport/call.js';
 import type { NodeConnection } from '../transport/node-connection.js';
 import { PLAIN_PUT } from '../transport/write-line.js';
@@ -74,6 +74,7 @@ class PutBatch implements Batch {
     this.#parse = parse;
     this.#timeoutMs = timeoutMs;
     this.#signal = signal;
+    components.pending.begin();
   }
 
   accepts(bytes: number, timeoutMs: number, signal: AbortSignal | undefined): boolean {
@@ -90,7 +91,7 @@ class PutBatch implements Batch {
   }
 
   send(): void {
-    const { pool, line } = this.#components;
+    const { pool, line, pending } = this.#components;
     const waiters = this.#waiters;
     const call = {
       name: 'put',
@@ -108,9 +109,11 @@ class PutBatch implements Batch {
       this.#components,
       call,
       (first) => {
-        for (let at = 0; at < waiters.length; at++) waiters[at]!.resolve(new Written(first + at));
+        pending.end();
+        for (let at = 0; at < waiters.length; at++) waiters[at]!.resolve(written(first + at));
       },
       (error: unknown) => {
+        pending.end();
         for (const { reject } of waiters) reject(error);
       },
     );

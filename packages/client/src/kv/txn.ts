@@ -1,4 +1,4 @@
-import { bytesOf, checkWriteOptions, DleError } from '@dle/common';
+import { bytesOf, DleError } from '@dle/common';
 import {
   type Condition,
   checkValueLength,
@@ -7,6 +7,7 @@ import {
   type Operation,
 } from '@dle/protocol';
 import { type Bytes, keyOf } from '../base/bytes.js';
+import { checkGuarded } from '../base/guards.js';
 import { boundsOf, deletedBoundsOf, type KeyRange } from '../base/key-range.js';
 import {
   checkRevision,
@@ -178,7 +179,7 @@ function checkKind(
       `txn: each test and operation must be one of ${example}`,
     );
   }
-  checkWriteOptions(given, kinds[kind] as never, `txn: ${kind}`);
+  checkGuarded(given, kinds[kind] as never, `txn: ${kind}`);
 }
 
 export function putOf(

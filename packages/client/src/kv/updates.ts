@@ -1,14 +1,8 @@
-import {
-  bytesOf,
-  checkWriteOptions,
-  DleError,
-  isDleError,
-  type OptionNames,
-  StoredBytes,
-} from '@dle/common';
+import { bytesOf, DleError, isDleError, type OptionNames, StoredBytes } from '@dle/common';
 import type { Bytes } from '../base/bytes.js';
 import { CALL_OPTIONS } from '../base/client-options.js';
 import { describeDuration } from '../base/duration.js';
+import { checkGuarded } from '../base/guards.js';
 import { BACKOFFS, backOff } from '../base/retry.js';
 import { type Written, writtenWith } from '../base/written.js';
 import type { PutOptions } from '../sessions/write-options.js';
@@ -54,7 +48,7 @@ export class Updates {
     change: Change,
     options: UpdateOptions | undefined,
   ): Promise<Written & { value: StoredBytes | undefined }> {
-    checkWriteOptions(options, OPTIONS, 'update');
+    checkGuarded(options, OPTIONS, 'update');
     const { calls, turns } = this.#components;
     const { clock } = calls.components;
     const limits = calls.limits(options);

@@ -1,6 +1,5 @@
 import {
   bytesOf,
-  checkWriteOptions,
   DleError,
   EMPTY_BYTES,
   isBytes,
@@ -20,8 +19,9 @@ import {
 import { type Bytes, copyBytes } from '../base/bytes.js';
 import { CALL_OPTIONS, type CallLimits, type CallOptions } from '../base/client-options.js';
 import { NO_TIMEOUT_MS } from '../base/duration.js';
+import { checkGuarded } from '../base/guards.js';
 import { deletedBoundsOf, type KeyRange } from '../base/key-range.js';
-import { Written, writtenWith } from '../base/written.js';
+import { type Written, written, writtenWith } from '../base/written.js';
 import type { Lock } from '../sessions/locks.js';
 import type { Session } from '../sessions/session.js';
 import type { Sessions } from '../sessions/sessions.js';
@@ -130,7 +130,7 @@ export class Writes {
   }
 
   put(key: Uint8Array, value: Uint8Array, options: PutOptions): Promise<Written> {
-    checkWriteOptions(options, PUT_OPTIONS, 'put');
+    checkGuarded(options, PUT_OPTIONS, 'put');
     const usual = this.#usualLifetime(options.whileHeld !== undefined);
     const whenMet = [putOf(key, value, options, usual(key))];
     const content = { conditions: conditionsOf(key, options), whenMet, otherwise: NOTHING };
@@ -138,7 +138,7 @@ export class Writes {
   }
 
   del(key: Uint8Array, options: WriteOptions): Promise<Written & { existed: boolean }> {
-    checkWriteOptions(options, WRITE_OPTIONS, 'del');
+    checkGuarded(options, WRITE_OPTIONS, 'del');
     const whenMet = [{ type: 'delete', key } as const];
     const content = { conditions: conditionsOf(key, options), whenMet, otherwise: NOTHING };
     return this.#send('del', content, options, ownSessionIf(options), readDel);
@@ -148,7 +148,7 @@ export class Writes {
     range: KeyRange,
     options: RangeWriteOptions | undefined,
   ): Promise<Written & { deleted: number }> {
-    checkWriteOptions(options, RANGE_WRITE_OPTIONS, 'deleteRange');
+    checkGuarded(options, RANGE_WRITE_OPTIONS, 'deleteRange');
     const bounds = deletedBoundsOf(range);
     const held = conditionsOf(bounds.gte, options);
     const { inParts = false, onProgress } = options ?? {};
@@ -196,7 +196,7 @@ export class Writes {
     by: number,
     options: IncrementOptions | undefined,
   ): Promise<Written & { value: number }> {
-    checkWriteOptions(options, INCREMENT_OPTIONS, 'increment');
+    checkGuarded(options, INCREMENT_OPTIONS, 'increment');
     const whenMet = [incrementOf(key, by, options?.ttlMs)];
     const content = { conditions: [], whenMet, otherwise: NOTHING };
     return this.#send('increment', content, options, 'own', readIncrement);
@@ -211,8 +211,8 @@ export class Writes {
     options: TxnOptions | undefined,
     usualSession: Session | 'own' = 'own',
   ): Promise<TxnAnswer> {
-    checkWriteOptions(txn, TXN, 'txn');
-    checkWriteOptions(options, TXN_OPTIONS, 'txn');
+    checkGuarded(txn, TXN, 'txn');
+    checkGuarded(options, TXN_OPTIONS, 'txn');
     const { if: tests = [], do: whenMet = [], else: otherwise = [] } = txn ?? {};
     const isObject = typeof txn === 'object' && txn !== null;
     if (!isObject || ![tests, whenMet, otherwise].every(Array.isArray)) {
@@ -349,7 +349,7 @@ function tooManyWaits(): DleError {
 
 const readPut: ReadOutcome<Written> = (outcome, revision, { conditions }) => {
   throwIfFailed(outcome, conditions);
-  return new Written(revision);
+  return written(revision);
 };
 
 const readDel: ReadOutcome<Written & { existed: boolean }> = (

@@ -1,5 +1,6 @@
 import { type Clock, DleError } from '@dle/common';
 import { describeDuration } from '../base/duration.js';
+import { areJobsTraced, traceJob } from '../base/tracing.js';
 import type { TxnOperation } from '../kv/txn.js';
 
 /** The second argument of a job handler. */
@@ -30,6 +31,7 @@ export type AttemptOutcome =
   | { readonly type: 'stopped' };
 
 export interface Attempt {
+  readonly queue: string;
   readonly id: string;
   readonly tries: number;
   readonly stalls: number;
@@ -43,9 +45,29 @@ export interface Attempt {
  */
 const MAX_GRACE_MS = 3_000;
 
+interface AttemptComponents {
+  readonly clock: Clock;
+  readonly warn: (text: string) => void;
+}
+
 /** Calls a handler once. Never rejects. */
-export async function runAttempt(
-  { clock, warn }: { readonly clock: Clock; readonly warn: (text: string) => void },
+export function runAttempt(
+  components: AttemptComponents,
+  attempt: Attempt,
+  handler: (run: JobRun) => unknown,
+): Promise<AttemptOutcome> {
+  if (!areJobsTraced()) return callHandler(components, attempt, handler);
+  const { queue, id, tries, controller } = attempt;
+  let outcome: AttemptOutcome;
+  return traceJob({ queue, id, tries }, async () => {
+    outcome = await callHandler(components, attempt, handler);
+    if (outcome.type === 'done') return outcome;
+    throw outcome.type === 'failed' ? outcome.error : controller.signal.reason;
+  }).catch(() => outcome);
+}
+
+async function callHandler(
+  { clock, warn }: AttemptComponents,
   { id, tries, stalls, timeoutMs, controller }: Attempt,
   handler: (run: JobRun) => unknown,
 ): Promise<AttemptOutcome> {

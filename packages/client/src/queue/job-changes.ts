@@ -1,4 +1,4 @@
-import { type Random, randomBelow } from '@dle/common';
+import { MAX_VALUE_BYTES, type Random, randomBelow } from '@dle/common';
 import {
   CLUSTER_CLOCK_LAG,
   encodeJob,
@@ -8,12 +8,14 @@ import {
   type QueueKeys,
 } from '@dle/protocol';
 import { QueueOperation, type Txn, type TxnOperation } from '../kv/txn.js';
-import { describeError, retryAskedBy } from './job-errors.js';
+import { describeError, retryAskedBy, stackOf } from './job-errors.js';
 
 /** Longest backoff between two attempts, in milliseconds. */
 export const MAX_BACKOFF_MS = 3_600_000;
 /** Maximum length of the error in the record of a job, in characters. */
 const MAX_ERROR_LENGTH = 300;
+/** The record of a larger job may have no room for a stack trace. */
+const MAX_BYTES_WITH_STACK = MAX_VALUE_BYTES - 80_000;
 
 export interface RetryOptions {
   readonly tries: number;
@@ -60,7 +62,8 @@ export function afterError(
   const asked = isPosition(position) ? retryAskedBy(error) : 'never';
   if (typeof asked === 'number') return putJob(keys, position, record, asked);
   const tries = (record.tries ?? 0) + 1;
-  const next = { ...record, tries, error: describeError(error).slice(0, MAX_ERROR_LENGTH) };
+  const stack = record.job.length <= MAX_BYTES_WITH_STACK ? stackOf(error) : undefined;
+  const next = { ...record, tries, error: describeError(error).slice(0, MAX_ERROR_LENGTH), stack };
   if (asked === 'never' || tries >= options.tries) {
     return { put: keys.failed + position, value: encodeJob(next) };
   }

@@ -8,6 +8,8 @@ import { MAX_TTL_MS } from '@dle/protocol';
 const RETRY = Symbol.for('dle.retry');
 /** Maximum number of causes in the description of an error. */
 const MAX_CAUSES = 5;
+/** Maximum length of each stack trace, in characters. */
+const MAX_STACK_LENGTH = 2_000;
 
 /** A handler throws this to fail its job at once, however many attempts are left. */
 export class NoRetryError extends Error {
@@ -62,6 +64,28 @@ export function describeError(thrown: unknown): string {
     // A getter has thrown, or the value has a cycle. Use the texts that were collected so far.
   }
   return texts.filter((text) => text !== '').join(': ') || 'an error without a text';
+}
+
+/** Returns the stack traces of an error and of its causes, if it has any. */
+export function stackOf(thrown: unknown): string | undefined {
+  const stacks = new Set<string>();
+  try {
+    for (let [at, error] = [0, thrown]; error !== undefined && at <= MAX_CAUSES; at++) {
+      const { stack, cause } = Object(error) as Record<string, unknown>;
+      if (typeof stack === 'string') stacks.add(shortened(stack));
+      error = cause;
+    }
+  } catch {
+    // A getter has thrown. Use the traces that were collected so far.
+  }
+  return [...stacks].join('\nCaused by: ') || undefined;
+}
+
+/** Cuts the message first, so that a long one leaves room for the frames. */
+function shortened(stack: string): string {
+  const frames = Math.max(0, stack.indexOf('\n    at '));
+  const message = stack.slice(0, Math.min(frames, MAX_STACK_LENGTH / 4));
+  return (message + stack.slice(frames)).slice(0, MAX_STACK_LENGTH);
 }
 
 function textOf(error: unknown): string {

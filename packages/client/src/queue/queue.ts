@@ -2,7 +2,6 @@ import {
   bytesOf,
   type Codec,
   checkOptions,
-  checkWriteOptions,
   DleError,
   isDleError,
   MAX_VALUE_BYTES,
@@ -26,11 +25,12 @@ import {
 } from '@dle/protocol';
 import { CALL_OPTIONS, type CallOptions } from '../base/client-options.js';
 import { NO_TIMEOUT_MS } from '../base/duration.js';
+import { traceCall } from '../base/tracing.js';
 import { QueueOperation, type TxnOperation } from '../kv/txn.js';
 import type { KvCalls } from '../kv-calls.js';
 import type { JobHandler } from './attempt.js';
 import { addingAtOlderNode, MAX_BACKOFF_MS, putJob } from './job-changes.js';
-import { checkDelay, describeError } from './job-errors.js';
+import { checkDelay, describeError, stackOf } from './job-errors.js';
 import type { Queues } from './queues.js';
 import { Worker, type WorkOptions } from './worker.js';
 
@@ -64,6 +64,8 @@ export interface QueuedJob<Job> {
   readonly tries: number;
   /** Why the last attempt has failed. */
   readonly error?: string;
+  /** The stack trace of the last error that the handler has thrown, and those of its causes. */
+  readonly stack?: string;
   /** When a job in the state `later` is due, in milliseconds since 1970. */
   readonly dueAt?: number;
 }
@@ -127,8 +129,12 @@ export class Queue<Job> {
   }
 
   /** Resolves when the job is stored. `added` is false if the id is taken. */
-  async add(job: Job, options: AddOptions = {}): Promise<{ id: string; added: boolean }> {
-    checkWriteOptions(options, ADD_OPTIONS, 'add');
+  add(job: Job, options: AddOptions = {}): Promise<{ id: string; added: boolean }> {
+    return traceCall('queue.add', this.#keys.name, () => this.#add(job, options));
+  }
+
+  async #add(job: Job, options: AddOptions): Promise<{ id: string; added: boolean }> {
+    checkOptions(options, ADD_OPTIONS, 'add');
     const { id, delayMs, priority, jobTimeoutMs, ...call } = options;
     const adding = this.#adding(job, options);
     try {
@@ -147,7 +153,7 @@ export class Queue<Job> {
    * the id is taken. The other operations take effect in both cases.
    */
   adding(job: Job, options: JobOptions = {}): QueueOperation {
-    checkWriteOptions(options, JOB_OPTIONS, 'adding');
+    checkOptions(options, JOB_OPTIONS, 'adding');
     return this.#adding(job, options);
   }
 
@@ -157,11 +163,15 @@ export class Queue<Job> {
    */
   async work(handler: JobHandler<Job>, options: WorkOptions = {}): Promise<Worker<Job>> {
     checkOptions(options, WORK_OPTIONS, 'work');
-    const warn = (text: string): void =>
-      process.emitWarning(printable(`queue "${this.#keys.name}": ${text}`));
+    const warn = (text: string, stack?: string): void =>
+      this.#queues.components.runtime.warn(
+        printable(`queue "${this.#keys.name}": ${text}`),
+        stack?.split('\n').map(printable).join('\n'),
+      );
     const { concurrency = 1, tries = 5, pauseMs = 1_000, ttlMs = 10_000 } = options;
     const onError =
-      options.onError ?? ((error, id) => warn(`job ${id} has failed: ${describeError(error)}`));
+      options.onError ??
+      ((error, id) => warn(`job ${id} has failed: ${describeError(error)}`, stackOf(error)));
     if (typeof handler !== 'function' || typeof onError !== 'function') {
       const what = typeof handler === 'function' ? 'onError' : 'the handler';
       throw new DleError('DLE_INVALID_ARGUMENT', `work: ${what} must be a function`);
@@ -229,7 +239,7 @@ export class Queue<Job> {
    * has the job, its handler goes on, but its result and its changes are not stored.
    */
   async remove(id: string, options?: CallOptions): Promise<boolean> {
-    checkWriteOptions(options, CALL_OPTIONS, 'remove');
+    checkOptions(options, CALL_OPTIONS, 'remove');
     const keys = this.#keys;
     for (;;) {
       const found = await this.#find(id, options);
@@ -303,10 +313,11 @@ export class Queue<Job> {
    * `job` throws, so that it does not hide the other jobs.
    */
   #listed({ key, record }: Stored): QueuedJob<Job> {
-    const { tries = 0, error, job } = record;
+    const { tries = 0, error, stack, job } = record;
     const [id, dueAt] = [idOf(record, positionIn(key)), this.#keys.dueAtIn(key)];
     const facts: Record<string, unknown> = { id, state: this.#keys.stateOf(key), tries };
     if (error !== undefined) facts.error = error;
+    if (stack !== undefined) facts.stack = stack;
     if (dueAt !== undefined) facts.dueAt = dueAt;
     try {
       facts.job = this.#records.decode(id, job);

@@ -1,6 +1,7 @@
 import { type Clock, checkOptions, type Random } from '@dle/common';
 import type { QueueCounts } from '@dle/protocol';
 import { CALL_OPTIONS, type CallOptions } from '../base/client-options.js';
+import type { Warn } from '../base/logging.js';
 import type { RetryComponents } from '../base/retry.js';
 import { QueueOperation, type Txn } from '../kv/txn.js';
 import type { TxnAnswer, TxnOptions } from '../kv/writes.js';
@@ -14,7 +15,11 @@ export interface QueuesComponents {
   readonly openSession: (options: SessionOptions) => Promise<Session>;
   /** Runs a transaction in `session`, and not in the client's own one. */
   readonly txnIn: (session: Session, txn: Txn, options: TxnOptions) => Promise<TxnAnswer>;
-  readonly runtime: RetryComponents & { readonly clock: Clock; readonly random: Random };
+  readonly runtime: RetryComponents & {
+    readonly clock: Clock;
+    readonly random: Random;
+    readonly warn: Warn;
+  };
 }
 
 /** What all queues of a client share. */
@@ -38,9 +43,9 @@ export class Queues {
 
   /**
    * Closes all workers, and gives back their jobs, so that closing the client does not use up an
-   * attempt of these jobs.
+   * attempt of these jobs. Running jobs get `timeoutMs` to end.
    */
-  async close(): Promise<void> {
-    await Promise.all([...this.workers].map((worker) => worker.close({ timeoutMs: 0 })));
+  async close(timeoutMs: number): Promise<void> {
+    await Promise.all([...this.workers].map((worker) => worker.close({ timeoutMs })));
   }
 }

@@ -12,6 +12,7 @@ import {
   type QueueKeys,
   stalledJob,
 } from '@dle/protocol';
+import { inThisContext } from '../base/context.js';
 import { describeDuration, NO_TIMEOUT_MS } from '../base/duration.js';
 import { BACKOFFS, backOff, retry } from '../base/retry.js';
 import type { Txn, TxnOperation } from '../kv/txn.js';
@@ -119,6 +120,10 @@ export class Worker<Job> implements AsyncDisposable {
   readonly #stopping = new AbortController();
   /** Aborts when `close` stops waiting for the cluster. */
   readonly #leaving = new AbortController();
+  /** The listeners of signals run in the context of the call that has started the worker. */
+  readonly #abort = inThisContext((controller: AbortController, reason: unknown) =>
+    controller.abort(reason),
+  );
   readonly #running = new Set<Taken>();
   readonly #left: Promise<void>;
   #session: Session | undefined;
@@ -178,7 +183,7 @@ export class Worker<Job> implements AsyncDisposable {
     if (typeof timeoutMs !== 'number' || Number.isNaN(timeoutMs)) {
       throw new DleError('DLE_INVALID_ARGUMENT', 'timeoutMs must be a number of milliseconds');
     }
-    this.#closing.abort(this.#failure);
+    this.#abort(this.#closing, this.#failure);
     const { pool, keepAlive } = this.#components.runtime;
     const waitMs = Math.max(0, Math.min(timeoutMs, NO_TIMEOUT_MS));
     const keepTime = async (): Promise<void> => {
@@ -196,14 +201,14 @@ export class Worker<Job> implements AsyncDisposable {
 
   #stop(): void {
     const reason = this.#failure ?? new DleError('DLE_ABORTED', 'the worker was closed');
-    this.#closing.abort(reason);
+    this.#abort(this.#closing, reason);
     this.#stopping.abort(reason);
     this.#abortRuns(reason);
   }
 
   /** Aborts the signals of all running handlers, because other workers may get their jobs. */
   #abortRuns(reason: DleError): void {
-    for (const { controller } of this.#running) controller.abort(reason);
+    for (const { controller } of this.#running) this.#abort(controller, reason);
   }
 
   async #leave(): Promise<void> {
@@ -391,7 +396,7 @@ export class Worker<Job> implements AsyncDisposable {
     const { tries = 0, stalls = 0, timeoutMs = this.#options.jobTimeoutMs } = record;
     let outcome = await runAttempt(
       { clock: runtime.clock, warn },
-      { id, tries, stalls, timeoutMs, controller },
+      { queue: keys.name, id, tries, stalls, timeoutMs, controller },
       (run: JobRun) => handler(decode(id, record.job), run),
     );
     if (outcome.type === 'done') {

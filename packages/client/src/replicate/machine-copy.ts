@@ -9,6 +9,7 @@ import {
 } from '@dle/common';
 import { offAbort, onAbort, sleep, TypedRecords, withResolvers } from '@dle/common/internal';
 import { CALL_OPTIONS, type CallLimits, type CallOptions } from '../base/client-options.js';
+import { inThisContext } from '../base/context.js';
 import { callListener } from '../base/listener-call.js';
 import type { KvCalls } from '../kv-calls.js';
 import { closedError } from '../sessions/shared-session.js';
@@ -87,6 +88,7 @@ export class MachineCopy<Command = unknown, Result = unknown> implements AsyncDi
    */
   readonly closed: Promise<void>;
   readonly #components: CopyComponents;
+  readonly #name: string;
   readonly #keys: MachineKeys;
   readonly #codec: Codec<Command>;
   readonly #applier: Applier<unknown>;
@@ -149,14 +151,16 @@ export class MachineCopy<Command = unknown, Result = unknown> implements AsyncDi
     machine: StateMachine<Command, Result>,
     options: ReplicateOptions<Command>,
   ) {
+    this.#name = name;
     this.#keys = new MachineKeys(name);
     checkMachine(machine);
     const { version = 1 } = machine;
-    const warn = (error: unknown): void =>
-      process.emitWarning(`machine "${name}" continues after an error: ${messageOf(error)}`);
+    const { warn } = components.calls.components;
+    const warnOf = (error: unknown): void =>
+      warn(`machine "${name}" continues after an error: ${messageOf(error)}`);
     const codec = codecFor(machine, options.codec, 'replicate');
     const { snapshotAfterBytes = SNAPSHOT_AFTER_BYTES } = options;
-    const { submitVersion = version, onError = warn, onChange = () => {} } = options;
+    const { submitVersion = version, onError = warnOf, onChange = () => {} } = options;
     if (!(Number.isSafeInteger(snapshotAfterBytes) && snapshotAfterBytes > 0)) {
       throw invalid('replicate: snapshotAfterBytes must be a whole number from 1');
     }
@@ -173,7 +177,9 @@ export class MachineCopy<Command = unknown, Result = unknown> implements AsyncDi
     // because its snapshot would not hold the real state.
     this.#startsEarly = options.snapshotAfterBytes === undefined;
     this.#submitVersion = submitVersion;
-    this.#report = (error) => void callListener('handler of errors', onError, error);
+    this.#report = inThisContext(
+      (error) => void callListener(warn, 'handler of errors', onError, error),
+    );
     const claim: Sender['claim'] = (group) => this.#parts!.sender.claim(group);
     const observe: AnswerCheck['observe'] = (place, answers, isOwn) =>
       this.#parts!.check.observe(place, answers, isOwn);
@@ -198,17 +204,17 @@ export class MachineCopy<Command = unknown, Result = unknown> implements AsyncDi
     // This throws instead of rejecting, so that the error becomes the answer of the command that is
     // being applied.
     if (this.#applier.isApplying) throw invalid('apply must not submit: every copy would do so');
-    try {
+    return this.#components.calls.run('submit', this.#name, () => {
       const limits = this.#check(options, 'submit');
       return this.#parts!.sender.submit(this.#encode(command), limits) as Promise<Result>;
-    } catch (thrown) {
-      return Promise.reject(thrown);
-    }
+    });
   }
 
   /** Resolves when the state has all commands that had taken effect before this call. */
-  async sync(options?: CallOptions): Promise<void> {
-    return this.#sync(this.#check(options, 'sync'));
+  sync(options?: CallOptions): Promise<void> {
+    return this.#components.calls.run('sync', this.#name, () =>
+      this.#sync(this.#check(options, 'sync')),
+    );
   }
 
   /**
@@ -235,7 +241,8 @@ export class MachineCopy<Command = unknown, Result = unknown> implements AsyncDi
     const shared = { client, clock, random, log, applier, signal, report };
     const check = new AnswerCheck(shared);
     const onChange = (): void => {
-      if (this.#onChange) void callListener('handler of changes', this.#onChange, this.revision);
+      if (this.#onChange)
+        void callListener(runtime.warn, 'handler of changes', this.#onChange, this.revision);
     };
     const follower = new CommandFeed({ ...shared, runtime, check, onChange });
     const sync = (): Promise<void> => this.#sync(calls.limits(undefined));
@@ -251,7 +258,8 @@ export class MachineCopy<Command = unknown, Result = unknown> implements AsyncDi
       ...shared,
       version: this.#submitVersion,
       reach: (place) => follower.reach(place, signal),
-      onAppended: (unsaved) => snapshots.consider(unsaved, follower.head),
+      // A snapshot does not belong to the caller whose command has made it due.
+      onAppended: inThisContext((unsaved) => snapshots.consider(unsaved, follower.head)),
       onFailure: (error) => this.#fail(error),
     });
     this.#parts = { log, check, follower, sender, snapshots };

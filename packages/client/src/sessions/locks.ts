@@ -1,10 +1,4 @@
-import {
-  checkWriteOptions,
-  DleError,
-  isDleError,
-  type OptionNames,
-  StoredBytes,
-} from '@dle/common';
+import { checkOptions, DleError, isDleError, type OptionNames, StoredBytes } from '@dle/common';
 import { allowListeners, latin1, withSignals } from '@dle/common/internal';
 import { lockRequest, parseLockResult } from '@dle/protocol';
 import {
@@ -13,6 +7,7 @@ import {
   type CallOptions,
   checkSignal,
 } from '../base/client-options.js';
+import { inThisContext } from '../base/context.js';
 import { describeDuration, NO_TIMEOUT_MS } from '../base/duration.js';
 import { endedByApplication } from '../base/quiet-end.js';
 import type { Calls } from '../transport/calls.js';
@@ -76,9 +71,11 @@ export class Lock implements AsyncDisposable {
   readonly #release: () => Promise<void>;
   #released: Promise<void> | undefined;
   readonly #ending = new AbortController();
+  /** The listeners of the signal run in the context of the call that has taken the lock. */
+  readonly #abort = inThisContext((reason: DleError) => this.#ending.abort(reason));
   readonly #sessionEnded = (): void => {
     const cause = this.#session.signal.reason as DleError;
-    this.#ending.abort(lockLostError(`the lock may be lost: ${cause.message}`, cause));
+    this.#abort(lockLostError(`the lock may be lost: ${cause.message}`, cause));
   };
 
   /** @internal */
@@ -100,7 +97,7 @@ export class Lock implements AsyncDisposable {
   release(): Promise<void> {
     if (this.#released === undefined) {
       this.#session.signal.removeEventListener('abort', this.#sessionEnded);
-      this.#ending.abort(lockLostError('the lock was released'));
+      this.#abort(lockLostError('the lock was released'));
       this.#released = this.#release();
     }
     return this.#released;
@@ -159,7 +156,7 @@ export class Locks {
     options: LockOptions | undefined,
     ifFree: boolean,
   ): Promise<Lock | undefined> {
-    checkWriteOptions(options, OPTIONS, 'lock');
+    checkOptions(options, OPTIONS, 'lock');
     const { calls, sessions } = this.#components;
     const session = checkSession(options?.session);
     const isEnded = (): boolean => sessions.isClosed || session?.isClosing === true;
@@ -208,7 +205,7 @@ export class Locks {
 
   async #takeInSlot(owner: Session, call: LockCall): Promise<Lock | undefined> {
     const { signal } = call.limits;
-    const { sessions } = this.#components;
+    const { calls, sessions } = this.#components;
     const lockSlot = await sessions.takeLockSlot(owner, call.limits);
     const { session } = lockSlot;
     const letExit = this.#holdProcess(session);
@@ -216,7 +213,10 @@ export class Locks {
     try {
       const wait = (either: AbortSignal) => this.#wait(lockSlot, call, either);
       const token = await withSignals([session.signal, signal], wait);
-      if (token !== undefined) return this.#hold(new Lock(call.key, token, session, release));
+      if (token !== undefined)
+        return this.#hold(
+          new Lock(call.key, token, session, () => calls.run('release', call.key, release)),
+        );
     } catch (thrown) {
       // The leader may still grant the lock to this request. Release it in that case, too.
       void release();
@@ -301,7 +301,7 @@ export class Locks {
   #warnIfHeld({ name, key }: LockCall): void {
     if (this.#hasWarned || !this.#held.has(name)) return;
     this.#hasWarned = true;
-    process.emitWarning(
+    this.#components.calls.components.warn(
       `a call has waited for ten seconds for the lock ${Buffer.from(key)}, which this dle client ` +
         'holds itself. A lock is not reentrant: a task that holds it and asks again waits forever.',
     );

@@ -2,6 +2,7 @@ import { type Clock, DleError, type Random } from '@dle/common';
 import { allowListeners } from '@dle/common/internal';
 import { MAX_SLOTS, type SessionCall } from '@dle/protocol';
 import type { CallLimits } from '../base/client-options.js';
+import { inThisContext } from '../base/context.js';
 import { Slots } from './slots.js';
 
 /** Slots from this number on are for locks. The lower slots are for all other calls. */
@@ -43,6 +44,8 @@ export class Session implements AsyncDisposable {
   renewedAt: number;
   readonly #components: SessionComponents;
   readonly #ending = new AbortController();
+  /** The listeners of the signal run in the context of the call that has opened the session. */
+  readonly #abort = inThisContext((reason: DleError) => this.#ending.abort(reason));
   readonly #sequences = new Uint32Array(MAX_SLOTS);
   readonly #forCalls: Slots;
   readonly #freeLockSlots: number[] = [];
@@ -126,7 +129,7 @@ export class Session implements AsyncDisposable {
   markEnded(reason: DleError): void {
     if (this.signal.aborted) return;
     this.#forCalls.end(reason);
-    this.#ending.abort(reason);
+    this.#abort(reason);
   }
 }
 

@@ -1,4 +1,4 @@
-import { checkWriteOptions, DleError, isBytes, isDleError, type OptionNames } from '@dle/common';
+import { checkOptions, DleError, isBytes, isDleError, type OptionNames } from '@dle/common';
 import { endOfTurn } from '@dle/common/internal';
 import { CALL_OPTIONS, type CallLimits, type CallOptions } from '../base/client-options.js';
 import { BACKOFFS, retry } from '../base/retry.js';
@@ -142,7 +142,7 @@ export class Sessions {
    *   call
    */
   async open(options?: SessionOptions): Promise<Session> {
-    checkWriteOptions(options, OPTIONS, 'session');
+    checkOptions(options, OPTIONS, 'session');
     const { ttlMs = DEFAULT_TTL_MS } = options ?? {};
     return this.#openWithin(ttlMs, this.#components.calls.limits(options));
   }

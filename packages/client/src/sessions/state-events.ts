@@ -1,5 +1,7 @@
-import { type Clock, DleError } from '@dle/common';
+import { type Clock, DleError, type Logger } from '@dle/common';
+import { inThisContext } from '../base/context.js';
 import { callListener } from '../base/listener-call.js';
+import type { Warn } from '../base/logging.js';
 import type { ConnectionState } from '../transport/connection-pool.js';
 import type { Session } from './session.js';
 
@@ -17,9 +19,11 @@ export type StateListener = (state: ClientState) => unknown;
 /** Reports changes of the client's connection to listeners. */
 export class StateEvents {
   readonly #clock: Clock;
+  readonly #warn: Warn;
   readonly #listeners = new Set<StateListener>();
 
-  constructor(components: { readonly clock: Clock }) {
+  constructor(components: { readonly clock: Clock; readonly warn: Warn }) {
+    this.#warn = components.warn;
     this.#clock = components.clock;
   }
 
@@ -34,7 +38,7 @@ export class StateEvents {
       throw new DleError('DLE_INVALID_ARGUMENT', message);
     }
     // A new function for each call, so that the same listener can be added twice.
-    const own: StateListener = (state) => listener(state);
+    const own = inThisContext(listener);
     this.#listeners.add(own);
     return () => void this.#listeners.delete(own);
   }
@@ -46,7 +50,13 @@ export class StateEvents {
   tell(state: ClientState): void {
     if (!this.hasListeners) return;
     this.#clock.defer(() => {
-      for (const listener of this.#listeners) void callListener('state listener', listener, state);
+      for (const listener of this.#listeners)
+        void callListener(this.#warn, 'state listener', listener, state);
     });
   }
+}
+
+export function logState(logger: Logger, event: ClientState): void {
+  if (event.state === 'connected') logger.info(event, 'the dle client has found the leader');
+  else logger.warn({ state: event.state, code: event.reason.code }, event.reason.message);
 }

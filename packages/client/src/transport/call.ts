@@ -2,7 +2,9 @@ import { type Clock, DleError, type Random } from '@dle/common';
 import type { KeepAlive } from '@dle/common/internal';
 import type { Reply, Waiter } from '@dle/net';
 import { type Envelope, LEADER_HINT, orderStateIn, withOrder } from '@dle/protocol';
+import type { Warn } from '../base/logging.js';
 import type { Notifier } from '../base/notifier.js';
+import type { PendingCalls } from '../base/pending-calls.js';
 import { BACKOFFS, backOff } from '../base/retry.js';
 import {
   aborted,
@@ -96,6 +98,8 @@ export interface CallComponents {
   readonly line: WriteLine;
   readonly keepAlive: KeepAlive;
   readonly watchStarts: WatchStarts;
+  readonly pending: PendingCalls;
+  readonly warn: Warn;
 }
 
 /**

@@ -1,12 +1,16 @@
 import { randomBelow } from '@dle/common';
 import { KeepAlive } from '@dle/common/internal';
 import { isLeadersRead, type LeaderHint, type ReadLevel } from '@dle/protocol';
+import type { Bytes } from '../base/bytes.js';
 import {
   type CallLimits,
   type CallOptions,
   checkSignal,
   checkTimeout,
 } from '../base/client-options.js';
+import type { Warn } from '../base/logging.js';
+import { PendingCalls } from '../base/pending-calls.js';
+import { traceCall } from '../base/tracing.js';
 import { type Call, type CallComponents, perform } from './call.js';
 import { CallQueue } from './call-queue.js';
 import { ConnectionPool, type PoolComponents } from './connection-pool.js';
@@ -21,16 +25,17 @@ export type Request<Result> = Omit<Call<Result>, keyof CallLimits | 'route'> & {
 
 /** Creates the components that all calls to `endpoints` share. The first call connects. */
 export function openTransport(
-  components: PoolComponents,
+  components: PoolComponents & { readonly warn: Warn },
   endpoints: readonly string[],
 ): CallComponents {
-  const { clock, random, keepAlive } = components;
+  const { clock, random, keepAlive, warn } = components;
   // Each client starts at a random endpoint. This spreads the clients over the nodes until they
   // know the leader.
   const pool = new ConnectionPool(components, endpoints, randomBelow(random, endpoints.length));
   const queue = new CallQueue({ clock });
   const line = new WriteLine({ clock, random });
-  return { clock, random, pool, queue, line, keepAlive, watchStarts: new WatchStarts({ clock }) };
+  const [watchStarts, pending] = [new WatchStarts({ clock }), new PendingCalls()];
+  return { clock, random, pool, queue, line, keepAlive, watchStarts, pending, warn };
 }
 
 /** Sends the requests of a client, with the timeout and the signal of each caller. */
@@ -47,6 +52,19 @@ export class Calls {
   inBackground(): Calls {
     const components = { ...this.components, keepAlive: new KeepAlive(true) };
     return new Calls(components, this.#requestTimeoutMs);
+  }
+
+  /** Runs a call of the application, which is traced, and for which `close` can wait. */
+  run<Result>(
+    operation: string,
+    key: Bytes | undefined,
+    work: () => Promise<Result>,
+  ): Promise<Result> {
+    try {
+      return this.components.pending.add(traceCall(operation, key, work));
+    } catch (thrown) {
+      return Promise.reject(thrown);
+    }
   }
 
   perform<Result>(request: Request<Result>, options: CallOptions | undefined): Promise<Result> {

@@ -30,9 +30,9 @@ export class LiveMaps {
       const { calls, keepAlive } = this.#components;
       if (calls.components.pool.closed) throw closedError(true, signal);
       const source = this.#sourceOf(prefix, codec);
-      const live = new Live(source, keepAlive, options ?? {});
+      const live = new Live(source, keepAlive, calls.components.warn, options ?? {});
       try {
-        await keepAlive.hold(untilAborted(signal, source.ready));
+        await calls.run('live', prefix, () => keepAlive.hold(untilAborted(signal, source.ready)));
         return live;
       } catch (thrown) {
         await live.close();

@@ -125,7 +125,9 @@ export class LiveSource<Value> {
     onAbort(signal, abort);
     if (signal?.aborted === true) abort();
     try {
-      await keepAlive.hold(untilAborted(stop.signal, this.#catchUp(revision, stop.signal)));
+      await calls.run('seen', this.records.prefix, () =>
+        keepAlive.hold(untilAborted(stop.signal, this.#catchUp(revision, stop.signal))),
+      );
     } finally {
       cancel();
       offAbort(this.#ending.signal, end);

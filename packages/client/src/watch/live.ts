@@ -2,7 +2,9 @@ import { inspect } from 'node:util';
 import { DleError } from '@dle/common';
 import { type KeepAlive, offAbort, onAbort } from '@dle/common/internal';
 import type { CallOptions } from '../base/client-options.js';
+import { inThisContext } from '../base/context.js';
 import { callListener } from '../base/listener-call.js';
+import type { Warn } from '../base/logging.js';
 import { quietly } from '../base/quiet-end.js';
 import type { SpaceChange } from '../base/space-change.js';
 import type { LiveSource, Reader } from './live-source.js';
@@ -43,16 +45,17 @@ export class Live<Value> implements ReadonlyMap<string, Value>, AsyncDisposable 
   }
 
   /** @internal */
-  constructor(source: LiveSource<Value>, keepAlive: KeepAlive, options: LiveOptions) {
-    const { signal, onError = warnOnce() } = options;
+  constructor(source: LiveSource<Value>, keepAlive: KeepAlive, warn: Warn, options: LiveOptions) {
+    const { signal } = options;
+    const onError = inThisContext(options.onError ?? warnOnce(warn));
     const leave = source.add({
       changed: (changes) => {
         for (const listener of this.#listeners) {
-          void callListener('listener of a live map', listener, changes);
+          void callListener(warn, 'listener of a live map', listener, changes);
         }
       },
       failed: ({ key, error }) => {
-        void callListener('onError of a live map', () => onError(key, error), undefined);
+        void callListener(warn, 'onError of a live map', () => onError(key, error), undefined);
       },
     });
     this.#source = source;
@@ -134,7 +137,7 @@ export class Live<Value> implements ReadonlyMap<string, Value>, AsyncDisposable 
   onChange(listener: LiveListener<Value>): () => void {
     checkListener(listener, 'onChange: the listener');
     // A new function for each call, so that the same listener can be added twice.
-    const own: LiveListener<Value> = (changes) => listener(changes);
+    const own = inThisContext(listener);
     this.#listeners.add(own);
     this.#keepAlive.begin();
     return () => this.#remove(own);
@@ -163,12 +166,12 @@ export function checkListener(listener: unknown, name: string): void {
   throw new DleError('DLE_INVALID_ARGUMENT', `${name} must be a function`);
 }
 
-function warnOnce(): NonNullable<LiveOptions['onError']> {
+function warnOnce(warn: Warn): NonNullable<LiveOptions['onError']> {
   let hasWarned = false;
   return (_key, { message }) => {
     if (hasWarned) return;
     hasWarned = true;
     const detail = "Pass 'onError' to receive this and all further errors.";
-    process.emitWarning(`a live map of a dle client is incomplete: ${message}`, { detail });
+    warn(`a live map of a dle client is incomplete: ${message}`, detail);
   };
 }

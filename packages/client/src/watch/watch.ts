@@ -72,7 +72,7 @@ export interface WatchEvent {
   readonly changes: readonly Change[];
 }
 
-const OPTIONS: OptionNames<WatchOptions> = {
+export const WATCH_OPTIONS: OptionNames<WatchOptions> = {
   after: true,
   initial: true,
   until: true,
@@ -121,7 +121,7 @@ export class Watches {
     range: KeyRange,
     options: WatchOptions | undefined,
   ): AsyncGenerator<WatchEvent, void, undefined> {
-    checkOptions(options, OPTIONS, 'watch');
+    checkOptions(options, WATCH_OPTIONS, 'watch');
     const { after, until, initial = false } = options ?? {};
     if (!isRevision(after)) {
       throw new DleError('DLE_INVALID_ARGUMENT', 'watch: after must be a revision, or 0 for all');

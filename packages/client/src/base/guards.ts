@@ -1,0 +1,58 @@
+import { checkOptions, DleError, type OptionNames } from '@dle/common';
+
+/**
+ * The options that limit what a write may do. If one is named but undefined, a variable was
+ * usually never set, and the call would overwrite, delete or permit more than was meant.
+ */
+const GUARDS = ['ifRevision', 'whileHeld', 'if', 'role', 'key', 'prefix', 'gte', 'lt'] as const;
+const GUARD_NAMES: ReadonlySet<string> = new Set(GUARDS);
+
+/** The guards that `Given` names and that may be `undefined`, also in a transaction's ranges. */
+type Unset<Given> = Given extends object
+  ? { [Name in keyof Given]-?: UnsetAt<Given, Name> }[keyof Given]
+  : never;
+
+type UnsetAt<Given, Name extends keyof Given> =
+  object extends Pick<Given, Name>
+    ? never
+    : 0 extends 1 & Given[Name] // The type `any` passes.
+      ? never
+      : Name extends (typeof GUARDS)[number]
+        ? undefined extends Given[Name]
+          ? Name
+          : never
+        : Given[Name] extends readonly (infer Operation)[]
+          ? Operation extends { readonly deleteRange: infer Range extends object }
+            ? Unset<Range>
+            : never
+          : never;
+
+/**
+ * `Options`, unless a guard in the argument `Given` may be `undefined`. An optional field alone
+ * refuses `undefined` only under `exactOptionalPropertyTypes`. Without `strictNullChecks`, each
+ * type includes `undefined`, so all pass.
+ */
+export type Guarded<Given, Options> = undefined extends string
+  ? Options
+  : [Unset<Given>] extends [never]
+    ? Options
+    : Given & { readonly mustNotBeUndefined: Unset<Given> };
+
+/**
+ * Checks the options of a write as `Guarded` does. Other options may be undefined.
+ *
+ * @throws DleError `DLE_INVALID_ARGUMENT`
+ */
+export function checkGuarded<Options extends object>(
+  options: Options | null | undefined,
+  names: OptionNames<Options>,
+  call: string,
+): void {
+  checkOptions(options, names, call);
+  if (options === undefined || options === null) return;
+  for (const name in names) {
+    if (!(name in options) || options[name] !== undefined || !GUARD_NAMES.has(name)) continue;
+    const message = `${call}: ${name} is undefined: set it, or leave it out if you do not need it`;
+    throw new DleError('DLE_INVALID_ARGUMENT', message);
+  }
+}

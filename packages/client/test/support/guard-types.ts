@@ -1,0 +1,39 @@
+/** guard-types.test.ts compiles this file with the settings of a usual application. */
+import type { Client, KeyRange, Lock, PutOptions, Space, Txn } from '../../dist/index.js';
+
+declare const [client, space]: [Client, Space<string>];
+declare const [number, text, lock]: [number | undefined, string | undefined, Lock | undefined];
+declare const [options, range, txn]: [PutOptions, KeyRange, Txn];
+
+void client.put('a', 'b', options);
+void client.put('a', 'b', { ...options, ifRevision: 1, ttlMs: 'keep' });
+void client.put('a', 'b', number === undefined ? {} : { ifRevision: number });
+void client.put('a', 'b', number === undefined ? { ttlMs: 1 } : { ifRevision: number });
+void client.put('a', 'b', { ...(lock && { whileHeld: lock }) });
+void client.put('a', 'b', JSON.parse('{}'));
+void client.put('a', 'b', { ifRevision: JSON.parse('1') });
+void client.del('a', options);
+void client.deleteRange(range, { onProgress: ({ deleted }) => deleted.toFixed() });
+void client.deleteRange(text ? { prefix: text } : { gte: 'a' });
+void client.txn(txn);
+void client.txn({ if: [{ key: 'a', absent: true }], do: [{ deleteRange: range }] });
+// @ts-expect-error
+void client.put('a', 'b', { ifRevision: number });
+// @ts-expect-error
+void client.put('a', 'b', { ttlMs: 1, ifRevison: 1 });
+// @ts-expect-error
+void space.del('a', { whileHeld: lock });
+// @ts-expect-error
+void space.update('a', (old) => old, { whileHeld: undefined });
+// @ts-expect-error
+void client.deleteRange({ gte: 'a', lt: text });
+// @ts-expect-error
+void space.deleteRange({ prefix: text });
+// @ts-expect-error
+void client.txn({ if: undefined, do: [] });
+// @ts-expect-error
+void client.txn({ do: [{ put: 'a', value: 'b', ttl: 1 }] });
+// @ts-expect-error
+void client.access.createToken({ role: text });
+// @ts-expect-error
+void client.txn({ do: [{ del: 'a' }, { deleteRange: { gte: text } }] });
