@@ -110,7 +110,7 @@ function manifestFingerprint() {
 export function build() {
   const { status, stdout, stderr } = spawnSync(
     'turbo',
-    ['run', 'build', '--output-logs=errors-only'],
+    ['run', 'build', '--concurrency=10', '--output-logs=errors-only'],
     { cwd: REPOSITORY, env: toolEnvironment(), encoding: 'utf8' },
   );
   if (status === 0) return;

@@ -1,4 +1,4 @@
-/** Runs the real Vitest on small packages, and looks at what a run prints. */
+/** Runs the real turbo and Vitest on small packages, and looks at what a run prints. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { symlinkSync } from 'node:fs';
@@ -8,7 +8,7 @@ import { expect, test } from 'vitest';
 import { REPOSITORY } from '../workspace.mjs';
 import { makeFolder } from './trees.mjs';
 
-const RUN_TIER = new URL('../testing/run-tier.mjs', import.meta.url).href;
+const RUNNER = new URL('../testing/run-workspace.mjs', import.meta.url).href;
 
 /**
  * A Vitest configuration in which the package `a` runs in two modes, as the storage package does.
@@ -33,12 +33,22 @@ async function run(tier, tests, failedSteps = [], others = {}) {
   const root = makeFolder({
     'vitest.config.mjs': CONFIG,
     'a/x': '',
+    'package.json': JSON.stringify({
+      name: 'top',
+      scripts: { test: `node "${join(REPOSITORY, 'scripts/test-package.mjs')}"` },
+    }),
+    'pnpm-lock.yaml': "lockfileVersion: '9.0'\nimporters:\n  .: {}\n",
+    'turbo.json': JSON.stringify({
+      dangerouslyDisablePackageManagerCheck: true,
+      noUpdateNotifier: true,
+      tasks: { test: { cache: false, passThroughEnv: ['*'] }, 'test:scripts': {} },
+    }),
     ...Object.fromEntries(files),
     ...others,
   });
   symlinkSync(join(REPOSITORY, 'node_modules'), join(root, 'node_modules'));
-  const code = `const { runTier } = await import('${RUN_TIER}');
-    process.exitCode = await runTier(...${JSON.stringify([root, tier, failedSteps])});`;
+  const code = `const { runWorkspace } = await import('${RUNNER}');
+    process.exitCode = await runWorkspace(...${JSON.stringify([root, tier, failedSteps])});`;
   const child = spawn(process.execPath, ['--input-type=module', '--eval', code], {
     cwd: root,
     env: { PATH: process.env.PATH, NO_COLOR: '1' },
@@ -69,16 +79,16 @@ test('a quick run imports no long file, prints sums, and says what it has left o
     '1 skipped: needs chromium',
     '1 skipped: needs root',
     '1 skipped: in a/quick.test.mjs',
-    'Left for ./scripts/test.sh --all:',
-    '  1 long test files, and 1 long tests in other files',
-    expect.stringContaining('native addon'),
-    expect.stringContaining('packed packages'),
+    'Left for --all: the long tests of 2 files',
     '2 passed, 0 failed',
   ]);
-  expect({ error, failed }).toEqual({ error: '', failed: 0 });
+  expect(error).not.toContain('chatter');
+  expect(failed).toBe(0);
 });
 
-test('a run of all tests includes the long ones', { tags: 'long' }, async () => {
+test('a run of all tests includes the long ones, and runs none twice', {
+  tags: 'long',
+}, async () => {
   const { lines } = await run('all', { ...MIXED, long: `${LONG}test('a', () => {});` });
   expect(lines.at(-1)).toBe('7 passed, 0 failed');
   expect(lines.join()).not.toContain('--all');
@@ -99,7 +109,7 @@ test('each kind of failure is counted, and shown in full', async () => {
   );
   expect([lines.at(-1), failed]).toEqual(['4 passed, 9 failed', 9]);
   for (const part of ['its log', 'expected 2 to be 3', 'no import', 'no cleanup', 'stray']) {
-    expect(error).toContain(part);
+    expect(lines.join() + error).toContain(part);
   }
 });
 

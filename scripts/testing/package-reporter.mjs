@@ -1,7 +1,7 @@
 /** A reporter for Vitest that prints a line for each package, and failures in full. */
-import { relative } from 'node:path';
+import { basename, relative } from 'node:path';
 import { DefaultReporter } from 'vitest/node';
-import { count } from './results.mjs';
+import { count, resultOf } from './results.mjs';
 
 /** After this time without a line, the reporter shows how far a package is. */
 const PROGRESS_MS = 120_000;
@@ -50,13 +50,13 @@ export class PackageReporter extends DefaultReporter {
     if (state === undefined) return;
     const { files, ended } = state;
     ended.push(module);
-    const name = relative(this.ctx.config.root, root);
+    const name = basename(root);
     const now = performance.now();
     // A failure is named at once, because its details follow only at the end, which can be many
     // minutes away.
     if (!module.ok()) this.log(`FAIL  ${relative(this.ctx.config.root, module.moduleId)}`);
     if (ended.length === files) {
-      const { passed, failures } = count(ended, root);
+      const { passed, failures } = count(ended.map(resultOf), root);
       const [mark, failed] = failures.length ? ['FAIL', `, ${failures.length} failed`] : ['ok', ''];
       const text = `${name}: ${passed} passed${failed}`;
       const seconds = String(Math.round((now - this.#lastPackageAt) / 1000));

@@ -7,10 +7,10 @@ const CITATION = /\| `([^`]+\.test\.ts)`: "(.+)" \|$/;
 
 /**
  * Returns a failure for each promise that cites no test without the tag `long`.
- * @param {readonly import('vitest/node').TestModule[]} modules the files of a run
+ * @param {readonly import('./results.mjs').FileResult[]} files the files of a quick run
  * @param {string} root
  */
-export function promisesWithoutQuickTest(modules, root) {
+export function promisesWithoutQuickTest(files, root) {
   const page = join(root, 'docs/guarantees.md');
   const tables = existsSync(page) ? [...readFileSync(page, 'utf8').matchAll(TABLE)] : [];
   /** @param {string} row */
@@ -18,10 +18,9 @@ export function promisesWithoutQuickTest(modules, root) {
     const [, file, title] = CITATION.exec(row) ?? [];
     if (file === undefined || title === undefined) return false;
     const path = join(root, file.startsWith('packages/') ? '' : 'apps/server/test', file);
-    return modules
-      .filter(({ moduleId }) => join(moduleId) === path)
-      .flatMap((module) => [...module.children.allTests()])
-      .some(({ fullName, tags }) => fullName.includes(title) && !tags.includes('long'));
+    return files.some(
+      (one) => join(one.path) === path && one.tests.some(({ name }) => name.includes(title)),
+    );
   };
   return tables
     .flatMap(([, rows = '']) => rows.trimEnd().split('\n'))

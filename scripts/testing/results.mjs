@@ -5,49 +5,93 @@ import { relative } from 'node:path';
 const NEED = /\((needs [^)]+)\)/;
 
 /**
- * @typedef {import('vitest/node').TestModule} TestModule
- * @typedef {object} Results
- * @property {number} passed
- * @property {string[]} failures one line for each
- * @property {Map<string, number>} skipped the number of skipped tests for each reason
- * @property {number} long the number of long tests that were left out
+ * Results are plain data, because each package is tested in a process of its own.
+ * @typedef {{ name: string, state: string, note: string | undefined, isLong: boolean }} TestResult
+ * @typedef {{ path: string, state: string, tests: TestResult[] }} FileResult
+ * @typedef {object} Report
+ * @property {FileResult[]} files
+ * @property {string[]} failures those that belong to no file
+ * @property {string[]} left the files with long tests that were left out
  */
 
 /**
- * @param {readonly TestModule[]} modules
- * @param {string} root paths are relative to this folder
- * @param {boolean} isQuick whether the long tests were left out
- * @returns {Results}
+ * @param {import('vitest/node').TestModule} module
+ * @returns {FileResult}
  */
-export function count(modules, root, isQuick = false) {
-  const tests = modules.flatMap((module) => [...module.children.allTests()]);
-  const fileOf = (/** @type {TestModule} */ { moduleId }) => relative(root, moduleId);
-  const nameOf = (/** @type {import('vitest/node').TestCase} */ test) =>
-    `${fileOf(test.module)} > ${test.fullName}`;
-  const inState = (/** @type {string} */ state) =>
-    tests.filter((test) => test.result().state === state);
-
-  const failures = inState('failed').map(nameOf);
-  for (const module of modules) {
-    // A file also fails without a failed test: if an import or a hook has failed, or the worker has
-    // died.
-    const hasEnded = module.state() === 'passed' || module.state() === 'skipped';
-    const hasFailedTest = [...module.children.allTests('failed')].length > 0;
-    if (!hasEnded && !hasFailedTest) failures.push(fileOf(module));
-  }
-
-  // A file can run in several projects. A test is skipped only if it has run in none of them.
-  const counted = new Set([...inState('passed'), ...inState('failed')].map(nameOf));
-  const skipped = new Map();
-  let long = 0;
-  for (const test of inState('skipped')) {
-    if (counted.has(nameOf(test))) continue;
-    counted.add(nameOf(test));
+export function resultOf(module) {
+  const tests = [...module.children.allTests()].map((test) => {
     const result = test.result();
     const note = result.state === 'skipped' ? result.note : undefined;
-    const reason = note ?? NEED.exec(test.fullName)?.[1] ?? `in ${fileOf(test.module)}`;
-    if (isQuick && test.tags.includes('long')) long++;
-    else skipped.set(reason, (skipped.get(reason) ?? 0) + 1);
+    return { name: test.fullName, state: result.state, note, isLong: test.tags.includes('long') };
+  });
+  return { path: module.moduleId, state: module.state(), tests };
+}
+
+/** @param {readonly Report[]} reports */
+export function merge(reports) {
+  return {
+    files: reports.flatMap(({ files }) => files),
+    failures: reports.flatMap(({ failures }) => failures),
+    left: reports.flatMap(({ left }) => left),
+  };
+}
+
+/**
+ * Returns the number of passed tests, a line for each failure, and the skipped tests by reason.
+ * @param {readonly FileResult[]} files
+ * @param {string} root paths are relative to this folder
+ */
+export function count(files, root) {
+  const all = files.flatMap(({ path, tests }) => {
+    const file = relative(root, path);
+    return tests.map((test) => ({ ...test, file, title: `${file} > ${test.name}` }));
+  });
+  const inState = (/** @type {string} */ state) => all.filter((test) => test.state === state);
+
+  const failures = inState('failed').map(({ title }) => title);
+  for (const { path, state, tests } of files) {
+    // A file also fails without a failed test: if an import or a hook has failed, or the worker has
+    // died.
+    const hasEnded = state === 'passed' || state === 'skipped';
+    const hasFailedTest = tests.some((test) => test.state === 'failed');
+    if (!hasEnded && !hasFailedTest) failures.push(relative(root, path));
   }
-  return { passed: inState('passed').length, failures, skipped, long };
+
+  // A file can run in several projects and tiers. A test is skipped only if it has run in none.
+  const counted = new Set([...inState('passed'), ...inState('failed')].map(({ title }) => title));
+  const skipped = new Map();
+  for (const { title, name, note, file } of inState('skipped')) {
+    if (counted.has(title)) continue;
+    counted.add(title);
+    const reason = note ?? NEED.exec(name)?.[1] ?? `in ${file}`;
+    skipped.set(reason, (skipped.get(reason) ?? 0) + 1);
+  }
+  return { passed: inState('passed').length, failures, skipped };
+}
+
+/**
+ * Prints the sum, whose last line is "N passed, N failed". Returns the number of failures.
+ * @param {Report} report
+ * @param {string} root
+ */
+export function printSum(report, root) {
+  const { passed, failures, skipped } = count(report.files, root);
+  if (passed + failures.length === 0) failures.push('no test was run');
+  failures.push(...report.failures);
+  console.log();
+  for (const [reason, tests] of skipped) console.log(`${tests} skipped: ${reason}`);
+  if (report.left.length > 0) {
+    console.log(`Left for --all: the long tests of ${report.left.length} files`);
+  }
+  for (const failure of failures) console.log(`failed: ${failure}`);
+  console.log(`${passed} passed, ${failures.length} failed`);
+  return failures.length;
+}
+
+/**
+ * Exits also if a test has left something open, but only after the output is written.
+ * @param {number} failures
+ */
+export function exitWith(failures) {
+  process.stdout.write('', () => process.exit(failures > 0 ? 1 : 0));
 }

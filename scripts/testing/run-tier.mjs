@@ -1,9 +1,12 @@
-/** Runs the quick tests or all tests in one run of Vitest, and prints their sum. */
+/** Runs the quick tests or all tests in one run of Vitest. */
 import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { createVitest } from 'vitest/node';
+import { REPOSITORY } from '../workspace.mjs';
 import { PackageReporter } from './package-reporter.mjs';
-import { promisesWithoutQuickTest } from './promises.mjs';
-import { count } from './results.mjs';
+import { resultOf } from './results.mjs';
+
+/** @typedef {import('./results.mjs').Report} Report */
 
 /**
  * Finds the tag `long` of a whole file. Quick runs leave such files out, because Vitest would
@@ -11,31 +14,32 @@ import { count } from './results.mjs';
  */
 const LONG_FILE = /^(?:\/\/| \*) @module-tag long$/m;
 
+/** Lets test clusters start from the bundle, which takes a quarter of the time of the modules. */
+export function useBundle() {
+  process.env.DLE_TEST_BIN ??= join(REPOSITORY, 'apps/dle/bin');
+}
+
 /**
- * Returns the number of failures. Each failed step of test.sh counts as one.
  * @param {string} root the folder of the Vitest configuration
  * @param {'quick' | 'all'} tier
- * @param {readonly string[]} failedSteps
+ * @param {{ filters?: string[], done?: Report }} options `filters` are parts of file names. `done`
+ *   is a quick run, whose tests are left out.
+ * @returns {Promise<Report>}
  */
-export async function runTier(root, tier, failedSteps) {
-  const sum = await runTests(root, tier).catch((error) => {
+export function runTier(root, tier, { filters = [], done }) {
+  return runTests(root, tier, filters, done).catch((error) => {
     console.error(error);
-    return { passed: 0, failures: ['the test run itself'], notes: [] };
+    return { files: [], failures: ['the test run itself'], left: [] };
   });
-  const failures = [...sum.failures, ...failedSteps];
-  if (sum.passed + sum.failures.length === 0) failures.push('no test was run');
-  console.log();
-  for (const note of sum.notes) console.log(note);
-  for (const failure of failures) console.log(`failed: ${failure}`);
-  console.log(`${sum.passed} passed, ${failures.length} failed`);
-  return failures.length;
 }
 
 /**
  * @param {string} root
  * @param {'quick' | 'all'} tier
+ * @param {string[]} filters
+ * @param {Report | undefined} done
  */
-async function runTests(root, tier) {
+async function runTests(root, tier, filters, done) {
   // The command `vitest` sets this too.
   process.env.NODE_ENV ??= 'test';
   const isQuick = tier === 'quick';
@@ -49,23 +53,18 @@ async function runTests(root, tier) {
   });
   try {
     await vitest.standalone();
-    const files = await vitest.globTestSpecifications();
-    const chosen = isQuick ? quickFiles(files) : files;
+    const all = await vitest.globTestSpecifications(filters);
+    const chosen = isQuick ? quickFiles(all) : done ? remainingFiles(all, done) : all;
     const { testModules, unhandledErrors } = await vitest.runTestSpecifications(chosen, true);
-    const { passed, failures, skipped, long } = count(testModules, root, isQuick);
-    failures.push(...unhandledErrors.map((error) => `outside of a test: ${messageOf(error)}`));
-    failures.push(...promisesWithoutQuickTest(testModules, root));
-    const notes = [...skipped].map(([reason, tests]) => `${tests} skipped: ${reason}`);
-    if (isQuick) {
-      const longFiles = new Set(files.map(({ moduleId }) => moduleId).filter(isLong)).size;
-      notes.push(
-        'Left for ./scripts/test.sh --all:',
-        `  ${longFiles} long test files, and ${long} long tests in other files`,
-        '  the store once more without the native addon, and net without direct I/O',
-        '  the checks of the packed packages, of the installation from git, and of Windows',
-      );
+    const failures = unhandledErrors.map((error) => `outside of a test: ${messageOf(error)}`);
+    const files = testModules.map(resultOf);
+    if (!isQuick) return { files, failures, left: [] };
+    const left = new Set(all.map(({ moduleId }) => moduleId).filter(isLong));
+    for (const file of files) {
+      if (file.tests.some((test) => test.isLong)) left.add(file.path);
+      file.tests = file.tests.filter((test) => !test.isLong);
     }
-    return { passed, failures, notes };
+    return { files, failures, left: [...left] };
   } finally {
     await vitest.close();
   }
@@ -82,6 +81,21 @@ function quickFiles(files) {
   const sorted = files.toSorted((one, other) => position(one) - position(other));
   const byPath = new Map(sorted.map((file) => [file.moduleId, file]));
   return [...byPath.values()].filter(({ moduleId }) => !isLong(moduleId));
+}
+
+/**
+ * Returns what the quick run `done` has left: whole files, and the long tests of its own files.
+ * @param {readonly import('vitest/node').TestSpecification[]} files
+ * @param {Report} done
+ */
+function remainingFiles(files, done) {
+  const paths = new Set(done.files.map(({ path }) => path));
+  const begun = new Set(quickFiles(files).filter(({ moduleId }) => paths.has(moduleId)));
+  return files.flatMap((file) => {
+    if (!begun.has(file)) return file;
+    if (!done.left.includes(file.moduleId)) return [];
+    return file.project.createSpecification(file.moduleId, { testTagsFilter: ['long'] });
+  });
 }
 
 /** @param {string} file */

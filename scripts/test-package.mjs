@@ -1,0 +1,30 @@
+/**
+ * The script `test` of each package, which `turbo run test` calls. It runs the quick tests of the
+ * working directory. Usage: `node test-package.mjs [--all] [part of a file name]…`.
+ */
+import { writeFileSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import { install } from './setup.mjs';
+import { exitWith, printSum } from './testing/results.mjs';
+import { runTier, useBundle } from './testing/run-tier.mjs';
+
+const words = process.argv.slice(2);
+const filters = words.filter((word) => word !== '--all' && word !== '--');
+if (filters.some((word) => word.startsWith('-'))) {
+  console.error('The only option is --all. For the options of Vitest, use: npx vitest run');
+  process.exit(2);
+}
+const root = process.cwd();
+if (basename(dirname(root)) === 'apps') {
+  // A plain `pnpm install` does not link the programs and the examples, which these tests start.
+  install();
+  useBundle();
+}
+const report = await runTier(root, words.includes('--all') ? 'all' : 'quick', { filters });
+// run-tests.mjs names this folder, and prints one sum for all packages.
+const folder = process.env.DLE_TEST_REPORTS;
+if (folder === undefined) exitWith(printSum(report, root));
+else {
+  writeFileSync(join(folder, `${basename(root)}.json`), JSON.stringify(report));
+  exitWith(0);
+}
