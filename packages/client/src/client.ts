@@ -689,7 +689,7 @@ export class Client implements AsyncDisposable {
    * Closes all copies, workers, sessions and connections. Calls in progress reject, the loops of
    * watches end, and the client accepts no more calls.
    *
-   * With `timeoutMs`, workers take no more jobs, and the client first waits up to that long until no
+   * With `timeoutMs`, workers take no more jobs, and the client waits up to that long until no
    * job runs and no call is pending. It accepts calls meanwhile, so that work of several steps can
    * end. A further call of `close` can shorten the time.
    */

@@ -45,7 +45,7 @@ export type SpaceTxnResult<Value> = TxnResult<
 
 export interface SpaceWatchOptions extends WatchOptions {
   /**
-   * Is called for each change that cannot be decoded, and the event leaves that change out. `key` is
+   * Is called for each change that cannot be decoded, which the event leaves out. `key` is
    * undefined if it is not UTF-8. Default: the watch ends with the error, whose `details.revision`
    * is the revision of the event.
    */

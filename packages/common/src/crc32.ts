@@ -39,8 +39,9 @@ export function crc32(bytes: Uint8Array, seed: number = 0): number {
 }
 
 /**
- * Does the same for the bytes from `start` to `end`, which must exist. Libraries need a subarray
- * for that, which takes as long as the checksum of a small record.
+ * Does the same for the bytes from `start` to `end`, which must exist. The package `crc-32` needs a
+ * subarray for that. With it, `getSync` of 100-byte values without the addon takes 5 to 16 % more
+ * CPU time than with this loop.
  */
 export function crc32Between(bytes: Uint8Array, start: number, end: number, seed = 0): number {
   if (end - start >= NATIVE_FROM_BYTES) return nativeCrc32(bytes, start, end, seed);

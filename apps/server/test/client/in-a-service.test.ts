@@ -230,7 +230,7 @@ it('an undefined option counts as left out, unless it guards a write', async () 
     Object.fromEntries(names.split(' ').map((name) => [name, undefined]));
   const call = (names: string) => unset(`${names} timeoutMs signal`);
   for (const calls of [client, client.space('', utf8) as unknown as Client]) {
-    await calls.put('u', '1', call('ttlMs session ifExists exactlyOnce'));
+    await calls.put('u', '1', call('ttlMs session exactlyOnce'));
     await calls.put('u', '1', { ttlMs: 600_000 });
     await calls.update('u', () => '2', call('ttlMs session'));
     await calls.increment('u', undefined, call('ttlMs'));

@@ -35,7 +35,7 @@ async function keys(): Promise<string[]> {
   return found;
 }
 
-describe('an option that is named and undefined', () => {
+describe('a guard that is named and undefined', () => {
   const lost = undefined as never;
   const change = (): string => 'new';
   const calls: Record<string, () => Promise<unknown>> = {
@@ -44,12 +44,9 @@ describe('an option that is named and undefined', () => {
     'put: whileHeld': () => client.put('a', 'new', { whileHeld: lost }),
     'put: whileHeld, with another option': () =>
       client.put('a', 'new', { whileHeld: lost, exactlyOnce: true }),
-    'put: ttlMs': () => client.put('a', 'new', { ttlMs: lost }),
-    'put: session': () => client.put('a', 'new', { session: lost }),
     'del: ifRevision': () => client.del('a', { ifRevision: lost }),
     'del: whileHeld': () => client.del('a', { whileHeld: lost }),
     'update: whileHeld': () => client.update('a', change, { whileHeld: lost }),
-    'increment: ttlMs': () => client.increment('absent', 1, { ttlMs: lost }),
     'deleteRange: prefix': () => client.deleteRange({ prefix: lost }),
     'deleteRange: key': () => client.deleteRange({ key: lost }),
     'deleteRange: lt': () => client.deleteRange({ gte: 'a', lt: lost }),
@@ -59,8 +56,6 @@ describe('an option that is named and undefined', () => {
     'txn: exists': () => client.txn({ if: [{ key: 'a', exists: lost }], do: [{ del: 'a' }] }),
     'txn: held': () => client.txn({ if: [{ held: lost }], do: [{ del: 'a' }] }),
     'txn: deleteRange': () => client.txn({ do: [{ deleteRange: { prefix: lost } }] }),
-    'txn: ttlMs': () => client.txn({ do: [{ put: 'a', value: 'new', ttlMs: lost }] }),
-    'txn: by': () => client.txn({ do: [{ increment: 'absent', by: lost }] }),
     'space: deleteRange': () => client.space('', json()).deleteRange({ gte: lost }),
     'space: txn: if': () => client.space('', json()).txn({ if: lost, do: [{ del: 'a' }] }),
     'space: txn: deleteRange': () =>

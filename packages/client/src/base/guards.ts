@@ -4,7 +4,17 @@ import { checkOptions, DleError, type OptionNames } from '@dle/common';
  * The options that limit what a write may do. If one is named but undefined, a variable was
  * usually never set, and the call would overwrite, delete or permit more than was meant.
  */
-const GUARDS = ['ifRevision', 'whileHeld', 'if', 'role', 'key', 'prefix', 'gte', 'lt'] as const;
+const GUARDS = [
+  'ifRevision',
+  'ifExists',
+  'whileHeld',
+  'if',
+  'role',
+  'key',
+  'prefix',
+  'gte',
+  'lt',
+] as const;
 const GUARD_NAMES: ReadonlySet<string> = new Set(GUARDS);
 
 /** The guards that `Given` names and that may be `undefined`, also in a transaction's ranges. */
