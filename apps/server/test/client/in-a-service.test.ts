@@ -266,7 +266,7 @@ it('an undefined option counts as left out, unless it guards a write', async () 
     apply() {},
     snapshot: () => '',
     restore() {},
-    ...unset('version applied transaction'),
+    ...unset('version transaction'),
   };
   await client.replicate(
     'u',

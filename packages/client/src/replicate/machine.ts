@@ -128,7 +128,7 @@ function problemOf(machine: StateMachine<never>): string | undefined {
   }
   const { version = 1, applied } = machine;
   if (!isVersion(version, MAX_VERSION)) return 'version must be a whole number from 1';
-  if (!has('transaction') && applied === undefined) return undefined;
+  if (!has('transaction') && !('applied' in machine)) return undefined;
   if (!has('transaction') || !('applied' in machine) || !has('isFatal')) {
     return 'a machine on disk has all three of applied, transaction and isFatal';
   }
