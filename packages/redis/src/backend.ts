@@ -101,9 +101,7 @@ export interface Endpoint {
   readonly isLeader?: boolean;
   /** The sentinels prefer a node with a higher priority as the master. */
   readonly priority?: number | undefined;
-  /**
-   * Whether the node runs an old release, whose sentinel always names its own node as the master.
-   */
+  /** @deprecated The port ignores this field. */
   readonly isOutdated?: boolean;
 }
 
@@ -207,12 +205,6 @@ export interface Backend {
    * confirmed subscription that matches the channel. Default: `ask`.
    */
   publish(request: Command, channel: Uint8Array, isSharded: boolean): Promise<readonly Command[]>;
-  /**
-   * Returns an object that identifies the current connection to a node whose client ids begin at 1
-   * again after each restart. The client ids of that node are valid only as long as this returns
-   * the same object.
-   */
-  scopeOfIds(node: number): object | undefined;
   /** Sends a request to all other nodes now, and does not wait for answers. Default: `ask`. */
   tell(request: Command): void;
   /**

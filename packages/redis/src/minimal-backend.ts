@@ -38,6 +38,8 @@ export interface MinimalBackend
   /** The earlier name of `supportsLevel5`. */
   readonly hasClock?: boolean;
   /** @deprecated The port does not call this method. */
+  scopeOfIds?(node: number): object | undefined;
+  /** @deprecated The port does not call this method. */
   isHeardWithEvents?(channel: Uint8Array, isSharded: boolean): boolean;
   /** @deprecated The port does not call this method. */
   whenEventsAreDue?(channel: Uint8Array, isSharded: boolean): Promise<unknown> | undefined;
@@ -90,10 +92,6 @@ export class BackendWithDefaults implements Backend {
 
   publish(request: Command, channel: Uint8Array, isSharded: boolean): Promise<readonly Command[]> {
     return this.#own.publish?.(request, channel, isSharded) ?? this.#own.ask(request);
-  }
-
-  scopeOfIds(node: number): object | undefined {
-    return this.#own.scopeOfIds?.(node);
   }
 
   tell(request: Command): void {

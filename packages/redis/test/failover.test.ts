@@ -6,7 +6,7 @@ import { receive, send, startPort, type TestPort, words } from './support.js';
 /** Three ports that ask each other. Each has its own keys. */
 async function startCluster() {
   const nodes = new Map<number, TestPort>();
-  /** Nodes that do not answer, that have no leader, and that run an older release. */
+  /** Nodes that do not answer, that have no leader, and that answer only messages. */
   const [down, leaderless, old] = [new Set<number>(), new Set<number>(), new Set<number>()];
   const othersOf = (id: number) =>
     [...nodes].filter(([other]) => other !== id && !down.has(other) && !down.has(id));
@@ -30,7 +30,6 @@ async function startCluster() {
           host: 'host',
           port: node,
           node,
-          isOutdated: old.has(node),
         })),
       }),
     });
@@ -116,18 +115,6 @@ test('clients hear of a loss although the master and its successor have restarte
   down.add(1);
   await start(2);
   expect(await review(20)).toEqual(['mine host 1 host 2']);
-});
-
-test('a node of an older release names itself, so the others name it too', async () => {
-  const { nodes, down, old, call, review } = await startCluster();
-  old.add(2);
-  // It has a client, and the other nodes have none.
-  const answer = nodes.get(3)!.port.answer(words('masters 2 0 dle'));
-  expect(answer.map(String)).toEqual(['3', '0']);
-  expect(await review(2)).toEqual([]);
-  down.add(2);
-  expect(await review(3)).toEqual(['dle host 2 host 1']);
-  expect(await masterAt(call, 1, 3)).toBe('host 1,host 1');
 });
 
 test('a SCAN goes on after the loss of its node, also at a node that has started since', async () => {

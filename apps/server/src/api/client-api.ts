@@ -33,7 +33,7 @@ import type { Replica } from '../replica/replica.js';
 import type { Busy } from '../shared/busy.js';
 import type { DiskRead } from '../shared/disk-waits.js';
 import { unavailable } from '../shared/errors.js';
-import { levelOf, ORDER_LEVEL } from '../shared/level.js';
+import { LEVELS, levelOf } from '../shared/level.js';
 import { PutEntries } from '../state/put-entries.js';
 import { sessionKey } from '../state/system-keys.js';
 import { LargeWrites } from '../waiting/large-writes.js';
@@ -42,7 +42,6 @@ import { changeAccess } from './change-access.js';
 import { LEASE, MemberLeases } from './forward-leases.js';
 import {
   ForwardedRequests,
-  isLeaderOutdated,
   needsLease,
   requireCoordination,
   waitMsOf,
@@ -302,8 +301,10 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
           return this.#leaderTime.answer(consensus);
         });
       case 'finishUpgrade': {
-        const consensus = this.#consensus();
-        if (isLeaderOutdated(consensus, NEWEST_LEVEL)) consensus.changes.refuseOutdated();
+        const { raft, transport, changes } = this.#consensus();
+        // A leader of the previous release would take its own cluster version for the newest.
+        const { level = NEWEST_LEVEL } = transport.peer(raft.core.leader) ?? {};
+        if (level < NEWEST_LEVEL) changes.refuseOutdated();
         return this.#administer(request, caller, async ({ changes }) =>
           changeResult({ index: await changes.finishUpgrade() }),
         );
@@ -365,7 +366,7 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
     });
   }
 
-  /** Serves a request that needs `COORDINATION_LEVEL` at the leader. */
+  /** Serves a request that needs `LEVELS.coordination` at the leader. */
   #coordinate(
     request: LeaderRequest,
     caller: Caller,
@@ -471,7 +472,7 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
 }
 
 function checksOrder({ raft }: Consensus): boolean {
-  return levelOf(raft.core.configuration?.configuration) >= ORDER_LEVEL;
+  return levelOf(raft.core.configuration?.configuration) >= LEVELS.order;
 }
 
 function forMembersOnly(): DleError {

@@ -2,7 +2,6 @@ import type { Clock, Random } from '@dle/common';
 import type { Control, Rpc } from '@dle/net';
 import type { Consensus } from '../consensus/raft-runner.js';
 import type { Peer } from '../peers/peer.js';
-import { LEASE_LEVEL } from '../shared/level.js';
 import { type WaitSettings, waitsOf } from '../shared/waits.js';
 
 /*
@@ -111,12 +110,10 @@ export class MemberLeases {
 
   /**
    * Returns a function that tells whether the lease of the request that has just arrived on `rpc`
-   * is valid. Returns undefined for a node of 0.2.0, which has no leases. The write of a newer node
-   * that has no lease yet is refused, and that node retries it.
+   * is valid. A write without a lease is refused, and its node retries it.
    */
-  of(rpc: Rpc): (() => boolean) | undefined {
-    const isValid = this.#byConnection.get(rpc)?.isValid;
-    return isValid ?? ((rpc.hello.level ?? 0) >= LEASE_LEVEL ? isNever : undefined);
+  of(rpc: Rpc): () => boolean {
+    return this.#byConnection.get(rpc)?.isValid ?? isNever;
   }
 
   hear({ id, term, until }: Control, rpc: Rpc): void {

@@ -1,10 +1,8 @@
-import { isUnknownRequest } from '@dle/client/internal';
 import { type Clock, DleError, type Random } from '@dle/common';
 import { type Resolvers, withResolvers } from '@dle/common/internal';
 import type { Answer, Control, Reply, Rpc, Waiter } from '@dle/net';
 import {
   type ClientRequest,
-  FIRST_LEVEL,
   forwardRequest,
   LEADER_HINT,
   type LeaderRequest,
@@ -15,8 +13,6 @@ import type { Consensus } from '../consensus/raft-runner.js';
 import type { Peer } from '../peers/peer.js';
 import { LOCK_WAIT_MS } from '../sessions/locks.js';
 import { unavailable, upgradeNotFinished } from '../shared/errors.js';
-import { ACCESS_LEVEL, COORDINATION_LEVEL, ORDER_LEVEL } from '../shared/level.js';
-import type { Member } from '../shared/member.js';
 import { type WaitSettings, waitsOf } from '../shared/waits.js';
 import { type LeaseComponents, OwnLease } from './forward-leases.js';
 
@@ -90,18 +86,11 @@ export class ForwardedRequests {
   }
 
   /**
-   * Sends `request` to the leader, unless another node has already forwarded it. Rejects with
-   * `DLE_UNSUPPORTED` if the release of the leader does not know the request. `waitMs` is added to
-   * the usual timeout.
+   * Sends `request` to the leader, unless another node has already forwarded it.
    *
    * @throws DleError `DLE_NOT_LEADER`, `DLE_UNAVAILABLE`
    */
-  forward(
-    consensus: Consensus,
-    request: LeaderRequest,
-    caller: Caller,
-    waitMs: number = waitMsOf(request),
-  ): Promise<Answer> {
+  forward(consensus: Consensus, request: LeaderRequest, caller: Caller): Promise<Answer> {
     const { raft } = consensus;
     const peer = leaderOf(consensus);
     const { id: leader, address } = peer.member;
@@ -112,16 +101,11 @@ export class ForwardedRequests {
     // A write needs a lease, and a lease needs a clock reading from the current process of the
     // leader. That reading arrives one round trip after connecting.
     if (isWrite && !peer.isReportCurrent) throw unreachable(peer);
-    const { level = FIRST_LEVEL } = rpc.welcome;
-    const order = level >= ORDER_LEVEL && 'order' in request ? request.order : undefined;
+    const order = 'order' in request ? request.order : undefined;
     // The hash of the caller's token is sent even if this node requires no tokens: during a rolling
     // restart that adds an administrator token, the leader may already require them.
-    const envelope = forwardRequest(
-      request,
-      level >= ACCESS_LEVEL ? caller.hash : undefined,
-      order,
-    );
-    const timeoutMs = this.#timeoutMs + waitMs;
+    const envelope = forwardRequest(request, caller.hash, order);
+    const timeoutMs = this.#timeoutMs + waitMsOf(request);
     const isLeading = (): boolean => raft.core.leader === leader;
     const lease = isWrite ? this.#leaseFor(consensus, peer, rpc) : undefined;
     if (isWrite) this.#writes++;
@@ -132,10 +116,7 @@ export class ForwardedRequests {
       },
       (thrown: unknown) => {
         if (isWrite) this.#endWrite();
-        const error = DleError.from(thrown);
-        const failure = isUnknownRequest(error)
-          ? leaderTooOld(peer.member)
-          : forwardFailure(error, !READS.has(request.op));
+        const failure = forwardFailure(DleError.from(thrown), !READS.has(request.op));
         this.#remoteErrors.add(failure);
         throw failure;
       },
@@ -170,9 +151,8 @@ export class ForwardedRequests {
     if (--this.#writes === 0) this.#finished?.resolve();
   }
 
-  /** Returns undefined if the leader's release has no leases. @throws DleError of `Rpc.send` */
-  #leaseFor(consensus: Consensus, leader: Peer, rpc: Rpc): OwnLease | undefined {
-    if (leader.report?.monotonic === undefined) return undefined;
+  /** @throws DleError of `Rpc.send` */
+  #leaseFor(consensus: Consensus, leader: Peer, rpc: Rpc): OwnLease {
     if (this.#lease?.rpc !== rpc || this.#lease.term !== consensus.raft.core.term) {
       this.#lease = new OwnLease(this.#leaseParts, consensus, leader, rpc);
     }
@@ -282,19 +262,9 @@ export function waitMsOf(request: ClientRequest): number {
   return request.op === 'lock' ? LOCK_WAIT_MS : 0;
 }
 
-/** Whether another node leads and does not know the requests of `level`. */
-export function isLeaderOutdated({ raft, transport }: Consensus, level: number): boolean {
-  const leaderLevel = transport.peer(raft.core.leader)?.level;
-  return leaderLevel !== undefined && leaderLevel < level;
-}
-
-/** @throws DleError `DLE_UNSUPPORTED` until the cluster has `COORDINATION_LEVEL` */
-export function requireCoordination(consensus: Consensus): void {
-  const { raft, coordinator } = consensus;
-  const isTooEarly = raft.isLeader
-    ? !coordinator.isEnabled
-    : isLeaderOutdated(consensus, COORDINATION_LEVEL);
-  if (isTooEarly) throw upgradeNotFinished();
+/** @throws DleError `DLE_UNSUPPORTED` at the leader of a cluster below `LEVELS.coordination` */
+export function requireCoordination({ raft, coordinator }: Consensus): void {
+  if (raft.isLeader && !coordinator.isEnabled) throw upgradeNotFinished();
 }
 
 function isUnanswered({ code, effect }: DleError): boolean {
@@ -315,13 +285,6 @@ function forwardFailure(error: DleError, isWrite: boolean): DleError {
     );
   }
   return unavailable('the connection to the leader was lost before it answered; try again', error);
-}
-
-function leaderTooOld({ id, address }: Member): DleError {
-  const message =
-    `this needs newer nodes: the leader, node ${id} at ${address}, runs an earlier release. ` +
-    "'dle upgrade' shows which nodes to upgrade";
-  return new DleError('DLE_UNSUPPORTED', message);
 }
 
 function notLeader(address: string): DleError {

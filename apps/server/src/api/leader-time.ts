@@ -8,12 +8,11 @@ import { type AnyMemberLevel, waitForReadIndex } from '../consensus/read-index.j
 import type { KeyState, KnownTime } from '../keyspace/key-state.js';
 import type { RequestKeys } from '../keyspace/request-keys.js';
 import { unavailable } from '../shared/errors.js';
-import { REDIS_LEVEL } from '../shared/level.js';
 import { isUnreadable } from '../state/latest-state.js';
 import type { Moment } from '../state/system-keys.js';
 import type { Seen } from '../time/cluster-clock.js';
 import type { SettledTime } from '../time/expiry.js';
-import { type ForwardedRequests, isLeaderOutdated } from './forwarded-requests.js';
+import type { ForwardedRequests } from './forwarded-requests.js';
 
 /** A follower asks the leader for the time again after this many milliseconds. */
 const MAX_AGE_MS = 10_000;
@@ -90,13 +89,12 @@ export class LeaderTime {
    * expired keys.
    */
   async settle(consensus: Consensus, caller: Caller, level: AnyMemberLevel): Promise<SettledTime> {
-    const { raft, coordinator } = consensus;
+    const { raft } = consensus;
     const { term } = raft.core;
-    const isOutdated = isLeaderOutdated(consensus, REDIS_LEVEL);
-    const settled = isOutdated ? undefined : await this.#ask(consensus, caller).catch(asRead);
+    const settled = await this.#ask(consensus, caller).catch(asRead);
     await waitForReadIndex(raft, level);
     if (raft.core.term !== term) throw unavailable('the leader has changed; try again');
-    return settled ?? { time: coordinator.ownTime().now, hasBacklog: true };
+    return settled;
   }
 
   /** Answers another member that asks this node, the leader, for the time. */
@@ -121,8 +119,7 @@ export class LeaderTime {
     const { raft, coordinator, replica } = consensus;
     if (raft.isLeader) return coordinator.leaderTime();
     const own = coordinator.ownTime();
-    // A leader below `REDIS_LEVEL` cannot be asked for its time.
-    if (!replica.counts.mayHaveDeadlines || isLeaderOutdated(consensus, REDIS_LEVEL)) return own;
+    if (!replica.counts.mayHaveDeadlines) return own;
     const { clock } = coordinator;
     const told = consensus.readIndexTime.in(raft.core.term);
     if (told !== undefined) {

@@ -120,7 +120,7 @@ export class PagedReads {
 
   readonly #facts: PageFacts = {
     otherKeys: () => {
-      // Below `COORDINATION_LEVEL`, keys with the system prefix belong to clients, and the dump
+      // Below `LEVELS.coordination`, keys with the system prefix belong to clients, and the dump
       // includes them.
       if (!this.#components.consensus().coordinator.isEnabled) return 0;
       return this.#components.replica().counts.otherKeys;

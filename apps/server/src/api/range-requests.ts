@@ -4,7 +4,7 @@ import type { Answer } from '@dle/net';
 import { dumpResult, PairsWriter, type RangeRequest, rangeResult } from '@dle/protocol';
 import { FAILURE_CODE } from '../repair/error-mapper.js';
 import type { PagedRange, UndoablePage } from '../replica/range-cursors.js';
-import { COORDINATION_LEVEL } from '../shared/level.js';
+import { LEVELS } from '../shared/level.js';
 
 /** Maximum time for all pages of a range together, in milliseconds. A dump has no limit. */
 const MAX_RANGE_MS = 600_000;
@@ -13,7 +13,7 @@ const MAX_RANGE_MS = 600_000;
 export function pagedRangeOf(request: RangeRequest, level: number): PagedRange {
   const { op, range, reverse, keysOnly, limit = Number.POSITIVE_INFINITY } = request;
   const maxMs = op === 'dump' ? Number.POSITIVE_INFINITY : MAX_RANGE_MS;
-  return { range, reverse, keysOnly, limit, hasSystemKeys: level >= COORDINATION_LEVEL, maxMs };
+  return { range, reverse, keysOnly, limit, hasSystemKeys: level >= LEVELS.coordination, maxMs };
 }
 
 /** The facts that the answer to a dump needs in addition to its page. */

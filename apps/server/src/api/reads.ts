@@ -32,13 +32,11 @@ import { ABSENT } from '../keyspace/stored-keys.js';
 import { isNodeFailure } from '../repair/error-mapper.js';
 import type { Replica } from '../replica/replica.js';
 import { unavailable } from '../shared/errors.js';
-import { COORDINATION_LEVEL } from '../shared/level.js';
 import { mayHavePages, pagedValueOf } from '../state/string-records.js';
 import { isSystemKey, lifetimeKey, NOOP_KEY } from '../state/system-keys.js';
 import { MAX_POLLS } from '../waiting/long-polls.js';
 import type { SettlePoll } from '../watches/poll.js';
 import { historyReplaced } from '../watches/watches.js';
-import { isLeaderOutdated } from './forwarded-requests.js';
 import type { LeaderTime } from './leader-time.js';
 import type { Responder } from './responder.js';
 
@@ -96,17 +94,12 @@ export class Reads {
       const read = (): Answer => this.#readStale(request, caller);
       return coordinator?.read(rehearsalOf(request), (disk) => disk.attempt(read)) ?? read();
     }
-    // A leader of the first release does not know `read` requests. It can still confirm a read
-    // index, so this node reads the keys itself.
-    const isUnknown = request.op === 'read' && isLeaderOutdated(consensus(), COORDINATION_LEVEL);
-    const servedLevel = isUnknown ? 'follower' : level;
     const serve = (serving: Consensus): DeferredAnswer =>
-      this.#read(serving, request, servedLevel, caller);
+      this.#read(serving, request, level, caller);
     // While this node applies entries late because it waits for cold records, a read here would be
     // late too, so the leader serves it.
-    const isDelayed =
-      !isUnknown && !request.forwarded && consensus().replica.store.cold.delaysEntries;
-    if (!isLeadersRead(servedLevel) && !isDelayed) return serve(consensus());
+    const isDelayed = !request.forwarded && consensus().replica.store.cold.delaysEntries;
+    if (!isLeadersRead(level) && !isDelayed) return serve(consensus());
     const answer = atLeader(request, caller, serve);
     if (!(answer instanceof Promise)) return answer;
     return answer.catch((thrown: unknown) => this.#readHere(request, thrown, caller));
@@ -131,10 +124,8 @@ export class Reads {
         return;
       }
       this.#watching.add(rpc);
-      // The answer names the leader, so that the client can send its next poll there, unless the
-      // leader is too old to serve watches.
-      const staysHere = raft.isLeader || isLeaderOutdated(consensus, COORDINATION_LEVEL);
-      const leader = staysHere ? undefined : transport.peer(raft.core.leader)?.member.address;
+      // The answer names the leader, so that the client can send its next poll there.
+      const leader = transport.peer(raft.core.leader)?.member.address;
       later.answer(watchResult({ leader, ...found }));
     };
     const poll = (): void => {

@@ -1,4 +1,4 @@
-import { type Clock, isDleError, type Logger } from '@dle/common';
+import type { Clock, Logger } from '@dle/common';
 import { sleep } from '@dle/common/internal';
 import type { Answer, Control } from '@dle/net';
 import type { LogProposal, RaftNode } from '@dle/raft';
@@ -168,14 +168,14 @@ export class LeaderChoice {
     return { control: {} };
   }
 
-  /** Resolves with whether the member has answered. An earlier release refuses the request. */
+  /** Resolves with whether the member has answered. */
   async #announce(term: number, peer: Peer): Promise<boolean> {
     const options = { timeoutMs: this.#components.waits.answerMs };
     try {
       const request = peer.rpc('control')?.request({ op: CHOSEN, term }, undefined, options);
       return (await request) !== undefined;
-    } catch (thrown) {
-      return isDleError(thrown, 'DLE_INVALID_ARGUMENT');
+    } catch {
+      return false;
     }
   }
 

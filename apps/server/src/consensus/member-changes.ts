@@ -19,7 +19,7 @@ import {
 import type { IdentifyComponents } from '../peers/identify.js';
 import type { PeerTransport } from '../peers/peer-transport.js';
 import { unavailable } from '../shared/errors.js';
-import { COORDINATION_LEVEL, outdated } from '../shared/level.js';
+import { LEVELS, outdated } from '../shared/level.js';
 import type { Member } from '../shared/member.js';
 import { checkNewMember, type NewMember, refusedChange, refuseRunningCopy } from './node-checks.js';
 
@@ -107,8 +107,8 @@ export class MemberChanges {
    */
   async finishUpgrade(): Promise<number> {
     const { coordinator } = this.#components;
-    // From `COORDINATION_LEVEL` on, the reserved keys are those of the cluster itself.
-    const reservesKeys = ({ level }: Membership): boolean => level < COORDINATION_LEVEL;
+    // From `LEVELS.coordination` on, the reserved keys are those of the cluster itself.
+    const reservesKeys = ({ level }: Membership): boolean => level < LEVELS.coordination;
     if (reservesKeys(this.#present().membership)) await coordinator.prefetchReservedKeys();
     return this.#change(({ membership }) => {
       if (membership.level >= NEWEST_LEVEL) return 'done';

@@ -1,7 +1,6 @@
 import { DleError } from '@dle/common';
 import { TaskQueue } from '@dle/common/internal';
 import type { FairTurns } from '@dle/net';
-import { NEWEST_LEVEL } from '@dle/protocol';
 import { type CoreOptions, DEFAULT_RAFT_CONFIG, type LogProposal, RaftNode } from '@dle/raft';
 import type { SlowLog } from '@dle/redis';
 import { Coordinator } from '../coordination/coordinator.js';
@@ -13,7 +12,7 @@ import type { PeerTransport } from '../peers/peer-transport.js';
 import type { Replica } from '../replica/replica.js';
 import type { Busy } from '../shared/busy.js';
 import { unavailable } from '../shared/errors.js';
-import { levelOf } from '../shared/level.js';
+import { LEVELS, levelOf } from '../shared/level.js';
 import type { Member } from '../shared/member.js';
 import type { PatientClock } from '../shared/patient-clock.js';
 import type { StepLimits } from '../shared/step-limits.js';
@@ -240,7 +239,7 @@ export class RaftRunner {
     });
     const reconfigured = (): void => {
       const level = levelOf(raft.core.configuration?.configuration);
-      if (replica.retention !== undefined) replica.retention.isUpgraded = level >= NEWEST_LEVEL;
+      if (replica.retention !== undefined) replica.retention.isUpgraded = level >= LEVELS.shortLog;
       this.#options.reconfigured();
     };
     raft.onConfiguration(reconfigured);

@@ -35,7 +35,7 @@ import type { Evaluator } from './evaluator.js';
 const UNMARKED = 'unmarked';
 
 export interface PlainWriteParts {
-  /** Undefined below `COORDINATION_LEVEL`. */
+  /** Undefined below `LEVELS.coordination`. */
   readonly requestKeysOf: RequestKeysOf | undefined;
   readonly rehearse: RehearseOnKeys;
 }

@@ -32,13 +32,7 @@ import { Sessions } from '../sessions/sessions.js';
 import { sessionEnded } from '../sessions/slots.js';
 import { type DiskRead, DiskWaits } from '../shared/disk-waits.js';
 import { unavailable, upgradeNotFinished } from '../shared/errors.js';
-import {
-  ACCESS_LEVEL,
-  COORDINATION_LEVEL,
-  LARGE_STEPS_LEVEL,
-  levelOf,
-  REDIS_LEVEL,
-} from '../shared/level.js';
+import { LEVELS, levelOf } from '../shared/level.js';
 import type { SessionMirror } from '../shared/session-mirror.js';
 import type { Waits } from '../shared/waits.js';
 import type { WorkComponents } from '../shared/work-meter.js';
@@ -139,7 +133,7 @@ export class Coordinator {
   readonly #waiting: WaitingTransactions;
   /**
    * Aborts the work of the leader when this node stops leading. Undefined on followers, and below
-   * `COORDINATION_LEVEL`.
+   * `LEVELS.coordination`.
    */
   #leadership: AbortController | undefined;
   #cancelReview: () => void;
@@ -164,7 +158,7 @@ export class Coordinator {
       keyStats: this.keyStats,
       clock: this.clock,
       sessions,
-      hasRealTimeClock: () => this.#level >= REDIS_LEVEL,
+      hasRealTimeClock: () => this.#level >= LEVELS.redis,
       deadlineSet: (deadline) => this.#expiry.deadlineSet(deadline),
     });
     this.#expiry = new Expiry({ store, disk, clock: this.clock, lifetimes, push });
@@ -203,7 +197,7 @@ export class Coordinator {
    * records are ordinary keys of clients.
    */
   get isEnabled(): boolean {
-    return this.#level >= COORDINATION_LEVEL;
+    return this.#level >= LEVELS.coordination;
   }
 
   /** @throws DleError `DLE_INVALID_ARGUMENT` if a key belongs to the cluster itself */
@@ -353,19 +347,19 @@ export class Coordinator {
     return this.#locks.countWaiting(name);
   }
 
-  /** @throws DleError `DLE_UNSUPPORTED` below `ACCESS_LEVEL` */
+  /** @throws DleError `DLE_UNSUPPORTED` below `LEVELS.access` */
   changeAccess(options: AccessWriteOptions, settle: Settle): void {
     const { change } = options;
     const { databases, noFlush } = change.action === 'setRole' ? change.grants : {};
     // An older node would ignore the limits of a role.
     const isNew = databases !== undefined || noFlush === true || change.action === 'noteUse';
-    this.#requireLevel(isNew ? LARGE_STEPS_LEVEL : ACCESS_LEVEL);
+    this.#requireLevel(isNew ? LEVELS.largeSteps : LEVELS.access);
     this.#writes.push(new AccessWrite(options, settle));
   }
 
-  /** @throws DleError `DLE_UNSUPPORTED` below `COORDINATION_LEVEL` */
+  /** @throws DleError `DLE_UNSUPPORTED` below `LEVELS.coordination` */
   store(request: NoteBackupRequest | EventFlagsRequest, caller: Caller, settle: Settle): void {
-    this.#requireLevel(COORDINATION_LEVEL);
+    this.#requireLevel(LEVELS.coordination);
     this.#writes.push(settingWrite(request, caller, settle));
   }
 

@@ -2,6 +2,7 @@ import { DleError, type DleErrorCode } from '@dle/common';
 import { FIRST_LEVEL, NEWEST_LEVEL } from '@dle/protocol';
 import { wipedAdvice } from '../membership/identity-conflicts.js';
 import type { NodeInfo } from '../peers/identify.js';
+import { outdated } from '../shared/level.js';
 import type { Member, PeerHint } from '../shared/member.js';
 
 export interface Answer {
@@ -56,7 +57,9 @@ export function decide(
   const problems: string[] = [];
   const copies: NodeInfo[] = [];
   for (const { peer, info, refusal } of answers) {
-    if (info === undefined) problems.push(refusal ?? `no answer from ${peer.address}`);
+    const tooOld = info && outdated(info.id, info.level);
+    if (tooOld) problems.push(tooOld.message);
+    else if (info === undefined) problems.push(refusal ?? `no answer from ${peer.address}`);
     else if (peer.id !== undefined && peer.id !== info.id) {
       problems.push(`${peer.address} is node ${info.id}, not ${peer.id}`);
     } else if (info.instance !== self.instance) met.set(info.instance, info);

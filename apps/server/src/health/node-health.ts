@@ -1,6 +1,5 @@
 import type { Logger } from '@dle/common';
 import { Listeners } from '@dle/common/internal';
-import type { Timing } from '../peers/delays.js';
 import type { Tick } from '../peers/leader-watch.js';
 import type { Peer } from '../peers/peer.js';
 import { PATIENCE_MS } from '../peers/probe.js';
@@ -257,11 +256,6 @@ export class NodeHealth {
       if (report === undefined || (report.isDegraded && comesFirst(id, report))) continue;
       healthy.push(report);
     }
-    const [model] = healthy;
-    for (const { member, report, isAnswering } of this.#components.peers()) {
-      if (report?.knowsHealth !== false || report.electionTimeoutMs === undefined) continue;
-      if (model && isAnswering && voters.includes(member.id)) healthy.push(guessed(report, model));
-    }
     return healthy;
   }
 
@@ -304,16 +298,6 @@ export class NodeHealth {
       logger.warn({ cause }, `node ${this.#id} is degraded: ${reason}`);
     }
   }
-}
-
-/** Estimates the report of an earlier release, which reports only long delays, from `model`. */
-function guessed({ flushMs = 0, pauseMs = 0 }: Timing, model: HealthReport): HealthReport {
-  const atLeast = ({ cpu, disk, network }: Delays): Delays => ({
-    cpu: Math.max(cpu, pauseMs),
-    disk: Math.max(disk, flushMs),
-    network,
-  });
-  return { ...model, recent: atLeast(model.recent), rare: atLeast(model.rare) };
 }
 
 function majorityOf({ voters }: RaftProgress): number {

@@ -5,7 +5,7 @@ import type { StoredValue } from '@dle/storage';
 import { Collections, type CollectionsHost } from '../redis-values/collections.js';
 import { PagedEntry, Strings } from '../redis-values/strings.js';
 import { unavailable } from '../shared/errors.js';
-import { LARGE_STEPS_LEVEL } from '../shared/level.js';
+import { LEVELS } from '../shared/level.js';
 import { thresholds } from '../shared/thresholds.js';
 import { KEY_WORK, type WorkComponents, WorkMeter } from '../shared/work-meter.js';
 import type { KeyEvent } from '../state/key-events.js';
@@ -51,7 +51,7 @@ export interface StoredKeysComponents extends WorkComponents {
  */
 export abstract class StoredKeys {
   readonly work: WorkMeter;
-  /** Whether nodes below `LARGE_STEPS_LEVEL` may have to read what the request writes. */
+  /** Whether nodes below `LEVELS.largeSteps` may have to read what the request writes. */
   readonly keepsOldFormats: boolean;
   /** For a Redis step on a full disk: see `EntryDraft.weigh`. */
   weighs = false;
@@ -94,7 +94,7 @@ export abstract class StoredKeys {
     this.state = state;
     this.#time = time;
     this.work = new WorkMeter(components);
-    this.keepsOldFormats = components.level() < LARGE_STEPS_LEVEL;
+    this.keepsOldFormats = components.level() < LEVELS.largeSteps;
   }
 
   /** Called by collections and paged strings before they change. */

@@ -28,9 +28,10 @@ import {
   type NodeInfo,
 } from '../peers/identify.js';
 import { BUSY_HEARTBEAT_LANE, SNAPSHOT_LANE } from '../peers/peer.js';
+import { afterReleaseCheck } from '../peers/release-check.js';
 import { REPAIR_PERMIT } from '../repair/repair-permits.js';
 import type { Credentials } from '../security/credentials.js';
-import { outdated } from '../shared/level.js';
+import { OLDEST_PEER, outdated } from '../shared/level.js';
 import type { NodeState } from './node-state.js';
 
 /** Maximum number of addresses of other members in a welcome, which has to be small. */
@@ -67,6 +68,8 @@ export class NodeAcceptor implements Acceptor {
     if (hello.target !== undefined && hello.target !== self.id) {
       throw refused('DLE_HELLO_REFUSED', `this is node ${self.id}, not node ${hello.target}`);
     }
+    const tooOld = hello.role === 'member' && outdated(hello.node ?? 0, hello.level);
+    if (tooOld) throw tooOld;
     if (hello.role === 'member' && hello.lane !== FORMING_LANE) {
       this.#refuseReplaced(hello.cluster);
       if (cluster === undefined) this.#checkFormingCaller(hello);
@@ -102,6 +105,14 @@ export class NodeAcceptor implements Acceptor {
   }
 
   accepted(rpc: Rpc): RpcHandler {
+    const handler = this.#handlerOf(rpc);
+    const { level, lane } = rpc.hello;
+    // The thread of busy heartbeats answers no requests, and sends no data.
+    const carriesData = this.#members.has(rpc) && lane !== BUSY_HEARTBEAT_LANE;
+    return carriesData && level === OLDEST_PEER.level ? afterReleaseCheck(rpc, handler) : handler;
+  }
+
+  #handlerOf(rpc: Rpc): RpcHandler {
     const { api, access, availability, node } = this.#components;
     const { formation, member } = node.parts;
     const { role, lane } = rpc.hello;
@@ -248,11 +259,12 @@ export class NodeAcceptor implements Acceptor {
    * down, and it may learn of that only from them (Raft paper, section 6).
    */
   #refusalOf({ node = 0, instance, level }: Hello, cluster: string): DleError | undefined {
-    const { roster, commit } = this.#components.node;
+    const { roster, commit, parts } = this.#components.node;
     return (
       identityConflict(roster, cluster, { id: node, instance }) ??
       this.#removalOf(node, cluster) ??
-      outdated(node, level, roster.level(commit))
+      outdated(node, level, roster.level(commit)) ??
+      (level === OLDEST_PEER.level ? parts.member?.transport.peer(node)?.refusal : undefined)
     );
   }
 

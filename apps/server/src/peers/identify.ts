@@ -175,7 +175,7 @@ export function answerClock(info: ClockInfo): Answer {
       redisAddress,
       http,
       freeBytes,
-      // `false` is sent instead of nothing, because a missing field identifies an earlier release.
+      // `false` is sent instead of nothing, because 0.3.0 takes a missing field for 0.2.0.
       health: health ?? false,
       memory: SMALL_MEMORY,
       ...timing,

@@ -4,10 +4,11 @@ import { type Hello, type Rpc, type RpcHandler, TcpClient } from '@dle/net';
 import { laneTiming } from '@dle/net/internal';
 import { FIRST_LEVEL } from '@dle/protocol';
 import { wipedAdvice } from '../membership/identity-conflicts.js';
-import { outdated } from '../shared/level.js';
+import { OLDEST_PEER, outdated } from '../shared/level.js';
 import type { Member } from '../shared/member.js';
 import type { IdentifyComponents } from './identify.js';
 import { type PeerReport, Probe } from './probe.js';
+import { askRelease } from './release-check.js';
 
 /**
  * A connection for one kind of traffic. Separate connections keep heartbeats and client requests
@@ -42,8 +43,11 @@ export class Peer {
   readonly #faults: FaultLog;
   readonly #refused: (reason: DleError) => void;
   readonly #level: () => number;
-  /** The member runs a release that is too old. Nothing is sent to it until it has restarted. */
-  #isOutdated = false;
+  /**
+   * The open connections on which nothing is sent: with the refusal if the release of the member is
+   * too old, and without one until the member has named its release.
+   */
+  readonly #unusable = new Map<Rpc, DleError | undefined>();
   /** The client of the last snapshot. */
   #snapshotClient: TcpClient | undefined;
   readonly #clock: Clock;
@@ -97,7 +101,8 @@ export class Peer {
       ...handler,
       message: (control, raw, rpc) => {
         const isMember = rpc.welcome.instance === member.instance;
-        if (isMember && this.#outdated(rpc) === undefined) handler.message?.(control, raw, rpc);
+        if (isMember && !this.#unusable.has(rpc) && !this.#outdated(rpc))
+          handler.message?.(control, raw, rpc);
       },
     };
     this.#newClient = (lane) => {
@@ -114,6 +119,7 @@ export class Peer {
     };
     const open = (lane: Lane): [Lane, TcpClient] => {
       const client = this.#newClient(lane);
+      client.onConnected((rpc) => this.#checkRelease(rpc));
       // Reported at once: a node that is no longer wanted must not take part in an election.
       client.onFailed(({ cause }) => {
         if (cause instanceof DleError) this.#refused(cause);
@@ -142,7 +148,8 @@ export class Peer {
 
   /** Returns the open connection of a lane, or undefined if there is none. */
   rpc(lane: Lane): Rpc | undefined {
-    return this.#isOutdated ? undefined : this.#lanes.get(lane)?.rpc;
+    const rpc = this.#lanes.get(lane)?.rpc;
+    return this.#unusable.size > 0 && rpc && this.#unusable.has(rpc) ? undefined : rpc;
   }
 
   /** Sends the messages that Raft has buffered in this turn. */
@@ -243,11 +250,17 @@ export class Peer {
     for (const { rpc } of this.#lanes.values()) if (rpc !== undefined) this.#check(rpc);
   }
 
+  /** Why the process to which this node is connected must not take part. Undefined if it may. */
+  get refusal(): DleError | undefined {
+    const rpc = this.#lanes.get('control')?.rpc;
+    return rpc && this.#unusable.get(rpc);
+  }
+
   /** Describes the member and why it cannot be reached. Undefined if it is reachable. */
   get absence(): string | undefined {
     if (this.reachable) return undefined;
     const { id, address } = this.member;
-    const refusal = this.#lanes.get('control')?.lastError?.cause;
+    const refusal = this.refusal ?? this.#lanes.get('control')?.lastError?.cause;
     const says = refusal instanceof DleError ? ` (${refusal.message})` : '';
     return `node ${id} at ${address}${says}`;
   }
@@ -282,11 +295,31 @@ export class Peer {
     const conflict = this.#identityConflict(rpc);
     // The connection to an outdated member stays open. It closes when the member restarts, and the
     // member is then checked again.
-    const error = conflict ?? this.#outdated(rpc);
-    this.#isOutdated = conflict === undefined && error !== undefined;
+    const error = conflict ?? this.#outdated(rpc) ?? this.#unusable.get(rpc);
+    if (error !== undefined) this.#setUnusable(rpc, error);
     if (error === undefined) this.#faults.end(subject);
     else this.#faults.report(subject, error.message, error, { peer: id });
     if (conflict !== undefined) rpc.close(conflict);
+  }
+
+  #checkRelease(rpc: Rpc): void {
+    if (rpc.welcome.level !== OLDEST_PEER.level || this.#unusable.has(rpc)) return;
+    this.#setUnusable(rpc, undefined);
+    const named = (refusal: DleError | undefined): void => {
+      if (refusal === undefined) this.#unusable.delete(rpc);
+      else this.#setUnusable(rpc, refusal);
+      this.#check(rpc);
+      this.#probe.ask();
+    };
+    // A node that is not in the cluster yet refuses the request, and closes when it has joined.
+    askRelease(rpc, this.member.id).then(named, (error: DleError) => {
+      if (error.code === 'DLE_TIMEOUT') rpc.close(error);
+    });
+  }
+
+  #setUnusable(rpc: Rpc, refusal: DleError | undefined): void {
+    if (!this.#unusable.has(rpc)) void rpc.gone.then(() => this.#unusable.delete(rpc));
+    this.#unusable.set(rpc, refusal);
   }
 
   #outdated({ welcome }: Rpc): DleError | undefined {

@@ -1,4 +1,4 @@
-import type { Clock, DleError } from '@dle/common';
+import type { Clock } from '@dle/common';
 import { MemoryScale, timeOfDayOn } from '@dle/common/internal';
 import type { Control, Rpc } from '@dle/net';
 import { type ClockReading, parseClockReading } from '../shared/clock-reading.js';
@@ -20,7 +20,7 @@ const UNEVEN_EVERY_MS = 100;
 /** The usual round trip is the shortest of this many recent round trips. */
 const RECENT_ROUND_TRIPS = 5;
 
-/** The last answer of a member. Fields that its release does not send are undefined. */
+/** The last answer of a member. */
 export interface PeerReport extends Timing {
   readonly roundTripMs: number;
   /** The shortest recent round trip. Unlike the last one, it does not grow when a node pauses. */
@@ -34,8 +34,6 @@ export interface PeerReport extends Timing {
   /** The member's reading of the cluster clock, by which keys expire. */
   readonly reading: ClockReading | undefined;
   readonly health: HealthReport | undefined;
-  /** False for a release that never reports its health. */
-  readonly knowsHealth: boolean;
   readonly version: string | undefined;
   /** Free space on the member's disk. */
   readonly freeBytes: number | undefined;
@@ -109,8 +107,7 @@ export class Probe {
     this.#expectAnswer(round, PATIENCE_MS + (this.#report?.usualRoundTripMs ?? 0));
     rpc.ask({ op: CLOCK }, undefined, {
       succeed: ({ control }) => settle(control),
-      // The first release does not know the request. Its refusal counts as an answer.
-      fail: ({ code }: DleError) => settle(code === 'DLE_INVALID_ARGUMENT' ? {} : undefined),
+      fail: () => settle(undefined),
     });
   }
 
@@ -179,7 +176,6 @@ export class Probe {
       receivedAt: this.#components.clock.now(),
       reading: parseClockReading(answer.reading),
       health: parseHealthReport(answer.health),
-      knowsHealth: answer.health !== undefined,
       version: textOf(version),
       freeBytes: numberOf(answer.freeBytes),
       memoryScale: scaleOf(answer.memory),

@@ -84,18 +84,16 @@ export class CallFence {
 
   async #fence(attempt: Attempt, isInTime: () => boolean, backoffMs: number): Promise<Found> {
     const { clock, access } = this.#components;
-    const { protocol, caller, slot, countSubscribers } = attempt;
-    const named = { protocol, caller, slot, countSubscribers };
+    const { protocol, slot, countSubscribers } = attempt;
+    // The node asks in its own name, because the token of the client may have been revoked.
+    const named = { protocol, caller: access.member, slot, countSubscribers };
     const fence = { ...named, steps: [], isRetry: true, from: undefined };
     do {
       try {
         if (this.#hasLeader()) return await this.#ask(fence);
       } catch (thrown) {
-        const isRevoked = isDleError(thrown, 'DLE_UNAUTHENTICATED');
         // A removed node keeps the last leader that it knew, and never reaches it again.
-        if (isDleError(thrown, 'DLE_MEMBER_REMOVED')) break;
-        if (isRevoked && fence.caller !== access.member) fence.caller = access.member;
-        else if (!mayRetry(DleError.from(thrown))) break;
+        if (isDleError(thrown, 'DLE_MEMBER_REMOVED') || !mayRetry(DleError.from(thrown))) break;
       }
       await sleep(clock, backoffMs);
     } while (isInTime() && !this.#isClosed);

@@ -10,8 +10,7 @@ import { thresholds } from '../shared/thresholds.js';
  * only the id of the transfer. On the wire, a transfer is a `parcel` and a chunk is a `part`.
  *
  * Two rules keep an id from naming the transfer of another call: a member uses one connection for
- * all requests of a call, and the ids of one node are invalid at any other node. Older releases
- * follow neither rule, so each rule has to suffice alone.
+ * all requests of a call, and the ids of one node are invalid at any other node.
  */
 
 /** The largest command or reply, with room for the lengths of its words. */
@@ -19,7 +18,7 @@ const MAX_TRANSFER_BYTES = 384 * 1024 * 1024;
 /** A transfer is dropped when its member has not asked about it for this time, in milliseconds. */
 const IDLE_MS = 60_000;
 const REVIEW_MS = 1_000;
-/** Ids are random numbers from here to 2^53. Older releases count from 1. */
+/** Ids are random numbers from here to 2^53. */
 const FIRST_ID = 2 ** 52;
 
 const PUT = 'putPart';

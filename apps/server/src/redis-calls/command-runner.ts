@@ -7,11 +7,10 @@ import type { Consensus } from '../consensus/raft-runner.js';
 import { OUT_OF_ORDER } from '../redis-steps/call-chains.js';
 import type { SettleSteps, StepsCall, StepsResult } from '../redis-steps/steps-write.js';
 import { unavailable, upgradeNotFinished } from '../shared/errors.js';
-import { levelOf, REDIS_LEVEL } from '../shared/level.js';
+import { LEVELS, levelOf } from '../shared/level.js';
 import { RETRY_MS } from '../shared/waits.js';
 import { type Attempt, Call, lineFrom, mayRetry } from './call.js';
 import { CallFence, type CallFenceComponents } from './call-fence.js';
-import { knowsChains } from './commands.js';
 import { GroupCommit, isWoken, type RedisWrite } from './group-commit.js';
 import { LongStrings } from './long-strings.js';
 import { NodeSession } from './node-session.js';
@@ -63,7 +62,7 @@ export class CommandRunner {
   /** Whether the cluster version allows only strings in database 0. */
   get isOutdated(): boolean {
     const configuration = this.#components.consensus()?.raft.core.configuration?.configuration;
-    return configuration !== undefined && levelOf(configuration) < REDIS_LEVEL;
+    return configuration !== undefined && levelOf(configuration) < LEVELS.redis;
   }
 
   /** See `Backend.leaderTerm`. */
@@ -145,7 +144,7 @@ export class CommandRunner {
 
   #sendWithSlot(write: RedisWrite, calls: readonly Call[]): void {
     const { clock, consensus } = this.#components;
-    if (levelOf(consensus()?.raft.core.configuration?.configuration) < REDIS_LEVEL) {
+    if (levelOf(consensus()?.raft.core.configuration?.configuration) < LEVELS.redis) {
       this.#send(write, calls, undefined);
       return;
     }
@@ -175,7 +174,7 @@ export class CommandRunner {
   #sendAhead(call: Call, consensus: Consensus): boolean {
     const { state, attempt: earlier } = call.previous!;
     if (state !== 'sent' || earlier?.slot === undefined || earlier.isRetry) return false;
-    if (earlier.term !== consensus.raft.core.term || !knowsChains(consensus)) return false;
+    if (earlier.term !== consensus.raft.core.term) return false;
     if (isListing(call.steps[0]!) || call.isAbandoned(this.leaderTerm())) return false;
     if (this.#suspects.termOf(call.steps) !== undefined) return false;
     const own = this.#session.takeBehind(earlier.slot);

@@ -5,7 +5,6 @@ import {
   type CommandsRequest,
   commandsResult,
   encodeTransactions,
-  FIRST_LEVEL,
   type LeaderRequest,
   parseCommandsResult,
   parseTransactionsResult,
@@ -18,22 +17,16 @@ import {
   errorReply,
   isReadOnly,
   type RedisPort,
-  type Step,
 } from '@dle/redis';
 import { isListing, listingOf } from '@dle/redis/internal';
 import type { Caller } from '../access/access.js';
 import type { Permissions } from '../access/permissions.js';
 import type { ApiParts, MemberCommands } from '../api/client-api.js';
-import {
-  isLeaderOutdated,
-  leaderConnection,
-  requireCoordination,
-} from '../api/forwarded-requests.js';
+import { leaderConnection, requireCoordination } from '../api/forwarded-requests.js';
 import type { Consensus } from '../consensus/raft-runner.js';
 import { waitForReadIndex } from '../consensus/read-index.js';
 import type { KeyState } from '../keyspace/key-state.js';
 import type { RequestKeys } from '../keyspace/request-keys.js';
-import { OUT_OF_ORDER } from '../redis-steps/call-chains.js';
 import { readReplies, readSteps, writeReplies, writeSteps } from '../redis-steps/encoding.js';
 import { NEEDS_LEADER, RedisKeyspace } from '../redis-steps/redis-keyspace.js';
 import { StepsRehearsal } from '../redis-steps/rehearse-steps.js';
@@ -45,10 +38,8 @@ import {
   type StepsResult,
 } from '../redis-steps/steps-write.js';
 import { KeyWatch, WatchedKey } from '../redis-steps/watched-keys.js';
-import { unavailable, upgradeNotFinished } from '../shared/errors.js';
-import { LARGE_STEPS_LEVEL, REDIS_LEVEL } from '../shared/level.js';
+import { unavailable } from '../shared/errors.js';
 import { thresholds } from '../shared/thresholds.js';
-import { waitsOf } from '../shared/waits.js';
 import type { Settle } from '../state/batch.js';
 import { isUnreadable } from '../state/latest-state.js';
 import { PinnedState } from '../state/pinned-state.js';
@@ -64,9 +55,6 @@ import { RedisListings } from './listings.js';
 import { RUNNING, RunningSteps } from './running-steps.js';
 import { SharedSubscribers, SUBSCRIBERS } from './shared-subscribers.js';
 import { SlicedRead } from './sliced-read.js';
-
-/** The largest call for a leader without chunked transfers, which must get it in one frame. */
-const MAX_UNCHUNKED_BYTES = 24 * 1024 * 1024;
 
 /**
  * A read index that was requested in advance. The read runs when the index is confirmed and the
@@ -88,7 +76,6 @@ export class Commands implements MemberCommands {
     this.subscribers.count(channel, isSharded, spend);
   readonly #components: ApiParts;
   readonly #listings: RedisListings;
-  readonly #oldLeaderMs: number;
   readonly #chunkedTransfers: ChunkedTransfers;
 
   constructor(components: ApiParts) {
@@ -96,7 +83,6 @@ export class Commands implements MemberCommands {
     this.electionTimeoutMs = components.electionTimeoutMs;
     const { clock, random, runningConsensus: consensus } = components;
     this.subscribers = new SharedSubscribers({ clock, consensus });
-    this.#oldLeaderMs = waitsOf(components).oldLeaderMs;
     this.#chunkedTransfers = new ChunkedTransfers({
       clock,
       random,
@@ -150,8 +136,9 @@ export class Commands implements MemberCommands {
   /** Runs commands that another member has forwarded to this one, as the leader. */
   answer(request: CommandsRequest, caller: Caller, rpc: Rpc): DeferredAnswer {
     const { resp3, call, repeated: isRetry = false, from, parcel } = request;
-    const { node, level = FIRST_LEVEL } = rpc.hello;
-    const isOutdated = node === undefined || level < LARGE_STEPS_LEVEL;
+    const { node } = rpc.hello;
+    // Only members fetch chunks, and slice large reads.
+    const isClient = node === undefined;
     const later = new DeferredAnswer();
     const steps =
       parcel === undefined
@@ -165,7 +152,7 @@ export class Commands implements MemberCommands {
       const replies = writeReplies(result.replies, steps);
       let bytes = 0;
       for (const { length } of replies) bytes += length;
-      if (bytes <= thresholds.transferChunkBytes || isOutdated) {
+      if (bytes <= thresholds.transferChunkBytes || isClient) {
         later.answer(commandsResult(replies, result.rest, result));
         return;
       }
@@ -180,7 +167,7 @@ export class Commands implements MemberCommands {
       slot: call,
       isRetry,
       from,
-      readsWhole: request.readsWhole || isOutdated,
+      readsWhole: request.readsWhole || isClient,
       memberScale: consensus.transport.peer(node ?? 0)?.report?.memoryScale,
       isGroup: request.isGroup,
       after: request.after,
@@ -467,20 +454,14 @@ export class Commands implements MemberCommands {
   }
 
   async #forward(consensus: Consensus, stepsCall: StepsCall): Promise<StepsResult> {
-    const { protocol, caller, slot, isRetry, after } = stepsCall;
-    const isCurrent = knowsChains(consensus);
-    if (after !== undefined && !isCurrent) throw OUT_OF_ORDER;
-    const steps = isCurrent ? stepsCall.steps : upToBlocking(stepsCall.steps);
-    const isOutdated = stepsCall.from !== undefined && isLeaderOutdated(consensus, REDIS_LEVEL);
-    const hasChunkedTransfers = !isLeaderOutdated(consensus, LARGE_STEPS_LEVEL);
+    const { steps, protocol, caller, slot, isRetry, from, readsWhole, isGroup, after } = stepsCall;
     const { forwardedRequests } = this.#components;
     // The leader is looked up before encoding. Encoding a large call stops the clock for timeouts,
     // so retries without a leader would otherwise hardly time out.
     const connection = leaderConnection(consensus);
     const isLarge = bytesOf(stepsCall) > thresholds.largeCallBytes;
     const raw = isLarge ? this.#whileBusy(() => writeSteps(steps)) : writeSteps(steps);
-    if (!hasChunkedTransfers && raw.length > MAX_UNCHUNKED_BYTES) throw upgradeNotFinished();
-    const isChunked = hasChunkedTransfers && raw.length > thresholds.transferChunkBytes;
+    const isChunked = raw.length > thresholds.transferChunkBytes;
     const ask: AskHolder = (control, part) =>
       forwardedRequests.ask(consensus, connection, control, part);
     const sent = isChunked ? await sendInChunks(ask, raw) : undefined;
@@ -491,15 +472,14 @@ export class Commands implements MemberCommands {
       resp3: protocol === 3,
       call: slot,
       repeated: isRetry,
-      from: isOutdated ? undefined : stepsCall.from,
+      from,
       parcel: sent,
-      readsWhole: hasChunkedTransfers ? stepsCall.readsWhole : undefined,
-      isGroup: stepsCall.isGroup && isCurrent,
+      readsWhole,
+      isGroup,
       after,
       forwarded: false,
     };
-    const waitMs = hasChunkedTransfers ? 0 : this.#oldLeaderMs;
-    const answer = await forwardedRequests.forward(consensus, request, caller, waitMs);
+    const answer = await forwardedRequests.forward(consensus, request, caller);
     const { rest, isLargeRead, parcel } = parseCommandsResult(answer.control);
     const replies =
       parcel === undefined
@@ -514,20 +494,6 @@ export class Commands implements MemberCommands {
     requireCoordination(consensus);
     return consensus;
   }
-}
-
-/**
- * Whether the leader knows `isGroup`, `after` and `mayBlock`. The releases that know them are those
- * that send health reports.
- */
-export function knowsChains({ raft, transport }: Consensus): boolean {
-  return raft.isLeader || transport.peer(raft.core.leader)?.report?.health !== undefined;
-}
-
-/** Cuts the steps after the first blocking command, for an older leader that would run past it. */
-function upToBlocking(steps: readonly Step[]): readonly Step[] {
-  const end = steps.findIndex(({ mayBlock }) => mayBlock);
-  return end < 0 ? steps : [...steps.slice(0, end), { ...steps[end]!, mayBlock: undefined }];
 }
 
 function leaderChanged(): DleError {

@@ -6,7 +6,6 @@ import { isUnbounded } from '@dle/redis/internal';
 import type { Consensus } from '../consensus/raft-runner.js';
 import { CallChains } from '../redis-steps/call-chains.js';
 import { type SettleSteps, type StepsCall, writeAtLeader } from '../redis-steps/steps-write.js';
-import { LARGE_STEPS_LEVEL } from '../shared/level.js';
 
 /**
  * The request by which a leader tells a member that it begins, or has ended, that member's call.
@@ -81,8 +80,7 @@ export class RunningSteps {
     node: number | undefined,
   ): Promise<void> {
     const peer = transport.peer(node ?? 0);
-    const knowsIt = peer?.isAnswering === true && (peer.level ?? 0) >= LARGE_STEPS_LEVEL;
-    const rpc = knowsIt && raft.isLeader ? peer.rpc('control') : undefined;
+    const rpc = peer?.isAnswering && raft.isLeader ? peer.rpc('control') : undefined;
     const control = { op: RUNNING, term: raft.core.term };
     const { session, sequence } = call.slot!;
     // This wait also lets the notice that the previous step has ended leave the node.

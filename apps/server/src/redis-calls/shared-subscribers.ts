@@ -4,7 +4,6 @@ import { decodeWords, encodeWords } from '@dle/redis';
 import { SubscriberCounts, type TopicKind } from '@dle/redis/internal';
 import type { Consensus } from '../consensus/raft-runner.js';
 import type { Peer } from '../peers/peer.js';
-import { LARGE_STEPS_LEVEL } from '../shared/level.js';
 import { thresholds } from '../shared/thresholds.js';
 
 /** The request in which a member says how many subscribers its channels and patterns have. */
@@ -181,7 +180,7 @@ export class SharedSubscribers {
 
   #feedOf(peer: Peer): Feed | undefined {
     const rpc = peer.rpc('forward');
-    if (rpc === undefined || (rpc.welcome.level ?? 0) < LARGE_STEPS_LEVEL) return undefined;
+    if (rpc === undefined) return undefined;
     const known = this.#feeds.get(peer);
     if (known?.rpc === rpc) return known;
     const changed = new Set(this.#own.topics);

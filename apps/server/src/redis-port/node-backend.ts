@@ -15,7 +15,7 @@ import type { Peer } from '../peers/peer.js';
 import { CommandRunner, type CommandRunnerComponents } from '../redis-calls/command-runner.js';
 import type { Commands } from '../redis-calls/commands.js';
 import { unavailable, upgradeNotFinished } from '../shared/errors.js';
-import { LARGE_STEPS_LEVEL, levelOf } from '../shared/level.js';
+import { LEVELS, levelOf } from '../shared/level.js';
 import { RETRY_MS } from '../shared/waits.js';
 import { eventFlagsIn } from '../state/key-events.js';
 import { databaseKey } from '../state/system-keys.js';
@@ -211,7 +211,7 @@ export class NodeBackend implements Omit<Backend, 'provides'> {
     // its data has no configuration.
     this.#supportsLevel5 ||=
       levelOf(this.#components.consensus()?.raft.core.configuration?.configuration) >=
-      LARGE_STEPS_LEVEL;
+      LEVELS.largeSteps;
     return this.#supportsLevel5;
   }
 
@@ -251,13 +251,6 @@ export class NodeBackend implements Omit<Backend, 'provides'> {
     return this.#questions.askSome(request, (peers) =>
       subscribers.receiversAmong(peers, channel, isSharded),
     );
-  }
-
-  scopeOfIds(node: number): object | undefined {
-    const peer = this.#components.consensus()?.transport.peer(node);
-    // Older releases number their clients from 1 after each restart, so their ids are valid only
-    // for one connection. They are recognized by their missing health reports.
-    return peer?.report?.health === undefined ? peer?.rpc('forward') : undefined;
   }
 
   tell(question: Command): void {
@@ -418,14 +411,13 @@ function isBetterPort({ reachable, report }: Peer): boolean {
 
 /** Undefined if the member has no Redis port, or does not answer: no client should be sent there. */
 function endpointOf(peer: Peer, leader: number | undefined): Endpoint | undefined {
-  const { member, report, level = LARGE_STEPS_LEVEL } = peer;
+  const { member, report } = peer;
   const isLeader = member.id === leader;
   // A connected leader counts even if it is silent: it may be busy, and is replaced if it hangs.
   const answers = peer.isAnswering || (isLeader && peer.reachable);
   if (!answers || report?.redisPort === undefined) return undefined;
   const { redisAddress, redisPort } = report;
   const { host, port } = parseAddress(redisAddress ?? member.address);
-  const isOutdated = level < LARGE_STEPS_LEVEL;
-  const facts = { node: member.id, isLeader, isOutdated, priority: report.health?.priority };
+  const facts = { node: member.id, isLeader, priority: report.health?.priority };
   return { host, port: redisAddress === undefined ? redisPort : port, ...facts };
 }

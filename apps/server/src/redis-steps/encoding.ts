@@ -91,7 +91,7 @@ export function readReplies(raw: Uint8Array, steps?: readonly Step[]): Uint8Arra
   const replies: Uint8Array[] = [];
   for (let at = 0; at < lengths.length; at += 4)
     replies.push(reader.bytes(view.getUint32(at, true)));
-  // An older leader sends no times.
+  // Only the steps that have run have a time.
   for (let at = 0; at < (steps?.length ?? 0) && reader.at < raw.length; at++) {
     steps![at]!.runMs = reader.uint32() / 1_000;
   }

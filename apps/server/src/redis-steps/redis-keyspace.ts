@@ -297,7 +297,7 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
 
   script(sha: string): Uint8Array | undefined {
     const source = this.keys.scripts.get(sha);
-    // A follower that lacks the script asks the leader: one of 0.2.0 may have it in memory only.
+    // A follower that lacks the script asks the leader, whose state may be newer.
     if (source === undefined && this.#leader === undefined) throw NEEDS_LEADER;
     return source;
   }
@@ -329,8 +329,6 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
   }
 
   reportFlush(command: string): void {
-    // No note is attached in a cluster with old formats: a port of 0.2.0 would publish it.
-    if (this.keepsOldFormats) return;
     this.#notes().addFlush(command);
   }
 
@@ -344,7 +342,6 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
     for (const [key, stored] of touched) {
       if (!keys.hasChanged(stored)) continue;
       const isInEntry = Boolean(keys.get(stored) ?? keys.stored(stored));
-      // Nodes of an earlier release ignore `isInEntry`, but use this note only in calls of one step.
       if (isInEntry || isLater) this.#notes().note('written', key, isInEntry);
     }
   }

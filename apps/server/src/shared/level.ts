@@ -1,33 +1,36 @@
 import { DleError } from '@dle/common';
+import { BUILD_VERSION, compareVersions } from '@dle/common/internal';
 import { FIRST_LEVEL } from '@dle/protocol';
 import type { Configuration } from '@dle/raft';
 
-/*
- * The cluster version, `level` in code and on the wire, says which features all its members
- * support. It is a part of the configuration.
- *
- *   1  Puts, deletes and reads.
- *   2  Transactions, sessions, locks and times to live. Keys that begin with ff 'dle' are reserved
- *      for the cluster.
- *   3  Roles and tokens of clients. A member without this level would serve every client.
- *   4  Redis commands run exactly once, their keys expire by the cluster's real-time clock,
- *      and a member can ask the leader for its time.
- *   5  A Redis step has any size, and a busy leader sends busy heartbeats. Collections and large
- *      strings have their newer formats. The leader keeps the order of each client's writes.
+/**
+ * What a cluster can do from which cluster version on. The cluster version, `level` in code and on
+ * the wire, is a part of the configuration. It can be far below what the members support: after
+ * they were restarted together with a new release, or after an old backup was restored. Version 1
+ * has only puts, deletes and reads.
  */
+export const LEVELS = {
+  /** Transactions, sessions, locks and times to live. Keys that begin with ff 'dle' are reserved. */
+  coordination: 2,
+  /** Roles and tokens of clients. */
+  access: 3,
+  /** Redis types and databases. Commands run through slots, and their expiry counts downtime. */
+  redis: 4,
+  /** A step can be several entries. Collections and large strings have their newer formats. */
+  largeSteps: 5,
+  /** The leader checks the order marks of writes. */
+  order: 5,
+  /** A small cluster keeps a short log, because no member lets a quiet watch fall far behind. */
+  shortLog: 5,
+  /** No member leaves a gap in a Redis connection, or retries for a client that has left. */
+  noGaps: 6,
+} as const;
 
-/** From this cluster version on, the cluster stores its own records beside those of clients. */
-export const COORDINATION_LEVEL = 2;
-/** From this cluster version on, the cluster can require tokens from clients. */
-export const ACCESS_LEVEL = 3;
-/** From this cluster version on, Redis commands run through slots, and their expiry counts downtime. */
-export const REDIS_LEVEL = 4;
-/** From this cluster version on, a step can be several entries that take effect together. */
-export const LARGE_STEPS_LEVEL = 5;
-/** From this cluster version on, the leader checks the order marks of writes. */
-export const ORDER_LEVEL = 5;
-/** A node that supports this cluster version forwards writes under a lease. */
-export const LEASE_LEVEL = 5;
+/**
+ * The oldest release beside which a node runs, and the cluster version that it supports. So every
+ * member knows all requests up to that version, whichever version the cluster has.
+ */
+export const OLDEST_PEER = { release: '0.3.0', level: 5 } as const;
 
 /**
  * Returns the level in `configuration`. A leader uses the newest configuration in its log, because
@@ -39,13 +42,23 @@ export function levelOf(configuration: Configuration | undefined): number {
 }
 
 /**
- * Returns why a node that supports levels up to `newest` cannot connect, or undefined if it can.
+ * Returns why a node that supports levels up to `newest` cannot take part in a cluster of `level`,
+ * or undefined if it can. `release` is that of the node, if it is known.
  */
 export function outdated(
   node: number,
   newest: number = FIRST_LEVEL,
-  level: number,
+  level: number = FIRST_LEVEL,
+  release?: string,
 ): DleError | undefined {
+  const oldest = OLDEST_PEER.release;
+  if (newest < OLDEST_PEER.level || (release && compareVersions(release, oldest) < 0)) {
+    const message =
+      `node ${node} runs a release before ${oldest}, which cannot run beside ${BUILD_VERSION}. ` +
+      `Upgrade all nodes to ${oldest} first, or stop all nodes and restart them together with ` +
+      `${BUILD_VERSION}. No data has been changed`;
+    return new DleError('DLE_HELLO_REFUSED', message);
+  }
   if (newest >= level) return undefined;
   const message =
     `node ${node} runs a release that is too old for this cluster: it supports cluster version ${newest}, but ` +

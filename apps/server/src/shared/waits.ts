@@ -38,8 +38,6 @@ export interface Waits {
   readonly forwardMs: number;
   /** How long the leader may still begin a forwarded write after the follower's last renewal. */
   readonly leaseMs: number;
-  /** A Redis command waits this much longer for a leader of 0.2.0, which queues its long steps. */
-  readonly oldLeaderMs: number;
   /** How long a write waits at a leader that cannot commit anything. */
   readonly commitMs: number;
   /** A node judges its health at this interval. */
@@ -58,7 +56,6 @@ export function waitsOf({ electionTimeoutMs, stepTimeoutMs }: WaitSettings): Wai
     answerMs: Math.max(1_500, 3 * electionTimeoutMs),
     forwardMs: Math.max(5_000, 10 * electionTimeoutMs),
     leaseMs: Math.max(1_000, 2 * electionTimeoutMs),
-    oldLeaderMs: 18 * electionTimeoutMs,
     commitMs: 5_000,
     healthPeriodMs: Math.max(1_000, electionTimeoutMs),
   };

@@ -39,9 +39,7 @@ export class ReadIndexTime {
     if (!isOlder) this.#newest = { term, time: time! };
   }
 
-  /**
-   * Returns the newest time from the leader of `term`. A leader of an earlier release sends none.
-   */
+  /** Returns the newest time from the leader of `term`, if it has sent one. */
   in(term: number): LeaderMoment | undefined {
     return this.#newest?.term === term ? this.#newest.time : undefined;
   }

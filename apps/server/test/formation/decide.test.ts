@@ -13,6 +13,7 @@ const member = (id: number, instance = `i${id}`): Member => ({
 const info = (id: number, rest: Partial<NodeInfo> = {}): NodeInfo => ({
   ...member(id),
   met: metOf(member(1), member(2), member(3)),
+  level: 6,
   ...rest,
 });
 
@@ -30,7 +31,7 @@ describe('decide', () => {
     expect(decide(member(1), answers(info(3), info(2)))).toEqual({
       kind: 'form',
       members: [member(1), member(2), member(3)],
-      level: 1,
+      level: 6,
     });
   });
 
@@ -43,12 +44,21 @@ describe('decide', () => {
       const decision = decide(member(1), answers(...infos));
       return decision.kind === 'form' ? decision.level : decision.kind;
     };
-    const new3 = info(3, { level: 2 });
-    expect(levelWith(info(2, { level: 2 }), new3)).toBe(2);
-    expect(levelWith(info(2, { level: 3 }), new3)).toBe(2);
-    // Nodes of the first release do not report a level.
-    expect(levelWith(info(2), new3)).toBe(1);
+    expect(levelWith(info(2, { level: 5 }), info(3))).toBe(5);
+    expect(levelWith(info(2, { level: 7 }), info(3, { level: 7 }))).toBe(6);
   });
+
+  // Nodes of the first release do not report a level.
+  it.each([undefined, 4])(
+    'forms no cluster with a node of level %s, and names the way',
+    (level) => {
+      expect(decide(member(1), answers(info(2, { level } as NodeInfo), info(3)))).toEqual({
+        kind: 'wait',
+        reason: expect.stringMatching(/node 2 .* to 0\.3\.0 first, .* together/),
+        met: metOf(member(1)),
+      });
+    },
+  );
 
   it('waits for silent peers, for a peer with a lower id, and for peers that know other nodes', () => {
     expect(decide(member(1), answers(info(2), undefined))).toMatchObject({

@@ -1,7 +1,6 @@
 import { SeededRandom, silentLogger } from '@dle/common';
 import { expect, it } from 'vitest';
 import { NodeHealth } from '../../src/health/node-health.js';
-import type { Timing } from '../../src/peers/delays.js';
 import type { Peer } from '../../src/peers/peer.js';
 
 /** One second of a node: its longest fsync, its longest pause, and its CPU time, in milliseconds. */
@@ -11,14 +10,10 @@ interface Second {
   readonly cpuMs?: number;
 }
 
-/**
- * Lets three nodes live through `seconds`, and returns how often one has become degraded. The
- * others see a node in `outdated` as one of an earlier release, with these long delays.
- */
+/** Lets three nodes live through `seconds`, and returns how often one has become degraded. */
 function degradations(
   seconds: number,
   secondOf: (id: number, isDegraded: boolean) => Second,
-  outdated: Readonly<Record<number, Timing>> = {},
 ): number {
   let [now, count] = [0, 0];
   const cpu = [0, 0, 0];
@@ -28,9 +23,7 @@ function degradations(
       member: { id },
       reachable: true,
       isAnswering: true,
-      report: outdated[id]
-        ? { knowsHealth: false, electionTimeoutMs: 500, ...outdated[id] }
-        : { knowsHealth: true, health: reports[id] },
+      report: { health: reports[id] },
     }) as unknown as Peer;
   const progress = { lastIndex: 0, durableIndex: 0, appliedIndex: 0, voters: [0, 1, 2] };
   const nodes = progress.voters.map((id) => {
@@ -68,15 +61,6 @@ it('finds a slow disk under full load', () => {
   expect(degradations(20, (id) => (id === 0 ? { lateMs: 30, flushMs: 300, cpuMs: 900 } : {}))).toBe(
     1,
   );
-});
-
-it('finds a slow disk beside a node of an earlier release, unless that one is slow too', () => {
-  const first = (id: number): Second => (id === 0 ? { flushMs: 300 } : {});
-  expect(degradations(20, first, { 2: {} })).toBe(1);
-  expect(degradations(20, first, { 2: { flushMs: 250 } })).toBe(0);
-  // Such a node does not report an fsync of 100 ms.
-  expect(degradations(20, () => ({ flushMs: 100 }), { 2: {} })).toBe(0);
-  expect(degradations(20, () => ({ flushMs: 100 }), { 1: {}, 2: {} })).toBe(0);
 });
 
 it('stays degraded for twelve seconds, for at most eleven minutes after relapses, and forgets them after an hour', {

@@ -50,6 +50,7 @@ const hello = (node: number, instance: string, cluster = 'c') => {
     cluster,
     node,
     instance,
+    level: NEWEST_LEVEL,
   } as const;
 };
 
@@ -80,10 +81,14 @@ describe('a node that accepts connections from members', () => {
     const upgrading = acceptorWith(roster);
     const closed: DleError[] = [];
     const close = (reason: DleError): void => void closed.push(reason);
-    for (const level of [undefined, NEWEST_LEVEL]) {
-      const said = { ...hello(2, 'i2'), ...(level !== undefined && { level }) };
+    for (const level of [5, NEWEST_LEVEL]) {
+      const said = { ...hello(2, 'i2'), level };
       upgrading.hello(said);
-      upgrading.accepted({ hello: said, close } as unknown as Rpc);
+      upgrading.accepted({
+        hello: said,
+        close,
+        request: () => new Promise(() => {}),
+      } as unknown as Rpc);
     }
     upgrading.review();
     expect(closed).toEqual([]);
@@ -91,9 +96,11 @@ describe('a node that accepts connections from members', () => {
     upgrading.review();
     expect(closed.map(({ code }) => code)).toEqual(['DLE_HELLO_REFUSED']);
     expect(closed[0]!.message).toMatch(
-      new RegExp(`node 2 runs a release that is too old .* version 1, .* version ${NEWEST_LEVEL}`),
+      new RegExp(`node 2 runs a release that is too old .* version 5, .* version ${NEWEST_LEVEL}`),
     );
-    expect(codeOf(() => upgrading.hello(hello(2, 'i2')))).toBe('DLE_HELLO_REFUSED');
+    expect(codeOf(() => upgrading.hello({ ...hello(2, 'i2'), level: 5 }))).toBe(
+      'DLE_HELLO_REFUSED',
+    );
     const newest = { level: NEWEST_LEVEL };
     expect(upgrading.hello({ ...hello(2, 'i2'), ...newest })).toMatchObject({ node: 1, ...newest });
   });

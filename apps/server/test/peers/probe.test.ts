@@ -1,4 +1,3 @@
-import { DleError } from '@dle/common';
 import { ManualClock, turns } from '@dle/common/testing';
 import type { Control, Waiter } from '@dle/net';
 import { describe, expect, it } from 'vitest';
@@ -69,13 +68,6 @@ describe('the probe of a member', () => {
     answer();
     await turns(2);
     expect(results).toEqual([true]);
-  });
-
-  it('takes the refusal of the first release as an answer', () => {
-    const { probe, asked } = probing();
-    asked.shift()!.fail(new DleError('DLE_INVALID_ARGUMENT', 'bad request: unknown op: clock'));
-    expect(probe.isAnswering).toBe(true);
-    expect(probe.report).toMatchObject({ clockOffsetMs: undefined, version: undefined });
   });
 
   it('reports a lost connection at once, and nothing after it is closed', async () => {

@@ -1,6 +1,6 @@
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it, vi } from 'vitest';
-import { REDIS_LEVEL } from '../../src/shared/level.js';
+import { LEVELS } from '../../src/shared/level.js';
 import { interceptSteps, startRedisCluster } from './redis-cluster.js';
 
 onVirtualTime();
@@ -66,7 +66,7 @@ it('a cluster with older nodes refuses other types and databases, and names the 
   const { cluster, connect } = await startRedisCluster(2);
   const { core } = cluster.node(2).internals.consensus!.raft;
   const entry = core.configuration!;
-  const members = { ...(entry.configuration.members as object), level: REDIS_LEVEL - 1 };
+  const members = { ...(entry.configuration.members as object), level: LEVELS.redis - 1 };
   const older = { ...entry, configuration: { ...entry.configuration, members } };
   vi.spyOn(core, 'configuration', 'get').mockReturnValue(older);
   const run = interceptSteps();

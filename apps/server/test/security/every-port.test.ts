@@ -9,6 +9,7 @@ import { connect as connectTls } from 'node:tls';
 import { silentLogger, systemClock, systemRandom } from '@dle/common';
 import { turns } from '@dle/common/testing';
 import { PROTOCOL_RANGE, type Sockets, TcpClient, TlsSockets } from '@dle/net';
+import { NEWEST_LEVEL } from '@dle/protocol';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { NodeOptions } from '../../src/index.js';
 import { FORMING_LANE } from '../../src/peers/identify.js';
@@ -54,7 +55,12 @@ function shows(name?: string): NonNullable<Identity['tls']> {
 }
 
 function asMember(node: ThreePorts, sockets?: Sockets, logger = silentLogger): Promise<unknown> {
-  const hello = { protocol: PROTOCOL_RANGE, role: 'member', lane: FORMING_LANE } as const;
+  const hello = {
+    protocol: PROTOCOL_RANGE,
+    role: 'member',
+    lane: FORMING_LANE,
+    level: NEWEST_LEVEL,
+  } as const;
   const client = new TcpClient(
     { clock: systemClock, random: systemRandom, logger, ...(sockets && { sockets }) },
     { addresses: [`127.0.0.1:${node.ports.dle}`], hello: () => hello },

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { Client, type ClientOptions } from '@dle/client';
 import { type DleError, type Logger, silentLogger, systemClock, systemRandom } from '@dle/common';
 import { type Hello, PROTOCOL_RANGE, type Sockets, TcpClient, TlsSockets } from '@dle/net';
+import { NEWEST_LEVEL } from '@dle/protocol';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createNode, type DleNode, type NodeOptions } from '../../src/index.js';
 import { Certificates, freePorts } from '../../src/testing/index.js';
@@ -88,7 +89,13 @@ async function callAsMember(
   sockets: Sockets,
   more: Partial<Hello>,
 ): Promise<string> {
-  const hello = { protocol: PROTOCOL_RANGE, role: 'member', lane: 'log', ...more } as const;
+  const hello = {
+    protocol: PROTOCOL_RANGE,
+    role: 'member',
+    lane: 'log',
+    level: NEWEST_LEVEL,
+    ...more,
+  } as const;
   const client = new TcpClient(
     { clock: systemClock, random: systemRandom, logger: silentLogger, sockets },
     { addresses: [address], hello: () => hello },

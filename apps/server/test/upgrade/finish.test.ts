@@ -68,6 +68,22 @@ it('no client key stays in the reserved range, even if it is written during the 
   }
 });
 
+it('clients can use the keys that a later level reserves, and must delete them before it', async () => {
+  const { client } = await startAt(1);
+  // From level 2 on, the cluster uses deletes of this key as entries without effect.
+  const reserved = Buffer.from('ff646c656e', 'hex');
+  await client.put(reserved, 'mine');
+  expect(await client.del('absent')).toMatchObject({ existed: false });
+  expect(`${await client.get(reserved)}`).toBe('mine');
+  await expect(client.finishUpgrade()).rejects.toMatchObject({
+    code: 'DLE_CHANGE_REFUSED',
+    message: expect.stringContaining(reserved.toString('hex')),
+  });
+  await client.del(reserved);
+  await client.finishUpgrade();
+  await expect(client.del(reserved)).rejects.toMatchObject({ code: 'DLE_INVALID_ARGUMENT' });
+});
+
 it('the leader deletes expired keys as soon as the upgrade is finished', async () => {
   const { client } = await startAt(1);
   await client.put('before', '1');

@@ -2,7 +2,7 @@ import type { Client, NodeStatus } from '@dle/client';
 import { isDleError } from '@dle/common';
 import { expect, vi } from 'vitest';
 import { Certificates, ProcessCluster } from '../../src/testing/index.js';
-import { FIRST_RELEASE, loadRelease, type Release, type ReleaseName } from './releases.js';
+import { loadRelease, PREVIOUS_RELEASE, type Release, type ReleaseName } from './releases.js';
 import { isUnknownOutcome, untilKnown } from './unknown-outcome.js';
 
 /** Timeout for the start of a node on a busy machine. It usually takes a second or two. */
@@ -12,7 +12,7 @@ const MAX_ATTEMPTS = 5;
 const BULK_BYTES = 100_000;
 
 interface MixedOptions {
-  /** Default: the first one. */
+  /** Default: the previous one. */
   readonly release?: ReleaseName;
   /** A member that misses more than this needs a snapshot. */
   readonly keptLog?: string;
@@ -22,7 +22,8 @@ interface MixedOptions {
 /** Three nodes, each with an old release or the current one. */
 export class MixedCluster {
   readonly cluster: ProcessCluster;
-  readonly old: Release;
+  /** The release that `restart` calls old. */
+  old: Release;
   /** A client of the current release. */
   readonly client: Client;
 
@@ -31,7 +32,7 @@ export class MixedCluster {
    * environment variables, which the first release ignores.
    */
   static async start(options: MixedOptions = {}): Promise<MixedCluster> {
-    const { release = FIRST_RELEASE, keptLog = '64KB', redis = false } = options;
+    const { release = PREVIOUS_RELEASE, keptLog = '64KB', redis = false } = options;
     const old = await loadRelease(release);
     const flags = ['--segment-size', '64KB', '--log-retention-bytes', keptLog];
     const cluster = await ProcessCluster.create({ flags, redis });

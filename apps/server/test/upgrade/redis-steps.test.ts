@@ -4,10 +4,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { MixedCluster, START_TIMEOUT_MS } from './mixed-cluster.js';
+import { loadRelease, PREVIOUS_RELEASE } from './releases.js';
 import { untilKnown } from './unknown-outcome.js';
 
 const TIMEOUT_MS = 5 * START_TIMEOUT_MS;
-/** Longer than an election timeout. Only a new leader lets a script run for that long. */
+/** Longer than an election timeout. */
 const LONG_STEP_MS = 2_500;
 /** With values of 1,000 bytes, more than one entry holds. */
 const LARGE_STEP_KEYS = 14_000;
@@ -34,7 +35,9 @@ const BURN =
   "local sum = 0 for at = 1, ARGV[1] do sum = sum + at % 7 end return redis.call('INCR', 'runs')";
 
 /** The steps of one upgrade. Each test continues where the previous one has ended. */
-describe('Redis data of ad45459, under load', { timeout: TIMEOUT_MS }, () => {
+describe('Redis data of ad45459, upgraded through the previous release under load', {
+  timeout: TIMEOUT_MS,
+}, () => {
   let mixed: MixedCluster;
   let loops: Promise<void>[];
   let isStopped = false;
@@ -77,6 +80,8 @@ describe('Redis data of ad45459, under load', { timeout: TIMEOUT_MS }, () => {
     mixed = await MixedCluster.start({ release: 'ad45459', keptLog: '32MB', redis: true });
     loops = [1, 2, 3].map(countAt);
     await expectWhole();
+    mixed.old = await loadRelease(PREVIOUS_RELEASE);
+    for (const id of [1, 2, 3]) await mixed.restart(id, 'old');
   }, TIMEOUT_MS);
   afterAll(async () => {
     isStopped = true;

@@ -4,8 +4,10 @@ import type { Client } from '@dle/client';
 import { buildCommit } from '@dle/harness';
 
 /** The released commits, oldest first. */
-export const RELEASES = ['2d7d81b', '3dd1630', 'c5d1cfb', 'ad45459', '2027ef1'] as const;
+export const RELEASES = ['2d7d81b', '3dd1630', 'c5d1cfb', 'ad45459', '2027ef1', '6e94230'] as const;
 export const FIRST_RELEASE = '2d7d81b';
+/** The only release beside which the current one runs. */
+export const PREVIOUS_RELEASE = '6e94230';
 export type ReleaseName = (typeof RELEASES)[number];
 
 /** Full hashes, because a short one can become ambiguous. */
@@ -15,6 +17,7 @@ const COMMITS: Readonly<Record<ReleaseName, string>> = {
   c5d1cfb: 'c5d1cfb828d69919c49b6fe10db6b5284b2aaed6',
   ad45459: 'ad4545944ac48b27ca0e02e55a6686099bba6d50',
   '2027ef1': '2027ef18878454633920e7f6efc0cfee5feeb0f0',
+  '6e94230': '6e94230be44b8f7aee13430b55e2f5169b224495',
 };
 
 export interface Release {

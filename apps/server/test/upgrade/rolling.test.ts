@@ -5,26 +5,18 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ProcessCluster } from '../../src/testing/index.js';
 import { Load } from './load.js';
 import { MixedCluster, START_TIMEOUT_MS } from './mixed-cluster.js';
-import { untilKnown } from './unknown-outcome.js';
 
 /**
  * Longest allowed time without a write. A transfer of leadership takes milliseconds, but the
  * machine may be busy.
  */
 const LONGEST_GAP_MS = 15_000;
-/**
- * A key in the range that the new level reserves. The cluster uses deletes of such a key as entries
- * without effect.
- */
-const RESERVED = Buffer.from('ff646c656e', 'hex');
-
-const code = (expected: string) => expect.objectContaining({ code: expected });
 
 /** Most steps start several nodes one after the other. */
 const TIMEOUT_MS = 5 * START_TIMEOUT_MS;
 
 /** The steps of one upgrade. Each test continues where the previous one has ended. */
-describe('a cluster of the first release, under load', { timeout: TIMEOUT_MS }, () => {
+describe('a cluster of the previous release, under load', { timeout: TIMEOUT_MS }, () => {
   let mixed: MixedCluster;
   let cluster: ProcessCluster;
   let load: Load;
@@ -58,29 +50,12 @@ describe('a cluster of the first release, under load', { timeout: TIMEOUT_MS }, 
           expect(revision).toBe(index);
           break;
         }
-        const tooEarly = [
-          client.put('shared', 'changed', { ifRevision: index }),
-          client.increment('shared'),
-          client.lock('shared'),
-        ];
-        for (const call of tooEarly) await expect(call).rejects.toEqual(code('DLE_UNSUPPORTED'));
-        expect(await client.entry('shared')).toMatchObject(entry);
+        await client.withLock('shared', () => client.increment('count'));
         await expect(client.finishUpgrade()).rejects.toMatchObject({
           code: 'DLE_CHANGE_REFUSED',
           message: expect.stringMatching(/node 1 at .* runs an old release/),
           details: { reason: 'outdated' },
         });
-      });
-    }
-  });
-
-  it('lets clients use keys that the new level will reserve', async () => {
-    const { client } = mixed;
-    for (const leader of [1, 2]) {
-      await mixed.ledBy(leader, async () => {
-        await client.put(RESERVED, 'mine');
-        expect(await client.del('absent')).toMatchObject({ existed: false });
-        expect(Buffer.from((await client.get(RESERVED))!).toString()).toBe('mine');
       });
     }
   });
@@ -92,18 +67,10 @@ describe('a cluster of the first release, under load', { timeout: TIMEOUT_MS }, 
     for (const id of [2, 3]) await mixed.restart(id, 'new');
   });
 
-  it('finishes its upgrade when no client has a reserved key', async () => {
+  it('finishes its upgrade', async () => {
     const { client } = mixed;
-    await expect(client.finishUpgrade()).rejects.toMatchObject({
-      code: 'DLE_CHANGE_REFUSED',
-      message: expect.stringContaining(RESERVED.toString('hex')),
-      details: { reason: 'reservedKey' },
-    });
-    await untilKnown(() => client.del(RESERVED));
     const { index } = await client.finishUpgrade();
     expect(await client.finishUpgrade()).toEqual({ index });
-    await expect(client.put(RESERVED, 'mine')).rejects.toEqual(code('DLE_INVALID_ARGUMENT'));
-    await expect(client.del(RESERVED)).rejects.toEqual(code('DLE_INVALID_ARGUMENT'));
     const { revision } = await client.entry('shared');
     await client.put('shared', 'finished', { ifRevision: revision });
     await client.withLock('shared', (lock) => client.put('fenced', 'x', { whileHeld: lock }));

@@ -4,15 +4,15 @@ import { Client } from '@dle/client';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { ProcessCluster } from '../../src/testing/index.js';
 import { START_TIMEOUT_MS } from './mixed-cluster.js';
-import { FIRST_RELEASE, loadRelease } from './releases.js';
+import { loadRelease, PREVIOUS_RELEASE } from './releases.js';
 import { isUnknownOutcome } from './unknown-outcome.js';
 
 const token = 'token-of-an-administrator';
 
-it('a node that requires tokens forwards requests to a leader that does not know tokens', {
+it('a node that requires tokens joins an old leader that requires none, and forwards to it', {
   timeout: 5 * START_TIMEOUT_MS,
 }, async () => {
-  const old = await loadRelease(FIRST_RELEASE);
+  const old = await loadRelease(PREVIOUS_RELEASE);
   const cluster = await ProcessCluster.create({ nodes: 1 });
   onTestFinished(() => cluster.destroy());
   cluster.server(1).start(old.server);
@@ -36,7 +36,6 @@ it('a node that requires tokens forwards requests to a leader that does not know
   await cluster.eventually('a write through the new node', put, START_TIMEOUT_MS);
   expect(Buffer.from((await client.get('a'))!).toString()).toBe('1');
   expect(await client.del('a')).toMatchObject({ existed: true });
-  await expect(client.access.list()).rejects.toMatchObject({ code: 'DLE_UNSUPPORTED' });
 });
 
 /** A node that was just added may not know its cluster or its leader yet. */

@@ -4,33 +4,26 @@ import { Client } from '@dle/client';
 import { BUILD_VERSION } from '@dle/common/internal';
 import { NEWEST_LEVEL } from '@dle/protocol';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { OLDEST_PEER } from '../../src/shared/level.js';
 import { Applications } from './applications.js';
 import { MixedCluster, START_TIMEOUT_MS } from './mixed-cluster.js';
 import { isUnknownOutcome } from './unknown-outcome.js';
 
 const TIMEOUT_MS = 5 * START_TIMEOUT_MS;
-const RELEASES = [
-  { release: 'c5d1cfb', version: '0.1.0', level: 3 },
-  { release: 'ad45459', version: '0.2.0', level: 4 },
-  { release: '2027ef1', version: '0.2.0+1', level: 5 },
-] as const;
 const OPTIONS = { timeout: TIMEOUT_MS };
 const ALL = /./;
-/** A new worker needs a new leader. */
-const ALL_BUT_THE_NEW_WORKER = /^(?!worker\/new)/;
 
 /** The steps of one upgrade. Each test continues where the previous one has ended. */
-describe.each(RELEASES)('a cluster of $release with old and new applications', OPTIONS, (old) => {
-  const { release, version, level } = old;
+describe('a cluster of the previous release with old and new applications', OPTIONS, () => {
+  const { release: version, level } = OLDEST_PEER;
   let mixed: MixedCluster;
   let applications: Applications;
 
-  const serveUnder = (leader: number) =>
-    mixed.ledBy(leader, () => applications.progress(ALL_BUT_THE_NEW_WORKER));
+  const serveUnder = (leader: number) => mixed.ledBy(leader, () => applications.progress(ALL));
   /** Replaces the node while it leads. Another node then leads, and after that the node itself. */
   const replace = async (id: number, program: 'old' | 'new') => {
     await mixed.restart(id, program);
-    await applications.progress(ALL_BUT_THE_NEW_WORKER);
+    await applications.progress(ALL);
     await serveUnder(id);
   };
   const expectNodes = async (expected: { version: string; level: number }) => {
@@ -41,11 +34,12 @@ describe.each(RELEASES)('a cluster of $release with old and new applications', O
   };
 
   beforeAll(async () => {
-    mixed = await MixedCluster.start({ release, keptLog: '256KB', redis: true });
+    mixed = await MixedCluster.start({ keptLog: '256KB', redis: true });
     const options = { endpoints: mixed.cluster.endpoints, requestTimeoutMs: START_TIMEOUT_MS };
     const clients = { old: new mixed.old.Client(options), new: new Client(options) };
     applications = new Applications(mixed.cluster, clients);
     await applications.work('old');
+    await applications.work('new');
   }, TIMEOUT_MS);
   afterAll(async () => {
     await applications?.close();
@@ -56,7 +50,6 @@ describe.each(RELEASES)('a cluster of $release with old and new applications', O
     await serveUnder(1);
     for (const id of [1, 2, 3]) await replace(id, 'new');
     await expectNodes({ version: BUILD_VERSION, level });
-    await applications.work('new');
     await applications.progress(ALL);
   });
 

@@ -23,8 +23,7 @@ export type PeerRequestName =
   | 'slowLog'
   | 'monitor'
   | 'monitored'
-  | 'master'
-  | 'masters';
+  | 'master';
 
 export function peerRequest(name: PeerRequestName, words: Command): Command {
   return [bytesOf(name), ...words];

@@ -37,8 +37,6 @@ export function answerRequest(
     case 'channels':
     case 'shardChannels':
     case 'patterns':
-      // A request without words is from an older release, which needs the plain list.
-      if (words.length === 0) return Array.from(subscriptions[name].all, ({ bytes }) => bytes);
       return run(packTopics(subscriptions[name]));
     case 'position': {
       const position = cursors.find(numberIn(words[0]));
@@ -81,8 +79,6 @@ export function answerRequest(
     case 'master':
       masters.hear(words);
       return masters.report();
-    case 'masters':
-      return masters.hearOutdated(words);
     // A later release may have more requests.
     default:
       return [];

@@ -30,7 +30,7 @@ const QUESTIONS = allOf<PeerRequestName>()(
   ...(['publish', 'spublish', 'subscribers', 'shardSubscribers'] as const),
   ...(['channels', 'shardChannels', 'patterns', 'position', 'cursor', 'invalidate'] as const),
   ...(['clients', 'kill', 'killUser', 'unblock', 'catchUp', 'pause', 'unpause'] as const),
-  ...(['slowLog', 'monitor', 'monitored', 'master', 'masters'] as const),
+  ...(['slowLog', 'monitor', 'monitored', 'master'] as const),
 );
 
 /** These have no common type. A test compares the list with the sources of the server. */

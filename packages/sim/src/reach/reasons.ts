@@ -12,7 +12,6 @@ const REAL_PROCESS = 'It reports figures of the real process, which no seed can 
 export const REASONS: Readonly<Record<string, string>> = {
   access: TOKENS,
   finishUpgrade: ONE_RELEASE,
-  'question masters': ONE_RELEASE,
   renew: STEP_OF_SECONDS,
   term: STEP_OF_SECONDS,
   usage: REAL_PROCESS,
@@ -35,6 +34,7 @@ export const REASONS: Readonly<Record<string, string>> = {
   'peers/busy-heartbeats/beat-worker.ts': REAL_THREAD,
   'peers/busy-heartbeats/message-port.ts': REAL_THREAD,
   'peers/busy-heartbeats/start-worker.ts': REAL_THREAD,
+  'peers/release-check.ts': ONE_RELEASE,
   'security/': 'TLS needs real sockets.',
   'shared/process-cpu.ts': REAL_PROCESS,
   'shared/size.ts': 'It parses and prints sizes for flags and messages.',

@@ -156,7 +156,6 @@ function kill(words: Command, client: PortClient): Answer {
   }
   return async () => {
     const request = [`${client.id}`, ...[...filter].flat()].map(bytesOf);
-    // A node of 0.2.0 would ignore this filter, and end all its connections.
     const count = await countEverywhere(client, filter.has('user') ? 'killUser' : 'kill', request);
     return isByAddress ? (count > 0 ? OK : NO_SUCH_CLIENT) : integerReply(count);
   };

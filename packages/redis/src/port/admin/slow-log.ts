@@ -83,7 +83,6 @@ export class SlowLog {
   async askAll(request: SlowLogRequest, ask: Backend['ask']): Promise<SlowCalls> {
     const own = this.#serve(request);
     const answers = await ask(peerRequest('slowLog', [bytesOf(JSON.stringify(request))]));
-    // Older releases answer nothing.
     const all = [own, ...answers.flat().map((word) => JSON.parse(latin1(word)) as SlowCalls)];
     const calls = all.flatMap((one) => one.calls).sort((a, b) => b.id - a.id);
     const length = all.reduce((sum, one) => sum + one.length, 0);

@@ -159,7 +159,7 @@ async function confirms(node: number, port: PortState, isWanted: () => boolean):
       if (other === undefined) return false;
       if (other.isAnswering) [answer] = await backend.ask(CATCH_UP, node).catch(() => []);
     }
-    // An empty answer means that the node runs an older release.
+    // An empty answer means that the backend of that node has no `catchUp`.
     if (answer?.length === 0) return false;
     if (numberIn(answer?.[0]) === 1) return true;
   }

@@ -107,8 +107,7 @@ export class Returns {
     const { database } = pop;
     const step = { commands: [words], isTransaction: false, watches: [], database, isReturn: true };
     let reply = await this.#run(step, caller);
-    // If the client has lost its permission, the node puts the element back in its own name. That
-    // comes second, because an older leader accepts only the client's token.
+    // If the client has lost its permission, the node puts the element back in its own name.
     const { ownCaller } = this.#backend;
     if (ownCaller !== undefined && isDenial(reply)) reply = await this.#run(step, ownCaller);
     if (isError(reply)) client.logLoss(latin1(reply.subarray(1, -2)));

@@ -137,7 +137,6 @@ function withMessagesInOrder(queued: readonly Queued[], { port }: PortClient): r
   const isScript = ({ words }: Queued): boolean => isWord(words[0]!.subarray(0, 4), 'eval');
   const staysOut = ({ words: [, channel, message] }: Queued): boolean =>
     channel!.length + message!.length > MAX_LOGGED_MESSAGE_BYTES;
-  // A leader of 0.2.0 knows `PUBLISH` only in scripts.
   if (!queued.some(isMessage) || !port.backend.supportsLevel5) return queued;
   const hasKeys = queued.some(({ answer }) => answer === undefined);
   if (!queued.some(isScript) && (!hasKeys || queued.filter(isMessage).some(staysOut)))
@@ -153,7 +152,7 @@ function* executeMixed(
 ): PortWork {
   const commands: Command[] = [];
   const { database } = client;
-  // The backend gets only a `SELECT` that changes the database: older releases know none.
+  // The backend gets only a `SELECT` that changes the database, which needs cluster version 4.
   const switches = new Set<Queued>();
   const early = new Map<Queued, Uint8Array>();
   let selected = database;

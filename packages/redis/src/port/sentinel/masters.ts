@@ -109,9 +109,7 @@ export class Masters {
     if (old === undefined || old.node === node || !this.#serves(node)) return;
     await backend.ask(FLOWING, old.node);
     if (this.#master !== old || backend.leaderTerm !== leaderTerm || !this.#serves(node)) return;
-    const { own, others } = backend.endpoints();
-    if (others.some(({ isOutdated }) => isOutdated === true)) return;
-    void this.#name({ ...own, node });
+    void this.#name({ ...backend.endpoints().own, node });
     backend.tell(this.#request);
   }
 
@@ -133,16 +131,6 @@ export class Masters {
     const master = { epoch: epoch!, chosenAt: chosenAt!, node: node!, host, port: port! };
     if (master.epoch > 0 && isNewer(master, this.#master)) void this.#adopt(master);
     return serves === 1 && sees === 1 && node === this.#master?.node;
-  }
-
-  /**
-   * Answers a node of 0.2.0, which always names itself as the master. The answer contains no master
-   * names, so that the old node publishes no switch when this node is lost.
-   */
-  hearOutdated([node, isCutOff, ...names]: Command): Command {
-    this.#note(numberIn(node), numberIn(isCutOff) === 0, names.map(latin1));
-    const own = this.#backend.node;
-    return [numberWord(own), numberWord(Number(!this.#serves(own)))];
   }
 
   get #request(): Command {
@@ -186,9 +174,8 @@ export class Masters {
   }
 
   /**
-   * Chooses a new master. A node of 0.2.0 is preferred, because it names itself anyway. Next comes
-   * the highest priority, and then the leader, where writes are cheapest. With this fixed order,
-   * nodes that choose at the same time choose the same master.
+   * Chooses a new master: the highest priority, and then the leader, where writes are cheapest. With
+   * this fixed order, nodes that choose at the same time choose the same master.
    */
   #choose(): unknown {
     const { own, others } = this.#backend.endpoints();
@@ -267,9 +254,8 @@ export class Masters {
 }
 
 function byPreference(one: Endpoint, other: Endpoint): number {
-  const first = (flag: 'isOutdated' | 'isLeader'): number =>
-    Number(other[flag] === true) - Number(one[flag] === true);
-  return first('isOutdated') || (other.priority ?? 0) - (one.priority ?? 0) || first('isLeader');
+  const byPriority = (other.priority ?? 0) - (one.priority ?? 0);
+  return byPriority || Number(other.isLeader === true) - Number(one.isLeader === true);
 }
 
 function isNewer(one: Master, other: Master | undefined): boolean {

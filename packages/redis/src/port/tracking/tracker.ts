@@ -66,8 +66,6 @@ export class Tracker implements Cache {
   noLoop = false;
   /** The id of the client that gets the messages, or 0. */
   redirect = 0;
-  /** The result of `Backend.scopeOfIds` for the node of `redirect`, when tracking began. */
-  redirectScope: object | undefined;
   isBroken = false;
   addedKeys = 0;
   readonly prefixes: Set<string> = new Set();
@@ -249,13 +247,10 @@ export class Tracker implements Cache {
     // If the role may no longer read a cached key, the whole cache is invalidated without names.
     if (keys?.length !== changed?.length && this.mode !== 'bcast') keys = undefined;
     if (keys?.length === 0) return;
-    const { redirect, redirectScope } = this;
+    const { redirect } = this;
     const { backend, clients } = client.port;
     if (redirect === 0) {
       if (client.protocol === 3) pushInvalidation(client, keys);
-    } else if (redirectScope && redirectScope !== backend.scopeOfIds(nodeOf(redirect))) {
-      // The other node may have restarted, so the id of the redirection may name another client.
-      client.link.close();
     } else if (nodeOf(redirect) !== nodeOf(client.id)) {
       const count = keys?.length ?? 1;
       if (this.#unsentKeys > MAX_UNSENT_KEYS) client.link.close();

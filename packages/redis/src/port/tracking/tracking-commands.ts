@@ -96,7 +96,7 @@ async function exists(id: number, { port, id: own }: PortClient): Promise<boolea
 function turnOn(options: Options, client: PortClient): Uint8Array {
   const { switches, prefixes, redirect = 0 } = options;
   const { backend, tracking } = client.port;
-  // An older leader cannot say which keys a script has read.
+  // Below cluster version 5, the log does not show which entries flush a database.
   if (!backend.provides('follow') || !backend.supportsLevel5) {
     return errorMessage('ERR DLE_UNSUPPORTED tracking needs newer nodes: finish the upgrade');
   }
@@ -110,7 +110,6 @@ function turnOn(options: Options, client: PortClient): Uint8Array {
     (['bcast', 'optin', 'optout'] as const).find((one) => switches.has(one)) ?? 'default';
   tracker.noLoop = switches.has('noloop');
   tracker.redirect = redirect;
-  tracker.redirectScope = client.port.backend.scopeOfIds(nodeOf(redirect));
   tracker.isBroken = false;
   tracker.tracksReads = tracker.mode === 'default' || tracker.mode === 'optout';
   for (const prefix of tracker.mode === 'bcast' && prefixes.length === 0 ? [''] : prefixes) {
