@@ -2,6 +2,7 @@ packages:
   - packages/*
   - apps/*
   - examples
+  - scripts/api
 ignoredBuiltDependencies:
   # msgpackr works without its optional addon; installing must need no compiler.
   - msgpackr-extract

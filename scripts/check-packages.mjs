@@ -25,19 +25,33 @@ import { REPOSITORY, readJson, workspacePackages } from './workspace.mjs';
 
 const PASSED_STAMP = join(REPOSITORY, 'node_modules/.cache/dle-packages-checked');
 /** The packed files, and the files that determine how they are checked. */
-const PACKED = ['package.json', 'README.md', 'bin', 'dist', 'native', 'prebuilds', 'src'];
+const PACKED = [
+  'package.json',
+  'README.md',
+  'FORMAT.md',
+  'LICENSE',
+  'bin',
+  'dist',
+  'native',
+  'prebuilds',
+  'src',
+];
 const CHECKED_WITH = [
   'LICENSE',
   'apps/dle/bundle',
   'package.json',
   'pnpm-lock.yaml',
+  'scripts/api/declarations.mjs',
+  'scripts/api/reference.mjs',
   'scripts/build-commonjs.mjs',
   'scripts/bundle-package.mjs',
   'scripts/bundling.mjs',
   'scripts/check-packages.mjs',
   'scripts/package-dle.mjs',
+  'scripts/release/manual.mjs',
   'scripts/smoke.mjs',
   'scripts/smoke-jest.cjs',
+  'scripts/stage-package.mjs',
   'scripts/tarball-rules.mjs',
   'README.md',
   'docs',
@@ -71,12 +85,12 @@ class CommandFailed extends Error {}
 
 /**
  * @param {readonly WorkspacePackage[]} packages
+ * @param {readonly string[]} tarballs
  * @param {Promise<string>} jest the path of Jest's program
  */
-async function checkPackages(packages, jest) {
+async function checkPackages(packages, tarballs, jest) {
   const folder = mkdtempSync(join(tmpdir(), 'dle-packages-'));
   try {
-    const tarballs = await Promise.all(packages.map((found) => pack(found, folder)));
     for (const tarball of tarballs) {
       await run('publint', ['run', tarball, '--strict'], folder);
       await run('attw', [tarball, '--profile', 'node16', '--format', 'ascii'], folder);
@@ -387,7 +401,13 @@ if (existsSync(PASSED_STAMP) && readFileSync(PASSED_STAMP, 'utf8') === stamp) {
   const tools = mkdtempSync(join(tmpdir(), 'dle-jest-'));
   try {
     const jest = installJest(tools);
-    await Promise.all([jest, checkPackages(packages, jest), checkPackages([whole], jest)]);
+    // Packing `dle` rebuilds the console and the addon, so the others must not copy them meanwhile.
+    const [tarball] = await Promise.all([pack(whole, tools), jest]);
+    const packing = Promise.all(packages.map((found) => pack(found, tools)));
+    await Promise.all([
+      packing.then((tarballs) => checkPackages(packages, tarballs, jest)),
+      checkPackages([whole], [tarball], jest),
+    ]);
     mkdirSync(dirname(PASSED_STAMP), { recursive: true });
     writeFileSync(PASSED_STAMP, stamp);
     console.log(`${packages.length + 1} packages install, import and run`);

@@ -22,7 +22,7 @@ function packRelease(tag, destination) {
   mkdirSync(destination, { recursive: true });
   const lines = packages.map(({ folder, manifest: { name, version } }) => {
     const tarball = `${name.replace('@', '').replace('/', '-')}-${version}.tgz`;
-    // Unlike npm, pnpm replaces `workspace:*` by the version, and adds the licence from the top.
+    // Unlike npm, pnpm replaces `workspace:*` by the version, and follows `publishConfig`.
     run(folder, 'pnpm', 'pack', '--out', join(destination, tarball));
     return `${name} ${tarball}\n`;
   });

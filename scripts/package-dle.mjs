@@ -151,6 +151,10 @@ for (const name of ['playground', 'console']) {
 }
 runNode('apps/dle/bundle/build.mjs');
 copy(all);
+// When npm installs dle from git, it installs only the tools at the top.
+if (existsSync(join(REPOSITORY, 'scripts/api/node_modules'))) {
+  runNode('scripts/api/reference.mjs', 'apps/dle', 'dist/api');
+}
 await buildCommonJs(REPOSITORY);
 for (const program of Object.values(readJson(join(REPOSITORY, 'package.json')).bin)) {
   chmodSync(join(REPOSITORY, program), 0o755);

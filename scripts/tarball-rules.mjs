@@ -7,6 +7,8 @@ import { readJson } from './workspace.mjs';
 const EXAMPLE = /^```\w*\n.*?^```/gms;
 const INTERNAL_IMPORT = /['"](@dle\/[^'"]+\/internal)['"]/g;
 const RELATIVE_IMPORT = /\b(?:from |import |import\()'(\.[^']*)\.js'/g;
+const LINK = /\[[^\]]*\]\([^)]*\)/g;
+const PAGE = /[\w/-]+\.md\b/g;
 const HELPER = /(?:^|\/)testing\//;
 const HARNESS = /(?:^|\/)(?:test|testdata|mutants)\/|\.test\.|vitest/;
 /** The endings of a source file and of what the compiler makes of it. */
@@ -37,6 +39,9 @@ export function tarballProblems(root) {
   );
   if (!(keywords?.length > 0)) problems.push('package.json has no "keywords": add some');
   if (!pages.includes('README.md')) problems.push('there is no README.md');
+  if (!paths.includes('LICENSE')) problems.push('there is no LICENSE: copy the one at the top');
+  if (!pages.some((page) => page.endsWith('api/README.md')))
+    problems.push('there is no API reference');
   for (const page of pages) {
     const examples = read(page).match(EXAMPLE)?.join('') ?? '';
     for (const [, entry] of examples.matchAll(INTERNAL_IMPORT)) {
@@ -47,6 +52,10 @@ export function tarballProblems(root) {
   const readme = pages.includes('README.md') ? read('README.md') : '';
   if (entry !== undefined && !readme.includes(`${name}/testing`)) {
     problems.push(`README.md does not mention ${name}/testing: say what it offers`);
+  }
+  for (const [page] of readme.replace(EXAMPLE, '').replace(LINK, '').matchAll(PAGE)) {
+    if (!pages.includes(page))
+      problems.push(`README.md names ${page}, which is not packed: link it`);
   }
   const offered = entry === undefined ? new Set() : importedBy(root, entry);
   for (const path of paths) {

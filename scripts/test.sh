@@ -48,6 +48,7 @@ step 'install and build' node scripts/setup.mjs || stop 'test.sh: nothing was te
 # These use one core each, so they run beside the others.
 step 'tidy' node scripts/tidy.mjs &
 step 'dead files, exports and dependencies' knip &
+step 'public names' node scripts/api/check.mjs &
 step 'lint' biome check --error-on-warnings .
 step 'types of the tests' pnpm --silent typecheck
 step 'types of the scripts' tsc -p scripts

@@ -14,6 +14,8 @@ const GOOD = {
   'package.json': JSON.stringify(MANIFEST),
   'README.md': 'See [more](MORE.md#more) on `@dle/one/testing`.\n',
   'MORE.md': '# More\n',
+  LICENSE: '',
+  'api/README.md': '',
   'dist/testing/index.js': "export { fake } from './fake.js';\n",
   'dist/testing/fake.js': '',
   'dist/testing/fake.d.ts.map': '',
@@ -37,6 +39,9 @@ it('accepts a package that stands alone', () => {
 });
 
 it.each([
+  ['there is no LICENSE', { LICENSE: undefined }],
+  ['there is no API reference', { 'api/README.md': undefined }],
+  ['names docs/one.md', { 'README.md': '`docs/one.md` describes `@dle/one/testing`.\n' }],
   ['MORE.md#more leads nowhere', { 'MORE.md': undefined }],
   ['has no "keywords"', { 'package.json': JSON.stringify({ ...MANIFEST, keywords: [] }) }],
   ['imports @dle/two/internal', { 'MORE.md': '# More\n```js\nimport "@dle/two/internal";\n```\n' }],

@@ -6,6 +6,7 @@ import { packageOf } from './tree.mjs';
 
 const LINK = /\]\(([^)\s]+)\)/g;
 const ELSEWHERE = /^[a-z]+:/;
+const MANUAL = /^docs\/.*\.md$|\/FORMAT\.md$/;
 /** npm always packs these files. */
 const ALWAYS_PACKED = /^(?:README|LICENSE|package\.json)/;
 
@@ -14,13 +15,15 @@ const ALWAYS_PACKED = /^(?:README|LICENSE|package\.json)/;
  * @returns {Generator<import('./tree.mjs').Problem>}
  */
 export function* linkProblems(tree) {
+  /** @type {Map<string, Set<string>>} */
+  const anchors = new Map();
   for (const { path, lines } of tree.files.filter(({ path }) => path.endsWith('.md'))) {
     let isCode = false;
     for (const [index, text] of lines.entries()) {
       if (/^\s*```/.test(text)) isCode = !isCode;
       if (isCode) continue;
       for (const [, target = ''] of text.replace(/`[^`]*`/g, '').matchAll(LINK)) {
-        const message = linkProblem(tree, path, target);
+        const message = linkProblem(tree, path, target, anchors);
         if (message) yield { file: path, line: index + 1, message };
       }
     }
@@ -31,21 +34,28 @@ export function* linkProblems(tree) {
  * @param {import('./tree.mjs').Tree} tree
  * @param {string} from
  * @param {string} target
+ * @param {Map<string, Set<string>>} anchors of the pages that were read so far
  * @returns {string | undefined}
  */
-function linkProblem({ root }, from, target) {
+function linkProblem({ root }, from, target, anchors) {
   if (ELSEWHERE.test(target)) return undefined;
   const [file = '', anchor] = target.split('#');
   const path = file === '' ? from : posix.join(posix.dirname(from), file);
   if (!existsSync(join(root, path))) return `${target} leads nowhere: there is no ${path}`;
   const owner = owningPackage(root, from);
-  if (owner !== undefined && isPacked(root, owner, from) && !isPacked(root, owner, path)) {
+  // scripts/stage-package.mjs adds these pages to the package.
+  const isAdded = from === `${owner}/README.md` && MANUAL.test(path);
+  if (
+    owner !== undefined &&
+    !isAdded &&
+    isPacked(root, owner, from) &&
+    !isPacked(root, owner, path)
+  ) {
     return `${target} is not in the package ${owner || 'dle'}: its users cannot follow the link`;
   }
   if (anchor === undefined || !statSync(join(root, path)).isFile()) return undefined;
-  return anchorsOf(join(root, path)).has(anchor)
-    ? undefined
-    : `${target}: there is no such heading`;
+  if (!anchors.has(path)) anchors.set(path, anchorsOf(join(root, path)));
+  return anchors.get(path)?.has(anchor) ? undefined : `${target}: there is no such heading`;
 }
 
 /**
@@ -66,7 +76,7 @@ function owningPackage(root, path) {
  * @param {string} owner
  * @param {string} path
  */
-function isPacked(root, owner, path) {
+export function isPacked(root, owner, path) {
   const inside = posix.relative(owner, path);
   if (ALWAYS_PACKED.test(inside)) return true;
   const files = /** @type {string[]} */ (readJson(join(root, owner, 'package.json')).files ?? []);
@@ -96,5 +106,5 @@ function anchorsOf(file) {
     seen.set(anchor, count + 1);
     return count === 0 ? anchor : `${anchor}-${count}`;
   });
-  return new Set(anchors);
+  return new Set([...anchors, ...Array.from(text.matchAll(/<a id="([^"]+)"/g), ([, id]) => id)]);
 }

@@ -1,0 +1,42 @@
+/** Finds and loads the built declarations of the published packages. */
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import ts from 'typescript';
+import { REPOSITORY, readJson } from '../workspace.mjs';
+
+/** @typedef {{ name: string, file: string }} Entry an entry point, such as `@dle/net/testing` */
+
+/** The folder with the sources of the package `dle`. */
+export const WHOLE = 'apps/dle';
+
+/**
+ * Returns the entry points of a package, without `/internal`.
+ *
+ * @param {string} folder such as `packages/net`
+ * @returns {Entry[]}
+ */
+export function entriesOf(folder) {
+  const { name, exports } = readJson(
+    join(REPOSITORY, folder === WHOLE ? '' : folder, 'package.json'),
+  );
+  return Object.entries(exports)
+    .filter(([path, { types }]) => types !== undefined && path !== './internal')
+    .map(([path, { types }]) => ({
+      name: name + path.slice(1),
+      file: join(REPOSITORY, folder, types.default.replace('dist/dle/', '')),
+    }));
+}
+
+/** @param {readonly Entry[]} entries */
+export function programOf(entries) {
+  const files = entries.map(({ file }) => file);
+  const missing = files.find((file) => !existsSync(file));
+  if (missing) throw new Error(`there is no ${missing}: run "node scripts/setup.mjs" first`);
+  return ts.createProgram(files, {
+    module: ts.ModuleKind.NodeNext,
+    lib: ['lib.esnext.d.ts'],
+    strict: true,
+    types: ['node'],
+    typeRoots: [join(REPOSITORY, 'node_modules/@types')],
+  });
+}

@@ -1,0 +1,27 @@
+/**
+ * Copies the package in the working directory into the folder that pnpm packs, and adds its pages
+ * of the manual and its API reference. pnpm runs this script before it packs.
+ */
+import { execFileSync } from 'node:child_process';
+import { appendFileSync, cpSync, existsSync, rmSync, writeFileSync } from 'node:fs';
+import { join, relative } from 'node:path';
+import { writeManual } from './release/manual.mjs';
+import { isPacked } from './tidy/link-rules.mjs';
+import { REPOSITORY, readJson } from './workspace.mjs';
+
+const folder = relative(REPOSITORY, process.cwd()).replaceAll('\\', '/');
+const manifest = readJson('package.json');
+const { directory, linkDirectory: _, ...publishConfig } = manifest.publishConfig;
+rmSync(directory, { force: true, recursive: true });
+for (const part of [...manifest.files, 'LICENSE'].filter(existsSync)) {
+  cpSync(part, join(directory, part), { recursive: true });
+}
+const staged = { ...manifest, publishConfig, files: [...manifest.files, 'api', 'manual'] };
+writeFileSync(join(directory, 'package.json'), JSON.stringify(staged));
+writeManual(REPOSITORY, folder, directory, (path) => isPacked(REPOSITORY, folder, path));
+const reference = join(REPOSITORY, 'scripts/api/reference.mjs');
+execFileSync(process.execPath, [reference, folder, join(directory, 'api')], { stdio: 'inherit' });
+appendFileSync(
+  join(directory, 'README.md'),
+  '\n## API reference\n\nThe [API reference](api/README.md) describes every export.\n',
+);
