@@ -15,7 +15,7 @@ export interface Seat {
 
 export interface MemberInfo {
   readonly address: string;
-  /** False while a new or wiped member catches up. */
+  /** False until a new or wiped member has caught up, and its promotion is committed. */
   readonly isVoter: boolean;
 }
 
@@ -45,7 +45,10 @@ export class Membership {
 
   get members(): MemberInfo[] {
     const addresses = new Set(this.#seats().map(({ address }) => address));
-    const { voters } = this.#raft.core.status();
+    const { core } = this.#raft;
+    // Until the end of a joint phase is committed, the cluster still depends on its old voters.
+    const committed = core.baseAt(core.commit).configuration?.configuration;
+    const voters = committed?.outgoing ?? committed?.voters ?? [];
     return [...addresses].sort().map((address) => {
       const nodes = this.#nodesAt(address);
       const present = this.#presentAt(address) ?? nodes[0]!;
