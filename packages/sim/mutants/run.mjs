@@ -10,6 +10,7 @@ import { runMutants } from '../../../scripts/mutants/run.mjs';
  */
 function seedOf({ flags }) {
   if (flags.includes('replicate')) return 12;
+  if (flags.includes('--impatient')) return 2;
   return /redis|coordination|singleFault|queue/.test(flags.join()) ? 5 : 2;
 }
 

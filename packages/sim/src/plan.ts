@@ -75,12 +75,21 @@ export interface RedisPlan {
   /** Whether a client sends the commands of an operator. */
   readonly hasInspector: boolean;
   readonly further: readonly FurtherClient[];
+  /** Only in runs with clients that give up. */
+  readonly impatient?: ImpatientPlan;
   /** The limit of the tracking tables of the nodes, or 0 for none. */
   readonly trackedKeys: number;
   readonly maxMemberBytes: number;
   readonly maxRestMs: number;
   /** Seed for the random numbers of these clients. */
   readonly seed: number;
+}
+
+export interface ImpatientPlan {
+  /** Number of Redis connections at a time. */
+  readonly connections: number;
+  /** How the leader changes at the end, under a client that waits. */
+  readonly change: 'transfer' | 'election' | undefined;
 }
 
 export const FURTHER_CLIENTS = [

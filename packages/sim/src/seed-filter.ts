@@ -1,5 +1,5 @@
 import { UsageError } from '@dle/cli-kit';
-import { planOf } from './seed-plan.js';
+import { planOf, type RedisChoice } from './seed-plan.js';
 
 /** A search ends with an error after this many seeds in a row that do not match. */
 const MOST_SKIPPED = 1_000_000;
@@ -9,6 +9,7 @@ const SHORT = [
   'nodes=3',
   'partitionedStartMs=0',
   'redis=none',
+  'redis.impatient=none',
   'coordination.clients=0',
   'coordination.lastFault=none',
   'coordination.outlivesSessions=false',
@@ -21,7 +22,7 @@ export interface SeedFilter {
   readonly where: readonly string[];
   /** Adds the conditions of short runs, except for the paths that `where` names. */
   readonly short: boolean;
-  readonly redis: boolean;
+  readonly redis: RedisChoice;
 }
 
 /** Yields the seeds from `first` on whose plan meets all conditions. The filter changes no run. */

@@ -1,4 +1,5 @@
 import { Dice } from '@dle/common/testing';
+import { withImpatientClients } from './impatient/impatient-plan.js';
 import { drawColdness, drawPlan, drawPriorities, drawSingleFault, type Plan } from './plan.js';
 import { hasRedisClients, withRedisClients } from './redis/redis-plan.js';
 import { drawThresholds, type ThresholdPlan } from './thresholds.js';
@@ -8,8 +9,15 @@ export interface SeedPlan extends Plan {
   readonly thresholds: ThresholdPlan;
 }
 
-/** Draws the plan of a seed. With `redis`, it has Redis clients whatever the seed is. */
-export function planOf(seed: number, redis = false, dice: Dice = new Dice(seed, 0)): SeedPlan {
+/** `true` gives every seed Redis clients, and `impatient` gives it only the impatient ones. */
+export type RedisChoice = boolean | 'impatient';
+
+/** Draws the plan of a seed. */
+export function planOf(
+  seed: number,
+  redis: RedisChoice = false,
+  dice: Dice = new Dice(seed, 0),
+): SeedPlan {
   const plan = {
     ...drawPlan(dice, new Dice(seed, 1)),
     ...drawPriorities(new Dice(seed, 4)),
@@ -18,5 +26,9 @@ export function planOf(seed: number, redis = false, dice: Dice = new Dice(seed, 
   };
   const thresholds = drawThresholds(new Dice(seed, 3));
   if (!redis && !hasRedisClients(seed)) return { ...plan, thresholds };
-  return { ...withRedisClients(plan, new Dice(seed, 2), thresholds.server), thresholds };
+  const withRedis = withRedisClients(plan, new Dice(seed, 2), thresholds.server);
+  return {
+    ...withImpatientClients(withRedis, new Dice(seed, 7), redis === 'impatient'),
+    thresholds,
+  };
 }

@@ -27,10 +27,11 @@ import { type Machine, REDIS_PORT } from './cluster/machine.js';
 import { SimCluster } from './cluster/sim-cluster.js';
 import { Nemesis } from './faults/nemesis.js';
 import { OneFault } from './faults/one-fault.js';
+import { LeaderChange } from './impatient/leader-change.js';
 import type { SingleFault } from './plan.js';
 import { Bystander } from './redis/bystander.js';
 import { pageProblems } from './redis/page-problems.js';
-import { planOf, type SeedPlan } from './seed-plan.js';
+import { planOf, type RedisChoice, type SeedPlan } from './seed-plan.js';
 import { type ThresholdPlan, withThresholds } from './thresholds.js';
 
 const OPERATOR_HOST = 509;
@@ -65,7 +66,7 @@ export interface SimulationOptions {
   /** Events with faults for each node. Default 1,500, and 3,000 with Redis clients. */
   readonly events?: number | undefined;
   /** Gives the run Redis clients, whatever its seed is. */
-  readonly redis?: boolean | undefined;
+  readonly redis?: RedisChoice | undefined;
   /** Ends the phase with faults after this number of events. The history before does not change. */
   readonly prefix?: number | undefined;
   /** Numbers of faults to skip. The others stay the same. */
@@ -100,7 +101,7 @@ export interface SimulationResult {
 export function commandFor(seed: number, options: SimulationOptions): string {
   const { events, redis, prefix, without } = options;
   const words = ['pnpm sim', '--seed', seed];
-  if (redis === true) words.push('--redis');
+  if (redis) words.push(redis === true ? '--redis' : '--impatient');
   if (events !== undefined) words.push('--events', events);
   if (prefix !== undefined) words.push('--prefix', prefix);
   if (without !== undefined && without.size > 0) {
@@ -230,6 +231,7 @@ class Simulation {
       () => workload.leftovers.length === 0,
     );
     await this.#eventually('come to rest', () => isSettled(cluster));
+    if (this.#plan.redis?.impatient?.change) await this.#changeLeader();
     const known = [...workload.problems, ...operator.problems];
     // The leader may not know yet that the others have everything.
     const problems = (): string[] => statusProblems(cluster, operator.retired);
@@ -255,7 +257,8 @@ class Simulation {
     const { prefix = Number.POSITIVE_INFINITY, without = new Set() } = this.#options;
     const components = { cluster, clientHosts: [...workload.hosts, OPERATOR_HOST], mayWipe };
     this.#nemesis = new Nemesis(components, this.#plan, { without });
-    const perNode = this.#options.events ?? (this.#plan.redis ? EVENTS_WITH_REDIS : EVENTS);
+    const isLong = this.#plan.redis !== undefined && this.#options.redis !== 'impatient';
+    const perNode = this.#options.events ?? (isLong ? EVENTS_WITH_REDIS : EVENTS);
     const end = Math.min(
       time.events + perNode * Math.min(cluster.machines.length, MOST_NODES),
       prefix,
@@ -357,6 +360,17 @@ class Simulation {
     fault.end();
     await this.#eventually('repair its data', () => isServing(cluster, cluster.invariants.commit));
     await this.#letCheck(bystander, (one) => one.checkAfter(fault));
+  }
+
+  async #changeLeader(): Promise<void> {
+    const cluster = this.#cluster;
+    const voters = settledConfiguration(cluster)?.voters ?? [];
+    if (voters.length < 3) return;
+    let isDone = false;
+    void new LeaderChange(cluster, this.#plan, voters).check().then(() => {
+      isDone = true;
+    });
+    await this.#eventually('change its leader', () => isDone && isSettled(cluster));
   }
 
   #catchUp(): Promise<void> {

@@ -20,13 +20,13 @@ const MESSAGES = new Set([
 /** A connection to the Redis port of one node, for one request at a time. */
 export class Connection {
   readonly machine: Machine;
+  readonly socket: VirtualSocket;
   /** The replies to the commands of the last `send`, as far as they have arrived. */
   replies: Reply[] = [];
   /** Gets what is no reply: the messages for subscribers and caches. */
   onMessage: ((message: readonly Reply[]) => void) | undefined;
   readonly #cluster: SimCluster;
   readonly #life: Life;
-  readonly #socket: VirtualSocket;
   #received = '';
   #awaited = 0;
   #settle: (replies: readonly Reply[] | undefined) => void = () => {};
@@ -36,17 +36,17 @@ export class Connection {
     this.#cluster = cluster;
     this.#life = life;
     const sockets = cluster.network.socketsOf(life, host);
-    this.#socket = sockets.connect({
+    this.socket = sockets.connect({
       host: addressOf(machine.id),
       port: REDIS_PORT,
     }) as VirtualSocket;
-    this.#socket.on('data', (bytes: Uint8Array) => this.#receive(latin1(bytes)));
-    this.#socket.on('end', () => this.close());
-    this.#socket.on('error', () => this.close());
+    this.socket.on('data', (bytes: Uint8Array) => this.#receive(latin1(bytes)));
+    this.socket.on('end', () => this.close());
+    this.socket.on('error', () => this.close());
   }
 
   get isClosed(): boolean {
-    return this.#socket.destroyed;
+    return this.socket.destroyed;
   }
 
   /**
@@ -72,8 +72,19 @@ export class Connection {
     return this.#await(count, timeoutMs, () => {});
   }
 
+  /** Resolves after `count` further replies, the end, or `ms`. The connection stays as it is. */
+  async awaitMore(count: number, ms: number): Promise<void> {
+    if (count === 0 || this.isClosed) return;
+    this.#awaited = this.replies.length + count;
+    const cancel = this.#life.clock.setTimer(() => this.#settle(undefined), ms);
+    await new Promise((resolve) => {
+      this.#settle = resolve;
+    });
+    cancel();
+  }
+
   write(commands: readonly Words[]): void {
-    if (!this.isClosed) this.#socket.write(Buffer.from(commands.map(encode).join(''), 'latin1'));
+    if (!this.isClosed) this.socket.write(Buffer.from(commands.map(encode).join(''), 'latin1'));
   }
 
   #await<Result>(
@@ -88,7 +99,7 @@ export class Connection {
     let cancel: () => void;
     const keepAlive = (): void => {
       cancel = clock.setTimer(() => {
-        if (this.#socket.hasLostPeer) this.close();
+        if (this.socket.hasLostPeer) this.close();
         else keepAlive();
       }, this.#cluster.timeouts(KEEP_ALIVE_TIMEOUTS));
     };
@@ -107,7 +118,7 @@ export class Connection {
   whenRead(words: Words): Promise<void> {
     let left = encode(words).length;
     return new Promise((resolve) => {
-      this.#socket.peer?.on('data', ({ length }: Uint8Array) => {
+      this.socket.peer?.on('data', ({ length }: Uint8Array) => {
         left -= length;
         if (left <= 0) resolve();
       });
@@ -115,7 +126,7 @@ export class Connection {
   }
 
   close(): void {
-    this.#socket.destroy();
+    this.socket.destroy();
     this.#settle(undefined);
   }
 

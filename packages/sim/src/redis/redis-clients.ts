@@ -1,6 +1,8 @@
 import { Dice } from '@dle/common/testing';
 import { nameIn } from '../checks/system-records.js';
 import type { SimCluster } from '../cluster/sim-cluster.js';
+import { ImpatientCalls } from '../impatient/impatient-calls.js';
+import { ImpatientConnections } from '../impatient/impatient-connections.js';
 import type { RedisPlan } from '../plan.js';
 import { Bank } from './bank.js';
 import { Caches } from './caches.js';
@@ -45,6 +47,7 @@ export class RedisClients {
       ...(plan.writers > 0 ? [new Journal(run)] : []),
       ...(plan.hasInspector ? [new Inspector(run)] : []),
       ...plan.further.map((name) => new FURTHER[name](run)),
+      ...(plan.impatient ? [new ImpatientConnections(run), new ImpatientCalls(run)] : []),
     ];
     const stopped = new Promise<void>((resolve) => {
       this.#stop = resolve;

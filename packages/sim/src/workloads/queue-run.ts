@@ -13,7 +13,8 @@ const ADDED = 40;
 /** So many of these jobs add another one when they are done. */
 const FOLLOWERS = 8;
 const JOBS = ADDED + FOLLOWERS;
-const FAILURE = new Error('the first attempt fails');
+/** A job stores the stack, whose real size would depend on the path of the checkout. */
+const FAILURE = Object.assign(new Error('the first attempt fails'), { stack: 'Error: at work' });
 const WORKERS = 3;
 const FIRST_HOST = 400;
 const SESSION_MS = 5_000;

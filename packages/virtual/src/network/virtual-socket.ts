@@ -149,6 +149,14 @@ export class VirtualSocket extends EventEmitter implements Socket {
     });
   }
 
+  /** Closes the connection with a reset in place of an orderly end. */
+  resetAndDestroy(): void {
+    if (this.destroyed) return;
+    this.#lane?.reset();
+    this.#hasEnded = true;
+    this.destroy();
+  }
+
   pause(): void {
     this.#paused = true;
   }
