@@ -109,7 +109,9 @@ export class Pipeline {
         return `${what} has ${hasRun ? '' : 'not '}run, and got ${brief(reply!)}`;
       const isRight = isWrite || kind === 'read' ? lastOf(reply) === length : error === undefined;
       if (outcome === 'done' && !isRight) return `${what} got ${brief(reply!)} at length ${length}`;
-      const mayBeOwn = outcome === 'unknown' ? mayBeFull : OWN_ERROR.test(error ?? '');
+      // A script or transaction without a reply may have been refused after two lost leaders.
+      const mayBeOwn =
+        outcome === 'unknown' ? mayBeFull || kind !== 'write' : OWN_ERROR.test(error ?? '');
       if (isWrite && !hasRun && !mayBeOwn) missing ??= what;
     }
     if (length === value.length) return undefined;
@@ -134,6 +136,11 @@ function commandsOf(kind: Kind, key: string, mark: string, dice: Dice): readonly
         [['WATCH', key], ['UNWATCH']],
         [['SCAN', 0, 'COUNT', 1]],
         [['KEYS', key]],
+        // With tiny thresholds, this reply is sent in slices.
+        [
+          ['RPUSH', `${key}/list`, ...Array<string>(20).fill('x'.repeat(60))],
+          ['LRANGE', `${key}/list`, 0, -1],
+        ],
         [['BLPOP', `${key}/empty`, 0.001]],
         [['CLIENT', 'INFO']],
       ]);
