@@ -124,7 +124,9 @@ export class LeaderChange {
   get #sharesCommits(): boolean {
     const { thresholds, tuning } = this.#plan;
     const tiny = Object.keys({ ...thresholds.server, ...thresholds.redis });
-    return tiny.length === 0 && tuning.core.maxAppendBytes! >= 10_000;
+    const { maxAppendBytes = 0, maxInflightAppends = 0 } = tuning.core;
+    const isWide = maxAppendBytes >= 10_000 && maxInflightAppends >= 5 && tuning.pieceBytes! > 512;
+    return isWide && tiny.length === 0;
   }
 
   async #open(machine: Machine): Promise<Pipeline | undefined> {
