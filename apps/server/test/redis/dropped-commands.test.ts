@@ -21,10 +21,10 @@ function separateNodes(roundTripMs: number): void {
 }
 
 /** Makes the leader refuse the calls that name the key `job`, and serve all others. */
-function refuseJob(): void {
+function refuseJob(error = REFUSED): void {
   interceptSteps((call, settle, run) => {
     const words = call.steps.flatMap(({ commands }) => commands.flat());
-    if (words.some((word) => Buffer.from(word).toString() === 'job')) settle(REFUSED);
+    if (words.some((word) => Buffer.from(word).toString() === 'job')) settle(error);
     else run(call, settle);
   });
 }
@@ -55,6 +55,30 @@ describe('behind a dropped command', () => {
     expect(await redis.config('GET', 'notify-keyspace-events')).toContain('');
     const heard = subscriber.pushes.map(([, , text]) => text);
     expect(heard).toEqual(first.includes('PUBLISH c early') ? ['early'] : []);
+  });
+
+  it.each(['DLE_MEMBER_REMOVED', 'DLE_IO', 'DLE_STORAGE_POISONED'] as const)(
+    'nothing takes effect either if no retry can end the fault: %s',
+    async (code) => {
+      const { redis } = await startRedisCluster(1);
+      const subscriber = await RawConnection.open(1, 'SUBSCRIBE c');
+      const connection = await openAt(1);
+      refuseJob(new DleError(code, 'the node has failed'));
+      connection.pipeline(['HSET job a 1', 'PUBLISH c late', 'RPUSH queue 1']);
+      await world.until('all replies', () => connection.heard.length === 3);
+      expect(connection.heard[0]).toContain(code);
+      expect([await redis.exists('queue'), subscriber.pushes]).toEqual([0, []]);
+    },
+  );
+
+  it('a protocol error gets one reply, and ends the connection', async () => {
+    await startRedisCluster(1);
+    const connection = await openAt(1);
+    refuseJob();
+    connection.pipeline(['HSET job a 1']);
+    expect(await connection.sendText('"\n')).toMatch(/^-ERR Protocol error/);
+    await world.until('the end', () => connection.isClosed);
+    expect(connection.heard).toHaveLength(2);
   });
 
   it('a command that crosses the error in the network does not run', async () => {
@@ -97,6 +121,17 @@ it('an error of a command itself stops no pipeline', async () => {
   connection.pipeline(['INCR session', "EVAL return(redis.error_reply('LOADING')) 0"]);
   await world.sleep(1);
   expect(await connection.send('INCR n')).toBe(1);
+});
+
+it('a client that has ended its side gets a reply that is sent in slices', async () => {
+  const { redis } = await startRedisCluster(1);
+  const elements = upTo(40).map((n) => `${n}`.padEnd(100_000, 'x'));
+  await redis.rpush('large', ...elements);
+  const connection = await openAt(1);
+  const reply = connection.send('LRANGE large 0 -1');
+  connection.end();
+  expect(await reply).toHaveLength(elements.length);
+  await world.until('the end', () => connection.isClosed);
 });
 
 describe.each(['close', 'end'] as const)('clients that %s their connections', (how) => {

@@ -1,4 +1,4 @@
-import { DleError } from '@dle/common';
+import { DleError, isDleError } from '@dle/common';
 import { errorReply, failureOf, isRetryableReply } from '../protocol/errors.js';
 
 /*
@@ -27,5 +27,9 @@ export const BEHIND_DROPPED: Uint8Array = errorReply(
 
 /** Whether this is the reply of a dropped command. */
 export function isDropped(reply: Uint8Array): boolean {
-  return failureOf(reply)?.effect === 'unknown' || isRetryableReply(reply);
+  const error = failureOf(reply);
+  if (error === undefined) return false;
+  if (error.effect === 'unknown' || isRetryableReply(reply)) return true;
+  // No retry at this node ends these faults, but they are not the command's own either.
+  return isDleError(error, 'DLE_MEMBER_REMOVED', 'DLE_IO', 'DLE_STORAGE_POISONED');
 }

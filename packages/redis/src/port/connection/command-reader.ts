@@ -112,6 +112,8 @@ export class CommandReader {
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
       this.#tally.note('other');
+      // This work must not be refused: it ends the connection, whose parser cannot go on.
+      this.hasWorkBegun = true;
       this.work = workOf(() => {
         client.isLeaving = true;
         return errorMessage(`ERR Protocol error: ${error.message}`);

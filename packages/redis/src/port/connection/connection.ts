@@ -1,7 +1,7 @@
 import { assert, DleError, EMPTY_BYTES } from '@dle/common';
 import { pooledBytes } from '@dle/common/internal';
 import type { ReplyRest } from '../../backend.js';
-import { errorReply } from '../../protocol/errors.js';
+import { errorReply, failureOf } from '../../protocol/errors.js';
 import { thresholds } from '../../thresholds.js';
 import { failure, type PortWork, workOf } from '../answers.js';
 import type { Buffers, Link, PortClient } from '../client.js';
@@ -516,7 +516,10 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
       return;
     }
     assert(this.#pipeline.length === 0, 'the reply of work of the port is the next one');
-    this.#pipeline.isBroken ||= isDropped(reply);
+    // A `WATCH` whose keys do not fit into memory aborts only its transaction.
+    const isOwn =
+      this.client.lastCommand === 'watch' && failureOf(reply)?.code === 'DLE_OVERLOADED';
+    this.#pipeline.isBroken ||= !isOwn && isDropped(reply);
     this.#reader.endWork();
     this.#tally.answered([reply], false, this.#reader.workBeganAt);
     this.#send([reply]);

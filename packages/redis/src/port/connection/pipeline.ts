@@ -313,10 +313,10 @@ export class Pipeline implements CallListener<Burst> {
     return taken;
   }
 
-  /** The reply that `takeReplies` would begin with. */
+  /** The reply that `takeReplies` would begin with. Empty if it is unknown, or was in slices. */
   get firstReply(): Uint8Array {
     const { replies, written } = this.#bursts[0]!;
-    return replies[written]!;
+    return replies[written] ?? PENDING;
   }
 
   /** Returns the pops that have run, and whose replies are not written. */
