@@ -87,6 +87,20 @@ describe('a simulated cluster', () => {
     expect(wanted.filter(isMissing)).toEqual([]);
   });
 
+  it('leaves no gap and runs nothing late for clients that give up', LONG, async () => {
+    const coverage = new Coverage();
+    const missing = (): SimEvent[] =>
+      [...coverage.counts].flatMap(([event, times]) =>
+        event.includes('patient: ') && times === 0 ? [event] : [],
+      );
+    for (let seed = 1; seed <= SEEDS && (seed <= 10 || missing().length > 0); seed++) {
+      const { failure, counts } = await runSeed(seed, { redis: 'impatient' });
+      expect(failure?.message).toBeUndefined();
+      coverage.add(counts);
+    }
+    expect(missing()).toEqual([]);
+  });
+
   it('has the same history for the same seed, and a different one for another', LONG, async () => {
     const options = { events: 700 };
     for (const seed of [3, 4, 5, 6]) {

@@ -143,6 +143,7 @@ const EVENTS = [
   'redis: pop went back',
   'redis: pop lost with its node',
   'impatient: pipeline checked',
+  'impatient: write forwarded',
   'impatient: close before a reply',
   'impatient: half-close before a reply',
   'impatient: reset before a reply',

@@ -9,6 +9,8 @@ import { CHANNEL, MARKS, MIXTURES, Pipeline } from './pipeline.js';
 
 /** A node ends a connection behind a dropped command only if it has seen the client pipeline. */
 const GREETING = Array.from({ length: 4 }, () => ['SELECT', 0]);
+/** The field `op` of a forwarded call, as MessagePack encodes it. */
+const FORWARDED_CALL = Buffer.from('\xa2op\xa8commands', 'latin1');
 /** How long a client waits for its replies, in election timeouts. */
 const PATIENCE = [0, 0, 0.1, 0.5, 2, 12];
 /** The probability that a pipeline gets a fault of its own. */
@@ -131,12 +133,14 @@ export class ImpatientConnections {
 
   /** Finds the retries at the same leader, which the log cannot tell from slow first attempts. */
   readonly #checkForwarded: HoldRule = (packet, from) => {
-    if (from.host > this.#run.cluster.machines.length || !packet.includes('APPEND')) return 0;
+    // The log has the marks too, and with `MONITOR` even whole commands.
+    if (!packet.includes(FORWARDED_CALL)) return 0;
     for (const [mark] of packet.toString('latin1').matchAll(MARKS)) {
       const departure = this.#departed.get(mark.slice(1, mark.indexOf('.')));
       if (departure?.sockets.has(from) === false && this.#forwarded.has(mark))
         this.#client.complain(`node ${from.host} sends ${mark} again after its client has gone`);
       this.#forwarded.add(mark);
+      this.#run.cluster.coverage.count('impatient: write forwarded');
     }
     return 0;
   };

@@ -7,7 +7,6 @@ import { type Connection, errorIn, type Reply, type Words } from '../redis/conne
 export const CHANNEL = 'impatient';
 /** Matches the marks of commands. A mark names the pipeline, and the place in it. */
 export const MARKS: RegExp = /<[\w-]+\.\d+>/g;
-/** The log stores the script. `APPEND` is an argument, so only forwarded calls have that word. */
 const SCRIPT = 'return redis.call(ARGV[1], KEYS[1], ARGV[2])';
 /** These errors count as those of the command itself, so they stop no pipeline. */
 const OWN_ERROR = /^(OOM|ERR DLE_LIMIT) /;
