@@ -75,13 +75,15 @@ export class MemberMachine<Result> implements StateMachine {
 
   #applyCommand(tagged: Buffer, index: number): void {
     if (termOf(tagged) !== this.#data.store.log.termAt(index)) return;
+    // The application owns the memory of the command, and may transfer it to a worker thread.
+    const tag = this.isAwaited ? Buffer.from(tagged.subarray(0, TAG_BYTES)) : undefined;
     try {
       const result = this.#state.apply(tagged.subarray(TAG_BYTES), index);
       if (typeof (result as PromiseLike<unknown> | undefined)?.then === 'function') {
         Promise.resolve(result).catch(() => {});
         throw new TypeError('it must be synchronous, but has returned a promise');
       }
-      this.#proposals.applied(tagged, result);
+      if (tag !== undefined) this.#proposals.applied(tag, result);
     } catch (thrown) {
       throw machineFailed('apply', index, thrown);
     }

@@ -43,7 +43,14 @@ export async function writeSnapshot(
   const chunk = Buffer.allocUnsafe(CHUNK_BYTES);
   let filled = 0;
   let stateBytes = 0;
-  for await (const part of partsOf(data)) {
+  // A text that is cut into parts may be cut between the two halves of a surrogate pair.
+  let half = '';
+  for await (let part of partsOf(data)) {
+    if (typeof part === 'string') {
+      const text = half + part;
+      half = (text.charCodeAt(text.length - 1) & 0xfc00) === 0xd800 ? text.slice(-1) : '';
+      part = text.slice(0, text.length - half.length);
+    } else if (half !== '') break;
     let rest = bytesOf(part, 'the result of snapshot');
     stateBytes += rest.length;
     if (stateBytes > MAX_STATE_BYTES) {
@@ -58,6 +65,9 @@ export async function writeSnapshot(
     }
     chunk.set(rest, filled);
     filled += rest.length;
+  }
+  if (half !== '') {
+    throw new DleError('DLE_INVALID_ARGUMENT', 'the result of snapshot has half a surrogate pair');
   }
   if (filled > 0) write(chunk.subarray(0, filled));
   write(chunk.subarray(0, chunk.writeUInt32LE(checksum)));

@@ -80,3 +80,13 @@ it.each([[[]], [[0]], [[CHUNK_BYTES]], [[CHUNK_BYTES - 54]], [[3, 2 * CHUNK_BYTE
     await expect(readSnapshot(vfs, '/s')).rejects.toMatchObject({ code: 'DLE_CORRUPT' });
   },
 );
+
+it('the parts of a text may end within a surrogate pair, but the text may not', async () => {
+  const vfs = new MemVfs({ random: new SeededRandom(1), clock });
+  const write = (path: string, parts: (string | Buffer)[]) =>
+    writeSnapshot(vfs.createSync(path), { index: 1, term: 1, state }, parts, noPause);
+  await write('/s', ['a\ud83d', '', '\ude00\ud83d', '\ude01']);
+  expect((await readSnapshot(vfs, '/s')).state.toString()).toBe('a\u{1f600}\u{1f601}');
+  await expect(write('/t', ['\ud83d'])).rejects.toThrow('surrogate');
+  await expect(write('/u', ['\ud83d', Buffer.of(1), '\ude00'])).rejects.toThrow('surrogate');
+});

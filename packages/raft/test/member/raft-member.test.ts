@@ -278,3 +278,11 @@ it.each([
   const { start } = await cluster(1);
   expect(await codeOf(start(0, options as never))).toBe('DLE_INVALID_ARGUMENT');
 });
+
+it('apply may transfer the memory of its command', async () => {
+  const { start } = await cluster(1);
+  const apply = (command: Buffer) =>
+    Buffer.from(structuredClone(command, { transfer: [command.buffer as ArrayBuffer] })).toString();
+  const member = await start(0, {}, { apply });
+  expect(await Promise.all([member.propose('a'), member.propose('b')])).toEqual(['a', 'b']);
+});
