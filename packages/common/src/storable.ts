@@ -56,7 +56,7 @@ function lossInObject(value: object, format: Format): Loss | undefined {
   }
   const converted: unknown = typeof toJSON === 'function' ? toJSON.call(value, '') : value;
   if (converted !== value) return lossIn(converted, format);
-  if (type !== 'Object' && type !== 'Module') return lost(`the ${type}`);
+  if (type !== 'Object' && type !== 'Module' && !isTaggedRecord(value)) return lost(`the ${type}`);
   if (hasOnlyPrivateFields(value)) return lost(`the ${value.constructor.name}`);
   return lossInFields(value, format);
 }
@@ -95,6 +95,15 @@ function lossInMap(map: ReadonlyMap<unknown, unknown>): Loss | undefined {
     fields[String(key)] = value;
   }
   return lossInFields(fields, 'MessagePack');
+}
+
+/** Whether `value` has fields, and a class of the application that sets `Symbol.toStringTag`. */
+function isTaggedRecord(value: object): boolean {
+  let own = Object.getPrototypeOf(value) as object | null;
+  for (; own !== null && Object.getPrototypeOf(own) !== null; own = Object.getPrototypeOf(own)) {
+    if (Reflect.get(globalThis, own.constructor?.name) === own.constructor) return false;
+  }
+  return own === Object.prototype && Symbol.toStringTag in value && Object.keys(value).length > 0;
 }
 
 /** Getters of a class show that an object without fields has private ones. */

@@ -41,3 +41,17 @@ it('an error of another copy of the module is a DleError, but not one of a subcl
   expect([error instanceof Special, new Error() instanceof DleError]).toEqual([false, false]);
   expect(new Special('DLE_IO', 'failed')).toBeInstanceOf(Special);
 });
+
+it('json stores the fields of a class with a tag, unless it extends a built-in type', () => {
+  class Money {
+    readonly cents = 5;
+    readonly [Symbol.toStringTag] = 'Money';
+  }
+  class Prices extends Map {
+    readonly currency = 'CHF';
+    override readonly [Symbol.toStringTag] = 'Prices';
+  }
+  expect(json().encode(new Money())).toBe('{"cents":5}');
+  for (const value of [new Prices(), runInNewContext('new Float32Array(1)')])
+    expect(() => json().encode(value)).toThrow('cannot hold');
+});
