@@ -163,6 +163,8 @@ const CALLS: Record<string, () => Promise<unknown>> = {
   update: () => client.update('c', () => '1'),
   withLock: () => client.withLock('c', (lock) => client.put('c', '1', { whileHeld: lock })),
   range: () => all(client.range({ key: 'c' })),
+  locks: () => all(client.locks()),
+  session: async () => (await client.session()).close(),
   'queue.add': () => client.queue('c', json()).add(1),
   'access.list': () => client.access.list(),
 };

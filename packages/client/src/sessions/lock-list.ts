@@ -26,7 +26,9 @@ export async function* listLocks(
 
   for (let bounds = boundsOf(range, 'locks'); ; ) {
     const request = { name: 'list of locks', envelope: locksRequest(bounds), idempotent: true };
-    const { locks } = await calls.askLeader(request, parseLocksResult, options);
+    const { locks } = await calls.run('locks', undefined, () =>
+      calls.askLeader(request, parseLocksResult, options),
+    );
     yield* locks;
     if (locks.length < LOCKS_PER_PAGE) return;
     bounds = { ...bounds, gte: concatBytes([locks.at(-1)!.key, Uint8Array.of(0)]) };

@@ -297,8 +297,8 @@ export class Sessions {
   }
 
   #addSession(id: Uint8Array, ttlMs: number, sentAt: number): Session {
-    const { clock, random } = this.#components.calls.components;
-    const parts = { clock, random, end: (one: Session) => this.#end(one) };
+    const { clock, random, pending } = this.#components.calls.components;
+    const parts = { clock, random, end: (one: Session) => pending.add(this.#end(one)) };
     // Copied, because the bytes are a view of the whole answer.
     const session = new Session(parts, new Uint8Array(id), ttlMs, sentAt);
     session.signal.addEventListener('abort', () => {
