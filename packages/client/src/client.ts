@@ -50,7 +50,7 @@ import {
   READ_OPTIONS,
   type ReadOptions,
 } from './base/client-options.js';
-import { checkGuarded, type Guarded } from './base/guards.js';
+import { checkGuarded, type Fields, type Guarded } from './base/guards.js';
 import type { KeyRange } from './base/key-range.js';
 import { warningsTo } from './base/logging.js';
 import { quietly } from './base/quiet-end.js';
@@ -218,7 +218,11 @@ export class Client implements AsyncDisposable {
    * @throws DleError `DLE_KEY_TOO_LARGE`, `DLE_VALUE_TOO_LARGE`, `DLE_OUTCOME_UNKNOWN`,
    *   `DLE_CONFLICT`, `DLE_LOCK_LOST`
    */
-  put<Given>(key: Bytes, value: Bytes, options?: Guarded<Given, PutOptions>): Promise<Written>;
+  put<Given extends Fields>(
+    key: Bytes,
+    value: Bytes,
+    options?: Guarded<Given, PutOptions>,
+  ): Promise<Written>;
   put(key: Bytes, value: Bytes, options?: PutOptions): Promise<Written> {
     if (!areCallsTraced()) return this.#put(key, value, options);
     return traceCall('put', key, this.#put.bind(this, key, value, options));
@@ -255,7 +259,7 @@ export class Client implements AsyncDisposable {
    * @returns `existed`: whether the key existed before
    * @throws DleError `DLE_KEY_TOO_LARGE`, `DLE_OUTCOME_UNKNOWN`, `DLE_CONFLICT`, `DLE_LOCK_LOST`
    */
-  del<Given>(
+  del<Given extends Fields>(
     key: Bytes,
     options?: Guarded<Given, WriteOptions>,
   ): Promise<Written & { existed: boolean }>;
@@ -365,7 +369,7 @@ export class Client implements AsyncDisposable {
    * number of keys in several steps. `timeoutMs` then applies to each request. If a step fails,
    * `details.deleted` of the error is the number of keys that are deleted.
    */
-  deleteRange<Bounds, Given>(
+  deleteRange<Bounds extends Fields, Given extends Fields>(
     range: Guarded<Bounds, KeyRange>,
     options?: Guarded<Given, RangeWriteOptions>,
   ): Promise<Written & { deleted: number }>;
@@ -393,7 +397,7 @@ export class Client implements AsyncDisposable {
   }
 
   /** Tests and changes several keys atomically. */
-  txn<Given>(txn: Guarded<Given, Txn>, options?: TxnOptions): Promise<TxnAnswer>;
+  txn<Given extends Fields>(txn: Guarded<Given, Txn>, options?: TxnOptions): Promise<TxnAnswer>;
   txn(txn: Txn, options?: TxnOptions): Promise<TxnAnswer> {
     return this.#calls.run('txn', undefined, () => this.#writes.txn(txn, options));
   }
@@ -404,7 +408,7 @@ export class Client implements AsyncDisposable {
    * the new value. The key keeps its time to live or its session. `timeoutMs` applies to each
    * request.
    */
-  update<Given>(
+  update<Given extends Fields>(
     key: Bytes,
     change: Change,
     options?: Guarded<Given, UpdateOptions>,
@@ -693,6 +697,9 @@ export class Client implements AsyncDisposable {
    * job runs and no call is pending. It accepts calls meanwhile, so that work of several steps can
    * end. A further call of `close` can shorten the time.
    */
+  close(options?: CloseOptions): Promise<void>;
+  /** This form lets `close` be a listener, whatever the arguments of its event are. */
+  close(): Promise<void>;
   close(options?: CloseOptions): Promise<void> {
     try {
       const timeoutMs = closeTimeoutOf(options);

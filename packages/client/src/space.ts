@@ -4,7 +4,7 @@ import type { FoundEntry, KeyEntry } from '@dle/protocol';
 import { keyOf } from './base/bytes.js';
 import type { ReadOptions } from './base/client-options.js';
 import { inThisContext } from './base/context.js';
-import type { Guarded } from './base/guards.js';
+import type { Fields, Guarded } from './base/guards.js';
 import { deletedBoundsOf, type KeyRange } from './base/key-range.js';
 import { quietly } from './base/quiet-end.js';
 import type { SpaceChange } from './base/space-change.js';
@@ -140,12 +140,16 @@ export class Space<Value> {
     return this.#client.live(this.prefix, this.#records.codec, options);
   }
 
-  put<Given>(key: string, value: Value, options?: Guarded<Given, PutOptions>): Promise<Written>;
+  put<Given extends Fields>(
+    key: string,
+    value: Value,
+    options?: Guarded<Given, PutOptions>,
+  ): Promise<Written>;
   async put(key: string, value: Value, options?: PutOptions): Promise<Written> {
     return this.#client.put(this.#records.keyOf(key), this.#records.encode(key, value), options);
   }
 
-  del<Given>(
+  del<Given extends Fields>(
     key: string,
     options?: Guarded<Given, WriteOptions>,
   ): Promise<Written & { existed: boolean }>;
@@ -153,7 +157,7 @@ export class Space<Value> {
     return this.#client.del(this.#records.keyOf(key), options);
   }
 
-  deleteRange<Bounds, Given>(
+  deleteRange<Bounds extends Fields, Given extends Fields>(
     range: Guarded<Bounds, SpaceRange>,
     options?: Guarded<Given, RangeWriteOptions>,
   ): Promise<Written & { deleted: number }>;
@@ -173,7 +177,7 @@ export class Space<Value> {
     return this.#client.increment(this.#counterKeyOf(key), by, options);
   }
 
-  update<Given>(
+  update<Given extends Fields>(
     key: string,
     change: (value: Value | undefined) => Promise<Value | undefined> | Value | undefined,
     options?: Guarded<Given, UpdateOptions>,
@@ -195,7 +199,7 @@ export class Space<Value> {
     return Object.assign(written, { value: next });
   }
 
-  txn<Given>(
+  txn<Given extends Fields>(
     txn: Guarded<Given, SpaceTxn<Value>>,
     options?: TxnOptions,
   ): Promise<TxnAnswer<SpaceTxnResult<Value>>>;

@@ -12,7 +12,7 @@ import {
   type TokenInfo,
 } from '@dle/protocol';
 import { CALL_OPTIONS, type CallOptions } from '../base/client-options.js';
-import { checkGuarded, type Guarded } from '../base/guards.js';
+import { checkGuarded, type Fields, type Guarded } from '../base/guards.js';
 import type { Calls } from '../transport/calls.js';
 
 /** Helps secret scanners to find tokens in repositories and logs. */
@@ -91,7 +91,7 @@ export class Access {
   }
 
   /** Creates a token. The first token of a cluster must have the role `admin`. */
-  createToken<Given>(
+  createToken<Given extends Fields>(
     given?: Guarded<Given, TokenOptions>,
     options?: CallOptions,
   ): Promise<NewToken>;

@@ -17,6 +17,9 @@ const GUARDS = [
 ] as const;
 const GUARD_NAMES: ReadonlySet<string> = new Set(GUARDS);
 
+/** The constraint of `Given`. It takes the place of a type such as `Omit<Generic, 'name'>`. */
+export type Fields = Readonly<Record<string, unknown>>;
+
 /** The guards that `Given` names and that may be `undefined`, also in a transaction's ranges. */
 type Unset<Given> = Given extends object
   ? { [Name in keyof Given]-?: UnsetAt<Given, Name> }[keyof Given]
@@ -37,16 +40,31 @@ type UnsetAt<Given, Name extends keyof Given> =
             : never
           : never;
 
+/** Requires a value for each guard that `Given` names. */
+type Defined<Given> = {
+  [Name in keyof Given]: Name extends (typeof GUARDS)[number]
+    ? NonNullable<unknown>
+    : Name extends 'do' | 'else' | 'deleteRange' | number
+      ? Defined<Given[Name]>
+      : unknown;
+};
+
 /**
  * `Options`, unless a guard in the argument `Given` may be `undefined`. An optional field alone
  * refuses `undefined` only under `exactOptionalPropertyTypes`. Without `strictNullChecks`, each
  * type includes `undefined`, so all pass.
+ *
+ * Generic callers must compile too. So `Given` is inferred field by field, which replaces a type
+ * parameter by its constraint, and a valid argument fits both branches of an undecided condition.
  */
 export type Guarded<Given, Options> = undefined extends string
   ? Options
   : [Unset<Given>] extends [never]
     ? Options
-    : Given & { readonly mustNotBeUndefined: Unset<Given> };
+    : Options & { [Name in keyof Given]: Given[Name] } & Defined<NotInferred<Given>>;
+
+/** The same as `NoInfer`, which needs TypeScript 5.4. */
+type NotInferred<Type> = [Type][Type extends unknown ? 0 : never];
 
 /**
  * Checks the options of a write as `Guarded` does. Other options may be undefined.

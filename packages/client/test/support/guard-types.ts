@@ -37,3 +37,20 @@ void client.txn({ do: [{ put: 'a', value: 'b', ttl: 1 }] });
 void client.access.createToken({ role: text });
 // @ts-expect-error
 void client.txn({ do: [{ del: 'a' }, { deleteRange: { gte: text } }] });
+
+// Applications wrap, replace and extend the calls.
+void ((...given: Parameters<Client['put']>) => client.put(...given));
+void (<Own extends PutOptions>(own: Own) => client.put('a', 'b', own));
+void (<Own extends PutOptions>(own: Readonly<Own>) => space.put('a', 'b', own));
+void (<Own extends KeyRange>(own: Own) => client.deleteRange(own));
+void (<Own extends Txn>(own: Own) => client.txn(own));
+void (<Own extends Lock>(whileHeld: Own) => client.del('a', { whileHeld }));
+void (<Own extends string>(prefix: Own) => space.txn({ do: [{ deleteRange: { prefix } }] }));
+client.put = (key, value, own) => client.put(key, value, { ...own, ttlMs: own?.ttlMs ?? 1 });
+void client.get('a').then(client.close.bind(client));
+declare const Base: typeof Client;
+void class extends Base {
+  override put(key: string, value: string, own?: PutOptions) {
+    return super.put(key, value, own);
+  }
+};
