@@ -34,6 +34,8 @@ export interface CollectionHost {
   readonly takesPatches?: boolean;
   /** The cached pages that `keepPages` has left for the current head. Needs `takesPatches`. */
   readonly keptPages?: KeptPages | undefined;
+  /** @deprecated It is ignored. `keptPages` has taken its place. */
+  readonly innerPages?: Map<number, Page> | undefined;
   readonly readAhead?: ReadAhead | undefined;
   /** Returns a stored page or patch. The bytes are not kept. @throws DleError */
   page(number: number): Uint8Array | undefined;
