@@ -276,3 +276,8 @@ it('an undefined option counts as left out, unless it guards a write', async () 
     call('codec snapshotAfterBytes submitVersion onError onChange'),
   );
 });
+
+it('close waits for a backup', async () => {
+  const [parts] = await Promise.all([all(client.backup()), client.close({ timeoutMs: 600_000 })]);
+  expect(parts.at(-1)!.next).toBeUndefined();
+});

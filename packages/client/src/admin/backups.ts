@@ -98,5 +98,5 @@ function ask(
     route,
     parse: ({ control, raw }, connection) => ({ part: parseBackupPart(control, raw), connection }),
   };
-  return calls.perform(request, options);
+  return calls.run('backup', undefined, () => calls.perform(request, options));
 }

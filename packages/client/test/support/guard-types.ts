@@ -41,7 +41,10 @@ void client.txn({ do: [{ del: 'a' }, { deleteRange: { gte: text } }] });
 // Applications wrap, replace and extend the calls.
 void ((...given: Parameters<Client['put']>) => client.put(...given));
 void (<Own extends PutOptions>(own: Own) => client.put('a', 'b', own));
-void (<Own extends PutOptions>(own: Readonly<Own>) => space.put('a', 'b', own));
+interface Expiring {
+  ttlMs: number;
+}
+void (<Own extends Expiring>(own: Readonly<Own>) => space.put('a', 'b', own));
 void (<Own extends KeyRange>(own: Own) => client.deleteRange(own));
 void (<Own extends Txn>(own: Own) => client.txn(own));
 void (<Own extends Lock>(whileHeld: Own) => client.del('a', { whileHeld }));
