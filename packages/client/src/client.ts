@@ -16,7 +16,6 @@ import { idleSockets, type Reply, type Sockets, TlsSockets } from '@dle/net';
 import {
   addMemberRequest,
   delRequest,
-  finishUpgradeRequest,
   type KeyEntry,
   type LockStatus,
   type NodeStatus,
@@ -33,7 +32,13 @@ import {
 } from '@dle/protocol';
 import { Access } from './admin/access.js';
 import { type BackupOptions, noteBackup, type ReadPart, readBackup } from './admin/backups.js';
-import { askNode, askStatus, changeMembers, transferLeadership } from './admin/membership.js';
+import {
+  askNode,
+  askStatus,
+  changeMembers,
+  finishUpgrade,
+  transferLeadership,
+} from './admin/membership.js';
 import { Batcher } from './base/batcher.js';
 import { type Bytes, keyOf, transientKeyOf } from './base/bytes.js';
 import {
@@ -614,9 +619,7 @@ export class Client implements AsyncDisposable {
    *   earlier release; `DLE_OUTCOME_UNKNOWN`: call again
    */
   finishUpgrade(options?: CallOptions): Promise<{ index: number }> {
-    return this.#calls.run('finishUpgrade', undefined, () =>
-      changeMembers(this.#calls, 'end of the upgrade', finishUpgradeRequest(), options),
-    );
+    return this.#calls.run('finishUpgrade', undefined, () => finishUpgrade(this.#calls, options));
   }
 
   /**

@@ -1,8 +1,10 @@
 /** The requests that show and change the members and the leader. See the methods of `Client`. */
-import { checkOptions } from '@dle/common';
+import { checkOptions, DleError } from '@dle/common';
 import type { Reply } from '@dle/net';
 import {
   type Envelope,
+  FIRST_LEVEL,
+  finishUpgradeRequest,
   type NodeStatus,
   parseChangeResult,
   parseStatus,
@@ -24,6 +26,24 @@ export async function changeMembers(
   checkOptions(options, CALL_OPTIONS, name);
   const request = { name, envelope, idempotent: false };
   return { index: (await calls.askLeader(request, parseChangeResult, options)).index };
+}
+
+export async function finishUpgrade(
+  calls: Calls,
+  options: CallOptions | undefined,
+): Promise<{ index: number }> {
+  const result = await changeMembers(calls, 'end of the upgrade', finishUpgradeRequest(), options);
+  // An old leader takes its own cluster version for the newest, and reports success.
+  const { level = FIRST_LEVEL, members } = await askStatus(calls, undefined, options);
+  const newest = Math.max(...members.map((member) => member.level ?? FIRST_LEVEL));
+  const old = members.filter((member) => (member.level ?? newest) < newest);
+  if (level >= newest || old.length === 0) return result;
+  const obstacles = old.map(({ id, address }) => `node ${id} at ${address} runs an old release`);
+  throw new DleError(
+    'DLE_CHANGE_REFUSED',
+    `the upgrade cannot be finished yet: ${obstacles.join('; ')}. Start each member with the new release`,
+    { details: { reason: 'outdated' } },
+  );
 }
 
 export async function transferLeadership(
