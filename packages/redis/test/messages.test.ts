@@ -189,15 +189,7 @@ test.each(['SUBSCRIBE __keyevent@0__:set', 'PSUBSCRIBE *', 'PSUBSCRIBE __key*__:
 
 test('a setting of events that cannot be read does not end the node', async () => {
   const { backend, connect } = await startPort();
-  const [subscriber, writer] = [await connect(), await connect()];
-  const run = backend.run.bind(backend);
-  // The subscription then waits behind a write that never ends.
-  const isHeld = new Promise<void>((resolve) => {
-    backend.run = () => resolve();
-  });
-  void send(subscriber, 'SET held 1', 'SUBSCRIBE news').catch(() => {});
-  await isHeld;
-  backend.run = run;
+  const writer = await connect();
   backend.listener = undefined;
   let reads = 0;
   Object.defineProperty(backend, 'eventFlags', {
@@ -207,6 +199,7 @@ test('a setting of events that cannot be read does not end the node', async () =
     },
   });
   expect((await send(writer, 'SET k 1'))[0]).toContain('OK');
+  expect((await send(writer, 'CONFIG GET notify-keyspace-events'))[0]).toContain('DLE_IO');
   expect(reads).toBeGreaterThan(0);
 });
 

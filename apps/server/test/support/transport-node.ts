@@ -6,6 +6,7 @@ import {
   type Rpc,
   TcpServer,
 } from '@dle/net';
+import { NEWEST_LEVEL } from '@dle/protocol';
 import type { IdentifyComponents } from '../../src/peers/identify.js';
 import { PeerTransport } from '../../src/peers/peer-transport.js';
 import { BusySections } from '../../src/shared/busy.js';
@@ -54,6 +55,7 @@ export async function startTransport(
     hello: () => ({
       protocol: PROTOCOL_RANGE[1],
       node: id,
+      level: NEWEST_LEVEL,
       instance: self.instance,
       cluster: CLUSTER,
     }),

@@ -94,7 +94,7 @@ export class Burst {
  *
  * If the backend runs only some steps of a call, or a blocking command finds nothing, the pipeline
  * is **cut**: the backend runs none of the later calls. They are sent again when all earlier
- * replies are written. If a command is dropped, the pipeline is **broken**: the later commands fail.
+ * replies are written. If a command is dropped, the pipeline is **broken**: later commands fail.
  */
 export class Pipeline implements CallListener<Burst> {
   /** The memory of the bursts in addition to the received bytes. */

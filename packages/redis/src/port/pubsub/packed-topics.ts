@@ -7,7 +7,10 @@ import type { Topics } from './subscriptions.js';
 /** This many names are packed into one word, because encoding a word per name could not yield. */
 const NAMES_PER_WORD = 256;
 
-/** Packs the names for another port. Two empty words mark the format. */
+/**
+ * Packs the names for another port. Two empty words mark the packed format, because a plain list
+ * never has a name twice.
+ */
 export function* packTopics(topics: Topics): Sliced<Command> {
   const words: Uint8Array[] = [EMPTY_BYTES, EMPTY_BYTES];
   const names: Uint8Array[] = [];
@@ -19,7 +22,9 @@ export function* packTopics(topics: Topics): Sliced<Command> {
   return [...words, encodeWords(names)];
 }
 
-/** Returns the names in an answer. */
+/** Returns the names in an answer. Older releases answer with a plain list. */
 export function* unpackTopics(answer: Command): Iterable<Uint8Array> {
-  for (const word of answer.slice(2)) yield* decodeWords(word);
+  const isPacked = answer[0]?.length === 0 && answer[1]?.length === 0;
+  if (isPacked) for (const word of answer.slice(2)) yield* decodeWords(word);
+  else yield* answer;
 }

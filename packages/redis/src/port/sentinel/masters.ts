@@ -174,8 +174,8 @@ export class Masters {
   }
 
   /**
-   * Chooses a new master: the highest priority, and then the leader, where writes are cheapest. With
-   * this fixed order, nodes that choose at the same time choose the same master.
+   * Chooses a new master: the highest priority, and then the leader, where writes are cheapest.
+   * With this fixed order, nodes that choose at the same time choose the same master.
    */
   #choose(): unknown {
     const { own, others } = this.#backend.endpoints();
