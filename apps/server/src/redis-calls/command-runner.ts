@@ -173,10 +173,14 @@ export class CommandRunner {
 
   #sendAhead(call: Call, consensus: Consensus): boolean {
     const { state, attempt: earlier } = call.previous!;
-    if (state !== 'sent' || earlier?.slot === undefined || earlier.isRetry) return false;
+    if (state !== 'sent' || earlier?.slot === undefined) return false;
     if (earlier.term !== consensus.raft.core.term) return false;
     if (isListing(call.steps[0]!) || call.isAbandoned(this.leaderTerm())) return false;
-    if (this.#suspects.termOf(call.steps) !== undefined) return false;
+    const lostTerm = this.#suspects.termOf(call.steps);
+    if (lostTerm !== undefined || earlier.isRetry) {
+      const level = levelOf(consensus.raft.core.configuration?.configuration);
+      if (lostTerm === FATAL || level < LEVELS.chainedRetries) return false;
+    }
     const own = this.#session.takeBehind(earlier.slot);
     if (own === undefined) return false;
     let open = 0;

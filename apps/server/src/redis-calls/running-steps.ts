@@ -29,8 +29,8 @@ export class RunningSteps {
   readonly #chains: CallChains;
   /** The call of this node that the leader of a term has begun and not ended. */
   readonly #byTerm = new Map<number, Pick<SessionCall, 'session' | 'sequence'>>();
-  /** At the leader, this resolves when the last of the retried long steps has run. */
-  #last: Promise<void> = Promise.resolve();
+  /** At the leader, this resolves when the queued calls have run. Undefined if there are none. */
+  #last: Promise<void> | undefined;
 
   constructor(components: RunningStepsComponents) {
     this.#components = components;
@@ -40,8 +40,8 @@ export class RunningSteps {
   /** Like `writeAtLeader`, with poison detection. `node` is the member that forwarded the call. */
   write(consensus: Consensus, call: StepsCall, settle: SettleSteps, node?: number): void {
     const { busyHeartbeats } = consensus.transport;
-    const { slot, isRetry, after } = call;
-    call.link = slot && !isRetry ? this.#chains.add(node ?? 0, slot, after) : undefined;
+    const { slot, steps, after } = call;
+    call.link = slot && steps.length > 0 ? this.#chains.add(node ?? 0, slot, after) : undefined;
     if (busyHeartbeats.holdsBack(call.steps))
       busyHeartbeats.whenReady(() => this.#write(consensus, call, settle, node));
     else this.#write(consensus, call, settle, node);
@@ -50,8 +50,19 @@ export class RunningSteps {
   #write(consensus: Consensus, call: StepsCall, settle: SettleSteps, node?: number): void {
     const end = call.isRetry && call.slot ? call.steps.findIndex(isUnbounded) : -1;
     const part = end < 0 ? call : { ...call, steps: call.steps.slice(0, Math.max(end, 1)) };
-    if (end !== 0) writeAtLeader(part, consensus.coordinator.writeParts, settle);
-    else this.#last = this.#last.then(() => this.#writeAlone(consensus, part, settle, node));
+    const { writeParts } = consensus.coordinator;
+    if (end === 0) this.#queue(() => this.#writeAlone(consensus, part, settle, node));
+    else if (this.#last === undefined || !call.after) writeAtLeader(part, writeParts, settle);
+    // The call in front of this one may be in the queue.
+    else this.#queue(() => writeAtLeader(part, writeParts, settle));
+  }
+
+  #queue(write: () => void | Promise<void>): void {
+    const last = Promise.resolve(this.#last).then(async () => {
+      await write();
+      if (this.#last === last) this.#last = undefined;
+    });
+    this.#last = last;
   }
 
   hear({ term, session, sequence }: Control): Answer {
@@ -83,8 +94,11 @@ export class RunningSteps {
     const rpc = peer?.isAnswering && raft.isLeader ? peer.rpc('control') : undefined;
     const control = { op: RUNNING, term: raft.core.term };
     const { session, sequence } = call.slot!;
-    // This wait also lets the notice that the previous step has ended leave the node.
-    await (this.#tell(rpc, { ...control, session, sequence }) ?? sleep(this.#components.clock, 1));
+    void this.#tell(rpc, { ...control, session, sequence });
+    rpc?.flush();
+    // This wait lets the notices leave the process. Waiting for an answer would cost each step of
+    // all clients a round trip.
+    await sleep(this.#components.clock, 1);
     await new Promise<void>((evaluated) =>
       writeAtLeader({ ...call, evaluated }, coordinator.writeParts, (error, result) => {
         evaluated();

@@ -22,8 +22,8 @@ export const LEVELS = {
   order: 5,
   /** A small cluster keeps a short log, because no member lets a quiet watch fall far behind. */
   shortLog: 5,
-  /** No member leaves a gap in a Redis connection, or retries for a client that has left. */
-  noGaps: 6,
+  /** The leader keeps the order of Redis calls that are marked as retries. */
+  chainedRetries: 6,
 } as const;
 
 /**

@@ -229,22 +229,26 @@ describe.each(['close', 'end'] as const)('clients that %s their connections', (h
 });
 
 describe('a change of leader fails no call of a client that waits', () => {
-  it.each(['INCR'])('and the calls in doubt are retried together: %s', async (increment) => {
-    const { cluster } = await startRedisCluster(3);
-    const connections = await Promise.all(upTo(8).map((n) => openAt(2 + (n % 2))));
-    separateNodes(ROUND_TRIP_MS);
-    for (const number of upTo(32)) {
-      if (number === 10) cluster.partition(1);
-      for (const [at, connection] of connections.entries())
-        connection.pipeline([`${increment} n${at}`]);
-      await world.sleep(10);
-    }
-    await world.until('a new leader', () => (cluster.node(2).status().leader ?? 0) > 1);
-    const electedAt = world.now;
-    await world.until('all replies', () => connections.every(({ heard }) => heard.length === 32));
-    for (const { heard } of connections) expect(heard).toEqual(upTo(32));
-    expect(world.now - electedAt).toBeLessThan(12 * ROUND_TRIP_MS);
-  });
+  it.each(['INCR', "EVAL return(redis.call('INCR',KEYS[1])) 1"])(
+    'and the calls in doubt are retried together: %s',
+    async (increment) => {
+      const { cluster } = await startRedisCluster(3);
+      const connections = await Promise.all(upTo(8).map((n) => openAt(2 + (n % 2))));
+      separateNodes(ROUND_TRIP_MS);
+      for (const number of upTo(32)) {
+        if (number === 10) cluster.partition(1);
+        for (const [at, connection] of connections.entries())
+          connection.pipeline([`${increment} n${at}`]);
+        await world.sleep(10);
+      }
+      await world.until('a new leader', () => (cluster.node(2).status().leader ?? 0) > 1);
+      const electedAt = world.now;
+      await world.until('all replies', () => connections.every(({ heard }) => heard.length === 32));
+      for (const { heard } of connections) expect(heard).toEqual(upTo(32));
+      // One by one, each call would take two round trips.
+      expect(world.now - electedAt).toBeLessThan(16 * ROUND_TRIP_MS);
+    },
+  );
 
   it('although it ends its side on +switch-master, as ioredis does', async () => {
     const { cluster } = await startRedisCluster(3);
