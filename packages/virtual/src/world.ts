@@ -43,6 +43,8 @@ export interface VirtualProcess {
   resume(): void;
   /** As when a host freezes a virtual machine: afterwards, only the wall clock has advanced. */
   freeze(forMs: number): void;
+  /** Sets the wall clock forward, or back if `ms` is negative. */
+  stepWallClock(ms: number): void;
   /** As a long computation: the main thread handles no event for `forMs`, and other threads do. */
   block(forMs: number): void;
   /** Starts another thread. It is killed and paused with the process. */
@@ -132,6 +134,7 @@ export class World {
       pause: (forMs = Number.POSITIVE_INFINITY) => {
         life.pausedUntil = this.now + forMs;
       },
+      stepWallClock: (ms) => life.stepWallClock(ms),
       freeze: (forMs) => {
         life.freeze();
         life.pausedUntil = this.now + forMs;

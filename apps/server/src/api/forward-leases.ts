@@ -7,7 +7,7 @@ import { type WaitSettings, waitsOf } from '../shared/waits.js';
 /*
  * The network can deliver a forwarded write long after the follower has told its client that the
  * write failed. So the leader begins a forwarded write only under a lease, which the follower
- * renews while it waits for the answer. A lease ends at a time on the monotonic clock of the
+ * renews while it waits for the answer. A lease ends at a time on the `LeaseClock` of the
  * leader, which the follower knows from its probes.
  */
 
@@ -92,19 +92,14 @@ const isNever = (): boolean => false;
 
 /** The leases of the other members, at the leader. */
 export class MemberLeases {
-  readonly #clock: Clock;
   readonly #settings: WaitSettings;
   readonly #consensus: () => Consensus | undefined;
   readonly #byConnection = new WeakMap<Rpc, Lease>();
   /** The newest lease of each member. */
   readonly #byMember = new Map<number | undefined, Lease>();
 
-  constructor(
-    components: { readonly clock: Clock } & WaitSettings,
-    consensus: () => Consensus | undefined,
-  ) {
-    this.#clock = components.clock;
-    this.#settings = components;
+  constructor(settings: WaitSettings, consensus: () => Consensus | undefined) {
+    this.#settings = settings;
     this.#consensus = consensus;
   }
 
@@ -118,14 +113,20 @@ export class MemberLeases {
 
   hear({ id, term, until }: Control, rpc: Rpc): void {
     const { node, lane } = rpc.hello;
+    const clock = this.#consensus()?.transport.leaseClock;
+    if (clock === undefined) {
+      // The requests that follow must not count as those of an earlier lease.
+      this.#byConnection.delete(rpc);
+      return;
+    }
     const known = this.#byMember.get(node);
     const isValid = (): boolean =>
-      this.#clock.now() <= lease.until && this.#consensus()?.raft.core.term === term;
+      clock.now() <= lease.until && this.#consensus()?.raft.core.term === term;
     const isKnown = known !== undefined && known.id === id && known.term === term;
     const lease: Lease = isKnown ? known : { id, term, until: Number.NEGATIVE_INFINITY, isValid };
     // The end of the lease is capped, because the member may have read the clock of an earlier
     // process of this node, or this process may have been suspended since.
-    const latest = this.#clock.now() + this.#leaseMsOf(node);
+    const latest = clock.now() + this.#leaseMsOf(node);
     lease.until = Math.max(lease.until, Math.min(Number(until), latest));
     this.#byMember.set(node, lease);
     if (lane === 'forward') this.#byConnection.set(rpc, lease);

@@ -60,7 +60,7 @@ export interface NodeInfo extends Member {
   readonly http?: string | undefined;
   /** The node's time of day. Only from a member. */
   readonly time?: number | undefined;
-  /** The reading of the node's monotonic clock. Only from a member. */
+  /** The reading of the node's `LeaseClock`. Only from a member. */
   readonly monotonic?: number | undefined;
   /** Free space on the node's disk. Only from a member. */
   readonly freeBytes?: number | undefined;

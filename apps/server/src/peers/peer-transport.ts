@@ -24,6 +24,7 @@ import { BusyMembers } from './busy-heartbeats/busy-members.js';
 import { TERM } from './busy-heartbeats/thread-requests.js';
 import { answerIdentify, type IdentifyComponents, type NodeInfo } from './identify.js';
 import { LeaderWatch, type LeaderWatchComponents } from './leader-watch.js';
+import { LeaseClock } from './lease-clock.js';
 import { MemberFinder } from './member-finder.js';
 import { BUSY_HEARTBEAT_LANE, type Lane, Peer } from './peer.js';
 
@@ -67,6 +68,7 @@ export interface PeerTransportOptions {
  * because Raft sends it again.
  */
 export class PeerTransport implements Transport {
+  readonly leaseClock: LeaseClock;
   readonly leaderWatch: LeaderWatch;
   readonly busyHeartbeats: BusyHeartbeats;
   readonly #busyMembers: BusyMembers;
@@ -99,6 +101,7 @@ export class PeerTransport implements Transport {
     this.#probed = new Listeners((err) => components.logger.error({ err }, 'a listener failed'));
     const peers = (): readonly Peer[] => [...this.#peers.values()];
     this.#memberFinder = new MemberFinder(components, { ...options, peers });
+    this.leaseClock = new LeaseClock(components.clock);
     this.leaderWatch = new LeaderWatch(
       { ...components, peers },
       { self: options.self.id, electionTimeoutMs: options.connectTimeoutMs / 2 },
@@ -127,7 +130,11 @@ export class PeerTransport implements Transport {
   /** What this node adds to its answers to probes. */
   get ownReport(): Pick<NodeInfo, 'time' | 'monotonic' | 'timing'> {
     const { clock } = this.#components;
-    return { time: timeOfDayOn(clock), monotonic: clock.now(), timing: this.leaderWatch.timing };
+    return {
+      time: timeOfDayOn(clock),
+      monotonic: this.leaseClock.now(),
+      timing: this.leaderWatch.timing,
+    };
   }
 
   get peers(): Iterable<Peer> {

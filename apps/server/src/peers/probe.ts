@@ -27,7 +27,7 @@ export interface PeerReport extends Timing {
   readonly usualRoundTripMs: number;
   /** How far the member's time of day is ahead of this node's, in milliseconds. */
   readonly clockOffsetMs: number | undefined;
-  /** The member's monotonic clock, read before this node's clock showed `receivedAt`. */
+  /** The member's `LeaseClock`, read before this node's clock showed `receivedAt`. */
   readonly monotonic: number | undefined;
   readonly askedAt: number;
   readonly receivedAt: number;

@@ -73,6 +73,31 @@ it('a forwarded write that has failed does not overwrite a later one', async () 
   expect(await redis.get('key')).toBe('first');
 });
 
+it('nor does it run if the leader was frozen meanwhile, and its monotonic clock stood still', async () => {
+  const { cluster, redis } = await startRedisCluster(3);
+  const rpc = await cluster.connect(2);
+  await redis.set('key', 'first');
+  await world.sleep(1_000);
+  const deliver = holdForwarded(cluster);
+  const { control, raw } = putOf('old');
+  const outcome = rpc.request(control, raw).then(String, (error: DleError) => error.code);
+  cluster.processOf(1).freeze(400);
+  await world.sleep(450);
+  cluster.processOf(1).freeze(400);
+  expect(await outcome).toBe('DLE_OUTCOME_UNKNOWN');
+  deliver();
+  await world.sleep(1_000);
+  expect(await redis.get('key')).toBe('first');
+});
+
+it.each([3_600_000, -3_600_000])('a step of the wall clock by %d ms fails no write', async (ms) => {
+  const { cluster, connect } = await startRedisCluster(3);
+  const client = connect(2);
+  await client.incr('n');
+  cluster.processOf(1).stepWallClock(ms);
+  expect(await client.incr('n')).toBe(2);
+});
+
 it('a Redis command that has failed does not run when the network delivers it', async () => {
   const { cluster, connect, redis } = await startRedisCluster(3);
   const client = connect(2);
