@@ -240,11 +240,13 @@ export class Commands implements MemberCommands {
       { ...request, forwarded: false },
       caller,
       (settle) => consensus.coordinator.transact(transactions, { isRetry: false, caller }, settle),
-    );
+    ).catch((thrown: unknown) => {
+      throw this.#components.toClientError(thrown);
+    });
     const bytes = raw instanceof Uint8Array ? raw : concatBytes(raw!);
     const { refusal, results } = parseTransactionsResult({}, bytes).outcomes[0]!.outcome;
     if (refusal?.code === 'DLE_UNAVAILABLE') throw unavailable(refusal.message);
-    if (refusal !== undefined) throw refusal;
+    if (refusal !== undefined) throw this.#components.toClientError(refusal);
     return Uint8Array.from(results![0] as Uint8Array);
   }
 

@@ -57,7 +57,7 @@ describe('behind a dropped command', () => {
     expect(heard).toEqual(first.includes('PUBLISH c early') ? ['early'] : []);
   });
 
-  it.each(['DLE_MEMBER_REMOVED', 'DLE_IO', 'DLE_STORAGE_POISONED'] as const)(
+  it.each(['DLE_MEMBER_REMOVED', 'DLE_IO', 'DLE_CORRUPT', 'DLE_STORAGE_POISONED'] as const)(
     'nothing takes effect either if no retry can end the fault: %s',
     async (code) => {
       const { redis } = await startRedisCluster(1);

@@ -31,5 +31,5 @@ export function isDropped(reply: Uint8Array): boolean {
   if (error === undefined) return false;
   if (error.effect === 'unknown' || isRetryableReply(reply)) return true;
   // No retry at this node ends these faults, but they are not the command's own either.
-  return isDleError(error, 'DLE_MEMBER_REMOVED', 'DLE_IO', 'DLE_STORAGE_POISONED');
+  return isDleError(error, 'DLE_MEMBER_REMOVED', 'DLE_IO', 'DLE_CORRUPT', 'DLE_STORAGE_POISONED');
 }
