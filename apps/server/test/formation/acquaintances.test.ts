@@ -2,6 +2,7 @@
 
 import { randomBelow, SeededRandom } from '@dle/common';
 import { rounds } from '@dle/common/testing';
+import { NEWEST_LEVEL } from '@dle/protocol';
 import { expect, it } from 'vitest';
 import { Acquaintances } from '../../src/formation/acquaintances.js';
 import { decide } from '../../src/formation/decide.js';
@@ -32,7 +33,13 @@ class FormingNode {
 
   get info(): NodeInfo {
     const cluster = this.formed && `c${this.formed.map(({ id }) => id)}`;
-    return { ...this.self, ...this.acquaintances.known, cluster, members: this.formed };
+    return {
+      ...this.self,
+      level: NEWEST_LEVEL,
+      ...this.acquaintances.known,
+      cluster,
+      members: this.formed,
+    };
   }
 
   #begin(): Acquaintances {

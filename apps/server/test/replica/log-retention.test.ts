@@ -1,13 +1,14 @@
 // @module-tag long
 
 import { silentLogger } from '@dle/common';
-import { forwardRequest, NEWEST_LEVEL } from '@dle/protocol';
+import { forwardRequest } from '@dle/protocol';
 import { RaftLog } from '@dle/raft';
 import { LogStore } from '@dle/storage';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it, onTestFinished } from 'vitest';
 import { firstConfiguration } from '../../src/membership/membership.js';
 import { keySpaceEvents } from '../../src/redis-port/key-space-events.js';
+import { LEVELS } from '../../src/shared/level.js';
 import { type ClusterOptions, endpointOf, VirtualCluster } from '../support/virtual-cluster.js';
 
 onVirtualTime();
@@ -118,7 +119,7 @@ it('a node keeps as much of the log as old nodes do, until the upgrade is finish
     { vfs, clock: world.clock },
   );
   const member = { id: 1, instance: store.log.storeId, address: endpointOf(1) };
-  await new RaftLog(store).bootstrap(firstConfiguration('c', [member], NEWEST_LEVEL - 1));
+  await new RaftLog(store).bootstrap(firstConfiguration('c', [member], LEVELS.shortLog - 1));
   await store.close();
   await cluster.startNode(1);
   await write(cluster, 52, 2);
