@@ -52,7 +52,8 @@ export class Contestant {
     if (cluster !== undefined) {
       const program = join(this.#build, 'apps/server/bin/dle-server.js');
       for (const server of cluster.servers) server.start(program, NODE_FLAGS);
-      this.#leader = await cluster.leader();
+      // The wait includes the start of the processes, of which both builds start three at once.
+      this.#leader = await cluster.leader(120_000);
       await cluster.converged();
       this.#term = (await cluster.status(this.#leader))?.term;
     }
