@@ -35,6 +35,8 @@ await store.close();
 const environment = Object.fromEntries(
   Object.entries(process.env).filter(([name]) => !/^(?:npm_|DLE_|TURBO_)/i.test(name)),
 );
+// Installers are stricter in continuous integration.
+environment.CI = 'true';
 environment.PATH = (environment.PATH ?? '')
   .split(delimiter)
   .filter((folder) => !folder.startsWith(REPOSITORY))
