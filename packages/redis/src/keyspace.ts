@@ -23,6 +23,11 @@ export interface StringStore {
    * have pages.
    */
   create(key: Uint8Array, value: Uint8Array | undefined): PagedString | undefined;
+  /**
+   * Like `create`, for a string within `plainBytes` of which only the expiry changes. Undefined if
+   * the store prefers to write the value again.
+   */
+  keep?(key: Uint8Array, value: Uint8Array): PagedString | undefined;
   /** Does the same as `Keyspace.set`, for a paged string. @throws DleError */
   put(key: Uint8Array, string: PagedString, expiresAt?: number, like?: StoredString): void;
 }

@@ -29,6 +29,7 @@ const OF_SERVER: TinyValues<server.Thresholds> = {
   changeObjects: [1, 3],
   removedChangeBytes: [1],
   plainStringBytes: [30, 300],
+  rewrittenStringBytes: [3, 50],
   stringPageBytes: [32, 100],
   collectionPageBytes: [128, 256],
   fewPages: [0, 3],

@@ -21,7 +21,6 @@ import {
   watchResult,
 } from '@dle/protocol';
 import type { SlowLog } from '@dle/redis';
-import type { LogStore } from '@dle/storage';
 import type { Caller, ReadableState } from '../access/access.js';
 import { noteIfSlow } from '../access/slow-calls.js';
 import type { Consensus } from '../consensus/raft-runner.js';
@@ -182,7 +181,7 @@ export class Reads {
 
   #readStale(request: GetRequest | ReadRequest, caller: Caller): Answer {
     const { consensus, replica } = this.#components;
-    const { store, state } = replica();
+    const { state } = replica();
     if (request.op === 'read') {
       const { coordinator } = consensus();
       const keys = coordinator.appliedKeys(coordinator.ownTime());
@@ -194,7 +193,7 @@ export class Reads {
       ? coordinator.appliedKeys(coordinator.ownTime())
       : undefined;
     const isHidden = isReserved(request.key, consensus) || keys?.isExpired(request.key);
-    return getResult({ value: isHidden ? undefined : valueOfKey(store, request.key) });
+    return getResult({ value: isHidden ? undefined : valueOfKey(replica(), request.key) });
   }
 
   /**
@@ -300,18 +299,18 @@ function readAnswer(
   caller: Caller,
   index: number = consensus.replica.store.appliedIndex,
 ): Answer {
-  const { store, state } = consensus.replica;
+  const { state } = consensus.replica;
   caller.authorize(state, request);
   const isHidden = (key: Uint8Array): boolean => isReserved(key, () => consensus);
   if (request.op === 'get') {
     const isAbsent = isHidden(request.key) || keys?.isExpired(request.key);
-    return getResult({ value: isAbsent ? undefined : valueOfKey(store, request.key) });
+    return getResult({ value: isAbsent ? undefined : valueOfKey(consensus.replica, request.key) });
   }
   const entries: FoundEntry[] = [];
   let bytes = 0;
   const asked = readKeys(request.raw).map((key) => (isHidden(key) ? NOOP_KEY : key));
   for (let at = 0; at < asked.length; at += READ_AT_ONCE) {
-    for (const entry of entriesOf(store, keys, asked.slice(at, at + READ_AT_ONCE))) {
+    for (const entry of entriesOf(consensus.replica, keys, asked.slice(at, at + READ_AT_ONCE))) {
       bytes += entry.value?.length ?? 0;
       entries.push(entry);
     }
@@ -320,21 +319,28 @@ function readAnswer(
   return readResult({ index, entries });
 }
 
-function valueOfKey(store: LogStore, key: Uint8Array): Uint8Array | undefined {
+function valueOfKey({ store, counts }: Replica, key: Uint8Array): Uint8Array | undefined {
   const value = store.getSync(key);
-  return (value && mayHavePages(value) && pagedValueOf(store, key)?.value) || value;
+  return (
+    (value &&
+      mayHavePages(value) &&
+      counts.mayHavePagedStrings &&
+      pagedValueOf(store, key)?.value) ||
+    value
+  );
 }
 
 /** Reads keys with their lifetimes in one call of the store. */
 function entriesOf(
-  store: LogStore,
+  { store, counts }: Replica,
   keys: RequestKeys | undefined,
   asked: readonly Uint8Array[],
 ): FoundEntry[] {
   if (keys === undefined) {
     return store.getManyEntries(asked).map((plain, at) => {
       if (plain === undefined) return ABSENT;
-      const found = (mayHavePages(plain.value) && pagedValueOf(store, asked[at]!)) || plain;
+      const mayBePaged = mayHavePages(plain.value) && counts.mayHavePagedStrings;
+      const found = (mayBePaged && pagedValueOf(store, asked[at]!)) || plain;
       return { value: found.value, revision: found.index, ttlMs: undefined };
     });
   }

@@ -159,6 +159,7 @@ export class Coordinator {
       clock: this.clock,
       sessions,
       hasRealTimeClock: () => this.#level >= LEVELS.redis,
+      canProlong: () => this.#level >= LEVELS.prolonging,
       deadlineSet: (deadline) => this.#expiry.deadlineSet(deadline),
     });
     this.#expiry = new Expiry({ store, disk, clock: this.clock, lifetimes, push });

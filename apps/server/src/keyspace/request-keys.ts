@@ -226,6 +226,13 @@ export class RequestKeys extends StoredKeys {
     return this.openStrings().create(key, value, index);
   }
 
+  /** See `StringStore.keep`. */
+  keepString(key: Uint8Array, value: Uint8Array): PagedString | undefined {
+    if (!this.canProlong || value.length <= thresholds.rewrittenStringBytes) return undefined;
+    if (this.hasChanged(key)) return undefined;
+    return this.openStrings().create(key, value, this.stored(key)!.index, true);
+  }
+
   /** Like `put`, for a paged string. A paged string can be stored under one key only. */
   putString(key: Uint8Array, string: PagedString, lifetime?: StoredLifetime): void {
     checkOwnedKey(key);

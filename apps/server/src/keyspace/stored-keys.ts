@@ -53,6 +53,8 @@ export abstract class StoredKeys {
   readonly work: WorkMeter;
   /** Whether nodes below `LEVELS.largeSteps` may have to read what the request writes. */
   readonly keepsOldFormats: boolean;
+  /** Whether the cluster has `LEVELS.prolonging`. */
+  protected readonly canProlong: boolean;
   /** For a Redis step on a full disk: see `EntryDraft.weigh`. */
   weighs = false;
   /** Whether the request may use the keys from `databaseKey`. */
@@ -94,7 +96,9 @@ export abstract class StoredKeys {
     this.state = state;
     this.#time = time;
     this.work = new WorkMeter(components);
-    this.keepsOldFormats = components.level() < LEVELS.largeSteps;
+    const level = components.level();
+    this.keepsOldFormats = level < LEVELS.largeSteps;
+    this.canProlong = level >= LEVELS.prolonging;
   }
 
   /** Called by collections and paged strings before they change. */

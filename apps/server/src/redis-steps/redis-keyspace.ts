@@ -150,6 +150,7 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
       plainBytes: thresholds.plainStringBytes,
       create: (key, value = EMPTY_BYTES) =>
         this.keys.createString(this.#storedKey('write', key), value),
+      keep: (key, value) => this.keys.keepString(this.#storedKey('write', key), value),
       put: (key, string, expiresAt, like) =>
         this.keys.putString(this.#keyToPut(key), string, this.#lifetime(expiresAt, like)),
     };

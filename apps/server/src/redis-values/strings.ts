@@ -15,6 +15,8 @@ import type { ExpectingState } from './collections.js';
 const RECENT_BYTES: number = memoryScale.ofBuffers(32 * 1024 * 1024);
 /** Once an entry has this size, it copies no further base of a string for watches. */
 const MAX_KEEPING_BYTES: number = 12 * 1024 * 1024;
+/** The same for its records, of which each further key of the call still adds one. */
+const MAX_KEEPING_RECORDS = 50_000;
 
 /** What strings need of the keys of a request. */
 export interface StringsHost extends Pick<StringHost, 'spend' | 'changing'> {
@@ -63,13 +65,18 @@ export class Strings {
   }
 
   /** Returns a string with the present value of `key`. `index` is 0 if that is not stored. */
-  create(key: Uint8Array, value: Uint8Array, index: number): PagedString {
+  create(
+    key: Uint8Array,
+    value: Uint8Array,
+    index: number,
+    keepsBase: boolean = value.length > thresholds.plainStringBytes,
+  ): PagedString {
     const string = PagedString.create(
       thresholds.stringPageBytes,
       value.length,
       this.#hostOf(undefined, value),
     );
-    if (value.length <= thresholds.plainStringBytes) string.absorbBase();
+    if (!keepsBase) string.absorbBase();
     const baseIndex = string.baseBytes > 0 ? index : 0;
     this.#places.set(string, { id: undefined, baseKey: key, baseIndex });
     return string;
@@ -168,9 +175,8 @@ function baseToKeep(
   revision: number,
 ): Uint8Array | undefined {
   if (baseIndex === 0 || !head.hasHistory || isDiskFull) return undefined;
-  if (draft.bytes > MAX_KEEPING_BYTES || state.logBytesAfter(revision) > RECENT_BYTES) {
-    return undefined;
-  }
+  if (draft.bytes > MAX_KEEPING_BYTES || draft.records > MAX_KEEPING_RECORDS) return undefined;
+  if (state.logBytesAfter(revision) > RECENT_BYTES) return undefined;
   if (state.logBytesAfter(baseIndex) <= RECENT_BYTES / 2) return undefined;
   const found = state.read(key);
   return found?.index === baseIndex ? found.value : undefined;

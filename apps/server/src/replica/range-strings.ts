@@ -72,6 +72,8 @@ export class RangeStrings {
   async #valueOf(stored: StoredPages, base: Uint8Array): Promise<Uint8Array> {
     const { id, head } = stored;
     if (head.length > MAX_VALUE_BYTES) return STRING_LABEL;
+    if (head.pageCount === 0 && head.length === head.baseBytes)
+      return base.subarray(0, head.length);
     const range = { gte: stringPageKey(id, 0), lt: stringPageKey(id, KEPT_BASE) };
     const pairs = await this.#store.iterator({ ...range, snapshot: this.#snapshot }).all();
     const pages = new Map(pairs.map(([key, page]) => [latin1(key), page]));
@@ -83,11 +85,12 @@ export class RangeStrings {
     const snapshot = this.#snapshot;
     const [gte, lte] = boundsOf(bytes, pagedKey);
     const records = new Map<string, StoredValue>();
-    for (const mark of await this.#store.keys({ gte, lte, snapshot }).all()) {
-      const key = keyInLifetime(mark);
-      const range = { gte: lifetimeKey(key), lte: lifetimeKey(key), snapshot };
-      const [record] = await this.#store.entries(range).all();
-      if (record !== undefined && stringIn(record.value)) records.set(latin1(key), record);
+    const marks = await this.#store.keys({ gte, lte, snapshot }).all();
+    if (marks.length === 0) return records;
+    const recordKeyAt = (at: number): Uint8Array => lifetimeKey(keyInLifetime(marks.at(at)!));
+    const range = { gte: recordKeyAt(0), lte: recordKeyAt(-1), snapshot };
+    for await (const record of this.#store.entries(range)) {
+      if (stringIn(record.value)) records.set(latin1(keyInLifetime(record.key)), record);
     }
     return records;
   }

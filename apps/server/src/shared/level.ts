@@ -24,6 +24,8 @@ export const LEVELS = {
   shortLog: 5,
   /** The leader keeps the order of Redis calls that are marked as retries. */
   chainedRetries: 6,
+  /** A prolonged key keeps its deadline record, and a string above 1 KiB keeps its own record. */
+  prolonging: 6,
 } as const;
 
 /**

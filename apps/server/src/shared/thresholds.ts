@@ -59,6 +59,8 @@ export class Thresholds {
    * of a paged string.
    */
   plainStringBytes: number = 16 * 1024;
+  /** A new expiry rewrites a string up to this size. A longer one becomes a base. */
+  rewrittenStringBytes = 1_024;
   /** The page size of a new string. Smaller pages save bytes in the log, and cost more records. */
   stringPageBytes = 512;
   /** The page size of a new collection. */

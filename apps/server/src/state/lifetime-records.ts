@@ -21,12 +21,23 @@ const MIN_HEAD_RECORD_BYTES = 18;
 /** This bit is set in the first byte of a record with the head of a paged string. */
 const STRING_FLAG = 128;
 const INDEX_BYTES = 6;
+/** The size of a lifetime whose last byte says what it is, and the values of that byte. */
+const TAGGED_BYTES = 17;
+const TAGS = { realExpiry: 1, prolongedExpiry: 2, prolongedTtl: 3 } as const;
 
-type LifetimeKind = 'session' | 'ttl' | 'slowExpiry' | 'realExpiry' | 'collection' | 'string';
+type LifetimeKind =
+  | 'session'
+  | 'ttl'
+  | 'slowExpiry'
+  | 'realExpiry'
+  | 'prolonged'
+  | 'collection'
+  | 'string';
 
 /**
  * Returns the kind of a lifetime record. `ttl` is a deadline from the option `ttlMs`. `slowExpiry`
- * and `realExpiry` are the expiry of a Redis key, on the conservative or the real-time clock. A
+ * and `realExpiry` are the expiry of a Redis key, on the conservative or the real-time clock.
+ * `prolonged` is a `ttl` or `realExpiry` whose deadline record was filed under an earlier time. A
  * `collection` or `string` record may begin with a lifetime of one of the other kinds.
  */
 export function kindOfLifetime(value: Uint8Array): LifetimeKind {
@@ -34,7 +45,8 @@ export function kindOfLifetime(value: Uint8Array): LifetimeKind {
   if (length >= MIN_HEAD_RECORD_BYTES) return value[0]! >= STRING_FLAG ? 'string' : 'collection';
   if (length === SESSION_ID_BYTES) return 'session';
   if (length === 8) return 'ttl';
-  return length === 16 ? 'slowExpiry' : 'realExpiry';
+  if (length === 16) return 'slowExpiry';
+  return value[16] === TAGS.realExpiry ? 'realExpiry' : 'prolonged';
 }
 
 /** Returns the offset at which the embedded lifetime ends in a record with a head. */
@@ -49,15 +61,29 @@ export function isDue(lifetime: StoredLifetime | undefined, now: Moment): boolea
   return lifetime !== undefined && 'due' in lifetime && lifetime.due <= now[lifetime.clock];
 }
 
+/** Whether a lifetime record can say that `deadline` is filed under the earlier time `filedAt`. */
+export function canBeFiledAt({ clock, due, expiresAt }: Deadline, filedAt: number): boolean {
+  const hasTag = (clock === 'real') === (expiresAt !== undefined);
+  return hasTag && Math.max(due, expiresAt ?? 0) < 2 ** 48 && due - filedAt < 2 ** 32;
+}
+
 export function encodeLifetime(lifetime: StoredLifetime): Uint8Array {
   if ('session' in lifetime) return lifetime.session;
-  const { clock, due, expiresAt } = lifetime;
+  const { clock, due, expiresAt, filedAt } = lifetime;
+  if (filedAt !== undefined) {
+    const value = pooledBytes(TAGGED_BYTES);
+    putNumber(value, 0, due);
+    putNumber(value, 6, expiresAt ?? 0);
+    putNumber(value, 12, due - filedAt, 4);
+    value[16] = clock === 'real' ? TAGS.prolongedExpiry : TAGS.prolongedTtl;
+    return value;
+  }
   if (expiresAt === undefined) return encodeNumber(due);
-  const value = pooledBytes(clock === 'real' ? 17 : 16);
+  const value = pooledBytes(clock === 'real' ? TAGGED_BYTES : 16);
   const view = new DataView(value.buffer, value.byteOffset);
   writeUint64(view, 0, due);
   writeUint64(view, 8, expiresAt);
-  if (clock === 'real') value[16] = 1;
+  if (clock === 'real') value[16] = TAGS.realExpiry;
   return value;
 }
 
@@ -69,6 +95,13 @@ export function decodeLifetime(value: Uint8Array): StoredLifetime | undefined {
     return end === 1 ? undefined : decodeLifetime(value.subarray(1, end));
   }
   if (kind === 'session') return { session: value };
+  if (kind === 'prolonged') {
+    const due = numberAt(value, 0);
+    const filedAt = due - numberAt(value, 12, 4);
+    return value[16] === TAGS.prolongedTtl
+      ? { clock: 'slow', due, expiresAt: undefined, filedAt }
+      : { clock: 'real', due, expiresAt: numberAt(value, 6), filedAt };
+  }
   const view = new DataView(value.buffer, value.byteOffset, value.length);
   const expiresAt = kind === 'ttl' ? undefined : readUint64(view, 8);
   return { clock: kind === 'realExpiry' ? 'real' : 'slow', due: readUint64(view, 0), expiresAt };
@@ -133,8 +166,8 @@ export function encodeString(
   const value = pooledBytes(start + 2 * INDEX_BYTES + STRING_ID_BYTES + encoded.length);
   value[0] = STRING_FLAG + start - 1;
   if (own !== undefined) value.set(own, 1);
-  putIndex(value, start, baseIndex);
-  putIndex(value, start + INDEX_BYTES, firstIndex);
+  putNumber(value, start, baseIndex);
+  putNumber(value, start + INDEX_BYTES, firstIndex);
   value.set(id, start + 2 * INDEX_BYTES);
   value.set(encoded, start + 2 * INDEX_BYTES + STRING_ID_BYTES);
   return value;
@@ -147,25 +180,25 @@ export function stringIn(value: Uint8Array): StoredPages | undefined {
   const idStart = start + 2 * INDEX_BYTES;
   return {
     id: value.subarray(idStart, idStart + STRING_ID_BYTES),
-    baseIndex: indexAt(value, start),
-    firstIndex: indexAt(value, start + INDEX_BYTES),
+    baseIndex: numberAt(value, start),
+    firstIndex: numberAt(value, start + INDEX_BYTES),
     head: decodeHead(value.subarray(idStart + STRING_ID_BYTES)),
   };
 }
 
 /** Returns the index that the record of the key must have for this lifetime record to be valid. */
 export function keyIndexOf({ value, index }: StoredValue): number {
-  return (kindOfLifetime(value) === 'string' && indexAt(value, endOfLifetime(value))) || index;
+  return (kindOfLifetime(value) === 'string' && numberAt(value, endOfLifetime(value))) || index;
 }
 
-function putIndex(bytes: Uint8Array, start: number, index: number): void {
-  for (let at = 0, rest = index; at < INDEX_BYTES; at++, rest = Math.floor(rest / 256)) {
-    bytes[start + at] = rest % 256;
+function putNumber(bytes: Uint8Array, start: number, number: number, size = INDEX_BYTES): void {
+  for (let at = 0, rest = number; at < size; at++, rest = Math.floor(rest / 256)) {
+    bytes[start + at] = rest;
   }
 }
 
-function indexAt(bytes: Uint8Array, start: number): number {
-  let index = 0;
-  for (let at = INDEX_BYTES - 1; at >= 0; at--) index = index * 256 + bytes[start + at]!;
-  return index;
+function numberAt(bytes: Uint8Array, start: number, size = INDEX_BYTES): number {
+  let number = 0;
+  for (let at = size - 1; at >= 0; at--) number = number * 256 + bytes[start + at]!;
+  return number;
 }

@@ -38,7 +38,7 @@ export function readString(
 /** Whether the record of a key can belong to a paged string. Small values need no further lookup. */
 export function mayHavePages(value: Uint8Array): boolean {
   if (value.length === STRING_LABEL.length) return equalBytes(value, STRING_LABEL);
-  return value.length > thresholds.plainStringBytes;
+  return value.length > Math.min(thresholds.plainStringBytes, thresholds.rewrittenStringBytes);
 }
 
 /** Returns `key` as native clients see it, if it is a paged string. Expiry is not checked. */

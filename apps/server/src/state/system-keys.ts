@@ -433,6 +433,11 @@ export interface Deadline {
   readonly due: number;
   /** The time of day that a Redis client has asked for, in milliseconds since 1970. */
   readonly expiresAt?: number | undefined;
+  /**
+   * Set if the key was prolonged and has kept the deadline record of this earlier time. When that
+   * time has come, `Expiry` moves the record to `due`, and leaves the lifetime record as it is.
+   */
+  readonly filedAt?: number | undefined;
 }
 
 export interface StoredLock {

@@ -1,4 +1,5 @@
 import { isDleError } from '@dle/common';
+import { latin1 } from '@dle/common/internal';
 import type { LogStore } from '@dle/storage';
 import { dropPages } from '../redis-values/collections.js';
 import { endString } from '../redis-values/strings.js';
@@ -137,7 +138,7 @@ export class Expiry {
       let done = 0;
       if (due.length > 0) {
         await this.#write((batch) => {
-          done = this.#expire(batch, due);
+          done = this.#expire(batch, due, now);
         });
       }
       if (signal.aborted) return;
@@ -172,26 +173,43 @@ export class Expiry {
   }
 
   /**
-   * Adds the deletes for the first of the deadlines, and returns how many deadlines it has handled.
+   * Adds an entry for the first of the deadlines, which deletes the expired keys and files the
+   * prolonged ones anew. Returns how many deadlines it has handled.
    */
-  #expire(batch: Batch, deadlines: readonly Uint8Array[]): number {
+  #expire(batch: Batch, deadlines: readonly Uint8Array[], now: Moment): number {
+    const { lifetimes } = this.#components;
     const { state } = batch;
     const draft = new EntryDraft();
     const keys: Uint8Array[] = [];
+    const prolonged = new Set<string>();
     let [done, bytes] = [0, 0];
-    while (done < deadlines.length && bytes < MAX_READ_BYTES) {
-      const deadline = deadlines[done++]!;
+    for (; done < deadlines.length && bytes < MAX_READ_BYTES; done++) {
+      const deadline = deadlines[done]!;
       // The key was deleted, or has another deadline.
       if (!state.has(deadline)) continue;
       const { clock, due, key } = deadlineIn(deadline);
       const record = lifetimeRecord(state, key);
       const lifetime = record && decodeLifetime(record.value);
-      const isSame = lifetime !== undefined && 'due' in lifetime && lifetime.due === due;
-      if (isSame && lifetime.clock === clock) keys.push(key);
-      else draft.delete(deadline);
-      bytes += state.view(key)?.length ?? 0;
+      const own = lifetime && 'due' in lifetime && lifetime.clock === clock ? lifetime : undefined;
+      if (own === undefined || (own.filedAt === undefined && own.due !== due)) {
+        draft.delete(deadline);
+        continue;
+      }
+      if (own.filedAt !== undefined) {
+        // After a full disk, the key can have a second record, which the next entry handles.
+        if (prolonged.has(latin1(key))) break;
+        prolonged.add(latin1(key));
+      }
+      if (isDue(own, now)) {
+        if (due !== own.due && due !== own.filedAt) draft.delete(deadline);
+        keys.push(key);
+        bytes += state.view(key)?.length ?? 0;
+      } else {
+        draft.delete(deadline);
+        lifetimes.refile(batch, draft, key, own);
+      }
     }
-    deleteExpired(this.#components.lifetimes, batch, draft, keys);
+    deleteExpired(lifetimes, batch, draft, keys);
     if (!draft.isEmpty) batch.add(draft);
     return done;
   }

@@ -4,6 +4,7 @@ import type { StoredValue } from '@dle/storage';
 import { type Batch, EntryDraft } from '../state/batch.js';
 import type { LatestState } from '../state/latest-state.js';
 import {
+  canBeFiledAt,
   decodeLifetime,
   encodeCollection,
   encodeLifetime,
@@ -37,6 +38,8 @@ export interface LifetimesComponents {
   readonly keyStats: KeyStats;
   /** Whether all members support the real-time clock. */
   readonly hasRealTimeClock: () => boolean;
+  /** Whether all members support `Deadline.filedAt`. */
+  readonly canProlong: () => boolean;
   /** Called for each deadline that was written. */
   readonly deadlineSet: (deadline: Deadline) => void;
 }
@@ -79,7 +82,7 @@ export class Lifetimes {
   }
 
   /**
-   * Adds the lifetime `after` to the entry that puts or deletes `key`, and removes the stored
+   * Adds `lifetime` to the entry that puts or deletes `key`, and removes the stored
    * lifetime. `collection` or `string` is set if the entry makes the key a collection or a paged
    * string.
    *
@@ -89,11 +92,13 @@ export class Lifetimes {
     draft: EntryDraft,
     key: Uint8Array,
     record: StoredValue | undefined,
-    after: StoredLifetime | undefined,
+    lifetime: StoredLifetime | undefined,
     collection?: StoredCollection,
     string?: StoredPages,
   ): void {
     const recordKey = lifetimeKey(key);
+    const before = record && decodeLifetime(record.value);
+    const after = lifetime && 'due' in lifetime ? this.#filed(before, lifetime) : lifetime;
     if (collection !== undefined) draft.putFreeing(recordKey, encodeCollection(after, collection));
     else if (string !== undefined) draft.put(recordKey, encodeString(after, string));
     else if (after !== undefined) draft.put(recordKey, encodeLifetime(after));
@@ -101,10 +106,23 @@ export class Lifetimes {
     if (record === undefined || kindOfLifetime(record.value) !== 'string') {
       if (string !== undefined) draft.put(pagedKey(key), EMPTY_BYTES);
     } else if (string === undefined) draft.delete(pagedKey(key));
-    const before = record && decodeLifetime(record.value);
     if (before !== undefined && after !== undefined && isEqual(before, after)) return;
-    if (before !== undefined) this.#deleteIndexRecord(draft, key, before);
+    if (after !== undefined && 'due' in after && after.filedAt !== undefined) {
+      this.#components.clock.stampDeadline(draft, after.clock === 'real');
+      return;
+    }
+    if (before !== undefined) this.#deleteIndexRecord(draft, key, before, after);
     if (after !== undefined) this.#addIndexRecord(draft, key, after);
+  }
+
+  /** Adds the record for the deadline of a prolonged key, whose earlier one the entry deletes. */
+  refile(batch: Batch, draft: EntryDraft, key: Uint8Array, deadline: Deadline): void {
+    const { clock, deadlineSet } = this.#components;
+    draft.putFreeing(deadlineKey(deadline, key), EMPTY_BYTES);
+    draft.noteDeadline(deadline, deadlineSet);
+    // The stamp tells later leaders that the record may have moved. A full disk refuses it. At
+    // worst, a needless record then stays until it comes due.
+    if (!draft.isStamped && !batch.isDiskFull) clock.stamp(draft);
   }
 
   /** Counts the expired keys that the entry deletes. */
@@ -123,6 +141,28 @@ export class Lifetimes {
     batch.add(draft);
   }
 
+  /** Returns `after` with its `filedAt`. The one that it has may be that of another key. */
+  #filed(before: StoredLifetime | undefined, after: Deadline): Deadline {
+    const { clock, due, expiresAt } = after;
+    const isSameClock = before !== undefined && 'due' in before && before.clock === clock;
+    const filedAt = isSameClock ? this.#keptTime(before, after) : undefined;
+    return filedAt === after.filedAt ? after : { clock, due, expiresAt, filedAt };
+  }
+
+  /**
+   * Returns the time of the key's deadline record if that record stays, although it is too early.
+   * It stays while it covers half of the new time to live. So the record of a key that is in use
+   * never comes due, and the records still give an estimate of the mean time to live.
+   */
+  #keptTime(before: Deadline, after: Deadline): number | undefined {
+    const { clock, canProlong } = this.#components;
+    const { due, filedAt = due } = before;
+    if (after.due < due || !canBeFiledAt(after, filedAt)) return undefined;
+    if (after.due === due) return before.filedAt;
+    const stays = canProlong() && filedAt - clock.now()[after.clock] >= after.due - filedAt;
+    return stays ? filedAt : undefined;
+  }
+
   #addIndexRecord(draft: EntryDraft, key: Uint8Array, lifetime: StoredLifetime): void {
     const { clock, sessions, deadlineSet } = this.#components;
     if ('due' in lifetime) {
@@ -137,9 +177,19 @@ export class Lifetimes {
     draft.whenAccepted(() => sessions.keyAdded(session, key));
   }
 
-  #deleteIndexRecord(draft: EntryDraft, key: Uint8Array, lifetime: StoredLifetime): void {
+  #deleteIndexRecord(
+    draft: EntryDraft,
+    key: Uint8Array,
+    lifetime: StoredLifetime,
+    next?: StoredLifetime,
+  ): void {
     if ('due' in lifetime) {
-      draft.delete(deadlineKey(lifetime, key));
+      const { clock, filedAt } = lifetime;
+      const filed = filedAt === undefined ? undefined : { clock, due: filedAt };
+      // A key can get its first deadline back, and an entry may have each record only once.
+      if (filed && !(next && isEqual(filed, next))) draft.delete(deadlineKey(filed, key));
+      const mayBeAtDue = filedAt === undefined || filedAt <= this.#components.clock.now()[clock];
+      if (mayBeAtDue) draft.delete(deadlineKey(lifetime, key));
       return;
     }
     const { session } = lifetime;

@@ -126,6 +126,8 @@ export function forNewExpiry(
   stored: StoredString,
 ): StoredString {
   if (stored.collection !== undefined || stored.paged !== undefined) return stored;
-  const paged = pagedForChange(keyspace, key, stored, stored.value.length, 0);
+  const paged =
+    pagedForChange(keyspace, key, stored, stored.value.length, 0) ??
+    keyspace.strings.keep?.(key, stored.value);
   return paged === undefined ? stored : { ...stored, paged };
 }

@@ -27,7 +27,8 @@ export function hasRedisClients(seed: number): boolean {
  */
 export function withRedisClients(plan: Plan, dice: Dice, tiny: ThresholdPlan['server'] = {}): Plan {
   const hasChunkedTransfers = tiny.transferChunkBytes !== undefined;
-  const strings: readonly OwnedType[] = tiny.plainStringBytes === undefined ? [] : ['string'];
+  const strings: readonly OwnedType[] =
+    (tiny.plainStringBytes ?? tiny.rewrittenStringBytes) === undefined ? [] : ['string'];
   const { options, tuning, network, workload, operator, coordination } = plan;
   const more: readonly Fault[] = dice.pick([[], ['changeLeaders'], ['fillDisk', 'fillDisk']]);
   const steps = Array<Fault>(dice.pick([0, 1, Math.ceil(plan.faults.length / 3)])).fill('longStep');
