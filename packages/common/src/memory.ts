@@ -1,4 +1,4 @@
-import { totalmem } from 'node:os';
+import os from 'node:os';
 import { cgroupLimitBytes } from './cgroup.js';
 
 const MIB = 1024 * 1024;
@@ -21,9 +21,8 @@ const FULL_HEAP_BYTES = 960 * MIB;
 
 /** Returns the memory of the machine, or of the container (cgroup), in bytes. */
 export function memoryBytes(): number {
-  // `constrainedMemory` returns 0 if there is no limit.
-  const constrained = process.constrainedMemory() || Number.POSITIVE_INFINITY;
-  return Math.min(totalmem(), constrained, cgroupLimitBytes());
+  // `process.constrainedMemory` would include the soft limit of cgroup 1, which is a reservation.
+  return Math.min(os.totalmem(), cgroupLimitBytes());
 }
 
 /** The memory that a process may use, and the limit of its heap, in bytes. */

@@ -1,8 +1,9 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { cgroupLimitBytes } from '../src/cgroup.js';
+import { memoryBytes } from '../src/memory.js';
 
 const NONE = Number.POSITIVE_INFINITY;
 const UNLIMITED_IN_VERSION_1 = '9223372036854771712';
@@ -30,6 +31,12 @@ it.each<[string, string, Record<string, string>, number]>([
     { 'memory/memory.limit_in_bytes': '512' },
     512,
   ],
+  [
+    'a reservation of version 1',
+    '4:memory:/',
+    { 'memory/memory.limit_in_bytes': '900', 'memory/memory.soft_limit_in_bytes': '512' },
+    900,
+  ],
   ['a system without cgroups', '', {}, NONE],
 ])('reads the limit with %s', (_, own, files, limit) => {
   const root = mkdtempSync(join(tmpdir(), 'dle-cgroup-'));
@@ -41,4 +48,11 @@ it.each<[string, string, Record<string, string>, number]>([
   if (own !== '') write('proc/self/cgroup', own);
   for (const [name, text] of Object.entries(files)) write(`sys/fs/cgroup/${name}`, text);
   expect(cgroupLimitBytes(root)).toBe(limit);
+});
+
+it('does not take the reservation that Node reports for a limit', () => {
+  const bytes = memoryBytes();
+  const reported = vi.spyOn(process, 'constrainedMemory').mockReturnValue(512);
+  onTestFinished(() => reported.mockRestore());
+  expect(memoryBytes()).toBe(bytes);
 });

@@ -22,6 +22,7 @@
 #endif
 
 #include "calls.h"
+#include "page-cache.h"
 
 #ifdef __linux__
 /* Copied from linux/magic.h and linux/fs.h, because Alpine's C compiler comes without them. */
@@ -190,11 +191,10 @@ static napi_value leads_to(napi_env env, napi_callback_info info) {
 }
 
 /*
- * Reads as many bytes as the page cache has. Returns -1 if the system cannot read in that way.
  * Makes the system call directly, because musl has preadv2 only since 1.2.5. The kernel takes the
  * position in two halves, and a 64-bit kernel ignores the second.
  */
-static int32_t read_cached(int fd, uint8_t *target, size_t length, off_t position) {
+int32_t dle_read_if_cached(int fd, uint8_t *target, size_t length, int64_t position) {
 #ifdef __linux__
   size_t done = 0;
   while (done < length) {
@@ -223,7 +223,7 @@ napi_value dle_read_cached(napi_env env, napi_callback_info info) {
   if (!dle_number_of(env, arguments[0], &fd)) return NULL;
   if (!dle_bytes_of(env, arguments[1], &target, &length)) return NULL;
   if (napi_get_value_int64(env, arguments[2], &position) != napi_ok) return NULL;
-  return dle_integer(env, read_cached((int)fd, target, length, (off_t)position));
+  return dle_integer(env, dle_read_if_cached((int)fd, target, length, (off_t)position));
 }
 
 /*

@@ -7,6 +7,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "page-cache.h"
+
 static dle_map *map_file(int fd, size_t size) {
   dle_map *map = malloc(sizeof *map);
   if (map == NULL) return NULL;
@@ -31,6 +33,7 @@ static dle_map *map_file(int fd, size_t size) {
   map->cached_until_ms = 0;
   map->cold_until_ms = 0;
   map->page_shift = __builtin_ctzl((unsigned long)sysconf(_SC_PAGESIZE));
+  map->probed_fd = dle_open_probe(fd);
   return map;
 }
 
@@ -80,6 +83,7 @@ int dle_map_shrink(dle_map *map) {
 void dle_map_release(dle_map *map) {
   if (--map->holders > 0) return;
   munmap(map->base, map->size);
+  dle_close_probe(map->probed_fd);
   free(map->cached);
   free(map);
 }

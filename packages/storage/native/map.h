@@ -30,6 +30,8 @@ typedef struct dle_map {
   int64_t cached_until_ms;
   /* Until this time, the map counts as partly cold, because a page was missing. */
   int64_t cold_until_ms;
+  /* A descriptor of the file if mincore does not tell the truth about it, and otherwise -1. */
+  int probed_fd;
   /* The base-2 logarithm of the page size. */
   int page_shift;
   /* The next map in the list of maps to unmap. */

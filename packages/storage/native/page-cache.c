@@ -1,9 +1,12 @@
 #define _GNU_SOURCE
 #include "page-cache.h"
 
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/syscall.h>
+#include <unistd.h>
 
 /*
  * How long the bits of a map stay valid. If the store fits into memory, pages are seldom evicted,
@@ -28,6 +31,51 @@ void dle_forget_pages(dle_map *map, dle_look look) {
   else memset(map->cached, 0, words_of(map) * sizeof *map->cached);
 }
 
+/* No segment reaches this offset, so the page there is never cached. */
+enum { BEYOND_THE_END = 0x70000000 };
+/* Probes take at most one in this many of the descriptors that the process may open. */
+enum { DESCRIPTORS_PER_PROBE = 32 };
+static _Atomic long probes;
+
+int dle_open_probe(int fd) {
+  int probe = -1;
+#ifdef __linux__
+  unsigned char state = 0;
+  void *page = mmap(NULL, 1, PROT_READ, MAP_PRIVATE, fd, BEYOND_THE_END);
+  if (page == MAP_FAILED) return -1;
+  int is_hidden = mincore(page, 1, &state) == 0 && state & 1;
+  munmap(page, 1);
+  if (!is_hidden || probes >= sysconf(_SC_OPEN_MAX) / DESCRIPTORS_PER_PROBE) return -1;
+  probe = (int)syscall(SYS_fcntl, (long)fd, (long)F_DUPFD_CLOEXEC, 0L);
+  if (probe >= 0) probes++;
+#else
+  (void)fd;
+#endif
+  return probe;
+}
+
+void dle_close_probe(int fd) {
+  if (fd < 0) return;
+  close(fd);
+  probes--;
+}
+
+/* If the kernel cannot tell, the pages count as cached, and the read may block. */
+static void read_states(const dle_map *map, size_t from, size_t to, unsigned char states[64]) {
+  int shift = map->page_shift;
+  if (map->probed_fd < 0) {
+    uint8_t *start = map->base + (from << shift);
+    if (mincore(start, (to - from) << shift, (void *)states) != 0) memset(states, 1, 64);
+    return;
+  }
+  memset(states, 0, 64);
+  uint8_t byte;
+  for (size_t page = from; page < to; page++) {
+    if (dle_read_if_cached(map->probed_fd, &byte, 1, (int64_t)page << shift) == 0) return;
+    states[page - from] = 1;
+  }
+}
+
 int dle_ask_page_cache(dle_map *map, size_t first, size_t last, dle_look look) {
   size_t pages = ((map->size - 1) >> map->page_shift) + 1;
   for (size_t word = first / 64; word <= last / 64; word++) {
@@ -35,13 +83,11 @@ int dle_ask_page_cache(dle_map *map, size_t first, size_t last, dle_look look) {
     size_t needed_from = from > first ? from : first, needed_to = to <= last ? to : last + 1;
     /*
      * Under memory pressure, only the needed pages get their bits: the kernel evicts unread
-     * neighbours first, so their bits would soon be wrong.
+     * neighbours first, so their bits would soon be wrong. A probe costs a call for each page.
      */
-    if (loses_pages(map, look)) from = needed_from, to = needed_to;
+    if (loses_pages(map, look) || map->probed_fd >= 0) from = needed_from, to = needed_to;
     unsigned char states[64];
-    uint8_t *start = map->base + (from << map->page_shift);
-    /* If mincore fails, the pages count as cached, and the read may block. */
-    if (mincore(start, (to - from) << map->page_shift, (void *)states) != 0) memset(states, 1, 64);
+    read_states(map, from, to, states);
     for (size_t page = from; page < to; page++) {
       map->cached[word] |= (uint64_t)(states[page - from] & 1) << page % 64;
     }

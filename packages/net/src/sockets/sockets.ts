@@ -1,5 +1,6 @@
 import dns from 'node:dns';
 import { type AddressInfo, connect, createServer, isIP } from 'node:net';
+import { threadPool } from '@dle/common/internal';
 import { type Address, formatAddress } from './address.js';
 import { withDirectIo } from './direct-io.js';
 import { endInTurn } from './per-turn.js';
@@ -130,12 +131,13 @@ const LOCALHOST: readonly string[] = ['127.0.0.1', '::1'];
 export async function addressesOf(host: string): Promise<readonly string[]> {
   if (isIP(host) !== 0) return [host];
   if (host === 'localhost') return LOCALHOST;
-  return new Promise((resolve, reject) => {
+  threadPool.lookups++;
+  return new Promise<string[]>((resolve, reject) => {
     dns.lookup(host, { all: true, hints: dns.ADDRCONFIG }, (error, found) => {
       if (error === null) resolve(found.map(({ address }) => address));
       else reject(error);
     });
-  });
+  }).finally(() => threadPool.lookups--);
 }
 
 /** Returns the address of the other side. */

@@ -1,4 +1,4 @@
-import { withResolvers } from '@dle/common/internal';
+import { threadPool, withResolvers } from '@dle/common/internal';
 import {
   offsetOf,
   type Position,
@@ -88,6 +88,9 @@ export class RecordLoader {
   #loads: Load[] = [];
   readonly #batches = new Set<Promise<void>>();
   #lastRead: Promise<unknown> = Promise.resolve();
+  /** Whether a read of `readInTurn` runs, and what begins one that waits for a thread. */
+  #isReading = false;
+  #beginRead: (() => void) | undefined;
   #isClosed = false;
 
   constructor(components: RecordLoaderComponents) {
@@ -141,8 +144,12 @@ export class RecordLoader {
 
   /** Runs a read that will wait for the disk, after the earlier ones. */
   readInTurn<T>(read: () => Promise<T>): Promise<T> {
-    const result = this.#lastRead.then(read);
-    const ended = (): number => this.loadedRecords++;
+    const result = this.#lastRead.then(() => this.#takeThread()).then(read);
+    const ended = (): void => {
+      this.loadedRecords++;
+      this.#isReading = false;
+      this.#beginBatches();
+    };
     this.#lastRead = result.then(ended, ended);
     return result;
   }
@@ -166,8 +173,25 @@ export class RecordLoader {
     }
   }
 
+  #takeThread(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#beginRead = resolve;
+      this.#beginBatches();
+    });
+  }
+
+  /** Beside lookups of host names, all reads share one thread, so that one stays free. */
+  #hasThread(): boolean {
+    return threadPool.lookups === 0 || (this.#batches.size === 0 && !this.#isReading);
+  }
+
   #beginBatches(): void {
-    while (this.#batches.size < BATCHES_AT_ONCE && this.#loads.length > 0) {
+    if (this.#beginRead !== undefined && this.#hasThread()) {
+      this.#isReading = true;
+      this.#beginRead();
+      this.#beginRead = undefined;
+    }
+    while (this.#batches.size < BATCHES_AT_ONCE && this.#loads.length > 0 && this.#hasThread()) {
       const taken = this.#take();
       const batch = this.#read(taken).then(() => {
         this.#batches.delete(batch);

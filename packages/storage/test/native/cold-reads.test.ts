@@ -1,10 +1,10 @@
 // @module-tag long
 import { execFileSync } from 'node:child_process';
-import { readdirSync, readFileSync, statfsSync, truncateSync } from 'node:fs';
+import { chmodSync, readdirSync, readFileSync, statfsSync, truncateSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import os, { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { withResolvers } from '@dle/common/internal';
+import { threadPool, withResolvers } from '@dle/common/internal';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import * as segmentMaps from '../../src/files/segment-maps.js';
 import { LogStore, nativeStatus } from '../../src/index.js';
@@ -62,14 +62,14 @@ function majorFaults(): number {
 }
 
 describe.runIf(canDrop).each([
-  ['fits into memory', 0],
+  ['fits into memory', 1_024 * MIB],
   ['is larger than memory', 4 * MIB],
 ])('a store with an empty page cache that %s (needs a C compiler and Linux)', (_, memoryBytes) => {
   let waits: number;
   let lookup: Lookup;
 
   beforeEach(async () => {
-    vi.spyOn(process, 'constrainedMemory').mockReturnValue(memoryBytes);
+    vi.spyOn(os, 'totalmem').mockReturnValue(memoryBytes);
     directory = await mkdtemp(join(DISK, 'dle-cold-'));
     store = await LogStore.open(directory, OPTIONS);
     store.apply(append(numbers.map((n) => [n, valueFor(n)])));
@@ -111,6 +111,37 @@ describe.runIf(canDrop).each([
     }
     cold.refuses = false;
     expect([valueFor(190).equals(store.getSync(keyOf(190))!), waits]).toEqual([true, 1]);
+  });
+
+  it.runIf(process.getuid?.() === 0)(
+    'finds the cold records in files of another user (needs root)',
+    async () => {
+      const { cold } = store;
+      for (const path of [directory, ...segments()]) chmodSync(path, 0o755);
+      process.seteuid!(65_534);
+      try {
+        // A probe starts a read, which a fast disk can finish before the probe returns.
+        const found = COLD.filter((n) => cold.expect(keyOf(n), true));
+        expect(found).not.toEqual([]);
+        await cold.load(cold.takeMissing());
+        expect(found.filter((n) => cold.isCold(keyOf(n), true))).toEqual([]);
+      } finally {
+        process.seteuid!(0);
+      }
+    },
+  );
+
+  it('takes one thread of the pool while host names are looked up', async () => {
+    const { cold } = store;
+    const load = vi.spyOn(lookup, 'load');
+    for (const n of COLD) cold.expect(keyOf(n), true);
+    threadPool.lookups++;
+    const loaded = cold.load(cold.takeMissing());
+    const atOnce = load.mock.calls.length;
+    await loaded;
+    threadPool.lookups--;
+    expect(atOnce).toBe(1);
+    expect(COLD.filter((n) => cold.isCold(keyOf(n), true))).toEqual([]);
   });
 
   it('loads only the beginning of a record that an entry replaces', async () => {

@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import os, { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { LogStore, nativeStatus } from '../../src/index.js';
@@ -13,7 +13,7 @@ let directory: string;
 let store: LogStore;
 
 beforeEach(async () => {
-  vi.spyOn(process, 'constrainedMemory').mockReturnValue(8 * MIB);
+  vi.spyOn(os, 'totalmem').mockReturnValue(8 * MIB);
   directory = await mkdtemp(join(tmpdir(), 'dle-large-'));
   store = await LogStore.open(directory, { segmentSize: MIB, compaction: { automatic: false } });
 });
