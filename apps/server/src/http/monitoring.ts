@@ -211,6 +211,7 @@ export class Monitoring {
     const counts = node.node.openReplica?.counts;
     const body = this.#components.metrics.write({
       queues: counts?.isComplete === true ? counts.queues.report() : undefined,
+      store: node.node.openReplica?.store.stats(),
       startedAt,
       status,
       degradedBy: node.availability.degradation?.cause,

@@ -1,6 +1,7 @@
 import type { Clock } from '@dle/common';
 import type { Admission } from '@dle/net';
 import { JOB_STATES, type NodeStatus, type QueueCounts } from '@dle/protocol';
+import type { LogStoreStats } from '@dle/storage';
 import { Histogram, MetricsText } from './instruments.js';
 import { LatencyHistory } from './latency-history.js';
 import { RequestMetrics } from './request-metrics.js';
@@ -23,6 +24,8 @@ export interface MetricsView {
   readonly status: NodeStatus;
   /** Undefined while the node counts its keys. */
   readonly queues?: readonly QueueCounts[] | undefined;
+  /** Undefined while the store is not open. */
+  readonly store?: LogStoreStats | undefined;
   readonly voters: number;
   /** Number of voters that can fail without losing the majority. Undefined on followers. */
   readonly spareVoters: number | undefined;
@@ -120,7 +123,7 @@ export class NodeMetrics {
     const failures = 'Requests refused because of a missing or invalid token, or its role.';
     text.metric('counter', 'auth_failures_total', failures, authFailures);
     requests.write(text);
-    if (this.#admission !== undefined) writeResources(text, this.#admission);
+    if (this.#admission !== undefined) writeResources(text, this.#admission, view.store);
     const commits = 'Time between appending an entry at the leader and its commit.';
     text.metric('histogram', 'commit_duration_seconds', commits, this.#commits);
     text.metric(

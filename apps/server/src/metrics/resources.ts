@@ -1,13 +1,19 @@
-import { readdirSync, statSync } from 'node:fs';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { getHeapStatistics } from 'node:v8';
+import { memoryScale } from '@dle/common/internal';
 import type { Admission } from '@dle/net';
 import { maxDescriptors } from '@dle/net/internal';
+import type { LogStoreStats } from '@dle/storage';
 import type { MetricsText } from './instruments.js';
 
 const DESCRIPTORS = '/proc/self/fd';
 
 /** Writes the metrics of connections, file descriptors and memory, each with its limit. */
-export function writeResources(text: MetricsText, admission: Admission): void {
+export function writeResources(
+  text: MetricsText,
+  admission: Admission,
+  store: LogStoreStats | undefined,
+): void {
   const { ports, maxConnections, memory } = admission;
   text.describe('connections', 'gauge', 'Open connections that this node has accepted, by port.');
   for (const { name, connections } of ports) {
@@ -25,6 +31,7 @@ export function writeResources(text: MetricsText, admission: Admission): void {
     ['open_file_descriptors', 'Open file descriptors of the process.', ifKnown(openDescriptors)],
     ['file_descriptors_limit', 'Limit for the file descriptors.', ifKnown(maxDescriptors)],
     ['resident_memory_bytes', 'Resident memory of the process.', ifKnown(process.memoryUsage.rss)],
+    ['memory_limit_bytes', 'Memory of the machine or container.', memoryScale.memory.bytes],
     ['heap_bytes', 'Used memory of the JavaScript heap.', heap.used_heap_size],
     [
       'heap_limit_bytes',
@@ -35,8 +42,40 @@ export function writeResources(text: MetricsText, admission: Admission): void {
     ['client_memory_limit_bytes', 'Limit for the memory of all clients.', memory.maxBytes],
   ] as const;
   for (const [name, help, value] of gauges) text.metric('gauge', name, help, value);
+  writeMemoryUses(text, heap.total_physical_size, store);
   const refusals = 'Requests refused and connections closed because clients used too much memory.';
   text.metric('counter', 'client_memory_refusals_total', refusals, memory.refusals);
+}
+
+function writeMemoryUses(text: MetricsText, heap: number, store: LogStoreStats | undefined): void {
+  const { indexBytes = 0, sortedKeyBytes = 0 } = store ?? {};
+  const resident = residentBytes();
+  const uses = {
+    key_index: indexBytes,
+    sorted_keys: sortedKeyBytes,
+    heap,
+    ...(resident && {
+      other: Math.max(0, resident.own - indexBytes - sortedKeyBytes - heap),
+      mapped_files: resident.files,
+    }),
+  };
+  const help =
+    'Resident memory by use: key_index, sorted_keys, heap, other (buffers, threads, free memory), ' +
+    'and mapped_files, which the system takes back when it needs memory.';
+  text.describe('memory_bytes', 'gauge', help);
+  for (const [use, bytes] of Object.entries(uses))
+    text.sample('memory_bytes', bytes, `use="${use}"`);
+}
+
+/** Returns the resident memory with and without a file behind it, if /proc tells. */
+function residentBytes(): { readonly own: number; readonly files: number } | undefined {
+  try {
+    const status = readFileSync('/proc/self/status', 'latin1');
+    const [, own, files] = /RssAnon:\s+(\d+) kB\s+RssFile:\s+(\d+)/.exec(status)!;
+    return { own: Number(own) * 1024, files: Number(files) * 1024 };
+  } catch {
+    return undefined;
+  }
 }
 
 /**

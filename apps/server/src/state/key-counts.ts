@@ -1,5 +1,5 @@
 import { type Clock, DleError, prefixEnd, toBytes } from '@dle/common';
-import { latin1 } from '@dle/common/internal';
+import { latin1, PackedReader } from '@dle/common/internal';
 import { QUEUES } from '@dle/protocol';
 import { DATABASES } from '@dle/redis';
 import type { LogStore } from '@dle/storage';
@@ -8,14 +8,15 @@ import { unavailable } from '../shared/errors.js';
 import { isQueueKey, QueueIndex } from './queue-index.js';
 import {
   type ClockName,
+  clockOfKind,
   databaseOf,
-  deadlineIn,
-  isDeadlineKey,
+  dueIn,
   isSystemKey,
   KINDS,
   kindOf,
   type Moment,
   SYSTEM_KEYS,
+  TAG_BYTES,
 } from './system-keys.js';
 
 const LISTED_AT_ONCE = 1_024;
@@ -38,14 +39,18 @@ class Tally {
     () => ({ deadlines: { slow: 0, real: 0 }, dues: { slow: 0, real: 0 } }),
   );
 
-  add(key: Uint8Array, by: 1 | -1): void {
+  /** Counts the key from `start` to `end`. A start counts millions, so this makes no object. */
+  add(bytes: Uint8Array, start: number, end: number, by: 1 | -1): void {
     this.all += by;
-    const kind = kindOf(key);
+    const kind = end - start < TAG_BYTES ? 0 : kindOf(bytes, start);
     this.kinds[kind]! += by;
     if (kind === KINDS.script) this.scriptChanges++;
-    if (!isDeadlineKey(key)) return;
-    const { clock, due, key: stored } = deadlineIn(key);
-    const { deadlines, dues } = this.expiring[databaseOf(stored) ?? 0]!;
+    const clock = clockOfKind(kind);
+    const keyStart = start + TAG_BYTES + 8;
+    if (clock === undefined || end < keyStart) return;
+    const due = dueIn(bytes, start);
+    const database = end - keyStart < TAG_BYTES ? 0 : databaseOf(bytes, keyStart);
+    const { deadlines, dues } = this.expiring[database ?? 0]!;
     this.deadlines += by;
     deadlines[clock] += by;
     dues[clock] += by * due;
@@ -164,7 +169,7 @@ export class KeyCounts {
   readonly count = (record: RecordView, by: 1 | -1): void => {
     const { bytes, keyStart, keyLength } = record;
     if (keyLength < SYSTEM_KEYS.gte.length) return;
-    if (isSystemKey(bytes, keyStart)) this.#tally.add(record.key, by);
+    if (isSystemKey(bytes, keyStart)) this.#tally.add(bytes, keyStart, keyStart + keyLength, by);
     else if (isQueueKey(bytes, keyStart)) this.#queues.add(latin1(record.key), by);
   };
 
@@ -186,10 +191,13 @@ export class KeyCounts {
     // An empty store is skipped, because an ordered read first sorts the newest segments' keys.
     if (store.stats().keys > 0) {
       await Promise.all([
-        this.#visit({ ...SYSTEM_KEYS, signal }, (key) => tally.add(key, 1)),
-        this.#visit({ ...QUEUE_KEYS, signal }, (key) =>
-          queues.add(latin1(key), 1, () => store.has(key)),
+        this.#visit({ ...SYSTEM_KEYS, signal }, (bytes, start, end) =>
+          tally.add(bytes, start, end, 1),
         ),
+        this.#visit({ ...QUEUE_KEYS, signal }, (bytes, start, end) => {
+          const key = bytes.subarray(start, end);
+          queues.add(latin1(key), 1, () => store.has(key));
+        }),
       ]);
     }
     this.#isComplete = !signal.aborted;
@@ -197,14 +205,17 @@ export class KeyCounts {
 
   async #visit(
     range: { readonly gte: Uint8Array; readonly lt: Uint8Array; readonly signal: AbortSignal },
-    visit: (key: Uint8Array) => void,
+    visit: (bytes: Uint8Array, start: number, end: number) => void,
   ): Promise<void> {
-    const keys = this.#store.keys(range);
+    const keys = this.#store.keyEntries(range);
     try {
       for (;;) {
-        const some = await keys.nextv(LISTED_AT_ONCE);
+        const some = await keys.nextPacked(LISTED_AT_ONCE, Number.POSITIVE_INFINITY);
         if (some.length === 0) break;
-        for (const key of some) visit(key);
+        for (const { bytes } of some.pages) {
+          const reader = new PackedReader(bytes);
+          while (reader.next()) visit(bytes, reader.keyStart, reader.valueStart);
+        }
       }
     } finally {
       await keys.close();

@@ -358,10 +358,13 @@ export function deadlineKey({ clock, due }: Deadline, key: Uint8Array): Uint8Arr
 
 /** Whether `key`, which must be a system key, is the key of a deadline record. */
 export function isDeadlineKey(key: Uint8Array): boolean {
-  const letter = key[TAG_BYTES - 1];
-  const isTagged =
-    letter === DEADLINES.slow[TAG_BYTES - 1] || letter === DEADLINES.real[TAG_BYTES - 1];
-  return isTagged && key.length >= TAG_BYTES + 8;
+  return clockOfKind(kindOf(key)) !== undefined && key.length >= TAG_BYTES + 8;
+}
+
+/** Returns the clock of the deadline records of this kind. Undefined for other records. */
+export function clockOfKind(kind: number): ClockName | undefined {
+  if (kind === kindOf(DEADLINES.real)) return 'real';
+  return kind === kindOf(DEADLINES.slow) ? 'slow' : undefined;
 }
 
 export function deadlinesFrom({ clock, due }: Deadline): KeyBounds {
@@ -371,10 +374,14 @@ export function deadlinesFrom({ clock, due }: Deadline): KeyBounds {
 
 /** Returns the deadline and the expiring key in a key from `deadlineKey`. */
 export function deadlineIn(key: Uint8Array): Deadline & { readonly key: Uint8Array } {
+  return { clock: clockOfKind(kindOf(key))!, due: dueIn(key, 0), key: key.subarray(TAG_BYTES + 8) };
+}
+
+/** Returns the time in the key from `deadlineKey` that begins at `start`. */
+export function dueIn(bytes: Uint8Array, start: number): number {
   let due = 0;
-  for (let at = TAG_BYTES; at < TAG_BYTES + 8; at++) due = due * 256 + key[at]!;
-  const clock = key[TAG_BYTES - 1] === DEADLINES.real[TAG_BYTES - 1] ? 'real' : 'slow';
-  return { clock, due, key: key.subarray(TAG_BYTES + 8) };
+  for (let at = start + TAG_BYTES; at < start + TAG_BYTES + 8; at++) due = due * 256 + bytes[at]!;
+  return due;
 }
 
 export function roleKey(name: string): Uint8Array {

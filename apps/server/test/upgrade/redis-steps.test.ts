@@ -23,9 +23,12 @@ const COUNT = `
   redis.call('XADD', 'stream', '*', 'count', count)
   redis.call('SETBIT', 'bits', count * 4099, 1)
   redis.call('APPEND', 'text', ('x'):rep(1000))
+  redis.call('SET', 'session', ('x'):rep(2000), 'NX')
+  redis.call('EXPIRE', 'session', 1000)
   return count`;
 const COUNTS = `
   local call = redis.call
+  assert(math.abs(call('TTL', 'session') - 750) < 260, 'a node misreads a prolonged key')
   return {
     tonumber(call('GET', 'count')), #call('HKEYS', 'hash'), #call('LRANGE', 'list', 0, -1),
     #call('SMEMBERS', 'set'), #call('ZRANGE', 'sorted', 0, -1), #call('XRANGE', 'stream', '-', '+'),

@@ -32,8 +32,12 @@ export class ChunkReader {
   #reused: Uint8Array | undefined;
 
   /** Returns a reader that leaves no garbage. Its bytes are valid only until the next `read`. */
-  static reusing(file: ReadableFile): ChunkReader {
-    const reader = new ChunkReader(file, REUSED_BYTES);
+  static reusing(
+    file: ReadableFile,
+    chunkBytes: number = REUSED_BYTES,
+    firstBytes?: number,
+  ): ChunkReader {
+    const reader = new ChunkReader(file, chunkBytes, firstBytes);
     reader.#reused = EMPTY_BYTES;
     return reader;
   }

@@ -1,13 +1,15 @@
 import { ChunkReader } from './chunk-reader.js';
 import { type Clear, readClear } from './clears.js';
+import type { ReadFrameHeader } from './frame.js';
+import { type RunVisitor, scanInRuns } from './frame-runs.js';
 import type { SegmentEnd } from './log-options.js';
 import type { SealedSegment } from './log-writer.js';
 import type { SegmentFiles } from './segment-files.js';
 import type { SegmentHeader } from './segment-header.js';
-import { type ChainEnd, type ScanEnd, type ScannedFrame, scanSegment } from './segment-scan.js';
+import type { ChainEnd, ScanEnd } from './segment-scan.js';
 
 /** Receives the content of the log during recovery. */
-export interface RecoveryObserver {
+export interface RecoveryObserver extends RunVisitor {
   /** As in `LogObservers`. */
   endOf(segment: number): Promise<SegmentEnd | undefined>;
   readSealed(
@@ -20,8 +22,6 @@ export interface RecoveryObserver {
     clears: readonly Clear[],
     ahead: readonly SegmentEnd[],
   ): Promise<void>;
-  /** Receives each frame that recovery reads. */
-  visit(frame: ScannedFrame): void;
 }
 
 export interface LogSegment {
@@ -120,14 +120,26 @@ export async function followChain(
     for (const end of ahead) withCheckpoint.add(end.segment);
     if (ends.length + ahead.length > 0) await observer.restore(ends.splice(0), clears, ahead);
     const reader = new ChunkReader(files.get(segment.id));
-    scan = await scanSegment(reader, segment, scan.chain, lastSequence, (frame) => {
-      observer.visit(frame);
-      const { header, entries } = frame;
+    const note = (header: ReadFrameHeader): void => {
       flushed = Math.max(flushed, header.flushed);
-      lastIndex = entries?.lastIndex ?? lastIndex;
       unflushed.push({ place: candidate, offset: header.offset, sequence: header.sequence });
       while (unflushed.length > 0 && unflushed[0]!.sequence <= flushed) unflushed.shift();
-      clean = frame.header.clean;
+      clean = header.clean;
+    };
+    scan = await scanInRuns(reader, segment, scan.chain, lastSequence, {
+      visit: (frame) => {
+        observer.visit(frame);
+        lastIndex = frame.entries?.lastIndex ?? lastIndex;
+        note(frame.header);
+      },
+      visitRun:
+        observer.visitRun &&
+        ((run) => {
+          if (!observer.visitRun!(run)) return false;
+          lastIndex = run.entries.lastIndex;
+          for (const header of run.headers) note(header);
+          return true;
+        }),
     });
     if (scan.chain.sequence === sequence) break;
     lastSequences.push(scan.chain.sequence);

@@ -4,6 +4,8 @@ import { DEFAULT_TAIL_CACHE_BYTES } from '../shared/limits.js';
 import type { Vfs } from '../vfs/vfs.js';
 import { liveOf } from './dead-extents.js';
 import { FlushMark, type FoundMark, readFlushMark } from './flush-mark.js';
+import { FRAME_HEADER_BYTES } from './frame.js';
+import type { FrameRun } from './frame-runs.js';
 import { LocalState } from './local-state.js';
 import { LogEntries } from './log-entries.js';
 import type { KnownFloor, KnownLog, LogObservers, LogOptions } from './log-options.js';
@@ -61,6 +63,12 @@ export async function recoverLog(
       visit: (frame) => {
         replayFrame(frame, entries, localState);
         observers.recovered?.(entries);
+      },
+      visitRun: (run) => {
+        if (!isPlain(run, entries)) return false;
+        replayRun(run, entries);
+        observers.recovered?.(entries);
+        return true;
       },
     },
   );
@@ -132,6 +140,39 @@ function replayEntries(frame: ScannedFrame, entries: LogEntries): void {
   // The batches of one large read share its buffer, so copies would save no memory.
   entries.keepAsItIs(batch);
   entries.written();
+}
+
+/** Whether `replayFrame` would append all entries of a run, and find no fault. */
+function isPlain({ headers, entries: batch, lastIndexes }: FrameRun, entries: LogEntries): boolean {
+  const { segment, offset } = headers[0]!;
+  const last = headers.at(-1)!;
+  const end = last.offset + FRAME_HEADER_BYTES + last.length;
+  return (
+    batch.firstIndex === entries.lastIndex + 1 &&
+    batch.termAt(batch.firstIndex) >= entries.termAt(entries.lastIndex) &&
+    entries.dead.of(segment).every(({ from, to }) => from >= end || to <= offset) &&
+    headers.every(
+      ({ commit }, at) =>
+        commit <= lastIndexes[at]! && commit >= (at === 0 ? entries : headers[at - 1]!).commit,
+    )
+  );
+}
+
+function replayRun({ headers, entries: batch, lastIndexes }: FrameRun, entries: LogEntries): void {
+  for (let at = 0; at < headers.length; at++) {
+    const { segment, offset, length } = headers[at]!;
+    if (length === 0) continue;
+    entries.place(
+      batch,
+      entries.lastIndex + 1,
+      lastIndexes[at]!,
+      segment,
+      offset + FRAME_HEADER_BYTES,
+    );
+  }
+  entries.keepAsItIs(batch);
+  entries.written();
+  entries.setCommit(headers.at(-1)!.commit);
 }
 
 /** Checks that the log still has all applied entries, and commits them. Throws `DLE_CORRUPT`. */

@@ -75,7 +75,7 @@ export async function scanSegment(
 /** Wraps the error of a damaged record, to tell it from an error that `visit` throws. */
 class TornRecords extends Error {}
 
-function continues(header: ReadFrameHeader, sequence: number, checksum: number): boolean {
+export function continues(header: ReadFrameHeader, sequence: number, checksum: number): boolean {
   return header.sequence === sequence + 1 && header.previousChecksum === checksum;
 }
 

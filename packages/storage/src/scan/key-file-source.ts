@@ -7,7 +7,7 @@ import type { SegmentSlots } from '../key-index/position.js';
 import type { SegmentFiles } from '../log/segment-files.js';
 import { allocate, copyOf } from '../shared/bytes.js';
 import type { VfsFile } from '../vfs/vfs.js';
-import type { BlockCache } from './block-cache.js';
+import type { KeyCache } from './key-cache.js';
 import { KeyExtent } from './key-extent.js';
 import type { KeySource, SealedSource } from './key-source.js';
 import type { ReadFrom, ScanTask } from './task.js';
@@ -18,7 +18,7 @@ const MAX_AHEAD = 16;
 export interface KeyFileSourceComponents {
   readonly keyFiles: SegmentFiles;
   readonly slots: SegmentSlots;
-  readonly cache: BlockCache;
+  readonly cache: KeyCache;
   /** Whether the key index refers to a record of the file. */
   readonly hasLiveRecords: (file: SealedFile) => boolean;
   /**
@@ -151,11 +151,10 @@ export class KeyFileSource implements SealedSource {
       const end = Math.max(start, Math.min(start + PACKED_BLOCK_BYTES, found));
       const origin = { name: keyFiles.pathOf(id), offset: offset + start };
       const whole = readPackedBlock(bytes.subarray(start, end), id, first + place, origin);
-      const block = new KeyBlock(whole, slot, header.firstIndex);
-      blocks.push(block);
-      // Blocks that are read ahead must not evict other blocks.
-      if (first + place === number || cache.canAdd(block)) cache.add(id, first + place, block);
+      blocks.push(new KeyBlock(whole, slot, header.firstIndex));
     }
+    if (number >= header.blocks) cache.addFences(id, number, blocks[0]!);
+    else cache.add(id, first, blocks, number);
     return number === first ? blocks : blocks.reverse();
   }
 

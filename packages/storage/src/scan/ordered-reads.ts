@@ -23,6 +23,7 @@ import { clearedAt } from './cleared-parts.js';
 import { EmptySpans } from './empty-spans.js';
 import { fileReads } from './file-reads.js';
 import { typescriptGatherer } from './gather-keys.js';
+import type { KeyCacheOptions } from './key-cache.js';
 import { type FoundEntry, lookUp } from './key-source.js';
 import { nativeGatherer } from './native-gatherer.js';
 import { NativeScan } from './native-scan.js';
@@ -70,12 +71,10 @@ export interface OrderedComponents {
   readonly damages: DamageList;
 }
 
-export interface OrderedOptions {
+export interface OrderedOptions extends KeyCacheOptions {
   readonly directory: string;
   /** Segments without a key file when the store is opened, except for the active segment. */
   readonly unindexed: readonly UnindexedSegment[];
-  /** Memory for blocks of key files. */
-  readonly keyCacheBytes: number;
 }
 
 /** The name of the public method for each shape, for error messages. */
@@ -149,8 +148,13 @@ export class OrderedReads implements IteratorHost {
         },
       },
       options.directory,
-      options.keyCacheBytes,
+      options,
     );
+  }
+
+  /** Memory of the cached blocks, and of the sorted keys of segments without a key file. */
+  get bytes(): number {
+    return this.#sealed.cacheBytes + this.#unindexed.bytes;
   }
 
   iterator<T>(options: IteratorOptions, shape: Shape): StoreIterator<T> {

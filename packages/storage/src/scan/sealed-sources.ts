@@ -6,7 +6,7 @@ import { type KeyFileHeader, keyFileName } from '../key-files/key-file-format.js
 import { readPackedBlock } from '../key-files/packed-block.js';
 import { SegmentFiles } from '../log/segment-files.js';
 import type { Vfs } from '../vfs/vfs.js';
-import { BlockCache } from './block-cache.js';
+import { KeyCache, type KeyCacheOptions } from './key-cache.js';
 import { KeyFileSource, type KeyFileSourceComponents } from './key-file-source.js';
 import type { KeySource, SealedSource } from './key-source.js';
 import { MemoryBlocks, type MemoryRun } from './memory-run.js';
@@ -30,18 +30,17 @@ export interface SealedSourcesComponents {
 export class SealedSources {
   readonly #components: SealedSourcesComponents;
   readonly #keyFiles: SegmentFiles;
-  readonly #cache: BlockCache;
+  readonly #cache: KeyCache;
   readonly #sourceComponents: KeyFileSourceComponents;
   readonly #byFile = new WeakMap<SealedFile, KeyFileSource>();
   /** The files of the last call of `sourcesOf`, and their sources. */
   #latest: { readonly files: readonly SealedFile[]; readonly sources: readonly SealedSource[] };
 
-  /** `keyCacheBytes` is the memory for blocks of key files. */
-  constructor(components: SealedSourcesComponents, directory: string, keyCacheBytes: number) {
+  constructor(components: SealedSourcesComponents, directory: string, options: KeyCacheOptions) {
     const { vfs, unindexed, readCached, hasLiveRecords } = components;
     this.#components = components;
     this.#keyFiles = new SegmentFiles(vfs, directory, keyFileName);
-    this.#cache = new BlockCache(keyCacheBytes);
+    this.#cache = new KeyCache(options);
     this.#latest = { files: [], sources: [] };
     this.#sourceComponents = {
       keyFiles: this.#keyFiles,
@@ -52,6 +51,10 @@ export class SealedSources {
       hasLiveRecords,
       rebuild: (file, damage) => this.#rebuild(file, damage),
     };
+  }
+
+  get cacheBytes(): number {
+    return this.#cache.bytes;
   }
 
   sourcesOf(files: readonly SealedFile[]): readonly SealedSource[] {

@@ -54,6 +54,13 @@ export class UnindexedFiles {
     }
   }
 
+  /** Memory of the sorted keys. */
+  get bytes(): number {
+    let bytes = this.#active?.bytes ?? 0;
+    for (const { file } of this.#ended.values()) if (file !== this.#active) bytes += file.bytes;
+    return bytes;
+  }
+
   /** Returns the applied part of each segment. The caller must release the prefixes. */
   prefixes(): UnindexedPart[] {
     this.#follow();

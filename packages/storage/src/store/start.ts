@@ -27,12 +27,17 @@ interface StartComponents {
 export interface StartOptions {
   readonly directory: string;
   readonly replicated: boolean;
+  /** Whether to use only the key files that the manifest vouches for. */
+  readonly isCautious: boolean;
 }
 
+/** Ends a start that must be repeated with `isCautious`. */
+export const NEEDS_CAUTION: DleError = new DleError('DLE_INTERNAL', 'the start must be repeated');
+
 /**
- * Restores the state of a store when it is opened. A standalone store restores all sealed segments
- * from their key files. A replicated store does so up to the applied index in its manifest, and
- * also reads the segments above the floor, because Raft needs their entries.
+ * Restores the state of a store when it is opened. The keys of sealed segments come from their key
+ * files. A replicated store also verifies the segments above the floor, because Raft needs their
+ * entries.
  */
 export class Start {
   manifest: Manifest | undefined;
@@ -41,6 +46,8 @@ export class Start {
   readonly #dead = new DeadExtents();
   /** Key files above the floor. They count only if recovery accepts them. */
   readonly #aboveFloor = new Map<number, KeyFileHeader>();
+  /** Those of them that are newer than the manifest. */
+  readonly #afterManifest = new Set<number>();
   #hasRestored = false;
   /** Whether recovery has reached a segment that must be read. */
   #isAboveFloor = false;
@@ -84,6 +91,15 @@ export class Start {
     return (header) => catalog.change([fileOf(header)]);
   }
 
+  /**
+   * Throws `NEEDS_CAUTION` if the keys are ahead of the recovered commit index. That happens after
+   * a crash just behind a new key file, whose segment may end within an atomic entry group.
+   */
+  confirm({ commit }: LogEntries): void {
+    if (this.#afterManifest.size === 0) return;
+    if (this.#components.keys.appliedIndex > commit) throw NEEDS_CAUTION;
+  }
+
   async #readManifest(): Promise<KnownLog> {
     const { vfs, files } = this.#components;
     const { directory, replicated } = this.#options;
@@ -110,16 +126,19 @@ export class Start {
   }
 
   /**
-   * Returns the checkpoint of a segment above the floor, if an entry of a later segment is applied
-   * too. Only then does the manifest list all replaced entries of this segment, which matters if
-   * its key file turns out to be damaged.
+   * Returns the checkpoint of a segment above the floor. Its key file was made when all its entries
+   * were final. If that file turns out to be damaged, the keys come from the segment, without the
+   * replaced entries. The manifest lists all of those only if it knows a later applied entry.
    */
   async #appliedEndOf(segment: number): Promise<SegmentEnd | undefined> {
-    const { floor } = this.manifest ?? {};
-    if (floor === undefined) return undefined;
+    const { replicated, isCautious } = this.#options;
+    if (!replicated) return undefined;
     const end = await this.#components.keyFiles.headerOf(segment);
-    if (end === undefined || end.sorted || end.lastIndex === 0) return undefined;
-    if (end.lastIndex >= floor.applied) return undefined;
+    if (end === undefined || end.sorted) return undefined;
+    if (end.lastIndex === 0 || end.lastIndex >= (this.manifest?.floor?.applied ?? 0)) {
+      if (isCautious) return undefined;
+      this.#afterManifest.add(segment);
+    }
     this.#aboveFloor.set(segment, end);
     return end;
   }
@@ -186,7 +205,13 @@ export class Start {
     this.#hasRestored = true;
     // An unfinished compaction leaves records in two files. The newest file is in use, as during
     // the job.
-    await restoreKeys(keys, keyFiles, [...[...runs.values()].reverse(), ...segments]);
+    const sources = [...[...runs.values()].reverse(), ...segments];
+    await restoreKeys(keys, keyFiles, sources).finally(() => {
+      const intact = new Set(Array.from(keyFiles.headers, ({ segment }) => segment));
+      if (log.some(({ segment }) => this.#afterManifest.has(segment) && !intact.has(segment))) {
+        throw NEEDS_CAUTION;
+      }
+    });
     for (const { lastIndex } of ends) keys.restored(lastIndex);
     for (const { segment, end, lastIndex } of log) {
       unindexed.push({ id: segment, sorted: false, end, lastIndex });

@@ -29,7 +29,7 @@ import { DependentWrites } from './dependent-writes.js';
 import { GroupWriter } from './group-writer.js';
 import { openBesideWriter } from './read-only.js';
 import { SealedQueue } from './sealed-queue.js';
-import { Start } from './start.js';
+import { NEEDS_CAUTION, Start } from './start.js';
 import { largestOf, reserveFor, segmentBytesAt, segmentBytesFor } from './store-sizes.js';
 import type { LogStoreOptions, LogStoreStats } from './types.js';
 
@@ -108,6 +108,7 @@ async function connectParts(
   directory: string,
   options: LogStoreOptions,
   isWritten: boolean,
+  isCautious: boolean = false,
 ): Promise<StoreParts> {
   const { readOnly = false } = options;
   const { segmentSize = DEFAULT_SEGMENT_BYTES, idleFlushMs, tailCacheBytes } = options;
@@ -132,7 +133,7 @@ async function connectParts(
   const keyFiles = new KeyFiles({ vfs, builder: background }, directory);
   const start = new Start(
     { vfs, files, keyFiles, keys: keys.space },
-    { directory, replicated: isReplicated },
+    { directory, replicated: isReplicated, isCautious },
   );
   let standalone: StandaloneParts | undefined;
   let opened: Log | undefined;
@@ -154,6 +155,7 @@ async function connectParts(
       { ...start.observers, gather: () => standalone?.writer.append() },
     );
     opened = log;
+    start.confirm(log.entries);
     await keys.space.recovered();
     await keyFiles.removeStale();
     const { sorted = [] } = start.manifest ?? {};
@@ -197,7 +199,7 @@ async function connectParts(
     const { dead } = log.entries;
     const ordered = new OrderedReads(
       { vfs, clock, files, catalog, dead, applied, damages, ...keys },
-      { directory, unindexed: start.unindexed, keyCacheBytes },
+      { directory, unindexed: start.unindexed, keyCacheBytes, cachesPasses: !isReplicated },
     );
     keyFiles.onBuilt.add(({ segment }) => ordered.keyFileBuilt(segment));
     keyFiles.onRebuilt.add((id) => ordered.keyFileRebuilt(id));
@@ -279,7 +281,8 @@ async function connectParts(
       async () => keys.reader.close(),
       () => files.close(),
     ).catch(() => undefined);
-    throw thrown;
+    if (thrown !== NEEDS_CAUTION) throw thrown;
+    return connectParts({ vfs, clock, random }, directory, options, isWritten, true);
   }
 }
 
@@ -342,6 +345,7 @@ export function statsOf(parts: StoreParts): LogStoreStats {
     frames,
     keys: keys.space.size,
     indexBytes: keys.space.indexBytes,
+    sortedKeyBytes: ordered.bytes,
     keyFiles: { ...keyFiles.counters },
     directories: { ...keyFiles.counters },
     compaction: { ...compactor.counters },

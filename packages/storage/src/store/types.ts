@@ -131,6 +131,8 @@ export interface LogStoreStats {
    * for growth.
    */
   readonly indexBytes: number;
+  /** Memory of the keys that are kept for ordered reads, in bytes. */
+  readonly sortedKeyBytes: number;
   readonly keyFiles: Readonly<KeyFileCounters>;
   /** @deprecated Use `keyFiles`. */
   readonly directories: Readonly<KeyFileCounters>;

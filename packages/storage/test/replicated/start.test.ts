@@ -1,7 +1,7 @@
 import { toBytes } from '@dle/common';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import type { LogStore } from '../../src/index.js';
-import { EntryBatchBuilder } from '../../src/internal.js';
+import { EntryBatch, EntryBatchBuilder } from '../../src/internal.js';
 import { KeyApplier } from '../../src/keyspace/key-applier.js';
 import { Machine } from '../support/logs.js';
 import { crashStore, openStore, textOf } from '../support/stores.js';
@@ -26,20 +26,24 @@ async function write(store: LogStore, from: number, to: number, term = 1): Promi
   }
 }
 
-it('a start applies only the entries that the key files cannot give it', async () => {
-  const machine = new Machine();
-  const store = await openStore(machine, REPLICATED);
-  await write(store, 1, 60);
-  await store.setFloor(FLOOR);
-  await store.close();
-  const apply = vi.spyOn(KeyApplier.prototype, 'apply');
-  onTestFinished(() => apply.mockRestore());
-  await using again = await crashStore(machine, REPLICATED);
-  expect(apply.mock.calls.reduce((sum, [, batch]) => sum + batch.count, 0)).toBeLessThan(7);
-  expect(again.stats()).toMatchObject({ keys: 60, appliedIndex: 60 });
-  expect((await again.log.read(2, 60)).count).toBe(59);
-  expect(await again.keys().all()).toHaveLength(60);
-});
+it.each([60, 5, 0])(
+  'a start applies only the entries that the key files cannot give it, with a manifest of %d entries',
+  async (floorAt) => {
+    const machine = new Machine();
+    const store = await openStore(machine, REPLICATED);
+    await write(store, 1, floorAt);
+    if (floorAt > 0) await store.setFloor(FLOOR);
+    await write(store, floorAt + 1, 60);
+    await store.close();
+    const apply = vi.spyOn(KeyApplier.prototype, 'apply');
+    onTestFinished(() => apply.mockRestore());
+    await using again = await crashStore(machine, REPLICATED);
+    expect(apply.mock.calls.reduce((sum, [, batch]) => sum + batch.count, 0)).toBeLessThan(7);
+    expect(again.stats()).toMatchObject({ keys: 60, appliedIndex: 60 });
+    expect((await again.log.read(2, 60)).count).toBe(59);
+    expect(await again.keys().all()).toHaveLength(60);
+  },
+);
 
 it('a start finds damage above the floor in a segment that has a key file', async () => {
   const machine = new Machine();
@@ -66,4 +70,33 @@ it('an entry that was replaced after the last manifest stays out if its key file
   expect(again.has('replaced')).toBe(false);
   expect(textOf(again.getSync('key 6'))?.trim()).toBe('6');
   expect(again.stats().keys).toBe(12);
+});
+
+it('a start is not ahead of its commit index if a key file is', async () => {
+  const machine = new Machine();
+  const store = await openStore(machine, REPLICATED);
+  for (let index = 1; index <= 9; index++) append(store, index, 1);
+  await store.flush();
+  // The crash comes before a frame has stored the commit index.
+  store.apply(9);
+  await vi.waitFor(() => expect(store.stats().keyFiles.built).toBe(2));
+  await using again = await crashStore(machine, REPLICATED);
+  expect([again.log.commit, again.appliedIndex, again.stats().keys]).toEqual([0, 0, 0]);
+  again.apply(9);
+  expect(await again.keys().all()).toHaveLength(9);
+});
+
+it('a start decodes many small frames together', async () => {
+  const machine = new Machine();
+  const options = { ...REPLICATED, segmentSize: 1024 * 1024 };
+  const store = await openStore(machine, options);
+  await write(store, 1, 200);
+  await store.close();
+  const decode = vi.spyOn(EntryBatch, 'decode');
+  onTestFinished(() => decode.mockRestore());
+  await using again = await crashStore(machine, options);
+  expect(decode.mock.calls.length).toBeLessThan(10);
+  for (let index = 1; index <= 200; index++) {
+    expect(textOf(again.getSync(`key ${index}`))?.trim()).toBe(`${index}`);
+  }
 });

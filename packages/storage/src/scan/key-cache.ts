@@ -1,0 +1,69 @@
+import type { KeyBlock } from '../key-files/key-block.js';
+import { BlockCache } from './block-cache.js';
+
+/** Holds the current block of each source for a few passes that continue in a later read. */
+const PASSING_BYTES = 4 * 1024 * 1024;
+
+export interface KeyCacheOptions {
+  /** Memory for blocks of key files. */
+  readonly keyCacheBytes: number;
+  /**
+   * Whether a pass over many keys fills the cache. An application may repeat its passes all the
+   * time. Those of a node are upkeep, and must leave no memory behind.
+   */
+  readonly cachesPasses: boolean;
+}
+
+/**
+ * Decides which blocks of key files stay in memory. A pass, even one of many short reads, shows
+ * itself by reading the neighbour of a block that was just read. Such blocks stay only briefly.
+ */
+export class KeyCache {
+  readonly #kept: BlockCache;
+  /** The blocks that were read last. Undefined with `cachesPasses`. */
+  readonly #passing: BlockCache | undefined;
+
+  constructor({ keyCacheBytes, cachesPasses }: KeyCacheOptions) {
+    const passingBytes = cachesPasses ? 0 : Math.min(PASSING_BYTES, keyCacheBytes / 4);
+    this.#kept = new BlockCache(keyCacheBytes - passingBytes);
+    this.#passing = cachesPasses ? undefined : new BlockCache(passingBytes);
+  }
+
+  /** An upper bound, because a block can be in both parts. */
+  get bytes(): number {
+    return this.#kept.bytes + (this.#passing?.bytes ?? 0);
+  }
+
+  get(file: number, number: number): KeyBlock | undefined {
+    return this.#kept.get(file, number) ?? this.#passing?.get(file, number);
+  }
+
+  /** Adds a block of fences, which every search needs. */
+  addFences(file: number, number: number, block: KeyBlock): void {
+    this.#kept.add(file, number, block);
+  }
+
+  /** Adds the blocks from `first` on, which a read of the block `wanted` has brought. */
+  add(file: number, first: number, blocks: readonly KeyBlock[], wanted: number): void {
+    const [kept, passing] = [this.#kept, this.#passing];
+    const neighbour = passing?.get(file, wanted - 1) ?? passing?.get(file, wanted + 1);
+    const isPass = passing !== undefined && (blocks.length > 1 || neighbour !== undefined);
+    for (const [place, block] of blocks.entries()) {
+      const number = first + place;
+      passing?.add(file, number, block);
+      // Blocks that are read ahead must not evict other blocks.
+      if (!isPass && (number === wanted || kept.canAdd(block))) kept.add(file, number, block);
+    }
+  }
+
+  /** Removes the first `to` blocks of a deleted file. */
+  forget(file: number, to: number): void {
+    this.#kept.forget(file, to);
+    this.#passing?.forget(file, to);
+  }
+
+  clear(): void {
+    this.#kept.clear();
+    this.#passing?.clear();
+  }
+}
