@@ -8,6 +8,7 @@ const LETTERS = {
   owned: 'o',
   lifetime: 't',
   deadline: 'd',
+  realDeadline: 'x',
   lock: 'l',
   clock: 'c',
   page: 'p',

@@ -44,7 +44,7 @@ export class Inspector {
   async work(): Promise<void> {
     const tasks = [this.#list, this.#useOldId, this.#readTime, this.#monitor, this.#ask, this.#ask];
     while (!this.#run.isCalm) {
-      await this.#caller.dice.pick(tasks)();
+      await this.#caller.dice.pick([...tasks, this.#prolong, this.#prolong])();
       await this.#caller.rest();
     }
   }
@@ -100,6 +100,17 @@ export class Inspector {
     } while (cursor !== '0');
     return this.#mayBeFlushed ? undefined : found;
   }
+
+  /** The key keeps its first deadline record, which the leader moves and then deletes. */
+  readonly #prolong = async (): Promise<void> => {
+    const caller = this.#caller;
+    const key = `${OF_REDIS}prolonged/${caller.dice.below(3)}`;
+    const value = 'v'.repeat(60);
+    await caller.call(['SET', key, value, 'PX', 1_200]);
+    const outcome = await caller.call(['GETEX', key, 'PX', 2_000]);
+    if (outcome.kind !== 'done' || outcome.reply === value || outcome.reply === null) return;
+    caller.complain(`GETEX ${key} got ${brief(outcome.reply)}`);
+  };
 
   /** No id comes twice, so the id of a closed connection cannot hit another client. */
   readonly #useOldId = async (): Promise<void> => {

@@ -67,8 +67,7 @@ export function drawMemberCommand(
 
 /** Returns a command on `key` as a whole. */
 export function drawKeyCommand(dice: Dice, key: string, other: string): Command {
-  // The same time to live again prolongs a key, which then keeps its deadline record.
-  const ttlMs = dice.chance(0.5) ? MAX_TTL_MS / 2 : dice.magnitude(MAX_TTL_MS);
+  const ttlMs = dice.magnitude(MAX_TTL_MS);
   const expiring = (keys: Keys, expires: boolean): Keys => ({
     ...keys,
     [key]: keys[key] && { ...keys[key], expires },

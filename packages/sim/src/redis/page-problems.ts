@@ -10,6 +10,8 @@ const ID_BYTES = 8;
 const FIRST_WITH_TWO_TREES = 3;
 /** Added to the type if pages may have patches. */
 const PATCHED = 8;
+/** The last byte of the lifetime of a Redis key that was prolonged. */
+const PROLONGED = 2;
 
 /**
  * Checks the Redis collections in the store of the node `name`: each head belongs to a key, its
@@ -22,9 +24,13 @@ export function pageProblems(name: string, store: Store, coverage: Coverage): st
   const indexOf = (key: string): number | undefined =>
     store.getEntry(Buffer.from(key, 'latin1'))?.index;
   const problems = stringProblems(name, content);
+  const filed = new Set(Array.from(content.keys(), (key) => nameIn('realDeadline', key)?.slice(8)));
   for (const [record, value] of content) {
     if (nameIn('pagedString', record) !== undefined) coverage.count('redis: paged string');
     const key = nameIn('lifetime', record);
+    if (key !== undefined && partsOf(value).lifetime[16] === PROLONGED && !filed.has(key)) {
+      problems.push(`${name}: the prolonged key ${JSON.stringify(key)} has no deadline record`);
+    }
     const idAndHead = key === undefined ? undefined : partsOf(value).idAndHead;
     if (idAndHead === undefined) continue;
     const walk = new Walk(idAndHead, pages);

@@ -5,6 +5,7 @@ import {
   type ReadableFiles,
   TransientFile,
 } from '../log/chunk-reader.js';
+import { allocate } from '../shared/bytes.js';
 import { corrupt, type Origin } from '../shared/errors.js';
 import type { Block } from './key-block.js';
 import {
@@ -23,7 +24,7 @@ export interface BlockSource {
   readonly segment: number;
   /** The entries of the last returned block store their log indexes relative to this index. */
   readonly firstIndex: number;
-  /** Returns the next block, or `undefined` at the end. Blocks stay valid. */
+  /** Returns the next block, or `undefined` at the end. See `reusingBlocks`. */
   next(): Promise<Block | undefined>;
   close(): Promise<void>;
 }
@@ -43,6 +44,7 @@ export class KeyFileReader implements BlockSource {
   readonly #reader: ChunkReader;
   #blocks = 0;
   #keys = 0;
+  #memoryFor: (bytes: number) => Uint8Array = allocate;
 
   /**
    * `together` is the number of key files that are read side by side. Throws `DLE_CORRUPT`,
@@ -78,6 +80,20 @@ export class KeyFileReader implements BlockSource {
     this.header = header;
     this.#file = file;
     this.#reader = reader;
+  }
+
+  /**
+   * From now on, only the last two blocks stay valid, and not all. New memory for each block would
+   * cause a full garbage collection for every million keys.
+   */
+  reusingBlocks(): this {
+    const buffers = [allocate(0), allocate(0)];
+    this.#memoryFor = (bytes) => {
+      buffers.reverse();
+      if (buffers[0]!.length < bytes) buffers[0] = allocate(bytes);
+      return buffers[0]!.subarray(0, bytes);
+    };
+    return this;
   }
 
   get segment(): number {
@@ -131,7 +147,7 @@ export class KeyFileReader implements BlockSource {
   async #read(number: number): Promise<Block> {
     const offset = blockOffset(number);
     const bytes = await this.#reader.read(offset, PACKED_BLOCK_BYTES);
-    return readPackedBlock(bytes, this.segment, number, this.#originAt(offset));
+    return readPackedBlock(bytes, this.segment, number, this.#originAt(offset), this.#memoryFor);
   }
 
   #originAt(offset: number): Origin {

@@ -164,7 +164,7 @@ export class KeyFiles {
     if (read !== undefined) return new SegmentBlocks(read);
     if (this.#headers.has(id)) {
       try {
-        return await KeyFileReader.open(this.#vfs, this.#directory, id, together);
+        return (await KeyFileReader.open(this.#vfs, this.#directory, id, together)).reusingBlocks();
       } catch (thrown) {
         this.noteDamage(id, thrown);
       }

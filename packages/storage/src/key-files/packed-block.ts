@@ -74,14 +74,15 @@ export function sealPackedBlock(
 }
 
 /**
- * Verifies and unpacks the block `number` of the key file of `segment`. The result has its own
- * memory. Throws `DLE_CORRUPT`, `DLE_FORMAT`.
+ * Verifies and unpacks the block `number` of the key file of `segment`. The result is in memory
+ * from `memoryFor`. Throws `DLE_CORRUPT`, `DLE_FORMAT`.
  */
 export function readPackedBlock(
   bytes: Uint8Array,
   segment: number,
   number: number,
   origin: Origin,
+  memoryFor: (bytes: number) => Uint8Array = allocate,
 ): Block {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   if (bytes.length < PACKED_BLOCK_BYTES)
@@ -106,7 +107,7 @@ export function readPackedBlock(
   if (packedEnd > PACKED_BLOCK_BYTES || size > MAX_UNPACKED_BYTES) {
     throw corrupt(origin, 20, `a block of ${packedEnd} bytes, unpacked ${end}, is too large`);
   }
-  const unpacked = allocate(size);
+  const unpacked = memoryFor(size);
   const packed = bytes.subarray(0, packedEnd);
   const isUnpacked = nativeBinding()?.unpackBlock(packed, unpacked, count) === true;
   if (!isUnpacked) unpack(packed, unpacked, count, origin);
