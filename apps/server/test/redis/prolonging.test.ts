@@ -69,7 +69,7 @@ it('each new expiry is a revision, and the move of a deadline record is none', a
   expect((await writtenBy(cluster, () => world.sleep(4_000))).deadlines).toBe(2);
   expect(await redis.multi().get('k').exec()).toEqual([[null, LARGE]]);
   const listed = [];
-  for await (const entry of client.range({})) listed.push([entry.revision, entry.value.length]);
+  for await (const entry of client.range({})) listed.push([entry.revision, entry.value?.length]);
   expect(listed).toEqual([[revision, LARGE.length]]);
 
   await world.sleep(1_600);
