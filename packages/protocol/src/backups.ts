@@ -14,6 +14,11 @@ export interface BackupRequest {
   readonly after: Uint8Array | undefined;
   /** Maximum size of the records, 1 to MAX_DUMP_PAGE_BYTES. A larger record is sent alone. */
   readonly maxBytes: number;
+  /**
+   * The number of parts of this size to leave out after `after`, at most `BackupPart.maxSkip`. With
+   * it, a client can request a part before the previous ones have arrived.
+   */
+  readonly skip?: number | undefined;
 }
 
 /** Stores the time of a verified backup, which the metrics of the nodes show. */
@@ -43,10 +48,17 @@ export interface BackupPart {
    * The last key of this part, with which the next part is requested. Undefined for the last part.
    */
   readonly next: Uint8Array | undefined;
+  /** The highest `skip` that the node accepts. Undefined if it does not know that field. */
+  readonly maxSkip?: number | undefined;
 }
 
-export function backupRequest({ cursor, after, maxBytes }: Omit<BackupRequest, 'op'>): Envelope {
-  return { control: { op: 'backup', cursor, after, maxBytes }, raw: [] };
+export function backupRequest({
+  cursor,
+  after,
+  maxBytes,
+  skip,
+}: Omit<BackupRequest, 'op'>): Envelope {
+  return { control: { op: 'backup', cursor, after, maxBytes, ...(skip && { skip }) }, raw: [] };
 }
 
 export function noteBackupRequest(verifiedAt: number): Envelope {
@@ -71,5 +83,6 @@ export function parseBackupPart(control: unknown, raw: Uint8Array): BackupPart {
     count: fields.integer('count'),
     records: raw,
     next: fields.optionalBytes('next'),
+    maxSkip: fields.optionalInteger('maxSkip'),
   };
 }

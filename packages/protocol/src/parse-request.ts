@@ -88,7 +88,7 @@ const FIELDS: Readonly<Record<MappedOp, ReadonlySet<string>>> = {
   usage: new Set(['op']),
   dump: new Set(['op', 'cursor', 'maxBytes', 'level']),
   noteBackup: new Set(['op', 'verifiedAt', 'forwarded', 'caller']),
-  backup: new Set(['op', 'cursor', 'after', 'maxBytes']),
+  backup: new Set(['op', 'cursor', 'after', 'maxBytes', 'skip']),
   release: new Set(['op', 'cursor']),
 };
 
@@ -199,7 +199,8 @@ export function parseRequest(control: unknown, raw: Uint8Array): ClientRequest {
       return { op, verifiedAt: fields.integer('verifiedAt'), ...readForwarding(fields) };
     case 'backup': {
       const after = fields.optionalBytes('after');
-      return { op, cursor: readOptionalCursor(fields), after, maxBytes: readMaxBytes(fields) };
+      const [maxBytes, skip] = [readMaxBytes(fields), fields.optionalInteger('skip')];
+      return { op, cursor: readOptionalCursor(fields), after, maxBytes, skip };
     }
     case 'release':
       return { op, cursor: readCursor(fields) };

@@ -61,6 +61,10 @@ export interface TransferStatus {
   readonly doneBytes: number;
   /** Approximate size of the snapshot, in bytes. */
   readonly totalBytes: number;
+  /** The rate of the last seconds. Undefined until a chunk has arrived, and up to release 0.3.0. */
+  readonly bytesPerSecond?: number | undefined;
+  /** The time that the rest of the transfer takes at that rate, without the installation. */
+  readonly remainingMs?: number | undefined;
 }
 
 /** Snapshots since the node has started. */
@@ -213,6 +217,8 @@ function readTransfer(fields: FieldReader): TransferStatus {
     index: fields.integer('index'),
     doneBytes: fields.integer('doneBytes'),
     totalBytes: fields.integer('totalBytes'),
+    bytesPerSecond: fields.optionalInteger('bytesPerSecond'),
+    remainingMs: fields.optionalInteger('remainingMs'),
   };
 }
 

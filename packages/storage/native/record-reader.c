@@ -1,5 +1,5 @@
 /*
- * Reads the live records of the inputs of a compaction. src/native/native-binding.ts describes the
+ * Reads the live records for a compaction or a snapshot. src/native/native-binding.ts describes the
  * functions.
  */
 #include <errno.h>
@@ -8,6 +8,7 @@
 #include "calls.h"
 #include "entry.h"
 #include "index.h"
+#include "page-cache.h"
 
 /* Descriptions of records, taken from key files (RecordColumns). */
 typedef struct {
@@ -25,11 +26,14 @@ typedef struct {
   /* Maps by slot. */
   dle_map **maps;
   uint32_t map_count;
+  /* Whether to read only what the page cache has: a read error under a map ends the process. */
+  uint32_t cached_only;
+  dle_look look;
 } record_reader;
 
 enum { TOUCHED_GROUP = 32, TOUCHED_BYTES = 384, CACHE_LINE = 64 };
 
-/* Returns the record number `place`, or NULL if it is not mapped. */
+/* Returns the record number `place`, or NULL if it cannot be read through a map. */
 static const uint8_t *find_record(const record_reader *reader, const expected_records *expected,
                                   uint32_t place) {
   if (place >= expected->count || !(expected->positions[place] >= 0)) return NULL;
@@ -37,9 +41,13 @@ static const uint8_t *find_record(const record_reader *reader, const expected_re
   uint64_t slot = position >> OFFSET_BITS;
   size_t offset = (size_t)(position & ((1u << OFFSET_BITS) - 1)) * OFFSET_STEP;
   if (slot >= reader->map_count || reader->maps[slot] == NULL) return NULL;
-  const dle_map *map = reader->maps[slot];
+  dle_map *map = reader->maps[slot];
   size_t length = expected->lengths[place];
   if (offset > map->size || length > map->size - offset || length == 0) return NULL;
+  if (reader->cached_only && !dle_has_bytes(map, offset, length, reader->look)) {
+    dle_map_request(map, offset, offset + length);
+    return NULL;
+  }
   return map->base + offset;
 }
 
@@ -73,7 +81,7 @@ static int is_expected(const uint8_t *at, const expected_records *expected, uint
 /* read(positions, lengths, indexes, keys, keyEnds, places, from, target) */
 static napi_value read_records(napi_env env, napi_callback_info info) {
   napi_value arguments[8];
-  const record_reader *self = dle_begin(env, info, 8, arguments);
+  record_reader *self = dle_begin(env, info, 8, arguments);
   expected_records expected;
   uint32_t *places, from;
   uint8_t *target;
@@ -88,6 +96,7 @@ static napi_value read_records(napi_env env, napi_callback_info info) {
       !dle_column_of(env, arguments[7], &target, &sizes[7])) {
     return NULL;
   }
+  self->look = (dle_look){.now_ms = dle_coarse_ms()};
   expected.count = sizes[0];
   for (int at = 1; at < 5; at++) {
     if (at != 3 && sizes[at] < expected.count) expected.count = sizes[at];
@@ -147,12 +156,18 @@ static void finalize(napi_env env, void *data) {
   free(data);
 }
 
+/* createRecordReader(cachedOnly) */
 napi_value dle_create_record_reader(napi_env env, napi_callback_info info) {
-  (void)info;
   static const dle_function functions[] = {
       {"map", map}, {"read", read_records}, {"release", release}};
+  napi_value argument;
+  size_t given = 1;
+  uint32_t cached_only;
+  napi_get_cb_info(env, info, &given, &argument, NULL, NULL);
+  if (!dle_number_of(env, argument, &cached_only)) return NULL;
   record_reader *self = calloc(1, sizeof *self);
   if (self == NULL) return NULL;
+  self->cached_only = cached_only;
   return dle_object_of(env, functions, sizeof functions / sizeof functions[0], &self->shared,
                        finalize);
 }

@@ -49,7 +49,8 @@ export type {
   VerifyReport,
   WriteNeed,
 } from './shared/types.js';
-export type { SnapshotChunk, SnapshotExport } from './snapshot/snapshot-export.js';
+export type { CountedChunk, SnapshotChunk } from './snapshot/chunk.js';
+export type { SnapshotExport } from './snapshot/snapshot-export.js';
 export type { ImportOptions, SnapshotImporter } from './snapshot/snapshot-importer.js';
 export { LogStore } from './store/log-store.js';
 export { msgpack } from './store/msgpack.js';

@@ -4,7 +4,7 @@ import { dirname } from 'node:path';
 import type { ReadPart } from '@dle/client';
 import { DleError, toBytes, toText } from '@dle/common';
 import { NEWEST_LEVEL } from '@dle/protocol';
-import type { SnapshotChunk } from '@dle/storage';
+import type { CountedChunk } from '@dle/storage';
 import { giveToOwnerOf } from '@dle/storage/internal';
 
 /*
@@ -28,17 +28,19 @@ const MAX_HEADER_BYTES = 64 * 1024;
 const MAX_PART_BYTES = 16 * 1024 * 1024;
 
 /**
+ * Bytes between two flushes. One large flush at the end would stall the log of a node that shares
+ * the disk.
+ */
+const FLUSH_BYTES = 8 * 1024 * 1024;
+
+/**
  * The header of a backup file: what all its parts have in common. It names the node and the cursor,
  * so that an unfinished backup can be continued.
  */
-export interface BackupHeader extends Omit<ReadPart, 'records' | 'next' | 'count' | 'totalBytes'> {
+export interface BackupHeader
+  extends Omit<ReadPart, 'records' | 'next' | 'count' | 'totalBytes' | 'maxSkip'> {
   /** In milliseconds since 1970. */
   readonly createdAt: number;
-}
-
-export interface FilePart extends SnapshotChunk {
-  /** Number of records. */
-  readonly count: number;
 }
 
 /** Writes a backup file, or continues an unfinished one. */
@@ -72,23 +74,32 @@ export class BackupWriter {
   }
 
   #position = 0;
+  #flushedPosition = 0;
+  #flushing: Promise<void> | undefined;
 
   private constructor(file: FileHandle) {
     this.#file = file;
   }
 
-  async add({ records, next, count }: Omit<FilePart, 'after'>): Promise<void> {
+  async add({ records, next, count }: Omit<CountedChunk, 'after'>): Promise<void> {
     const head = Buffer.alloc(PART_HEAD_BYTES);
     head.writeUInt32LE(records.length, 0);
     head.writeUInt32LE(count, 4);
     head.writeUInt16LE(next?.length ?? NO_KEY, 8);
     await this.#write(next === undefined ? [head, records] : [head, next, records]);
+    if (this.#position - this.#flushedPosition < FLUSH_BYTES) return;
+    await this.#flushing;
+    this.#flushedPosition = this.#position;
+    this.#flushing = this.#file.datasync().catch(throwDiskError);
+    // The next flush reports the error.
+    this.#flushing.catch(() => undefined);
   }
 
   /** Writes the checksum. Resolves when the file is on disk. */
   async finish(): Promise<void> {
     await this.#put(this.#hash.digest());
-    await this.#file.datasync();
+    await this.#flushing;
+    await this.#file.datasync().catch(throwDiskError);
     await this.close();
   }
 
@@ -176,7 +187,7 @@ export class BackupReader {
    *
    * @throws DleError `DLE_CORRUPT` if the file is incomplete or has changed
    */
-  async *parts(): AsyncGenerator<FilePart, void, undefined> {
+  async *parts(): AsyncGenerator<CountedChunk, void, undefined> {
     let after: Uint8Array | undefined;
     for (;;) {
       const part = await this.#next(after);
@@ -194,7 +205,7 @@ export class BackupReader {
     await this.#file.close();
   }
 
-  async #next(after: Uint8Array | undefined): Promise<FilePart> {
+  async #next(after: Uint8Array | undefined): Promise<CountedChunk> {
     const head = await readAt(this.#file, this.position, PART_HEAD_BYTES);
     if (head.length < PART_HEAD_BYTES) throw incomplete(this.path);
     const length = head.readUInt32LE(0);

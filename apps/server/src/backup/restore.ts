@@ -1,11 +1,10 @@
 import { readdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { DleError, EMPTY_BYTES, isDleError, randomId, systemRandom } from '@dle/common';
+import { DleError, isDleError, randomId, systemRandom } from '@dle/common';
 import { encodeBaseState } from '@dle/raft';
-import { LogStore, type SnapshotChunk, type SnapshotExport } from '@dle/storage';
+import { type CountedChunk, LogStore, type SnapshotExport } from '@dle/storage';
 import { NodeVfs, RecordView } from '@dle/storage/internal';
 import { firstConfiguration, type ReplacedCluster } from '../membership/membership.js';
-import { countOf } from '../replica/backup-exports.js';
 import { isAccessKey } from '../state/system-keys.js';
 import { BackupReader } from './backup-file.js';
 import { renameDurably, WorkDirectory } from './work-directory.js';
@@ -28,7 +27,7 @@ export interface RestorableState {
   readonly wantsTokens: boolean;
   /** The clusters that the new one replaces. Default: none, because the old one may still run. */
   readonly replaced?: readonly ReplacedCluster[];
-  readonly chunks: AsyncIterable<SnapshotChunk>;
+  readonly chunks: AsyncIterable<CountedChunk>;
 }
 
 export interface NewNode {
@@ -118,15 +117,20 @@ async function createStore(
   try {
     let records = 0;
     let after: Uint8Array | undefined;
+    let writing: Promise<void> | undefined;
     for await (const chunk of state.chunks) {
       const isLast = chunk.next === undefined;
       const kept = keepsTokens ? chunk : withoutAccess({ ...chunk, after });
       // All records of the chunk were roles and tokens.
       if (kept.records.length === 0 && !isLast) continue;
-      await importer.write(kept);
-      records += countOf(kept.records);
+      await writing;
+      // The next chunk is read meanwhile. The next `await` reports the error.
+      writing = importer.write(kept);
+      writing.catch(() => undefined);
+      records += kept.count;
       after = kept.next;
     }
+    await writing;
     await importer.finish(new Map());
     const restored = await LogStore.open(directory, options);
     const { keys } = restored.stats();
@@ -150,7 +154,7 @@ export async function restoreBackup(
   signal?: AbortSignal,
 ): Promise<Restored> {
   const reader = await BackupReader.open(path);
-  async function* chunks(): AsyncGenerator<SnapshotChunk, void, undefined> {
+  async function* chunks(): AsyncGenerator<CountedChunk, void, undefined> {
     for await (const part of reader.parts()) {
       signal?.throwIfAborted();
       yield part;
@@ -189,7 +193,7 @@ export async function verifyBackup(
 /** Reads all chunks of an exported state. */
 export async function* chunksOf(
   base: SnapshotExport,
-): AsyncGenerator<SnapshotChunk, void, undefined> {
+): AsyncGenerator<CountedChunk, void, undefined> {
   let after: Uint8Array | undefined;
   do {
     const chunk = await base.read(after, CHUNK_BYTES);
@@ -199,16 +203,21 @@ export async function* chunksOf(
 }
 
 /** Returns the chunk without the records of roles and tokens. */
-function withoutAccess({ after, records, next }: SnapshotChunk): SnapshotChunk {
+function withoutAccess({ after, records, next }: CountedChunk): CountedChunk {
   const record = new RecordView(records, { name: 'a part of a backup', offset: 0 });
   const kept: Uint8Array[] = [];
-  let last = after;
+  let [last, from, count] = [after, 0, 0];
   while (record.end < records.length) {
     record.moveTo(record.end);
-    if (isAccessKey(record.key)) continue;
-    kept.push(records.subarray(record.offset, record.end));
-    last = record.key;
+    const { key } = record;
+    if (isAccessKey(key)) {
+      kept.push(records.subarray(from, record.offset));
+      from = record.end;
+    } else {
+      last = key;
+      count++;
+    }
   }
-  const bytes = kept.length === 0 ? EMPTY_BYTES : Buffer.concat(kept);
-  return { after, records: bytes, next: next === undefined ? undefined : last };
+  const bytes = from === 0 ? records : Buffer.concat([...kept, records.subarray(from)]);
+  return { after, records: bytes, next: next === undefined ? undefined : last, count };
 }

@@ -2,8 +2,9 @@ import { stat } from 'node:fs/promises';
 import { join, sep } from 'node:path';
 import type { Client, ReadPart } from '@dle/client';
 import { DleError, equalBytes, isDleError, timeOfDay } from '@dle/common';
+import type { CountedChunk } from '@dle/storage';
 import { RecordView } from '@dle/storage/internal';
-import { BackupReader, BackupWriter, type FilePart } from './backup-file.js';
+import { BackupReader, BackupWriter } from './backup-file.js';
 import { renameDurably, WorkDirectory } from './work-directory.js';
 
 /** How often a backup starts again at another node after it has lost its node. */
@@ -162,7 +163,7 @@ async function findUnfinished(path: string, client: Client): Promise<Unfinished 
  * Whether all records of a part are valid. After a power failure, the end of the file may hold
  * zeros or incomplete data.
  */
-function isValid({ records, next, count }: FilePart): boolean {
+function isValid({ records, next, count }: CountedChunk): boolean {
   const record = new RecordView(records, { name: 'a part of a backup', offset: 0 });
   let found = 0;
   for (; record.end < records.length; found++) record.read(record.end);

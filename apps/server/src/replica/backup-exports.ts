@@ -1,8 +1,8 @@
 import { type Clock, DleError, EMPTY_BYTES, type Random, randomId } from '@dle/common';
 import type { BackupPart, BackupRequest } from '@dle/protocol';
 import type { LogStore, SnapshotExport } from '@dle/storage';
-import { RecordView } from '@dle/storage/internal';
 import type { Membership } from '../membership/membership.js';
+import { BackupParts, MAX_SKIP } from './backup-parts.js';
 import type { CursorComponents } from './range-cursors.js';
 
 /** Maximum number of backups at a time. Each one keeps files that compaction has replaced. */
@@ -14,6 +14,7 @@ const EVICTABLE_AFTER_MS = 60_000;
 
 interface Export {
   readonly snapshot: SnapshotExport;
+  readonly parts: BackupParts;
   askedAt: number;
   cancelTimer: () => void;
 }
@@ -36,12 +37,16 @@ export class BackupExports {
    * Returns the next part of a backup. Without a cursor, it returns the first part of the current
    * state.
    *
-   * @throws DleError `DLE_CURSOR_LOST`, `DLE_OVERLOADED`
+   * @throws DleError `DLE_CURSOR_LOST`, `DLE_OVERLOADED`, `DLE_INVALID_ARGUMENT`
    */
   async read(
-    { cursor = this.#begin(), after, maxBytes }: BackupRequest,
+    request: BackupRequest,
     { cluster, level, wantsTokens = false }: Pick<Membership, 'cluster' | 'level' | 'wantsTokens'>,
   ): Promise<BackupPart> {
+    if ((request.skip ?? 0) > MAX_SKIP) {
+      throw new DleError('DLE_INVALID_ARGUMENT', `skip must be at most ${MAX_SKIP}`);
+    }
+    const { cursor = this.#begin() } = request;
     const found = this.#exports.get(cursor);
     if (found === undefined) {
       const message =
@@ -49,12 +54,11 @@ export class BackupExports {
       throw new DleError('DLE_CURSOR_LOST', message);
     }
     this.#touch(cursor, found);
-    const { snapshot } = found;
-    const { records, next } = await snapshot.read(after, maxBytes);
+    const { snapshot, parts } = found;
+    const { records, next, count } = await parts.read(request);
     const { index, term, bytes: totalBytes } = snapshot;
-    const count = countOf(records);
     const from = { cluster, level, wantsTokens };
-    return { cursor, ...from, index, term, totalBytes, count, records, next };
+    return { cursor, ...from, index, term, totalBytes, count, records, next, maxSkip: MAX_SKIP };
   }
 
   release(cursor: string): void {
@@ -80,7 +84,8 @@ export class BackupExports {
     }
     const cursor = randomId(this.#random);
     const snapshot = this.#store.exportSnapshot(EMPTY_BYTES);
-    this.#exports.set(cursor, { snapshot, askedAt: now, cancelTimer: () => {} });
+    const parts = new BackupParts(snapshot);
+    this.#exports.set(cursor, { snapshot, parts, askedAt: now, cancelTimer: () => {} });
     return cursor;
   }
 
@@ -91,12 +96,4 @@ export class BackupExports {
     this.#exports.set(cursor, found);
     found.cancelTimer = this.#clock.setTimer(() => this.release(cursor), IDLE_MS);
   }
-}
-
-/** Returns the number of records in a part of a backup. */
-export function countOf(records: Uint8Array): number {
-  const record = new RecordView(records, { name: 'a part of a backup', offset: 0 });
-  let count = 0;
-  for (; record.end < records.length; count++) record.moveTo(record.end);
-  return count;
 }

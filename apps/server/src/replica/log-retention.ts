@@ -38,14 +38,20 @@ export class LogRetention {
   }
 
   get bytes(): number {
-    const { clock, store } = this.#components;
-    const now = quickNow(clock);
+    const now = quickNow(this.#components.clock);
+    const forData = this.bytesForData(now);
+    const isLong = !this.isUpgraded || now < this.#slowWatchUntil;
+    return isLong ? Number.POSITIVE_INFINITY : forData;
+  }
+
+  /** Returns the size up to which the log is a faster way to catch up than a snapshot. */
+  bytesForData(now: number = quickNow(this.#components.clock)): number {
+    const { store } = this.#components;
     if (now >= this.#measureAt) {
       this.#measureAt = now + MEASURE_MS;
       this.#forData = Math.max(MIN_RETAINED_BYTES, store.stats().liveBytes * LOG_PER_LIVE_BYTE);
     }
-    const isLong = !this.isUpgraded || now < this.#slowWatchUntil;
-    return isLong ? Number.POSITIVE_INFINITY : this.#forData;
+    return this.#forData;
   }
 
   /** How much of the log all members keep. The other members do not know this node's watches. */

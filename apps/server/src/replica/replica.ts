@@ -76,6 +76,7 @@ export interface StoreMachineComponents {
   /** The feed, whose source must be `store`. */
   readonly feed: Pick<ChangeFeed, 'apply'> & { readonly isAwaited?: boolean };
   readonly retention?: LogRetention | undefined;
+  readonly catchUp?: Pick<LogRetention, 'bytesForData'>;
   readonly busy?: Busy;
   readonly clock: Pick<Clock, 'defer'>;
 }
@@ -97,6 +98,10 @@ export class StoreMachine implements StateMachine {
 
   get usefulLogBytes(): number | undefined {
     return this.#components.retention?.bytes;
+  }
+
+  get catchUpLogBytes(): number | undefined {
+    return this.#components.catchUp?.bytesForData();
   }
 
   get isAwaited(): boolean | undefined {
@@ -193,11 +198,10 @@ export class Replica {
     this.state = { read: (key) => store.getEntry(key) };
     this.log = new ReportingLog(store, (error) => options.damaged(error, 'log'));
     this.counts = new KeyCounts({ ...components, store });
-    this.retention = options.isRetentionFixed
-      ? undefined
-      : new LogRetention({ ...components, store });
+    const catchUp = new LogRetention({ ...components, store });
+    this.retention = options.isRetentionFixed ? undefined : catchUp;
     const { retention } = this;
-    this.machine = new StoreMachine({ ...components, store, retention }, options.applied);
+    this.machine = new StoreMachine({ ...components, store, retention, catchUp }, options.applied);
     this.#feed = components.feed;
     this.#feed.source = this;
     this.ranges = new RangeCursors({ ...components, store });

@@ -19,6 +19,7 @@ import {
   snapshotRefused,
   type TransferId,
 } from './messages.js';
+import { TransferMeter } from './transfer-meter.js';
 
 /**
  * After this time without a message, the transfer is abandoned and its disk space freed, in
@@ -59,7 +60,7 @@ interface Transfer {
   readonly floor: Floor;
   readonly importer: SnapshotImporter;
   readonly totalBytes: number;
-  receivedBytes: number;
+  readonly meter: TransferMeter;
   cancelTimer: () => void;
 }
 
@@ -71,7 +72,7 @@ export class SnapshotReceiver {
   readonly #components: SnapshotReceiverComponents;
   readonly #options: SnapshotReceiverOptions;
   #transfer: Transfer | undefined;
-  /** Start and end of transfers run one after the other. */
+  /** Requests run one after the other, so that each sees the position and the free space. */
   readonly #queue = new TaskQueue();
   #shortage: DiskShortage | undefined;
   #received = 0;
@@ -111,8 +112,8 @@ export class SnapshotReceiver {
 
   get underWay(): TransferStatus | undefined {
     if (this.#transfer === undefined) return undefined;
-    const { from, floor, receivedBytes, totalBytes } = this.#transfer;
-    return { peer: from, index: floor.index, doneBytes: receivedBytes, totalBytes };
+    const { from, floor, meter } = this.#transfer;
+    return { peer: from, index: floor.index, ...meter.status };
   }
 
   /** Answers a request of the lane `snapshot`. */
@@ -138,7 +139,7 @@ export class SnapshotReceiver {
       case 'snapshotBegin':
         return this.#queue.run(() => this.#begin(request, from));
       case 'snapshotChunk':
-        return this.#receiveChunk(request);
+        return this.#queue.run(() => this.#receiveChunk(request));
       case 'snapshotFinish':
         return this.#queue.run(() => this.#finish(request));
     }
@@ -188,7 +189,8 @@ export class SnapshotReceiver {
       throw this.#refuseForSpace({ floor, totalBytes, missingBytes });
     }
     this.#shortage = undefined;
-    const common = { from: 0, term: 0, receivedBytes: 0, cancelTimer: () => {} };
+    const meter = new TransferMeter(this.#components.clock, totalBytes);
+    const common = { from: 0, term: 0, meter, cancelTimer: () => {} };
     return { ...common, floor, importer, totalBytes };
   }
 
@@ -202,13 +204,13 @@ export class SnapshotReceiver {
       if (!isDleError(thrown, 'DLE_INVALID_ARGUMENT', 'DLE_CLOSED')) throw thrown;
       throw snapshotRefused('elsewhere', `${code}: ${message}`, { cause: thrown });
     }
-    transfer.receivedBytes += chunk.records.length;
-    if (this.#transfer === transfer) this.#restartTimer(transfer);
+    transfer.meter.add(chunk.records.length);
+    this.#restartTimer(transfer);
     return {};
   }
 
   async #write(transfer: Transfer, chunk: SnapshotChunk): Promise<void> {
-    const { floor, importer, totalBytes, receivedBytes } = transfer;
+    const { floor, importer, totalBytes, meter } = transfer;
     const bytes = chunk.records.length + importer.unwrittenBytes;
     const hasSpace = this.#missingBytes(bytes, totalBytes) <= 0;
     try {
@@ -217,11 +219,11 @@ export class SnapshotReceiver {
       if (!isDleError(thrown, 'DLE_DISK_FULL')) throw thrown;
     }
     const missingBytes = this.#missingBytes(
-      Math.max(bytes, totalBytes - receivedBytes),
+      Math.max(bytes, totalBytes - meter.doneBytes),
       totalBytes,
     );
     // The partial snapshot would only keep the disk full.
-    await this.#queue.run(() => this.#abandon(transfer));
+    await this.#abandon(transfer);
     throw this.#refuseForSpace({ floor, totalBytes, missingBytes: Math.max(1, missingBytes) });
   }
 

@@ -1,20 +1,19 @@
 import { assert, type Clock, DleError, type Logger } from '@dle/common';
-import { sleep } from '@dle/common/internal';
+import { sleep, TransferWindow } from '@dle/common/internal';
 import type { Rpc, TcpClient } from '@dle/net';
 import type { TransferStatus } from '@dle/protocol';
 import type { LogBase, NodeId, SnapshotTransfer } from '@dle/raft';
-import type { SnapshotExport } from '@dle/storage';
+import type { SnapshotChunk, SnapshotExport } from '@dle/storage';
 import type { Replica } from '../replica/replica.js';
 import { unavailable } from '../shared/errors.js';
 import { encodeSnapshotRequest, parseProgress, type SnapshotRequest } from './messages.js';
+import { TransferMeter } from './transfer-meter.js';
 
 /**
- * Bytes of records in a chunk. Both sides process a chunk in a few milliseconds, and round trips
- * hardly reduce the throughput.
+ * A chunk has this size times the size of the window: 256 KiB on a slow link, and 1 MiB on a fast
+ * one. Large chunks keep the rate up at a busy leader, which sends one in each turn.
  */
-const CHUNK_BYTES: number = 256 * 1024;
-/** Number of unanswered chunks. The next chunk is in transit while the receiver writes one. */
-const WINDOW = 2;
+const CHUNK_STEP_BYTES: number = 128 * 1024;
 /** Timeout for the answer to one chunk, in milliseconds. Allows for several slow flushes. */
 const CHUNK_TIMEOUT_MS = 10_000;
 /**
@@ -22,6 +21,8 @@ const CHUNK_TIMEOUT_MS = 10_000;
  * seconds for ten million keys.
  */
 const FINISH_TIMEOUT_MS = 120_000;
+/** That timeout grows by a millisecond for this many bytes of the snapshot. */
+const INSTALLED_BYTES_PER_MS = 10_000;
 /**
  * After this time without an answer, the transfer is given up, in milliseconds. It is long enough
  * for a restart of the receiver. Raft requests another transfer when the receiver is back.
@@ -42,7 +43,7 @@ export interface SnapshotSenderComponents {
 export interface SnapshotSenderOptions {
   /** Shared by all transfers. */
   readonly bytesPerSecond: number;
-  /** Approximate bytes of records in a chunk. A chunk has at least one record. Default 256 KiB. */
+  /** A fixed size for chunks, in bytes. A chunk has at least one record. */
   readonly chunkBytes?: number | undefined;
 }
 
@@ -51,7 +52,7 @@ interface Transfer {
   readonly term: number;
   readonly base: SnapshotExport;
   readonly signal: AbortSignal;
-  sentBytes: number;
+  meter: TransferMeter;
   /** When the receiver last answered. */
   answeredAt: number;
 }
@@ -60,7 +61,7 @@ interface Transfer {
 export class SnapshotSender {
   readonly #components: SnapshotSenderComponents;
   readonly #limit: RateLimit;
-  readonly #chunkBytes: number;
+  readonly #chunkBytes: number | undefined;
   readonly #underWay = new Set<Transfer>();
   /**
    * Members whose transfer is already logged. Removed on success, so retries are not logged again.
@@ -71,7 +72,7 @@ export class SnapshotSender {
   constructor(components: SnapshotSenderComponents, options: SnapshotSenderOptions) {
     this.#components = components;
     this.#limit = new RateLimit(components, options.bytesPerSecond);
-    this.#chunkBytes = options.chunkBytes ?? CHUNK_BYTES;
+    this.#chunkBytes = options.chunkBytes;
   }
 
   setBytesPerSecond(bytesPerSecond: number): void {
@@ -84,8 +85,8 @@ export class SnapshotSender {
   }
 
   get underWay(): TransferStatus[] {
-    return Array.from(this.#underWay, ({ to, base, sentBytes }) => {
-      return { peer: to, index: base.index, doneBytes: sentBytes, totalBytes: base.bytes };
+    return Array.from(this.#underWay, ({ to, base, meter }) => {
+      return { peer: to, index: base.index, ...meter.status };
     });
   }
 
@@ -108,7 +109,8 @@ export class SnapshotSender {
       base.index === index,
       `the snapshot must be at index ${index}, but the store is at ${base.index}`,
     );
-    const transfer: Transfer = { ...target, base, sentBytes: 0, answeredAt: clock.now() };
+    const meter = new TransferMeter(clock, base.bytes);
+    const transfer: Transfer = { ...target, base, meter, answeredAt: clock.now() };
     const client = open(target.to);
     this.#underWay.add(transfer);
     const level = this.#logged.has(target.to) ? 'debug' : 'info';
@@ -157,36 +159,57 @@ export class SnapshotSender {
   }
 
   async #attempt(transfer: Transfer, rpc: Rpc): Promise<void> {
-    const { term, base, signal } = transfer;
+    const { term, base } = transfer;
     const { index } = base;
     const floor = { index, term: base.term, state: base.state };
     const { bytes } = base;
     const begin = { op: 'snapshotBegin', term, index, floor, bytes } as const;
     const progress = parseProgress(await this.#ask(transfer, rpc, begin, CHUNK_TIMEOUT_MS));
-    const unanswered: Promise<unknown>[] = [];
-    for (let { after, complete } = progress; !complete; ) {
-      if (unanswered.length === WINDOW) await unanswered.shift();
-      signal.throwIfAborted();
-      const startedAt = this.#components.clock.now();
-      const chunk = await this.#read(base, after);
-      const tookMs = this.#components.clock.now() - startedAt;
-      await this.#limit.take(chunk.records.length, tookMs);
-      const request = { op: 'snapshotChunk', term, index, chunk } as const;
-      const answer = this.#ask(transfer, rpc, request, CHUNK_TIMEOUT_MS);
-      // Prevents an unhandled rejection. The result is awaited later.
-      answer.catch(() => undefined);
-      unanswered.push(answer);
-      transfer.sentBytes += chunk.records.length;
-      after = chunk.next;
-      complete = after === undefined;
-    }
-    await Promise.all(unanswered);
-    await this.#ask(transfer, rpc, { op: 'snapshotFinish', term, index }, FINISH_TIMEOUT_MS);
+    if (!progress.complete) await this.#sendChunks(transfer, rpc, progress.after);
+    const timeoutMs = FINISH_TIMEOUT_MS + Math.ceil(bytes / INSTALLED_BYTES_PER_MS);
+    await this.#ask(transfer, rpc, { op: 'snapshotFinish', term, index }, timeoutMs);
   }
 
-  async #read(base: SnapshotExport, after: Uint8Array | undefined) {
+  /** Sends the records after the key `after`, and waits until the receiver has all of them. */
+  async #sendChunks(transfer: Transfer, rpc: Rpc, after: Uint8Array | undefined): Promise<void> {
+    const { clock } = this.#components;
+    const { term, base, signal } = transfer;
+    if (after === undefined) transfer.meter = new TransferMeter(clock, base.bytes);
+    const window = new TransferWindow();
+    const unanswered = new Set<Promise<void>>();
+    let hasFailed = false;
+    const send = async (chunk: SnapshotChunk): Promise<void> => {
+      const sentAt = clock.now();
+      const request = { op: 'snapshotChunk', term, index: base.index, chunk } as const;
+      await this.#ask(transfer, rpc, request, CHUNK_TIMEOUT_MS);
+      window.answered(clock.now() - sentAt);
+      transfer.meter.add(chunk.records.length);
+    };
+    let next = after;
+    do {
+      signal.throwIfAborted();
+      const maxBytes = Math.min(window.size * CHUNK_STEP_BYTES, this.#limit.maxChunkBytes);
+      const chunk = await this.#read(base, next, this.#chunkBytes ?? maxBytes);
+      while (unanswered.size >= window.size) await Promise.race(unanswered);
+      await this.#limit.take(chunk.records.length);
+      if (hasFailed) break;
+      const answer = send(chunk);
+      unanswered.add(answer);
+      // A failed request stays in the set, so that the next wait throws its error.
+      answer.then(
+        () => unanswered.delete(answer),
+        () => {
+          hasFailed = true;
+        },
+      );
+      next = chunk.next;
+    } while (next !== undefined);
+    await Promise.all(unanswered);
+  }
+
+  async #read(base: SnapshotExport, after: Uint8Array | undefined, maxBytes: number) {
     try {
-      return await base.read(after, this.#chunkBytes);
+      return await base.read(after, maxBytes);
     } catch (thrown) {
       const error = DleError.from(thrown);
       this.#components.damaged(error);
@@ -209,13 +232,10 @@ export class SnapshotSender {
   }
 }
 
-/**
- * Part of the main thread's time that snapshots may take. Small records cost more time than
- * bandwidth, and clients must not wait for them.
- */
-const MAX_TIME_SHARE = 1 / 4;
+/** A sender that is late by up to this time may make up for it, in milliseconds. */
+const MAX_LATE_MS = 250;
 
-/** Limits the bandwidth of snapshots, and their share of the main thread's time. */
+/** Limits the bandwidth of snapshots. */
 export class RateLimit {
   readonly #clock: Clock;
   #bytesPerSecond: number;
@@ -231,13 +251,17 @@ export class RateLimit {
     this.#bytesPerSecond = bytesPerSecond;
   }
 
-  /** Resolves when `bytes` may be sent, which took `tookMs` to read. */
-  take(bytes: number, tookMs: number): Promise<void> {
+  /** A larger chunk would be a burst far above a low limit. */
+  get maxChunkBytes(): number {
+    return Math.ceil(this.#bytesPerSecond / 4);
+  }
+
+  /** Resolves when `bytes` may be sent. */
+  take(bytes: number): Promise<void> {
     const now = this.#clock.now();
-    const from = Math.max(now, this.#freeAt);
-    const costMs = (bytes / this.#bytesPerSecond) * 1_000;
-    this.#freeAt = from + Math.max(costMs, tookMs / MAX_TIME_SHARE);
-    return from === now ? Promise.resolve() : sleep(this.#clock, from - now);
+    const from = now - this.#freeAt > MAX_LATE_MS ? now : this.#freeAt;
+    this.#freeAt = from + (bytes / this.#bytesPerSecond) * 1_000;
+    return from <= now ? Promise.resolve() : sleep(this.#clock, from - now);
   }
 }
 

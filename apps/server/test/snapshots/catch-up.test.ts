@@ -86,7 +86,7 @@ describe('a snapshot', () => {
 
 describe('a slow snapshot', () => {
   beforeEach(async () => {
-    // Slow enough to interrupt a transfer, which has chunks of 256 KiB.
+    // Slow enough to interrupt a transfer, which has chunks of 150 KiB.
     cluster = await VirtualCluster.start(3, { ...SMALL_LOG, snapshotBytesPerSecond: 600 * 1024 });
   });
 

@@ -20,22 +20,20 @@ function waitingClock(): Clock & { at: number } {
 it('the rate limit allows the configured bytes per second, without a burst after a pause', async () => {
   const clock = waitingClock();
   const limit = new RateLimit({ clock }, 1_000);
-  for (let second = 0; second < 10; second++) await limit.take(1_000, 0);
+  for (let second = 0; second < 10; second++) await limit.take(1_000);
   expect(clock.at).toBe(9_000);
   clock.at += 60_000;
   const from = clock.at;
-  for (let second = 0; second < 10; second++) await limit.take(1_000, 0);
+  for (let second = 0; second < 10; second++) await limit.take(1_000);
   expect(clock.at - from).toBe(9_000);
 });
 
-it("the rate limit allows at most a quarter of the thread's time", async () => {
+it('a sender that is held up now and then still reaches the rate limit', async () => {
   const clock = waitingClock();
-  const limit = new RateLimit({ clock }, 1_000_000);
-  let worked = 0;
-  for (let chunk = 0; chunk < 100; chunk++) {
-    clock.at += 8;
-    worked += 8;
-    await limit.take(1_000, 8);
+  const limit = new RateLimit({ clock }, 100_000);
+  for (let chunk = 0; chunk <= 100; chunk++) {
+    if (chunk % 10 === 1) clock.at += 60;
+    await limit.take(1_000);
   }
-  expect(worked / clock.at).toBeCloseTo(1 / 4, 1);
+  expect(clock.at).toBe(1_000);
 });

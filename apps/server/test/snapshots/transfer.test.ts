@@ -72,7 +72,7 @@ class Setup {
         open: () => setup.line(),
         damaged: ({ code }) => setup.damage.push(code),
       },
-      { bytesPerSecond: 1024 ** 3 },
+      { bytesPerSecond: 1024 ** 3, chunkBytes: 256 * 1024 },
     );
     return setup;
   }

@@ -1,6 +1,8 @@
 import { checkOptions, type OptionNames } from '@dle/common';
+import { TransferWindow } from '@dle/common/internal';
 import {
   type BackupPart,
+  type BackupRequest,
   backupRequest,
   noteBackupRequest,
   parseBackupPart,
@@ -21,7 +23,7 @@ export interface BackupOptions extends CallOptions {
 
 const OPTIONS: OptionNames<BackupOptions> = { ...CALL_OPTIONS, endpoint: true, from: true };
 
-/** Bytes of records in a part. Memory holds at most about two parts. */
+/** Bytes of records in a part. Memory holds the parts of one `TransferWindow`. */
 const PART_BYTES: number = 1024 * 1024;
 
 /** A part of a backup, with the address of the node that sent it. */
@@ -36,8 +38,8 @@ interface Answered {
 
 /**
  * Returns the state of the cluster at one moment, part by part from one node. While the caller uses
- * a part, the next one is being fetched. Every part can be requested again, so a backup survives a
- * lost connection.
+ * a part, the next ones are being fetched. Every part can be requested again, so a backup survives
+ * a lost connection.
  *
  * @throws DleError `DLE_CURSOR_LOST`: the node no longer holds the state; start the backup again
  */
@@ -47,22 +49,34 @@ export async function* readBackup(
 ): AsyncGenerator<ReadPart, void, undefined> {
   checkOptions(options, OPTIONS, 'backup');
   const { endpoint, from } = options;
-  const { pool, keepAlive } = calls.components;
+  const { pool, keepAlive, clock } = calls.components;
   const acquired = endpoint === undefined ? undefined : pool.acquire(endpoint, false);
   let route = acquired === undefined ? pool.endpointRoute : routeTo(acquired.connection);
-  let next: Promise<Answered> | undefined;
+  const window = new TransferWindow();
+  /** The answers for the parts after `last`, in order. */
+  const ahead: Promise<Answered>[] = [];
+  const askNext = (cursor: string | undefined, after: Uint8Array | undefined): void => {
+    const askedAt = clock.now();
+    const answer = ask(calls, route, { cursor, after, skip: ahead.length }, options);
+    // The loop reports an error when it reaches this part.
+    answer.then(
+      () => window.answered(clock.now() - askedAt),
+      () => undefined,
+    );
+    ahead.push(answer);
+  };
   let last: Answered | undefined;
   try {
-    next = ask(calls, route, from?.cursor, from?.after, options);
-    while (next !== undefined) {
-      last = await next;
-      const { part, connection }: Answered = last;
+    askNext(from?.cursor, from?.after);
+    do {
+      last = await ahead.shift()!;
+      const { part, connection } = last;
       route = routeTo(connection);
-      next = part.next && ask(calls, route, part.cursor, part.next, options);
-      // The loop awaits the promise, and reports its error, after this part.
-      next?.catch(() => undefined);
+      // The part that the caller uses counts, so that a slow link carries one part at a time.
+      const wanted = Math.min(window.size - 1, (part.maxSkip ?? 0) + 1);
+      while (part.next !== undefined && ahead.length < wanted) askNext(part.cursor, part.next);
       yield { ...part, endpoint: connection.address };
-    }
+    } while (last.part.next !== undefined);
   } finally {
     const isOver = last !== undefined && last.part.next === undefined;
     if (isOver) releaseCursor(last!.connection, last!.part.cursor);
@@ -87,13 +101,12 @@ export async function noteBackup(calls: Calls, verifiedAt: number): Promise<void
 function ask(
   calls: Calls,
   route: Route,
-  cursor: string | undefined,
-  after: Uint8Array | undefined,
+  place: Pick<BackupRequest, 'cursor' | 'after' | 'skip'>,
   options: CallOptions,
 ): Promise<Answered> {
   const request: Request<Answered> = {
     name: 'backup',
-    envelope: backupRequest({ cursor, after, maxBytes: PART_BYTES }),
+    envelope: backupRequest({ ...place, maxBytes: PART_BYTES }),
     idempotent: true,
     route,
     parse: ({ control, raw }, connection) => ({ part: parseBackupPart(control, raw), connection }),

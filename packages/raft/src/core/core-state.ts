@@ -105,12 +105,12 @@ export class CoreState {
 
   /**
    * Returns the index up to which the log may be purged so that these entries stay: the last
-   * `retainedBytes`, and those after `neededAfter` up to a total of `maxLogBytes`.
+   * `retainedBytes`, and those after `neededAfter` up to a total of `maxLogBytes` and `extraBytes`.
    */
-  purgeableIndex(retainedBytes: number, neededAfter: number): number {
+  purgeableIndex(retainedBytes: number, neededAfter: number, extraBytes: number): number {
     const { lastIndex, baseIndex } = this.log;
     const unretained = this.log.firstWithin(lastIndex, retainedBytes) - 1;
-    const excess = this.log.firstWithin(lastIndex, this.options.maxLogBytes) - 1;
+    const excess = this.log.firstWithin(lastIndex, this.options.maxLogBytes + extraBytes) - 1;
     const purgeable = Math.min(this.#reportedCommit, unretained, Math.max(neededAfter, excess));
     return Math.max(baseIndex, this.log.groups.endAtOrBefore(purgeable));
   }

@@ -169,10 +169,10 @@ export class Leader {
     const { now, log, options } = this.#state;
     const silent = now - KEEP_LOG_TIMEOUTS * options.electionTimeoutMs;
     let needed = Number.POSITIVE_INFINITY;
-    for (const { id, state, match, lastHeard } of this.#peers) {
+    for (const { id, state, match, lastHeard, installedAt } of this.#peers) {
       if (this.#peers.isRemoved(id)) continue;
       if (state === 'snapshot') needed = Math.min(needed, log.baseIndex);
-      else if (lastHeard >= silent) needed = Math.min(needed, match);
+      else if (Math.max(lastHeard, installedAt) >= silent) needed = Math.min(needed, match);
     }
     return needed;
   }
@@ -332,7 +332,7 @@ export class Leader {
     const peer = this.#peers.get(id);
     if (peer?.state !== 'snapshot') return;
     const { now, log, options } = this.#state;
-    if (index > 0) peer.onSnapshotInstalled(index);
+    if (index > 0) peer.onSnapshotInstalled(index, now);
     else peer.onSnapshotFailed(log.lastIndex, now, options.electionTimeoutMs);
     this.#replication.send(peer);
   }

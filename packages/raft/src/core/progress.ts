@@ -47,6 +47,8 @@ export class Progress {
   sentCommit = 0;
   /** Time of the last answer in monotonic milliseconds. */
   lastHeard: number;
+  /** When the follower last installed a snapshot. It is silent while it does that. */
+  installedAt: number = Number.NEGATIVE_INFINITY;
   /** No snapshot may start before this time. */
   nextSnapshotAt: number = Number.NEGATIVE_INFINITY;
   /** In state `probe`: whether a request is waiting for its answer. */
@@ -157,7 +159,8 @@ export class Progress {
   }
 
   /** The follower has a snapshot with the entries up to `index`. The next request verifies it. */
-  onSnapshotInstalled(index: number): void {
+  onSnapshotInstalled(index: number, now: number): void {
+    this.installedAt = now;
     this.#become('probe', Math.max(this.#match, index) + 1);
     this.#failedSnapshots = 0;
   }

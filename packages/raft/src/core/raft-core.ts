@@ -139,9 +139,13 @@ export class RaftCore {
     return this.purgeableBeyond(this.#state.options.logRetentionBytes);
   }
 
-  /** Like `purgeableIndex`, with `retainedBytes` in place of `logRetentionBytes`. */
-  purgeableBeyond(retainedBytes: number): number {
-    return this.#state.purgeableIndex(retainedBytes, this.#leader?.neededAfter ?? this.lastIndex);
+  /**
+   * Like `purgeableIndex`, with `retainedBytes` in place of `logRetentionBytes`, and with
+   * `extraBytes` added to `maxLogBytes`.
+   */
+  purgeableBeyond(retainedBytes: number, extraBytes = 0): number {
+    const neededAfter = this.#leader?.neededAfter ?? this.lastIndex;
+    return this.#state.purgeableIndex(retainedBytes, neededAfter, extraBytes);
   }
 
   /** Returns the base of a log that starts after `index`, which is committed. */

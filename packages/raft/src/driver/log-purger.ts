@@ -39,7 +39,8 @@ export class LogPurger {
     const { logBytes, baseIndex } = this.#core;
     if (logBytes <= retained + step) return undefined;
     const { appliedIndex, savedIndex = appliedIndex } = this.#stateMachine;
-    const index = Math.min(this.#core.purgeableBeyond(retained), appliedIndex, savedIndex);
+    const extra = isDiskFull ? 0 : this.#stateMachine.catchUpLogBytes;
+    const index = Math.min(this.#core.purgeableBeyond(retained, extra), appliedIndex, savedIndex);
     if (index <= baseIndex) return undefined;
     const purgedBytes = this.#core.bytesBetween(baseIndex + 1, index);
     return purgedBytes >= step ? index : undefined;

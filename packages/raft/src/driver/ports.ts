@@ -225,6 +225,13 @@ export interface StateMachine {
   readonly usefulLogBytes?: number | undefined;
 
   /**
+   * How many bytes beyond `maxLogBytes` a leader keeps for a member that is catching up, unless its
+   * disk is full. It should grow with the state: the entries that are written during a snapshot
+   * must outlast it, or the member needs one snapshot after the other.
+   */
+  readonly catchUpLogBytes?: number | undefined;
+
+  /**
    * Whether something waits for the next entries, such as a watch. A follower of a quiet cluster
    * then learns of a commit within milliseconds, and otherwise with the next heartbeat.
    */

@@ -1,12 +1,13 @@
 /**
- * The background thread. It creates key files and compacts segments, which would block the main
- * thread for hundreds of milliseconds.
+ * The background thread. It creates key files, compacts segments, and reads and writes snapshots,
+ * which would block the main thread for hundreds of milliseconds.
  */
 import { parentPort } from 'node:worker_threads';
 import { DleError, systemClock } from '@dle/common';
 import { buildKeyFile } from '../key-files/build-key-file.js';
 import { FileModes } from '../vfs/file-system.js';
 import { NodeVfs } from '../vfs/node-vfs.js';
+import { type ChunkJob, createChunkJob } from './chunk-jobs.js';
 import { CompactionJob } from './compaction-job.js';
 import type {
   Answer,
@@ -26,6 +27,7 @@ import type {
 const modes = new FileModes();
 
 const hosts = new Map<number, RemoteHost>();
+const chunkJobs = new Map<number, ChunkJob>();
 
 /**
  * The host of a job in the background thread. It sends each call to the main thread, as a question.
@@ -93,9 +95,16 @@ async function compact({ job, held, order }: Extract<Request, { type: 'compact' 
   }
 }
 
-async function settle(job: number, work: Promise<Extract<Report, { type: 'done' }>['result']>) {
+/** The records of an exported chunk move to the main thread, which then need not copy them. */
+function movedWith(result: unknown): ArrayBuffer[] {
+  const { records } = (result ?? {}) as { readonly records?: unknown };
+  return records instanceof Uint8Array ? [records.buffer as ArrayBuffer] : [];
+}
+
+async function settle(job: number, work: Promise<unknown>) {
   try {
-    report({ type: 'done', job, result: await work });
+    const result = await work;
+    parentPort?.postMessage({ type: 'done', job, result } satisfies Report, movedWith(result));
   } catch (thrown) {
     const { code, message, details } = DleError.from(thrown);
     const error: PlainError = { code, message, details };
@@ -113,6 +122,14 @@ parentPort?.on('message', (request: Request) => {
     );
   } else if (request.type === 'compact') {
     void settle(job, compact(request));
+  } else if (request.type === 'open') {
+    const vfs = new NodeVfs(request.held, modes);
+    chunkJobs.set(job, createChunkJob({ vfs, clock: systemClock }, request.order));
+  } else if (request.type === 'call') {
+    void settle(job, chunkJobs.get(request.target)!.call(request.input));
+  } else if (request.type === 'stop' && chunkJobs.has(job)) {
+    void settle(job, chunkJobs.get(job)!.close());
+    chunkJobs.delete(job);
   } else if (request.type === 'stop') {
     const host = hosts.get(job);
     if (host !== undefined) host.stopped = true;

@@ -2,7 +2,7 @@ import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { type Clock, DleError, systemClock } from '@dle/common';
-import { endOfTurn, KeepAlive } from '@dle/common/internal';
+import { endOfTurn, KeepAlive, TaskQueue } from '@dle/common/internal';
 import { buildKeyFile } from '../key-files/build-key-file.js';
 import type { KeyFileHeader } from '../key-files/key-file-format.js';
 import type { SegmentInfo } from '../key-files/read-log-segment.js';
@@ -12,6 +12,7 @@ import { nativeStatus } from '../native/native.js';
 import type { HeldDirectory } from '../vfs/held-directory.js';
 import { NodeVfs } from '../vfs/node-vfs.js';
 import type { Vfs } from '../vfs/vfs.js';
+import { type ChunkJob, type ChunkOrder, createChunkJob } from './chunk-jobs.js';
 import { CompactionJob } from './compaction-job.js';
 import type {
   Answer,
@@ -37,6 +38,8 @@ const RARE_SEGMENT_BYTES = 16 * 1024 * 1024;
  * the background thread alive for ever.
  */
 const SLOW = { segmentBytes: 8 * 1024 * 1024, ms: 5_000 };
+/** A snapshot up to this size takes a few milliseconds, which is not worth starting the thread. */
+const SMALL_SNAPSHOT_BYTES = 1024 * 1024;
 /** The thread ends after this time without a job, in milliseconds. That frees its memory. */
 const IDLE_MS = 30_000;
 
@@ -57,6 +60,7 @@ export class Background {
   readonly #clock: Clock;
   readonly #directory: string;
   readonly #keepAlive = new KeepAlive();
+  readonly #chunkJobs = new Set<ChunkJob>();
   #thread: BackgroundShare | undefined;
   #builtAt: number;
   #isSlow = false;
@@ -102,6 +106,42 @@ export class Background {
   }
 
   /**
+   * Returns a job that handles about `bytes` bytes in all. Its calls run one after the other. Its
+   * `close` waits for them, and never rejects.
+   */
+  openChunkJob<Input, Output>(order: ChunkOrder, bytes: number): ChunkJob<Input, Output> {
+    const calls = new TaskQueue();
+    let running: ChunkJob | undefined;
+    const start = async (input: Input): Promise<unknown> => {
+      if (this.#thread !== undefined && bytes > SMALL_SNAPSHOT_BYTES) {
+        try {
+          running = this.#thread.openChunkJob(this.#held(), order);
+          return await running.call(input);
+        } catch (thrown) {
+          this.#giveUpThread(DleError.from(thrown));
+          await end();
+        }
+      }
+      running = createChunkJob({ vfs: this.#vfs, clock: this.#clock }, order);
+      return running.call(input);
+    };
+    const end = async (): Promise<void> => {
+      await running?.close().catch(() => undefined);
+      running = undefined;
+    };
+    const job: ChunkJob<Input, Output> = {
+      call: (input) =>
+        this.hold(calls.run(() => running?.call(input) ?? start(input))) as Promise<Output>,
+      close: async () => {
+        if (this.#chunkJobs.has(job)) await this.hold(calls.run(end));
+        this.#chunkJobs.delete(job);
+      },
+    };
+    this.#chunkJobs.add(job);
+    return job;
+  }
+
+  /**
    * Keeps the process alive until `work` is settled. The background thread and the timers of the
    * clock do not keep it alive.
    */
@@ -110,6 +150,7 @@ export class Background {
   }
 
   async close(): Promise<void> {
+    for (const job of this.#chunkJobs) await job.close();
     this.#keepAlive.close();
     await this.#thread?.close();
   }
@@ -302,6 +343,22 @@ export class BackgroundShare {
     const thread = this.#begin();
     const { job, done } = thread.run((job) => ({ type: 'compact', job, held, order }), host);
     return { done: done as Promise<CompactionOutcome>, stop: () => thread.stop(job) };
+  }
+
+  /** Opens a job in the background thread, which does not end while the job is open. */
+  openChunkJob(held: HeldDirectory | undefined, order: ChunkOrder): ChunkJob {
+    const thread = this.#begin();
+    const { job: target, done } = thread.run((job) => ({ type: 'open', job, held, order }));
+    // If the thread fails, the next call reports it.
+    done.catch(() => undefined);
+    return {
+      call: (input) =>
+        thread.hasEnded ? done : thread.run((job) => ({ type: 'call', job, target, input })).done,
+      close: async () => {
+        thread.stop(target);
+        await done;
+      },
+    };
   }
 
   async close(): Promise<void> {

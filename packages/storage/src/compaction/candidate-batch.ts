@@ -123,6 +123,15 @@ export class CandidateBatch {
     return this.#places.subarray(0, count);
   }
 
+  /** Returns the places of all puts from `from` on, valid until the next call. */
+  putPlaces(from: number): Uint32Array {
+    let count = 0;
+    for (let at = from; at < this.count; at++) {
+      if (!this.isDelete(at)) this.#places[count++] = at;
+    }
+    return this.#places.subarray(0, count);
+  }
+
   /**
    * Returns the longest prefix of `places` whose records fit into `room` bytes. It has at least one
    * record.

@@ -3,6 +3,7 @@ import type { KeyFileHeader } from '../key-files/key-file-format.js';
 import type { SegmentInfo } from '../key-files/read-log-segment.js';
 import type { HashSeed } from '../key-index/half-sip-hash.js';
 import type { HeldDirectory } from '../vfs/held-directory.js';
+import type { ChunkOrder } from './chunk-jobs.js';
 
 /** A sealed file to rewrite. Positions in the key index contain its slot. */
 export interface CompactionInput {
@@ -113,6 +114,20 @@ export type Request =
       readonly held: HeldDirectory | undefined;
       readonly order: CompactionOrder;
     }
+  /** Opens a `ChunkJob`. It is done when `stop` has closed it. */
+  | {
+      readonly type: 'open';
+      readonly job: number;
+      readonly held: HeldDirectory | undefined;
+      readonly order: ChunkOrder;
+    }
+  /** Calls the `ChunkJob` with the number `target`. */
+  | {
+      readonly type: 'call';
+      readonly job: number;
+      readonly target: number;
+      readonly input: unknown;
+    }
   | { readonly type: 'stop'; readonly job: number }
   | {
       readonly type: 'answer';
@@ -129,7 +144,7 @@ export type Report =
   | {
       readonly type: 'done';
       readonly job: number;
-      readonly result: KeyFileHeader | CompactionOutcome;
+      readonly result: unknown;
     }
   | { readonly type: 'failed'; readonly job: number; readonly error: PlainError }
   | { readonly type: 'copied'; readonly job: number; readonly slot: number; readonly moves: Moves }

@@ -45,7 +45,7 @@ export class JobInputs {
   readonly #bySlot = new Map<number, Source>();
   readonly #records: InputRecords[] = [];
   /** Undefined without the addon. */
-  readonly #reader: RecordReader | undefined = nativeBinding()?.createRecordReader();
+  readonly #reader: RecordReader | undefined = nativeBinding()?.createRecordReader(0);
   /** The ids of the files that are mapped, or that turned out not to be mappable. */
   readonly #loaded = new Set<number>();
   /** The records of the last `readGroup`, one after the other. `fill` uses the same memory. */
@@ -218,6 +218,8 @@ export class InputRecords {
     }
     const wanted = this.#window.subarray(0, this.#isRun ? this.#window.length : bytes);
     const file = this.#files.get(segment);
+    // A read that fails may have changed a part of the window.
+    this.#end = 0;
     const count = file.readSync(wanted, offset);
     this.#view.origin = { name: file.path, offset };
     this.#bytesRead += count;

@@ -4,7 +4,7 @@ import type { LookupBinding } from './lookup.js';
  * Version of the interface between TypeScript and C. Increase it here and in native/dle.h when a
  * function changes.
  */
-export const NATIVE_VERSION = 34;
+export const NATIVE_VERSION = 35;
 
 /** The functions that the addon exports. Functions that return an errno return 0 on success. */
 export interface NativeBinding extends LookupBinding {
@@ -54,7 +54,11 @@ export interface NativeBinding extends LookupBinding {
   createRecordPacker(results: Float64Array): RecordPacker;
   /** The seed is for the hashes of the keys. */
   createCandidateMerge(sources: number, seedLow: number, seedHigh: number): CandidateMerge;
-  createRecordReader(): RecordReader;
+  /**
+   * With `cachedOnly`, the reader stops at a record that the page cache lacks, and asks the system
+   * to load that record and the next ones.
+   */
+  createRecordReader(cachedOnly: 0 | 1): RecordReader;
 }
 
 /** Positions in the results of a `KeyCollector` and a `RecordPacker`. */

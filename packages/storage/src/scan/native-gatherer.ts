@@ -23,8 +23,10 @@ const MAX_TARGET_BYTES: number = 16 * 1024 * 1024;
 /** Size of the largest entry of a run. */
 const MAX_ENTRY_BYTES: number = entryBytes(MAX_KEY_BYTES) + PLACE_BYTES;
 
+type NativeCalls = Pick<NativeIndex, 'lookup' | 'results'>;
+
 /** A `KeyGatherer` that uses the addon. */
-export function nativeGatherer(native: NativeIndex): KeyGatherer {
+export function nativeGatherer(native: NativeCalls): KeyGatherer {
   const { lookup } = native;
   const memory = new Memory();
   return {
@@ -78,7 +80,7 @@ class Memory {
   }
 }
 
-function gather({ lookup, results }: NativeIndex, piece: RecordPiece, memory: Memory): Gathered {
+function gather({ lookup, results }: NativeCalls, piece: RecordPiece, memory: Memory): Gathered {
   const starts = memory.startsFor(piece.bytes.length);
   const found = findStarts(piece, starts, (bytes, from, to, into, count) => {
     const at = lookup.findRecords(bytes, from, to, into, count);

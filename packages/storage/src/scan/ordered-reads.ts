@@ -36,7 +36,7 @@ import { run, runSync, type ScanTask, type ScanWait, TimeSlices } from './task.j
 import type { IteratorOptions, Snapshot, SnapshotStats } from './types.js';
 import { checkEntry, readEntry, TypescriptScan } from './typescript-scan.js';
 import { type AppliedLog, UnindexedFiles, type UnindexedSegment } from './unindexed-files.js';
-import { StoreSnapshot, View, ViewSources } from './view.js';
+import { StoreSnapshot, View, type ViewFiles, ViewSources } from './view.js';
 
 /** Number of keys that `keysSync` and `count` read at a time. */
 const KEYS_AT_ONCE = 1_024;
@@ -84,7 +84,6 @@ const METHODS: Readonly<Record<Shape, string>> = {
   values: 'values',
   entries: 'entries',
   keyEntries: 'keyEntries',
-  records: 'read',
 };
 
 /** What to release when a snapshot or an iterator is garbage-collected without `close`. */
@@ -174,6 +173,28 @@ export class OrderedReads implements IteratorHost {
     this.#snapshots.add(taken);
     this.#unclosed.register(snapshot, { view, snapshot: taken }, snapshot);
     return snapshot;
+  }
+
+  /** Takes a snapshot, and lists the files that hold its records. */
+  snapshotWithFiles(): { readonly snapshot: Snapshot; readonly files: ViewFiles } {
+    const { catalog, files } = this.#components;
+    const snapshot = this.snapshot();
+    const { unindexed: parts, clears } = this.#viewOf(snapshot).sources;
+    const sealed = catalog.files.filter((file) => !this.#sealed.isSpent(file));
+    const unindexed = parts.map(({ file: { id, kind }, prefix: { end } }) => ({ id, kind, end }));
+    const ids = [...sealed, ...unindexed].map(({ id }) => id);
+    const dead = new Map(ids.map((id) => [id, this.#components.dead.of(id)]));
+    return { snapshot, files: { directory: files.directory, sealed, unindexed, dead, clears } };
+  }
+
+  /** Keeps the files of `snapshot` during `read`, even if the snapshot or the store is closed. */
+  async keepFiles<T>(snapshot: Snapshot, read: () => Promise<T>): Promise<T> {
+    const view = this.#viewOf(snapshot).retain();
+    try {
+      return await this.#track(read);
+    } finally {
+      view.release();
+    }
   }
 
   /** Returns a copy of the value of `key` in `snapshot`. */
@@ -342,9 +363,7 @@ export class OrderedReads implements IteratorHost {
 
   scan(options: ScanOptions): Scan {
     const { segments, native, loader } = this.#components;
-    // The addon cannot return whole records. Only snapshot transfers need them.
-    const isNative = native !== undefined && options.shape !== 'records';
-    if (isNative) return new NativeScan(segments, native, options);
+    if (native !== undefined) return new NativeScan(segments, native, options);
     return new TypescriptScan(segments, loader, options);
   }
 

@@ -12,8 +12,8 @@ export const MORE = -2;
 /** The next records are not in the page cache. */
 export const COLD = -4;
 
-/** What a scan returns for each key. `records` returns the encoded records. */
-export type Shape = 'pairs' | 'keys' | 'values' | 'entries' | 'keyEntries' | 'records';
+/** What a scan returns for each key. */
+export type Shape = 'pairs' | 'keys' | 'values' | 'entries' | 'keyEntries';
 
 export interface ScanOptions {
   readonly shape: Shape;

@@ -62,6 +62,11 @@ export class SealedSources {
     return this.#latest.sources;
   }
 
+  /** See `SealedSource.isSpent`. */
+  isSpent(file: SealedFile): boolean {
+    return this.#sourceOf(file).isSpent;
+  }
+
   /** Whether `sources` belong to the current files, and not only to a snapshot. */
   areCurrent(sources: readonly KeySource[]): boolean {
     return sources === this.#latest.sources;

@@ -111,9 +111,6 @@ export class TypescriptScan implements Scan {
     if (shape === 'keys') return this.#pool.copy(key);
     if (shape === 'keyEntries') return { key: this.#pool.copy(key), index: this.#merge.index };
     const record = this.#read(key);
-    if (shape === 'records') {
-      return this.#pool.copy(record.bytes.subarray(record.offset, record.end));
-    }
     const value = this.#pool.copy(record.value);
     if (shape === 'values') return value;
     const ownKey = this.#pool.copy(key);

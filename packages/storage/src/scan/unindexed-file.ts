@@ -46,6 +46,7 @@ export interface FilePrefix {
  */
 export class UnindexedFile {
   readonly id: number;
+  readonly kind: 'log' | 'sorted';
   readonly #components: UnindexedFileComponents;
   /** The next offset to read, and the offset of the next frame. */
   #offset: number;
@@ -62,6 +63,7 @@ export class UnindexedFile {
   constructor(components: UnindexedFileComponents, id: number, sorted: boolean) {
     this.#components = components;
     this.id = id;
+    this.kind = sorted ? 'sorted' : 'log';
     this.#offset = sorted ? SORTED_HEADER_BYTES : SEGMENT_HEADER_BYTES;
     this.#frameEnd = sorted ? Number.POSITIVE_INFINITY : this.#offset;
   }

@@ -1,10 +1,22 @@
 import { DleError } from '@dle/common';
-import type { Hold } from '../files/catalog.js';
+import type { Hold, SealedFile } from '../files/catalog.js';
 import type { Clear } from '../log/clears.js';
+import type { Extent } from '../log/dead-extents.js';
 import type { KeySource, SealedSource } from './key-source.js';
 import type { ScanTask } from './task.js';
 import type { Snapshot } from './types.js';
 import type { UnindexedPart } from './unindexed-files.js';
+
+/** The files of a view as plain data, with which another thread can read it. */
+export interface ViewFiles {
+  readonly directory: string;
+  readonly sealed: readonly SealedFile[];
+  /** The segments without a key file, each with the end of its applied records. */
+  readonly unindexed: readonly (Pick<SealedFile, 'id' | 'kind'> & { readonly end: number })[];
+  /** The positions of replaced entries, by segment. */
+  readonly dead: ReadonlyMap<number, readonly Extent[]>;
+  readonly clears: readonly Clear[];
+}
 
 /** The key sources of a view. Views share them if there was no write in between. */
 export class ViewSources {

@@ -1,23 +1,14 @@
-import { concatBytes, DleError } from '@dle/common';
-import { RecordView } from '../log/record.js';
+import { DleError } from '@dle/common';
+import type { Background } from '../compaction/background.js';
+import type { ChunkJob } from '../compaction/chunk-jobs.js';
+import type { DamageList } from '../files/damage.js';
 import type { OrderedReads } from '../scan/ordered-reads.js';
 import type { StoreIterator } from '../scan/store-iterator.js';
 import type { Snapshot } from '../scan/types.js';
 import { copyOf } from '../shared/bytes.js';
 import type { KeySnapshot, Pair, StoredBytes } from '../shared/types.js';
-
-/** Number of records read at once. Those that do not fit into a chunk are read again. */
-const RECORDS_PER_READ = 32;
-
-/** Records of a snapshot, in the order of their keys. */
-export interface SnapshotChunk {
-  /** The chunk begins after this key. Undefined for the first chunk. */
-  readonly after: Uint8Array | undefined;
-  /** Complete put records with their indexes and checksums. Can be empty in the last chunk. */
-  readonly records: Uint8Array;
-  /** The last key, after which the next chunk begins. Undefined in the last chunk. */
-  readonly next: Uint8Array | undefined;
-}
+import type { CountedChunk } from './chunk.js';
+import type { ExportedChunk, WantedChunk } from './chunk-exporter.js';
 
 /**
  * The state of a replicated store at one log index, for another node. Writes and compaction
@@ -34,12 +25,18 @@ export interface SnapshotExport {
   readonly bytes: number;
   /**
    * Returns the records after the key `after`, or the first ones: as many as fit into `maxBytes`,
-   * but at least one. Chunks can be read in any order, and again. Rejects with `DLE_CLOSED`,
-   * `DLE_CORRUPT`, `DLE_FORMAT`, `DLE_IO`, `DLE_INVALID_ARGUMENT`.
+   * but at least one. Chunks can be read in any order, and again, but consecutive ones are fastest.
+   * Rejects with `DLE_CLOSED`, `DLE_CORRUPT`, `DLE_FORMAT`, `DLE_IO`, `DLE_INVALID_ARGUMENT`.
    */
-  read(after: Uint8Array | undefined, maxBytes: number): Promise<SnapshotChunk>;
+  read(after: Uint8Array | undefined, maxBytes: number): Promise<CountedChunk>;
   /** Releases the files. Idempotent. */
   close(): void;
+}
+
+export interface ExportComponents {
+  readonly ordered: OrderedReads;
+  readonly background: Background;
+  readonly damages: DamageList;
 }
 
 export class StoreSnapshotExport implements SnapshotExport {
@@ -47,68 +44,43 @@ export class StoreSnapshotExport implements SnapshotExport {
   readonly term: number;
   readonly state: Uint8Array;
   readonly bytes: number;
-  readonly #ordered: OrderedReads;
+  readonly #components: ExportComponents;
   readonly #snapshot: Snapshot;
+  readonly #job: ChunkJob<WantedChunk, ExportedChunk>;
 
-  /** Closes `snapshot` when it is closed itself. */
+  /** Exports the current state of the store. */
   constructor(
-    ordered: OrderedReads,
-    snapshot: Snapshot,
+    components: ExportComponents,
     { index, term, state, bytes }: Omit<SnapshotExport, 'read' | 'close'>,
   ) {
     this.index = index;
     this.term = term;
     this.state = state;
     this.bytes = bytes;
-    this.#ordered = ordered;
+    const { snapshot, files } = components.ordered.snapshotWithFiles();
+    const parts = [...files.sealed.map(({ header }) => header), ...files.unindexed];
+    const fileBytes = parts.reduce((sum, { end }) => sum + end, 0);
+    this.#components = components;
     this.#snapshot = snapshot;
+    this.#job = components.background.openChunkJob({ export: files }, fileBytes);
   }
 
-  async read(after: Uint8Array | undefined, maxBytes: number): Promise<SnapshotChunk> {
+  async read(after: Uint8Array | undefined, maxBytes: number): Promise<CountedChunk> {
     if (!Number.isSafeInteger(maxBytes) || maxBytes < 1) {
       const message = `the size of a chunk must be a positive integer, not ${String(maxBytes)}`;
       throw new DleError('DLE_INVALID_ARGUMENT', message);
     }
-    const range = after === undefined ? {} : { gt: after };
-    const options = { ...range, snapshot: this.#snapshot };
-    const iterator = this.#ordered.iterator<Uint8Array>(options, 'records');
-    try {
-      const taken: Uint8Array[] = [];
-      let bytes = 0;
-      for (;;) {
-        const fetched = await iterator.nextv(RECORDS_PER_READ);
-        if (fetched.length === 0) return chunkOf(after, taken, true);
-        for (const record of fetched) {
-          if (taken.length > 0 && bytes + record.length > maxBytes) {
-            return chunkOf(after, taken, false);
-          }
-          taken.push(record);
-          bytes += record.length;
-        }
-      }
-    } finally {
-      await iterator.close();
-    }
+    const { ordered, damages } = this.#components;
+    const read = () => this.#job.call({ after: after && copyOf(after), maxBytes });
+    const { damage, ...chunk } = await ordered.keepFiles(this.#snapshot, read);
+    for (const found of damage) damages.add(found);
+    return { ...chunk, after };
   }
 
   close(): void {
+    void this.#job.close();
     this.#snapshot.close();
   }
-}
-
-function chunkOf(
-  after: Uint8Array | undefined,
-  records: readonly Uint8Array[],
-  isLast: boolean,
-): SnapshotChunk {
-  const next = isLast ? undefined : keyOf(records.at(-1)!);
-  return { after, records: concatBytes(records), next };
-}
-
-function keyOf(record: Uint8Array): Uint8Array {
-  const view = new RecordView(record);
-  view.moveTo(0);
-  return copyOf(view.key);
 }
 
 /** Reads all pairs of a store, as they were when the iterator was made. */

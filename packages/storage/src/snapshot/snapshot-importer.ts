@@ -1,15 +1,15 @@
-import { compareBytes, DleError, equalBytes } from '@dle/common';
+import { DleError, isDleError, systemClock } from '@dle/common';
 import { TaskQueue } from '@dle/common/internal';
-import { SortedWriter } from '../compaction/sorted-writer.js';
+import { Background } from '../compaction/background.js';
+import type { ChunkJob } from '../compaction/chunk-jobs.js';
 import type { Floor } from '../files/log-floor.js';
 import { encodeLocalState, LocalState } from '../log/local-state.js';
-import { RecordKind, RecordView } from '../log/record.js';
 import { copyOf } from '../shared/bytes.js';
-import { corrupt } from '../shared/errors.js';
-import { DEFAULT_SEGMENT_BYTES, MAX_FLOOR_STATE_BYTES, MAX_SEGMENTS } from '../shared/limits.js';
+import { DEFAULT_SEGMENT_BYTES, MAX_FLOOR_STATE_BYTES } from '../shared/limits.js';
 import type { Vfs, VfsLock } from '../vfs/vfs.js';
-import type { SnapshotChunk } from './snapshot-export.js';
-import { FIRST_SORTED_SEGMENT, SNAPSHOT_RUN, writeSnapshotFiles } from './snapshot-files.js';
+import { isSameStart, type SnapshotChunk } from './chunk.js';
+import { type ImportState, refused } from './chunk-importer.js';
+import { writeSnapshotFiles } from './snapshot-files.js';
 import {
   awaitsInstall,
   beginInstall,
@@ -20,10 +20,6 @@ import {
   stagingOf,
   writeProgress,
 } from './staging.js';
-
-/** The lowest index of a record. */
-const FIRST_INDEX = 1;
-const CHUNK_ORIGIN = { name: 'a chunk of a snapshot', offset: 0 };
 
 export interface ImportOptions {
   /** Id of the store in the directory, which the snapshot will replace. */
@@ -49,8 +45,10 @@ export class SnapshotImporter {
   readonly #lock: VfsLock;
   /** The part that is durable. */
   #progress: StagingProgress;
-  /** Writes the segment after the durable part. */
-  #writer: SortedWriter | undefined;
+  readonly #background: Background;
+  /** Writes the segments after the durable part. */
+  #job: ChunkJob<SnapshotChunk, ImportState> | undefined;
+  #unwrittenBytes = 0;
   #after: Uint8Array | undefined;
   #closed = false;
   /** Settles when all earlier calls are complete. */
@@ -95,6 +93,7 @@ export class SnapshotImporter {
     this.#directory = directory;
     this.#options = options;
     this.#lock = lock;
+    this.#background = new Background({ vfs, clock: systemClock }, this.#staging);
     this.#progress = progress;
     this.#after = lastKeyOf(progress);
   }
@@ -111,7 +110,7 @@ export class SnapshotImporter {
 
   /** Estimated bytes that were received and are not written yet. They still need disk space. */
   get unwrittenBytes(): number {
-    return this.#writer?.unwrittenBytes ?? 0;
+    return this.#unwrittenBytes;
   }
 
   /**
@@ -122,7 +121,11 @@ export class SnapshotImporter {
    */
   async write({ after, records, next }: SnapshotChunk): Promise<void> {
     // The caller may reuse or transfer its memory before everything is written.
-    const chunk = { after, records: copyOf(records), next };
+    const chunk = {
+      after: after && copyOf(after),
+      records: copyOf(records),
+      next: next && copyOf(next),
+    };
     return this.#calls.run(() => this.#write(chunk));
   }
 
@@ -156,7 +159,8 @@ export class SnapshotImporter {
       if (this.#closed) return;
       this.#closed = true;
       try {
-        await this.#discardWriter();
+        await this.#endJob();
+        await this.#background.close();
         await last();
       } finally {
         await this.#lock.release();
@@ -168,108 +172,53 @@ export class SnapshotImporter {
     if (this.#closed) throw new DleError('DLE_CLOSED', 'the import has ended');
   }
 
-  async #write({ after, records, next }: SnapshotChunk): Promise<void> {
+  async #write(chunk: SnapshotChunk): Promise<void> {
     this.#checkOpen();
-    this.#checkStart(after);
-    const last = this.#verify(records);
-    const isEnd = next === undefined;
-    if (!isEnd && (last === undefined || !equalBytes(next, last))) {
-      throw refused('the last key of the chunk is not its `next`');
-    }
+    this.#checkStart(chunk.after);
+    this.#job ??= await this.#beginJob(chunk);
     try {
-      await this.#add(records);
-      if (last !== undefined) this.#after = last;
-      if (isEnd) await this.#endSegment(true);
+      const { progress, after, unwrittenBytes } = await this.#job.call(chunk);
+      this.#after = after;
+      this.#unwrittenBytes = unwrittenBytes;
+      if (progress.segments === this.#progress.segments && !progress.complete) return;
+      // From here on, the files must stay: the marker may list them even if writing it fails.
+      this.#progress = progress;
+      await writeProgress(this.#vfs, this.#staging, progress);
     } catch (thrown) {
-      await this.#discardWriter();
+      const isRefused = isDleError(thrown, 'DLE_INVALID_ARGUMENT', 'DLE_CORRUPT', 'DLE_FORMAT');
+      if (!isRefused) await this.#endJob();
       throw thrown;
     }
   }
 
   #checkStart(after: Uint8Array | undefined): void {
-    const expected = this.#after;
-    const isNext =
-      after === undefined || expected === undefined
-        ? after === expected
-        : equalBytes(after, expected);
     if (this.isComplete) throw refused('all chunks of the snapshot have been received');
-    if (!isNext)
-      throw refused(`the chunk begins ${startAt(after)} instead of ${startAt(expected)}`);
+    if (isSameStart(after, this.#after)) return;
+    throw refused(`the chunk begins ${startAt(after)} instead of ${startAt(this.#after)}`);
   }
 
-  /** Returns a copy of the last key, or undefined if there is no record. */
-  #verify(records: Uint8Array): Uint8Array | undefined {
-    const { floor } = this.#options;
-    const record = new RecordView(records, CHUNK_ORIGIN);
-    let last = this.#after;
-    while (record.end < records.length) {
-      record.read(record.end);
-      const isPut = record.kind === RecordKind.put && record.index >= FIRST_INDEX;
-      if (!isPut || record.index > floor.index || record.term > floor.term) {
-        throw corrupt(CHUNK_ORIGIN, record.offset, 'the record does not belong to the snapshot');
-      }
-      if (last !== undefined && compareBytes(last, record.key) >= 0) {
-        throw refused('the keys of the chunk are not in order');
-      }
-      last = record.key;
-    }
-    return records.length === 0 ? undefined : copyOf(last!);
-  }
-
-  async #add(records: Uint8Array): Promise<void> {
-    const record = new RecordView(records, CHUNK_ORIGIN);
-    while (record.end < records.length) {
-      record.moveTo(record.end);
-      const bytes = record.end - record.offset;
-      if (this.#writer !== undefined && this.#writer.size + bytes > this.#options.segmentSize) {
-        await this.#endSegment(false);
-      }
-      this.#writer ??= this.#beginSegment();
-      this.#writer.add(records.subarray(record.offset, record.end));
-      this.#after = record.key;
-    }
-    await this.#writer?.flushSome();
-  }
-
-  #beginSegment(): SortedWriter {
-    const id = FIRST_SORTED_SEGMENT + this.#progress.segments;
-    if (id >= MAX_SEGMENTS) throw refused('the snapshot needs too many segments: use larger ones');
-    return new SortedWriter(this.#vfs, {
-      directory: this.#staging,
-      storeId: this.#options.storeId,
-      id,
-      run: SNAPSHOT_RUN,
-      firstIndex: FIRST_INDEX,
-    });
-  }
-
-  /** Makes everything durable that was received so far. */
-  async #endSegment(complete: boolean): Promise<void> {
-    const after = this.#after;
-    const ended = this.#writer === undefined ? 0 : 1;
-    await this.#writer?.finish();
-    // From here on, the files must stay, because the marker may list them even if writing it fails.
-    this.#writer = undefined;
-    this.#progress = {
-      ...this.#progress,
-      segments: this.#progress.segments + ended,
-      ...(after !== undefined && { after: Buffer.from(after).toString('base64') }),
-      complete,
-    };
-    await writeProgress(this.#vfs, this.#staging, this.#progress);
+  async #beginJob({ records, next }: SnapshotChunk): Promise<ChunkJob<SnapshotChunk, ImportState>> {
+    const [staging, progress] = [this.#staging, this.#progress];
+    // A job that has failed may have left segments that the marker does not list.
+    await clearStaging(this.#vfs, staging, progress);
+    const order = { staging, progress, segmentSize: this.#options.segmentSize };
+    const bytes = next === undefined ? records.length : Number.POSITIVE_INFINITY;
+    return this.#background.openChunkJob({ import: order }, bytes);
   }
 
   /** Goes back to the durable part. The rest must be received again. */
-  async #discardWriter(): Promise<void> {
-    const writer = this.#writer;
-    this.#writer = undefined;
+  async #endJob(): Promise<void> {
+    const job = this.#job;
+    this.#job = undefined;
     this.#after = lastKeyOf(this.#progress);
-    await writer?.discard();
+    this.#unwrittenBytes = 0;
+    await job?.close();
   }
 
   async #finish(localStates: ReadonlyMap<string, Uint8Array>): Promise<void> {
     this.#checkOpen();
     if (!this.isComplete) throw refused('some chunks of the snapshot have not been received yet');
+    await this.#background.close();
     const localState = new LocalState();
     for (const [key, value] of localStates) {
       const record = encodeLocalState(key, value);
@@ -309,8 +258,4 @@ function startAt(after: Uint8Array | undefined): string {
   return after === undefined
     ? 'with the first key'
     : `after the key ${Buffer.from(after).toString('hex')} (hexadecimal)`;
-}
-
-function refused(message: string): DleError {
-  return new DleError('DLE_INVALID_ARGUMENT', message);
 }

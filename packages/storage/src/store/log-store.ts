@@ -514,7 +514,7 @@ export class LogStore {
     if (index === 0) throw new DleError('DLE_INVALID_ARGUMENT', 'nothing has been applied yet');
     const term = this.log.termAt(index);
     const content = { index, term, state: copyOf(state), bytes: this.#parts.keys.live.total };
-    return new StoreSnapshotExport(this.#parts.ordered, this.snapshot(), content);
+    return new StoreSnapshotExport(this.#parts, content);
   }
 
   /** @deprecated Use `exportSnapshot`. */

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { complain, switchOption } from '@dle/cli-kit';
 import { DleError } from '@dle/common';
-import type { NodeStatus } from '@dle/protocol';
+import type { NodeStatus, TransferStatus } from '@dle/protocol';
 import type { CommandModule } from 'yargs';
 import { describeHealth } from '../../admin/health.js';
 import { type Finding, type Survey, surveyCluster, whyNoLeader } from '../../admin/survey.js';
@@ -112,10 +112,17 @@ function changesInProgress({ findings, leader }: Survey): string {
 
 /** Only the sending node reports a snapshot, so that it is not listed twice. */
 function snapshotsInProgress({ node, snapshots }: NodeStatus): string[] {
-  return snapshots.sending.map(({ peer, index, doneBytes, totalBytes }) => {
+  return snapshots.sending.map(({ peer, index, doneBytes, totalBytes, ...speed }) => {
     const part = Math.min(100, Math.floor((100 * doneBytes) / Math.max(1, totalBytes)));
-    return `node ${node} sends node ${peer} a snapshot of index ${index}: ${part} %`;
+    return `node ${node} sends node ${peer} a snapshot of index ${index}: ${part} %${speedOf(speed)}`;
   });
+}
+
+function speedOf({ bytesPerSecond, remainingMs }: Partial<TransferStatus>): string {
+  if (bytesPerSecond === undefined || remainingMs === undefined) return '';
+  const seconds = Math.ceil(remainingMs / 1_000);
+  const left = seconds < 120 ? `${seconds} s` : `${Math.round(seconds / 60)} min`;
+  return `, ${(bytesPerSecond / 1_000_000).toFixed(1)} MB/s, ${left} left`;
 }
 
 function repairs({ node, repair, applied, commit }: NodeStatus): string[] {

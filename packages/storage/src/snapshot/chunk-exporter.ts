@@ -1,0 +1,140 @@
+import type { Clock } from '@dle/common';
+import { DamageList, type FoundDamage } from '../files/damage.js';
+import { LiveBytes } from '../files/live-bytes.js';
+import { sortedName } from '../key-files/sorted-segment.js';
+import { SegmentSlots } from '../key-index/position.js';
+import { SegmentFiles } from '../log/segment-files.js';
+import { nativeBinding } from '../native/native.js';
+import { type KeyGatherer, typescriptGatherer } from '../scan/gather-keys.js';
+import type { KeySource } from '../scan/key-source.js';
+import { nativeGatherer } from '../scan/native-gatherer.js';
+import { SealedSources } from '../scan/sealed-sources.js';
+import { type ReadFrom, run, type ScanTask, TimeSlices } from '../scan/task.js';
+import { UnindexedFile, type UnindexedFileComponents } from '../scan/unindexed-file.js';
+import type { ViewFiles } from '../scan/view.js';
+import { allocate, copyInto } from '../shared/bytes.js';
+import { closeAll } from '../shared/close-all.js';
+import type { Vfs } from '../vfs/vfs.js';
+import { type CountedChunk, isSameStart } from './chunk.js';
+import { ExportKeys } from './export-keys.js';
+import { ExportRecords } from './export-records.js';
+
+/** The memory of a larger chunk grows with its records. */
+const FIRST_CHUNK_BYTES = 4 * 1024 * 1024;
+
+export interface WantedChunk {
+  readonly after: Uint8Array | undefined;
+  readonly maxBytes: number;
+}
+
+export interface ExportedChunk extends CountedChunk {
+  /** The key files that this call has found damaged. Their keys were read from the segments. */
+  readonly damage: readonly FoundDamage[];
+}
+
+/**
+ * Merges the files of a view into the chunks of a snapshot. It needs nothing from the open store,
+ * so it can run in the background thread, and it fills none of the store's caches.
+ */
+export class ChunkExporter {
+  readonly #view: ViewFiles;
+  readonly #unindexed: UnindexedFileComponents;
+  readonly #sealed: SealedSources;
+  readonly #records: ExportRecords;
+  readonly #damage: FoundDamage[] = [];
+  #sources: readonly KeySource[] | undefined;
+  /** The merge at the end of the last chunk, where the next one usually begins. */
+  #paused: { readonly after: Uint8Array; readonly keys: ExportKeys } | undefined;
+
+  constructor({ vfs, clock }: { readonly vfs: Vfs; readonly clock: Clock }, view: ViewFiles) {
+    const files = new SegmentFiles(vfs, view.directory);
+    for (const { id, kind } of [...view.sealed, ...view.unindexed]) {
+      if (kind === 'sorted') files.name(id, sortedName(id));
+    }
+    const slots = new SegmentSlots();
+    const gatherer = gathererFor(slots);
+    const damages = new DamageList();
+    damages.onDamage((damage) => this.#damage.push(damage));
+    const unindexed = {
+      files,
+      slots,
+      gatherer,
+      readFrom,
+      dead: (file: number) => view.dead.get(file) ?? [],
+      pause: new TimeSlices(clock).pause,
+      unpaused: { bytes: 0 },
+    };
+    const { readCached } = gatherer;
+    const components = { vfs, damages, unindexed, readCached, hasLiveRecords: () => true };
+    this.#view = view;
+    this.#unindexed = unindexed;
+    this.#sealed = new SealedSources(components, view.directory, 0);
+    this.#records = new ExportRecords(files, slots, view);
+  }
+
+  /** Rejects with `DLE_CORRUPT`, `DLE_FORMAT`, `DLE_IO`. */
+  async call(wanted: WantedChunk): Promise<ExportedChunk> {
+    return { ...(await run(this.#read(wanted))), damage: this.#damage.splice(0) };
+  }
+
+  close(): Promise<void> {
+    this.#records.unmap();
+    return closeAll(
+      () => this.#sealed.close(),
+      () => this.#unindexed.files.close(),
+    );
+  }
+
+  *#read({ after, maxBytes }: WantedChunk): ScanTask<CountedChunk> {
+    const keys = yield* this.#keysAfter(after);
+    const { batch } = keys;
+    let records = allocate(Math.min(maxBytes, FIRST_CHUNK_BYTES));
+    let [bytes, count] = [0, 0];
+    let last: Uint8Array | undefined;
+    while (yield* keys.hasMore(this.#unindexed.pause)) {
+      const places = batch.fitting(keys.places, maxBytes - bytes);
+      const end = bytes + batch.bytesOf(places);
+      if (last !== undefined && end > maxBytes) {
+        this.#paused = { after: last.slice(), keys };
+        return { after, records: records.subarray(0, bytes), next: last, count };
+      }
+      if (end > records.length) records = copyInto(allocate(Math.max(end, 2 * bytes)), records);
+      this.#records.copy(batch, places, records.subarray(bytes, end));
+      last = batch.keyAt(places.at(-1)!).slice();
+      keys.places = keys.places.subarray(places.length);
+      bytes = end;
+      count += places.length;
+    }
+    return { after, records: records.slice(0, bytes), next: undefined, count };
+  }
+
+  *#keysAfter(after: Uint8Array | undefined): ScanTask<ExportKeys> {
+    const paused = this.#paused;
+    // If the read fails, the position of the merge is unknown.
+    this.#paused = undefined;
+    if (paused !== undefined && isSameStart(paused.after, after)) return paused.keys;
+    this.#sources ??= yield* this.#openSources();
+    return new ExportKeys(this.#sources, this.#view.clears, after);
+  }
+
+  *#openSources(): ScanTask<KeySource[]> {
+    const sources: KeySource[] = [...this.#sealed.sourcesOf(this.#view.sealed)];
+    for (const { id, kind, end } of this.#view.unindexed) {
+      const file = new UnindexedFile(this.#unindexed, id, kind === 'sorted');
+      sources.push(...(yield* file.runsOf(file.prefix(end))));
+    }
+    return sources;
+  }
+}
+
+function gathererFor(slots: SegmentSlots): KeyGatherer {
+  const results = new Uint32Array(2);
+  const lookup = nativeBinding()?.createLookup(0, 0, results, new LiveBytes(slots).counts);
+  return lookup === undefined ? typescriptGatherer : nativeGatherer({ lookup, results });
+}
+
+/** Reads in this thread, so that the thread pool stays free for the flushes of the log. */
+// biome-ignore lint/correctness/useYield: the interface requires a generator
+const readFrom: ReadFrom = function* (open, target, position) {
+  return open().readSync(target, position);
+};
