@@ -18,7 +18,9 @@ afterEach(() => cluster.close());
 async function startDistantNode(): Promise<void> {
   cluster = await VirtualCluster.start(1, SMALL_LOG);
   await fill(cluster.client, 2_000, { bytes: 20_000 });
-  world.network.latency = () => 30;
+  const { network } = world;
+  // The window is the largest send buffer that Linux gives a socket by default.
+  Object.assign(network, { latency: () => 30, plan: { ...network.plan, windowBytes: 4 * MIB } });
 }
 
 const sending = () => cluster.node(1).status().snapshots.sending[0];

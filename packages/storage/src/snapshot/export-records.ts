@@ -1,13 +1,17 @@
+import { isDleError } from '@dle/common';
 import type { CandidateBatch } from '../compaction/candidate-batch.js';
 import { InputRecords } from '../compaction/job-inputs.js';
-import { type SegmentSlots, slotOf } from '../key-index/position.js';
+import { offsetOf, type SegmentSlots, slotOf } from '../key-index/position.js';
 import type { SegmentFiles } from '../log/segment-files.js';
 import { nativeBinding } from '../native/native.js';
 import type { RecordReader } from '../native/native-binding.js';
 import type { ViewFiles } from '../scan/view.js';
+import { allocate } from '../shared/bytes.js';
 
 /** All maps are removed after this many bytes, so that page tables do not grow with the store. */
 const UNMAP_AFTER_BYTES = 1024 ** 3;
+/** A cold record of a log segment is loaded together with this much of its file. */
+const REGION_BYTES = 256 * 1024;
 
 /**
  * Copies and verifies the records of an export. The addon copies those in the page cache through
@@ -22,6 +26,9 @@ export class ExportRecords {
   /** The sorted run of each sealed file, by id. Log segments have 0. */
   readonly #runs: ReadonlyMap<number, number>;
   readonly #readers = new Map<number, InputRecords>();
+  /** The numbers of the regions that were loaded, by segment. */
+  readonly #loaded = new Map<number, Set<number>>();
+  #region: Uint8Array | undefined;
   #bytesSinceUnmap = 0;
 
   constructor(files: SegmentFiles, slots: SegmentSlots, { sealed }: ViewFiles) {
@@ -75,7 +82,26 @@ export class ExportRecords {
       if (file.descriptor !== undefined) this.#native?.map(slot, file.descriptor, file.size());
     }
     const run = this.#runs.get(id) ?? 0;
+    if (run === 0) this.#loadRegion(id, offsetOf(batch.positionAt(place)));
     if (!this.#readers.has(run)) this.#readers.set(run, new InputRecords(this.#files, run > 0));
     return this.#readers.get(run)!.read(id, batch.expectedAt(place));
+  }
+
+  /**
+   * The records of a log segment are needed in random order, and few large reads load them faster
+   * than one for each page. A region is loaded only once, since the page cache may not keep it.
+   */
+  #loadRegion(id: number, offset: number): void {
+    const number = Math.floor(offset / REGION_BYTES);
+    const loaded = this.#loaded.get(id) ?? new Set();
+    if (loaded.has(number)) return;
+    this.#loaded.set(id, loaded.add(number));
+    this.#region ??= allocate(REGION_BYTES);
+    try {
+      this.#files.get(id).readSync(this.#region, number * REGION_BYTES);
+    } catch (thrown) {
+      // The unreadable part may hold no live record.
+      if (!isDleError(thrown, 'DLE_IO')) throw thrown;
+    }
   }
 }

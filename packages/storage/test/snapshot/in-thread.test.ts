@@ -34,7 +34,7 @@ beforeAll(async () => {
   for (let index = 1; index <= 60; index++) {
     const builder = new EntryBatchBuilder(index, 1);
     for (let count = 0; count < 500; count++) {
-      const key = `key ${10_000 + Math.floor(random.next() * 20_000)}`;
+      const key = `key ${10_000 + (random.nextUint32() % 20_000)}`;
       if (count % 10 === 0) {
         builder.delete(toBytes(key));
         model.delete(key);
@@ -49,7 +49,7 @@ beforeAll(async () => {
     store.log.setCommit(index);
     store.apply(index);
     if (index !== 30) continue;
-    await store.raiseFloor({ index, term: 1, state: EMPTY_BYTES });
+    await store.setFloor({ index, term: 1, state: EMPTY_BYTES });
     await store.compact();
   }
   expected = Array.from(model, ([key, value]) => `${key}=${value}`).sort();
