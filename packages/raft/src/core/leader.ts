@@ -163,14 +163,16 @@ export class Leader {
 
   /**
    * The entries after this index must stay in the log: a responding member still lacks them, or a
-   * snapshot is being sent.
+   * snapshot is being sent. With `onlyReceivers`, only members count that are receiving a snapshot
+   * or have installed one in this term.
    */
-  get neededAfter(): number {
+  neededAfter(onlyReceivers: boolean): number {
     const { now, log, options } = this.#state;
     const silent = now - KEEP_LOG_TIMEOUTS * options.electionTimeoutMs;
     let needed = Number.POSITIVE_INFINITY;
     for (const { id, state, match, lastHeard, installedAt } of this.#peers) {
       if (this.#peers.isRemoved(id)) continue;
+      if (onlyReceivers && state !== 'snapshot' && !Number.isFinite(installedAt)) continue;
       if (state === 'snapshot') needed = Math.min(needed, log.baseIndex);
       else if (Math.max(lastHeard, installedAt) >= silent) needed = Math.min(needed, match);
     }

@@ -141,11 +141,15 @@ export class RaftCore {
 
   /**
    * Like `purgeableIndex`, with `retainedBytes` in place of `logRetentionBytes`, and with
-   * `extraBytes` added to `maxLogBytes`.
+   * `extraBytes` added to `maxLogBytes` for the receivers of snapshots.
    */
   purgeableBeyond(retainedBytes: number, extraBytes = 0): number {
-    const neededAfter = this.#leader?.neededAfter ?? this.lastIndex;
-    return this.#state.purgeableIndex(retainedBytes, neededAfter, extraBytes);
+    const [state, leader] = [this.#state, this.#leader];
+    if (leader === undefined) return state.purgeableIndex(retainedBytes, this.lastIndex, 0);
+    return Math.min(
+      state.purgeableIndex(retainedBytes, leader.neededAfter(false), 0),
+      state.purgeableIndex(retainedBytes, leader.neededAfter(true), extraBytes),
+    );
   }
 
   /** Returns the base of a log that starts after `index`, which is committed. */

@@ -225,7 +225,7 @@ export interface StateMachine {
   readonly usefulLogBytes?: number | undefined;
 
   /**
-   * How many bytes beyond `maxLogBytes` a leader keeps for a member that is catching up, unless its
+   * How many bytes beyond `maxLogBytes` a leader keeps for the receiver of a snapshot, unless its
    * disk is full. It should grow with the state: the entries that are written during a snapshot
    * must outlast it, or the member needs one snapshot after the other.
    */

@@ -165,7 +165,7 @@ function runsOf(inputs: readonly CompactionInput[]): CompactionInput[][] {
 }
 
 /** Size of one read if records are read in the order of the file. */
-const RUN_BYTES = 256 * 1024;
+export const RUN_BYTES: number = 256 * 1024;
 
 /** The initial buffer size if records are read one by one. A larger record enlarges it. */
 const SINGLE_BYTES = 4 * 1024;

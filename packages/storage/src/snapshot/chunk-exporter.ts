@@ -9,7 +9,7 @@ import { type KeyGatherer, typescriptGatherer } from '../scan/gather-keys.js';
 import type { KeySource } from '../scan/key-source.js';
 import { nativeGatherer } from '../scan/native-gatherer.js';
 import { SealedSources } from '../scan/sealed-sources.js';
-import { type ReadFrom, run, type ScanTask, TimeSlices } from '../scan/task.js';
+import { run, type ScanTask, TimeSlices } from '../scan/task.js';
 import { UnindexedFile, type UnindexedFileComponents } from '../scan/unindexed-file.js';
 import type { ViewFiles } from '../scan/view.js';
 import { allocate, copyInto } from '../shared/bytes.js';
@@ -17,10 +17,12 @@ import { closeAll } from '../shared/close-all.js';
 import type { Vfs } from '../vfs/vfs.js';
 import { type CountedChunk, isSameStart } from './chunk.js';
 import { ExportKeys } from './export-keys.js';
-import { ExportRecords } from './export-records.js';
+import { ExportRecords, readInPool } from './export-records.js';
 
 /** The memory of a larger chunk grows with its records. */
 const FIRST_CHUNK_BYTES = 4 * 1024 * 1024;
+/** An export reads each block of keys once. */
+const NO_CACHE = { keyCacheBytes: 0, cachesPasses: false };
 
 export interface WantedChunk {
   readonly after: Uint8Array | undefined;
@@ -59,7 +61,7 @@ export class ChunkExporter {
       files,
       slots,
       gatherer,
-      readFrom,
+      readFrom: readInPool,
       dead: (file: number) => view.dead.get(file) ?? [],
       pause: new TimeSlices(clock).pause,
       unpaused: { bytes: 0 },
@@ -68,7 +70,7 @@ export class ChunkExporter {
     const components = { vfs, damages, unindexed, readCached, hasLiveRecords: () => true };
     this.#view = view;
     this.#unindexed = unindexed;
-    this.#sealed = new SealedSources(components, view.directory, 0);
+    this.#sealed = new SealedSources(components, view.directory, NO_CACHE);
     this.#records = new ExportRecords(files, slots, view);
   }
 
@@ -99,7 +101,7 @@ export class ChunkExporter {
         return { after, records: records.subarray(0, bytes), next: last, count };
       }
       if (end > records.length) records = copyInto(allocate(Math.max(end, 2 * bytes)), records);
-      this.#records.copy(batch, places, records.subarray(bytes, end));
+      yield* this.#records.copy(batch, places, records.subarray(bytes, end));
       last = batch.keyAt(places.at(-1)!).slice();
       keys.places = keys.places.subarray(places.length);
       bytes = end;
@@ -132,9 +134,3 @@ function gathererFor(slots: SegmentSlots): KeyGatherer {
   const lookup = nativeBinding()?.createLookup(0, 0, results, new LiveBytes(slots).counts);
   return lookup === undefined ? typescriptGatherer : nativeGatherer({ lookup, results });
 }
-
-/** Reads in this thread, so that the thread pool stays free for the flushes of the log. */
-// biome-ignore lint/correctness/useYield: the interface requires a generator
-const readFrom: ReadFrom = function* (open, target, position) {
-  return open().readSync(target, position);
-};

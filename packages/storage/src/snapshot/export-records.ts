@@ -1,17 +1,32 @@
 import { isDleError } from '@dle/common';
 import type { CandidateBatch } from '../compaction/candidate-batch.js';
-import { InputRecords } from '../compaction/job-inputs.js';
-import { offsetOf, type SegmentSlots, slotOf } from '../key-index/position.js';
+import { InputRecords, RUN_BYTES } from '../compaction/job-inputs.js';
+import { type SegmentSlots, slotOf } from '../key-index/position.js';
 import type { SegmentFiles } from '../log/segment-files.js';
 import { nativeBinding } from '../native/native.js';
 import type { RecordReader } from '../native/native-binding.js';
+import type { ReadFrom, ScanTask } from '../scan/task.js';
 import type { ViewFiles } from '../scan/view.js';
 import { allocate } from '../shared/bytes.js';
 
 /** All maps are removed after this many bytes, so that page tables do not grow with the store. */
 const UNMAP_AFTER_BYTES = 1024 ** 3;
-/** A cold record of a log segment is loaded together with this much of its file. */
+/** A cold record is loaded together with this much of its file. */
 const REGION_BYTES = 256 * 1024;
+
+/** An export has one read at a time in the thread pool, which the flushes of the log need too. */
+export const readInPool: ReadFrom = function* (open, target, position) {
+  let count = 0;
+  yield {
+    runSync: () => {
+      count = open().readSync(target, position);
+    },
+    run: async () => {
+      count = await open().read(target, position);
+    },
+  };
+  return count;
+};
 
 /**
  * Copies and verifies the records of an export. The addon copies those in the page cache through
@@ -38,13 +53,13 @@ export class ExportRecords {
   }
 
   /** Fills `target` with the records at `places` of the batch. Throws `DLE_CORRUPT`, `DLE_IO`. */
-  copy(batch: CandidateBatch, places: Uint32Array, target: Uint8Array): void {
+  *copy(batch: CandidateBatch, places: Uint32Array, target: Uint8Array): ScanTask<void> {
     let offset = 0;
     for (let from = 0; from < places.length; ) {
       const end = from + this.#copyMapped(batch, places, from, target, offset);
       while (from < end) offset += batch.bytesAt(places[from++]!);
       if (from === places.length) break;
-      const record = this.#read(batch, places[from++]!);
+      const record = yield* this.#read(batch, places[from++]!);
       target.set(record, offset);
       offset += record.length;
     }
@@ -73,7 +88,7 @@ export class ExportRecords {
   }
 
   /** Reads one record without a map, and maps its file for the next ones. */
-  #read(batch: CandidateBatch, place: number): Uint8Array {
+  *#read(batch: CandidateBatch, place: number): ScanTask<Uint8Array> {
     const slot = slotOf(batch.positionAt(place));
     const id = this.#slots.segmentAt(slot);
     if (!this.#mapped.has(slot)) {
@@ -82,23 +97,25 @@ export class ExportRecords {
       if (file.descriptor !== undefined) this.#native?.map(slot, file.descriptor, file.size());
     }
     const run = this.#runs.get(id) ?? 0;
-    if (run === 0) this.#loadRegion(id, offsetOf(batch.positionAt(place)));
+    const expected = batch.expectedAt(place);
+    const end = expected.offset + Math.max(expected.bytes, run > 0 ? RUN_BYTES : 0);
+    for (let at = Math.floor(expected.offset / REGION_BYTES); at * REGION_BYTES < end; at++) {
+      if (this.#loaded.get(id)?.has(at) !== true) yield* this.#loadRegion(id, at);
+    }
     if (!this.#readers.has(run)) this.#readers.set(run, new InputRecords(this.#files, run > 0));
-    return this.#readers.get(run)!.read(id, batch.expectedAt(place));
+    return this.#readers.get(run)!.read(id, expected);
   }
 
   /**
-   * The records of a log segment are needed in random order, and few large reads load them faster
-   * than one for each page. A region is loaded only once, since the page cache may not keep it.
+   * Loads a region into the page cache while the thread does other work. The records of a log
+   * segment are needed in random order, and few large reads are faster than one for each page. A
+   * region is loaded only once, since a small page cache would not keep it.
    */
-  #loadRegion(id: number, offset: number): void {
-    const number = Math.floor(offset / REGION_BYTES);
-    const loaded = this.#loaded.get(id) ?? new Set();
-    if (loaded.has(number)) return;
-    this.#loaded.set(id, loaded.add(number));
+  *#loadRegion(id: number, number: number): ScanTask<void> {
+    this.#loaded.set(id, (this.#loaded.get(id) ?? new Set<number>()).add(number));
     this.#region ??= allocate(REGION_BYTES);
     try {
-      this.#files.get(id).readSync(this.#region, number * REGION_BYTES);
+      yield* readInPool(() => this.#files.get(id), this.#region, number * REGION_BYTES);
     } catch (thrown) {
       // The unreadable part may hold no live record.
       if (!isDleError(thrown, 'DLE_IO')) throw thrown;
