@@ -98,11 +98,21 @@ export interface Endpoint {
   readonly port: number;
   /** The `Backend.node` of that node. The sentinels never name a node without it as the master. */
   readonly node?: number;
+  /** @deprecated The port ignores this field. */
   readonly isLeader?: boolean;
   /** The sentinels prefer a node with a higher priority as the master. */
   readonly priority?: number | undefined;
   /** @deprecated The port ignores this field. */
   readonly isOutdated?: boolean;
+}
+
+/** The node to which the sentinels send clients. */
+export interface Master extends Endpoint {
+  readonly node: number;
+  /** Rises with each change of the master. */
+  readonly epoch: number;
+  /** The names under which clients have asked any node for the master. */
+  readonly names: readonly string[];
 }
 
 /** A change of a key, with the name that Redis gives it, such as `incrby`. */
@@ -145,7 +155,7 @@ export interface Backend {
   /**
    * Whether the backend implements this method itself. The defaults of these methods lack features.
    */
-  provides(method: 'enqueue' | 'observe' | 'follow' | 'catchUp'): boolean;
+  provides(method: 'enqueue' | 'observe' | 'follow' | 'catchUp' | 'findMaster'): boolean;
   /**
    * Runs the steps in this order, each with `runStep` on the newest state. Other steps may run in
    * between. Calls `done` once, with the reply of each step, when all that they have written and
@@ -299,11 +309,16 @@ export interface Backend {
   setEventFlags(flags: string, caller: Caller): Promise<void>;
   /** Whether this node can serve nothing, so that clients have to go to another one. */
   readonly isCutOff: boolean;
+  /** The master, as far as this node knows. Call `RedisPort.reviewNodes` after it has changed. */
+  readonly master: Master | undefined;
   /**
-   * Whether this node still serves, but is so much slower than others that it must not be the
-   * master.
+   * Brings `master` up to date for a client that calls it `name`. Resolves with whether that has
+   * worked. Without this method, the master is the endpoint with the highest priority, and then with
+   * the lowest number.
    */
-  readonly isDegraded: boolean;
+  findMaster(name: string): Promise<boolean>;
+  /** Makes another node the master. @throws DleError `DLE_TRANSFER_FAILED` if none can take over */
+  failOver(): Promise<void>;
   /**
    * Returns why this node cannot serve, for `PING` and `INFO`. An ongoing election is not a
    * problem. `isCheck` is true for an inline command, which is taken for the health check of a load
@@ -322,11 +337,6 @@ export interface Backend {
   readonly leaderTerm: number;
   /** Whether the leader is another node, and is blocked by a long step. */
   readonly isLeaderBusy: boolean;
-  /**
-   * Whether another node is known to have stopped or been removed. A node that is only silent is
-   * not down.
-   */
-  isDown(node: number): boolean;
   /** Returns the addresses for clients of this node, and of the other nodes that answer. */
   endpoints(): { readonly own: Endpoint; readonly others: readonly Endpoint[] };
 }

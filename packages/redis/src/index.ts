@@ -6,6 +6,7 @@ export {
   type Endpoint,
   type Following,
   type KeyChange,
+  type Master,
   type Protocol,
   type QueuedCall,
   REPORTS_CALLS,

@@ -1,3 +1,4 @@
+import { DleError } from '@dle/common';
 import type {
   Backend,
   Caller,
@@ -37,6 +38,10 @@ export interface MinimalBackend
     DatabaseSize {
   /** The earlier name of `supportsLevel5`. */
   readonly hasClock?: boolean;
+  /** @deprecated The port ignores this field. */
+  readonly isDegraded?: boolean;
+  /** @deprecated The port does not call this method. */
+  isDown?(node: number): boolean;
   /** @deprecated The port does not call this method. */
   scopeOfIds?(node: number): object | undefined;
   /** @deprecated The port does not call this method. */
@@ -203,8 +208,17 @@ export class BackendWithDefaults implements Backend {
     return this.#own.isCutOff;
   }
 
-  get isDegraded(): boolean {
-    return this.#own.isDegraded ?? false;
+  get master(): Backend['master'] {
+    return this.#own.master;
+  }
+
+  async findMaster(name: string): Promise<boolean> {
+    return this.#own.findMaster?.(name) ?? this.hasLeader;
+  }
+
+  async failOver(): Promise<void> {
+    if (this.#own.failOver !== undefined) return this.#own.failOver();
+    throw new DleError('DLE_TRANSFER_FAILED', 'this server cannot name another master');
   }
 
   problem(isCheck?: boolean): ReturnType<Backend['problem']> {
@@ -221,10 +235,6 @@ export class BackendWithDefaults implements Backend {
 
   get isLeaderBusy(): boolean {
     return this.#own.isLeaderBusy ?? false;
-  }
-
-  isDown(node: number): boolean {
-    return this.#own.isDown?.(node) ?? false;
   }
 
   endpoints(): ReturnType<Backend['endpoints']> {

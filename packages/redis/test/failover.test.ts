@@ -62,59 +62,36 @@ const ASK = 'SENTINEL GET-MASTER-ADDR-BY-NAME';
 const masterAt = async (call: (id: number, line: string) => Promise<string>, ...ids: number[]) =>
   (await Promise.all(ids.map((id) => call(id, `${ASK} dle`)))).join();
 
-test('clients hear once that the master is lost, under its names, and it does not move back', async () => {
+test('if the backend names no master, all ports name the first node that answers', async () => {
   const { down, call, review } = await startCluster();
   expect(await masterAt(call, 3, 2, 1)).toBe('host 1,host 1,host 1');
-  await call(1, `${ASK} mine`);
-  down.add(1);
-  expect(await review(2)).toEqual([]);
-  expect(await review(1)).toEqual(['dle host 1 host 2', 'mine host 1 host 2']);
+  await call(3, `${ASK} mine`);
+  down.add(2);
+  expect(await review(20)).toEqual([]);
   down.clear();
-  expect(await review(20)).toEqual([]);
-  expect(await masterAt(call, 1, 2, 3)).toBe('host 2,host 2,host 2');
-  down.add(2);
-  expect((await review(20)).sort()).toEqual(['dle host 2 host 1', 'mine host 2 host 1']);
-});
-
-test('no client moves for a short pause, nor for a node that is not the master', async () => {
-  const { down, call, review } = await startCluster();
-  await call(1, `${ASK} dle`);
-  for (let round = 0; round < 3; round++) {
-    down.add(1);
-    expect(await review(2)).toEqual([]);
-    down.clear();
-    expect(await review(1)).toEqual([]);
-  }
-  down.add(2);
-  expect(await review(20)).toEqual([]);
-});
-
-test('a node without a leader chooses no master', async () => {
-  const { down, leaderless, call, review } = await startCluster();
-  await call(1, `${ASK} dle`);
   down.add(1);
-  leaderless.add(2).add(3);
-  expect(await review(20)).toEqual([]);
+  expect(await review(20)).toEqual(['dle host 1 host 2', 'mine host 1 host 2']);
+  expect(await masterAt(call, 2, 3)).toBe('host 2,host 2');
+  expect(await call(2, 'SENTINEL FAILOVER dle')).toMatch(/^-NOGOODSLAVE/);
+});
+
+test('a node without a leader names no master', async () => {
+  const { leaderless, call } = await startCluster();
+  leaderless.add(2);
   expect(await call(2, `${ASK} dle`)).toBe('*-1');
-  leaderless.clear();
-  expect(await review(20)).toEqual(['dle host 1 host 2']);
 });
 
-test('clients leave a node that answers the others but is cut off from the leader', async () => {
+test('clients hear once of the master that the backend names, under all its names', async () => {
   const { nodes, call, review } = await startCluster();
-  await call(1, `${ASK} dle`);
-  nodes.get(1)!.backend.isCutOff = true;
-  expect(await review(20)).toEqual(['dle host 1 host 2']);
-});
-
-test('clients hear of a loss although the master and its successor have restarted', async () => {
-  const { down, start, call, review } = await startCluster();
-  await call(1, `${ASK} mine`);
-  await start(1);
-  expect(await review(2)).toEqual([]);
-  down.add(1);
-  await start(2);
-  expect(await review(20)).toEqual(['mine host 1 host 2']);
+  const name = (node: number) =>
+    Object.assign(nodes.get(3)!.backend, {
+      master: { node, epoch: node, host: 'host', port: node, names: ['mine'] },
+      findMaster: async () => true,
+    });
+  name(2);
+  expect(await masterAt(call, 3)).toBe('host 2');
+  name(3);
+  expect(await review(20)).toEqual(['mine host 2 host 3', 'dle host 2 host 3']);
 });
 
 test('a SCAN goes on after the loss of its node, also at a node that has started since', async () => {

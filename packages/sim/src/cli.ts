@@ -19,6 +19,7 @@ const HELP = `Simulates whole clusters and their clients with faults, and checks
   --hash           print the hash of the history of each seed
   --redis          run Redis clients with every seed, and not with one in six
   --impatient      run the clients that give up with every seed, and hardly any others
+  --calm           run healthy but uneven clusters, in which nothing may move
   --events N       events of the phase with faults, for each node (1500)
   --prefix N       end that phase after N events of all nodes
   --without LIST   skip the faults with these numbers, for example 1,3-7
@@ -53,6 +54,7 @@ async function main(): Promise<void> {
       trace: { type: 'boolean', default: false },
       hash: { type: 'boolean', default: false },
       redis: { type: 'boolean', default: false },
+      calm: { type: 'boolean', default: false },
       impatient: { type: 'boolean', default: false },
       events: { type: 'string' },
       prefix: { type: 'string' },
@@ -70,7 +72,8 @@ async function main(): Promise<void> {
   const events = values.events === undefined ? undefined : wholeNumber('--events', values.events);
   const prefix = values.prefix === undefined ? undefined : wholeNumber('--prefix', values.prefix);
   const trace = values.trace ? print : undefined;
-  const redis: SimulationOptions['redis'] = values.impatient ? 'impatient' : values.redis;
+  const redis: SimulationOptions['redis'] =
+    (['calm', 'impatient'] as const).find((flag) => values[flag]) ?? values.redis;
   const options = { events, redis, prefix, without: new Set(parseList(values.without)) };
   // The result of a seed must not depend on the addon. This must come before any import that loads
   // it.

@@ -49,6 +49,18 @@ export interface Plan {
   readonly coldTimeouts?: number;
   /** Only in runs with Redis clients. */
   readonly redis?: RedisPlan;
+  /** Only in runs without a sick node, which have no other phases. */
+  readonly calm?: CalmPlan;
+}
+
+export const UNEVENNESS = ['application', 'quota', 'resets', 'coldCaches', 'backups'] as const;
+export type Unevenness = (typeof UNEVENNESS)[number];
+
+export interface CalmPlan {
+  readonly roundTripMs: number;
+  readonly uneven: readonly Unevenness[];
+  /** Whether the run ends with a rolling restart. */
+  readonly rolls: boolean;
 }
 
 /** With these faults, the node goes on answering. */

@@ -1,4 +1,5 @@
 import { Dice } from '@dle/common/testing';
+import { calmPlan } from './calm/calm-plan.js';
 import { withImpatientClients } from './impatient/impatient-plan.js';
 import { drawColdness, drawPlan, drawPriorities, drawSingleFault, type Plan } from './plan.js';
 import { hasRedisClients, withRedisClients } from './redis/redis-plan.js';
@@ -9,8 +10,11 @@ export interface SeedPlan extends Plan {
   readonly thresholds: ThresholdPlan;
 }
 
-/** `true` gives every seed Redis clients, and `impatient` gives it only the impatient ones. */
-export type RedisChoice = boolean | 'impatient';
+/**
+ * `true` gives every seed Redis clients, `impatient` gives it only the impatient ones, and `calm`
+ * runs a cluster without a sick node.
+ */
+export type RedisChoice = boolean | 'impatient' | 'calm';
 
 /** Draws the plan of a seed. */
 export function planOf(
@@ -27,6 +31,7 @@ export function planOf(
   const thresholds = drawThresholds(new Dice(seed, 3));
   if (!redis && !hasRedisClients(seed)) return { ...plan, thresholds };
   const withRedis = withRedisClients(plan, new Dice(seed, 2), thresholds.server);
+  if (redis === 'calm') return { ...calmPlan(withRedis, new Dice(seed, 8)), thresholds };
   return {
     ...withImpatientClients(withRedis, new Dice(seed, 7), redis === 'impatient'),
     thresholds,

@@ -6,6 +6,7 @@ import { nativeStatus } from '@dle/storage';
 import type { Vfs } from '@dle/storage/internal';
 import type { MemVfs } from '@dle/storage/testing';
 import { isolated, type VirtualSocket } from '@dle/virtual';
+import { CalmRun } from './calm/calm-run.js';
 import { checkColdErrors } from './checks/cold-errors.js';
 import { Coverage } from './checks/coverage.js';
 import { RunHistory } from './checks/run-history.js';
@@ -51,7 +52,7 @@ const TIMEOUTS_TO_TAKE_OVER = 30;
 const MS_TO_FIND_ANOTHER = 10_000;
 /** Earlier faults count for ten seconds, and may have made another node degraded for longer. */
 const MS_TO_STEP_AROUND = 30_000;
-/** A failed transfer of the leadership is retried after up to 30 seconds. */
+/** This time allows for some failed transfers of the leadership, and their backoff. */
 const BYSTANDER_MS = 45_000;
 /** Longest time until every client operation has ended. */
 const CLIENTS_END_MS = 30_000;
@@ -101,7 +102,7 @@ export interface SimulationResult {
 export function commandFor(seed: number, options: SimulationOptions): string {
   const { events, redis, prefix, without } = options;
   const words = ['pnpm sim', '--seed', seed];
-  if (redis) words.push(redis === true ? '--redis' : '--impatient');
+  if (redis) words.push(redis === true ? '--redis' : `--${redis}`);
   if (events !== undefined) words.push('--events', events);
   if (prefix !== undefined) words.push('--prefix', prefix);
   if (without !== undefined && without.size > 0) {
@@ -207,6 +208,7 @@ class Simulation {
   async run(): Promise<SimulationResult> {
     const cluster = this.#cluster;
     cluster.say('plan', JSON.stringify(this.#plan));
+    if (this.#plan.calm) return this.#runCalm();
     if (this.#plan.skew > 0) cluster.coverage.count('clocks with different speeds');
     for (const machine of cluster.machines) cluster.startLater(machine);
     if (this.#plan.formsWithoutFaults) {
@@ -245,6 +247,20 @@ class Simulation {
     if (this.#plan.endsVerified) await this.#verify();
     await this.#close();
     if (this.#plan.opensAgain) await this.#openAgain(known);
+    return this.result;
+  }
+
+  async #runCalm(): Promise<SimulationResult> {
+    const cluster = this.#cluster;
+    cluster.calmDown();
+    await this.#eventually('form a cluster', () => isServing(cluster, 0));
+    let isDone = false;
+    new CalmRun(cluster).run().then(
+      () => (isDone = true),
+      (thrown: unknown) => cluster.fail(`${thrown}`),
+    );
+    await this.#eventually('end its calm run', () => isDone);
+    await this.#close();
     return this.result;
   }
 

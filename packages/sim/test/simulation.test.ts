@@ -101,6 +101,12 @@ describe('a simulated cluster', () => {
     expect(missing()).toEqual([]);
   });
 
+  it('moves nothing in healthy but uneven clusters', LONG, async () => {
+    for (let seed = 1; seed <= 12; seed++) {
+      expect((await runSeed(seed, { redis: 'calm' })).failure?.message).toBeUndefined();
+    }
+  });
+
   it('has the same history for the same seed, and a different one for another', LONG, async () => {
     const options = { events: 700 };
     for (const seed of [3, 4, 5, 6]) {

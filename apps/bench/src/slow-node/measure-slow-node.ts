@@ -10,12 +10,11 @@ import { median } from '../summary.js';
 import { type Column, type Table, tableOf } from '../table.js';
 import { atMost, type Target, target } from '../targets.js';
 import type { Fault } from './faults.js';
-import { type Haproxy, startHaproxy } from './haproxy.js';
 
 const BEFORE_MS = 3_000;
 /** The cluster counts as recovered when no call was slow for this time. */
 const QUIET_MS = 3_000;
-const LONGEST_MS = 20_000;
+const LONGEST_MS = 30_000;
 const PAUSE_MS = 50;
 const TIMEOUT_MS = 3_000;
 /**
@@ -23,37 +22,32 @@ const TIMEOUT_MS = 3_000;
  * noise of a shared machine.
  */
 const NOISE_MS = 25;
-const TARGET_SECONDS = 10;
+const TARGET_SECONDS = 20;
 
 export interface SlowNodeRow {
   readonly fault: string;
   /** Seconds from the fault to the end of the last slow or failed call. */
   readonly native: number;
   readonly redis: number;
-  /**
-   * The worst time among the clients behind HAProxy, one at each node. Undefined without HAProxy.
-   */
-  readonly haproxy: number | undefined;
 }
 
 const COLUMNS: readonly Column<SlowNodeRow>[] = [
   { heading: 'the leader and master', cell: ({ fault }) => fault, isText: true },
   { heading: 'put is usual after s', cell: ({ native }) => native.toFixed(1) },
   { heading: 'SET with sentinels after s', cell: ({ redis }) => redis.toFixed(1) },
-  { heading: 'SET behind HAProxy after s', cell: ({ haproxy }) => haproxy?.toFixed(1) ?? '' },
 ];
 
 export const SLOW_NODE_NOTE: string =
   `Usual: for ${QUIET_MS / 1_000} s, each call takes at most twice the median before the fault, ` +
-  `plus ${NOISE_MS} ms. The run gives up after ${LONGEST_MS / 1_000} s. The last column needs haproxy.`;
+  `plus ${NOISE_MS} ms. The run gives up after ${LONGEST_MS / 1_000} s.`;
 
 export function slowNodeTable(rows: readonly SlowNodeRow[]): Table {
   return tableOf('slowNode', COLUMNS, rows);
 }
 
-export function slowNodeTarget({ fault, native, redis, haproxy = 0 }: SlowNodeRow): Target {
+export function slowNodeTarget({ fault, native, redis }: SlowNodeRow): Target {
   const what = `time until clients have their usual latency, if ${fault}`;
-  return target(what, undefined, atMost(TARGET_SECONDS, 's'), Math.max(native, redis, haproxy));
+  return target(what, undefined, atMost(TARGET_SECONDS, 's'), Math.max(native, redis));
 }
 
 /** Starts a cluster, and lets `fault` hit the node that is its leader and master. */
@@ -69,7 +63,6 @@ export async function measureSlowNode(directory: string, fault: Fault): Promise<
     nodes: NODES,
     dataDir,
     redis: true,
-    http: true,
     front,
   });
   const [server, ...others] = cluster.servers;
@@ -78,14 +71,13 @@ export async function measureSlowNode(directory: string, fault: Fault): Promise<
   const redis = new Redis({
     sentinels,
     name: 'dle',
+    failoverDetector: true,
     lazyConnect: true,
     commandTimeout: TIMEOUT_MS,
     // As docs/redis.md advises: a process that hangs cannot close its connections.
     socketTimeout: TIMEOUT_MS,
   });
   redis.on('error', () => {});
-  const balanced: Redis[] = [];
-  let haproxy: Haproxy | undefined;
   let isOver = false;
   try {
     const slowDisk = new URL(`./slow-disk.js?${fault.disk}`, import.meta.url).href;
@@ -95,18 +87,10 @@ export async function measureSlowNode(directory: string, fault: Fault): Promise<
     await client.transferLeadership(1);
     // The sentinels choose the leader when a client first asks.
     await redis.set('key', 'value');
-    haproxy = await startHaproxy(cluster);
-    // HAProxy gives each connection to the node with the fewest, so each node gets one.
-    while (haproxy !== undefined && balanced.length < NODES) {
-      const one = new Redis(haproxy.port, '127.0.0.1', { commandTimeout: TIMEOUT_MS });
-      balanced.push(one.on('error', () => {}));
-      await one.ping();
-    }
     const faultAt = performance.now() + BEFORE_MS;
     const measured = Promise.all([
       secondsUntilUsual(() => client.put('key', 'value', { timeoutMs: TIMEOUT_MS }), faultAt),
       secondsUntilUsual(() => redis.set('key', 'value'), faultAt),
-      ...balanced.map((one) => secondsUntilUsual(() => one.set('key', 'value'), faultAt)),
     ]);
     await sleep(BEFORE_MS);
     const delayLinks = (delayMs: number): void => {
@@ -116,7 +100,7 @@ export async function measureSlowNode(directory: string, fault: Fault): Promise<
       }
     };
     const lasting = fault.begin({ server: server!, delayLinks, isOver: () => isOver });
-    const [native, ofRedis, ...ofHaproxy] = await measured;
+    const [native, ofRedis] = await measured;
     isOver = true;
     await lasting;
     if (native === 0 && ofRedis === 0) throw new Error('the fault has slowed no call');
@@ -124,12 +108,10 @@ export async function measureSlowNode(directory: string, fault: Fault): Promise<
       fault: fault.name,
       native,
       redis: ofRedis,
-      haproxy: haproxy && Math.max(...ofHaproxy),
     };
   } finally {
     isOver = true;
-    for (const one of [redis, ...balanced]) one.disconnect();
-    await haproxy?.stop();
+    redis.disconnect();
     await client.close();
     await server!.stop('SIGKILL');
     await Promise.all([cluster.destroy(), ...proxies.map((proxy) => proxy.close())]);

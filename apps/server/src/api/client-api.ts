@@ -24,6 +24,7 @@ import {
 import type { SlowLog } from '@dle/redis';
 import type { Access, Caller } from '../access/access.js';
 import { noteIfSlow } from '../access/slow-calls.js';
+import { choose } from '../consensus/operator-choice.js';
 import type { Consensus } from '../consensus/raft-runner.js';
 import type { WaitingCall } from '../coordination/waiting-transactions.js';
 import type { RequestKeys } from '../keyspace/request-keys.js';
@@ -451,10 +452,9 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
    * not retry the request, because that could move the leadership twice.
    */
   async #transfer(consensus: Consensus, target: number | undefined): Promise<Answer> {
-    const { raft, changes, leaderChoice } = consensus;
+    const { raft } = consensus;
     try {
-      const transfer = (to: number | undefined) => changes.transfer(to);
-      const { id, address } = await leaderChoice.choose(raft.core.term, target, transfer);
+      const { id, address } = await choose(consensus, target);
       return transferResult({ node: id, leader: address });
     } catch (thrown) {
       if (raft.stopped === undefined) throw thrown;

@@ -101,6 +101,10 @@ const DESCRIBED: Readonly<Record<SettingName, Described>> = {
     describe: 'time between the heartbeats of a leader',
     isRare: true,
   },
+  automaticTransfers: {
+    describe: 'a leader hands over to a faster or preferred node; false: only on request',
+    isRare: true,
+  },
   leaseReads: {
     describe: 'Redis reads rely on the lease of the leader; false: each waits for a majority',
     isRare: true,

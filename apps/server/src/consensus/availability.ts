@@ -1,38 +1,53 @@
 import { type Clock, DleError } from '@dle/common';
 import type { Rpc } from '@dle/net';
 import { DEGRADED_NOTICE } from '@dle/protocol';
-import type { Degradation } from '../health/node-health.js';
-import type { Waits } from '../shared/waits.js';
+import { RETRY_MS, type Waits } from '../shared/waits.js';
 import type { Consensus } from './raft-runner.js';
 import { waitForReadIndex } from './read-index.js';
 
-/** The backoff while a check waits for a leader, in milliseconds. */
-const RETRY_MS = 25;
+/** How long a probe over HTTP waits for the cluster, in milliseconds. */
+const PROBE_MS = 1_000;
 
-export interface AvailabilityComponents {
-  /** See `PatientClock`. */
-  readonly patientClock: Clock;
-  readonly waits: Waits;
-  readonly consensus: () => Consensus | undefined;
+export interface NodeView {
+  readonly consensus: Consensus | undefined;
+  /** Raft, if the node takes part in its cluster. */
+  readonly running: Consensus | undefined;
+  /** Why the node does not serve all requests. */
+  readonly reason: string | undefined;
+  readonly isStopping: boolean;
+  /** Whether another node leads, and a step blocks it. */
+  readonly isLeaderBusy: boolean;
 }
 
-/** Why the node cannot serve. Undefined if it can. */
+/** Why a check has failed. Undefined if it has passed. */
 type Problem = string | undefined;
 
+/** docs/operate.md says what each check answers in each state. */
+interface ServingState {
+  readonly name: 'out' | 'starting' | 'serving' | 'cutOff' | 'catchingUp';
+  /** A problem that waiting for a read index cannot end. */
+  readonly problem?: string;
+}
+
 /**
- * Knows whether this node can serve clients, for the checks of load balancers at all ports. An
- * ordinary election changes nothing: requests wait for it.
+ * Knows whether this node can serve clients, for the checks at all ports. An ordinary election
+ * changes nothing, because requests wait for it, and neither does slowness.
  */
 export class Availability {
-  readonly #components: AvailabilityComponents;
+  readonly #clock: Clock;
+  readonly #waits: Waits;
+  readonly #node: NodeView;
   /** The time at which this node last had a leader. */
   #ledAt: number;
+  #hasServed = false;
   /**
-   * The `Consensus` on which this node has caught up to a read index. It is unset after a start or
-   * a time without a leader, and outdated once the replica is replaced.
+   * The `Consensus` on which this node has caught up to a read index. It is unset after a time
+   * without a leader, and outdated once the replica is replaced.
    */
   #caughtUpOn: Consensus | undefined;
+  /** Checks that arrive at the same time share one request to the cluster. */
   #check: Promise<Problem> | undefined;
+  #waiting: Promise<Problem> | undefined;
   /**
    * The connections that were told to prefer other nodes since the last review. Undefined while
    * this node is neither degraded nor cut off.
@@ -40,40 +55,81 @@ export class Availability {
   #notified: WeakSet<Rpc> | undefined;
   #cancelTimer: () => void = () => {};
 
-  constructor(components: AvailabilityComponents) {
-    this.#components = components;
-    this.#ledAt = components.patientClock.now();
+  constructor(components: { readonly patientClock: Clock; readonly waits: Waits }, node: NodeView) {
+    this.#clock = components.patientClock;
+    this.#waits = components.waits;
+    this.#node = node;
+    this.#ledAt = this.#clock.now();
     this.#review();
   }
 
+  get state(): ServingState {
+    const { running, reason = 'it does not take part in the cluster', isStopping } = this.#node;
+    if (isStopping) return { name: 'out', problem: 'it is stopping' };
+    if (running === undefined) return { name: 'out', problem: reason };
+    if (running.raft.core.lostData) return { name: 'out', problem: 'it is repairing its data' };
+    if (!this.#hasServed) return { name: 'starting' };
+    const problem = this.#cutOffFor(this.#waits.leaderMs);
+    if (problem !== undefined) return { name: 'cutOff', problem };
+    return { name: this.#caughtUpOn === running ? 'serving' : 'catchingUp' };
+  }
+
   get hasLeader(): boolean {
-    const raft = this.#components.consensus()?.raft;
+    const raft = this.#node.consensus?.raft;
     return raft?.stopped === undefined && (raft?.core.leader ?? 0) !== 0;
   }
 
-  /** Whether this node lacks a leader or applies no entries, so its clients must go elsewhere. */
+  /** Whether clients must go elsewhere. Their waiting commands have got their errors by then. */
   get isCutOff(): boolean {
-    const { consensus, waits } = this.#components;
-    return this.#leaderlessMs() > waits.cutOffMs || consensus()?.health.isStuck === true;
+    return this.#cutOffFor(this.#waits.cutOffMs) !== undefined;
   }
 
-  /**
-   * Why this node is degraded, so that clients are better off elsewhere. Undefined if it is not.
-   */
-  get degradation(): Degradation | undefined {
-    return this.#components.consensus()?.health.degradation;
+  /** Whether the present replica has caught up, so that its cluster version is current. */
+  get isCaughtUp(): boolean {
+    return this.#caughtUpOn !== undefined && this.#caughtUpOn === this.#node.consensus;
   }
 
-  /**
-   * Returns why this node cannot serve clients, or undefined if it can. If the node has not caught
-   * up yet, the result is a promise that resolves within `answerMs`.
-   */
+  /** To be called when this node has applied the log up to a read index. */
+  caughtUp(consensus: Consensus): void {
+    this.#caughtUpOn = consensus;
+    this.#hasServed = true;
+  }
+
+  /** A node stays ready without a leader, or a load balancer would remove all members at once. */
+  async ready(): Promise<Problem> {
+    const problem = this.state.name === 'starting' ? await this.catchUp() : undefined;
+    if (problem !== undefined) return `it has not caught up with a leader yet: ${problem}`;
+    return this.#whyOut();
+  }
+
+  async serves(): Promise<Problem> {
+    return this.#whyOut() ?? this.problem();
+  }
+
+  /** Checks whether a majority answers and the leader accepts writes. */
+  async writable(): Promise<Problem> {
+    // Writes only wait for a busy leader, but a check that waited too would time out at its caller.
+    if (this.#node.isLeaderBusy) return this.#whyOut();
+    const problem = this.#whyOut() ?? (await this.catchUp());
+    const raft = this.#node.running?.raft;
+    if (problem !== undefined || !raft?.isLeader) return problem;
+    // Only the leader knows whether the disks of the other members are full.
+    return raft.core.isClusterFull ? 'too few nodes have free disk space' : raft.refusal?.message;
+  }
+
+  /** Returns why this node cannot serve. A node that may serve soon gets `answerMs` for that. */
   problem(): Problem | Promise<Problem> {
-    const { consensus, waits } = this.#components;
-    if (this.#leaderlessMs() > waits.leaderMs) return 'it has no contact with a leader';
-    if (consensus()?.health.isStuck) return 'its data is behind that of the other members';
-    if (this.#caughtUpOn !== undefined && this.#caughtUpOn === consensus()) return undefined;
-    this.#check ??= this.#catchUp().finally(() => {
+    const problem = this.#cutOffFor(this.#waits.leaderMs);
+    if (problem !== undefined || this.state.name === 'serving') return problem;
+    this.#waiting ??= this.#askCluster(this.#waits.answerMs, true).finally(() => {
+      this.#waiting = undefined;
+    });
+    return this.#waiting;
+  }
+
+  /** Checks whether a leader confirms its role, and this node applies the log up to there. */
+  catchUp(): Promise<Problem> {
+    this.#check ??= this.#askCluster(PROBE_MS, false).finally(() => {
       this.#check = undefined;
     });
     return this.#check;
@@ -99,45 +155,49 @@ export class Availability {
   }
 
   #review(): void {
-    const { patientClock, waits } = this.#components;
-    this.#notified = this.isCutOff || this.degradation ? new WeakSet() : undefined;
-    this.#cancelTimer = patientClock.setTimer(() => this.#review(), waits.leaderMs / 10);
+    const isUnfit = this.isCutOff || this.#node.consensus?.health.degradation;
+    this.#notified = isUnfit ? new WeakSet() : undefined;
+    this.#cancelTimer = this.#clock.setTimer(() => this.#review(), this.#waits.leaderMs / 10);
   }
 
-  #leaderlessMs(): number {
-    const { patientClock, waits } = this.#components;
-    const now = patientClock.now();
+  #whyOut(): Problem {
+    const { name, problem } = this.state;
+    return name === 'out' ? problem : undefined;
+  }
+
+  #cutOffFor(ms: number): Problem {
+    const now = this.#clock.now();
     if (this.hasLeader) this.#ledAt = now;
-    if (now - this.#ledAt > waits.leaderMs) this.#caughtUpOn = undefined;
-    return now - this.#ledAt;
+    if (now - this.#ledAt > this.#waits.leaderMs) this.#caughtUpOn = undefined;
+    if (now - this.#ledAt > ms) return 'it has no contact with a leader';
+    const isStuck = this.#node.consensus?.health.isStuck;
+    return isStuck ? 'its data is behind that of the other members' : undefined;
   }
 
-  #catchUp(): Promise<Problem> {
-    const { patientClock, waits } = this.#components;
+  #askCluster(withinMs: number, retries: boolean): Promise<Problem> {
     return new Promise((resolve) => {
-      let problem = 'it does not take part in its cluster yet';
-      let isOver = false;
-      const cancel = patientClock.setTimer(() => {
+      let problem: Problem;
+      let isOver = !retries;
+      const cancel = this.#clock.setTimer(() => {
         isOver = true;
-        resolve(problem);
-      }, waits.answerMs);
+        resolve(problem ?? `the cluster has not answered within ${withinMs} ms`);
+      }, withinMs);
       const attempt = async (): Promise<void> => {
-        const consensus = this.#components.consensus();
-        try {
-          if (consensus !== undefined && !consensus.raft.core.lostData) {
-            const { raft } = consensus;
-            problem = 'it is catching up with its leader';
-            await waitForReadIndex(raft, raft.isLeader ? 'linearizable' : 'follower');
-            this.#caughtUpOn = consensus;
-            cancel();
-            return resolve(undefined);
-          }
-        } catch (thrown) {
-          problem = DleError.from(thrown).message;
-        }
-        if (!isOver) patientClock.setTimer(attempt, RETRY_MS);
+        problem = this.#whyOut() ?? (await this.#readIndex(this.#node.running!));
+        const waits = problem !== undefined && !isOver && !this.#node.isStopping;
+        if (waits) return void this.#clock.setTimer(attempt, RETRY_MS);
+        cancel();
+        resolve(problem);
       };
       void attempt();
     });
+  }
+
+  #readIndex(consensus: Consensus): Promise<Problem> {
+    const { raft } = consensus;
+    return waitForReadIndex(raft, raft.isLeader ? 'linearizable' : 'follower').then(
+      () => void this.caughtUp(consensus),
+      (thrown: unknown) => DleError.from(thrown).message,
+    );
   }
 }

@@ -31,6 +31,7 @@ export async function transferBeforeStop(clock: Clock, consensus: Consensus): Pr
   const { raft } = consensus;
   const deadline = clock.now() + TRANSFER_MS;
   const isLeading = (): boolean => raft.isLeader && raft.stopped === undefined;
+  if (isLeading()) await consensus.transport.refreshReports();
   while (isLeading() && clock.now() < deadline) {
     const voters = otherVoters(consensus);
     if (!voters.mayFormQuorumSoon) break;
@@ -46,14 +47,10 @@ export async function transferBeforeStop(clock: Clock, consensus: Consensus): Pr
 }
 
 /** Resolves to whether another node leads. */
-function transfer(
-  clock: Clock,
-  { raft, leaderChoice }: Consensus,
-  deadline: number,
-): Promise<boolean> {
+function transfer(clock: Clock, { raft }: Consensus, deadline: number): Promise<boolean> {
   return new Promise((resolve) => {
     const cancel = clock.setTimer(() => resolve(false), deadline - clock.now());
-    raft.transfer(leaderChoice.successor(), (error) => {
+    raft.transfer(undefined, (error) => {
       cancel();
       resolve(error === undefined);
     });

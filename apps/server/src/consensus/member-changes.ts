@@ -150,7 +150,7 @@ export class MemberChanges {
   }
 
   /**
-   * Transfers leadership to `target`, or to the next voter by id that has caught up. Resolves to
+   * Transfers leadership to `target`, or to the best of the other voters. Resolves to
    * the new leader.
    *
    * @throws DleError `DLE_TRANSFER_FAILED`, `DLE_NOT_LEADER`, `DLE_UNAVAILABLE`

@@ -1,4 +1,4 @@
-import { DleError } from '@dle/common';
+import { type Clock, DleError } from '@dle/common';
 import { TaskQueue } from '@dle/common/internal';
 import type { FairTurns } from '@dle/net';
 import { type CoreOptions, DEFAULT_RAFT_CONFIG, type LogProposal, RaftNode } from '@dle/raft';
@@ -22,6 +22,7 @@ import { ReadIndexTime } from '../time/read-index-time.js';
 import { LongPolls } from '../waiting/long-polls.js';
 import { Watches } from '../watches/watches.js';
 import type { LeaderChoice } from './leader-choice.js';
+import type { MasterKeeper } from './master-keeper.js';
 import { MemberChanges } from './member-changes.js';
 
 const MAX_PROPOSAL_BYTES = 64 * 1024 ** 2;
@@ -44,6 +45,9 @@ export interface Consensus {
   readonly changes: MemberChanges;
   readonly health: NodeHealth;
   readonly leaderChoice: LeaderChoice;
+  readonly master: MasterKeeper;
+  readonly clock: Clock;
+  readonly waits: Waits;
   readonly coordinator: Coordinator;
   readonly readIndexTime: ReadIndexTime;
   readonly polls: LongPolls;
@@ -78,6 +82,7 @@ export interface RaftRunnerComponents extends IdentifyComponents {
   readonly transport: PeerTransport;
   readonly health: NodeHealth;
   readonly leaderChoice: LeaderChoice;
+  readonly master: MasterKeeper;
   readonly snapshots: SnapshotSender;
   readonly turns: FairTurns;
   readonly busy: Busy;
@@ -152,6 +157,7 @@ export class RaftRunner {
         random,
         logger,
         busyTime: patientClock,
+        successor: () => this.#components.leaderChoice.successor(),
       },
       {
         ...DEFAULT_RAFT_CONFIG,
@@ -173,7 +179,7 @@ export class RaftRunner {
     const { failedToRead, stepLimits } = this.#options;
     const drift = core?.maxClockDriftPercent ?? DEFAULT_RAFT_CONFIG.maxClockDriftPercent;
     const { store, counts } = replica;
-    const { feed, observed, slowLog, health, leaderChoice } = this.#components;
+    const { feed, observed, slowLog, health, leaderChoice, master, waits } = this.#components;
     // A node that applies no entries misses changes, so it counts as having no leader.
     const hasLeader = (): boolean => raft.core.leader !== 0 && !health.isStuck;
     const polls = new LongPolls({ clock, turns, hasLeader });
@@ -191,7 +197,7 @@ export class RaftRunner {
         ...parts,
         freeBytesAt,
         patientClock,
-        waits: this.#components.waits,
+        waits,
         mirror: transport.busyHeartbeats,
         random,
         logger,
@@ -216,6 +222,9 @@ export class RaftRunner {
       changes,
       health,
       leaderChoice,
+      master,
+      clock,
+      waits,
       coordinator,
       readIndexTime,
       polls,

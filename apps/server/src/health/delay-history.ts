@@ -1,5 +1,4 @@
-/** How many periods count as the latest, as recent, and how many are remembered. */
-const LATEST = 3;
+/** How many periods count as recent, and how many are remembered. */
 const RECENT = 10;
 const REMEMBERED = 120;
 
@@ -13,23 +12,27 @@ const REMEMBERED = 120;
  * - `frequent`, the fourth longest of ten, is compared with `rare`, which also looks at the third
  *   longest of all. Network disks have latency spikes, and by chance one node can have four while
  *   the others have none.
- * - `latest`, the longest of three, shows that a fault has ended.
  */
-export type Measure = 'steady' | 'frequent' | 'recent' | 'rare' | 'latest';
+export type Measure = 'steady' | 'frequent' | 'recent' | 'rare';
+
+/**
+ * The measures while there are too few samples. They count neither against this node, nor against a
+ * node that compares itself with this one.
+ */
+export const UNKNOWN: Readonly<Record<Measure, number>> = {
+  steady: 0,
+  frequent: 0,
+  recent: 60_000,
+  rare: 60_000,
+};
 
 /** The longest delay of one kind in each of the last periods, in milliseconds. */
 export class DelayHistory {
   /** The latest period comes first. */
   readonly #measured: number[] = [];
   readonly #unexplained: number[] = [];
-  #longestMs = 0;
-  readonly #measures: Record<Measure, number> = {
-    steady: 0,
-    frequent: 0,
-    recent: 0,
-    rare: 0,
-    latest: 0,
-  };
+  #longestMs: number | undefined;
+  readonly #measures: Record<Measure, number> = { ...UNKNOWN };
 
   get measures(): Readonly<Record<Measure, number>> {
     return this.#measures;
@@ -37,15 +40,16 @@ export class DelayHistory {
 
   /** The longest delay of the present period. */
   get longestMs(): number {
-    return this.#longestMs;
+    return this.#longestMs ?? 0;
   }
 
   note(ms: number): void {
-    this.#longestMs = Math.max(this.#longestMs, ms);
+    this.#longestMs = Math.max(this.longestMs, ms);
   }
 
   /** Ends a period that counts `weight` times. Another cause explains `explainedMs` of its delay. */
   endPeriod(explainedMs: number, weight: number): void {
+    if (this.#longestMs === undefined) return;
     const measured = this.#measured;
     const unexplained = this.#unexplained;
     const measures = this.#measures;
@@ -55,18 +59,12 @@ export class DelayHistory {
         unexplained.pop();
       }
     }
-    this.#longestMs = 0;
+    this.#longestMs = undefined;
+    if (measured.length < 2) return;
     measures.steady = ranked(unexplained, 5, 5);
     measures.frequent = ranked(unexplained, RECENT, 4);
     measures.recent = ranked(measured, RECENT, 2);
     measures.rare = Math.max(measures.recent, ranked(measured, REMEMBERED, 3));
-    measures.latest = ranked(measured, LATEST, 1);
-  }
-
-  /** Forgets all but the latest periods. The measures are updated at the end of the next period. */
-  forget(): void {
-    this.#measured.splice(LATEST);
-    this.#unexplained.splice(LATEST);
   }
 }
 

@@ -1,10 +1,7 @@
 import type { Tick } from '../peers/leader-watch.js';
 import type { Delays } from '../shared/health-report.js';
 import type { PatientClock } from '../shared/patient-clock.js';
-import { DelayHistory, type Measure } from './delay-history.js';
-
-/** A process that uses at least this share of a core is late because of its own work. */
-const WORKING_SHARE = 0.2;
+import { DelayHistory, type Measure, UNKNOWN } from './delay-history.js';
 
 export interface DelayMeterComponents {
   readonly patientClock: Pick<PatientClock, 'heldUpMs'>;
@@ -31,6 +28,7 @@ export class DelayMeter {
   /** The oldest entry that was not flushed at a tick, and the time of that tick. */
   #unflushed: { readonly index: number; readonly at: number } | undefined;
   #period: { readonly at: number; readonly cpuMs: number; readonly heldUpMs: number } | undefined;
+  #lastStepsMs = 0;
 
   constructor(components: DelayMeterComponents, periodMs: number) {
     this.#components = components;
@@ -49,20 +47,8 @@ export class DelayMeter {
     return {
       cpu: Math.round(this.#cpu.measures[measure]),
       disk: Math.round(this.#disk.measures[measure]),
-      network: nearest > 0 && Number.isFinite(network) ? Math.round(network) : 0,
+      network: nearest > 0 && Number.isFinite(network) ? Math.round(network) : UNKNOWN[measure],
     };
-  }
-
-  /**
-   * Forgets the delays of a fault that has ended, so they do not excuse a fault of another node.
-   */
-  forgetFault(): void {
-    for (const history of [this.#cpu, this.#disk, ...this.#links.values()]) history.forget();
-  }
-
-  /** Forgets the delays that the fault of another member has caused on the link to it. */
-  forgetFaultOf(member: number): void {
-    this.#links.get(member)?.forget();
   }
 
   noteRoundTrip(member: number, ms: number): void {
@@ -86,16 +72,18 @@ export class DelayMeter {
     const next = { at: now, cpuMs: cpuMs(), heldUpMs: patientClock.heldUpMs };
     this.#period = next;
     if (last === undefined) return false;
-    const hadStep = next.heldUpMs !== last.heldUpMs;
-    const isWorking = next.cpuMs - last.cpuMs >= WORKING_SHARE * (now - last.at);
+    const stepsMs = next.heldUpMs - last.heldUpMs;
+    const workMs = next.cpuMs - last.cpuMs;
     const pauseMs = this.#cpu.longestMs;
-    // A flush or a round trip lasts until the event loop sees its end. So the time for which work
-    // may have blocked the loop is excused, including work between two ticks that made no tick
-    // late.
-    const blockedMs = hadStep ? Number.POSITIVE_INFINITY : pauseMs + (isWorking ? intervalMs : 0);
+    // A flush or a round trip lasts until the event loop sees its end. So the time for which the
+    // loop may have been blocked is excused, including work between two ticks that made no tick
+    // late. The end of a step can be seen only in the next period.
+    const blockedMs =
+      pauseMs + Math.max(stepsMs, this.#lastStepsMs, Math.min(workMs - pauseMs, intervalMs));
+    this.#lastStepsMs = stepsMs;
     // A long pause counts twice, because it takes up the time of the next period too.
     const weight = pauseMs >= this.#periodMs / 2 ? 2 : 1;
-    this.#cpu.endPeriod(hadStep || isWorking ? pauseMs : 0, weight);
+    this.#cpu.endPeriod(workMs, weight);
     this.#disk.endPeriod(blockedMs, weight);
     for (const link of this.#links.values()) link.endPeriod(blockedMs, weight);
     return true;

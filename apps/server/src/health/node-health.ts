@@ -24,25 +24,14 @@ const COMPARED = [
 ] as const;
 /** The last report of a member that does not answer stays valid for this many periods. */
 const REPORT_PERIODS = 3;
-/**
- * A node stays degraded for this many good periods. Each relapse doubles that, up to the maximum.
- */
+/** A node stays degraded for this many good periods. */
 const GOOD_PERIODS = 5;
-const MOST_GOOD_PERIODS = 640;
-/** After this many good periods, the next degradation does not count as a relapse. */
-const FORGOTTEN_PERIODS = 3_600;
 
 /** Why a node is degraded. With `lag`, it applies no entries while other members do. */
 export interface Degradation {
   readonly cause: DelayCause | 'lag';
   /** A clause for users, such as "its disk takes …". */
   readonly reason: string;
-}
-
-/** A finding against this node. Its fault has ended when the delay is at most `limitMs` again. */
-interface Slowness extends Degradation {
-  readonly cause: DelayCause;
-  readonly limitMs: number;
 }
 
 const LAG: Degradation = { cause: 'lag', reason: 'it applies no entries, while other members do' };
@@ -55,6 +44,7 @@ export interface RaftProgress extends LogProgress {
   readonly hasLeader: boolean;
   readonly receivesSnapshot: boolean;
   readonly canLead: boolean;
+  readonly isUnsteady: boolean;
 }
 
 export interface NodeHealthComponents extends DelayMeterComponents {
@@ -69,9 +59,9 @@ export interface NodeHealthComponents extends DelayMeterComponents {
 }
 
 /**
- * Judges whether this node is degraded: much slower than a healthy majority of the voters, for some
- * seconds. Equally slow nodes are not degraded, and at most a minority is. A node that hangs cannot
- * judge itself, but the others notice that it does not answer.
+ * Judges whether this node is degraded: much slower than a majority of the voters, for some
+ * seconds. Equally slow nodes are not degraded. A node that hangs cannot judge itself, but the
+ * others notice that it does not answer.
  */
 export class NodeHealth {
   readonly priority: number;
@@ -80,15 +70,9 @@ export class NodeHealth {
   readonly #meter: DelayMeter;
   readonly #judged = new Listeners<void>();
   /** The last finding against this node, until it has had enough good periods. */
-  #slowness: Slowness | undefined;
-  #isRecovering = false;
-  #reviewedAt = Number.NEGATIVE_INFINITY;
-  /** The members whose last report has said that they recover. */
-  readonly #recovering = new WeakSet<Peer>();
-  #hasHealthyMajority = false;
+  #slowness: Degradation | undefined;
   #goodPeriods = 0;
-  /** How many good periods end the slowness. It is 0 if there was none for a long time. */
-  #neededPeriods = 0;
+  #reviewedAt = Number.NEGATIVE_INFINITY;
   /** Set while another member has applied more, and this node makes no progress. */
   #standstill: { readonly progress: number; readonly since: number } | undefined;
   #isStuck = false;
@@ -96,7 +80,7 @@ export class NodeHealth {
   #isLagging = false;
   #logged: Degradation | undefined;
   /** The delays of the reports in this period. */
-  #reported: Pick<HealthReport, 'recent' | 'rare' | 'isRecovering'> | undefined;
+  #reported: Pick<HealthReport, 'recent' | 'rare'> | undefined;
 
   constructor(
     components: NodeHealthComponents,
@@ -109,7 +93,7 @@ export class NodeHealth {
   }
 
   get degradation(): Degradation | undefined {
-    return (this.#hasHealthyMajority && this.#slowness) || (this.#isLagging ? LAG : undefined);
+    return this.#slowness ?? (this.#isLagging ? LAG : undefined);
   }
 
   /** Whether the data of this node has stopped following that of the cluster. */
@@ -121,29 +105,28 @@ export class NodeHealth {
   get report(): HealthReport | undefined {
     const progress = this.#components.progress();
     if (progress === undefined) return undefined;
-    const isRecovering = this.#isRecovering && !this.#isLagging;
-    if (this.#reported?.isRecovering !== isRecovering) {
-      const recent = this.#delays(isRecovering ? 'latest' : 'recent', progress);
-      const rare = isRecovering ? recent : this.#delays('rare', progress);
-      this.#reported = { recent, rare, isRecovering };
-    }
+    this.#reported ??= {
+      recent: this.#delays('recent', progress),
+      rare: this.#delays('rare', progress),
+    };
+    const cause = this.degradation?.cause;
     return {
       recent: this.#reported.recent,
       rare: this.#reported.rare,
       priority: this.priority,
       applied: progress.appliedIndex,
-      isDegraded: this.degradation !== undefined,
-      isRecovering,
-      canLead: progress.canLead,
-      reaches: [...this.#components.peers()].filter(({ isAnswering }) => isAnswering).length,
+      isDegraded: cause !== undefined,
+      cause,
+      isUnsteady: progress.isUnsteady,
+      isRecovering: false,
+      canLead: progress.canLead && !this.#isStuck,
+      reaches: this.reaches,
     };
   }
 
-  /** Whether the round trip to a majority has for some seconds been much longer than `earlierMs`. */
-  isFartherThan(earlierMs: number): boolean {
-    const progress = this.#components.progress();
-    if (progress === undefined) return false;
-    return this.#delays('steady', progress).network > FACTOR * earlierMs + LEAST_MS;
+  /** The number of other members that answer this node. */
+  get reaches(): number {
+    return [...this.#components.peers()].filter(({ isAnswering }) => isAnswering).length;
   }
 
   /** Calls `listener` at the end of each period. */
@@ -152,13 +135,7 @@ export class NodeHealth {
   }
 
   /** To be called with each result of a probe. */
-  probed(peer: Peer): void {
-    const { member, report, reachable, isAnswering } = peer;
-    if (report?.health?.isRecovering !== true) this.#recovering.delete(peer);
-    else if (!this.#recovering.has(peer)) {
-      this.#recovering.add(peer);
-      this.#meter.forgetFaultOf(member.id);
-    }
+  probed({ member, report, reachable, isAnswering }: Peer): void {
     if (!reachable || report === undefined) this.#meter.forgetLink(member.id);
     else this.#meter.noteRoundTrip(member.id, isAnswering ? report.roundTripMs : PATIENCE_MS);
   }
@@ -206,61 +183,17 @@ export class NodeHealth {
   }
 
   #judge(progress: RaftProgress | undefined, now: number): void {
-    this.#isRecovering = progress !== undefined && this.#hasFaultEnded(progress);
-    const healthy = this.#healthyAmong(progress?.voters ?? [], now);
-    this.#hasHealthyMajority = progress !== undefined && healthy.length >= majorityOf(progress);
-    if (progress === undefined || !this.#hasHealthyMajority) {
-      // Without a healthy majority, the cluster needs this node, so a recovering node is healthy at
-      // once.
-      if (this.#isRecovering) this.#endSlowness();
-      return;
-    }
-    const found = this.#compare(progress, healthy);
-    if (found === undefined) {
-      if (++this.#goodPeriods >= this.#neededPeriods && this.#slowness) this.#endSlowness();
-      if (this.#goodPeriods >= FORGOTTEN_PERIODS) this.#neededPeriods = 0;
-      return;
-    }
-    if (this.#slowness === undefined) {
-      this.#neededPeriods = Math.min(2 * this.#neededPeriods || GOOD_PERIODS, MOST_GOOD_PERIODS);
-    }
-    this.#goodPeriods = 0;
-    this.#slowness = found;
-  }
-
-  #hasFaultEnded(progress: RaftProgress): boolean {
-    const slowness = this.#slowness;
-    if (slowness === undefined) return false;
-    return this.#delays('latest', progress)[slowness.cause] <= slowness.limitMs;
-  }
-
-  #endSlowness(): void {
-    this.#slowness = undefined;
-    this.#isRecovering = false;
-    this.#meter.forgetFault();
-  }
-
-  /**
-   * Returns the reports of the other voters that count as healthy. If too many nodes are degraded,
-   * a node whose fault persists stays degraded before a recovering node, and then the lower id
-   * does.
-   */
-  #healthyAmong(voters: readonly number[], now: number): HealthReport[] {
-    const staysAbove = this.#hasHealthyMajority && this.#slowness ? this.#id : Infinity;
-    const comesFirst = (id: number, { isRecovering }: HealthReport): boolean =>
-      isRecovering === this.#isRecovering ? id < staysAbove : this.#isRecovering;
-    const healthy: HealthReport[] = [];
-    for (const peer of this.#components.peers()) {
-      const { id } = peer.member;
-      const report = voters.includes(id) ? this.#reportOf(peer, now) : undefined;
-      if (report === undefined || (report.isDegraded && comesFirst(id, report))) continue;
-      healthy.push(report);
-    }
-    return healthy;
+    const found = progress && this.#compare(progress, now);
+    this.#goodPeriods = found ? 0 : this.#goodPeriods + 1;
+    if (found || this.#goodPeriods >= GOOD_PERIODS) this.#slowness = found;
   }
 
   /** Compares this node's delays with the delay that a majority of the others stays within. */
-  #compare(progress: RaftProgress, healthy: readonly HealthReport[]): Slowness | undefined {
+  #compare(progress: RaftProgress, now: number): Degradation | undefined {
+    const reports = [...this.#components.peers()]
+      .filter(({ member }) => progress.voters.includes(member.id))
+      .flatMap((peer) => this.#reportOf(peer, now) ?? []);
+    if (reports.length < majorityOf(progress)) return undefined;
     const own = {
       steady: this.#delays('steady', progress),
       frequent: this.#delays('frequent', progress),
@@ -268,13 +201,13 @@ export class NodeHealth {
     for (const cause of DELAY_CAUSES) {
       if (Math.max(own.steady[cause], own.frequent[cause]) <= LEAST_MS) continue;
       // The operator has said that a node with a lower priority may be far away.
-      if (cause === 'network' && healthy.some(({ priority }) => priority > this.priority)) continue;
+      if (cause === 'network' && reports.some(({ priority }) => priority > this.priority)) continue;
       for (const [measure, others] of COMPARED) {
         const ownMs = own[measure][cause];
-        const sorted = healthy.map((report) => report[others][cause]).sort((a, b) => a - b);
+        const sorted = reports.map((report) => report[others][cause]).sort((a, b) => a - b);
         const othersMs = sorted[majorityOf(progress) - 1]!;
-        const limitMs = FACTOR * othersMs + LEAST_MS;
-        if (ownMs > limitMs) return { cause, limitMs, reason: reasonOf(cause, ownMs, othersMs) };
+        if (ownMs <= FACTOR * othersMs + LEAST_MS) continue;
+        return { cause, reason: reasonOf(cause, ownMs, othersMs) };
       }
     }
     return undefined;

@@ -3,7 +3,7 @@ import { type Address, listenError, parseAddress } from '@dle/net';
 import { type MemberStatus, type NodeStatus, spareVoters } from '@dle/protocol';
 import type { Backend } from '@dle/redis';
 import type { Access } from '../access/access.js';
-import type { Availability } from '../consensus/availability.js';
+import type { Availability, NodeView } from '../consensus/availability.js';
 import type { NodeMetrics } from '../metrics/node-metrics.js';
 import type { Usage } from '../metrics/usage.js';
 import type { IdentifyComponents } from '../peers/identify.js';
@@ -13,7 +13,6 @@ import { isLoopback } from '../security/hosts.js';
 import type { PatientClock } from '../shared/patient-clock.js';
 import { bearerIn, isPrivate, NEEDS_TLS } from './channel.js';
 import { Console, type ConsoleNode, type ConsoleOptions } from './console.js';
-import { Health, type HealthView } from './health.js';
 import {
   type HttpAnswer,
   HttpPort,
@@ -36,10 +35,10 @@ export interface MonitoringComponents extends IdentifyComponents, HttpPortCompon
 
 /** The parts of a node that monitoring reads. */
 export interface MonitoredNode {
-  readonly node: HealthView & { readonly openReplica: Replica | undefined };
+  readonly node: NodeView & { readonly openReplica: Replica | undefined };
   readonly status: () => NodeStatus;
   readonly usage: Usage;
-  readonly availability: Pick<Availability, 'problem' | 'degradation'>;
+  readonly availability: Availability;
   readonly commands: Pick<Backend, 'run'>;
   readonly slowCalls: ConsoleNode['slowCalls'];
   readonly certificateExpiresAt: () => number | undefined;
@@ -55,7 +54,6 @@ export class Monitoring {
   readonly #port: HttpPort;
   readonly #address: Address;
   #node: MonitoredNode | undefined;
-  #health: Health | undefined;
   #console: Console | undefined;
   #cancelLooking: () => void = () => {};
 
@@ -82,8 +80,6 @@ export class Monitoring {
    */
   serve(node: MonitoredNode): void {
     this.#node = node;
-    const health = new Health(this.#components, node.node);
-    this.#health = health;
     this.#console = new Console(this.#components, {
       status: node.status,
       options: node.options,
@@ -91,7 +87,7 @@ export class Monitoring {
       slowCalls: node.slowCalls,
       http: this.address,
       replica: () => node.node.openReplica,
-      catchUp: () => health.catchUp(),
+      catchUp: () => node.availability.catchUp(),
       latency: () => this.#components.metrics.latency.view(),
       others: () => this.#peers().map(({ member, report }) => ({ ...member, http: report?.http })),
     });
@@ -120,27 +116,24 @@ export class Monitoring {
     const { path, method } = request;
     if (!PATHS.includes(path)) return (await this.#console?.answer(request)) ?? this.#lost(request);
     if (method !== 'GET') return ONLY_GET;
+    const check = async (name: 'ready' | 'serves' | 'writable'): Promise<HttpAnswer> =>
+      verdict(this.#node ? await this.#node.availability[name]() : 'it is opening its data');
     switch (path) {
       case '/livez':
         return verdict(undefined);
       case '/readyz':
-        return verdict(this.#health ? await this.#health.ready() : 'it is opening its data');
-      case '/servez':
-        if (this.#health === undefined) return verdict('it is opening its data');
-        return this.#withOthers(
-          verdict(this.#health.localProblem() ?? (await this.#servingProblem())),
-        );
+        return check('ready');
+      case '/servez': {
+        const answer = this.#withOthers(await check('serves'));
+        // After a 404, HAProxy sends no new connections, and leaves the present ones to the node.
+        const drains = answer.status !== 200 && request.query.has('drain');
+        return drains ? { ...answer, status: 404 } : answer;
+      }
       case '/writez':
-        return verdict(this.#health ? await this.#health.writable() : 'it is opening its data');
+        return check('writable');
       default:
         return this.#refusal(request) ?? this.#report(path);
     }
-  }
-
-  #servingProblem(): ReturnType<Availability['problem']> {
-    const { availability } = this.#node!;
-    const reason = availability.degradation?.reason;
-    return reason === undefined ? availability.problem() : `it is degraded: ${reason}`;
   }
 
   /**
@@ -148,7 +141,7 @@ export class Monitoring {
    * a load balancer needs another node to tell them apart.
    */
   #withOthers(answer: HttpAnswer): HttpAnswer {
-    const peers = [...(this.#node!.node.running?.transport.peers ?? [])];
+    const peers = [...(this.#node?.node.running?.transport.peers ?? [])];
     const header = (name: string, state: 'isBusy' | 'isSilent') => {
       const ids = peers.flatMap((peer) => (peer[state] ? peer.member.id : []));
       return ids.length > 0 && { [name]: ids.join() };
@@ -214,7 +207,7 @@ export class Monitoring {
       store: node.node.openReplica?.store.stats(),
       startedAt,
       status,
-      degradedBy: node.availability.degradation?.cause,
+      degradedBy: node.node.consensus?.health.degradation?.cause,
       ...votersIn(status),
       diskFreeBytes: node.usage.diskFreeBytes(),
       certificateExpiresAt: node.certificateExpiresAt(),

@@ -4,6 +4,7 @@ import { DEFAULT_RAFT_CONFIG } from '@dle/raft';
 import type { SlowLog } from '@dle/redis';
 import type { Vfs } from '@dle/storage/internal';
 import { LeaderChoice } from '../consensus/leader-choice.js';
+import { MasterKeeper } from '../consensus/master-keeper.js';
 import {
   type Consensus,
   failedBecause,
@@ -88,6 +89,7 @@ export class ClusterMember {
   readonly transport: PeerTransport;
   readonly health: NodeHealth;
   readonly leaderChoice: LeaderChoice;
+  readonly master: MasterKeeper;
   readonly sender: SnapshotSender;
   readonly receiver: SnapshotReceiver;
   readonly repairs: Repairs;
@@ -138,20 +140,21 @@ export class ClusterMember {
     this.transport.onProbed((peer) => this.#setClockBy(peer));
     const peers = (): Iterable<Peer> => this.transport.peers;
     // On a virtual clock, CPU work takes no time.
-    const cpuMs = components.clock === systemClock ? processCpuMs : () => 0;
+    const cpuMs = tuning?.cpuMs ?? (components.clock === systemClock ? processCpuMs : () => 0);
     const progress = (): RaftProgress | undefined => this.#progress();
     const raft = (): Consensus['raft'] | undefined => this.consensus?.raft;
     const log = () => (raft()?.stopped === undefined ? raft()?.core : undefined);
     const health = new NodeHealth({ ...components, cpuMs, peers, progress, log }, node);
     this.transport.onProbed((peer) => health.probed(peer));
     this.transport.leaderWatch.onTick((tick) => health.tick(tick));
-    const leaderChoice = new LeaderChoice({
-      ...components,
-      health,
-      transport: this.transport,
-      raft,
-      sentinel: options.sentinel,
-    });
+    const { sentinel } = options;
+    const master = new MasterKeeper({ ...components, sentinel, consensus: () => this.consensus });
+    this.transport.onProbed((peer) => master.probed(peer));
+    const leaderChoice = new LeaderChoice(
+      { ...components, health, transport: this.transport, raft, master: () => master.known },
+      node.automaticTransfers,
+    );
+    this.master = master;
     this.health = health;
     this.leaderChoice = leaderChoice;
     this.sender = new SnapshotSender(
@@ -163,7 +166,14 @@ export class ClusterMember {
       { bytesPerSecond: node.snapshotBytesPerSecond, chunkBytes: tuning?.snapshotChunkBytes },
     );
     this.raftRunner = new RaftRunner(
-      { ...components, transport: this.transport, health, leaderChoice, snapshots: this.sender },
+      {
+        ...components,
+        transport: this.transport,
+        health,
+        leaderChoice,
+        master,
+        snapshots: this.sender,
+      },
       opened.replica,
       {
         self,
@@ -304,7 +314,8 @@ export class ClusterMember {
       loadedRecords: cold.delaysEntries ? cold.loadedRecords : undefined,
       voters: configuration?.configuration.voters ?? [],
       hasLeader: leader !== 0,
-      canLead: isWhole && !this.leaderChoice.isBackingOff,
+      canLead: isWhole,
+      isUnsteady: this.leaderChoice.isUnsteady,
       receivesSnapshot: this.receiver.underWay !== undefined,
     };
   }
@@ -323,7 +334,7 @@ export class ClusterMember {
     const core = this.consensus?.raft.core;
     if (core !== undefined) roster.update(core.configuration, core.commit);
     this.transport.busyHeartbeats.review();
-    this.leaderChoice.roleChanged(state.name === 'leading' ? core?.term : undefined);
+    if (core?.leader) this.leaderChoice.sawLeader(core.leader);
     this.#options.entered(state);
     switch (state.name) {
       case 'following':

@@ -15,7 +15,8 @@ import { NEWEST_LEVEL } from '@dle/protocol';
 import type { Access } from '../access/access.js';
 import type { ClientApi } from '../api/client-api.js';
 import type { Availability } from '../consensus/availability.js';
-import { CHOSEN } from '../consensus/leader-choice.js';
+import { MASTER } from '../consensus/master-keeper.js';
+import { acceptChoice, CHOSEN } from '../consensus/operator-choice.js';
 import { waitForReadIndex } from '../consensus/read-index.js';
 import { identityConflict } from '../membership/identity-conflicts.js';
 import { replacement } from '../membership/membership.js';
@@ -158,7 +159,8 @@ export class NodeAcceptor implements Acceptor {
           : api.handleMessage(control, rpc),
       request: (control, raw, rpc) => {
         if (control.op === CLOCK) return answerClock(node.clockInfo);
-        if (control.op === CHOSEN && member) return member.leaderChoice.hearChoice(control);
+        if (control.op === CHOSEN && node.consensus) return acceptChoice(node.consensus);
+        if (control.op === MASTER && member) return member.master.answer(control);
         return api.handleForwarded(control, raw, rpc);
       },
       closed: left,

@@ -10,7 +10,7 @@ import type { Replica } from '../replica/replica.js';
 import type { BusySections } from '../shared/busy.js';
 import { unavailable } from '../shared/errors.js';
 import type { Member } from '../shared/member.js';
-import type { Sentinel } from '../shared/named-master.js';
+import { parseNamedMaster, type Sentinel } from '../shared/named-master.js';
 import type { Life, Parts } from './life.js';
 
 /** What simulations read about a node. */
@@ -180,7 +180,7 @@ export class NodeState {
     const reading = this.consensus?.coordinator.clock.reading;
     const freeBytes = this.freeBytes();
     const health = this.isStopping ? undefined : this.parts.member?.health.report;
-    const master = this.sentinel?.master;
+    const master = parseNamedMaster(this.parts.member?.master.known);
     return {
       redisPort,
       redisAddress,

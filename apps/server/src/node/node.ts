@@ -180,7 +180,7 @@ export class DleNode {
     };
     const api = new ClientApi(apiComponents, (parts) => new Commands(parts));
     this.#api = api;
-    const availability = new Availability({ ...services, consensus: () => state.consensus });
+    const availability = new Availability(services, state);
     const runner = {
       ...components,
       ...services,
@@ -469,7 +469,7 @@ async function openRedisPort(
     { ...options, id, address: { host, port: redisPort }, advertised },
   );
   state.redisPort = service.port;
-  state.sentinel = service.sentinel;
+  state.sentinel = service;
   state.redisAddress = redisAdvertise;
   return service;
 }

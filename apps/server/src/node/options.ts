@@ -82,6 +82,11 @@ export interface NodeOptions {
    */
   readonly priority?: number;
   /**
+   * Whether this node hands the leadership on when it is degraded, or when another node has a higher
+   * priority or is the master of the sentinels. Default true.
+   */
+  readonly automaticTransfers?: boolean;
+  /**
    * Whether Redis reads and reads of the level `lease` rely on the lease of the leader, and so on
    * clocks. Without it, each waits for a majority. Default true.
    */
@@ -161,6 +166,8 @@ export interface NodeComponents {
   readonly tuning?: {
     readonly store?: Omit<LogStoreOptions, 'segmentSize' | 'replicated'>;
     readonly core?: CoreTuning;
+    /** Returns the CPU time of the process so far, in milliseconds. */
+    readonly cpuMs?: () => number;
     readonly snapshotChunkBytes?: number;
     /** A larger Redis step is written in pieces of this size. */
     readonly pieceBytes?: number;
@@ -241,6 +248,7 @@ const schema = z.object({
   electionTimeoutMs: integerBetween(50, 60_000, MS).default(500),
   priority: integerBetween(0, 100).default(50),
   heartbeatIntervalMs: integerBetween(5, 10_000, MS).default(50),
+  automaticTransfers: z.boolean('true or false').default(true),
   leaseReads: z.boolean('true or false').default(true),
   stepTimeoutMs: integerBetween(10, 600_000, MS).default(DEFAULT_STEP_LIMITS.stepTimeoutMs),
   maxStepKeys: integerBetween(10_000, 2 ** 23, '').default(DEFAULT_STEP_LIMITS.maxStepKeys),

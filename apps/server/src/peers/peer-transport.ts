@@ -1,5 +1,5 @@
 import { DleError } from '@dle/common';
-import { FaultLog, Listeners, timeOfDayOn } from '@dle/common/internal';
+import { FaultLog, Listeners, timeOfDayOn, withResolvers } from '@dle/common/internal';
 import {
   type Answer,
   type Control,
@@ -32,6 +32,9 @@ import { BUSY_HEARTBEAT_LANE, type Lane, Peer } from './peer.js';
  * A member that reconnects within this time, in milliseconds, has restarted. That is not logged.
  */
 const RESTART_MS = 3_000;
+
+/** `refreshReports` waits for the usual round trip and this many milliseconds. */
+const REFRESH_MS = 100;
 
 export interface PeerTransportComponents
   extends IdentifyComponents,
@@ -125,6 +128,20 @@ export class PeerTransport implements Transport {
    */
   onProbed(listener: (peer: Peer) => void): () => void {
     return this.#probed.add(listener);
+  }
+
+  /** Resolves when each member that was answering has sent a new report, or is overdue. */
+  async refreshReports(): Promise<void> {
+    const asked = new Set([...this.peers].filter(({ isAnswering }) => isAnswering));
+    if (asked.size === 0) return;
+    const { promise, resolve } = withResolvers<void>();
+    const usualMs = Math.max(...[...asked].map(({ report }) => report?.usualRoundTripMs ?? 0));
+    const cancel = this.#components.clock.setTimer(resolve, usualMs + REFRESH_MS);
+    const stop = this.onProbed((peer) => asked.delete(peer) && asked.size === 0 && resolve());
+    for (const peer of asked) peer.probe();
+    await promise;
+    cancel();
+    stop();
   }
 
   /** What this node adds to its answers to probes. */

@@ -1,6 +1,13 @@
 import { type Clock, DleError, type Logger } from '@dle/common';
 import type { FaultLog } from '@dle/common/internal';
-import { type Hello, type Rpc, type RpcHandler, TcpClient } from '@dle/net';
+import {
+  type Address,
+  type Hello,
+  parseAddress,
+  type Rpc,
+  type RpcHandler,
+  TcpClient,
+} from '@dle/net';
 import { laneTiming } from '@dle/net/internal';
 import { FIRST_LEVEL } from '@dle/protocol';
 import { wipedAdvice } from '../membership/identity-conflicts.js';
@@ -54,6 +61,8 @@ export class Peer {
   readonly #busyHeartbeatValidMs: number;
   #busyHeartbeatAt = Number.NEGATIVE_INFINITY;
   #losses = 0;
+  #hasFailedToConnect = false;
+  #unansweredSince: number | undefined;
   #forwardOpenedAt = Number.POSITIVE_INFINITY;
 
   constructor(
@@ -94,7 +103,11 @@ export class Peer {
     this.#probe = new Probe({
       clock: components.clock,
       rpc: () => this.rpc('control'),
-      probed: () => options.probed(this),
+      probed: () => {
+        if (this.isAnswering) this.#unansweredSince = undefined;
+        else this.#unansweredSince ??= this.#clock.now();
+        options.probed(this);
+      },
     });
     // Messages can arrive together with the welcome, before `#check` has examined it.
     const checkedHandler: RpcHandler = {
@@ -126,7 +139,13 @@ export class Peer {
       });
       client.onDisconnected(() => void this.#reportErrors(client));
       if (lane === 'control') {
-        client.onConnected(() => this.#probe.ask());
+        client.onConnected(() => {
+          this.#hasFailedToConnect = false;
+          this.#probe.ask();
+        });
+        client.onFailed(() => {
+          this.#hasFailedToConnect = true;
+        });
         client.onDisconnected(() => this.#losses++);
         client.onDisconnected(options.lost);
         client.onDisconnected(() => this.#probe.ask());
@@ -223,6 +242,30 @@ export class Peer {
   get isSilent(): boolean {
     if (this.reachable) return !this.isAnswering;
     return !this.isBusy && this.#lanes.get('control')?.lastError?.code === 'DLE_TIMEOUT';
+  }
+
+  /** Whether the member refuses new connections. A connection that was reset does not count. */
+  get isDown(): boolean {
+    return this.#hasFailedToConnect && !this.isBusy && !this.isSilent;
+  }
+
+  /** For how long `isAnswering` has been false, in milliseconds. */
+  get unansweredMs(): number {
+    const now = this.#clock.now();
+    return this.isAnswering ? 0 : now - (this.#unansweredSince ?? now);
+  }
+
+  /** Where clients reach the Redis port of the member. Undefined if it has reported none. */
+  get redisAddress(): Address | undefined {
+    const { redisAddress, redisPort: port } = this.report ?? {};
+    if (port === undefined) return undefined;
+    if (redisAddress !== undefined) return parseAddress(redisAddress);
+    return { host: parseAddress(this.member.address).host, port };
+  }
+
+  /** Asks for a new `report` at once. */
+  probe(): void {
+    this.#probe.ask();
   }
 
   /** The last answer of the member to the probe. It is kept while the member does not answer. */

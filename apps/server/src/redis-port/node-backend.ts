@@ -1,5 +1,5 @@
 import { type Clock, DleError, type Logger } from '@dle/common';
-import { type Address, type Admission, parseAddress } from '@dle/net';
+import type { Address, Admission } from '@dle/net';
 import type { Command, Endpoint, Following, QueuedCall, TopicKind, Watch } from '@dle/redis';
 import { errorReply } from '@dle/redis';
 import { type Backend, CLIENT_LEFT, type DatabaseSize } from '@dle/redis/internal';
@@ -7,6 +7,7 @@ import type { Access, Caller, ReadableState } from '../access/access.js';
 import type { Permissions } from '../access/permissions.js';
 import { killScripts } from '../api/busy-leader.js';
 import type { Availability } from '../consensus/availability.js';
+import type { MasterQuestion } from '../consensus/master-keeper.js';
 import type { Consensus } from '../consensus/raft-runner.js';
 import { waitForReadIndex } from '../consensus/read-index.js';
 import { type ObservedKeys, onlyKey } from '../feed/observed-keys.js';
@@ -58,8 +59,6 @@ export class NodeBackend implements Omit<Backend, 'provides'> {
    */
   #rejectedBefore = 0;
   #supportsLevel5 = false;
-  #isDegraded = false;
-  #caughtUpOn: Consensus | undefined;
 
   constructor(components: NodeBackendComponents, options: NodeBackendOptions) {
     this.#components = components;
@@ -92,26 +91,31 @@ export class NodeBackend implements Omit<Backend, 'provides'> {
     return this.#runner.leaderTerm();
   }
 
-  problem(isCheck?: boolean): ReturnType<Availability['problem']> {
-    const { availability } = this.#components;
-    const { cause, reason } = availability.degradation ?? {};
-    // Network delay does not fail a health check: a node may be remote on purpose, for local
-    // clients.
-    const fails = isCheck && cause !== 'network' && this.isDegraded;
-    return fails ? `it is degraded: ${reason}` : availability.problem();
+  problem(): ReturnType<Availability['problem']> {
+    return this.#components.availability.problem();
   }
 
-  get isDegraded(): boolean {
-    const { availability, consensus } = this.#components;
-    if (availability.degradation === undefined) this.#isDegraded = false;
-    else {
-      const { raft, transport } = consensus()!;
-      // The node reports itself degraded only after a transfer of the leadership has ended, so that
-      // the new leader becomes the next master.
-      const isSettled = raft.core.leader !== 0 && raft.core.transferTarget === 0;
-      this.#isDegraded = (this.#isDegraded || isSettled) && [...transport.peers].some(isBetterPort);
-    }
-    return this.#isDegraded;
+  get master(): Backend['master'] {
+    return this.#components.consensus()?.master.known;
+  }
+
+  async findMaster(name: string): Promise<boolean> {
+    if (this.isLeaderBusy && this.master !== undefined) return true;
+    // A leader that is too slow to answer has not changed the master either.
+    return this.#withLeader(() => this.askForMaster({ name }), this.#waitMs).then(
+      () => true,
+      () => this.hasLeader,
+    );
+  }
+
+  async failOver(): Promise<void> {
+    await this.askForMaster({ failsOver: true });
+  }
+
+  async askForMaster(question: MasterQuestion): Promise<unknown> {
+    const master = this.#components.consensus()?.master;
+    if (master !== undefined) return master.ask(question);
+    throw unavailable('the node is starting, and has not joined its cluster; try again');
   }
 
   get isLeaderBusy(): boolean {
@@ -220,10 +224,7 @@ export class NodeBackend implements Omit<Backend, 'provides'> {
    * configuration, or one from before an upgrade.
    */
   get isStarting(): boolean {
-    return (
-      !this.supportsLevel5 &&
-      !(this.#caughtUpOn && this.#caughtUpOn === this.#components.consensus())
-    );
+    return !this.supportsLevel5 && !this.#components.availability.isCaughtUp;
   }
 
   countSubscriber(kind: TopicKind, name: string, by: number): void {
@@ -270,7 +271,7 @@ export class NodeBackend implements Omit<Backend, 'provides'> {
       const { raft } = consensus;
       const level = raft.isLeader ? 'linearizable' : 'follower';
       const index = await waitForReadIndex(raft, byLease ? 'followerLease' : level);
-      this.#caughtUpOn = consensus;
+      this.#components.availability.caughtUp(consensus);
       return index;
     }, waitMs);
   }
@@ -360,16 +361,16 @@ export class NodeBackend implements Omit<Backend, 'provides'> {
   }
 
   endpoints(): { readonly own: Endpoint; readonly others: readonly Endpoint[] } {
-    const { raft, transport, health } = this.#components.consensus() ?? {};
-    const leader = raft?.core.leader;
-    const others = [...(transport?.peers ?? [])].flatMap((peer) => endpointOf(peer, leader) ?? []);
-    const facts = { isLeader: leader === this.node, priority: health?.priority };
-    return { own: { ...this.#options.own, ...facts }, others };
-  }
-
-  isDown(node: number): boolean {
-    const peer = this.#components.consensus()?.transport.peer(node);
-    return peer === undefined || (!peer.reachable && !peer.isSilent);
+    const { raft, transport } = this.#components.consensus() ?? {};
+    // A connected leader counts even if it is silent: it may be busy, and is replaced if it hangs.
+    const answers = ({ isAnswering, reachable, member }: Peer): boolean =>
+      isAnswering || (reachable && member.id === raft?.core.leader);
+    const others = [...(transport?.peers ?? [])]
+      .filter(answers)
+      .flatMap(({ redisAddress, member }) =>
+        redisAddress ? { ...redisAddress, node: member.id } : [],
+      );
+    return { own: this.#options.own, others };
   }
 
   /** Retries a call that may safely run twice, until there is a leader or the time is over. */
@@ -403,21 +404,4 @@ export class NodeBackend implements Omit<Backend, 'provides'> {
       void attempt();
     });
   }
-}
-
-function isBetterPort({ reachable, report }: Peer): boolean {
-  return reachable && report?.redisPort !== undefined && report.health?.isDegraded === false;
-}
-
-/** Undefined if the member has no Redis port, or does not answer: no client should be sent there. */
-function endpointOf(peer: Peer, leader: number | undefined): Endpoint | undefined {
-  const { member, report } = peer;
-  const isLeader = member.id === leader;
-  // A connected leader counts even if it is silent: it may be busy, and is replaced if it hangs.
-  const answers = peer.isAnswering || (isLeader && peer.reachable);
-  if (!answers || report?.redisPort === undefined) return undefined;
-  const { redisAddress, redisPort } = report;
-  const { host, port } = parseAddress(redisAddress ?? member.address);
-  const facts = { node: member.id, isLeader, priority: report.health?.priority };
-  return { host, port: redisAddress === undefined ? redisPort : port, ...facts };
 }

@@ -1,6 +1,7 @@
 import type { Clock, Random } from '@dle/common';
 import { type Address, formatAddress, type Listening, parseAddress } from '@dle/net';
 import { RedisPort, type SlowLog } from '@dle/redis';
+import { isOlder } from '../consensus/leader-choice.js';
 import type { Coordinator } from '../coordination/coordinator.js';
 import type { Sentinel } from '../shared/named-master.js';
 import type { Waits } from '../shared/waits.js';
@@ -9,13 +10,6 @@ import { keySpaceEvents } from './key-space-events.js';
 import { NodeBackend, type NodeBackendComponents } from './node-backend.js';
 import { listenForRedis, type RedisListenerComponents } from './redis-listener.js';
 import { WarmUp } from './warm-up.js';
-
-/**
- * A degraded node closes its Redis connections after this many reviews, when sentinels and load
- * balancers have stopped sending clients to it. It still serves clients that reconnect, because
- * they may know no other node.
- */
-const HANG_UP_REVIEW = 3;
 
 export interface RedisServiceOptions {
   readonly electionTimeoutMs: number;
@@ -33,7 +27,8 @@ type Components = NodeBackendComponents &
   RedisListenerComponents & { readonly slowLog: SlowLog; readonly random: Random };
 
 /** The port of a node for Redis clients. */
-export class RedisService {
+export class RedisService implements Sentinel {
+  readonly address: Address;
   /** The TCP port on which the service listens. */
   readonly port: number;
   readonly #listening: Listening;
@@ -60,7 +55,7 @@ export class RedisService {
   }
 
   private constructor(components: Components, options: RedisServiceOptions, listening: Listening) {
-    const { clock, commands, logger, admission } = components;
+    const { clock, commands, admission } = components;
     const { id, advertised, redisAdvertise, redisVersion, electionTimeoutMs } = options;
     this.port = listening.port;
     this.#clock = clock;
@@ -79,32 +74,32 @@ export class RedisService {
       clock,
       random: components.random,
       turns: admission.turns,
-      reviewMs: electionTimeoutMs,
       slowLog: components.slowLog,
     });
     this.#backend = backend;
     this.#port = port;
     commands.port = port;
-    let degradedReviews = 0;
+    this.address = own;
     const review = (): void => {
       this.#cancelTimer = clock.setTimer(review, electionTimeoutMs);
       if (backend.isCutOff) port.hangUp();
-      degradedReviews = backend.isDegraded ? degradedReviews + 1 : 0;
-      if (degradedReviews === 1) void port.giveUpMaster();
-      if (degradedReviews === HANG_UP_REVIEW) port.hangUp();
       // A starting node catches up early, because commands such as `SELECT` check the cluster
       // version without waiting.
       if (backend.isStarting) backend.catchUp().catch(() => {});
       const replica = components.consensus()?.replica;
       if (replica !== undefined) this.#scripts.review(replica);
       port.reviewWaits();
-      port.reviewNodes().catch((err) => logger.error({ err }, 'cannot review the other nodes'));
+      if ([...(components.consensus()?.transport.peers ?? [])].some(isOlder)) this.#tellOlder();
     };
     review();
   }
 
-  get sentinel(): Sentinel {
-    return this.#port;
+  announce(): Promise<void> {
+    return this.#port.reviewNodes();
+  }
+
+  async whenFlowing(): Promise<unknown> {
+    return this.#port.answerInTurns(wordsOf('catchUp', 'flowing'));
   }
 
   /** To be called when Raft has started, and before the node serves. */
@@ -139,15 +134,37 @@ export class RedisService {
     this.#scripts.close();
     // Commands finish before the handover, because some clients disconnect when the master changes.
     await this.#within(maxBusyMs + leaderMs, port.finish());
+    const backend = this.#backend;
+    if (backend.master?.node === backend.node) {
+      const named = backend.askForMaster({ leaving: backend.node });
+      // If this fails, the next leader names another master.
+      await this.#within(
+        answerMs,
+        named.catch(() => {}),
+      );
+    }
     await this.#within(answerMs, port.handOver());
     port.hangUp();
     await this.#within(leaderMs, port.whenReturned());
   }
 
-  #within(ms: number, work: Promise<void>): Promise<void> {
+  /** Tells the ports of 0.3.0 the master, in the words that FORMAT.md lists. */
+  #tellOlder(): void {
+    const { master, node: self, isCutOff } = this.#backend;
+    if (master === undefined) return;
+    const { epoch, node, port, host, names } = master;
+    const serves = Number(!isCutOff && this.#finishing === undefined);
+    this.#backend.tell(wordsOf('master', self, serves, 0, epoch, 0, node, port, host, ...names));
+  }
+
+  #within(ms: number, work: Promise<unknown>): Promise<void> {
     return new Promise((resolve) => {
       const cancel = this.#clock.setTimer(resolve, ms);
       void work.then(cancel).then(resolve);
     });
   }
+}
+
+function wordsOf(...words: readonly (string | number)[]): Uint8Array[] {
+  return words.map((word) => Buffer.from(`${word}`, 'latin1'));
 }

@@ -13,9 +13,13 @@ export interface HealthReport {
   readonly priority: number;
   readonly applied: number;
   readonly isDegraded: boolean;
-  /** Whether the member's fault has ended, and it stays degraded only in case the fault returns. */
+  /** Why the member is degraded. */
+  readonly cause?: string | undefined;
+  /** See `LeaderChoice`. */
+  readonly isUnsteady?: boolean | undefined;
+  /** Only 0.3.0 uses this field, and ignores a report without it. */
   readonly isRecovering: boolean;
-  /** False if the member, once elected, would soon give up the leadership again. */
+  /** False if the member has a full disk or damaged data, or applies no entries. */
   readonly canLead: boolean;
   /** The number of other members that answer this member. Earlier releases do not send it. */
   readonly reaches?: number | undefined;
@@ -23,11 +27,9 @@ export interface HealthReport {
 
 /** Returns undefined for a member that stops, or whose release sends no such report. */
 export function parseHealthReport(value: unknown): HealthReport | undefined {
-  const { recent, rare, priority, applied, isDegraded, isRecovering, canLead } = Object(
-    value,
-  ) as HealthReport;
+  const { recent, rare, priority, applied, isDegraded, canLead } = Object(value) as HealthReport;
   const hasNumbers = Number.isFinite(priority) && Number.isFinite(applied);
-  const hasFlags = isFlag(isDegraded) && isFlag(isRecovering) && isFlag(canLead);
+  const hasFlags = isFlag(isDegraded) && isFlag(canLead);
   const isValid = hasNumbers && hasFlags && areDelays(recent) && areDelays(rare);
   return isValid ? (value as HealthReport) : undefined;
 }

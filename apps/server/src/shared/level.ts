@@ -26,6 +26,8 @@ export const LEVELS = {
   chainedRetries: 6,
   /** A prolonged key keeps its deadline record, and a string above 1 KiB keeps its own record. */
   prolonging: 6,
+  /** A leader that supports this version stores the master, whichever version the cluster has. */
+  masterRecord: 6,
 } as const;
 
 /**

@@ -32,6 +32,8 @@ export interface Waits {
   readonly unknownOutcomeMs: number;
   /** After this time without a leader, a node counts as cut off. An election takes less time. */
   readonly cutOffMs: number;
+  /** A master that is silent for this time is replaced. A briefer pause moves no client. */
+  readonly masterMs: number;
   /** How long a node waits to catch up, or for the answer to a question to another member. */
   readonly answerMs: number;
   /** How long a forwarded request waits for its answer. An election or a flush takes less time. */
@@ -53,6 +55,7 @@ export function waitsOf({ electionTimeoutMs, stepTimeoutMs }: WaitSettings): Wai
     leaderMs: 5 * electionTimeoutMs,
     unknownOutcomeMs: 40 * electionTimeoutMs,
     cutOffMs: 6 * electionTimeoutMs,
+    masterMs: Math.max(1_200, 2.5 * electionTimeoutMs),
     answerMs: Math.max(1_500, 3 * electionTimeoutMs),
     forwardMs: Math.max(5_000, 10 * electionTimeoutMs),
     leaseMs: Math.max(1_000, 2 * electionTimeoutMs),

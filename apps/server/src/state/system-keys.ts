@@ -95,6 +95,9 @@ export const ACCESS_KEY: Uint8Array = tag('a');
 /** When a backup was last verified, in milliseconds since 1970, as decimal text. */
 export const BACKUP_KEY: Uint8Array = tag('b');
 
+/** The master that the sentinels name: a `MasterRecord` as JSON. */
+export const MASTER_KEY: Uint8Array = tag('m');
+
 /** The value of `notify-keyspace-events`, which Redis clients set for the whole cluster. */
 export const EVENT_FLAGS_KEY: Uint8Array = tag('f');
 /** The events of the entry that has written this record, as in `key-events.ts`. */

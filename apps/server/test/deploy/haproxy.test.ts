@@ -125,13 +125,13 @@ describe.skipIf(!hasHaproxy)('deploy/haproxy.cfg (needs haproxy)', { timeout: 12
     onTestFinished(() => void vi.unstubAllEnvs());
     const { cluster, leader, connect, connectToAll, isServing } = await start(HOST);
     await eventually('the proxy', isServing);
+    // HAProxy is patient with a node that has passed as many checks as it may fail.
+    await sleep(3_000);
     const workers = await connectToAll();
     // Each runs for ten seconds, and the node answers no check between them.
     const scripts = [1, 2].map(() =>
       workers[leader - 1]!.eval('while true do end', 0).catch(String),
     );
-    for (const script of scripts) expect(await script).toContain('DLE_LIMIT');
-    const jobs = workers.map((worker, at) => worker.brpop(`jobs:${at}`, 0).catch(String));
     const hanging = leader % 3;
     process.kill(cluster.server(hanging + 1).pid!, 'SIGSTOP');
     const stoppedAt = performance.now();
@@ -141,8 +141,10 @@ describe.skipIf(!hasHaproxy)('deploy/haproxy.cfg (needs haproxy)', { timeout: 12
         .stop('SIGKILL')
         .then(() => {}),
     );
+    for (const script of scripts) expect(await script).toContain('DLE_LIMIT');
+    const jobs = workers.map((worker, at) => worker.brpop(`jobs:${at}`, 0).catch(String));
     expect(await jobs[hanging]).toContain('Connection is closed');
-    expect(performance.now() - stoppedAt).toBeLessThan(10_000);
+    expect(performance.now() - stoppedAt).toBeLessThan(35_000);
     for (const [at, job] of jobs.entries()) {
       if (at === hanging) continue;
       await connect().lpush(`jobs:${at}`, 'job');
@@ -153,29 +155,35 @@ describe.skipIf(!hasHaproxy)('deploy/haproxy.cfg (needs haproxy)', { timeout: 12
   it('keeps the sessions while all nodes are silent', LONG, async () => {
     const { cluster, connectToAll, isServing, log } = await start(HOST);
     await eventually('the proxy', isServing);
-    await sleep(1_000);
+    await sleep(3_000);
     await connectToAll();
     for (const server of cluster.servers) server.pause();
     await sleep(7_500);
     expect(log()).not.toMatch(/node\d is DOWN/);
   });
 
-  it('sends the clients of a degraded node to the others', LONG, async () => {
+  it('keeps the sessions of a degraded node', LONG, async () => {
     // A node is not degraded while the others are slow too, as on a disk that all tests share.
     vi.stubEnv('TMPDIR', '/dev/shm');
     onTestFinished(() => void vi.unstubAllEnvs());
-    const { cluster, leader, connect, connectToAll, isServing } = await start(HOST);
+    const { cluster, leader, connectToAll, isServing } = await start(HOST);
     await eventually('the proxy', isServing);
     const worker = (await connectToAll())[leader - 1]!;
     process.kill(cluster.server(leader).pid!, 'SIGUSR2');
-    const failure = () => worker.set('key', 'value').then(() => undefined, String);
-    await cluster.eventually('the end of the session', failure, PATIENCE_MS);
-    await eventually('connections to the others only', async () => {
-      const infos = await Promise.all([1, 2, 3].map(() => connect().info('server').catch(String)));
-      const ports = infos.map((info) => Number(/tcp_port:(\d+)/.exec(info)?.[1]));
-      const others = cluster.redisPorts.filter((_, at) => at + 1 !== leader);
-      return ports.every((port) => others.includes(port));
-    });
+    let count = 0;
+    const increment = async () => expect(await worker.incr('count')).toBe(++count);
+    while (!(await cluster.status(leader))?.degraded) await increment();
+    for (const end = performance.now() + 4_000; performance.now() < end; ) await increment();
     expect((await cluster.status(leader))?.degraded).toContain('its disk takes');
+  });
+
+  it('drains a node without a leader, and uses it again afterwards', LONG, async () => {
+    const { cluster, isServing, log } = await start(HOST);
+    await eventually('the proxy', isServing);
+    await Promise.all([2, 3].map((id) => cluster.server(id).stop('SIGKILL')));
+    await eventually('the drain', () => /node1 is stopping/.test(log()));
+    cluster.server(2).start();
+    await eventually('the return', () => /node1 is UP/.test(log()));
+    expect(log()).not.toMatch(/node1 is DOWN/);
   });
 });

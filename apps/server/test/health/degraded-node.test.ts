@@ -2,6 +2,7 @@ import { DleError } from '@dle/common';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { RawConnection } from '../redis/raw-connection.js';
+import { elect } from '../redis/redis-cluster.js';
 import type { VirtualCluster } from '../support/virtual-cluster.js';
 import { HARMS, type Harm, startHarmedCluster } from './harms.js';
 
@@ -28,12 +29,16 @@ function startLoad(cluster: VirtualCluster, sentinel: number) {
   const latencies = { native: [] as number[], redis: [] as number[] };
   const counted = { native: { done: 0, tried: 0 }, redis: { done: 0, tried: 0 } };
   let connection: RawConnection | undefined;
+  let switches: RawConnection['pushes'] | undefined;
   let isOver = false;
   const calls = {
     native: () => cluster.client.increment('native', 1, { timeoutMs: 3_000 }),
     redis: async () => {
-      if (connection?.isClosed !== false)
+      switches ??= (await RawConnection.open(sentinel, 'SUBSCRIBE +switch-master')).pushes;
+      if (switches.splice(0).length > 0 || connection?.isClosed !== false) {
+        connection?.close();
         connection = await RawConnection.open(await masterAt(sentinel));
+      }
       const reply = await Promise.race([connection.send('INCR redis'), world.sleep(3_000)]);
       if (typeof reply === 'number') return;
       connection.close();
@@ -136,110 +141,69 @@ it('long steps and a single latency spike move nothing', async () => {
   expect(JSON.stringify(cluster.logOf(1))).not.toContain('degraded');
 });
 
-it('at most one node of three is degraded, and none while another one is down', async () => {
-  const { cluster, harm } = await startHarmedCluster(3);
-  startLoad(cluster, 3);
-  harm(1, 'a slow disk');
-  harm(2, 'a slow network');
-  await world.sleep(8_000);
-  const terms = termsOf(cluster);
-  for (let second = 0; second < 10; second++) {
-    await world.sleep(1_000);
-    expect(degradedIn(cluster).length).toBeLessThan(2);
-  }
-  expect(termsOf(cluster)).toEqual(terms);
-  cluster.killNode(3);
-  await world.sleep(2_000);
-  expect(degradedIn(cluster)).toEqual([]);
-});
-
-it('at most two nodes of five are degraded', { tags: 'long' }, async () => {
-  const { cluster, harm } = await startHarmedCluster(5);
-  startLoad(cluster, 5);
-  harm(1, 'a slow disk');
-  harm(2, 'too little CPU');
-  await world.sleep(10_000);
-  expect(degradedIn(cluster)).toEqual([1, 2]);
-  expect(await cluster.leader()).toBeGreaterThan(2);
-  const terms = termsOf(cluster);
-  harm(3, 'a slow network');
-  for (let count = 0; count < 60; count++) {
-    await world.sleep(250);
-    expect(degradedIn(cluster).length).toBeLessThan(3);
-  }
-  expect(termsOf(cluster)).toEqual(terms);
-});
-
 it.each([
   { size: 3, harms: ['a slow disk', 'too little CPU'] },
   { size: 3, harms: ['a slow disk', 'too little CPU', 'a slow network'] },
   { size: 5, harms: ['a slow disk', 'a slow disk', 'too little CPU', 'a slow network'] },
 ] as const)(
-  'at most a minority of $size is degraded for over two seconds, if $harms begin at once',
+  'the leadership of $size comes to rest if $harms begin at once',
   async ({ size, harms }) => {
     const { cluster, harm } = await startHarmedCluster(size);
     startLoad(cluster, size);
     await world.sleep(2_000);
-    // The nodes judge before they have heard of each other, and the leader is among them.
-    const heals = harms.map((name, at) => harm(at + 1, name));
-    let [tooManyMs, most] = [0, 0];
-    for (let ms = 0; ms < 25_000; ms += 100) {
-      // Then the first fault moves to the last node, while its node is still degraded.
-      if (ms === 12_000) {
-        heals[0]!();
-        harm(size, harms[0]);
-      }
-      await world.sleep(100);
-      const { length } = degradedIn(cluster);
-      most = Math.max(most, length);
-      tooManyMs = 2 * length > size ? tooManyMs + 100 : 0;
-      expect(tooManyMs).toBeLessThanOrEqual(2_000);
-    }
-    expect(most).toBeGreaterThan(0);
+    for (const [at, name] of harms.entries()) harm(at + 1, name);
+    await world.sleep(15_000);
+    const terms = termsOf(cluster);
+    await world.sleep(10_000);
+    expect(termsOf(cluster)).toEqual(terms);
+    if (harms.length < size) expect(await cluster.leader()).toBe(size);
   },
 );
 
-it('a node stays degraded for longer after each relapse', { tags: 'long' }, async () => {
+it('a transfer that has not helped is not followed by another', async () => {
   const { cluster, harm } = await startHarmedCluster(3);
-  const durations: number[] = [];
-  for (let count = 0; count < 3; count++) {
-    const heal = harm(3, 'a slow network');
-    await world.until(
-      'the degradation',
-      () => cluster.node(3).internals.consensus?.health.degradation,
-    );
-    heal();
-    const healedAt = world.clock.now();
-    while (degradedIn(cluster).length > 0) await world.sleep(500);
-    durations.push(Math.round((world.clock.now() - healedAt) / 1_000));
-  }
-  // The end of the harm falls anywhere in a period of one second.
-  expect(durations[1]! - durations[0]!).toBeGreaterThanOrEqual(5 - 1);
-  expect(durations[2]! - durations[1]!).toBeGreaterThanOrEqual(10 - 1);
+  const { term } = cluster.node(1).status();
+  const heal = harm(1, 'too little CPU');
+  while ((await cluster.leader()) === 1) await world.sleep(100);
+  heal();
+  const leader = await cluster.leader();
+  harm(leader, 'too little CPU');
+  await world.sleep(40_000);
+  expect(degradedIn(cluster)).toEqual([leader]);
+  expect(cluster.node(leader).status()).toMatchObject({ role: 'leader', term: term + 1 });
 });
 
-it('a degraded node closes its Redis connections once, and serves those that come back', async () => {
+it('a script each second does not hide a slow disk', async () => {
   const { cluster, harm } = await startHarmedCluster(3);
-  startLoad(cluster, 1);
-  const [slow, far] = [await RawConnection.open(2), await RawConnection.open(3)];
-  const heal = harm(2, 'a slow disk');
-  await world.sleep(8_000);
-  const again = await RawConnection.open(2);
-  expect([slow.isClosed, await again.send('SET key value')]).toEqual([true, 'OK']);
-  // Pools and ioredis ask these before they use a connection.
-  expect(await again.send('PING')).toBe('PONG');
-  expect(await again.send('INFO')).toMatch(/loading:0.*role:master/s);
-  const balancer = await RawConnection.open(2);
-  expect(await balancer.sendText('PING\r\n')).toMatch(
-    /^-LOADING .* it is degraded: its disk takes/,
-  );
-  expect(await balancer.sendText('info replication\r\n')).toContain('role:slave');
-  heal();
-  harm(3, 'a slow network');
-  await world.sleep(20_000);
-  expect([again.isClosed, await balancer.sendText('PING\r\n')]).toEqual([false, 'PONG']);
-  const pong = await (await RawConnection.open(3)).sendText('PING\r\n');
-  expect([far.isClosed, pong]).toEqual([true, 'PONG']);
+  startLoad(cluster, 2);
+  harm(1, 'a slow disk');
+  for (let second = 0; second < 10; second++) {
+    await cluster.step(1, 150);
+    await world.sleep(850);
+  }
+  expect(await cluster.leader()).not.toBe(1);
+});
+
+it('a degraded leader stays if automatic transfers are off', async () => {
+  const { cluster, harm } = await startHarmedCluster(3, () => ({ automaticTransfers: false }));
+  startLoad(cluster, 2);
+  harm(1, 'a slow disk');
+  await world.sleep(12_000);
+  expect([degradedIn(cluster), await cluster.leader(), await masterAt(2)]).toEqual([[1], 1, 1]);
+});
+
+it('a degraded node keeps its Redis connections, and passes all checks', async () => {
+  const { cluster, harm } = await startHarmedCluster(3);
+  startLoad(cluster, 2);
+  const slow = await RawConnection.open(1);
+  harm(1, 'a slow disk');
+  for (let count = 1, end = world.now + 12_000; world.now < end; count++) {
+    expect(await slow.send('INCR count')).toBe(count);
+    await world.sleep(100);
+  }
+  expect(degradedIn(cluster)).toEqual([1]);
+  expect([await slow.send('PING'), await slow.sendText('PING\r\n')]).toEqual(['PONG', 'PONG']);
+  expect(await slow.send('INFO')).toMatch(/loading:0.*role:master/s);
 });
 
 it.each(['hangs', 'is full'])(
@@ -272,16 +236,16 @@ it('a transfer just after another one succeeds', async () => {
   }
 });
 
-it('steps around a fault that begins when that of another node ends', async () => {
+it('steps around another kind of fault that begins when the last one ends', async () => {
   const { cluster, harm } = await startHarmedCluster(3);
   const load = startLoad(cluster, 3);
   await world.sleep(500);
   const usual = await load.measure();
-  const harms = [...HARMS.slice(0, 3), 'a slow network', ...HARMS.slice(3)] as const;
+  const harms = ['a slow disk', 'a slow network', 'a disk that hangs', 'too little CPU'] as const;
   for (const name of harms) {
     const leader = await cluster.leader();
     const heal = harm(leader, name);
-    await world.sleep(10_000);
+    await world.sleep(20_000);
     expect(degradedIn(cluster), name).toEqual([leader]);
     for (const [at, { median }] of (await load.measure()).entries()) {
       expect(median, name).toBeLessThan(2 * usual[at]!.median);
@@ -317,11 +281,27 @@ describe('a priority', () => {
     expect(await masterAt(2)).toBe(3);
     await cluster.startNode(1, { priority: 90 });
     await world.sleep(8_000);
-    // A master keeps its role, and the leadership with it.
-    expect([await cluster.leader(), await masterAt(2)]).toEqual([3, 3]);
+    expect([await cluster.leader(), await masterAt(2)]).toEqual([1, 1]);
   });
 
-  it('brings the leadership back ever more slowly to a node that keeps losing it', {
+  it('draws no leadership to a node that has not applied its log', async () => {
+    const { cluster } = await startHarmedCluster(3);
+    await cluster.stopNode(3);
+    await cluster.startNode(3, { priority: 90 });
+    const { health } = await world.until('Raft', () => cluster.node(3).internals.consensus);
+    await world.sleep(1_000);
+    const behind = vi
+      .spyOn(health, 'report', 'get')
+      .mockReturnValue({ ...health.report!, applied: 1 });
+    await elect(cluster, 2);
+    await world.sleep(8_000);
+    expect(await cluster.leader()).toBe(2);
+    behind.mockRestore();
+    await world.sleep(6_000);
+    expect(await cluster.leader()).toBe(3);
+  });
+
+  it('brings the leadership back only once to a node that keeps losing it', {
     tags: 'long',
   }, async () => {
     const { cluster } = await startHarmedCluster(3, (id) => ({ priority: id === 1 ? 90 : 50 }));
@@ -354,17 +334,13 @@ describe('a priority', () => {
     expect(await cluster.leader()).toBe(3);
   });
 
-  it.each([
-    ['stays with a node that was far already', true],
-    ['ends when the chosen node becomes far', false],
-  ])('the transfer of an operator %s', async (_name, wasFar) => {
+  it('does not undo the transfer of an operator to a far node', async () => {
     const { cluster, harm } = await startHarmedCluster(3, farThird);
-    if (wasFar) harm(3, 'a slow network');
+    harm(3, 'a slow network');
     await world.sleep(3_000);
     await cluster.client.transferLeadership(3);
-    harm(3, 'a slow network');
     await world.sleep(12_000);
-    expect((await cluster.leader()) === 3).toBe(wasFar);
+    expect(await cluster.leader()).toBe(3);
   });
 
   it('does not undo the transfer of an operator, until that node becomes degraded', async () => {

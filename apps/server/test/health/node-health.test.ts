@@ -33,7 +33,13 @@ function degradations(
       waits: { healthPeriodMs: 1_000, cutOffMs: 3_000 },
       cpuMs: () => cpu[id]!,
       peers: () => progress.voters.filter((other) => other !== id).map(peerOf),
-      progress: () => ({ ...progress, hasLeader: true, receivesSnapshot: false, canLead: true }),
+      progress: () => ({
+        ...progress,
+        hasLeader: true,
+        receivesSnapshot: false,
+        canLead: true,
+        isUnsteady: false,
+      }),
       log: () => progress,
     };
     return new NodeHealth(components, { id, priority: 50 });
@@ -63,22 +69,21 @@ it('finds a slow disk under full load', () => {
   );
 });
 
-it('stays degraded for twelve seconds, for at most eleven minutes after relapses, and forgets them after an hour', {
-  tags: 'long',
-}, () => {
-  /** For each fault, the seconds from its end to the end of the state. */
-  const durations: number[] = [];
-  let [faultLeft, restLeft] = [10, 0];
-  degradations(6_500, (id, isDegraded) => {
-    if (id !== 0 || durations.length > 10) return {};
-    if (restLeft-- > 0) return {};
-    if (faultLeft-- > 0) return { flushMs: 300 };
-    if (isDegraded) return {};
-    durations.push(-faultLeft);
-    [faultLeft, restLeft] = [10, durations.length === 9 ? 3_000 : 0];
-    return {};
+it.each([
+  ['an application that computes', { lateMs: 120, flushMs: 125, cpuMs: 130 }],
+  ['a CPU quota that only the leader uses up', { lateMs: 85, flushMs: 90, cpuMs: 150 }],
+])('is not misled by %s', (_, second) => {
+  expect(degradations(20, (id) => (id === 0 ? second : {}))).toBe(0);
+});
+
+it('stays degraded for twelve seconds after a fault', () => {
+  let [second, last] = [0, 0];
+  degradations(40, (id, isDegraded) => {
+    if (id !== 0) return {};
+    if (isDegraded) last = second;
+    return second++ < 10 ? { flushMs: 300 } : {};
   });
-  expect(durations.slice(0, 10)).toEqual([12, 17, 27, 47, 87, 167, 327, 647, 647, 12]);
+  expect(last + 2 - 10).toBe(12);
 });
 
 // A model: a spike of an fsync takes from 50 ms to a second.

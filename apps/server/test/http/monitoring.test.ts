@@ -12,9 +12,10 @@ import { systemClock } from '@dle/common';
 import { NodeVfs, type Vfs } from '@dle/storage/internal';
 import { overrideVfs, withFlush } from '@dle/storage/testing';
 import { expect, it, onTestFinished } from 'vitest';
+import { Availability, type NodeView } from '../../src/consensus/availability.js';
 import { viewCluster } from '../../src/http/cluster-view.js';
-import { Health, type HealthView } from '../../src/http/health.js';
 import { createNode, type DleNode, type NodeOptions } from '../../src/index.js';
+import { waitsOf } from '../../src/shared/waits.js';
 import { Certificates, freePorts } from '../../src/testing/index.js';
 import { put } from '../support/content.js';
 import { eventually, PATIENCE_MS } from '../support/eventually.js';
@@ -65,11 +66,12 @@ it('a node is ready after it has caught up, and stays ready without a leader', a
     return (await ask(0, '/writez'))[0] === 503;
   });
   await eventually('the end of service', async () => (await ask(0, '/servez'))[0] === 503);
+  expect(await ask(0, '/servez?drain')).toEqual([404, 'it has no contact with a leader\n']);
   expect(await ask(0, '/readyz')).toEqual([200, 'ok\n']);
   expect(await ask(0, '/livez')).toEqual([200, 'ok\n']);
 });
 
-it('a node with a slow disk fails its check, and is named with the cause', async () => {
+it('a node with a slow disk passes its check, and is named with the cause', async () => {
   let slowMs = 0;
   const { client, ask, nodes } = await start(3, {}, (at) =>
     overrideVfs(new NodeVfs(), {}, (file) =>
@@ -82,7 +84,7 @@ it('a node with a slow disk fails its check, and is named with the cause', async
     await put(client, 'key', 'value');
     return (await ask(2, '/metrics'))[1].includes('dle_degraded{cause="disk"} 1');
   });
-  expect(await ask(2, '/servez')).toEqual([503, expect.stringContaining('degraded: its disk')]);
+  expect(await ask(2, '/servez')).toEqual([200, 'ok\n']);
   const { health, members } = await viewCluster(client, nodes[0]!.status(), false);
   expect(health).toContainEqual(
     expect.stringMatching(/^Node 3 at \S+ is degraded: its disk takes/),
@@ -113,8 +115,10 @@ it('a leader accepts no writes while too few nodes have free disk space', async 
   const core = { isClusterFull: true, lostData: false };
   const read = (done: (error: undefined, index: number) => void) => done(undefined, 1);
   const consensus = { raft: { isLeader: true, core, read } };
-  const node = { running: consensus, isStopping: false } as unknown as HealthView;
-  const health = new Health({ patientClock: systemClock }, node);
+  const node = { running: consensus, isStopping: false } as unknown as NodeView;
+  const waits = waitsOf({ electionTimeoutMs: 500, stepTimeoutMs: 500 });
+  const health = new Availability({ patientClock: systemClock, waits }, node);
+  onTestFinished(() => health.close());
   expect(await health.writable()).toBe('too few nodes have free disk space');
   expect(await health.ready()).toBeUndefined();
   core.isClusterFull = false;

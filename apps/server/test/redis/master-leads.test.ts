@@ -34,7 +34,7 @@ async function start(optionsOf: (id: number) => ClusterOptions = () => ({})) {
   return { cluster, switches };
 }
 
-it('the master leads after each election, and no client notices the transfer', async () => {
+it('the master leads after an election, and no client notices the transfer', async () => {
   const { cluster, switches } = await start();
   const waiter = await RawConnection.open(1);
   const popped = waiter.send('BLPOP queue 0');
@@ -52,11 +52,9 @@ it('the master leads after each election, and no client notices the transfer', a
       await world.sleep(250 + 3 * at);
     }
   });
-  for (const other of [2, 3]) {
-    await elect(cluster, other);
-    await leadsSoon(cluster, 1);
-    await world.sleep(200);
-  }
+  await elect(cluster, 2);
+  await leadsSoon(cluster, 1);
+  await world.sleep(200);
   isOver = true;
   await Promise.all(clients);
   await (await RawConnection.open(3)).send('RPUSH queue element');
@@ -66,17 +64,22 @@ it('the master leads after each election, and no client notices the transfer', a
   expect([switches, lock.signal.aborted]).toEqual([[], false]);
 });
 
-it('the master leads again after each short pause', async () => {
+it('the master leads again after one short pause, and is replaced after the second', async () => {
   const { cluster, switches } = await start();
-  for (let round = 0; round < 3; round++) {
+  const pause = async (): Promise<void> => {
     cluster.processOf(1).pause();
     await world.until('another leader', () => [2, 3].some((id) => raftOf(cluster, id)!.isLeader));
     cluster.processOf(1).resume();
     await world.sleep(100);
-    await leadsSoon(cluster, 1);
-    await world.sleep(5_000);
-  }
+  };
+  await pause();
+  await leadsSoon(cluster, 1);
+  await world.sleep(5_000);
   expect(switches).toEqual([]);
+  await pause();
+  const leader = await cluster.leader();
+  await expectRest(cluster, leader);
+  expect([switches.length, await masterAt(1)]).toEqual([1, leader]);
 });
 
 it('the master leads again after a restart that the sentinels have missed', async () => {
@@ -91,7 +94,7 @@ it('a master that stops hands the leadership to the next master', async () => {
   const { cluster } = await start((id) => ({ priority: id === 2 ? 10 : 50 }));
   const { term } = raftOf(cluster, 1)!.core;
   await cluster.stopNode(1);
-  await cluster.startNode(1, { priority: 100 });
+  await cluster.startNode(1);
   await expectRest(cluster, 3);
   expect([await masterAt(1), raftOf(cluster, 3)!.core.term]).toEqual([3, term + 1]);
 });
@@ -116,16 +119,6 @@ it('the transfer of an operator takes the master along, against a higher priorit
   expect(switches).toHaveLength(1);
 });
 
-it('a master that keeps losing the leadership does without it for a while', async () => {
-  const { cluster } = await start();
-  for (let losses = 1; losses < 6; losses++) {
-    await elect(cluster, 2);
-    await leadsSoon(cluster, 1);
-  }
-  await elect(cluster, 2);
-  await expectRest(cluster, 2);
-});
-
 it('nothing moves without clients of the sentinels', async () => {
   const { cluster } = await startRedisCluster(3);
   await RawConnection.open(1, 'SET key value');
@@ -146,4 +139,64 @@ it('the master of five nodes leads, also after a follower was away', async () =>
   cluster.heal();
   await world.sleep(3_000);
   expect(raftOf(cluster, 1)!.core).toMatchObject({ term, role: 'leader' });
+});
+
+it('SENTINEL FAILOVER at any node moves the leadership and the master', async () => {
+  const { cluster, switches } = await start((id) => ({ priority: id === 1 ? 100 : 50 }));
+  const [old, sentinel] = [await RawConnection.open(1), await RawConnection.open(3)];
+  expect(await sentinel.send('SENTINEL FAILOVER dle')).toBe('OK');
+  expect([await masterAt(1), await masterAt(3), await old.send('INCR count')]).toEqual([2, 2, 1]);
+  await expectRest(cluster, 2);
+  expect(switches).toHaveLength(1);
+});
+
+it('SENTINEL FAILOVER needs an administrator, and another node', async () => {
+  const adminToken = 'the-token-of-the-administrator';
+  const { cluster, connect, redis } = await startRedisCluster(1, { adminToken });
+  await expect(redis.call('SENTINEL', 'FAILOVER', 'dle')).rejects.toThrow(/^NOGOODSLAVE/);
+  await using admin = cluster.newClient({ token: adminToken });
+  await admin.access.setRole('app', { read: [''], write: [''] });
+  const { token } = await admin.access.createToken({ role: 'app' });
+  await expect(connect(1, token).call('SENTINEL', 'FAILOVER', 'dle')).rejects.toThrow(/^NOPERM/);
+});
+
+it('a learner is never the master', async () => {
+  const { cluster } = await startRedisCluster(3);
+  await cluster.startNode(4, { join: true, priority: 100 });
+  await cluster.client.addMember(4, cluster.node(4).address);
+  await world.sleep(2_000);
+  expect(await masterAt(4)).toBe(1);
+  cluster.killNode(1);
+  await world.sleep(8_000);
+  expect([2, 3]).toContain(await masterAt(4));
+});
+
+it('the names of the master outlast a restart of all nodes, and it changes on full disks', async () => {
+  const { cluster } = await start();
+  await RawConnection.open(3, 'SENTINEL GET-MASTER-ADDR-BY-NAME mine');
+  for (const id of [1, 2, 3]) cluster.killNode(id);
+  await Promise.all([1, 2, 3].map((id) => cluster.startNode(id)));
+  await world.sleep(7_000);
+  const master = await masterAt(2);
+  const other = (master % 3) + 1;
+  const { pushes } = await RawConnection.open(other, 'SUBSCRIBE +switch-master');
+  for (const { vfs } of cluster.disks) vfs.capacityBytes = vfs.usedBytes;
+  const fill = (at: number) => cluster.client.put(`filler${at}`, Buffer.alloc(1_000_000));
+  for (let at = 0; await fill(at).catch(() => false); at++);
+  cluster.killNode(master);
+  await world.sleep(5_000);
+  expect(await masterAt(other)).toBe(await cluster.leader());
+  expect(JSON.stringify(pushes)).toContain(`mine 10.0.0.${master} 6379`);
+});
+
+it('a reset connection to the master moves no client, and neither does a disabled transfer', async () => {
+  const { cluster, switches } = await start(() => ({ automaticTransfers: false }));
+  await elect(cluster, 3);
+  for (const socket of world.network.sockets) {
+    if (socket.host === 3 && socket.remoteHost === 1) socket.break('ECONNRESET');
+  }
+  await expectRest(cluster, 3);
+  expect([switches, await masterAt(2)]).toEqual([[], 1]);
+  await cluster.client.transferLeadership(2);
+  expect(await masterAt(3)).toBe(2);
 });

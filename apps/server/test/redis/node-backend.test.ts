@@ -3,7 +3,7 @@ import { ManualClock } from '@dle/common/testing';
 import { encodeWords, type KeyChange } from '@dle/redis';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it, onTestFinished } from 'vitest';
-import { Availability } from '../../src/consensus/availability.js';
+import { Availability, type NodeView } from '../../src/consensus/availability.js';
 import type { Peer } from '../../src/peers/peer.js';
 import { keySpaceEvents } from '../../src/redis-port/key-space-events.js';
 import { NodeBackend, type NodeBackendComponents } from '../../src/redis-port/node-backend.js';
@@ -25,7 +25,10 @@ function startBackend(electionTimeoutMs: number) {
     waits: waitsOf({ electionTimeoutMs, stepTimeoutMs: 10_000 }),
     consensus: () => ({ raft, health: { isStuck: false } }),
   } as unknown as NodeBackendComponents;
-  const components = { ...parts, availability: new Availability(parts) };
+  const components = {
+    ...parts,
+    availability: new Availability(parts, { consensus: parts.consensus() } as NodeView),
+  };
   const own = { host: '127.0.0.1', port: 1 };
   const options = {
     id: 1,

@@ -9,6 +9,7 @@ interface FullLogPolicyComponents {
   readonly runner: CoreRunner;
   readonly space: LogSpace<Proposal>;
   readonly clock: Clock;
+  readonly successor: () => number;
 }
 
 /**
@@ -26,14 +27,16 @@ export class FullLogPolicy {
   }
 
   onRefusal(): void {
-    const { core, runner, space, clock } = this.#components;
+    const { core, runner, space, clock, successor } = this.#components;
     this.#reportDiskSpace();
     const error = space.overdue();
     if (error === undefined) return;
     if (error.code !== 'DLE_DISK_FULL') this.#fail(error);
     // Another leader would not help if the disks of a majority are full.
     else if (core.role === 'leader' && !core.isClusterFull && core.transferTarget === 0) {
-      runner.runSoon(() => runner.step({ type: 'transfer', now: clock.now(), target: 0 }));
+      runner.runSoon(() =>
+        runner.step({ type: 'transfer', now: clock.now(), target: successor() }),
+      );
     }
   }
 

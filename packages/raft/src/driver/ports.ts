@@ -273,6 +273,11 @@ export interface RaftNodeComponents<P extends Proposal> {
   readonly snapshots?: SnapshotTransfer;
   /** Optional. Without it, no timeout is extended for long work. */
   readonly busyTime?: BusyTime;
+  /**
+   * Optional. Returns the target of a transfer that names none, as for a full disk. Without a
+   * result, the voters that are up to date take turns.
+   */
+  readonly successor?: () => NodeId | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;

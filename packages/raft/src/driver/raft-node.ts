@@ -45,6 +45,7 @@ export class RaftNode<P extends Proposal> {
   readonly #rotation: FollowerRotation;
   readonly #writer: EffectWriter<P>;
   readonly #space: LogSpace<P>;
+  readonly #successor: () => NodeId;
   readonly #fullLog: FullLogPolicy;
   readonly #applier: Applier;
   readonly #responder: Responder;
@@ -136,7 +137,9 @@ export class RaftNode<P extends Proposal> {
     this.#writer = new EffectWriter(log);
     this.#space = new LogSpace(components, config.diskTimeoutMs);
     const parts = { core, runner: this.#runner, space: this.#space, clock, transport };
-    this.#fullLog = new FullLogPolicy(parts, (error) => this.#fail(error));
+    const successor = (): NodeId => components.successor?.() ?? 0;
+    this.#successor = successor;
+    this.#fullLog = new FullLogPolicy({ ...parts, successor }, (error) => this.#fail(error));
     this.#submitter = new BatchSubmitter({ ...parts, calls: this.#calls, fullLog: this.#fullLog });
     this.#applier = new Applier(
       { stateMachine, clock, core },
@@ -306,7 +309,11 @@ export class RaftNode<P extends Proposal> {
     // Proposals from before this call are still accepted.
     if (!this.#runner.isStepping) this.submit();
     this.#runner.runSoon(() =>
-      this.#runner.step({ type: 'transfer', now: this.#now(), target: target ?? 0 }),
+      this.#runner.step({
+        type: 'transfer',
+        now: this.#now(),
+        target: target ?? this.#successor(),
+      }),
     );
   }
 

@@ -22,8 +22,7 @@ export type PeerRequestName =
   | 'invalidate'
   | 'slowLog'
   | 'monitor'
-  | 'monitored'
-  | 'master';
+  | 'monitored';
 
 export function peerRequest(name: PeerRequestName, words: Command): Command {
   return [bytesOf(name), ...words];

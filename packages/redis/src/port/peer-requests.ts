@@ -18,7 +18,7 @@ const ABOUT_SUBSCRIPTIONS: ReadonlySet<string> = new Set<PeerRequestName>([
 /** Answers a request. `run` says whether long work may continue in later turns. */
 export function answerRequest(
   request: Command,
-  { backend, subscriptions, cursors, clients, masters, slowLog, monitors, pause }: PortState,
+  { backend, subscriptions, cursors, clients, slowLog, monitors, pause }: PortState,
   run: (work: Sliced<Command>) => Command | Promise<Command>,
 ): Command | Promise<Command> {
   const words = request.slice(1);
@@ -78,9 +78,6 @@ export function answerRequest(
     case 'unpause':
       pause.end();
       return [numberWord(1)];
-    case 'master':
-      masters.hear(words);
-      return masters.report();
     // A later release may have more requests.
     default:
       return [];

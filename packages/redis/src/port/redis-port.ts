@@ -41,7 +41,7 @@ export interface RedisPortOptions {
   readonly turns?: TimeBudget;
   /** The clock of `turns`, and of the timeouts of blocking commands. Default: that of the system. */
   readonly clock?: Clock;
-  /** The time between two calls of `reviewNodes`, in milliseconds. Default: 500. */
+  /** @deprecated The port ignores this option. */
   readonly reviewMs?: number;
   /** The slow log, if the owner shares it with other ports. Default: a new one. */
   readonly slowLog?: SlowLog;
@@ -63,12 +63,7 @@ export class RedisPort {
 
   constructor(given: MinimalBackend, options: RedisPortOptions = {}) {
     const backend = new BackendWithDefaults(given);
-    const {
-      random = systemRandom,
-      clock = systemClock,
-      turns = NO_LIMIT,
-      reviewMs = 500,
-    } = options;
+    const { random = systemRandom, clock = systemClock, turns = NO_LIMIT } = options;
     // Outside of a cluster, the ids of clients end with their process, and begin at 1 as in Redis.
     this.#ids = new NodeNumbers(backend.node, backend.node === 0 ? undefined : random);
     const overflow = (): void => this.#drop(() => true, 'too many messages wait for delivery');
@@ -82,7 +77,7 @@ export class RedisPort {
       waiters: new Waiters(backend),
       clients: new Map(),
       subscriptions,
-      masters: new Masters({ backend, clock, reviewMs, publish }),
+      masters: new Masters(backend, publish),
       returns: new Returns(backend, clock),
       cursors: new ScanCursors(backend.node, random),
       encodings: new Map(),
@@ -155,12 +150,9 @@ export class RedisPort {
     return [numberWord(topic?.since.size ?? 0)];
   }
 
-  /**
-   * Checks whether the master is lost, and tells clients with `+switch-master`. Call it about twice
-   * a second: a silent node counts as lost after three checks in a row.
-   */
+  /** Tells clients with `+switch-master` if the master has changed since the last call. */
   reviewNodes(): Promise<void> {
-    return this.#state.masters.review();
+    return this.#state.masters.announce();
   }
 
   /**
@@ -222,19 +214,20 @@ export class RedisPort {
     return known && { node: known.node, epoch: known.epoch };
   }
 
-  /** Makes this node the master in place of the current master, and tells the subscribers. */
+  /** @deprecated The backend names the master. This method does the same as `reviewNodes`. */
   claimMaster(): void {
-    void this.#state.masters.claim();
+    void this.reviewNodes();
   }
 
-  /** For a node that stops: if it is the master, names another node and tells the subscribers. */
+  /** For a node that stops: tells the subscribers the next master, and ends its work as a sentinel. */
   handOver(): Promise<void> {
-    return this.#state.masters.handOver();
+    this.#state.masters.isStopping = true;
+    return this.reviewNodes();
   }
 
-  /** Like `handOver`, for a node that keeps serving. Call it when `Backend.isDegraded` is set. */
+  /** @deprecated The backend names the master. This method does the same as `reviewNodes`. */
   giveUpMaster(): Promise<void> {
-    return this.#state.masters.giveUp();
+    return this.reviewNodes();
   }
 
   /** Resolves when all popped elements whose replies reached no client have been put back. */

@@ -57,6 +57,7 @@ const LASTING = [
   'events',
   'eventFlags',
   'backupTime',
+  'master',
   'timeOfDay',
   'stringPage',
   'pagedString',

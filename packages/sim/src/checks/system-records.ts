@@ -18,6 +18,7 @@ const LETTERS = {
   events: 'e',
   eventFlags: 'f',
   backupTime: 'b',
+  master: 'm',
   timeOfDay: 'w',
   stringPage: 'q',
   pagedString: 'P',

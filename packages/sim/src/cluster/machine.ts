@@ -56,6 +56,7 @@ export class Machine {
   #life: Life;
   #node: DleNode | undefined;
   #closing = false;
+  #cpuMs = 0;
 
   constructor(components: MachineComponents, plan: Plan, id: number) {
     const { time, runHistory, dice } = components;
@@ -118,7 +119,8 @@ export class Machine {
 
   start(): void {
     const { network, dice, wrapDisk, born } = this.#components;
-    const { options, tuning, redis } = this.#plan;
+    const { options, redis } = this.#plan;
+    const tuning = { ...this.#plan.tuning, cpuMs: () => this.#cpuMs };
     if (this.vfs.down) this.vfs.restart();
     network.powerOn(this.id);
     const life = this.#begin();
@@ -221,6 +223,13 @@ export class Machine {
       busy.end();
       life.block(hangMs);
     });
+  }
+
+  /** Lets the process use `cpuMs` of CPU time, and handle no event for `blockedMs`. */
+  compute(cpuMs: number, blockedMs: number): void {
+    const life = this.#life;
+    this.#cpuMs += cpuMs;
+    life.pausedUntil = Math.max(life.pausedUntil, this.#components.time.now + blockedMs);
   }
 
   /** Suspends the machine. Its monotonic clock stands still meanwhile. */

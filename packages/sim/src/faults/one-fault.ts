@@ -70,10 +70,21 @@ export class OneFault {
   get isSteppedAround(): boolean {
     const { raft, health } = this.machine.node?.internals.consensus ?? {};
     const better = this.#cluster.machines.filter((one) => one.priority > this.machine.priority);
-    // Earlier faults can make a node with a higher priority back off for minutes.
-    if (better.some(({ node }) => node?.internals.consensus?.leaderChoice.isBackingOff))
-      return true;
+    if (this.isTolerated) return true;
     return raft?.isLeader === false && (health?.degradation !== undefined || better.length > 0);
+  }
+
+  /**
+   * Whether earlier faults and transfers let the slow node lead: it has taken over from a node that
+   * was slow too, the alternatives keep losing the leadership, or an operator has chosen it.
+   */
+  get isTolerated(): boolean {
+    const { leaderChoice, health } = this.machine.node?.internals.consensus ?? {};
+    const [own, ...others] = leaderChoice?.candidates() ?? [];
+    if (own === undefined) return false;
+    if (health?.degradation) return !own.isSlow || others.every(({ isSlow }) => isSlow);
+    const better = others.filter(({ priority }) => priority > own.priority);
+    return better.length > 0 && (own.isChosen || better.every(({ isSlow }) => isSlow));
   }
 
   #starve(): void {

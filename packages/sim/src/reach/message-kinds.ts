@@ -30,14 +30,14 @@ const QUESTIONS = allOf<PeerRequestName>()(
   ...(['publish', 'spublish', 'subscribers', 'shardSubscribers'] as const),
   ...(['channels', 'shardChannels', 'patterns', 'position', 'cursor', 'invalidate'] as const),
   ...(['clients', 'kill', 'killUser', 'unblock', 'catchUp', 'pause', 'unpause'] as const),
-  ...(['slowLog', 'monitor', 'monitored', 'master'] as const),
+  ...(['slowLog', 'monitor', 'monitored'] as const),
 );
 
 /** These have no common type. A test compares the list with the sources of the server. */
 const OF_MEMBERS: readonly string[] = [
   ...['identify', 'spare', 'clock', 'lease', 'snapshotBegin', 'snapshotChunk', 'snapshotFinish'],
   ...['putPart', 'getPart', 'running', 'subscribers', 'term', 'renew', 'kill', 'chosen'],
-  'degraded',
+  ...['degraded', 'master'],
 ];
 
 /** All kinds of messages and requests that a node understands. */

@@ -15,8 +15,6 @@ const HOST = 303;
 const KEY = `${OF_REDIS}bystander/cached`;
 /** A node that is cut off closes its connections again and again, also before a reply. */
 const PINGS = 20;
-/** After more degradations than this, a node may stay degraded for minutes. */
-const FEW_DEGRADATIONS = 2;
 
 /** A connection with `CLIENT TRACKING` that has read `KEY`. */
 interface Cache {
@@ -57,15 +55,14 @@ export class Bystander {
     await this.#awaitLeadingMaster();
   }
 
-  /** Resolves when the master of the sentinels leads, or has a reason not to. */
+  /** Resolves when the master of the sentinels leads. */
   async #awaitLeadingMaster(): Promise<void> {
     await this.#until('let the master of the sentinels lead', async () => {
       const leader = leaderOf(this.#voters);
       const master = leader && (await this.#masterAt(leader));
       if (leader === undefined || master === undefined) return false;
       if (master === leader) this.#cluster.coverage.count('redis: master leads');
-      const isBackingOff = master.node?.internals.consensus?.leaderChoice.isBackingOff === true;
-      return master === leader || !this.#voters.includes(master) || isBackingOff;
+      return master === leader;
     });
   }
 
@@ -88,15 +85,20 @@ export class Bystander {
   }
 
   /** To be called while the fault lasts, and after the other nodes have taken over. */
-  async checkDuring({ kind, machine, isSlowness }: OneFault): Promise<void> {
+  async checkDuring(fault: OneFault): Promise<void> {
+    const { kind, machine, isSlowness } = fault;
     const others = this.#voters.filter((one) => one !== machine);
     const isDegraded = (): boolean => degradationOf(machine) !== undefined;
     const { connection, isInvalidated } = this.#cache!;
     // A process that has ended or stands still cannot tell its clients anything.
     const isCutOff = kind === 'isolate' || kind === 'hangDisk';
-    if (isCutOff || isSlowness) {
-      const what = `close the Redis connections of ${machine.name}, which is unfit`;
-      await this.#until(what, () => connection.isClosed || (isSlowness && !isDegraded()));
+    if (isCutOff) {
+      const what = `close the Redis connections of ${machine.name}, which is cut off`;
+      await this.#until(what, () => connection.isClosed);
+    } else if (isSlowness && isDegraded()) {
+      await this.#client.sleep(this.#cluster.timeouts(2));
+      if (connection.isClosed)
+        this.#cluster.fail(`the slow ${machine.name} has closed a connection`);
     }
     connection.close();
     // A node invalidates all caches when it loses its leader, long before it closes connections.
@@ -107,7 +109,10 @@ export class Bystander {
     if (isSlowness && !isDegraded()) return;
     await this.#until(`name another master than ${machine.name}`, async () => {
       const master = await this.#masterAt(this.#client.dice.pick(others));
-      return (master !== undefined && master !== machine) || (isSlowness && !isDegraded());
+      return (
+        (master !== undefined && master !== machine) ||
+        (isSlowness && (!isDegraded() || fault.isTolerated))
+      );
     });
     this.#cluster.coverage.count('redis: clients sent away from an unfit node');
   }
@@ -119,7 +124,7 @@ export class Bystander {
     });
     if (!isSlowness) return;
     await this.#until(`end the degradation of ${machine.name}`, () => {
-      return degradationOf(machine) === undefined || machine.degradations > FEW_DEGRADATIONS;
+      return degradationOf(machine) === undefined;
     });
   }
 

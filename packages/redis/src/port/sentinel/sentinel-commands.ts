@@ -1,3 +1,4 @@
+import { isDleError } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
 import type { Endpoint, Protocol } from '../../backend.js';
 import { CommandTable } from '../../commands/table.js';
@@ -8,13 +9,14 @@ import {
   EMPTY_ARRAY,
   errorMessage,
   mapReply,
+  OK,
   textReply,
 } from '../../protocol/replies.js';
 import type { PortClient } from '../client.js';
 import { type PortCommand, portCommand } from '../port-command.js';
+import { DEFAULT_NAME } from './masters.js';
 
 const NO_MASTER = errorMessage('ERR No such master with that name');
-const DEFAULT_NAME = 'dle';
 
 /** The command `SENTINEL`. All nodes name the same master under any name: see `Masters`. */
 export const SENTINEL_COMMAND: PortCommand = {
@@ -37,6 +39,17 @@ export const SENTINEL_COMMAND: PortCommand = {
     portCommand('sentinels', 3, (_words, { port, protocol }) => {
       const { others } = port.backend.endpoints();
       return arrayReply(others.map((other) => instance(other, { flags: 'sentinel' }, protocol)));
+    }),
+    portCommand('failover', 3, (words, { port, caller }) => async () => {
+      port.backend.requireAdmin(caller!);
+      if ((await port.masters.find(latin1(words[2]!))) === undefined) return NO_MASTER;
+      try {
+        await port.backend.failOver();
+        return OK;
+      } catch (thrown) {
+        if (!isDleError(thrown, 'DLE_TRANSFER_FAILED')) throw thrown;
+        return errorMessage(`NOGOODSLAVE ${thrown.message}`);
+      }
     }),
     portCommand('replicas', 3, () => EMPTY_ARRAY),
     portCommand('slaves', 3, () => EMPTY_ARRAY),
