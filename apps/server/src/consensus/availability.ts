@@ -155,6 +155,7 @@ export class Availability {
   }
 
   #review(): void {
+    if (this.hasLeader && !this.isCaughtUp) void this.catchUp();
     const isUnfit = this.isCutOff || this.#node.consensus?.health.degradation;
     this.#notified = isUnfit ? new WeakSet() : undefined;
     this.#cancelTimer = this.#clock.setTimer(() => this.#review(), this.#waits.leaderMs / 10);

@@ -238,12 +238,15 @@ it('a transfer just after another one succeeds', async () => {
 
 it('steps around another kind of fault that begins when the last one ends', async () => {
   const { cluster, harm } = await startHarmedCluster(3);
-  const load = startLoad(cluster, 3);
+  let load = startLoad(cluster, 3);
   await world.sleep(500);
   const usual = await load.measure();
   const harms = ['a slow disk', 'a slow network', 'a disk that hangs', 'too little CPU'] as const;
   for (const name of harms) {
     const leader = await cluster.leader();
+    // The client knows one sentinel, which must not be the sick node.
+    await load.stop();
+    load = startLoad(cluster, (leader % 3) + 1);
     const heal = harm(leader, name);
     await world.sleep(20_000);
     expect(degradedIn(cluster), name).toEqual([leader]);

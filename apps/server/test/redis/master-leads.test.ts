@@ -162,8 +162,8 @@ it('SENTINEL FAILOVER needs an administrator, and another node', async () => {
 
 it('a learner is never the master', async () => {
   const { cluster } = await startRedisCluster(3);
-  await cluster.startNode(4, { join: true, priority: 100 });
-  await cluster.client.addMember(4, cluster.node(4).address);
+  const { address } = await cluster.startNode(cluster.addHost(), { join: true, priority: 100 });
+  await cluster.client.addMember(4, address);
   await world.sleep(2_000);
   expect(await masterAt(4)).toBe(1);
   cluster.killNode(1);
