@@ -313,8 +313,8 @@ export interface Backend {
   readonly master: Master | undefined;
   /**
    * Brings `master` up to date for a client that calls it `name`. Resolves with whether that has
-   * worked. Without this method, the master is the endpoint with the highest priority, and then with
-   * the lowest number.
+   * worked. Without this method, the master is the endpoint with the highest priority, and then
+   * with the lowest number.
    */
   findMaster(name: string): Promise<boolean>;
   /** Makes another node the master. @throws DleError `DLE_TRANSFER_FAILED` if none can take over */

@@ -1,15 +1,16 @@
 import { type Logger, toBytes } from '@dle/common';
 import { TaskQueue } from '@dle/common/internal';
 import type { Address, Answer, Control } from '@dle/net';
+import type { Coordinator } from '../coordination/coordinator.js';
 import type { Peer } from '../peers/peer.js';
+import type { Replica } from '../replica/replica.js';
 import { unavailable } from '../shared/errors.js';
 import { type MasterRecord, parseMasterRecord, type Sentinel } from '../shared/named-master.js';
 import type { Waits } from '../shared/waits.js';
 import { EntryDraft } from '../state/batch.js';
 import { MASTER_KEY } from '../state/system-keys.js';
 import { isOlder } from './leader-choice.js';
-import { askMember, failOver } from './operator-choice.js';
-import type { Consensus } from './raft-runner.js';
+import { askMember, type ChoiceParts, failOver } from './operator-choice.js';
 import { bestOf, type Candidate } from './ranking.js';
 import { waitForReadIndex } from './read-index.js';
 
@@ -26,17 +27,22 @@ export interface MasterQuestion {
   readonly failsOver?: boolean | undefined;
 }
 
+interface MasterParts extends ChoiceParts {
+  readonly replica: Replica;
+  readonly coordinator: Coordinator;
+}
+
 export interface MasterKeeperComponents {
   readonly logger: Logger;
   readonly waits: Waits;
-  readonly consensus: () => Consensus | undefined;
+  readonly consensus: () => MasterParts | undefined;
   /** Undefined if this node has no Redis port. */
   readonly sentinel: () => Sentinel | undefined;
 }
 
 /**
- * Keeps the record that says which node the sentinels name. Only the leader reads and writes it, and
- * it tells the other members, so that one with a slow disk knows the master too. There is no record
+ * Keeps the record that says which node the sentinels name. Only the leader reads and writes it.
+ * It tells the other members, so that one with a slow disk knows the master too. There is no record
  * until a client has asked a sentinel.
  */
 export class MasterKeeper {
@@ -141,7 +147,7 @@ export class MasterKeeper {
     if (failsOver) await failOver(consensus);
   }
 
-  async #read({ raft, replica, coordinator }: Consensus): Promise<void> {
+  async #read({ raft, replica, coordinator }: MasterParts): Promise<void> {
     const { term } = raft.core;
     if (this.#readIn === term) return;
     await waitForReadIndex(raft, 'linearizable');
@@ -151,7 +157,7 @@ export class MasterKeeper {
   }
 
   /** Returns the record to write. Undefined if the present one is right. */
-  #next(consensus: Consensus, name: string | undefined): MasterRecord | undefined {
+  #next(consensus: MasterParts, name: string | undefined): MasterRecord | undefined {
     const old = this.#known;
     const master = old || name !== undefined ? this.#choose(consensus) : undefined;
     const address = master && this.addressOf(master.id);
@@ -172,7 +178,7 @@ export class MasterKeeper {
   }
 
   /** Returns the voter that is the master from now on. */
-  #choose({ leaderChoice, transport }: Consensus): Candidate | undefined {
+  #choose({ leaderChoice, transport }: MasterParts): Candidate | undefined {
     const all = leaderChoice.candidates().flatMap((one) => {
       const peer = transport.peer(one.id);
       if (one.isLeader ? this.#isLeaving : this.#isGone(peer)) return [];
@@ -196,13 +202,13 @@ export class MasterKeeper {
     return peer.unansweredMs > this.#components.waits.masterMs;
   }
 
-  #tell(consensus: Consensus, peer: Peer): void {
+  #tell(consensus: MasterParts, peer: Peer): void {
     if (this.#known === undefined || !peer.isAnswering || isOlder(peer)) return;
     askMember(consensus, peer, { op: MASTER, record: this.#known }).catch(() => {});
   }
 
   /** A leader of 0.3.0 writes no record, and names the master in its answers to probes. */
-  async #followOlder({ raft }: Consensus, { member, report }: Peer): Promise<void> {
+  async #followOlder({ raft }: MasterParts, { member, report }: Peer): Promise<void> {
     const { node: named = 0, epoch = 0 } = report?.master ?? {};
     const node = [named, member.id, raft.core.id].find((id) => this.addressOf(id));
     if (node === undefined) return;
@@ -217,14 +223,14 @@ export class MasterKeeper {
     await this.#components.sentinel()?.announce();
   }
 
-  #consensus(): Consensus {
+  #consensus(): MasterParts {
     const consensus = this.#components.consensus();
     if (consensus !== undefined) return consensus;
     throw unavailable('Raft does not run on this node at the moment; try again');
   }
 }
 
-async function store({ coordinator }: Consensus, record: MasterRecord): Promise<void> {
+async function store({ coordinator }: MasterParts, record: MasterRecord): Promise<void> {
   // At cluster version 1, all keys belong to clients.
   if (!coordinator.isEnabled) return;
   await new Promise<void>((resolve, reject) =>

@@ -1,18 +1,32 @@
-import { DleError } from '@dle/common';
+import { type Clock, DleError } from '@dle/common';
 import { sleep } from '@dle/common/internal';
-import type { Answer, Control } from '@dle/net';
+import type { Address, Answer, Control } from '@dle/net';
+import type { LogProposal, RaftNode } from '@dle/raft';
 import type { Peer } from '../peers/peer.js';
+import type { PeerTransport } from '../peers/peer-transport.js';
 import { unavailable } from '../shared/errors.js';
 import type { Member } from '../shared/member.js';
-import { RETRY_MS } from '../shared/waits.js';
-import type { Consensus } from './raft-runner.js';
+import { RETRY_MS, type Waits } from '../shared/waits.js';
+import type { LeaderChoice } from './leader-choice.js';
+import type { MemberChanges } from './member-changes.js';
 import { bestOf } from './ranking.js';
 
 /** The request by which a leader tells its successor that an operator has chosen it. */
 export const CHOSEN = 'chosen';
 
+/** The parts of `Consensus` that an operator's transfer needs. */
+export interface ChoiceParts {
+  readonly clock: Clock;
+  readonly waits: Waits;
+  readonly raft: RaftNode<LogProposal>;
+  readonly transport: PeerTransport;
+  readonly changes: MemberChanges;
+  readonly leaderChoice: LeaderChoice;
+  readonly master: { update(): Promise<void>; addressOf(id: number): Address | undefined };
+}
+
 /** Runs a transfer that an operator has asked for. The new leader then ranks above priorities. */
-export async function choose(consensus: Consensus, target: number | undefined): Promise<Member> {
+export async function choose(consensus: ChoiceParts, target: number | undefined): Promise<Member> {
   const { raft, changes, leaderChoice, transport, clock, waits } = consensus;
   const { id, term } = raft.core;
   if (target !== id) leaderChoice.offer();
@@ -27,7 +41,7 @@ export async function choose(consensus: Consensus, target: number | undefined): 
 }
 
 /** Answers the request `CHOSEN`, when this node has become the master too. */
-export async function acceptChoice({ raft, leaderChoice, master }: Consensus): Promise<Answer> {
+export async function acceptChoice({ raft, leaderChoice, master }: ChoiceParts): Promise<Answer> {
   if (raft.isLeader) {
     leaderChoice.accept();
     await master.update();
@@ -36,7 +50,7 @@ export async function acceptChoice({ raft, leaderChoice, master }: Consensus): P
 }
 
 /** Runs `SENTINEL FAILOVER` at the leader: chooses the best other voter that has a Redis port. */
-export async function failOver(consensus: Consensus): Promise<void> {
+export async function failOver(consensus: ChoiceParts): Promise<void> {
   const { leaderChoice, master, transport } = consensus;
   await transport.refreshReports();
   const others = leaderChoice.candidates().filter(({ isMaster }) => !isMaster);
@@ -49,7 +63,7 @@ export async function failOver(consensus: Consensus): Promise<void> {
 
 /** Sends a request on the lane `control`, and resolves with the answer. */
 export async function askMember(
-  { waits }: Consensus,
+  { waits }: ChoiceParts,
   peer: Peer | undefined,
   request: Control,
 ): Promise<Control> {

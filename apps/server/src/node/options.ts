@@ -82,8 +82,8 @@ export interface NodeOptions {
    */
   readonly priority?: number;
   /**
-   * Whether this node hands the leadership on when it is degraded, or when another node has a higher
-   * priority or is the master of the sentinels. Default true.
+   * Whether this node hands the leadership on when it is degraded, or when another node has a
+   * higher priority or is the master of the sentinels. Default true.
    */
   readonly automaticTransfers?: boolean;
   /**
