@@ -353,6 +353,22 @@ describe('a table with more than two columns', () => {
     }
   });
 
+  it.each(['ID,n\n7,a\n', ' Id ;n\n7;a\n', 'Members,\n,\nID,n\n7,a\n', '{"ID":7,"n":"a"}'])(
+    'finds the column in another case, and below a title: %j',
+    async (file) => expect(await recordsOf(file, { keyColumn: 'id' })).toEqual(['7={"n":"a"}']),
+  );
+
+  it.each([
+    ['id,n\n7,1\n8,2\nTotal,3\n', 'id', ['line 4 is read as a record: if it is a total']],
+    ['Stock 2026\nid,n\n7,1\n', 'id', ['the text above line 2 is taken for a title']],
+    ['Stock 2026,\n7,1\nSumme:,1\n', undefined, ['if it is a title', 'delete the key "Summe:"']],
+    ['total,1\n7,\n8,1\n', undefined, []],
+  ])('stores no title and no total without a word: %j', async (file, keyColumn, expected) => {
+    const notes: string[] = [];
+    await recordsOf(file, { keyColumn, note: (text) => void notes.push(text) });
+    expect(notes).toEqual(expected.map((text) => expect.stringContaining(text)));
+  });
+
   it('can be a list of objects', async () => {
     const one = '{ "id": 7, "Name": "Müller, Zoé",\n "tags": [1.50, "a b"] }';
     const other = '{"tags":null,"id":"x"}';
@@ -364,7 +380,7 @@ describe('a table with more than two columns', () => {
   });
 
   it.each([
-    ['id', '{"ID":7}', /^line 1: the field "id" is missing/],
+    ['id', '{"ID":7,"Id":8}', /^line 1: the field "id" is missing/],
     ['id', '{"id":null}', /^line 1: key is null/],
     ['id', '[{"id":1,"a":x}]', /^line 1: not JSON/],
     ['email', members, /^line 1: no column has the name "email"; the columns are "E-Mail", "Name"/],

@@ -32,6 +32,8 @@ export interface Step {
   popNumber?: number | undefined;
   /** Set for a step that puts a popped element back. `RunOptions.late` treats it as a pop. */
   readonly isReturn?: boolean | undefined;
+  /** Set when full disks have refused such a step. It may then take the space that its pop freed. */
+  readonly usesReserve?: boolean | undefined;
   /** The execution time of the step in milliseconds, without waits. The backend sets it. */
   runMs?: number | undefined;
 }

@@ -46,5 +46,7 @@ export function isNativeKey(
   if (PAUSED.test(name)) return holds(key, /^$/);
   const [, prefix, fact] = MACHINE_FACT.exec(name) ?? [];
   if (fact === undefined || !holds(key, FACT_VALUES[fact]!)) return false;
-  return holds(Buffer.from(`${prefix}id`, 'latin1'), FACT_VALUES.id!);
+  return ['id', 'unsaved'].every((one) =>
+    holds(Buffer.from(prefix + one, 'latin1'), FACT_VALUES[one]!),
+  );
 }

@@ -53,7 +53,8 @@ export class Source {
     if (!this.#options.isDle || this.#server.database !== 0) return keys;
     const alike = keys.filter((key) => /^(?:queue|machine)\//.test(key));
     if (alike.length === 0) return keys;
-    const asked = [...new Set(alike.flatMap((key) => [key, key.replace(/[^/]*$/, 'id')]))];
+    const beside = (name: string) => alike.map((key) => key.replace(/[^/]*$/, name));
+    const asked = [...new Set([...alike, ...beside('id'), ...beside('unsaved')])];
     const replies = await this.#server.send(asked.map((key) => ['GETRANGE', key, '0', '1023']));
     const values = new Map(asked.map((key, at) => [key, replies[at]]));
     const read = (key: Uint8Array): Buffer | undefined => {

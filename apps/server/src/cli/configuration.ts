@@ -194,7 +194,7 @@ function parseSwitch(text: string, where: string): boolean {
   throw new UsageError(`${where} must be true or false, not '${text}'`);
 }
 
-/** Reads a JSON file with settings. Sizes may be strings such as `64MB`. */
+/** Reads a JSON file with settings. Each value may be text, as in a variable: `"2"`, `"64MB"`. */
 async function readFile(path: string): Promise<Values> {
   const text = await readWholeText(path).catch((thrown: unknown) => {
     const { message } = DleError.from(thrown);
@@ -209,8 +209,9 @@ async function readFile(path: string): Promise<Values> {
     if (name === '$schema') continue;
     if (!Object.hasOwn(SETTINGS, name)) throw unknownSetting(name, path);
     const known = name as SettingName;
+    const { parse, isSwitch } = SETTINGS[known];
     values[known] =
-      SETTINGS[known].isSize && typeof value === 'string'
+      (parse || isSwitch) && typeof value === 'string'
         ? parseValue(known, value, `${name} in ${path}`)
         : value;
   }

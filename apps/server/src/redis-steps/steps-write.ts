@@ -307,6 +307,8 @@ class StepsWrite implements Write {
       keys?.deleteExpired(batch);
       if (hasCleared && !keys!.keepsOldFormats) draft.delete(FLUSH_KEY);
       keys?.write(batch, draft, events);
+      const { steps } = this.#call;
+      if (steps.length === 1 && steps[0]!.usesReserve) draft.weigh(state, Infinity);
       draft.requireOldRecords(state);
     } catch (thrown) {
       const error = DleError.from(thrown);

@@ -74,13 +74,19 @@ describe('a file with settings', () => {
     ['{ "port": 7, }', 'is not a JSON file: see line 1; '],
     ['{\r\n "port": 7, // main\r\n "id": 1\r\n}', 'is not a JSON file: see line 2; '],
     ['{\n "port": 7,\n "join": True,\n "id": 1\n}', 'is not a JSON file: see line 3; '],
-    ['{ "replaceLost": "false" }', "must be true or false, not 'false'"],
+    ['{ "replaceLost": "maybe" }', "must be true or false, not 'maybe'"],
     ['{ "dataDir": "" }', "must be a path or a file: URL, not ''"],
     ['[7]', 'must hold an object, such as { "port": 9001 }'],
     ['', 'is not a JSON file'],
   ])('%j is refused with the reason', async (content, reason) => {
     writeFileSync(file, content);
     expect(await refusal({ config: file }, {})).toContain(reason);
+  });
+
+  it('may have numbers and switches as text, as templates write them', async () => {
+    writeFileSync(file, '{ "id": "2", "port": "9002", "join": "true", "replaceLost": "false" }');
+    const { settings } = await readConfiguration({ config: file }, {});
+    expect(settings).toMatchObject({ id: 2, port: 9002, join: true, replaceLost: false });
   });
 
   it('that does not exist is a usage error with its path', async () => {

@@ -315,12 +315,10 @@ describe('the thread', () => {
     },
   );
 
-  it('is not started again if a bundle lacks its file, and a long step logs what to do', async () => {
+  it('is not started again if a bundle lacks its file, and the node warns before any long step', async () => {
     const { cluster, failures } = await startCounting(3, 1);
     failures[0]![0]!(Object.assign(new Error('no file'), { code: 'MODULE_NOT_FOUND' }));
     await world.sleep(12_000);
-    await cluster.step(1, 2_000);
-    await world.sleep(100);
     const warnings = cluster
       .logOf(1)
       .filter(({ message }) => message.includes('for busy heartbeats'));

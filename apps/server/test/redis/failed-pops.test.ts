@@ -221,3 +221,21 @@ describe('what goes back', () => {
     expect(await redis.lrange('l', 0, -1)).toEqual(['a']);
   });
 });
+
+it.each([
+  ['at once', 40],
+  ['when there is space, if the store is too small for a reserve', 0],
+])('a failed pop goes back on full disks %s', async (_, values) => {
+  const { cluster, connect, redis } = await startRedisCluster(3, { segmentSize: 2 ** 20 });
+  const [worker, job] = [connect(2), 'x'.repeat(100_000)];
+  for (let at = 0; at < values; at++) await redis.set(`value${at}`, job);
+  await worker.multi().rpush('l', job).pexpire('l', HOUR_MS).exec();
+  await failPop(cluster, worker, 'LPOP l');
+  for (const { vfs } of cluster.disks) vfs.capacityBytes = vfs.usedBytes;
+  for (let at = 0; (await send(redis, `SET filler${at} ${job}`)) === 'OK'; at++);
+  await heal(cluster);
+  expect(await send(redis, `RPUSH other ${job}`)).toMatch(/^OOM/);
+  if (values === 0) for (const { vfs } of cluster.disks) vfs.capacityBytes = Infinity;
+  await world.sleep(3_000);
+  expect(await redis.lrange('l', 0, -1)).toEqual([job]);
+});

@@ -181,8 +181,9 @@ it('the names of the master outlast a restart of all nodes, and it changes on fu
   const other = (master % 3) + 1;
   const { pushes } = await RawConnection.open(other, 'SUBSCRIBE +switch-master');
   for (const { vfs } of cluster.disks) vfs.capacityBytes = vfs.usedBytes;
-  const fill = (at: number) => cluster.client.put(`filler${at}`, Buffer.alloc(1_000_000));
-  for (let at = 0; await fill(at).catch(() => false); at++);
+  for (let [at, bytes] = [0, 2 ** 20]; bytes > 1; at++) {
+    await cluster.client.put(`filler${at}`, Buffer.alloc(bytes)).catch(() => (bytes /= 4));
+  }
   cluster.killNode(master);
   await world.sleep(5_000);
   expect(await masterAt(other)).toBe(await cluster.leader());

@@ -117,10 +117,12 @@ it('FLUSHDB leaves queues and machines, and both flushes are logged', async () =
   await copy.close();
   await client.put('machine/ledger/differs', '{"revision":7,"command":1}');
   await client.put('machine/ledger/skip', `[["${'0'.repeat(16)}/${'7'.repeat(16)}",[1]]]`);
+  await (await client.replicate('unused', { ...machine })).close();
   const native = await redis.keys('*');
   expect(native).toContainEqual(expect.stringContaining('/answers/'));
   const own = ['queue/x', 'queue/mails/ready/1', 'queue/a/id/1', 'queue/a/paused', 'machine/7/id'];
   await redis.mset(...[...own, 'machine/7/head', 'page'].flatMap((key) => [key, 'cached']));
+  await redis.set('machine/1/id', '1');
   await redis.set('machine/8/id', '1', 'EX', 600);
   await redis.sadd('queue/a/owner/worker-1', 'cached');
   await redis.flushdb();

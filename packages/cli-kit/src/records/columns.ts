@@ -1,9 +1,16 @@
 import { toBytes } from '@dle/common';
 import { atLine, badLine, type Pair } from './record-format.js';
 
+/** Returns `wanted` if it is among `names`, or else the only name that differs in case or spaces. */
+export function nameAmong(names: readonly string[], wanted: string): string | undefined {
+  if (names.includes(wanted)) return wanted;
+  const alike = names.filter((name) => name.trim().toLowerCase() === wanted.trim().toLowerCase());
+  return alike.length === 1 ? alike[0] : undefined;
+}
+
 /** The columns of a table in which one column holds the keys, and the others form the values. */
 export class Columns {
-  readonly #keyColumn: string;
+  #keyColumn: string;
   /** Undefined before the first row, which names the columns. */
   #names: readonly string[] | undefined;
 
@@ -23,11 +30,13 @@ export class Columns {
     if (twice !== undefined) {
       throw atLine(line, badLine(`two columns have the name ${JSON.stringify(twice)}`));
     }
-    if (!row.includes(this.#keyColumn)) {
+    const keyColumn = nameAmong(row, this.#keyColumn);
+    if (keyColumn === undefined) {
       const names = row.map((name) => JSON.stringify(name)).join(', ');
       const wanted = JSON.stringify(this.#keyColumn);
       throw atLine(line, badLine(`no column has the name ${wanted}; the columns are ${names}`));
     }
+    this.#keyColumn = keyColumn;
     this.#names = row;
     return true;
   }

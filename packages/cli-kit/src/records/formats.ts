@@ -82,7 +82,7 @@ export async function readerFor(
     const isRecords = named === 'jsonl' || options.keyColumn !== undefined;
     return new JsonReader(isRecords ? 'records' : jsonContent(head), options.keyColumn);
   }
-  if (options.keyColumn !== undefined) return columnsReader(text, options);
+  if (options.keyColumn !== undefined) return columnsReader(text, options, note);
   const delimiter = options.delimiter ?? (wanted === 'tsv' ? '\t' : undefined);
   const table = findTable(text, { ...options, delimiter });
   // Quotes and blank cells of the first records can hide their tabs.
@@ -113,8 +113,12 @@ export async function readerFor(
   }
 }
 
-/** Reads a table whose first row names the columns. */
-function columnsReader(text: string, options: ReadFormat): Promise<RecordReader> {
+/** Reads a table whose first row, below a title if there is one, names the columns. */
+function columnsReader(
+  text: string,
+  options: ReadFormat,
+  note: (text: string) => void,
+): Promise<RecordReader> {
   const { format, keyColumn, cells, header } = options;
   if (cells !== 'plain' || header === false) {
     throw new UsageError(
@@ -123,7 +127,10 @@ function columnsReader(text: string, options: ReadFormat): Promise<RecordReader>
   }
   const delimiter = options.delimiter ?? (format === 'tsv' ? '\t' : undefined);
   const table = findTable(text, { delimiter, header: false });
-  return CsvReader.open(table ?? SEPARATED_BY_COMMAS, keyColumn);
+  if (!table?.titleLines) return CsvReader.open(table ?? SEPARATED_BY_COMMAS, keyColumn);
+  const lines = table.titleLines;
+  note(`the text above line ${lines + 1} is taken for a title, and is not stored`);
+  return CsvReader.open({ ...table, header: { lines, text: undefined } }, keyColumn);
 }
 
 function describeHeader({ lines }: Header): string {

@@ -1,4 +1,5 @@
 import { toBytes, toText } from '@dle/common';
+import { nameAmong } from './columns.js';
 import { JsonElements } from './json-elements.js';
 import {
   badLine,
@@ -97,12 +98,12 @@ function pairOfRecord(text: Buffer): Pair {
 
 /** Returns the field as the key, and an object of the other fields as the value. */
 function pairByField(text: Buffer, keyField: string): Pair {
-  parseJson(text.toString());
+  const field = nameAmong(Object.keys(Object(parseJson(text.toString()))), keyField);
   const others: string[] = [];
   let key: Uint8Array | undefined;
   for (const { text: member } of new JsonElements('members').push(text)) {
     const { name, source } = split(member);
-    if (name === keyField) key = bytesOfSource(source, 'key');
+    if (name === field) key = bytesOfSource(source, 'key');
     else others.push(toText(withoutSpace(member))!);
   }
   if (key === undefined) throw badLine(`the field ${JSON.stringify(keyField)} is missing`);

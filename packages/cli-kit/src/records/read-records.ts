@@ -1,6 +1,8 @@
 import { GZIP_ENDING, unpacked } from '../gzip.js';
 import { type Input, STANDARD_INPUT } from '../input.js';
 import { type ReadFormat, readerFor } from './formats.js';
+import { JsonReader } from './json.js';
+import { OddRows } from './odd-rows.js';
 import { atLine, type FileRecord, type RecordReader } from './record-format.js';
 import { readText, type TextChunk } from './text.js';
 
@@ -43,15 +45,20 @@ export async function* readRecords(
   const reader = await readerFor(options.path, head.bytes, options, note);
   const records = [...(await take(reader, head))];
   if (head.hasEnded) records.push(...(await reader.end()));
-  const { fromLine } = options;
-  yield records.filter(({ line }) => line >= fromLine);
-  if (head.hasEnded) return;
-  for await (const chunk of text) yield from(fromLine, await take(reader, chunk));
-  yield from(fromLine, await reader.end());
-}
-
-function* from(line: number, records: Iterable<FileRecord>): Generator<FileRecord> {
-  for (const record of records) if (record.line >= line) yield record;
+  const oddRows = reader instanceof JsonReader ? undefined : new OddRows(options.note);
+  function* wanted(portion: Iterable<FileRecord>): Generator<FileRecord> {
+    for (const record of portion) {
+      if (record.line < options.fromLine) continue;
+      oddRows?.see(record);
+      yield record;
+    }
+  }
+  yield [...wanted(records)];
+  if (!head.hasEnded) {
+    for await (const chunk of text) yield wanted(await take(reader, chunk));
+    yield wanted(await reader.end());
+  }
+  oddRows?.end();
 }
 
 interface Head extends TextChunk {

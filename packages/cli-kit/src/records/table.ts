@@ -23,6 +23,8 @@ export interface Table extends Separated {
   readonly isCertain: boolean;
   /** Whether a row names the columns `key` and `value`. */
   readonly isNamed: boolean;
+  /** The number of lines before the first row that has text in several cells. */
+  readonly titleLines: number;
 }
 
 export interface TableOptions {
@@ -120,7 +122,9 @@ function readAs(
     first!.cells.length === 2 &&
     first!.cells.every(isWords);
   const possibleHeader = mayBeNames ? { line: first!.line, key: first!.cells[0]! } : undefined;
-  return { delimiter, isSpaced, header, isNamed, isCertain, pairs, possibleHeader };
+  const wide = rows.find(({ cells }) => cells.filter((cell) => cell.trim() !== '').length > 1);
+  const titleLines = wide === undefined || wide === rows[0] ? 0 : wide.line - 1;
+  return { titleLines, delimiter, isSpaced, header, isNamed, isCertain, pairs, possibleHeader };
 }
 
 function isWords(cell: string): boolean {

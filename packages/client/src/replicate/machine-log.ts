@@ -50,7 +50,12 @@ export class MachineLog {
     let id = await client.entry(keys.id, limits);
     if (id.value === undefined) {
       const isEmpty = { range: { prefix: keys.prefix }, absent: true } as const;
-      await client.txn({ if: [isEmpty], do: [{ put: keys.id, value: FORMAT }] }, limits);
+      // `FLUSHDB` recognizes a machine by these two keys.
+      const first = [
+        { put: keys.id, value: FORMAT },
+        { put: keys.unsaved, value: '0' },
+      ];
+      await client.txn({ if: [isEmpty], do: first }, limits);
       id = await client.entry(keys.id, limits);
     }
     if (id.value === undefined) {

@@ -6,7 +6,8 @@ import { copyBytes } from './copy-bytes.js';
  * Steps as bytes, to send them to another node. Each step is its number of commands, with the
  * database in the bits 24 to 27, `reports` in 28 and 29, bit 30 set for `isWoken`, bit 31 for a
  * transaction, and both for `mayBlock`. Each command is its number of words, each word its length
- * and its bytes. All numbers have 32 bits, little-endian.
+ * and its bytes. All numbers have 32 bits, little-endian. Outside of a transaction, bit 23 is set
+ * for `usesReserve`.
  */
 const NUMBER_BYTES = 4;
 const TRANSACTION = 0x8000_0000;
@@ -14,6 +15,7 @@ const WOKEN = 0x4000_0000;
 const MAY_BLOCK = TRANSACTION + WOKEN;
 const REPORTS = 0x1000_0000;
 const DATABASE = 0x0100_0000;
+const USES_RESERVE = 0x0080_0000;
 
 /** Leaves out the watches of the steps: they are valid only at the node that has made them. */
 export function encodeSteps(steps: readonly Step[]): Uint8Array {
@@ -27,10 +29,11 @@ export function encodeSteps(steps: readonly Step[]): Uint8Array {
   }
   const bytes = Buffer.allocUnsafe(length);
   let offset = 0;
-  for (const { commands, isTransaction, database = 0, isWoken, mayBlock, reports = 0 } of steps) {
+  for (const step of steps) {
+    const { commands, isTransaction, database = 0, isWoken, mayBlock, reports = 0 } = step;
     const kind = isTransaction ? TRANSACTION : isWoken ? WOKEN : mayBlock ? MAY_BLOCK : 0;
     const head = commands.length + database * DATABASE + reports * REPORTS + kind;
-    offset = writeNumber(bytes, offset, head);
+    offset = writeNumber(bytes, offset, step.usesReserve ? head + USES_RESERVE : head);
     for (const words of commands) {
       offset = writeNumber(bytes, offset, words.length);
       for (const word of words) {
@@ -78,7 +81,8 @@ export function decodeSteps(bytes: Uint8Array): Step[] {
     const head = reader.readNumber();
     const kind = head - (head % WOKEN);
     const isTransaction = kind === TRANSACTION;
-    const commands = reader.readItems(head % DATABASE, readCommand);
+    const usesReserve = (!isTransaction && head % DATABASE === USES_RESERVE + 1) || undefined;
+    const commands = reader.readItems(usesReserve ? 1 : head % DATABASE, readCommand);
     const database = (head >>> 24) & (DATABASES - 1) || undefined;
     if (!isTransaction && commands.length !== 1) throw badSteps();
     const isWoken = kind === WOKEN || undefined;
@@ -91,6 +95,7 @@ export function decodeSteps(bytes: Uint8Array): Step[] {
       isWoken,
       mayBlock: kind === MAY_BLOCK || undefined,
       reports,
+      usesReserve,
       runMs: undefined,
     });
   }

@@ -62,7 +62,6 @@ export class BusyHeartbeats implements SessionMirror {
   readonly #faults: FaultLog;
   readonly #sessions = new Set<string>();
   readonly #renewed = new Set<string>();
-  readonly #stopListening: () => void;
   /** Undefined if no heartbeat thread can run. */
   #startThread: StartBeatThread | undefined;
   #thread: BusyHeartbeatThread | undefined;
@@ -97,7 +96,6 @@ export class BusyHeartbeats implements SessionMirror {
       if (this.#thread === undefined) this.review();
       this.#thread?.post({ type: 'wake' });
     };
-    this.#stopListening = components.busy.onBlocked((ms) => this.#warnOfSilence(ms));
   }
 
   /** Whether the thread is needed: the cluster has several members, and one of them can be busy. */
@@ -181,7 +179,6 @@ export class BusyHeartbeats implements SessionMirror {
     const thread = this.#thread;
     this.#thread = undefined;
     this.#notBefore = Number.POSITIVE_INFINITY;
-    this.#stopListening();
     this.#faults.clear();
     this.#checkReady();
     await thread?.stop();
@@ -251,26 +248,19 @@ export class BusyHeartbeats implements SessionMirror {
     this.#checkReady();
     if (isMissingFile(thrown)) {
       this.#startThread = undefined;
+      const message =
+        `${SUBJECT} cannot start in a bundle, so a Redis command or script that outlasts the election ` +
+        'timeout causes an election: leave dle out of the bundle, or raise electionTimeoutMs';
+      this.#components.logger.warn({}, message);
       return;
     }
     const error = DleError.from(thrown);
     const effect = 'Until it runs again, a long Redis command or script can cause an election';
     this.#faults.report(SUBJECT, `${SUBJECT} has failed: ${error.message}. ${effect}`, error);
   }
-
-  #warnOfSilence(blockedMs: number): void {
-    const canStart = this.#startThread !== undefined;
-    if (canStart || !this.#isNeeded || blockedMs < this.#options.connectTimeoutMs / 2) return;
-    const message =
-      'a Redis command or script has blocked this node for longer than an election timeout, and ' +
-      `${SUBJECT} cannot start in a bundle: leave dle out of the bundle, or raise electionTimeoutMs`;
-    this.#faults.report(SUBJECT, message);
-  }
 }
 
-/**
- * Whether a bundler has left out the file of the thread. That matters only if a step takes long.
- */
+/** Whether a bundler has left out the file of the thread. */
 function isMissingFile(thrown: unknown): boolean {
   return /MODULE_NOT_FOUND$/.test((thrown as NodeJS.ErrnoException | undefined)?.code ?? '');
 }

@@ -6,14 +6,16 @@ import { threadPortOf } from './message-port.js';
 /** The thread gets a small young generation, because it allocates next to nothing. */
 const THREAD_LIMITS = { maxYoungGenerationSizeMb: 1 };
 
-/**
- * Starts the real thread. Undefined if the code does not run from built modules: a CommonJS bundle
- * has no `import.meta.url`.
- */
-export const startHeartbeatWorker: StartBeatThread | undefined =
-  import.meta.url?.endsWith('.js') === true ? start : undefined;
-
-function start(...[settings, failed]: Parameters<StartBeatThread>): ReturnType<StartBeatThread> {
+/** Starts the real thread. It fails with the code `MODULE_NOT_FOUND` in a bundle. */
+export function startHeartbeatWorker(
+  ...[settings, failed]: Parameters<StartBeatThread>
+): ReturnType<StartBeatThread> {
+  // A CommonJS bundle has no `import.meta.url`.
+  if (import.meta.url?.endsWith('.js') !== true) {
+    throw Object.assign(new Error('dle does not run from its own files'), {
+      code: 'MODULE_NOT_FOUND',
+    });
+  }
   const { port1: own, port2: port } = new MessageChannel();
   const worker = new Worker(new URL('./beat-worker.js', import.meta.url), {
     name: 'dle beats',

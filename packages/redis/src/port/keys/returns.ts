@@ -110,6 +110,9 @@ export class Returns {
     // If the client has lost its permission, the node puts the element back in its own name.
     const { ownCaller } = this.#backend;
     if (ownCaller !== undefined && isDenial(reply)) reply = await this.#run(step, ownCaller);
+    if (isFull(reply)) {
+      reply = await this.#run({ ...step, usesReserve: true }, ownCaller ?? caller);
+    }
     if (isError(reply)) client.logLoss(latin1(reply.subarray(1, -2)));
   }
 
@@ -124,10 +127,16 @@ export class Returns {
       );
       // A step of unknown outcome is sent again only if it is certain not to have run.
       const [reply] = (await outcome) ?? [first];
-      if (reply !== undefined && (this.isClosed || !isRetryableReply(reply))) return reply;
+      // If even the reserve has no room, the element waits here until there is space.
+      const waits = reply && (isRetryableReply(reply) || (step.usesReserve && isFull(reply)));
+      if (reply !== undefined && (this.isClosed || !waits)) return reply;
       await sleep(this.#clock, reply === undefined ? 1 : BACKOFF_MS);
     }
   }
+}
+
+function isFull(reply: Uint8Array): boolean {
+  return latin1(reply.subarray(0, 5)) === '-OOM ';
 }
 
 /** Whether the step was refused because of its token or role. */
