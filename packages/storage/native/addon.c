@@ -35,6 +35,7 @@ static napi_status init(napi_env env, napi_value exports) {
       {"verify", dle_verify},
       {"slab", dle_slab},
       {"keepFreeMemory", dle_keep_free_memory},
+      {"returnFreeMemory", dle_return_free_memory},
       {"crc32", crc32},
   };
   napi_value version;

@@ -32,3 +32,12 @@ napi_value dle_keep_free_memory(napi_env env, napi_callback_info info) {
 #endif
   return NULL;
 }
+
+/* returnFreeMemory(), see src/native/native-binding.ts. */
+napi_value dle_return_free_memory(napi_env env, napi_callback_info info) {
+  (void)env, (void)info;
+#ifdef __linux__
+  if (malloc_trim != NULL) malloc_trim(0);
+#endif
+  return NULL;
+}

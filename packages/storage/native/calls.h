@@ -43,6 +43,7 @@ napi_value dle_create_record_reader(napi_env env, napi_callback_info info);
 napi_value dle_seal(napi_env env, napi_callback_info info);
 napi_value dle_verify(napi_env env, napi_callback_info info);
 napi_value dle_keep_free_memory(napi_env env, napi_callback_info info);
+napi_value dle_return_free_memory(napi_env env, napi_callback_info info);
 napi_value dle_slab(napi_env env, napi_callback_info info);
 
 /* Adds the functions of files.c to `exports`. */

@@ -35,6 +35,7 @@ void dle_forget_pages(dle_map *map, dle_look look) {
 enum { BEYOND_THE_END = 0x70000000 };
 /* Probes take at most one in this many of the descriptors that the process may open. */
 enum { DESCRIPTORS_PER_PROBE = 32 };
+/* An estimate if threads race. On arm64, an atomic increment needs a function that musl lacks. */
 static _Atomic long probes;
 
 int dle_open_probe(int fd) {
@@ -47,7 +48,7 @@ int dle_open_probe(int fd) {
   munmap(page, 1);
   if (!is_hidden || probes >= sysconf(_SC_OPEN_MAX) / DESCRIPTORS_PER_PROBE) return -1;
   probe = (int)syscall(SYS_fcntl, (long)fd, (long)F_DUPFD_CLOEXEC, 0L);
-  if (probe >= 0) probes++;
+  if (probe >= 0) probes = probes + 1;
 #else
   (void)fd;
 #endif
@@ -57,7 +58,7 @@ int dle_open_probe(int fd) {
 void dle_close_probe(int fd) {
   if (fd < 0) return;
   close(fd);
-  probes--;
+  probes = probes - 1;
 }
 
 /* If the kernel cannot tell, the pages count as cached, and the read may block. */

@@ -30,6 +30,8 @@ const QUIET_YOUNG_BYTES = 6 * 1024 ** 2;
 const RESTING_TRIGGER_PERCENT = 20;
 /** At rest, free memory is returned and the CPU use is measured once in this many checks. */
 const REST_LOOK_CHECKS = 5;
+/** A node under a steady load never rests. It returns free memory once in this many checks. */
+const RETURN_CHECKS = 20;
 /**
  * The load is light if all threads together use less than this share of a core. Optimized code
  * would then save almost nothing.
@@ -152,7 +154,7 @@ export function afterFirstRequests(
 }
 
 /**
- * Returns a function to call at each check. While the node rests, that function gives free memory
+ * Returns a function to call at each check. From time to time, that function gives free memory
  * back to the system. It returns whether the load is so light that V8 should stop optimizing: hot
  * code was optimized before the rest began, and optimizing all other code over time would take 10
  * MB.
@@ -164,8 +166,10 @@ export function followRest(
 ): (isResting: boolean) => boolean {
   const look = () => ({ at: clock.now(), cpuMs: cpuMs(), handled: handled() });
   let [checks, before, isLight] = [0, look(), false];
+  let activeChecks = 0;
   return (isResting) => {
     if (!isResting) {
+      if (++activeChecks % RETURN_CHECKS === 0) nativeBinding()?.returnFreeMemory?.();
       if (checks > 0) nativeBinding()?.keepFreeMemory(!IS_SMALL);
       [checks, isLight] = [0, false];
     } else if (checks++ % REST_LOOK_CHECKS === 0) {

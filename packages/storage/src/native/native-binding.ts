@@ -40,6 +40,8 @@ export interface NativeBinding extends LookupBinding {
    * what is free now to the system. Does nothing without glibc.
    */
   keepFreeMemory(keeps: boolean): void;
+  /** Returns what is free now to the system, and changes no setting. An older addon lacks it. */
+  returnFreeMemory?(): void;
   /** Does the same as `crc32Between` of `@dle/common`. */
   crc32(bytes: Uint8Array, start: number, end: number, seed: number): number;
   /** `results` receives the results that do not fit into one number, see `KeyFileResult`. */

@@ -5,9 +5,11 @@ import { nativeStatus } from '../../src/index.js';
 const MODULE = new URL('../../dist/internal.js', import.meta.url);
 const { header } = process.report.getReport() as { header: { glibcVersionRuntime?: string } };
 
-it.runIf(nativeStatus().loaded && header.glibcVersionRuntime !== undefined)(
-  'returns the free memory between buffers that are in use',
-  () => {
+it
+  .runIf(nativeStatus().loaded && header.glibcVersionRuntime !== undefined)
+  .each(['keepFreeMemory(false)', 'returnFreeMemory()'])(
+  '%s returns the free memory between buffers that are in use',
+  (call) => {
     const program = `
       import { setTimeout } from 'node:timers/promises';
       import { nativeBinding } from '${MODULE}';
@@ -16,7 +18,7 @@ it.runIf(nativeStatus().loaded && header.glibcVersionRuntime !== undefined)(
       buffers = buffers.filter((_, at) => at % 10 === 9);
       while (process.memoryUsage().arrayBuffers > 10e6) await setTimeout(10, gc());
       const before = process.memoryUsage.rss();
-      nativeBinding().keepFreeMemory(false);
+      nativeBinding().${call};
       console.log(before - process.memoryUsage.rss(), buffers.every((one) => !one.includes(0)));`;
     const flags = ['--expose-gc', '--input-type=module', '--eval', program];
     const [freed, isIntact] = execFileSync(process.execPath, flags).toString().trim().split(' ');
