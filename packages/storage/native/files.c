@@ -21,8 +21,8 @@
 #include <sys/vfs.h>
 #endif
 
+#include "cache-probe.h"
 #include "calls.h"
-#include "page-cache.h"
 
 #ifdef __linux__
 /* Copied from linux/magic.h and linux/fs.h, because Alpine's C compiler comes without them. */
@@ -30,9 +30,6 @@
 #define FS_NOCOW_FL 0x00800000
 #define FS_IOC_GETFLAGS _IOR('f', 1, long)
 #define FS_IOC_SETFLAGS _IOW('f', 2, long)
-#ifndef RWF_NOWAIT
-#define RWF_NOWAIT 0x00000008
-#endif
 #endif
 
 /* Reads `count` numbers. Throws an error and returns 0 if an argument is not a number. */
@@ -187,28 +184,6 @@ static napi_value leads_to(napi_env env, napi_callback_info info) {
 #else
   (void)info;
   return outcome(env, -ENOTSUP);
-#endif
-}
-
-/*
- * Makes the system call directly, because musl has preadv2 only since 1.2.5. The kernel takes the
- * position in two halves, and a 64-bit kernel ignores the second.
- */
-int32_t dle_read_if_cached(int fd, uint8_t *target, size_t length, int64_t position) {
-#ifdef __linux__
-  size_t done = 0;
-  while (done < length) {
-    struct iovec rest = {target + done, length - done};
-    int64_t at = position + (off_t)done;
-    long count = syscall(SYS_preadv2, (long)fd, &rest, 1L, (long)at, (long)(at >> 32), RWF_NOWAIT);
-    if (count < 0 && errno != EAGAIN) return -1;
-    if (count <= 0) break;
-    done += (size_t)count;
-  }
-  return (int32_t)done;
-#else
-  (void)fd, (void)target, (void)length, (void)position;
-  return -1;
 #endif
 }
 

@@ -7,7 +7,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "page-cache.h"
+#include "cache-probe.h"
 
 static dle_map *map_file(int fd, size_t size) {
   dle_map *map = malloc(sizeof *map);

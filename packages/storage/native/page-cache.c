@@ -1,12 +1,11 @@
 #define _GNU_SOURCE
 #include "page-cache.h"
 
-#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <sys/syscall.h>
-#include <unistd.h>
+
+#include "cache-probe.h"
 
 /*
  * How long the bits of a map stay valid. If the store fits into memory, pages are seldom evicted,
@@ -29,36 +28,6 @@ void dle_forget_pages(dle_map *map, dle_look look) {
   map->cached_until_ms = look.now_ms + (loses_pages(map, look) ? RANDOM_CACHED_MS : ms);
   if (map->cached == NULL) map->cached = calloc(words_of(map), sizeof *map->cached);
   else memset(map->cached, 0, words_of(map) * sizeof *map->cached);
-}
-
-/* No segment reaches this offset, so the page there is never cached. */
-enum { BEYOND_THE_END = 0x70000000 };
-/* Probes take at most one in this many of the descriptors that the process may open. */
-enum { DESCRIPTORS_PER_PROBE = 32 };
-/* An estimate if threads race. On arm64, an atomic increment needs a function that musl lacks. */
-static _Atomic long probes;
-
-int dle_open_probe(int fd) {
-  int probe = -1;
-#ifdef __linux__
-  unsigned char state = 0;
-  void *page = mmap(NULL, 1, PROT_READ, MAP_PRIVATE, fd, BEYOND_THE_END);
-  if (page == MAP_FAILED) return -1;
-  int is_hidden = mincore(page, 1, &state) == 0 && state & 1;
-  munmap(page, 1);
-  if (!is_hidden || probes >= sysconf(_SC_OPEN_MAX) / DESCRIPTORS_PER_PROBE) return -1;
-  probe = (int)syscall(SYS_fcntl, (long)fd, (long)F_DUPFD_CLOEXEC, 0L);
-  if (probe >= 0) probes = probes + 1;
-#else
-  (void)fd;
-#endif
-  return probe;
-}
-
-void dle_close_probe(int fd) {
-  if (fd < 0) return;
-  close(fd);
-  probes = probes - 1;
 }
 
 /* If the kernel cannot tell, the pages count as cached, and the read may block. */

@@ -28,20 +28,6 @@ enum { DLE_PART_KEY, DLE_PART_RECORD };
  */
 int dle_ask_page_cache(dle_map *map, size_t first, size_t last, dle_look look);
 
-/*
- * Linux reports all pages of a file as cached to a process that neither owns it nor may write it.
- * For such a file, this returns a new descriptor, on which reads that may not wait find out the
- * truth. Returns -1 for any other file.
- */
-int dle_open_probe(int fd);
-void dle_close_probe(int fd);
-
-/*
- * Reads as many bytes as the page cache has. Returns -1 if the system cannot read in that way. It
- * is defined in files.c.
- */
-int32_t dle_read_if_cached(int fd, uint8_t *target, size_t length, int64_t position);
-
 /* Clears the bits of a map, and sets the time until which new bits are valid. */
 void dle_forget_pages(dle_map *map, dle_look look);
 

@@ -178,6 +178,7 @@ export function putsWrite(
     const isPlain = requestKeysOf === undefined || !endsLifetime(batch.state, puts);
     const drafts = isPlain ? undefined : draftsOf(puts, batch, requestKeysOf);
     if (drafts === undefined) return batch.addPrepared(new PutEntries(puts));
+    if (batch.state.looksAhead) batch.state.requireOldRecords(drafts.flatMap(({ open }) => open));
     const first = batch.index;
     for (const draft of drafts) batch.add(draft);
     return first;
@@ -326,6 +327,7 @@ export class DeleteWrite implements Write {
       keys?.deleteExpired(batch);
       keys?.write(batch, draft);
       if (draft.isEmpty) draft.delete(keys === undefined ? key : NOOP_KEY);
+      draft.requireOldRecords(batch.state);
     } catch (thrown) {
       ignoreDamage(thrown);
       draft = new EntryDraft();
