@@ -39,3 +39,13 @@ it('dle status shows the process of a node', async () => {
   const { stdout } = await runDle(node.address, ['status']);
   expect(stdout.toString()).toMatch(/leader {2}pid\n1 .* 4321\n/);
 });
+
+it('dle status shows the rate of a snapshot and the time left, if the node reports them', async () => {
+  const node = await startNode();
+  const begun = { peer: 2, index: 7, doneBytes: 41, totalBytes: 100 };
+  const sending = [begun, { ...begun, peer: 3, bytesPerSecond: 67_108_864, remainingMs: 8_200 }];
+  node.statusOverrides = { snapshots: { sent: 0, received: 0, sending } };
+  const { stdout } = await runDle(node.address, ['status']);
+  expect(stdout.toString()).toContain('node 2 a snapshot of index 7: 41 %\n');
+  expect(stdout.toString()).toContain('node 3 a snapshot of index 7: 41 %, 67.1 MB/s, 9 s left\n');
+});
