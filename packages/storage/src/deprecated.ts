@@ -1,7 +1,8 @@
 /** Names of earlier releases, for applications that use them. */
+
+import type { SnapshotChunk } from './compaction/chunks/chunk.js';
 import type { KeyFileCounters } from './key-files/key-files.js';
 import type { TaskOptions, TaskProgress } from './shared/types.js';
-import type { SnapshotChunk } from './snapshot/chunk.js';
 import type { SnapshotExport } from './snapshot/snapshot-export.js';
 import type { SnapshotImporter } from './snapshot/snapshot-importer.js';
 

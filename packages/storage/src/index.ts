@@ -9,6 +9,7 @@ export {
 } from '@dle/common';
 export type { BackupReport } from './backup/backups.js';
 export type { RestoreReport } from './backup/restore.js';
+export type { CountedChunk, SnapshotChunk } from './compaction/chunks/chunk.js';
 export type { CompactionProgress, CompactOptions } from './compaction/compactor.js';
 export type {
   BaseChunk,
@@ -49,7 +50,6 @@ export type {
   VerifyReport,
   WriteNeed,
 } from './shared/types.js';
-export type { CountedChunk, SnapshotChunk } from './snapshot/chunk.js';
 export type { SnapshotExport } from './snapshot/snapshot-export.js';
 export type { ImportOptions, SnapshotImporter } from './snapshot/snapshot-importer.js';
 export { LogStore } from './store/log-store.js';

@@ -7,19 +7,10 @@ import { DleError, systemClock } from '@dle/common';
 import { buildKeyFile } from '../key-files/build-key-file.js';
 import { FileModes } from '../vfs/file-system.js';
 import { NodeVfs } from '../vfs/node-vfs.js';
-import { type ChunkJob, createChunkJob } from './chunk-jobs.js';
+import type { Answer, PlainError, Question, Report, Request } from './background-messages.js';
+import { type ChunkJob, createChunkJob } from './chunks/chunk-jobs.js';
 import { CompactionJob } from './compaction-job.js';
-import type {
-  Answer,
-  Candidates,
-  CompactionHost,
-  CompactionOutput,
-  Moves,
-  PlainError,
-  Question,
-  Report,
-  Request,
-} from './compaction-order.js';
+import type { Candidates, CompactionHost, CompactionOutput, Moves } from './compaction-order.js';
 
 /**
  * One instance serves all jobs, because finding the file modes takes a listing of the directory.

@@ -12,18 +12,10 @@ import { nativeStatus } from '../native/native.js';
 import type { HeldDirectory } from '../vfs/held-directory.js';
 import { NodeVfs } from '../vfs/node-vfs.js';
 import type { Vfs } from '../vfs/vfs.js';
-import { type ChunkJob, type ChunkOrder, createChunkJob } from './chunk-jobs.js';
+import type { Answer, PlainError, Question, Report, Request } from './background-messages.js';
+import { type ChunkJob, type ChunkOrder, createChunkJob } from './chunks/chunk-jobs.js';
 import { CompactionJob } from './compaction-job.js';
-import type {
-  Answer,
-  CompactionHost,
-  CompactionOrder,
-  CompactionOutcome,
-  PlainError,
-  Question,
-  Report,
-  Request,
-} from './compaction-order.js';
+import type { CompactionHost, CompactionOrder, CompactionOutcome } from './compaction-order.js';
 
 /** Building the key file of a segment up to this size takes less time than starting the thread. */
 const SMALL_SEGMENT_BYTES = 4 * 1024 * 1024;

@@ -1,14 +1,14 @@
 import { DleError } from '@dle/common';
 import type { Background } from '../compaction/background.js';
-import type { ChunkJob } from '../compaction/chunk-jobs.js';
+import type { CountedChunk } from '../compaction/chunks/chunk.js';
+import type { ExportedChunk, WantedChunk } from '../compaction/chunks/chunk-exporter.js';
+import type { ChunkJob } from '../compaction/chunks/chunk-jobs.js';
 import type { DamageList } from '../files/damage.js';
 import type { OrderedReads } from '../scan/ordered-reads.js';
 import type { StoreIterator } from '../scan/store-iterator.js';
 import type { Snapshot } from '../scan/types.js';
 import { copyOf } from '../shared/bytes.js';
 import type { KeySnapshot, Pair, StoredBytes } from '../shared/types.js';
-import type { CountedChunk } from './chunk.js';
-import type { ExportedChunk, WantedChunk } from './chunk-exporter.js';
 
 /**
  * The state of a replicated store at one log index, for another node. Writes and compaction

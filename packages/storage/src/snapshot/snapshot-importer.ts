@@ -1,22 +1,25 @@
 import { DleError, isDleError, systemClock } from '@dle/common';
 import { TaskQueue } from '@dle/common/internal';
 import { Background } from '../compaction/background.js';
-import type { ChunkJob } from '../compaction/chunk-jobs.js';
+import { isSameStart, type SnapshotChunk } from '../compaction/chunks/chunk.js';
+import {
+  type ImportState,
+  refused,
+  type StagingProgress,
+} from '../compaction/chunks/chunk-importer.js';
+import type { ChunkJob } from '../compaction/chunks/chunk-jobs.js';
 import type { Floor } from '../files/log-floor.js';
 import { encodeLocalState, LocalState } from '../log/local-state.js';
 import { copyOf } from '../shared/bytes.js';
 import { DEFAULT_SEGMENT_BYTES, MAX_FLOOR_STATE_BYTES } from '../shared/limits.js';
 import type { Vfs, VfsLock } from '../vfs/vfs.js';
-import { isSameStart, type SnapshotChunk } from './chunk.js';
-import { type ImportState, refused } from './chunk-importer.js';
-import { writeSnapshotFiles } from './snapshot-files.js';
+import { FIRST_SORTED_SEGMENT, SNAPSHOT_RUN, writeSnapshotFiles } from './snapshot-files.js';
 import {
   awaitsInstall,
   beginInstall,
   clearStaging,
   newProgress,
   readProgress,
-  type StagingProgress,
   stagingOf,
   writeProgress,
 } from './staging.js';
@@ -201,7 +204,13 @@ export class SnapshotImporter {
     const [staging, progress] = [this.#staging, this.#progress];
     // A job that has failed may have left segments that the marker does not list.
     await clearStaging(this.#vfs, staging, progress);
-    const order = { staging, progress, segmentSize: this.#options.segmentSize };
+    const order = {
+      firstId: FIRST_SORTED_SEGMENT,
+      run: SNAPSHOT_RUN,
+      staging,
+      progress,
+      segmentSize: this.#options.segmentSize,
+    };
     const bytes = next === undefined ? records.length : Number.POSITIVE_INFINITY;
     return this.#background.openChunkJob({ import: order }, bytes);
   }

@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import type { StagingProgress } from '../compaction/chunks/chunk-importer.js';
 import type { Floor } from '../files/log-floor.js';
 import { type ReplacementMarker, replaceStore } from '../files/replace-store.js';
 import { isLockName } from '../files/store-names.js';
@@ -10,19 +11,6 @@ import { FIRST_SORTED_SEGMENT } from './snapshot-files.js';
 
 /** Holds a snapshot while it is received, inside the directory of the store that it replaces. */
 const STAGING_DIRECTORY = 'import.draft';
-
-/** The part of a snapshot that is durable. A marker in the staging directory stores it. */
-export interface StagingProgress {
-  readonly storeId: string;
-  /** `state` is in base64. */
-  readonly floor: { readonly index: number; readonly term: number; readonly state: string };
-  /** Number of complete sorted segments. */
-  readonly segments: number;
-  /** The last key in them, in base64. Absent while there is none. */
-  readonly after?: string;
-  /** Whether the last chunk has been received. */
-  readonly complete: boolean;
-}
 
 export function stagingOf(directory: string): string {
   return join(directory, STAGING_DIRECTORY);

@@ -1,13 +1,13 @@
 import { isDleError } from '@dle/common';
-import type { CandidateBatch } from '../compaction/candidate-batch.js';
-import { InputRecords, RUN_BYTES } from '../compaction/job-inputs.js';
-import { type SegmentSlots, slotOf } from '../key-index/position.js';
-import type { SegmentFiles } from '../log/segment-files.js';
-import { nativeBinding } from '../native/native.js';
-import type { RecordReader } from '../native/native-binding.js';
-import type { ReadFrom, ScanTask } from '../scan/task.js';
-import type { ViewFiles } from '../scan/view.js';
-import { allocate } from '../shared/bytes.js';
+import { type SegmentSlots, slotOf } from '../../key-index/position.js';
+import type { SegmentFiles } from '../../log/segment-files.js';
+import { nativeBinding } from '../../native/native.js';
+import type { RecordReader } from '../../native/native-binding.js';
+import type { ReadFrom, ScanTask } from '../../scan/task.js';
+import type { ViewFiles } from '../../scan/view.js';
+import { allocate } from '../../shared/bytes.js';
+import type { CandidateBatch } from '../candidate-batch.js';
+import { InputRecords, RUN_BYTES } from '../job-inputs.js';
 
 /** All maps are removed after this many bytes, so that page tables do not grow with the store. */
 const UNMAP_AFTER_BYTES = 1024 ** 3;

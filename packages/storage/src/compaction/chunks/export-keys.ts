@@ -1,10 +1,10 @@
 import { compareBytes } from '@dle/common';
-import { CandidateBatch, candidateMerge } from '../compaction/candidate-batch.js';
-import { DONE, type KeyFileMerge } from '../key-files/key-merge.js';
-import type { Clear } from '../log/clears.js';
-import { clearedAt } from '../scan/cleared-parts.js';
-import type { KeySource } from '../scan/key-source.js';
-import type { ScanTask, ScanWait } from '../scan/task.js';
+import { DONE, type KeyFileMerge } from '../../key-files/key-merge.js';
+import type { Clear } from '../../log/clears.js';
+import { clearedAt } from '../../scan/cleared-parts.js';
+import type { KeySource } from '../../scan/key-source.js';
+import type { ScanTask, ScanWait } from '../../scan/task.js';
+import { CandidateBatch, candidateMerge } from '../candidate-batch.js';
 
 /** The number of keys that are merged without a pause. */
 const BATCH = 2_048;

@@ -1,21 +1,35 @@
 import { DleError, equalBytes } from '@dle/common';
-import { SortedWriter } from '../compaction/sorted-writer.js';
-import { compareRanges } from '../key-files/key-block.js';
-import { SORTED_HEADER_BYTES } from '../key-files/sorted-segment.js';
-import { RecordKind, RecordView } from '../log/record.js';
-import { nativeBinding } from '../native/native.js';
-import { corrupt } from '../shared/errors.js';
-import { MAX_SEGMENTS } from '../shared/limits.js';
-import type { Vfs } from '../vfs/vfs.js';
+import { compareRanges } from '../../key-files/key-block.js';
+import { SORTED_HEADER_BYTES } from '../../key-files/sorted-segment.js';
+import { RecordKind, RecordView } from '../../log/record.js';
+import { nativeBinding } from '../../native/native.js';
+import { corrupt } from '../../shared/errors.js';
+import { MAX_SEGMENTS } from '../../shared/limits.js';
+import type { Vfs } from '../../vfs/vfs.js';
+import { SortedWriter } from '../sorted-writer.js';
 import type { SnapshotChunk } from './chunk.js';
-import { FIRST_SORTED_SEGMENT, SNAPSHOT_RUN } from './snapshot-files.js';
-import type { StagingProgress } from './staging.js';
 
 /** The lowest index of a record. */
 const FIRST_INDEX = 1;
 const CHUNK_ORIGIN = { name: 'a chunk of a snapshot', offset: 0 };
 
+/** The part of a snapshot that is durable. A marker in the staging directory stores it. */
+export interface StagingProgress {
+  readonly storeId: string;
+  /** `state` is in base64. */
+  readonly floor: { readonly index: number; readonly term: number; readonly state: string };
+  /** Number of complete sorted segments. */
+  readonly segments: number;
+  /** The last key in them, in base64. Absent while there is none. */
+  readonly after?: string;
+  /** Whether the last chunk has been received. */
+  readonly complete: boolean;
+}
+
 export interface ImportOrder {
+  /** The id of the first segment of the snapshot, and the sorted run of all of them. */
+  readonly firstId: number;
+  readonly run: number;
   readonly staging: string;
   readonly segmentSize: number;
   /** The import continues after these segments. */
@@ -58,7 +72,7 @@ export class ChunkImporter {
     if (next !== undefined && (records.length === 0 || !equalBytes(next, last!))) {
       throw refused('the last key of the chunk is not its `next`');
     }
-    if (FIRST_SORTED_SEGMENT + this.#progress.segments + cuts.length >= MAX_SEGMENTS) {
+    if (this.#order.firstId + this.#progress.segments + cuts.length >= MAX_SEGMENTS) {
       throw refused('the snapshot needs too many segments: use larger ones');
     }
     let from = 0;
@@ -116,8 +130,8 @@ export class ChunkImporter {
     this.#writer ??= new SortedWriter(this.#vfs, {
       directory: this.#order.staging,
       storeId: this.#progress.storeId,
-      id: FIRST_SORTED_SEGMENT + this.#progress.segments,
-      run: SNAPSHOT_RUN,
+      id: this.#order.firstId + this.#progress.segments,
+      run: this.#order.run,
       firstIndex: FIRST_INDEX,
     });
     this.#writer.add(records);

@@ -1,8 +1,8 @@
 import type { Clock } from '@dle/common';
-import type { ViewFiles } from '../scan/view.js';
-import { ChunkExporter } from '../snapshot/chunk-exporter.js';
-import { ChunkImporter, type ImportOrder } from '../snapshot/chunk-importer.js';
-import type { Vfs } from '../vfs/vfs.js';
+import type { ViewFiles } from '../../scan/view.js';
+import type { Vfs } from '../../vfs/vfs.js';
+import { ChunkExporter } from './chunk-exporter.js';
+import { ChunkImporter, type ImportOrder } from './chunk-importer.js';
 
 /** A job that handles one chunk of a snapshot in each call. It takes and returns plain data. */
 export interface ChunkJob<Input = unknown, Output = unknown> {
