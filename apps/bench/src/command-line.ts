@@ -7,6 +7,8 @@ import type { CompareOptions } from './compare/measure-compare.js';
 import { COMPARED_ROWS, groupOf } from './compare/rows.js';
 import { fromWhereTyped } from './data-directory.js';
 import { FLEET_WORKLOAD_NAMES } from './fleet/measure-fleet.js';
+import { KIND_NAMES } from './grown/kinds.js';
+import type { GrownOptions } from './grown/measure-grown.js';
 import { LARGE_STEP_NAMES } from './large-steps/large-steps.js';
 import { REDIS_WORKLOAD_NAMES } from './redis.js';
 import type { SoakOptions } from './soak/measure-soak.js';
@@ -24,6 +26,7 @@ const MIN_KEYS = 2_000;
 const MAX_KEYS = 16_000_000;
 const MAX_GROWTH_KEYS = 200_000_000;
 const DEFAULT_MINUTES = 40;
+const GROWN = { keys: 2_000_000, seconds: 20 };
 const SOAK_SECONDS = 7_200;
 /** `bench compare` takes ten minutes for all rows. */
 const SECONDS_PER_ROW = 35;
@@ -42,7 +45,7 @@ const SECONDS_OF_START = { fixed: 4, perRow: 3.25, withNodes: 60 };
 const FAR_REDIS_WORKLOADS = ['commands', 'valkey'] as const;
 
 /** The options of each command, besides those for its outputs. */
-const OPTIONS: Readonly<Record<BenchName | 'all' | 'compare' | 'soak', readonly string[]>> = {
+const OPTIONS: Readonly<Record<Command['bench'], readonly string[]>> = {
   store: ['ops'],
   cluster: ['ops', 'rounds', 'round-ms', 'distance'],
   fleet: ['ops', 'rounds', 'round-ms', 'only', 'distance'],
@@ -54,6 +57,7 @@ const OPTIONS: Readonly<Record<BenchName | 'all' | 'compare' | 'soak', readonly 
   zones: ['ops', 'rounds', 'round-ms', 'distance'],
   all: ['ops', 'keys', 'rounds', 'round-ms', 'kills', 'only', 'minutes'],
   compare: ['only', 'seconds', 'starts'],
+  grown: ['keys', 'seconds', 'only'],
   soak: ['seconds', 'pace'],
 };
 
@@ -84,6 +88,7 @@ export type Command = Outputs &
     | ({ readonly bench: 'all' } & All)
     | ({ readonly bench: 'compare' } & CompareOptions)
     | ({ readonly bench: 'soak' } & SoakOptions)
+    | ({ readonly bench: 'grown' } & GrownOptions)
   );
 
 /** Parses the arguments. Returns undefined after printing the help text. */
@@ -91,7 +96,13 @@ export async function parseCommandLine(words: readonly string[]): Promise<Comman
   const flags = await commandLine(words).parseAsync();
   if (flags.help === true) return undefined;
   const bench = flags._.join(' ') || 'store';
-  if (bench !== 'all' && bench !== 'compare' && bench !== 'soak' && !isBenchName(bench)) {
+  if (
+    bench !== 'all' &&
+    bench !== 'compare' &&
+    bench !== 'soak' &&
+    bench !== 'grown' &&
+    !isBenchName(bench)
+  ) {
     throw new UsageError(`unknown benchmark: ${bench}`);
   }
   for (const name of Object.values(OPTIONS).flat()) {
@@ -102,6 +113,11 @@ export async function parseCommandLine(words: readonly string[]): Promise<Comman
   const { ops: operations, keys, rounds, 'round-ms': roundMs, kills, only, distance } = flags;
   if (bench === 'soak') {
     return { bench, seconds: flags.seconds ?? SOAK_SECONDS, pace: flags.pace ?? 1, ...outputs };
+  }
+  if (bench === 'grown') {
+    const size = parseWhole('--keys', keys ?? `${GROWN.keys}`, MIN_KEYS, MAX_GROWTH_KEYS);
+    const kinds = choose(KIND_NAMES, only, 'kind of data');
+    return { bench, keys: size, seconds: flags.seconds ?? GROWN.seconds, kinds, ...outputs };
   }
   if (bench === 'compare') {
     const rows = choose(COMPARED_ROWS, only, 'row');
@@ -154,6 +170,7 @@ function commandLine(words: readonly string[]) {
     .command('storage', 'the store compared to lmdb, classic-level, a Map and plain files')
     .command('growth', 'time, memory and stalls with up to 50 million keys: a store and a cluster')
     .command('all', 'all of them, with shorter rounds and fewer sizes')
+    .command('grown', 'cost of a steady load, and upkeep of grown data, beside Valkey and Kvrocks')
     .command('soak', 'memory under a light load of everything that comes and goes: three nodes')
     .command(
       'compare <old> [new]',
@@ -174,7 +191,8 @@ function commandLine(words: readonly string[]) {
         ...TEXT,
         describe:
           'storage, growth: numbers of records, separated by commas ' +
-          `[default: ${DEFAULTS.storage.sizes}; growth: ${DEFAULTS.growth.sizes}]`,
+          `[default: ${DEFAULTS.storage.sizes}; growth: ${DEFAULTS.growth.sizes}]; ` +
+          `grown: one number [default: ${GROWN.keys}]`,
       },
       rounds: {
         ...integerBetween('--rounds', 1, 100),
@@ -214,7 +232,7 @@ function commandLine(words: readonly string[]) {
       },
       seconds: {
         ...integerBetween('--seconds', 1, 100_000),
-        describe: `compare: duration of the run [default: ${SECONDS_PER_ROW} for each row, and at least ${MIN_STARTS * SECONDS_OF_START.withNodes} with nodes]; soak: the same [default: ${SOAK_SECONDS}]`,
+        describe: `compare: duration of the run [default: ${SECONDS_PER_ROW} for each row, and at least ${MIN_STARTS * SECONDS_OF_START.withNodes} with nodes]; soak: the same [default: ${SOAK_SECONDS}]; grown: of each load [default: ${GROWN.seconds}]`,
       },
       pace: {
         ...integerBetween('--pace', 1, 100),

@@ -1,14 +1,13 @@
 import { execFile } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { startRedis } from '@dle/redis/testing';
 import { ProcessCluster } from '@dle/server/testing';
+import { DLE_COMMAND } from './programs.js';
 import { type Column, count, type Table, tableOf } from './table.js';
 import { atLeast, type Target, target } from './targets.js';
 
-const COMMAND = fileURLToPath(new URL('../../dle/bin/dle.js', import.meta.url));
 const FULL_KEYS = 200_000;
 
 /** For each type, the Lua code that creates the key `k`. */
@@ -57,7 +56,12 @@ export async function measureImport(
       await run('redis-cli', ['-p', `${redis.port}`, 'EVAL', fill, '0']);
       const urls = [`redis://127.0.0.1:${redis.port}/0`, `redis://127.0.0.1:${port}/${database}`];
       const start = performance.now();
-      const { stdout } = await run(process.execPath, [COMMAND, 'import-redis', '--quiet', ...urls]);
+      const { stdout } = await run(process.execPath, [
+        DLE_COMMAND,
+        'import-redis',
+        '--quiet',
+        ...urls,
+      ]);
       if (Number.parseInt(stdout, 10) !== keys) throw new Error(`${type}: ${stdout}`);
       rows.push({ type, keys, keysPerSecond: (1_000 * keys) / (performance.now() - start) });
     }

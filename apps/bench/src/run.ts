@@ -4,6 +4,7 @@ import { runBench } from './benches.js';
 import { type Command, parseCommandLine, UsageError } from './command-line.js';
 import { measureCompare } from './compare/measure-compare.js';
 import { withDataDirectory } from './data-directory.js';
+import { measureGrown } from './grown/measure-grown.js';
 import { Interrupted, interruptible } from './interruption.js';
 import { renderPage } from './page/page.js';
 import { fieldsOf, type Report, renderReport } from './report.js';
@@ -64,6 +65,7 @@ async function measure(command: Command, signal: AbortSignal, directory: string)
       const options = { ...command, directory };
       if (options.bench === 'compare') report = await measureCompare(components, options);
       else if (options.bench === 'soak') report = await measureSoak(components, options);
+      else if (options.bench === 'grown') report = await measureGrown(components, options);
       else report = await runBench(options.bench, components, options);
     } catch (thrown) {
       if (report !== undefined) add({ bench, report, error: messageOf(thrown) });

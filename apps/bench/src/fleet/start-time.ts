@@ -4,12 +4,12 @@ import { promisify } from 'node:util';
 import { DURABILITY } from '../dle-cluster.js';
 import { drive } from '../drive.js';
 import { inTurns, summarizeOutcome } from '../in-turns.js';
+import { DLE_COMMAND } from '../programs.js';
 import { atMost, target } from '../targets.js';
 import type { Fleet, Results } from './fleet.js';
 
 /** The build from which the package `dle` is made. */
 const ENTRY = fileURLToPath(new URL('../../../dle/dist/index.js', import.meta.url));
-const COMMAND = fileURLToPath(new URL('../../../dle/bin/dle.js', import.meta.url));
 const STARTS_A_ROUND = 3;
 
 /** Compares processes that use dle with an empty one, from their start to their end. */
@@ -24,7 +24,7 @@ export async function measureStart(fleet: Fleet, { rows, targets }: Results): Pr
     return drive(start, { inFlight: 1, count, signal });
   };
   await client.put('greeting', 'hello', { exactlyOnce: true });
-  const get = [COMMAND, 'get', 'greeting', '--endpoints', cluster.endpoints.join()];
+  const get = [DLE_COMMAND, 'get', 'greeting', '--endpoints', cluster.endpoints.join()];
   for (const [operation, words, durability, most] of [
     ["import 'dle'", [ENTRY], '', 2.5],
     ['dle get', get, DURABILITY.get, 3],

@@ -15,6 +15,7 @@ const HEADINGS: Readonly<Record<Part['bench'], string>> = {
   growth: 'Growth',
   redis: 'Beside Redis',
   compare: 'Two builds',
+  grown: 'A grown cluster',
   soak: 'Memory in a long run',
   operations: 'TLS and restarts',
   zones: 'Across zones',
