@@ -29,6 +29,7 @@ const PAGES = [
   'docs/store.md',
   'docs/commands.md',
   'docs/errors.md',
+  'docs/upgrade.md',
   ...(hasRedis() ? ['docs/redis.md'] : []),
   'packages/client/README.md',
   'packages/common/README.md',
