@@ -1,8 +1,11 @@
 const MIN_SIZE = 2;
 /** The most parts of a snapshot or a backup that are in flight. */
 export const MAX_TRANSFER_WINDOW = 8;
-/** A part that takes this much longer than the fastest one has waited in a queue. */
-const QUEUED_MS = 250;
+/**
+ * The window shrinks if an answer takes longer than this. The time is far below the timeouts, and
+ * above the delays of a busy node, which needs a large window most.
+ */
+const SLOW_MS = 1_000;
 
 /**
  * Decides how many parts of a transfer may be unanswered. The window grows so that a long round
@@ -10,12 +13,10 @@ const QUEUED_MS = 250;
  */
 export class TransferWindow {
   size: number = MIN_SIZE;
-  #fastestMs = Number.POSITIVE_INFINITY;
 
   /** Notes the time from a request to its answer. */
   answered(tookMs: number): void {
-    const isQueued = tookMs > Math.min(this.#fastestMs, 2 * QUEUED_MS) + QUEUED_MS;
-    this.#fastestMs = Math.min(this.#fastestMs, tookMs);
-    this.size = Math.max(MIN_SIZE, Math.min(MAX_TRANSFER_WINDOW, this.size + (isQueued ? -1 : 1)));
+    const size = this.size + (tookMs > SLOW_MS ? -1 : 1);
+    this.size = Math.max(MIN_SIZE, Math.min(MAX_TRANSFER_WINDOW, size));
   }
 }

@@ -14,7 +14,13 @@ it.each([1, 60, 400])('the window opens on a fast link with a round trip of %i m
   expect(sizesOn(ms, 8).at(-1)).toBe(8);
 });
 
+it('the window stays open if a busy node delays the answers', () => {
+  const window = new TransferWindow();
+  for (let count = 0; count < 20; count++) window.answered(count === 0 ? 1 : 600);
+  expect(window.size).toBe(8);
+});
+
 it('the window stays small on a slow link', () => {
   expect(Math.max(...sizesOn(1, 3_000))).toBe(2);
-  expect(Math.max(...sizesOn(1, 200))).toBeLessThanOrEqual(4);
+  expect(Math.max(...sizesOn(1, 300))).toBeLessThanOrEqual(4);
 });

@@ -185,11 +185,17 @@ export class SnapshotSender {
       window.answered(clock.now() - sentAt);
       transfer.meter.add(chunk.records.length);
     };
-    let next = after;
-    do {
+    const read = (from: Uint8Array | undefined): Promise<SnapshotChunk> => {
       signal.throwIfAborted();
       const maxBytes = Math.min(window.size * CHUNK_STEP_BYTES, this.#limit.maxChunkBytes);
-      const chunk = await this.#read(base, next, this.#chunkBytes ?? maxBytes);
+      return this.#read(base, from, this.#chunkBytes ?? maxBytes);
+    };
+    let reading: Promise<SnapshotChunk> | undefined = read(after);
+    while (reading !== undefined) {
+      const chunk: SnapshotChunk = await reading;
+      // The background thread reads on while this chunk waits. The next round reports its error.
+      reading = chunk.next && read(chunk.next);
+      reading?.catch(() => undefined);
       while (unanswered.size >= window.size) await Promise.race(unanswered);
       await this.#limit.take(chunk.records.length);
       if (hasFailed) break;
@@ -202,8 +208,7 @@ export class SnapshotSender {
           hasFailed = true;
         },
       );
-      next = chunk.next;
-    } while (next !== undefined);
+    }
     await Promise.all(unanswered);
   }
 
