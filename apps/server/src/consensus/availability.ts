@@ -15,6 +15,7 @@ export interface NodeView {
   /** Why the node does not serve all requests. */
   readonly reason: string | undefined;
   readonly isStopping: boolean;
+  readonly members: readonly unknown[] | undefined;
   /** Whether another node leads, and a step blocks it. */
   readonly isLeaderBusy: boolean;
 }
@@ -77,6 +78,11 @@ export class Availability {
   get hasLeader(): boolean {
     const raft = this.#node.consensus?.raft;
     return raft?.stopped === undefined && (raft?.core.leader ?? 0) !== 0;
+  }
+
+  /** Whether this node has started as one of several members, and has not heard a leader yet. */
+  get isReturning(): boolean {
+    return !this.#hasServed && !this.hasLeader && (this.#node.members?.length ?? 0) > 1;
   }
 
   /** Whether clients must go elsewhere. Their waiting commands have got their errors by then. */

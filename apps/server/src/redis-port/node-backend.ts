@@ -23,6 +23,9 @@ import { databaseKey } from '../state/system-keys.js';
 import { followKeys } from './changed-keys.js';
 import { PeerQuestions } from './peer-questions.js';
 
+/** A restarted node looks for the master only this long, because the other sentinels know it. */
+const RETURNING_SENTINEL_MS = 150;
+
 export interface NodeBackendComponents extends CommandRunnerComponents, SubscriptionComponents {
   readonly clock: Clock;
   readonly logger: Logger;
@@ -101,8 +104,10 @@ export class NodeBackend implements Omit<Backend, 'provides'> {
 
   async findMaster(name: string): Promise<boolean> {
     if (this.isLeaderBusy && this.master !== undefined) return true;
+    const isReturning = this.#components.availability.isReturning;
+    const waitMs = isReturning ? RETURNING_SENTINEL_MS : this.#waitMs;
     // A leader that is too slow to answer has not changed the master either.
-    return this.#withLeader(() => this.askForMaster({ name }), this.#waitMs).then(
+    return this.#withLeader(() => this.askForMaster({ name }), waitMs).then(
       () => true,
       () => this.hasLeader,
     );

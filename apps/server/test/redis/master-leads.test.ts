@@ -201,3 +201,14 @@ it('a reset connection to the master moves no client, and neither does a disable
   await cluster.client.transferLeadership(2);
   expect(await masterAt(3)).toBe(2);
 });
+
+it('a restarted node that has not found the leader holds up no client as a sentinel', async () => {
+  const { cluster } = await start();
+  await cluster.stopNode(3);
+  cluster.partition(3);
+  await cluster.startNode(3);
+  await world.sleep(20);
+  const [sentinel, askedAt] = [await RawConnection.open(3), world.now];
+  expect(await sentinel.send('SENTINEL GET-MASTER-ADDR-BY-NAME dle')).toBeNull();
+  expect(world.now - askedAt).toBeLessThan(200);
+});
