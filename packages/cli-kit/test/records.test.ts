@@ -365,7 +365,7 @@ describe('a table with more than two columns', () => {
     ['total,1\n7,\n8,1\n', undefined, []],
   ])('stores no title and no total without a word: %j', async (file, keyColumn, expected) => {
     const notes: string[] = [];
-    await recordsOf(file, { keyColumn, note: (text) => void notes.push(text) });
+    await recordsOf(file, { keyColumn, note: (text: string) => void notes.push(text) });
     expect(notes).toEqual(expected.map((text) => expect.stringContaining(text)));
   });
 

@@ -151,8 +151,9 @@ export class MasterKeeper {
     const { term } = raft.core;
     if (this.#readIn === term) return;
     await waitForReadIndex(raft, 'linearizable');
-    const stored = coordinator.isEnabled ? replica.state.read(MASTER_KEY) : undefined;
+    // If the record is damaged, the next update goes on with what this node has heard.
     this.#readIn = term;
+    const stored = coordinator.isEnabled ? replica.state.read(MASTER_KEY) : undefined;
     if (stored) await this.#adopt(parseMasterRecord(JSON.parse(`${Buffer.from(stored.value)}`)));
   }
 

@@ -69,6 +69,11 @@ export async function* readBackup(
   try {
     askNext(from?.cursor, from?.after);
     do {
+      // Parts that have arrived must not outlast an abort. A new request fails with its error.
+      if (last !== undefined && options.signal?.aborted) {
+        ahead.length = 0;
+        askNext(last.part.cursor, last.part.next);
+      }
       last = await ahead.shift()!;
       const { part, connection } = last;
       route = routeTo(connection);
