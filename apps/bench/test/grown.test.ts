@@ -21,5 +21,5 @@ it('takes a cluster through its upkeep under load', {
 it('has two million sessions by default', async () => {
   const expected = { keys: 2_000_000, kinds: ['sessions'] };
   expect(await parseCommandLine(['grown', '--only', 'sessions'])).toMatchObject(expected);
-  await expect(parseCommandLine(['grown', '--only', 'x'])).rejects.toThrow('sessions');
+  await expect(parseCommandLine(['grown', '--only', 'x'])).rejects.toThrow('unknown kind of data');
 });

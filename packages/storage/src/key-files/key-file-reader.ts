@@ -62,7 +62,7 @@ export class KeyFileReader implements BlockSource {
     try {
       const share = Math.floor(MAX_READ_AHEAD_BYTES / together);
       const ahead = Math.max(Math.min(READ_AHEAD_BYTES, share), PACKED_BLOCK_BYTES);
-      const reader = ChunkReader.reusing(file, ahead, PACKED_BLOCK_BYTES);
+      const reader = ChunkReader.reusing(file, ahead, blockOffset(1));
       const head = await reader.read(0, KEY_FILE_HEADER_BYTES);
       const header = readKeyFileHeader(head, segment, { name: path, offset: 0 });
       const size = keyFileBytes(header);
