@@ -94,6 +94,10 @@ export class Lua {
       const result = task();
       report();
       return result;
+    } catch (thrown) {
+      // Until its stack is read, an error keeps the tables and functions of its frames alive.
+      if (thrown instanceof Error) Reflect.get(thrown, 'stack');
+      throw thrown;
     } finally {
       isRunning = false;
       closeBudget();

@@ -1,5 +1,6 @@
+import { queryObjects } from 'node:v8';
 import { describe, expect, test } from 'vitest';
-import { call, Lua, type Spend } from '../src/index.js';
+import { call, Lua, LuaTable, type Spend } from '../src/index.js';
 import { run } from './support.js';
 
 class Stop extends Error {}
@@ -79,6 +80,26 @@ describe('the limit of memory', { tags: 'long' }, () => {
     'local s, t = ("a"):rep(1e6), {} for i = 1, 1e5 do t[i] = s end',
   ])('does not count garbage, or one string twice: %s', (source) => {
     expect(within(`${source} return 1`)).toBe(1);
+  });
+
+  test('counts the numbers that fill an existing table', () => {
+    const tables = 'local all = {} for i = 1, 600 do all[i] = {unpack({}, 1, 7000)} end';
+    const fillWith = (value: string) =>
+      within(`${tables} for _, t in ipairs(all) do for i = 1, 7000 do t[i] = ${value} end end`);
+    fillWith('true');
+    const fill = () => fillWith('i + 0.5');
+    expect(fill).toThrow(expect.objectContaining({ code: 'DLE_LIMIT' }));
+  });
+
+  test('the error of a stopped script does not keep its tables alive', async () => {
+    const source = 'local t = {} for i = 1, 1e4 do t[i] = {} end for i = 1, 1e9 do t[-i] = 1 end';
+    const before = queryObjects(LuaTable, { format: 'count' });
+    const stopsInTable: Spend = (_, bytes) => {
+      if (bytes > 1e6) throw new Stop();
+    };
+    const error = await (async () => run(source, stopsInTable))().catch((thrown) => thrown);
+    expect(queryObjects(LuaTable, { format: 'count' }) - before).toBeLessThan(1_000);
+    expect(error).toBeInstanceOf(Stop);
   });
 });
 

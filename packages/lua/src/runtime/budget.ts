@@ -57,6 +57,8 @@ export function report(coming = 0): void {
   budget.unchecked += bytes;
   if (budget.spend === undefined) return;
   budget.spend(REPORTED_WORK - left, bytes);
+  // V8 boxes the numbers that fill a large table, and only the work shows that.
+  if (budget.memory !== undefined) budget.unchecked += REPORTED_WORK - left;
   if (budget.unchecked < CHECKED_BYTES) return;
   budget.unchecked = 0;
   budget.memory ??= new MemoryLimit(budget.maxBytes);

@@ -46,8 +46,8 @@ let floor: number | undefined;
 function usage(): Usage {
   const found = getHeapStatistics();
   const { used_heap_size: heap, heap_size_limit: limit } = found;
-  // V8 aborts before it reaches its limit, as soon as collections free too little.
-  const reach = Math.max(Math.min(limit - HEAP_RESERVE, limit * 0.85), limit / 2);
+  // V8 aborts after four collections in a row that leave its old generation 80 % full.
+  const reach = Math.max(Math.min(limit - HEAP_RESERVE, limit * 0.75), limit / 2);
   return { heap, total: heap + found.external_memory, room: reach - found.total_heap_size };
 }
 
