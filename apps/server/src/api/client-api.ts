@@ -50,7 +50,7 @@ import {
 import { listHeldLocks } from './held-locks.js';
 import { LeaderTime } from './leader-time.js';
 import { PacedRequests } from './paced-requests.js';
-import { PagedReads } from './paged-reads.js';
+import { PagedReads, type PagedReadsComponents } from './paged-reads.js';
 import { Reads } from './reads.js';
 import { Responder } from './responder.js';
 import { reportUses } from './token-uses.js';
@@ -72,6 +72,7 @@ export interface ClientApiComponents {
   readonly runningConsensus: () => Consensus | undefined;
   readonly status: () => Control;
   readonly usage: () => Control;
+  readonly transferLimit: PagedReadsComponents['transferLimit'];
   readonly errorMapper: Pick<ErrorMapper, 'toClientError'>;
   readonly access: Access;
   readonly random: Random;

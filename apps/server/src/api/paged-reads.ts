@@ -13,9 +13,13 @@ import type { RangeQuery } from '../replica/range-reader.js';
 import type { Replica } from '../replica/replica.js';
 import { unavailable } from '../shared/errors.js';
 import { levelOf } from '../shared/level.js';
+import type { RateLimit } from '../shared/rate-limit.js';
 import type { Moment } from '../state/system-keys.js';
 import type { LeaderTime } from './leader-time.js';
 import { type PageFacts, pageAnswer, pagedRangeOf, rangeLost } from './range-requests.js';
+
+/** A part of a backup waits for the rate limit at most this long, so that no client times out. */
+const MAX_PART_WAIT_MS = 3_000;
 
 type Holder = Pick<Rpc, 'closedReason'>;
 
@@ -25,6 +29,8 @@ export interface PagedReadsComponents {
   readonly replica: () => Replica;
   /** @throws DleError `DLE_UNAVAILABLE` while the cluster is being formed */
   readonly consensus: () => Consensus;
+  /** The limit that backups share with snapshots. Undefined while this node is no member. */
+  readonly transferLimit: () => RateLimit | undefined;
   /** Returns the error that the client gets. */
   readonly toClientError: (thrown: unknown) => DleError;
 }
@@ -108,7 +114,9 @@ export class PagedReads {
     if (membership === undefined) {
       throw unavailable('this node does not know its cluster yet; try again');
     }
-    return backupResult(await backups.read(request, membership));
+    const part = await backups.read(request, membership);
+    await this.#components.transferLimit()?.take(part.records.length, MAX_PART_WAIT_MS);
+    return backupResult(part);
   }
 
   release({ cursor }: ReleaseRequest): Answer {

@@ -89,7 +89,7 @@ const DESCRIBED: Readonly<Record<SettingName, Described>> = {
     isSize: true,
   },
   snapshotBytesPerSecond: {
-    describe: 'rate limit for all snapshots that this node sends',
+    describe: 'rate limit for all snapshots and backups that this node sends',
     isSize: true,
     isReloaded: true,
   },

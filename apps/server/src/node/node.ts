@@ -159,6 +159,7 @@ export class DleNode {
       openReplica: () => state.openReplica,
       status: () => ({ ...this.status() }),
       usage: () => ({ ...usage.report() }),
+      transferLimit: () => state.parts.member?.sender.limit,
       random: components.random,
       logger: components.logger,
       access,
@@ -300,7 +301,7 @@ export class DleNode {
     snapshotBytesPerSecond = this.#options.snapshotBytesPerSecond,
   }: Pick<NodeOptions, 'snapshotBytesPerSecond'> = {}): Promise<void> {
     this.#options = { ...this.#options, snapshotBytesPerSecond };
-    this.#state.parts.member?.sender.setBytesPerSecond(snapshotBytesPerSecond);
+    this.#state.parts.member?.sender.limit.setBytesPerSecond(snapshotBytesPerSecond);
     await this.#services.credentials.reload();
   }
 

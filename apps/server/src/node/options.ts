@@ -65,7 +65,7 @@ export interface NodeOptions {
    */
   readonly logRetentionBytes?: number;
   /**
-   * Bandwidth for sending snapshots to all members together, in bytes per second; at least 512 KiB.
+   * Bandwidth for all snapshots and backups of this node, in bytes per second; at least 512 KiB.
    * Default 64 MiB: half the bandwidth of a 1 Gbit/s network, and about a tenth of the main
    * thread's time on both sides.
    */

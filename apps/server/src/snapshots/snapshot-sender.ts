@@ -6,6 +6,7 @@ import type { LogBase, NodeId, SnapshotTransfer } from '@dle/raft';
 import type { SnapshotChunk, SnapshotExport } from '@dle/storage';
 import type { Replica } from '../replica/replica.js';
 import { unavailable } from '../shared/errors.js';
+import { RateLimit } from '../shared/rate-limit.js';
 import { encodeSnapshotRequest, parseProgress, type SnapshotRequest } from './messages.js';
 import { TransferMeter } from './transfer-meter.js';
 
@@ -59,8 +60,8 @@ interface Transfer {
 
 /** Sends snapshots of the current replica to members that lack log entries. */
 export class SnapshotSender {
+  readonly limit: RateLimit;
   readonly #components: SnapshotSenderComponents;
-  readonly #limit: RateLimit;
   readonly #chunkBytes: number | undefined;
   readonly #underWay = new Set<Transfer>();
   /**
@@ -71,12 +72,8 @@ export class SnapshotSender {
 
   constructor(components: SnapshotSenderComponents, options: SnapshotSenderOptions) {
     this.#components = components;
-    this.#limit = new RateLimit(components, options.bytesPerSecond);
+    this.limit = new RateLimit(components, options.bytesPerSecond);
     this.#chunkBytes = options.chunkBytes;
-  }
-
-  setBytesPerSecond(bytesPerSecond: number): void {
-    this.#limit.setBytesPerSecond(bytesPerSecond);
   }
 
   /** Number of snapshots that other members have installed since this node started. */
@@ -187,7 +184,7 @@ export class SnapshotSender {
     };
     const read = (from: Uint8Array | undefined): Promise<SnapshotChunk> => {
       signal.throwIfAborted();
-      const maxBytes = Math.min(window.size * CHUNK_STEP_BYTES, this.#limit.maxChunkBytes);
+      const maxBytes = Math.min(window.size * CHUNK_STEP_BYTES, this.limit.maxChunkBytes);
       return this.#read(base, from, this.#chunkBytes ?? maxBytes);
     };
     let reading: Promise<SnapshotChunk> | undefined = read(after);
@@ -197,7 +194,7 @@ export class SnapshotSender {
       reading = chunk.next && read(chunk.next);
       reading?.catch(() => undefined);
       while (unanswered.size >= window.size) await Promise.race(unanswered);
-      await this.#limit.take(chunk.records.length);
+      await this.limit.take(chunk.records.length);
       if (hasFailed) break;
       const answer = send(chunk);
       unanswered.add(answer);
@@ -234,39 +231,6 @@ export class SnapshotSender {
     const reply = await rpc.request(control, raw, { timeoutMs, signal: transfer.signal });
     transfer.answeredAt = this.#components.clock.now();
     return reply.control;
-  }
-}
-
-/** A sender that is late by up to this time may make up for it, in milliseconds. */
-const MAX_LATE_MS = 250;
-
-/** Limits the bandwidth of snapshots. */
-export class RateLimit {
-  readonly #clock: Clock;
-  #bytesPerSecond: number;
-  /** When the next bytes may be sent. */
-  #freeAt = Number.NEGATIVE_INFINITY;
-
-  constructor(components: { readonly clock: Clock }, bytesPerSecond: number) {
-    this.#clock = components.clock;
-    this.#bytesPerSecond = bytesPerSecond;
-  }
-
-  setBytesPerSecond(bytesPerSecond: number): void {
-    this.#bytesPerSecond = bytesPerSecond;
-  }
-
-  /** A larger chunk would be a burst far above a low limit. */
-  get maxChunkBytes(): number {
-    return Math.ceil(this.#bytesPerSecond / 4);
-  }
-
-  /** Resolves when `bytes` may be sent. */
-  take(bytes: number): Promise<void> {
-    const now = this.#clock.now();
-    const from = now - this.#freeAt > MAX_LATE_MS ? now : this.#freeAt;
-    this.#freeAt = from + (bytes / this.#bytesPerSecond) * 1_000;
-    return from <= now ? Promise.resolve() : sleep(this.#clock, from - now);
   }
 }
 

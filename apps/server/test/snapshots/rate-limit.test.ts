@@ -1,6 +1,6 @@
 import type { Clock } from '@dle/common';
 import { expect, it } from 'vitest';
-import { RateLimit } from '../../src/snapshots/snapshot-sender.js';
+import { RateLimit } from '../../src/shared/rate-limit.js';
 
 /** A clock that advances when a timer is set. */
 function waitingClock(): Clock & { at: number } {

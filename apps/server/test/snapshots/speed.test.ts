@@ -41,7 +41,7 @@ it('a snapshot reaches the rate limit across 60 ms', async () => {
   expect(28 / ((to - from) / 1_000)).toBeGreaterThan(58);
 });
 
-it('a backup across 60 ms does not wait for each part, and has each record once', async () => {
+it('a backup reaches the rate limit across 60 ms, and has each record once', async () => {
   await startDistantNode();
   const times: number[] = [];
   const keys: string[] = [];
@@ -51,7 +51,27 @@ it('a backup across 60 ms does not wait for each part, and has each record once'
     for (const [, key] of text.matchAll(/key (\d+)\1 x/g)) keys.push(key!);
   }
   expect(keys).toEqual(Array.from({ length: 2_000 }, (_, key) => `${key}`).sort());
-  expect((times.at(-1)! - times[0]!) / times.length).toBeLessThan(15);
+  expect((times.at(-1)! - times[0]!) / times.length).toBeLessThan(17);
+});
+
+it('a backup and a snapshot share the rate limit', async () => {
+  cluster = await VirtualCluster.start(1, { ...SMALL_LOG, snapshotBytesPerSecond: 2 * MIB });
+  await fill(cluster.client, 500, { bytes: 20_000 });
+  await addMember();
+  const beganAt = world.clock.now();
+  let bytes = 0;
+  for await (const { records } of cluster.client.backup()) bytes += records.length;
+  await cluster.converged();
+  const rate = (2 * bytes) / ((world.clock.now() - beganAt) / 1_000);
+  expect(Math.abs(rate / (2 * MIB) - 1)).toBeLessThan(0.2);
+});
+
+it('a backup of the largest values does not time out at the lowest rate limit', async () => {
+  cluster = await VirtualCluster.start(1, { snapshotBytesPerSecond: MIB / 2 });
+  for (const key of 'abc') await cluster.client.put(key, new Uint8Array(8 * MIB));
+  let bytes = 0;
+  for await (const { records } of cluster.client.backup()) bytes += records.length;
+  expect(bytes).toBeGreaterThan(24 * MIB);
 });
 
 it('the log outlasts a snapshot, whose rate and time left are in the status', async () => {
