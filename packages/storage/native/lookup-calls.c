@@ -183,34 +183,49 @@ static napi_value lend(napi_env env, napi_callback_info info) {
   return NULL;
 }
 
+/* See WINDOW_BYTES in src/files/segment-maps.ts. */
+enum { WINDOW_BYTES = 16 * 1024 * 1024, MAX_WINDOWS = 64 };
+
+typedef struct {
+  dle_map *map;
+  uint32_t size;
+} shown_window;
+
 static void release_shown(napi_env env, void *data, void *hint) {
   (void)data;
   int64_t total;
-  dle_map *map = hint;
-  napi_adjust_external_memory(env, (int64_t)map->shown, &total);
-  dle_map_release(map);
+  shown_window *shown = hint;
+  napi_adjust_external_memory(env, shown->size, &total);
+  dle_map_release(shown->map);
+  free(shown);
 }
 
-/* show(slot, size) */
+/* show(slot, window, size) */
 static napi_value show(napi_env env, napi_callback_info info) {
-  napi_value arguments[2];
-  dle_lookup *self = dle_begin(env, info, 2, arguments);
-  uint32_t slot, size;
+  napi_value arguments[3];
+  dle_lookup *self = dle_begin(env, info, 3, arguments);
+  uint32_t slot, window, size;
   if (self == NULL || !dle_number_of(env, arguments[0], &slot)) return NULL;
-  if (!dle_number_of(env, arguments[1], &size) || size == 0) return NULL;
+  if (!dle_number_of(env, arguments[1], &window) || window >= MAX_WINDOWS) return NULL;
+  if (!dle_number_of(env, arguments[2], &size) || size == 0) return NULL;
   if (slot >= self->index.map_count || self->index.maps[slot] == NULL) return NULL;
   dle_map *map = self->index.maps[slot];
-  /* A map gets only one buffer, because V8 aborts if two buffers have the same address. */
-  if (map->shown > 0 || size > map->size) return NULL;
+  uint64_t from = (uint64_t)window * WINDOW_BYTES;
+  /* A window gets only one buffer, because V8 aborts if two buffers have the same address. */
+  if (map->shown >> window & 1 || from + size > map->size) return NULL;
   /* An application that writes to a view must not damage the file or crash. */
-  if (!dle_map_unseal(map)) return NULL;
-  map->shown = size;
+  if (map->shown == 0 && !dle_map_unseal(map)) return NULL;
+  shown_window *shown = malloc(sizeof *shown);
+  if (shown == NULL) return NULL;
+  *shown = (shown_window){map, size};
+  map->shown |= 1ull << window;
   map->holders++;
   napi_value buffer;
   napi_status status =
-      napi_create_external_arraybuffer(env, map->base, size, release_shown, map, &buffer);
+      napi_create_external_arraybuffer(env, map->base + from, size, release_shown, shown, &buffer);
   if (status != napi_ok) {
     dle_map_release(map);
+    free(shown);
     return NULL;
   }
   /* Excludes mapped bytes from the external memory, or V8 would collect garbage too often. */

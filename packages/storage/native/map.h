@@ -21,8 +21,8 @@ typedef struct dle_map {
   uint8_t *base;
   size_t size;
   int holders;
-  /* Size of the buffer that JavaScript has; 0 if there is none. */
-  size_t shown;
+  /* One bit for each window of which JavaScript has a buffer. */
+  uint64_t shown;
   /* Whether read-ahead is off (MADV_RANDOM), so that a page fault reads only the missing page. */
   _Atomic int is_random;
   /* A bit for each page that the page cache has (page-cache.h). NULL until the first check. */

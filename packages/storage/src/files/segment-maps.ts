@@ -1,3 +1,4 @@
+import { MAX_KEY_BYTES, MAX_VALUE_BYTES } from '@dle/common';
 import { memoryBytes } from '@dle/common/internal';
 import type { HashSeed } from '../key-index/half-sip-hash.js';
 import { type IndexMemory, plainMemory } from '../key-index/index-page.js';
@@ -8,6 +9,7 @@ import {
   type SegmentSlots,
   slotOf,
 } from '../key-index/position.js';
+import { recordBytes } from '../log/record.js';
 import type { SegmentFiles } from '../log/segment-files.js';
 import type { Lookup, LookupBinding } from '../native/lookup.js';
 import type { VfsFile } from '../vfs/vfs.js';
@@ -25,6 +27,19 @@ const MAX_MAPS = 32_768;
  * processor from the main thread.
  */
 const PREFAULT_BYTES = 2 * 1024 * 1024;
+
+/**
+ * JavaScript gets a buffer for each window of this size in a map. V8 starts a full collection when
+ * its external memory grows by 64 MiB, so a buffer of a whole segment would cause one each time.
+ */
+const WINDOW_BYTES = 16 * 1024 * 1024;
+/** A buffer reaches beyond its window, so that it has each record that begins there. */
+const BUFFER_BYTES = WINDOW_BYTES + recordBytes(MAX_KEY_BYTES, MAX_VALUE_BYTES);
+
+/** Returns where the byte at `offset` of a segment is in the buffer of its window. */
+export function inWindow(offset: number): number {
+  return offset & (WINDOW_BYTES - 1);
+}
 
 /** A file is sparse if less than this part of it is live. */
 const SPARSE_PART = 1 / 2;
@@ -62,7 +77,8 @@ export class SegmentMaps {
   #isRandom = false;
   /** Mapped bytes of each slot; 0 if the segment cannot be mapped. */
   readonly #sizes: (number | undefined)[] = [];
-  readonly #shown: (ArrayBuffer | undefined)[] = [];
+  /** The buffers by slot and window. */
+  readonly #shown: ((ArrayBuffer | undefined)[] | undefined)[] = [];
   #count = 0;
   #releasedAt = 0;
   /** Files that C reads during recovery, by slot. Undefined afterwards, when there are maps. */
@@ -133,19 +149,25 @@ export class SegmentMaps {
   }
 
   /**
-   * Returns the mapped bytes of the segment at `slot`, at least up to `end`. Returns undefined if
-   * the runtime has no buffers of memory maps. Maps the file again if it has grown.
+   * Returns a buffer with `length` bytes from `offset` of the segment at `slot`. They begin at
+   * `inWindow(offset)`. Returns undefined if the runtime has no buffers of memory maps. Maps the
+   * file again if it has grown.
    */
-  bufferOf(slot: number, end: number): ArrayBuffer | undefined {
-    const shown = this.#shown[slot];
+  bufferOf(slot: number, offset: number, length: number): ArrayBuffer | undefined {
+    const window = (offset / WINDOW_BYTES) | 0;
+    const end = inWindow(offset) + length;
+    const shown = this.#shown[slot]?.[window];
     // A buffer that was transferred to another thread is empty.
     if (shown !== undefined && end <= shown.byteLength) return shown;
     const file = this.#files.get(this.#slots.segmentAt(slot));
     const size = file.size();
     if (shown !== undefined) this.#map(slot, file, Math.max(size, this.#segmentSize));
-    const buffer = this.#lookup.show(slot, Math.min(size, this.#sizes[slot] ?? 0));
-    this.#shown[slot] = buffer;
-    return buffer !== undefined && end <= buffer.byteLength ? buffer : undefined;
+    const rest = Math.min(size, this.#sizes[slot] ?? 0) - window * WINDOW_BYTES;
+    if (rest < end) return undefined;
+    const buffer = this.#lookup.show(slot, window, Math.min(rest, BUFFER_BYTES));
+    this.#shown[slot] ??= [];
+    this.#shown[slot][window] = buffer;
+    return buffer;
   }
 
   /**

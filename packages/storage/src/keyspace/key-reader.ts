@@ -2,7 +2,7 @@ import { DleError, isBytes, isDleError, readUint64, StoredBytes } from '@dle/com
 import { isEmpty } from '@dle/common/internal';
 import { type ClearList, unlessCleared } from '../files/clear-list.js';
 import type { RecordLoader } from '../files/record-loader.js';
-import type { NativeIndex } from '../files/segment-maps.js';
+import { inWindow, type NativeIndex } from '../files/segment-maps.js';
 import type { SegmentReader } from '../files/segment-reader.js';
 import type { KeyIndex } from '../key-index/key-index.js';
 import { NO_POSITION, type Position } from '../key-index/position.js';
@@ -115,9 +115,9 @@ export class KeyReader {
     if (length === ABSENT) return undefined;
     if (length === ASK) return this.getSync(key);
     const offset = native.results[1]!;
-    const buffer = native.maps.bufferOf(native.results[0]!, offset + length);
+    const buffer = native.maps.bufferOf(native.results[0]!, offset, length);
     if (buffer === undefined) return this.getSync(key);
-    return new StoredBytes(buffer, offset, length);
+    return new StoredBytes(buffer, inWindow(offset), length);
   }
 
   /** As `LogStore.getEntry`. */
@@ -127,12 +127,13 @@ export class KeyReader {
       const length = native.lookup.locate(key);
       if (length === ABSENT) return undefined;
       if (length !== ASK) {
-        const offset = native.results[1]!;
-        const buffer = native.maps.bufferOf(native.results[0]!, offset + length);
+        const before = RECORD_HEADER_BYTES + key.length;
+        const offset = native.results[1]! - before;
+        const buffer = native.maps.bufferOf(native.results[0]!, offset, before + length);
         if (buffer !== undefined) {
-          const header = new DataView(buffer, offset - key.length - RECORD_HEADER_BYTES);
-          const index = readUint64(header, INDEX_OFFSET);
-          return { value: new StoredBytes(buffer, offset, length), index };
+          const start = inWindow(offset);
+          const index = readUint64(new DataView(buffer, start), INDEX_OFFSET);
+          return { value: new StoredBytes(buffer, start + before, length), index };
         }
       }
     }

@@ -3,7 +3,7 @@ import { DleError, isBytes, StoredBytes } from '@dle/common';
 import { isEmpty } from '@dle/common/internal';
 import { type ClearList, unlessCleared } from '../files/clear-list.js';
 import type { RecordLoader, Wanted } from '../files/record-loader.js';
-import type { NativeIndex } from '../files/segment-maps.js';
+import { inWindow, type NativeIndex } from '../files/segment-maps.js';
 import type { SegmentReader } from '../files/segment-reader.js';
 import type { KeyIndex } from '../key-index/key-index.js';
 import { NO_POSITION } from '../key-index/position.js';
@@ -133,8 +133,10 @@ export class ManyReader {
       const length = table.lengthAt(at);
       if (length < 0) continue;
       const offset = table.valueOffsetAt(at);
-      const buffer = this.#native!.maps.bufferOf(table.slotAt(at), offset + length);
-      const value = buffer ? new StoredBytes(buffer, offset, length) : this.#ownValue(table, at);
+      const buffer = this.#native!.maps.bufferOf(table.slotAt(at), offset, length);
+      const value = buffer
+        ? new StoredBytes(buffer, inWindow(offset), length)
+        : this.#ownValue(table, at);
       entries[at] = { value, index: table.indexAt(at) };
     }
     return entries;

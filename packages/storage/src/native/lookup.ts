@@ -99,10 +99,11 @@ export interface Lookup extends PageListener {
   /** Lets C read the segment at `slot` through a file descriptor; -1 ends it. */
   lend(slot: number, descriptor: number): void;
   /**
-   * Returns a buffer of the first `size` bytes of a map, once for each map. The map stays valid as
-   * long as the buffer. `size` must not exceed the file, because users may read the whole buffer.
+   * Returns a buffer of `size` bytes of a map from the start of a window on, once for each window.
+   * The map stays valid as long as the buffer. The bytes must lie within the file, because users
+   * may read the whole buffer.
    */
-  show(slot: number, size: number): ArrayBuffer | undefined;
+  show(slot: number, window: number, size: number): ArrayBuffer | undefined;
   /**
    * Copies the value of `key` to the offset `at` of `target`. Returns its length, `ABSENT` or
    * `ASK`.
