@@ -143,7 +143,8 @@ export const systemClock: Clock = {
   now: systemNow,
   jumps: countJumps(systemClocks),
   setTimer(callback, delayMs) {
-    const timer = startTimeout(callback, Math.min(delayMs, MAX_TIMER_MS));
+    // Node would round down, and a timer that fires before a deadline has to be set again.
+    const timer = startTimeout(callback, Math.min(Math.ceil(delayMs), MAX_TIMER_MS));
     timer.unref();
     return () => stopTimeout(timer);
   },
@@ -151,3 +152,8 @@ export const systemClock: Clock = {
     startImmediate(callback);
   },
 };
+
+/** Returns the real clock, with a faster way to read the boot clock for `Clock.jumps`. */
+export function systemClockWith(boot: SystemClocks['boot']): Clock {
+  return { ...systemClock, jumps: countJumps({ ...systemClocks, boot }) };
+}

@@ -3,7 +3,7 @@
 export { offAbort, onAbort } from './abort-listeners.js';
 export { allowListeners, linkSignal, withSignals } from './any-signal.js';
 export { isEmpty, isZero, transientBytesOf } from './bytes.js';
-export { countJumps, countSleep, quickNow, timeOfDayOn } from './clock.js';
+export { countJumps, countSleep, quickNow, systemClockWith, timeOfDayOn } from './clock.js';
 export { closest } from './closest.js';
 export { crc32Between, useFasterCrc32 } from './crc32.js';
 export { FaultLog } from './fault-log.js';

@@ -2,6 +2,9 @@
  * The entry point of the addon. It is initialized once in each thread that loads it. Threads share
  * no state.
  */
+#define _GNU_SOURCE
+#include <time.h>
+
 #include "calls.h"
 #include "crc32.h"
 
@@ -23,6 +26,20 @@ static napi_value crc32(napi_env env, napi_callback_info info) {
   return result;
 }
 
+/* bootTime(), see src/native/native-binding.ts. */
+static napi_value boot_time(napi_env env, napi_callback_info info) {
+  (void)info;
+  struct timespec now = {0};
+  napi_value result;
+#ifdef __linux__
+  clock_gettime(CLOCK_BOOTTIME, &now);
+#else
+  clock_gettime(CLOCK_MONOTONIC, &now);
+#endif
+  double ms = (double)now.tv_sec * 1e3 + (double)now.tv_nsec / 1e6;
+  return napi_create_double(env, ms, &result) == napi_ok ? result : NULL;
+}
+
 static napi_status init(napi_env env, napi_value exports) {
   static const dle_function functions[] = {
       {"createLookup", dle_create_lookup},
@@ -37,6 +54,7 @@ static napi_status init(napi_env env, napi_value exports) {
       {"keepFreeMemory", dle_keep_free_memory},
       {"returnFreeMemory", dle_return_free_memory},
       {"crc32", crc32},
+      {"bootTime", boot_time},
   };
   napi_value version;
   napi_status status = napi_create_int32(env, DLE_NATIVE_VERSION, &version);

@@ -271,6 +271,9 @@ static napi_value locate(napi_env env, napi_callback_info info) {
   if (length >= 0) {
     self->results[0] = slot;
     self->results[1] = (uint32_t)offset;
+    uint64_t index = record_index(record.key - RECORD_HEADER);
+    self->results[2] = (uint32_t)index;
+    self->results[3] = (uint32_t)(index >> 32);
   }
   return dle_integer(env, (int32_t)length);
 }
@@ -318,7 +321,7 @@ napi_value dle_create_lookup(napi_env env, napi_callback_info info) {
   napi_get_cb_info(env, info, &given, arguments, NULL, NULL);
   if (self == NULL || given < 4 || !dle_number_of(env, arguments[0], &self->index.seed_low) ||
       !dle_number_of(env, arguments[1], &self->index.seed_high) ||
-      !dle_bytes_of(env, arguments[2], &results, &length) ||
+      !dle_bytes_of(env, arguments[2], &results, &length) || length < 4 ||
       !dle_bytes_of(env, arguments[3], &live, &live_length) ||
       live_length < 2 * MAX_SLOTS) {
     free(self);

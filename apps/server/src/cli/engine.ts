@@ -169,7 +169,7 @@ export function followRest(
   let activeChecks = 0;
   return (isResting) => {
     if (!isResting) {
-      if (++activeChecks % RETURN_CHECKS === 0) nativeBinding()?.returnFreeMemory?.();
+      if (++activeChecks % RETURN_CHECKS === 0) nativeBinding()?.returnFreeMemory();
       if (checks > 0) nativeBinding()?.keepFreeMemory(!IS_SMALL);
       [checks, isLight] = [0, false];
     } else if (checks++ % REST_LOOK_CHECKS === 0) {

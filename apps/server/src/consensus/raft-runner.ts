@@ -1,8 +1,9 @@
-import { type Clock, DleError } from '@dle/common';
-import { TaskQueue } from '@dle/common/internal';
+import { type Clock, DleError, systemClock } from '@dle/common';
+import { systemClockWith, TaskQueue } from '@dle/common/internal';
 import type { FairTurns } from '@dle/net';
 import { type CoreOptions, DEFAULT_RAFT_CONFIG, type LogProposal, RaftNode } from '@dle/raft';
 import type { SlowLog } from '@dle/redis';
+import { nativeBinding } from '@dle/storage/internal';
 import { Coordinator } from '../coordination/coordinator.js';
 import type { ChangeFeed } from '../feed/change-feed.js';
 import type { ObservedKeys } from '../feed/observed-keys.js';
@@ -153,7 +154,7 @@ export class RaftRunner {
           send: (message, entries) => transport.send(readIndexTime.addTo(message), entries),
           flush: () => transport.flush(),
         },
-        clock,
+        clock: withFastJumps(clock),
         random,
         logger,
         busyTime: patientClock,
@@ -336,4 +337,10 @@ export class RaftRunner {
 export function failedBecause(error: DleError): MemberState {
   const refusal = unavailable(`this node has failed (${error.message}); ask another node`);
   return { name: 'failed', error, refusal };
+}
+
+/** Each use of the lease asks for `Clock.jumps`, which the addon answers without a system call. */
+function withFastJumps(clock: Clock): Clock {
+  const native = clock === systemClock ? nativeBinding() : undefined;
+  return native === undefined ? clock : systemClockWith(native.bootTime);
 }

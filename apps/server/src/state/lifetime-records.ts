@@ -1,13 +1,15 @@
-import { readUint64, StoredBytes, writeUint64 } from '@dle/common';
+import { StoredBytes } from '@dle/common';
 import { pooledBytes } from '@dle/common/internal';
 import { SESSION_ID_BYTES } from '@dle/protocol';
 import { decodeHead, encodeHead, type StringHead } from '@dle/redis/internal';
 import type { StoredValue } from '@dle/storage';
 import {
   type Deadline,
+  decodeNumber,
   encodeNumber,
   ID_BYTES,
   type Moment,
+  putNumber,
   STRING_ID_BYTES,
 } from './system-keys.js';
 
@@ -72,17 +74,16 @@ export function encodeLifetime(lifetime: StoredLifetime): Uint8Array {
   const { clock, due, expiresAt, filedAt } = lifetime;
   if (filedAt !== undefined) {
     const value = pooledBytes(TAGGED_BYTES);
-    putNumber(value, 0, due);
-    putNumber(value, 6, expiresAt ?? 0);
+    putNumber(value, 0, due, INDEX_BYTES);
+    putNumber(value, 6, expiresAt ?? 0, INDEX_BYTES);
     putNumber(value, 12, due - filedAt, 4);
     value[16] = clock === 'real' ? TAGS.prolongedExpiry : TAGS.prolongedTtl;
     return value;
   }
   if (expiresAt === undefined) return encodeNumber(due);
   const value = pooledBytes(clock === 'real' ? TAGGED_BYTES : 16);
-  const view = new DataView(value.buffer, value.byteOffset);
-  writeUint64(view, 0, due);
-  writeUint64(view, 8, expiresAt);
+  putNumber(value, 0, due);
+  putNumber(value, 8, expiresAt);
   if (clock === 'real') value[16] = TAGS.realExpiry;
   return value;
 }
@@ -96,15 +97,14 @@ export function decodeLifetime(value: Uint8Array): StoredLifetime | undefined {
   }
   if (kind === 'session') return { session: value };
   if (kind === 'prolonged') {
-    const due = numberAt(value, 0);
-    const filedAt = due - numberAt(value, 12, 4);
+    const due = decodeNumber(value, 0, INDEX_BYTES);
+    const filedAt = due - decodeNumber(value, 12, 4);
     return value[16] === TAGS.prolongedTtl
       ? { clock: 'slow', due, expiresAt: undefined, filedAt }
-      : { clock: 'real', due, expiresAt: numberAt(value, 6), filedAt };
+      : { clock: 'real', due, expiresAt: decodeNumber(value, 6, INDEX_BYTES), filedAt };
   }
-  const view = new DataView(value.buffer, value.byteOffset, value.length);
-  const expiresAt = kind === 'ttl' ? undefined : readUint64(view, 8);
-  return { clock: kind === 'realExpiry' ? 'real' : 'slow', due: readUint64(view, 0), expiresAt };
+  const expiresAt = kind === 'ttl' ? undefined : decodeNumber(value, 8);
+  return { clock: kind === 'realExpiry' ? 'real' : 'slow', due: decodeNumber(value, 0), expiresAt };
 }
 
 /** The part of a lifetime record that makes its key a Redis collection. */
@@ -166,8 +166,8 @@ export function encodeString(
   const value = pooledBytes(start + 2 * INDEX_BYTES + STRING_ID_BYTES + encoded.length);
   value[0] = STRING_FLAG + start - 1;
   if (own !== undefined) value.set(own, 1);
-  putNumber(value, start, baseIndex);
-  putNumber(value, start + INDEX_BYTES, firstIndex);
+  putNumber(value, start, baseIndex, INDEX_BYTES);
+  putNumber(value, start + INDEX_BYTES, firstIndex, INDEX_BYTES);
   value.set(id, start + 2 * INDEX_BYTES);
   value.set(encoded, start + 2 * INDEX_BYTES + STRING_ID_BYTES);
   return value;
@@ -180,25 +180,17 @@ export function stringIn(value: Uint8Array): StoredPages | undefined {
   const idStart = start + 2 * INDEX_BYTES;
   return {
     id: value.subarray(idStart, idStart + STRING_ID_BYTES),
-    baseIndex: numberAt(value, start),
-    firstIndex: numberAt(value, start + INDEX_BYTES),
+    baseIndex: decodeNumber(value, start, INDEX_BYTES),
+    firstIndex: decodeNumber(value, start + INDEX_BYTES, INDEX_BYTES),
     head: decodeHead(value.subarray(idStart + STRING_ID_BYTES)),
   };
 }
 
 /** Returns the index that the record of the key must have for this lifetime record to be valid. */
 export function keyIndexOf({ value, index }: StoredValue): number {
-  return (kindOfLifetime(value) === 'string' && numberAt(value, endOfLifetime(value))) || index;
-}
-
-function putNumber(bytes: Uint8Array, start: number, number: number, size = INDEX_BYTES): void {
-  for (let at = 0, rest = number; at < size; at++, rest = Math.floor(rest / 256)) {
-    bytes[start + at] = rest;
-  }
-}
-
-function numberAt(bytes: Uint8Array, start: number, size = INDEX_BYTES): number {
-  let number = 0;
-  for (let at = size - 1; at >= 0; at--) number = number * 256 + bytes[start + at]!;
-  return number;
+  return (
+    (kindOfLifetime(value) === 'string' &&
+      decodeNumber(value, endOfLifetime(value), INDEX_BYTES)) ||
+    index
+  );
 }

@@ -1,12 +1,4 @@
-import {
-  compareBytes,
-  concatBytes,
-  DleError,
-  prefixEnd,
-  readUint64,
-  toBytes,
-  writeUint64,
-} from '@dle/common';
+import { assert, compareBytes, concatBytes, DleError, prefixEnd, toBytes } from '@dle/common';
 import { pooledBytes } from '@dle/common/internal';
 import { type KeyBounds, SESSION_ID_BYTES } from '@dle/protocol';
 import { DATABASES } from '@dle/redis';
@@ -479,13 +471,23 @@ export function decodeLock(value: Uint8Array): StoredLock {
 
 /** Encodes a number in 8 bytes, little-endian. */
 export function encodeNumber(number: number): Uint8Array {
-  const value = new Uint8Array(8);
-  writeUint64(new DataView(value.buffer), 0, number);
+  const value = pooledBytes(8);
+  putNumber(value, 0, number);
   return value;
 }
 
-export function decodeNumber(value: Uint8Array): number {
-  return readUint64(new DataView(value.buffer, value.byteOffset, value.length), 0);
+/** Writes a little-endian number. A loop is faster than creating a `DataView`. */
+export function putNumber(bytes: Uint8Array, start: number, number: number, size = 8): void {
+  assert(Number.isSafeInteger(number) && number >= 0, 'not an unsigned safe integer');
+  for (let at = 0, rest = number; at < size; at++, rest = Math.floor(rest / 256)) {
+    bytes[start + at] = rest;
+  }
+}
+
+export function decodeNumber(bytes: Uint8Array, start = 0, size = 8): number {
+  let number = 0;
+  for (let at = size - 1; at >= 0; at--) number = number * 256 + bytes[start + at]!;
+  return number;
 }
 
 function bigEndian(number: number): Uint8Array {

@@ -1,13 +1,13 @@
-import { type Clock, concatBytes } from '@dle/common';
-import { timeOfDayOn } from '@dle/common/internal';
+import type { Clock } from '@dle/common';
+import { pooledBytes, timeOfDayOn } from '@dle/common/internal';
 import type { LogStore } from '@dle/storage';
 import type { ClockReading } from '../shared/clock-reading.js';
 import type { EntryDraft } from '../state/batch.js';
 import {
   CLOCK_KEY,
   decodeNumber,
-  encodeNumber,
   type Moment,
+  putNumber,
   TIME_LIMIT_KEY,
 } from '../state/system-keys.js';
 import { DayClock } from './day-clock.js';
@@ -130,8 +130,13 @@ export class ClusterClock {
 
   stamp(draft: EntryDraft): void {
     const { slow, real, day } = this.now();
-    const values = day === undefined ? [slow] : [slow, real, day];
-    draft.put(CLOCK_KEY, concatBytes(values.map((value) => encodeNumber(Math.floor(value)))));
+    const value = pooledBytes(day === undefined ? 8 : 24);
+    putNumber(value, 0, Math.floor(slow));
+    if (day !== undefined) {
+      putNumber(value, 8, Math.floor(real));
+      putNumber(value, 16, Math.floor(day));
+    }
+    draft.put(CLOCK_KEY, value);
     draft.isStamped = true;
     draft.whenAccepted(() => {
       this.#stampedAt = Math.floor(slow);
@@ -159,11 +164,11 @@ export class ClusterClock {
     const found = this.#store.getEntry(CLOCK_KEY);
     if (found === undefined || found.index === this.#stamp.index) return;
     const { index, value } = found;
-    const [slow, real = 0, day] = Array.from({ length: value.length / 8 }, (_, at) =>
-      decodeNumber(value.subarray(8 * at)),
-    );
+    const slow = decodeNumber(value);
+    const real = value.length > 8 ? decodeNumber(value, 8) : 0;
+    const day = value.length > 16 ? decodeNumber(value, 16) : undefined;
     this.#hasRealTimeClock = day !== undefined;
-    const read = { index, time: { slow: slow!, real, day }, seenAt: this.#clock.now() };
+    const read = { index, time: { slow, real, day }, seenAt: this.#clock.now() };
     this.#stamp = this.#heard?.index === index ? this.#heard : read;
   }
 

@@ -273,7 +273,7 @@ export function createNativeIndex(
   },
   options: { readonly seed: HashSeed; readonly segmentSize: number },
 ): NativeIndex {
-  const results = new Uint32Array(2);
+  const results = new Uint32Array(4);
   const { low, high } = options.seed;
   const lookup = binding.createLookup(low, high, results, components.live.counts);
   const maps = new SegmentMaps({ ...components, lookup }, options.segmentSize);

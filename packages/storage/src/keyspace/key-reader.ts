@@ -1,4 +1,4 @@
-import { DleError, isBytes, isDleError, readUint64, StoredBytes } from '@dle/common';
+import { DleError, isBytes, isDleError, StoredBytes } from '@dle/common';
 import { isEmpty } from '@dle/common/internal';
 import { type ClearList, unlessCleared } from '../files/clear-list.js';
 import type { RecordLoader } from '../files/record-loader.js';
@@ -6,16 +6,13 @@ import { inWindow, type NativeIndex } from '../files/segment-maps.js';
 import type { SegmentReader } from '../files/segment-reader.js';
 import type { KeyIndex } from '../key-index/key-index.js';
 import { NO_POSITION, type Position } from '../key-index/position.js';
-import { RECORD_HEADER_BYTES, RecordKind, type RecordView } from '../log/record.js';
+import { RecordKind, type RecordView } from '../log/record.js';
 import { ABSENT, ASK } from '../native/lookup.js';
 import { copyOf } from '../shared/bytes.js';
 import { corrupt } from '../shared/errors.js';
 import type { StoredValue } from '../shared/types.js';
 import type { ColdReads } from './cold-reads.js';
 import { ValuePool } from './value-pool.js';
-
-/** Offset of the log index in a record header. */
-const INDEX_OFFSET = 16;
 
 interface KeyReaderComponents {
   readonly index: KeyIndex;
@@ -127,13 +124,12 @@ export class KeyReader {
       const length = native.lookup.locate(key);
       if (length === ABSENT) return undefined;
       if (length !== ASK) {
-        const before = RECORD_HEADER_BYTES + key.length;
-        const offset = native.results[1]! - before;
-        const buffer = native.maps.bufferOf(native.results[0]!, offset, before + length);
+        const { results, maps } = native;
+        const offset = results[1]!;
+        const index = results[2]! + results[3]! * 2 ** 32;
+        const buffer = maps.bufferOf(results[0]!, offset, length);
         if (buffer !== undefined) {
-          const start = inWindow(offset);
-          const index = readUint64(new DataView(buffer, start), INDEX_OFFSET);
-          return { value: new StoredBytes(buffer, start + before, length), index };
+          return { value: new StoredBytes(buffer, inWindow(offset), length), index };
         }
       }
     }

@@ -112,17 +112,18 @@ export class EntryBatch {
     const starts: number[] = [];
     let length = 0;
     let next = first.firstIndex;
+    const opaque: number[] = [];
     for (const batch of batches) {
       assert(batch.firstIndex === next, `batch from ${batch.firstIndex}, not ${next}`);
       next = batch.lastIndex + 1;
-      for (const start of batch.#starts.subarray(0, batch.count)) {
-        starts.push(start - batch.#starts[0]! + length);
+      for (let place = 0; place < batch.count; place++) {
+        starts.push(batch.#starts[place]! - batch.#starts[0]! + length);
       }
+      for (const index of batch.opaqueIndexes) opaque.push(index);
       length += batch.bytes.length;
     }
     starts.push(length);
     const bytes = concatBytes(batches.map((batch) => batch.bytes));
-    const opaque = batches.flatMap((batch) => batch.opaqueIndexes);
     return new EntryBatch(bytes, first.firstIndex, new Uint32Array(starts), opaque);
   }
 

@@ -56,7 +56,7 @@ export function encodeFrameHeader(header: FrameHeader): Uint8Array {
 
 /** Returns the checksum of an encoded header. */
 export function frameChecksum(header: Uint8Array): number {
-  return new DataView(header.buffer, header.byteOffset, header.byteLength).getUint32(60, true);
+  return (header[60]! | (header[61]! << 8) | (header[62]! << 16) | (header[63]! << 24)) >>> 0;
 }
 
 /**

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { assert, isDleError } from '@dle/common';
 import { isMissing } from '../vfs/system-error.js';
-import type { Vfs, VfsFile } from '../vfs/vfs.js';
+import { BLOCK_BYTES, type Vfs, type VfsFile, writeZeros, ZERO_BLOCK } from '../vfs/vfs.js';
 import { segmentName } from './segment-header.js';
 
 /**
@@ -29,13 +29,6 @@ export function stepBytes(capacity: number): number {
  */
 const FILL_STEP_BYTES = 256 * 1024;
 const LARGE_WRITE_BYTES = 32 * 1024;
-const ZEROS: Uint8Array = new Uint8Array(FILL_STEP_BYTES);
-/**
- * A write to a part of a block has to wait until the disk has read the rest, unless the page cache
- * has it. The zeros that were written ahead may have been evicted, so a write pads each block that
- * it begins.
- */
-const BLOCK_BYTES = 4_096;
 
 /**
  * The segment file that the log is writing. Its space is allocated before it is needed. So an
@@ -141,7 +134,7 @@ export class Segment {
         FILL_STEP_BYTES - (this.#filled % BLOCK_BYTES),
         this.#reserved - this.#filled,
       );
-      this.#file.writeSync([ZEROS.subarray(0, length)], this.#filled);
+      writeZeros(this.#file, this.#filled, length);
       this.#filled += length;
     } else {
       this.#filled = end;
@@ -160,7 +153,7 @@ export class Segment {
     const end = parts.reduce((sum, part) => sum + part.length, position);
     assert(end <= this.#filled, `segment ${this.id} was not reserved up to ${end}`);
     const padding = this.#paddingOf(position, end);
-    const padded = padding === 0 ? parts : [...parts, ZEROS.subarray(0, padding)];
+    const padded = padding === 0 ? parts : [...parts, ZERO_BLOCK.subarray(0, padding)];
     try {
       this.#file.writeSync(padded, position);
     } catch (thrown) {
@@ -169,7 +162,11 @@ export class Segment {
     }
   }
 
-  /** Returns the number of zeros that complete the last block of a write. See `BLOCK_BYTES`. */
+  /**
+   * Returns the number of zeros that complete the last block of a write. A write to a part of a
+   * block waits until the disk has read the rest, unless the page cache has it, and the zeros that
+   * were written ahead may have been evicted.
+   */
   #paddingOf(position: number, end: number): number {
     const used = end % BLOCK_BYTES;
     if (used === 0 || end - used < position || this.#file.descriptor === undefined) return 0;

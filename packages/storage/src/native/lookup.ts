@@ -111,7 +111,8 @@ export interface Lookup extends PageListener {
   get(key: Uint8Array, target: Uint8Array, at: number): number;
   /**
    * Finds the value of `key`. Returns its length, `ABSENT` or `ASK`. Sets `results[0]` to the slot
-   * of its segment and `results[1]` to its offset there.
+   * of its segment and `results[1]` to its offset there. The next two results are the low and the
+   * high half of the index of its entry.
    */
   locate(key: Uint8Array): number;
   /**

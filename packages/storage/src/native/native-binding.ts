@@ -4,7 +4,7 @@ import type { LookupBinding } from './lookup.js';
  * Version of the interface between TypeScript and C. Increase it here and in native/dle.h when a
  * function changes.
  */
-export const NATIVE_VERSION = 36;
+export const NATIVE_VERSION = 37;
 
 /** The functions that the addon exports. Functions that return an errno return 0 on success. */
 export interface NativeBinding extends LookupBinding {
@@ -40,8 +40,13 @@ export interface NativeBinding extends LookupBinding {
    * what is free now to the system. Does nothing without glibc.
    */
   keepFreeMemory(keeps: boolean): void;
-  /** Returns what is free now to the system, and changes no setting. An older addon lacks it. */
-  returnFreeMemory?(): void;
+  /** Returns what is free now to the system, and changes no setting. */
+  returnFreeMemory(): void;
+  /**
+   * Returns the milliseconds of a monotonic clock that includes the time while the machine is
+   * suspended. `os.uptime` reads a file for that.
+   */
+  bootTime(): number;
   /** Does the same as `crc32Between` of `@dle/common`. */
   crc32(bytes: Uint8Array, start: number, end: number, seed: number): number;
   /** `results` receives the results that do not fit into one number, see `KeyFileResult`. */

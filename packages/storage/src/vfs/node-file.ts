@@ -3,9 +3,8 @@ import { assert, DleError } from '@dle/common';
 import { nativeBinding } from '../native/native.js';
 import { systemCode } from '../shared/errors.js';
 import { attemptSync, errorOf, fromSystemError } from './system-error.js';
-import type { VfsFile, VfsOperation } from './vfs.js';
+import { type VfsFile, type VfsOperation, writeZeros } from './vfs.js';
 
-const ZEROS: Uint8Array = new Uint8Array(256 * 1024);
 /**
  * Largest single write. Writes also end at multiples of this size in the file. Linux keeps the data
  * of one call in one large block of the page cache if it can. In some virtual machines, scans for
@@ -101,9 +100,7 @@ export class NodeFile implements VfsFile {
 
   allocateSync(position: number, length: number): boolean {
     if (this.#setAside(position, length)) return false;
-    for (let done = 0; done < length; done += ZEROS.length) {
-      this.writeSync([ZEROS.subarray(0, length - done)], position + done);
-    }
+    writeZeros(this, position, length);
     return true;
   }
 

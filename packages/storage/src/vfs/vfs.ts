@@ -127,6 +127,22 @@ export interface VfsFile {
   close(): Promise<void>;
 }
 
+/** The usual size of a disk block, and of a page of the page cache. */
+export const BLOCK_BYTES = 4_096;
+export const ZERO_BLOCK: Uint8Array = new Uint8Array(BLOCK_BYTES);
+
+/**
+ * Writes zeros that small writes will replace. Linux may keep the bytes of one call in one large
+ * page, and each flush of a small write then handles all of it. So each block gets its own call.
+ */
+export function writeZeros(file: VfsFile, position: number, length: number): void {
+  for (let at = position, end = position + length; at < end; ) {
+    const bytes = Math.min(BLOCK_BYTES - (at % BLOCK_BYTES), end - at);
+    file.writeSync([ZERO_BLOCK.subarray(0, bytes)], at);
+    at += bytes;
+  }
+}
+
 /** `lacksBytes` asks for each part of this size. */
 const SECTOR_BYTES = 512;
 

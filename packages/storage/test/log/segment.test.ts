@@ -101,15 +101,20 @@ describe('the space of a segment', () => {
   it('is filled with zeros ahead of small writes, and not of large ones', () => {
     const segment = segmentOf(64 * MIB);
     segment.reserve(100);
-    expect(file.calls.at(-1)).toEqual({ what: 'write', position: 0, length: 256 * KIB });
+    const blocksFrom = (start: number): Call[] =>
+      Array.from({ length: 64 }, (_, at) => ({
+        what: 'write',
+        position: start + at * 4 * KIB,
+        length: 4 * KIB,
+      }));
+    expect(file.calls.slice(1)).toEqual(blocksFrom(0));
     const before = file.calls.length;
     segment.reserve(256 * KIB);
     expect(file.calls.length).toBe(before);
     segment.reserve(700 * KIB);
     expect(file.calls.length).toBe(before);
     segment.reserve(700 * KIB + 1);
-    const filled = { what: 'write', position: 700 * KIB, length: 256 * KIB };
-    expect(file.calls.slice(before)).toEqual([filled]);
+    expect(file.calls.slice(before)).toEqual(blocksFrom(700 * KIB));
   });
 
   it('refuses writes into space that is not allocated', () => {

@@ -130,7 +130,7 @@ export class ChunkExporter {
 }
 
 function gathererFor(slots: SegmentSlots): KeyGatherer {
-  const results = new Uint32Array(2);
+  const results = new Uint32Array(4);
   const lookup = nativeBinding()?.createLookup(0, 0, results, new LiveBytes(slots).counts);
   return lookup === undefined ? typescriptGatherer : nativeGatherer({ lookup, results });
 }
