@@ -67,9 +67,13 @@ static int empty_bin(bin *bin, dle_index *index, uint32_t *added) {
 
 /* Takes the current entry of the merge if it is the newest record of its key. */
 static void take(struct dle_merge *merge, dle_index *index) {
-  if (dle_key_merge_repeats(&merge->keys)) return;
   const dle_key_cursor *cursor = dle_key_merge_top(&merge->keys);
   const uint8_t *entry = cursor->entry;
+  if (dle_key_merge_repeats(&merge->keys)) {
+    /* The block belongs to this merge alone. TypeScript counts the puts that remain in it. */
+    ((uint8_t *)entry)[ENTRY_KIND] = 0;
+    return;
+  }
   double bytes = (double)record_bytes(key_length(entry), value_length(entry));
   if (entry[ENTRY_KIND] != RECORD_PUT) {
     index->live[MAX_SLOTS + cursor->slot] += bytes;

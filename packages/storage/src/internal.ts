@@ -7,6 +7,7 @@ export {
   type Missing,
   NOT_IN_MEMORY,
 } from './keyspace/cold-reads.js';
+export type { KeyCounter } from './keyspace/key-applier.js';
 export { EntryBatch, type OpaqueEntry } from './log/entry-batch.js';
 export { EntryBatchBuilder } from './log/entry-batch-builder.js';
 export { decodeFlushMark, FLUSH_MARK_NAME } from './log/flush-mark.js';

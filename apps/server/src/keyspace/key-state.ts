@@ -15,7 +15,7 @@ export interface KeyState {
   keysInOrder(range: KeyBounds, limit: number): Uint8Array[];
   /** Whether a key from `keysInOrder` is being deleted. */
   isDeleted(key: Uint8Array): boolean;
-  /** Number of keys in a Redis database. @throws DleError `DLE_UNAVAILABLE` */
+  /** Number of keys in a Redis database. */
   keyCount(database: number): number;
   /** The cache of collection pages. Only the state for the leader's writes has one. */
   readonly pageCache?: PageCache;

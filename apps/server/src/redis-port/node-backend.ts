@@ -307,7 +307,7 @@ export class NodeBackend implements Omit<Backend, 'provides'> {
     if (consensus === undefined) return { keyCount: 0 };
     const { counts } = consensus.replica;
     return {
-      keyCount: counts.keysIn(database),
+      keyCount: counts.keyCount(database),
       expiring: counts.expiring(consensus.coordinator.ownTime().now, database),
     };
   }

@@ -10,7 +10,7 @@ import {
 import type { ReadableState } from '../access/access.js';
 import type { ChangeFeed } from '../feed/change-feed.js';
 import type { Busy } from '../shared/busy.js';
-import { KeyCounts } from '../state/key-counts.js';
+import { KeyCounts, Tally } from '../state/key-counts.js';
 import { BackupExports } from './backup-exports.js';
 import { LogRetention } from './log-retention.js';
 import { RangeCursors } from './range-cursors.js';
@@ -185,19 +185,25 @@ export class Replica {
   static async open(components: ReplicaComponents, options: ReplicaOptions): Promise<Replica> {
     const { directory, store, reachesSegment = 0, isOnlyCopy = false } = options;
     const storeOptions = { ...store, reachesSegment, isOnlyCopy, replicated: true };
-    const opened = await LogStore.open(directory, storeOptions, components);
+    const counter = new Tally();
+    const opened = await LogStore.open(directory, storeOptions, { ...components, counter });
     opened.log.onSealed(({ id }) => options.rolled(id + 1));
     opened.onDamage((damage) => {
       if (needsRepair(damage)) options.damaged(errorOf(damage), 'scrub');
     });
-    return new Replica(components, options, opened);
+    return new Replica(components, options, opened, counter);
   }
 
-  private constructor(components: ReplicaComponents, options: ReplicaOptions, store: LogStore) {
+  private constructor(
+    components: ReplicaComponents,
+    options: ReplicaOptions,
+    store: LogStore,
+    tally: Tally,
+  ) {
     this.store = store;
     this.state = { read: (key) => store.getEntry(key) };
     this.log = new ReportingLog(store, (error) => options.damaged(error, 'log'));
-    this.counts = new KeyCounts({ ...components, store });
+    this.counts = new KeyCounts({ ...components, store, tally });
     const catchUp = new LogRetention({ ...components, store });
     this.retention = options.isRetentionFixed ? undefined : catchUp;
     const { retention } = this;

@@ -3,7 +3,7 @@ import { latin1, PackedReader } from '@dle/common/internal';
 import { QUEUES } from '@dle/protocol';
 import { DATABASES } from '@dle/redis';
 import type { LogStore } from '@dle/storage';
-import type { RecordView } from '@dle/storage/internal';
+import type { KeyCounter, RecordView } from '@dle/storage/internal';
 import { unavailable } from '../shared/errors.js';
 import { isQueueKey, QueueIndex } from './queue-index.js';
 import {
@@ -27,10 +27,10 @@ export const FORGET_EVERY = 10_000;
 const RETRY_MS = 5_000;
 
 /** Counts the records that the cluster stores for itself, under system keys. */
-class Tally {
+export class Tally implements KeyCounter {
   all = 0;
   /** The number of records of each kind, indexed by `kindOf(key)`. */
-  readonly kinds = new Float64Array(256);
+  readonly kinds: Float64Array = new Float64Array(256);
   scriptChanges = 0;
   deadlines = 0;
   /** By Redis database: the numbers of deadlines, and the sums of their times. */
@@ -39,8 +39,13 @@ class Tally {
     () => ({ deadlines: { slow: 0, real: 0 }, dues: { slow: 0, real: 0 } }),
   );
 
+  reset(): void {
+    Object.assign(this, new Tally());
+  }
+
   /** Counts the key from `start` to `end`. A start counts millions, so this makes no object. */
   add(bytes: Uint8Array, start: number, end: number, by: 1 | -1): void {
+    if (!isSystemKey(bytes, start) || end - start < SYSTEM_KEYS.gte.length) return;
     this.all += by;
     const kind = end - start < TAG_BYTES ? 0 : kindOf(bytes, start);
     this.kinds[kind]! += by;
@@ -59,25 +64,32 @@ class Tally {
 
 /**
  * Counts the keys of clients in the applied state. The store counts all records, so this class
- * counts the cluster's own records and subtracts them. It does so once when the store has opened,
- * and then with each applied entry. It keeps the index of the queues in the same way.
+ * counts the cluster's own records and subtracts them. The store counts them while it opens, and
+ * this class continues with each applied entry. It also keeps the index of the queues, for which it
+ * lists their keys once.
  */
 export class KeyCounts {
   readonly #store: LogStore;
   readonly #clock: Clock;
-  #tally = new Tally();
+  readonly #tally: Tally;
   #queues = new QueueIndex();
   #forgetAt = 0;
   #isComplete = false;
   #cancel: () => void = () => {};
 
-  constructor(components: { readonly store: LogStore; readonly clock: Clock }) {
+  /** `tally` is the `counter` with which the store was opened. */
+  constructor(components: {
+    readonly store: LogStore;
+    readonly clock: Clock;
+    readonly tally: Tally;
+  }) {
+    this.#tally = components.tally;
     this.#store = components.store;
     this.#clock = components.clock;
     this.#begin();
   }
 
-  /** Number of keys of clients. It is too high for a moment after the store has opened. */
+  /** Number of keys of clients. */
   get keys(): number {
     return this.#store.stats().keys - this.#tally.all;
   }
@@ -88,14 +100,8 @@ export class KeyCounts {
   }
 
   /** The number of keys in one database. */
-  keysIn(database: number): number {
-    return database === 0 ? this.keys : this.#tally.kinds[database]!;
-  }
-
-  /** Like `keysIn`, but exact. @throws DleError `DLE_UNAVAILABLE` while the first count runs */
   keyCount(database: number): number {
-    if (this.#isComplete) return this.keysIn(database);
-    throw stillCounting();
+    return database === 0 ? this.keys : this.#tally.kinds[database]!;
   }
 
   /** Number of Lua scripts. */
@@ -119,9 +125,10 @@ export class KeyCounts {
   }
 
   get mayHavePagedStrings(): boolean {
-    return this.#tally.kinds[KINDS.paged]! > 0 || !this.#isComplete;
+    return this.#tally.kinds[KINDS.paged]! > 0;
   }
 
+  /** Whether the index of the queues is complete. */
   get isComplete(): boolean {
     return this.#isComplete;
   }
@@ -129,17 +136,17 @@ export class KeyCounts {
   /** @throws DleError `DLE_UNAVAILABLE` */
   get queues(): QueueIndex {
     if (this.#isComplete) return this.#queues;
-    throw stillCounting();
+    throw unavailable('this node is still counting its keys; try again');
   }
 
   /** Whether a key may have a time to live or an owner. */
   get mayHaveLifetimes(): boolean {
-    return this.#tally.kinds[KINDS.lifetime]! > 0 || !this.#isComplete;
+    return this.#tally.kinds[KINDS.lifetime]! > 0;
   }
 
   /** Whether a key may have a time to live. */
   get mayHaveDeadlines(): boolean {
-    return this.#tally.deadlines > 0 || !this.#isComplete;
+    return this.#tally.deadlines > 0;
   }
 
   /** Returns the number of keys with a time to live, and the mean of their remaining times. */
@@ -182,39 +189,27 @@ export class KeyCounts {
     });
   }
 
-  /** Counts the existing records. The iterators see a snapshot, and `count` adds later changes. */
+  /** Indexes the existing queues. The iterator sees a snapshot, and `count` adds later changes. */
   async #count(signal: AbortSignal): Promise<void> {
-    const store = this.#store;
-    const [tally, queues] = [new Tally(), new QueueIndex()];
-    this.#tally = tally;
-    this.#queues = queues;
+    this.#queues = new QueueIndex();
     // An empty store is skipped, because an ordered read first sorts the newest segments' keys.
-    if (store.stats().keys > 0) {
-      await Promise.all([
-        this.#visit({ ...SYSTEM_KEYS, signal }, (bytes, start, end) =>
-          tally.add(bytes, start, end, 1),
-        ),
-        this.#visit({ ...QUEUE_KEYS, signal }, (bytes, start, end) => {
-          const key = bytes.subarray(start, end);
-          queues.add(latin1(key), 1, () => store.has(key));
-        }),
-      ]);
-    }
+    if (this.#store.stats().keys > 0) await this.#listQueues(this.#queues, signal);
     this.#isComplete = !signal.aborted;
   }
 
-  async #visit(
-    range: { readonly gte: Uint8Array; readonly lt: Uint8Array; readonly signal: AbortSignal },
-    visit: (bytes: Uint8Array, start: number, end: number) => void,
-  ): Promise<void> {
-    const keys = this.#store.keyEntries(range);
+  async #listQueues(queues: QueueIndex, signal: AbortSignal): Promise<void> {
+    const store = this.#store;
+    const keys = store.keyEntries({ ...QUEUE_KEYS, signal });
     try {
       for (;;) {
         const some = await keys.nextPacked(LISTED_AT_ONCE, Number.POSITIVE_INFINITY);
         if (some.length === 0) break;
         for (const { bytes } of some.pages) {
           const reader = new PackedReader(bytes);
-          while (reader.next()) visit(bytes, reader.keyStart, reader.valueStart);
+          while (reader.next()) {
+            const key = bytes.subarray(reader.keyStart, reader.valueStart);
+            queues.add(latin1(key), 1, () => store.has(key));
+          }
         }
       }
     } finally {
@@ -228,8 +223,4 @@ export class KeyCounts {
     this.#isComplete = false;
     this.#cancel = this.#clock.setTimer(() => this.#begin(), RETRY_MS);
   }
-}
-
-function stillCounting(): DleError {
-  return unavailable('this node is still counting its keys; try again');
 }

@@ -1,11 +1,12 @@
 // @module-tag long
 
 import { DleError, toBytes, toText } from '@dle/common';
+import { LogStore } from '@dle/storage';
 import { RecordKind } from '@dle/storage/internal';
 import { onVirtualTime } from '@dle/virtual/testing';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { KeyCounts } from '../../src/state/key-counts.js';
+import { KeyCounts, Tally } from '../../src/state/key-counts.js';
 import { readEvents } from '../../src/state/key-events.js';
 import { EVENTS_KEY, isSystemKey, TIME_LIMIT_KEY } from '../../src/state/system-keys.js';
 import { ANONYMOUS } from '../support/anonymous-caller.js';
@@ -252,16 +253,6 @@ it('the counts of keys equal a scan, whatever has written them', async () => {
     fc.constant(() => node.live(250)),
   );
   const property = fc.asyncProperty(fc.array(action, { maxLength: 8 }), async (actions) => {
-    // This one counts the records that exist while the others change.
-    const late = new KeyCounts({ store: node.store, clock: node.clock });
-    const both = [node.counts, late];
-    node.feed.source = {
-      store: node.store,
-      counts: {
-        count: (record, by) => both.map((counts) => counts.count(record, by)),
-        applied: (index) => both.map((counts) => counts.applied(index)),
-      },
-    };
     await Promise.all(actions.map((act) => act()));
     await node.live(250);
     const keys = await node.keys();
@@ -269,12 +260,21 @@ it('the counts of keys equal a scan, whatever has written them', async () => {
       keys.map((name) => node.store.getEntry(Buffer.from(`\xffdlet${name}`, 'latin1'))),
     );
     const expiring = lifetimes.filter((found) => found && found.value.length !== 12).length;
-    for (const counts of both) {
-      expect(counts.keyCount(0)).toBe(keys.length);
-      expect(counts.expiring(node.coordinator.clock.now()).keys).toBe(expiring);
-    }
+    expect(node.counts.keyCount(0)).toBe(keys.length);
+    expect(node.counts.expiring(node.coordinator.clock.now()).keys).toBe(expiring);
   });
   await fc.assert(property, { seed: 43, numRuns: 60 });
+  // A start has the same counts as soon as its store is open.
+  await node.redis(['SET d 1 EX 100', 'SET e 1']);
+  const now = node.coordinator.clock.now();
+  const expected = [node.counts.keyCount(0), node.counts.expiring(now)];
+  await node.close();
+  const [{ vfs, clock }, tally] = [node, new Tally()];
+  const components = { vfs, clock, counter: tally };
+  await using store = await LogStore.open('/node', { replicated: true }, components);
+  const counts = new KeyCounts({ store, clock, tally });
+  expect([counts.keyCount(0), counts.expiring(now)]).toEqual(expected);
+  counts.close();
 });
 
 describe('commands in a slot', () => {

@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { parseKeyFileName } from '../key-files/key-file-format.js';
 import { parseSortedName, readSortedHeader } from '../key-files/sorted-segment.js';
+import { parseEntryFileName } from '../log/entry-file.js';
 import { FLUSH_MARK_NAME } from '../log/flush-mark.js';
 import { FILE_HEADER_BYTES } from '../log/header.js';
 import { isMilestoneName } from '../log/milestone.js';
@@ -30,6 +31,7 @@ export function isStoreName(name: string): boolean {
     name === `${FLUSH_MARK_NAME}${DRAFT_SUFFIX}` ||
     isMilestoneName(name) ||
     parseSegmentName(name) !== undefined ||
+    parseEntryFileName(name) !== undefined ||
     parseSortedName(name) !== undefined ||
     parseKeyFileName(name.replace(DRAFT_SUFFIX, '')) !== undefined
   );

@@ -13,6 +13,8 @@ import { RecordKind } from '../log/record.js';
  */
 export const BLOCK_HEADER_BYTES = 40;
 export const ENTRY_BYTES = 16;
+export const ENTRY_KEY_LENGTH = 10;
+export const ENTRY_KIND = 15;
 export const PLACE_BYTES = 2;
 /** Entries begin at multiples of this number. */
 export const PLACE_STEP = 4;

@@ -237,9 +237,8 @@ export class KeyFiles {
     this.#rebuilding.delete(id);
   }
 
-  /** Deletes drafts, and key files without a segment. */
-  async removeStale(): Promise<void> {
-    const names = await this.#vfs.list(this.#directory);
+  /** Deletes drafts, and key files without a segment. `names` lists the directory. */
+  async removeStale(names: readonly string[]): Promise<void> {
     const owners = new Set(names.map((name) => parseSegmentName(name) ?? parseSortedName(name)));
     const stale = names.filter((name) => {
       const owner = parseKeyFileName(name.replace(DRAFT_SUFFIX, ''));

@@ -3,7 +3,14 @@ import type { ClearList } from '../files/clear-list.js';
 import type { LiveBytes } from '../files/live-bytes.js';
 import type { NativeIndex } from '../files/segment-maps.js';
 import type { SegmentReader } from '../files/segment-reader.js';
-import type { KeyBlock } from '../key-files/key-block.js';
+import {
+  BLOCK_HEADER_BYTES,
+  ENTRY_BYTES,
+  ENTRY_KEY_LENGTH,
+  ENTRY_KIND,
+  entryBytes,
+  type KeyBlock,
+} from '../key-files/key-block.js';
 import { type KeyFileMerge, TypescriptMerge } from '../key-files/key-merge.js';
 import type { HashSeed } from '../key-index/half-sip-hash.js';
 import type { KeyIndex } from '../key-index/key-index.js';
@@ -29,6 +36,14 @@ export type OnFound = (index: number, isCertain: boolean) => void;
 
 /** Called for each record that adds or removes a key. It must neither throw nor use the store. */
 export type OnCounted = (record: RecordView, by: 1 | -1) => void;
+
+/** Counts the keys of a replicated store while it opens, which saves a pass over them. */
+export interface KeyCounter {
+  /** Counting begins, or begins again. */
+  reset(): void;
+  /** The key in `bytes` from `start` to `end` was added or removed. */
+  add(bytes: Uint8Array, start: number, end: number, by: 1 | -1): void;
+}
 
 interface ApplyContext {
   readonly slot: number;
@@ -155,15 +170,17 @@ export class KeyApplier {
   }
 
   /** Creates a merge of `sources` key files that fills the index. The index must be empty. */
-  merge(sources: number): KeyFileMerge {
+  merge(sources: number, counter?: KeyCounter): KeyFileMerge {
     assert(this.#index.size === 0, 'the index is not empty');
-    if (this.#native !== undefined) return new NativeMerge(this.#native, this.#index, sources);
+    if (this.#native !== undefined)
+      return new NativeMerge(this.#native, this.#index, sources, counter);
     const live = this.#live;
     return new TypescriptMerge(({ entry, block: { slot } }) => {
       const bytes = recordBytes(entry.keyEnd - entry.keyStart, entry.valueLength);
       if (entry.kind === RecordKind.put) {
         this.#index.add(entry.key, positionOf(slot, entry.recordOffset));
         live.add(slot, bytes);
+        counter?.add(entry.bytes, entry.keyStart, entry.keyEnd, 1);
       } else {
         live.addTombstone(slot, bytes);
       }
@@ -275,8 +292,10 @@ class NativeMerge implements KeyFileMerge {
   readonly #index: KeyIndex;
   /** The current block of each source. C reads these blocks, so they must stay in memory. */
   readonly #blocks: (KeyBlock | undefined)[];
+  readonly #counter: KeyCounter | undefined;
 
-  constructor(native: NativeIndex, index: KeyIndex, sources: number) {
+  constructor(native: NativeIndex, index: KeyIndex, sources: number, counter?: KeyCounter) {
+    this.#counter = counter;
     this.#native = native;
     this.#index = index;
     this.#blocks = new Array<KeyBlock | undefined>(sources).fill(undefined);
@@ -294,6 +313,7 @@ class NativeMerge implements KeyFileMerge {
     for (;;) {
       const outcome = lookup.runMerge();
       this.#index.grewBy(results[0]!);
+      if (outcome >= 0 && this.#counter) countMerged(this.#blocks[outcome]!, this.#counter);
       if (outcome !== SPLIT) return outcome;
       this.#index.splitFor(results[1]!);
     }
@@ -302,5 +322,15 @@ class NativeMerge implements KeyFileMerge {
   close(): void {
     this.#blocks.length = 0;
     this.#native.lookup.beginMerge(0);
+  }
+}
+
+/** Counts the live keys of a block that C has merged. C has erased the kind of older records. */
+function countMerged({ bytes, end }: KeyBlock, counter: KeyCounter): void {
+  for (let at = BLOCK_HEADER_BYTES; at < end; ) {
+    const start = at + ENTRY_BYTES;
+    const length = bytes[at + ENTRY_KEY_LENGTH]! | (bytes[at + ENTRY_KEY_LENGTH + 1]! << 8);
+    if (bytes[at + ENTRY_KIND] === RecordKind.put) counter.add(bytes, start, start + length, 1);
+    at += entryBytes(length);
   }
 }

@@ -4,7 +4,7 @@ import type { BlockSource } from '../key-files/key-file-reader.js';
 import type { KeyFiles } from '../key-files/key-files.js';
 import { DONE } from '../key-files/key-merge.js';
 import type { SegmentInfo } from '../key-files/read-log-segment.js';
-import type { KeyApplier } from './key-applier.js';
+import type { KeyApplier, KeyCounter } from './key-applier.js';
 
 /** The keys of `segment` could not be read. */
 class SourceFailed extends Error {
@@ -26,15 +26,17 @@ export async function restoreKeys(
   keys: KeyApplier,
   keyFiles: KeyFiles,
   runs: readonly (readonly SegmentInfo[])[],
+  counter?: KeyCounter,
 ): Promise<void> {
   for (let left = runs.length; left > 0; ) {
     try {
-      await merge(keys, keyFiles, runs);
+      await merge(keys, keyFiles, runs, counter);
       left = 0;
     } catch (thrown) {
       if (!(thrown instanceof SourceFailed)) throw thrown;
       keyFiles.noteDamage(thrown.segment, thrown.cause);
       keys.clear();
+      counter?.reset();
     }
   }
   keyFiles.restored();
@@ -44,11 +46,12 @@ async function merge(
   keys: KeyApplier,
   keyFiles: KeyFiles,
   runs: readonly (readonly SegmentInfo[])[],
+  counter: KeyCounter | undefined,
 ): Promise<void> {
   const open = async (file: SegmentInfo): Promise<BlockSource> =>
     tracing(await keyFiles.open(file, runs.length));
   const sources = runs.map((files) => new ConcatenatedKeyFiles(files, open));
-  const running = keys.merge(sources.length);
+  const running = keys.merge(sources.length, counter);
   const fill = async (place: number): Promise<void> => {
     const source = sources[place]!;
     const block = await source.next();

@@ -62,6 +62,19 @@ export class EntryTable {
     this.#lastIndex = to;
   }
 
+  /** Adds the next entry. */
+  push(segment: number, offset: number, bytes: number, term: number, isOpaque: boolean): void {
+    const index = ++this.#lastIndex;
+    const chunk = this.#chunkFor(index, 0);
+    const place = placeOf(index);
+    chunk[place] = segment;
+    chunk[place + 1] = offset;
+    chunk[place + 2] = bytes;
+    this.#bytes += bytes;
+    this.#terms.add(index, term);
+    if (isOpaque) this.#opaque.push(index);
+  }
+
   /**
    * Continues after the entry `index`, of which only the term is known. Requires an empty table.
    */

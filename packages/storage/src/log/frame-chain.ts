@@ -16,6 +16,7 @@ export interface RecoveryObserver extends RunVisitor {
     segment: SealedSegment,
   ): Promise<{ readonly end: SegmentEnd; readonly flushed: number } | undefined>;
   appliedEndOf?(segment: number): Promise<SegmentEnd | undefined>;
+  replayListed?(end: SegmentEnd): Promise<boolean>;
   /** `ahead` are the checkpoints of `appliedEndOf`, which follow `ends`. */
   restore(
     ends: readonly SegmentEnd[],
@@ -82,7 +83,22 @@ export async function followChain(
   let gap = false;
   let place = 0;
   let tail = 0;
-  let hasScanned = false;
+  /** The checkpoints of `appliedEndOf`, by segment. Undefined before the first such segment. */
+  let applied: Map<number, SegmentEnd> | undefined;
+  /** Continues the chain after the segment at `place`, without reading it. */
+  const skip = (end: SegmentEnd, knownFlushed: number): void => {
+    lastSequences.push(end.lastSequence);
+    flushed = Math.max(flushed, knownFlushed);
+    lastIndex = end.lastIndex || lastIndex;
+    while (unflushed.length > 0 && unflushed[0]!.sequence <= flushed) unflushed.shift();
+    // The position of the first unflushed frame is unknown, so recovery rewrites the whole segment.
+    const unknown = { place, offset: 0, sequence: end.lastSequence };
+    if (flushed < end.lastSequence) unflushed.push(unknown);
+    clean = false;
+    const chain = { sequence: end.lastSequence, checksum: end.lastChecksum };
+    scan = { chain, offset: end.end, damage: undefined };
+    tail = end.end;
+  };
   for (const [candidate, segment] of segments.entries()) {
     const { sequence } = scan.chain;
     gap = !follows(segment.header, scan.chain);
@@ -98,27 +114,22 @@ export async function followChain(
       if (clear !== undefined) clears.push(clear);
     }
     if (sealed !== undefined) {
-      const { end } = sealed;
-      ends.push(end);
+      ends.push(sealed.end);
       if (sealed.isCheckpoint) withCheckpoint.add(segment.id);
-      lastSequences.push(end.lastSequence);
-      flushed = Math.max(flushed, sealed.flushed);
-      lastIndex = end.lastIndex || lastIndex;
-      while (unflushed.length > 0 && unflushed[0]!.sequence <= flushed) unflushed.shift();
-      // The position of the first unflushed frame is unknown, so recovery rewrites the whole
-      // segment.
-      const unknown = { place: candidate, offset: 0, sequence: end.lastSequence };
-      if (flushed < end.lastSequence) unflushed.push(unknown);
-      clean = false;
-      const chain = { sequence: end.lastSequence, checksum: end.lastChecksum };
-      scan = { chain, offset: end.end, damage: undefined };
-      tail = end.end;
+      skip(sealed.end, sealed.flushed);
       continue;
     }
-    const ahead = hasScanned ? [] : await appliedEnds(files, segments.slice(candidate), observer);
-    hasScanned = true;
+    const ahead: SegmentEnd[] = applied
+      ? []
+      : await appliedEnds(files, segments.slice(candidate), observer);
+    applied ??= new Map(ahead.map((end) => [end.segment, end]));
     for (const end of ahead) withCheckpoint.add(end.segment);
     if (ends.length + ahead.length > 0) await observer.restore(ends.splice(0), clears, ahead);
+    const listed = applied.get(segment.id);
+    if (listed !== undefined && (await observer.replayListed?.(listed))) {
+      skip(listed, listed.lastSequence);
+      continue;
+    }
     const reader = new ChunkReader(files.get(segment.id));
     const note = (header: ReadFrameHeader): void => {
       flushed = Math.max(flushed, header.flushed);

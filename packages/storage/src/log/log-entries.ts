@@ -101,6 +101,19 @@ export class LogEntries {
     this.#table.add(batch, from, to, segment, offset);
   }
 
+  /** Stores the position of the next entry, which recovery has not read. */
+  placeUnread(
+    segment: number,
+    offset: number,
+    bytes: number,
+    term: number,
+    isOpaque: boolean,
+  ): void {
+    // The entries in the cache must be consecutive up to the last one.
+    this.#cache.truncate(0);
+    this.#table.push(segment, offset, bytes, term, isOpaque);
+  }
+
   /** Keeps entries in memory. Copies them if they would keep a much larger buffer alive. */
   keep(batch: EntryBatch): void {
     this.#cache.add(withoutWaste(batch));

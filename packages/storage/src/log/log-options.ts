@@ -137,9 +137,14 @@ export interface LogObservers {
   ) => Promise<{ readonly end: SegmentEnd; readonly flushed: number } | undefined>;
   /**
    * Returns the checkpoint of a sealed segment whose keys the store can restore, but whose entries
-   * are still needed. Recovery reads and verifies the segment after `restore`.
+   * are still needed. Recovery gets them after `restore`, from `replayListed` or from the segment.
    */
   readonly appliedEndOf?: (segment: number) => Promise<SegmentEnd | undefined>;
+  /**
+   * Adds the entries of a segment of `appliedEndOf` without reading it. Resolves with false, and
+   * has no effect, if recovery must read the segment.
+   */
+  readonly replayListed?: (end: SegmentEnd, entries: LogEntries) => Promise<boolean>;
   /**
    * Recovery has accepted these checkpoints, in order, with those of removed segments. The store
    * restores their keys now, before recovery reads the entries after them. `clears` have deleted

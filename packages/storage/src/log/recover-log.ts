@@ -53,6 +53,7 @@ export async function recoverLog(
       endOf: async (segment) => observers.endOf?.(segment),
       readSealed: async (segment) => observers.readSealed?.(segment),
       appliedEndOf: async (segment) => observers.appliedEndOf?.(segment),
+      replayListed: async (end) => observers.replayListed?.(end, entries) ?? false,
       restore: async (ends, clears, ahead) => {
         await observers.restore?.([...ends, ...ahead], clears);
         for (const { lastIndex, lastTerm, commit } of ends) {

@@ -96,7 +96,8 @@ export class LogStore {
     const { durability = 'flush' } = checked;
     isFlush(durability);
     const place = absolutePath(directory, 'open');
-    const open = () => openParts(componentsOf(components), place, checked);
+    const { counter } = components;
+    const open = () => openParts({ ...componentsOf(components), counter }, place, checked);
     const create = async (): Promise<LogStore> => {
       const parts = await waitForLock(open, componentsOf(components).clock, checked.lockTimeoutMs);
       return new LogStore(new StoreStates(parts, open), durability);
@@ -482,12 +483,13 @@ export class LogStore {
    * `DLE_IO`, `DLE_CLOSED`; then the old floor stays.
    */
   async setFloor(floor: Floor): Promise<void> {
-    replicatedOf(this.#parts);
+    const { entryFiles } = replicatedOf(this.#parts);
     this.#checkOpen();
     this.log.checkWritable();
     const { manifestWriter, compactor } = this.#parts;
     // Compaction below the old floor can free space.
     await withReserve(compactor.diskSpace, () => manifestWriter.setFloor(floor));
+    if (this.#closed === undefined) entryFiles.removeUpTo(floor.index);
     compactor.touch();
   }
 

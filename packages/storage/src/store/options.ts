@@ -133,7 +133,7 @@ export function componentsOf({
   vfs = new NodeVfs(),
   clock = systemClock,
   random = systemRandom,
-}: LogStoreComponents): Required<LogStoreComponents> {
+}: LogStoreComponents): Required<Omit<LogStoreComponents, 'counter'>> {
   return { vfs, clock, random };
 }
 

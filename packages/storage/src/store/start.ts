@@ -5,7 +5,7 @@ import { firstUnusedId, openFiles, reachedSegment } from '../files/open-files.js
 import type { KeyFileHeader } from '../key-files/key-file-format.js';
 import type { KeyFiles } from '../key-files/key-files.js';
 import type { SegmentInfo } from '../key-files/read-log-segment.js';
-import type { KeyApplier } from '../keyspace/key-applier.js';
+import type { KeyApplier, KeyCounter, OnCounted } from '../keyspace/key-applier.js';
 import { restoreKeys } from '../keyspace/restore-keys.js';
 import type { Clear } from '../log/clears.js';
 import { DeadExtents } from '../log/dead-extents.js';
@@ -16,12 +16,15 @@ import type { SegmentFiles } from '../log/segment-files.js';
 import type { UnindexedSegment } from '../scan/unindexed-files.js';
 import { installSnapshot } from '../snapshot/staging.js';
 import type { Vfs } from '../vfs/vfs.js';
+import type { EntryFiles } from './entry-files.js';
 
 interface StartComponents {
   readonly vfs: Vfs;
   readonly files: SegmentFiles;
   readonly keyFiles: KeyFiles;
+  readonly entryFiles: EntryFiles;
   readonly keys: KeyApplier;
+  readonly counter: KeyCounter | undefined;
 }
 
 export interface StartOptions {
@@ -36,8 +39,8 @@ export const NEEDS_CAUTION: DleError = new DleError('DLE_INTERNAL', 'the start m
 
 /**
  * Restores the state of a store when it is opened. The keys of sealed segments come from their key
- * files. A replicated store also verifies the segments above the floor, because Raft needs their
- * entries.
+ * files. A replicated store also needs the entries above the floor for Raft. Their positions come
+ * from entry files, or else from the segments.
  */
 export class Start {
   manifest: Manifest | undefined;
@@ -48,6 +51,7 @@ export class Start {
   readonly #aboveFloor = new Map<number, KeyFileHeader>();
   /** Those of them that are newer than the manifest. */
   readonly #afterManifest = new Set<number>();
+  readonly #onCounted: OnCounted | undefined;
   #hasRestored = false;
   /** Whether recovery has reached a segment that must be read. */
   #isAboveFloor = false;
@@ -57,6 +61,12 @@ export class Start {
   constructor(components: StartComponents, options: StartOptions) {
     this.#components = components;
     this.#options = options;
+    const { counter } = components;
+    counter?.reset();
+    this.#onCounted =
+      counter &&
+      (({ bytes, keyStart, keyLength }, by) =>
+        counter.add(bytes, keyStart, keyStart + keyLength, by));
   }
 
   get observers(): LogObservers {
@@ -66,6 +76,7 @@ export class Start {
       endOf: (segment) => this.#endOf(segment),
       readSealed: (segment) => this.#readSealed(segment),
       appliedEndOf: (segment) => this.#appliedEndOf(segment),
+      replayListed: (end, entries) => this.#components.entryFiles.replay(end, entries),
       restore: (ends, clears) => this.#restore(ends, clears),
       recovered: (entries) => this.#applyRecovered(entries),
     };
@@ -169,7 +180,7 @@ export class Start {
   }
 
   async #restore(ends: readonly SegmentEnd[], found: readonly Clear[]): Promise<void> {
-    const { keyFiles, keys } = this.#components;
+    const { keyFiles, keys, counter } = this.#components;
     const { gaps = [], sorted = [], clears = [], storeId } = this.manifest ?? {};
     // A clear can be both in the manifest and in the log.
     for (const clear of [...clears, ...found].sort((a, b) => a.index - b.index)) {
@@ -206,7 +217,7 @@ export class Start {
     // An unfinished compaction leaves records in two files. The newest file is in use, as during
     // the job.
     const sources = [...[...runs.values()].reverse(), ...segments];
-    await restoreKeys(keys, keyFiles, sources).finally(() => {
+    await restoreKeys(keys, keyFiles, sources, counter).finally(() => {
       const intact = new Set(Array.from(keyFiles.headers, ({ segment }) => segment));
       if (log.some(({ segment }) => this.#afterManifest.has(segment) && !intact.has(segment))) {
         throw NEEDS_CAUTION;
@@ -228,7 +239,7 @@ export class Start {
     if (entries.termAt(lastIndex) > 0 !== replicated) throw wrongKind(directory, replicated);
     // In a standalone store, all entries are committed. In a replicated one, those up to the commit
     // index.
-    keys.applyUpTo(entries, replicated ? entries.commit : lastIndex);
+    keys.applyUpTo(entries, replicated ? entries.commit : lastIndex, undefined, this.#onCounted);
     if (!replicated) entries.releaseBelow(lastIndex + 1);
   }
 }

@@ -14,6 +14,7 @@ import { LogFloor, WHOLE_STORE } from '../files/log-floor.js';
 import { ManifestWriter } from '../files/manifest-writer.js';
 import { keyFileName } from '../key-files/key-file-format.js';
 import { KeyFiles } from '../key-files/key-files.js';
+import type { KeyCounter } from '../keyspace/key-applier.js';
 import { createKeyState, type KeyState } from '../keyspace/key-state.js';
 import type { EntryBatch } from '../log/entry-batch.js';
 import { Log } from '../log/log.js';
@@ -26,6 +27,7 @@ import { checkBytes, DEFAULT_KEY_CACHE_BYTES, DEFAULT_SEGMENT_BYTES } from '../s
 import type { Vfs } from '../vfs/vfs.js';
 import { Clears, settleClears } from './clear.js';
 import { DependentWrites } from './dependent-writes.js';
+import { EntryFiles } from './entry-files.js';
 import { GroupWriter } from './group-writer.js';
 import { openBesideWriter } from './read-only.js';
 import { SealedQueue } from './sealed-queue.js';
@@ -53,6 +55,7 @@ export interface StandaloneParts {
 export interface ReplicatedParts {
   readonly sealed: SealedQueue;
   readonly floor: LogFloor;
+  readonly entryFiles: EntryFiles;
 }
 
 /** All parts of an open store. */
@@ -79,6 +82,7 @@ export interface PartsComponents {
   readonly vfs: Vfs;
   readonly clock: Clock;
   readonly random: Random;
+  readonly counter?: KeyCounter | undefined;
 }
 
 /** Opens a store. A read-only one shows its state at this moment. */
@@ -104,7 +108,7 @@ export async function openParts(
 
 /** Connects the parts of a store, from the log up to compaction and scrub. */
 async function connectParts(
-  { vfs, clock, random }: PartsComponents,
+  { vfs, clock, random, counter }: PartsComponents,
   directory: string,
   options: LogStoreOptions,
   isWritten: boolean,
@@ -131,8 +135,9 @@ async function connectParts(
   };
   const background = new Background({ vfs, clock }, directory);
   const keyFiles = new KeyFiles({ vfs, builder: background }, directory);
+  const entryFiles = new EntryFiles({ vfs, keyFiles, pause: background.pause }, directory);
   const start = new Start(
-    { vfs, files, keyFiles, keys: keys.space },
+    { vfs, files, keyFiles, entryFiles, keys: keys.space, counter },
     { directory, replicated: isReplicated, isCautious },
   );
   let standalone: StandaloneParts | undefined;
@@ -157,7 +162,8 @@ async function connectParts(
     opened = log;
     start.confirm(log.entries);
     await keys.space.recovered();
-    await keyFiles.removeStale();
+    const names = await vfs.list(directory);
+    await keyFiles.removeStale(names);
     const { sorted = [] } = start.manifest ?? {};
     log.space.adjust(
       sorted.length,
@@ -253,9 +259,12 @@ async function connectParts(
       if (!readOnly) keyFiles.build(...log.withoutCheckpoint);
       log.onSealed((segment) => keyFiles.build(segment));
     } else {
+      entryFiles.removeUnused(names);
+      for (const header of keyFiles.headers) entryFiles.add(header, log.entries);
+      keyFiles.onBuilt.add((header) => entryFiles.add(header, log.entries));
       keyFiles.build();
       keys.cold.turnOn();
-      replicated = { floor, sealed: new SealedQueue({ log, keyFiles, applied }) };
+      replicated = { floor, entryFiles, sealed: new SealedQueue({ log, keyFiles, applied }) };
       const written = () =>
         log.counters.bytes + compactor.counters.bytesFreed - compactor.counters.bytesWritten;
       const growth = new GrowthRate(clock, written());
@@ -276,13 +285,14 @@ async function connectParts(
     // Report the original error, not an error of the cleanup.
     await closeAll(
       () => keyFiles.close(),
+      () => entryFiles.idle(),
       () => background.close(),
       () => opened?.close(),
       async () => keys.reader.close(),
       () => files.close(),
     ).catch(() => undefined);
     if (thrown !== NEEDS_CAUTION) throw thrown;
-    return connectParts({ vfs, clock, random }, directory, options, isWritten, true);
+    return connectParts({ vfs, clock, random, counter }, directory, options, isWritten, true);
   }
 }
 
@@ -300,6 +310,7 @@ export function closeParts({ standalone, log, keys, ...parts }: StoreParts): Pro
     () => standalone && compactor.removeSpent(),
     () => manifestWriter.idle(),
     () => keyFiles.close(),
+    () => parts.replicated?.entryFiles.idle(),
     () => background.close(),
     // All files must be deleted before the directory is unlocked.
     () => fileRemover.idle(),

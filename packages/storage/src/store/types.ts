@@ -1,6 +1,7 @@
 import type { Clock, Random } from '@dle/common';
 import type { FoundDamage } from '../files/damage.js';
 import type { KeyFileCounters } from '../key-files/key-files.js';
+import type { KeyCounter } from '../keyspace/key-applier.js';
 import type { SnapshotStats } from '../scan/types.js';
 import type { ScrubCounters } from '../scrub/scrubber.js';
 import type { BytesLike, CompactionCounters, Durability, StoredBytes } from '../shared/types.js';
@@ -97,6 +98,8 @@ export interface LogStoreComponents {
   readonly vfs?: Vfs;
   readonly clock?: Clock;
   readonly random?: Random;
+  /** @internal */
+  readonly counter?: KeyCounter;
 }
 
 export interface WriteOptions {

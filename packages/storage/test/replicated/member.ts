@@ -2,7 +2,12 @@ import { isDleError, randomBelow, SeededRandom, toBytes } from '@dle/common';
 import { ManualClock } from '@dle/common/testing';
 import { expect } from 'vitest';
 import { LogStore, type LogStoreOptions, type Snapshot } from '../../src/index.js';
-import { type EntryBatch, EntryBatchBuilder, Namespace } from '../../src/internal.js';
+import {
+  type EntryBatch,
+  EntryBatchBuilder,
+  type KeyCounter,
+  Namespace,
+} from '../../src/internal.js';
 import { MemVfs } from '../../src/testing/index.js';
 import { DIRECTORY } from '../support/logs.js';
 
@@ -124,10 +129,21 @@ export class Member {
   /** Opens the store, and compares the recovered state with the model. */
   async open(): Promise<LogStore> {
     this.#clock = new ManualClock();
-    const components = { vfs: this.vfs, clock: this.#clock, random: this.random };
+    const counts = new Map<string, number>();
+    const counter: KeyCounter = {
+      reset: () => counts.clear(),
+      add(bytes, start, end, by) {
+        const key = text(bytes.subarray(start, end));
+        counts.set(key, (counts.get(key) ?? 0) + by);
+        if (counts.get(key) === 0) counts.delete(key);
+      },
+    };
+    const components = { vfs: this.vfs, clock: this.#clock, random: this.random, counter };
     const store = await this.#open(DIRECTORY, this.#options, components);
     this.#store = store;
     await this.#compare(store);
+    const keys = [...this.contentAt(store.appliedIndex).keys()];
+    if (this.#open === LogStore.open) expect(counts).toEqual(new Map(keys.map((key) => [key, 1])));
     store.log.onFlushed((sequence) => {
       this.#flushed = sequence;
     });
@@ -137,14 +153,14 @@ export class Member {
     return store;
   }
 
-  /** Damages or deletes some key files. The store must not need them. */
+  /** Damages or deletes some key files and entry files. The store must not need them. */
   async damageKeyFiles(): Promise<void> {
-    const keyFiles = this.vfs.paths.filter((path) => path.endsWith('.directory')).sort();
+    const keyFiles = this.vfs.paths.filter((path) => /\.(directory|entries)$/.test(path)).sort();
     for (const path of keyFiles) {
       const choice = this.below(6);
       if (choice < 2) this.tally.keyFilesDamaged++;
       if (choice === 0) await this.vfs.unlink(path);
-      else if (choice === 1) {
+      else if (choice === 1 && this.vfs.sizeOf(path) > 0) {
         this.vfs.flipBit(path, this.below(this.vfs.sizeOf(path)), this.below(8));
       }
     }

@@ -1,8 +1,9 @@
 // @module-tag long
 
 import { rounds } from '@dle/common/testing';
-import { expect, it } from 'vitest';
+import { afterEach, expect, it } from 'vitest';
 import { LogStore } from '../../src/index.js';
+import { LEAST_LISTED } from '../../src/store/entry-files.js';
 import { DIRECTORY } from '../support/logs.js';
 import { stride } from '../support/stride.js';
 import { Member, newTally } from './member.js';
@@ -13,7 +14,12 @@ const LIVES = 4;
 /** Every how many operations a crash is tested, at first. */
 const STRIDE = stride(5);
 
+const USUAL = { ...LEAST_LISTED };
+afterEach(() => void Object.assign(LEAST_LISTED, USUAL));
+
 async function named(seed: number, body: () => Promise<void>): Promise<void> {
+  // With odd seeds, the small segments have entry files.
+  LEAST_LISTED.segmentBytes = seed % 2 === 1 ? 0 : USUAL.segmentBytes;
   try {
     await body();
   } catch (cause) {

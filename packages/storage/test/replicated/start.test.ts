@@ -1,8 +1,9 @@
 import { toBytes } from '@dle/common';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { LogStore } from '../../src/index.js';
-import { EntryBatch, EntryBatchBuilder } from '../../src/internal.js';
+import { EntryBatch, EntryBatchBuilder, Namespace } from '../../src/internal.js';
 import { KeyApplier } from '../../src/keyspace/key-applier.js';
+import { LEAST_LISTED } from '../../src/store/entry-files.js';
 import { Machine } from '../support/logs.js';
 import { crashStore, openStore, textOf } from '../support/stores.js';
 
@@ -45,7 +46,7 @@ it.each([60, 5, 0])(
   },
 );
 
-it('a start finds damage above the floor in a segment that has a key file', async () => {
+it('a start finds damage above the floor in a segment that has a key file, but no entry file', async () => {
   const machine = new Machine();
   const store = await openStore(machine, REPLICATED);
   await write(store, 1, 30);
@@ -99,4 +100,70 @@ it('a start decodes many small frames together', async () => {
   for (let index = 1; index <= 200; index++) {
     expect(textOf(again.getSync(`key ${index}`))?.trim()).toBe(`${index}`);
   }
+});
+
+describe('with entry files', () => {
+  let machine: Machine;
+  const entryFiles = () => machine.vfs.paths.filter((path) => path.endsWith('.entries')).sort();
+
+  /** Opens the store, checks its log, and returns how many entries the start has read. */
+  async function entriesRead(): Promise<number> {
+    const decode = vi.spyOn(EntryBatch, 'decode');
+    onTestFinished(() => decode.mockRestore());
+    await using store = await openStore(machine, REPLICATED);
+    const count = decode.mock.results.reduce((sum, { value }) => sum + (value.count ?? 0), 0);
+    decode.mockRestore();
+    expect((await store.log.read(1, 60)).count).toBe(60);
+    expect([1, 32, 33, 60].map((index) => store.log.termAt(index))).toEqual([1, 1, 2, 2]);
+    expect(store.log.opaqueIndexes()).toEqual([1]);
+    return count;
+  }
+
+  beforeEach(async () => {
+    const usual = { ...LEAST_LISTED };
+    LEAST_LISTED.segmentBytes = 0;
+    machine = new Machine();
+    await using store = await openStore(machine, REPLICATED);
+    const builder = new EntryBatchBuilder(1, 1);
+    builder.opaque(Namespace.consensus, toBytes('configuration'), new Uint8Array(1_000));
+    builder.endEntry();
+    store.log.append(builder.finish());
+    await write(store, 2, 32);
+    await write(store, 33, 60, 2);
+    return () => Object.assign(LEAST_LISTED, usual);
+  });
+
+  it('a start reads no sealed segment, and replaces entry files that it cannot use', async () => {
+    const least = await entriesRead();
+    expect(least).toBeLessThan(5);
+    const paths = entryFiles();
+    machine.vfs.flipBit(paths[2]!, 20, 1);
+    machine.vfs.flipBit(paths[4]!, 70, 1);
+    await machine.vfs.rename(paths[6]!, paths[8]!);
+    expect(await entriesRead()).toBe(least + 4 * 3);
+    expect(await entriesRead()).toBe(least);
+  });
+
+  it('reads and the scrub find the damage that a start has passed', async () => {
+    const file = (await machine.segments())[3]!;
+    machine.vfs.flipBit(file, 700, 1);
+    await using store = await openStore(machine, REPLICATED);
+    expect(() => store.getSync('key 10')).toThrow(file);
+    await expect(store.log.read(1, 60)).rejects.toMatchObject({ code: 'DLE_CORRUPT' });
+    expect((await store.scrub()).damage).toMatchObject([{ file }]);
+  });
+
+  it('a start finds damage in the entries of Raft itself', async () => {
+    machine.vfs.flipBit((await machine.segments())[0]!, 700, 1);
+    await expect(openStore(machine, REPLICATED)).rejects.toMatchObject({ code: 'DLE_CORRUPT' });
+  });
+
+  it('only segments above the floor keep theirs', async () => {
+    const paths = entryFiles();
+    const store = await openStore(machine, REPLICATED);
+    await store.setFloor({ ...FLOOR, index: 31 });
+    await store.close();
+    await (await openStore(machine, REPLICATED)).close();
+    expect(entryFiles()).toEqual(paths.slice(10));
+  });
 });

@@ -42,7 +42,7 @@ import {
 } from '../../../src/redis-steps/steps-write.js';
 import { BusySections } from '../../../src/shared/busy.js';
 import { DEFAULT_STEP_LIMITS } from '../../../src/shared/step-limits.js';
-import { KeyCounts } from '../../../src/state/key-counts.js';
+import { KeyCounts, Tally } from '../../../src/state/key-counts.js';
 import { PutEntries } from '../../../src/state/put-entries.js';
 import { isSystemKey } from '../../../src/state/system-keys.js';
 import { LongPolls } from '../../../src/waiting/long-polls.js';
@@ -149,7 +149,7 @@ export class ScriptedNode {
     this.vfs = vfs;
     this.store = store;
     this.#log = log;
-    this.counts = new KeyCounts({ store, clock: this.clock });
+    this.counts = new KeyCounts({ store, tally: new Tally(), clock: this.clock });
     this.feed = new ChangeFeed({ clock: this.clock });
     this.feed.source = this;
     this.coordinator = this.#begin();
