@@ -21,6 +21,7 @@ export {
   runStep,
   visitKeys,
 } from './commands/run-step.js';
+export { copyBytes } from './copy-bytes.js';
 export type { Keyspace } from './keyspace.js';
 export { isNativeKey } from './native-keys.js';
 export { CLIENT_LEFT, isDropped, STALE_MS } from './port/dropped.js';
@@ -28,7 +29,6 @@ export { nodeInNumbers } from './port/node-numbers.js';
 export type { PeerRequestName } from './port/peer-request-words.js';
 export { SubscriberCounts } from './port/pubsub/subscriber-counts.js';
 export { MAX_COMMAND_BYTES } from './protocol/command-limit.js';
-export { copyBytes } from './protocol/copy-bytes.js';
 export { failureOf, isRetryableReply } from './protocol/errors.js';
 export { VERSION as REDIS_VERSION } from './protocol/redis-version.js';
 export { isError, isNull, MAX_REPLY_BYTES } from './protocol/replies.js';

@@ -19,7 +19,7 @@ const texts = fc
 
 type Item =
   | { readonly kind: 'integer'; readonly value: number }
-  | { readonly kind: 'text' | 'bytes' | 'pieces'; readonly value: string }
+  | { readonly kind: 'text' | 'bytes' | 'part' | 'pieces'; readonly value: string }
   | { readonly kind: 'ok' | 'null' }
   | { readonly kind: 'array' | 'list'; readonly value: readonly Item[] };
 
@@ -27,7 +27,7 @@ const { item: items } = fc.letrec<{ item: Item }>((tie) => ({
   item: fc.oneof(
     { maxDepth: 3 },
     fc.record({ kind: fc.constant('integer'), value: fc.oneof(fc.nat(), fc.maxSafeInteger()) }),
-    fc.record({ kind: fc.constantFrom('text', 'bytes', 'pieces'), value: texts }),
+    fc.record({ kind: fc.constantFrom('text', 'bytes', 'part', 'pieces'), value: texts }),
     fc.record({ kind: fc.constantFrom('ok', 'null') }),
     {
       weight: 3,
@@ -43,7 +43,12 @@ function give(to: Receiver, item: Item): void {
   if (item.kind === 'integer') to.integer(item.value);
   else if (item.kind === 'text') to.text(item.value);
   else if (item.kind === 'bytes') to.bytes(Buffer.from(item.value, 'latin1'));
-  else if (item.kind === 'pieces') {
+  else if (item.kind === 'part') {
+    const page = Buffer.from(`<${item.value}>`, 'latin1');
+    to.part(page, 1, page.length - 1);
+    // A pop changes the page before its reply is taken.
+    page.fill(0);
+  } else if (item.kind === 'pieces') {
     to.beginText(item.value.length);
     for (const piece of item.value.match(/.{1,9000}/gs) ?? []) to.piece(piece);
   } else if (item.kind === 'array') {

@@ -177,7 +177,7 @@ export class RequestKeys extends StoredKeys {
     this.work.spend(KEY_WORK);
     const change = this.#changeOf(listed);
     if (change !== undefined) return change.value !== undefined;
-    return !this.state.isDeleted(listed) && !this.isExpired(listed);
+    return !this.state.isDeleted(listed) && !this.isListedExpired(listed);
   }
 
   /** Returns the number of keys in a Redis database, with expired ones that are not deleted yet. */

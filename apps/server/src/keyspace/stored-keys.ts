@@ -1,4 +1,4 @@
-import type { Clock, DleError } from '@dle/common';
+import type { DleError } from '@dle/common';
 import { isLatin1Of, latin1, timeOfDayOn } from '@dle/common/internal';
 import { type FoundEntry, type KeyBounds, MAX_CALL_KEYS, MAX_OWNED_KEY_BYTES } from '@dle/protocol';
 import type { StoredValue } from '@dle/storage';
@@ -8,6 +8,7 @@ import { unavailable } from '../shared/errors.js';
 import { LEVELS } from '../shared/level.js';
 import { thresholds } from '../shared/thresholds.js';
 import { KEY_WORK, type WorkComponents, WorkMeter } from '../shared/work-meter.js';
+import { AppliedState } from '../state/applied-state.js';
 import type { KeyEvent } from '../state/key-events.js';
 import { successor } from '../state/latest-state.js';
 import {
@@ -34,6 +35,8 @@ interface Found {
 
 export interface StoredKeysComponents extends WorkComponents {
   readonly lifetimes: Lifetimes;
+  /** What is known about the applied state. */
+  readonly counts: { readonly mayHaveDeadlines: boolean };
   /** Returns the cluster version. */
   readonly level: () => number;
 }
@@ -71,7 +74,7 @@ export abstract class StoredKeys {
    * keys among them that the step changes.
    */
   protected leftToExpiry: KeyEvent[] | undefined;
-  readonly #clock: Clock;
+  readonly #components: StoredKeysComponents;
   #time: KnownTime | (() => KnownTime);
   /**
    * The last large values that were read. All maps are keyed by `textOf`, and created on demand.
@@ -91,7 +94,7 @@ export abstract class StoredKeys {
     state: KeyState,
     time: KnownTime | (() => KnownTime),
   ) {
-    this.#clock = components.clock;
+    this.#components = components;
     this.lifetimes = components.lifetimes;
     this.state = state;
     this.#time = time;
@@ -114,7 +117,7 @@ export abstract class StoredKeys {
 
   /** The leader's time of day, as far as this node knows it. */
   get timeOfDay(): number {
-    return this.time.now.day ?? timeOfDayOn(this.#clock);
+    return this.time.now.day ?? timeOfDayOn(this.#components.clock);
   }
 
   /** Whether the request has treated a key as expired, which only the leader may decide. */
@@ -147,6 +150,12 @@ export abstract class StoredKeys {
     const found = this.state.read(key);
     this.work.spend(KEY_WORK + (found?.value.length ?? 0));
     return found !== undefined && this.#live(key, found, record) === undefined;
+  }
+
+  /** Like `isExpired`, for a key that was just listed. Without deadlines, it reads no record. */
+  protected isListedExpired(key: Uint8Array): boolean {
+    const isCounted = this.state instanceof AppliedState;
+    return (!isCounted || this.#components.counts.mayHaveDeadlines) && this.isExpired(key);
   }
 
   /** Returns what clients get for `found`, a value with the record of its lifetime. */

@@ -1,5 +1,6 @@
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { AppliedState } from '../../src/state/applied-state.js';
 import { LatestState } from '../../src/state/latest-state.js';
 import { startRedisCluster } from './redis-cluster.js';
 
@@ -53,4 +54,18 @@ it('a transaction sees what it does to a script that it has asked for', async ()
     .evalsha(sha, 0)
     .exec();
   expect(replies!.map(([, reply]) => reply)).toEqual([[1], 'OK', [0], sha, 1]);
+});
+
+it('SCAN reads the records of its keys only if some key has a deadline', async () => {
+  const { redis } = await startRedisCluster(1);
+  await redis.multi().hset('k:a', 'f', 1).sadd('k:b', 1).exec();
+  const read = vi.spyOn(AppliedState.prototype, 'read');
+  onTestFinished(() => read.mockRestore());
+  expect(await redis.scan(0)).toEqual(['0', ['k:a', 'k:b']]);
+  expect(read).not.toHaveBeenCalled();
+  await redis.pexpire('k:a', 100);
+  expect(await redis.scan(0)).toEqual(['0', ['k:a', 'k:b']]);
+  expect(read).toHaveBeenCalledTimes(2);
+  await world.sleep(101);
+  expect(await redis.scan(0)).toEqual(['0', ['k:b']]);
 });

@@ -52,6 +52,11 @@ export class Cursor {
     return this.leaf.valueAt(this.slot)!;
   }
 
+  /** Whether an item with `key` is at this place. Unlike `key`, it decodes nothing. */
+  hasKey(key: string): boolean {
+    return this.leaf.hasKeyAt(this.slot, key);
+  }
+
   /** The key of the leaf in its parent. The leaf must not be the root. */
   get leafKey(): string {
     return this.pages.at(-2)!.keyAt(this.slots.at(-2)!)!;

@@ -1,5 +1,6 @@
 import { DleError } from '@dle/common';
 import { latin1Between, pooledBytes } from '@dle/common/internal';
+import { copyBetween } from '../copy-bytes.js';
 
 /*
  * Heads and pages consist of numbers and strings. A number has seven bits in each byte, the lowest
@@ -39,6 +40,30 @@ function longNumberAt(bytes: Uint8Array, start: number): number {
   }
 }
 
+/** Returns where the number ends that is encoded at `start`. */
+export function endOfNumber(bytes: Uint8Array, start: number): number {
+  let at = start;
+  while (bytes[at++]! >= 128);
+  return at;
+}
+
+/** Returns where the string ends that is encoded at `start`. */
+export function endOfString(bytes: Uint8Array, start: number): number {
+  const length = numberAt(bytes, start);
+  return start + numberBytes(length) + length;
+}
+
+/** Whether `text` is the string that is encoded at `start`. */
+export function isString(bytes: Uint8Array, start: number, text: string): boolean {
+  const { length } = text;
+  if (numberAt(bytes, start) !== length) return false;
+  const first = start + numberBytes(length);
+  // Compares from the end, because neighbouring keys differ there.
+  let left = length - 1;
+  while (left >= 0 && bytes[first + left] === text.charCodeAt(left)) left--;
+  return left < 0;
+}
+
 export function stringBytes({ length }: string): number {
   return numberBytes(length) + length;
 }
@@ -65,18 +90,6 @@ export function putString(bytes: Uint8Array, start: number, text: string): numbe
   if (length > LOOP_BYTES) Buffer.prototype.write.call(bytes, text, first, length, 'latin1');
   else for (let at = 0; at < length; at++) bytes[first + at] = text.charCodeAt(at);
   return first + length;
-}
-
-export function copyBetween(
-  source: Uint8Array,
-  from: number,
-  to: number,
-  target: Uint8Array,
-  start: number,
-): void {
-  if (to - from <= LOOP_BYTES) {
-    for (let at = from; at < to; at++) target[start + at - from] = source[at]!;
-  } else target.set(new Uint8Array(source.buffer, source.byteOffset + from, to - from), start);
 }
 
 /** Writes one record at a time. */

@@ -1,8 +1,11 @@
 import { DleError, EMPTY_BYTES, MAX_VALUE_BYTES } from '@dle/common';
 import { latin1Between, pooledBytes } from '@dle/common/internal';
+import { copyBetween } from '../copy-bytes.js';
 import {
-  copyBetween,
   damaged,
+  endOfNumber,
+  endOfString,
+  isString,
   numberAt,
   numberBytes,
   putNumber,
@@ -33,12 +36,6 @@ export interface ImageMemory {
 }
 
 export type ItemTest = (key: string, value: string) => boolean;
-
-/** Returns where the string ends that is encoded at `start`. */
-function endOfString(bytes: Uint8Array, start: number): number {
-  const length = numberAt(bytes, start);
-  return start + numberBytes(length) + length;
-}
 
 /**
  * A node of a `Tree`. A leaf has items: keys and values. An inner page has children, with the
@@ -199,6 +196,27 @@ export class Page {
     return this.#starts[at + 1]! - this.#starts[at]!;
   }
 
+  /** The bytes to which the next four positions refer. A change of the page invalidates both. */
+  get memory(): Uint8Array {
+    return this.#bytes;
+  }
+
+  keyStart(at: number): number {
+    return endOfNumber(this.#bytes, this.#starts[at]!);
+  }
+
+  keyEnd(at: number): number {
+    return endOfString(this.#bytes, this.#starts[at]!);
+  }
+
+  valueStart(at: number): number {
+    return endOfNumber(this.#bytes, this.keyEnd(at));
+  }
+
+  valueEnd(at: number): number {
+    return this.#starts[at + 1]!;
+  }
+
   /** Undefined outside of the page. */
   keyAt(at: number): string | undefined {
     return at >= 0 && at < this.length ? this.#stringAt(this.#starts[at]!) : undefined;
@@ -216,13 +234,11 @@ export class Page {
   }
 
   hasKeyAt(at: number, key: string): boolean {
-    const bytes = this.#bytes;
-    if (at >= this.length || numberAt(bytes, this.#starts[at]!) !== key.length) return false;
-    const start = this.#starts[at]! + numberBytes(key.length);
-    // Compares from the end, because neighbouring keys differ there.
-    let left = key.length - 1;
-    while (left >= 0 && bytes[start + left] === key.charCodeAt(left)) left--;
-    return left < 0;
+    return at < this.length && isString(this.#bytes, this.#starts[at]!, key);
+  }
+
+  hasValueAt(at: number, value: string): boolean {
+    return isString(this.#bytes, this.keyEnd(at), value);
   }
 
   /** Returns the number of the page of a child. */
@@ -326,8 +342,8 @@ export class Page {
     for (let left = to - from; left > 0; left--) {
       const next = at + run;
       if (goes === undefined || goes(this.keyAt(next)!, this.valueAt(next)!)) {
-        const size = this.bytesAt(next);
-        bytes += size < 128 ? size : itemBytes(this.keyAt(next)!, this.valueAt(next)!);
+        const keyBytes = this.keyEnd(next) - this.keyStart(next);
+        bytes += keyBytes + this.valueEnd(next) - this.valueStart(next) + ITEM_BYTES;
         run++;
       } else {
         this.#remove(at++, run);

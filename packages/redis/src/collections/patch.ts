@@ -1,5 +1,6 @@
 import { pooledBytes } from '@dle/common/internal';
-import { copyBetween, damaged, numberAt, numberBytes, putNumber } from './encoding.js';
+import { copyBetween } from '../copy-bytes.js';
+import { damaged, numberAt, numberBytes, putNumber } from './encoding.js';
 
 /** The approximate overhead of a record in addition to its value, in bytes. */
 const RECORD_BYTES = 52;

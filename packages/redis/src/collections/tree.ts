@@ -179,6 +179,10 @@ export class Tree {
    * `DLE_VALUE_TOO_LARGE`
    */
   update(keys: readonly string[], order: Uint32Array, change: Change): void {
+    if (this.size === 0) {
+      this.#buildFrom(keys, order, change);
+      return;
+    }
     if (this.#pages.isRehearsal) for (const key of keys) this.#skips(key);
     for (let next = 0; next < order.length; ) {
       const at = this.#find(keys[order[next]!]!);
@@ -203,6 +207,22 @@ export class Tree {
       }
       if (tooLarge !== undefined) this.set(...tooLarge);
     }
+  }
+
+  /** Does the same as `update` for an empty tree, without searches and splits. */
+  #buildFrom(keys: readonly string[], order: Uint32Array, change: Change): void {
+    const builder = new Builder(this.#pages);
+    let value: string | undefined;
+    for (let next = 0; next < order.length; ) {
+      const key = keys[order[next]!]!;
+      value = change(order[next++]!, value);
+      if (value === undefined || (next < order.length && keys[order[next]!] === key)) continue;
+      builder.add(key, value);
+      value = undefined;
+    }
+    if (builder.size === 0) return;
+    this.#pages.hasGrown = true;
+    this.#take(builder);
   }
 
   /** Does the same as `set` for a key that is greater than all others, without a search. */
@@ -258,9 +278,13 @@ export class Tree {
    * as growth. @throws DleError `DLE_VALUE_TOO_LARGE`
    */
   build(fill: (builder: Pick<Builder, 'add'>) => void): void {
-    this.#pages.host.changing(0);
     const builder = new Builder(this.#pages);
     fill(builder);
+    this.#take(builder);
+  }
+
+  #take(builder: Builder): void {
+    this.#pages.host.changing(0);
     this.#count(builder.size, builder.bytes);
     this.#root = builder.finish((root) => this.#isTooLarge(root));
   }

@@ -1,5 +1,6 @@
 import type { Collection } from '../collections/collection.js';
 import type { Cursor } from '../collections/cursor.js';
+import type { Page } from '../collections/page.js';
 import type { Tree } from '../collections/tree.js';
 import type { Keyspace } from '../keyspace.js';
 
@@ -25,7 +26,7 @@ export const LISTPACK_MEMBERS = 128;
 export const LISTPACK_FIELDS = 512;
 export const INTSET_MEMBERS = 512;
 
-const PLACE_BYTES = 2;
+export const PLACE_BYTES = 2;
 
 /** The keys of some items, and their values without places. */
 export interface Items {
@@ -56,22 +57,43 @@ export function fitsListpack(tree: Tree, most: number): boolean {
   return true;
 }
 
-/** Returns all items of a small collection: those of a listpack by place, and others by key. */
-export function itemsInOrder(collection: Collection): Items {
+/** Visits all items of a small collection: those of a listpack by place, and others by key. */
+export function visitInOrder(
+  collection: Collection,
+  visit: (leaf: Page, slot: number) => unknown,
+): void {
   const hasPlaces = isListpack(collection);
   const length = hasPlaces ? placeIn(collection.facts) : collection.items.size;
-  const keys = new Array<string>(length);
-  const values = new Array<string>(length);
-  let count = 0;
-  for (const at = collection.items.first(); at.isItem; at.next(), count++) {
-    const { value } = at;
-    const place = hasPlaces ? placeIn(value) : count;
-    keys[place] = at.key;
-    values[place] = hasPlaces ? value.slice(PLACE_BYTES) : value;
+  const leaves = new Array<Page | undefined>(length);
+  const slots = new Array<number>(length);
+  for (let count = 0, at = collection.items.first(); at.isItem; at.next(), count++) {
+    const { leaf, slot } = at;
+    const start = leaf.valueStart(slot);
+    const place = hasPlaces ? leaf.memory[start]! * 256 + leaf.memory[start + 1]! : count;
+    leaves[place] = leaf;
+    slots[place] = slot;
   }
-  // Deleted items leave holes in the arrays, which `filter` skips.
-  if (count === length) return { keys, values };
-  return { keys: keys.filter(() => true), values: values.filter(() => true) };
+  for (let place = 0; place < leaves.length; place++) {
+    // Deleted items leave gaps in the places.
+    if (leaves[place] !== undefined) visit(leaves[place]!, slots[place]!);
+  }
+}
+
+/** Returns the keys in the order of `visitInOrder`. */
+export function keysInOrder(collection: Collection): string[] {
+  const keys: string[] = [];
+  visitInOrder(collection, (leaf, slot) => keys.push(leaf.keyAt(slot)!));
+  return keys;
+}
+
+/** Returns the items in the order of `visitInOrder`. */
+export function itemsInOrder(collection: Collection): Items {
+  const items: Items = { keys: [], values: [] };
+  visitInOrder(collection, (leaf, slot) => {
+    items.keys.push(leaf.keyAt(slot)!);
+    items.values.push(withoutPlace(collection, leaf.valueAt(slot)!));
+  });
+  return items;
 }
 
 /**

@@ -1,12 +1,13 @@
 import type { Command } from '../backend.js';
 import type { Collection, CollectionType } from '../collections/collection.js';
 import type { Cursor } from '../collections/cursor.js';
+import type { Page } from '../collections/page.js';
 import type { Tree } from '../collections/tree.js';
 import type { Keyspace } from '../keyspace.js';
 import { BAD_SYNTAX } from '../protocol/errors.js';
 import type { Receiver, Replied } from '../protocol/receiver.js';
 import { findCollection } from './access.js';
-import type { Items } from './compact.js';
+import { visitInOrder } from './compact.js';
 import {
   cursorAtHash,
   cursorAtLeaf,
@@ -17,6 +18,7 @@ import {
   positionIn,
 } from './member-cursors.js';
 import { giveScanned, matches, scanOptionsIn } from './scan-options.js';
+import type { GiveItem } from './slices.js';
 
 /*
  * `HSCAN`, `SSCAN` and `ZSCAN` return the members in the order of the tree, in whole leaves. A
@@ -40,20 +42,20 @@ const MAX_GROWN_COUNT = 1_000;
 const HASH_CALLS = 32;
 const HASH_REPLY_BYTES = 8 * 1024 * 1024;
 
-type Visit = (key: string, value: string) => void;
+type Visit = (leaf: Page, slot: number) => void;
 
 /** The parts of a scan that depend on the type of the collection. */
 export interface Scanned {
   readonly type: CollectionType;
   /**
-   * Returns all items if Redis would use a compact encoding for the collection. Redis then returns
-   * them in one reply and in order, and programs rely on that.
+   * Whether Redis would use a compact encoding for the collection. Redis then returns all items in
+   * one reply and in order, and programs rely on that. They come from the first tree.
    */
-  readonly smallItems: (collection: Collection) => Items | undefined;
+  readonly isSmall: (collection: Collection) => boolean;
+  /** Returns the function that writes a member, and its value or score. */
+  readonly giverOf: (collection: Collection, isSmall: boolean) => GiveItem;
   /** Extracts the member from the key of an item. Default: the key itself. */
-  readonly memberOf?: (key: string) => string;
-  /** Converts the value of an item to the text that follows its member in the reply. */
-  readonly detailOf?: (value: string) => string;
+  readonly memberOf?: (key: string, isSmall: boolean) => string;
 }
 
 export function scanMembers(
@@ -67,17 +69,19 @@ export function scanMembers(
   if (collection === undefined) return giveScanned(to, '0', to.newList());
   const { pattern, limit, type } = scanOptionsIn(words, 3);
   if (type !== undefined) throw BAD_SYNTAX;
-  const { memberOf, detailOf } = scanned;
+  const isSmall = scanned.isSmall(collection);
+  const give = scanned.giverOf(collection, isSmall);
   const list = to.newList();
-  const visit: Visit = (key, value) => {
-    const member = memberOf === undefined ? key : memberOf(key);
-    if (pattern !== undefined && !matches(pattern, Buffer.from(member, 'latin1'), keyspace)) return;
-    list.text(member);
-    if (detailOf !== undefined) list.text(detailOf(value));
+  const visit: Visit = (leaf, slot) => {
+    if (pattern !== undefined) {
+      const key = leaf.keyAt(slot)!;
+      const member = scanned.memberOf?.(key, isSmall) ?? key;
+      if (!matches(pattern, Buffer.from(member, 'latin1'), keyspace)) return;
+    }
+    give(list, leaf, slot);
   };
-  const small = scanned.smallItems(collection);
-  for (const [at, key] of small?.keys.entries() ?? []) visit(key, small!.values[at]!);
-  const cursor = small === undefined ? scanFrom(collection, position, limit, visit) : 0;
+  if (isSmall) visitInOrder(collection, visit);
+  const cursor = isSmall ? 0 : scanFrom(collection, position, limit, visit);
   return giveScanned(to, `${cursor}`, list);
 }
 
@@ -105,17 +109,19 @@ function scanFrom(collection: Collection, position: Position, count: number, vis
 
 function scanLeaves(at: Cursor, restarts: number, count: number, visit: Visit): number {
   let left = Math.max(count, Math.min(count * GROWTH ** restarts, MAX_GROWN_COUNT));
-  for (let bytes = 0, last = ''; at.isItem; at.next(), left--) {
-    const { key, value } = at;
-    if (at.slot === 0 && (left <= 0 || bytes > MAX_BYTES)) {
+  let before: Page | undefined;
+  for (let bytes = 0; at.isItem; at.next(), left--) {
+    const { leaf, slot } = at;
+    if (slot === 0 && (left <= 0 || bytes > MAX_BYTES)) {
       // The scan may stop only where the leaf's key separates the returned members from the rest.
       // The first leaf of a parent can have members below its key.
-      const { leafKey } = at;
-      if (last < leafKey && leafKey <= key) return cursorAtLeaf(at.leaf.number, leafKey, restarts);
+      const { key, leafKey } = at;
+      const last = before?.keyAt(before.length - 1) ?? '';
+      if (last < leafKey && leafKey <= key) return cursorAtLeaf(leaf.number, leafKey, restarts);
     }
-    bytes += key.length + value.length;
-    last = key;
-    visit(key, value);
+    bytes += leaf.bytesAt(slot);
+    before = leaf;
+    visit(leaf, slot);
   }
   return 0;
 }
@@ -124,7 +130,7 @@ function scanHashes(tree: Tree, from: number, share: number, visit: Visit): numb
   const to = from + Math.ceil(share * HASHES);
   for (const at = tree.first(); at.isItem; at.next()) {
     const hash = hashOf(at.key);
-    if (hash >= from && hash < to) visit(at.key, at.value);
+    if (hash >= from && hash < to) visit(at.leaf, at.slot);
   }
   return to < HASHES ? cursorAtHash(to) : 0;
 }

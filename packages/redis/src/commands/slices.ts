@@ -1,5 +1,6 @@
 import type { Command } from '../backend.js';
 import type { Cursor } from '../collections/cursor.js';
+import type { Page } from '../collections/page.js';
 import type { Keyspace } from '../keyspace.js';
 import { REPLIED, type Receiver, type Replied } from '../protocol/receiver.js';
 import { thresholds } from '../thresholds.js';
@@ -12,8 +13,14 @@ import { type KeyCommand, type KeyPositions, read } from './command.js';
 
 /** Writes a reply while it is iterated, and yields wherever the caller may pause. */
 export type Slices = Iterable<unknown>;
-/** Writes an item of a tree to a receiver. */
-export type GiveItem = (to: Receiver, key: string, value: string) => Replied;
+/** Writes an item of a tree to a receiver, straight from the bytes of its leaf. */
+export type GiveItem = (to: Receiver, leaf: Page, slot: number) => Replied;
+
+export const giveKey: GiveItem = (to, leaf, slot) =>
+  to.part(leaf.memory, leaf.keyStart(slot), leaf.keyEnd(slot));
+
+export const giveValue: GiveItem = (to, leaf, slot) =>
+  to.part(leaf.memory, leaf.valueStart(slot), leaf.valueEnd(slot));
 
 /** The slices of a command that has already written its whole reply. */
 export const NO_SLICES: Slices = [];
@@ -46,7 +53,7 @@ export function* itemSlices(
   give: GiveItem,
 ): Slices {
   for (let left = count; left > 0; left--) {
-    give(to, at.key, at.value);
+    give(to, at.leaf, at.slot);
     if (left === 1) break;
     if (isReversed) at.previous();
     else at.next();

@@ -8,6 +8,12 @@ export function printDouble(value: number): string {
   if (value < 0) return `-${printDouble(-value)}`;
   if (value === Number.POSITIVE_INFINITY) return 'inf';
   if (value <= MAX_PLAIN_INTEGER && Number.isInteger(value)) return `${BigInt(value)}`;
+  if (value >= 1e-3 && !Number.isInteger(value)) {
+    // JavaScript prints the same, unless Redis uses an exponent, or rounds a tie: see `shortest`.
+    const text = `${value}`;
+    const isPlain = value < 1e4 || text.length - text.indexOf('.') <= 7;
+    if (isPlain && (text.length < 14 || !Number.isInteger(value * 2 ** 18))) return text;
+  }
   const scientific = shortest(value);
   const mark = scientific.indexOf('e');
   const exponent = Number(scientific.slice(mark + 1));

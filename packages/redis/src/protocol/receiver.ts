@@ -37,6 +37,8 @@ export interface Receiver {
   text(text: string): Replied;
   /** The bytes must not change until the command ends. */
   bytes(bytes: Uint8Array): Replied;
+  /** A string of the bytes from `start` to below `end`. They are copied at once. */
+  part(bytes: Uint8Array, start: number, end: number): Replied;
   /** A text for people. `format` has three characters. */
   verbatim(text: string, format: string): Replied;
   /** An absent value. */

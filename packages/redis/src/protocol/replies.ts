@@ -1,7 +1,7 @@
 import { EMPTY_BYTES, equalBytes } from '@dle/common';
 import { memoryScale } from '@dle/common/internal';
 import type { Protocol } from '../backend.js';
-import { copyBytes } from './copy-bytes.js';
+import { copyBytes } from '../copy-bytes.js';
 
 /** No further step of a call runs once the replies have this size, in bytes. */
 export const MAX_RUN_BYTES: number = 4 * 1024 * 1024;

@@ -1,7 +1,7 @@
 import { EMPTY_BYTES } from '@dle/common';
 import type { Protocol } from '../backend.js';
+import { copyBetween, copyBytes } from '../copy-bytes.js';
 import { thresholds } from '../thresholds.js';
-import { copyBytes } from './copy-bytes.js';
 import { REPLIED, type Receiver, type Replied } from './receiver.js';
 import {
   digitsOf,
@@ -136,6 +136,19 @@ export class RespWriter implements Receiver {
     return this.#endLine();
   }
 
+  part(bytes: Uint8Array, start: number, end: number): Replied {
+    const length = end - start;
+    this.#countItem();
+    this.#makeRoom(LINE_BYTES + length + 2);
+    const buffer = this.#buffer;
+    const at = writeLine(buffer, this.#end, DOLLAR, length);
+    copyBetween(bytes, start, end, buffer, at);
+    buffer[at + length] = CR;
+    buffer[at + length + 1] = LF;
+    this.#end = at + length + 2;
+    return REPLIED;
+  }
+
   verbatim(text: string, format: string): Replied {
     if (this.protocol === 2) return this.text(text);
     return this.#line(`=${text.length + 4}\r\n${format}:`, text);
@@ -250,7 +263,10 @@ export class RespWriter implements Receiver {
   }
 
   #makeRoom(length: number): void {
-    if (this.#end + length <= this.#buffer.length) return;
+    if (this.#end + length > this.#buffer.length) this.#beginBuffer(length);
+  }
+
+  #beginBuffer(length: number): void {
     this.#endBuffer();
     const usual = Math.min(Math.max(4 * this.#partBytes, FIRST_BUFFER_BYTES), MAX_BUFFER_BYTES);
     this.#buffer = Buffer.allocUnsafe(Math.max(usual, length));

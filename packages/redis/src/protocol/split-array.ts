@@ -29,7 +29,8 @@ function itemsOf(reply: Uint8Array): Uint8Array[] {
   const items: Uint8Array[] = [];
   let start = nextLine(reply, 0);
   for (let item = 0; item < count; item++) {
-    const end = replyEnd(reply, start);
+    // The last item is often a long list, which need not be parsed to find its end.
+    const end = item === count - 1 ? reply.length : replyEnd(reply, start);
     items.push(reply.subarray(start, end));
     start = end;
   }

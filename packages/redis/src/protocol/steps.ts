@@ -1,6 +1,6 @@
 import { concatBytes, DleError, StoredBytes } from '@dle/common';
 import { type Command, DATABASES, type Step } from '../backend.js';
-import { copyBytes } from './copy-bytes.js';
+import { copyBytes } from '../copy-bytes.js';
 
 /**
  * Steps as bytes, to send them to another node. Each step is its number of commands, with the

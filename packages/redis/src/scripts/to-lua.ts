@@ -1,4 +1,4 @@
-import { latin1 } from '@dle/common/internal';
+import { latin1Between } from '@dle/common/internal';
 import type { LuaTable, Value } from '@dle/lua';
 import type { Protocol } from '../backend.js';
 import { REPLIED, type Receiver, type Replied } from '../protocol/receiver.js';
@@ -118,8 +118,12 @@ export class LuaReceiver implements Receiver {
   }
 
   bytes(bytes: Uint8Array): Replied {
-    this.#payFor(bytes.length);
-    return this.#put(latin1(bytes));
+    return this.part(bytes, 0, bytes.length);
+  }
+
+  part(bytes: Uint8Array, start: number, end: number): Replied {
+    this.#payFor(end - start);
+    return this.#put(latin1Between(bytes, start, end));
   }
 
   verbatim(text: string, format: string): Replied {

@@ -31,7 +31,7 @@ export function setField(keyspace: Keyspace, hash: Collection, field: string, va
   }
   if (isListpack(hash)) {
     const at = items.find(field);
-    const isNew = at.key !== field;
+    const isNew = !at.hasKey(field);
     const isShort = Math.max(field.length, value.length) <= LISTPACK_BYTES;
     if (isShort && (!isNew || items.size < LISTPACK_FIELDS)) {
       if (isNew) append(hash, at, field, value);

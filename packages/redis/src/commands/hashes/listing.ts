@@ -6,28 +6,29 @@ import { isWord } from '../../protocol/words.js';
 import { findCollection } from '../access.js';
 import { signedCountIn } from '../arguments.js';
 import { type KeyCommand, ONE_KEY, read } from '../command.js';
-import { isListpack, itemsInOrder } from '../compact.js';
+import { isListpack, PLACE_BYTES, visitInOrder } from '../compact.js';
 import { type Scanned, scanMembers } from '../member-scan.js';
 import { visitRandom } from '../random-members.js';
-import { type GiveItem, itemSlices, NO_SLICES, sliced } from '../slices.js';
+import { type GiveItem, giveKey, giveValue, itemSlices, NO_SLICES, sliced } from '../slices.js';
 import { isSmallHash } from './hash.js';
 
 const TOO_MANY_PAIRS = refusal('value is out of range');
 
-const giveField: GiveItem = (to, field) => to.text(field);
-const giveBoth: GiveItem = (to, field, value) => {
-  to.text(field);
-  return to.text(value);
+const givePlacedValue: GiveItem = (to, leaf, slot) =>
+  to.part(leaf.memory, leaf.valueStart(slot) + PLACE_BYTES, leaf.valueEnd(slot));
+const giveBoth: GiveItem = (to, leaf, slot) => {
+  giveKey(to, leaf, slot);
+  return giveValue(to, leaf, slot);
 };
-const givePair: GiveItem = (to, field, value) => {
-  to.array(2);
-  return giveBoth(to, field, value);
+const givePlacedBoth: GiveItem = (to, leaf, slot) => {
+  giveKey(to, leaf, slot);
+  return givePlacedValue(to, leaf, slot);
 };
 
 const SCANNED: Scanned = {
   type: 'hash',
-  smallItems: (hash) => (isSmallHash(hash) ? itemsInOrder(hash) : undefined),
-  detailOf: (value) => value,
+  isSmall: isSmallHash,
+  giverOf: (hash) => (isListpack(hash) ? givePlacedBoth : giveBoth),
 };
 
 /** Commands that count or list the fields of a hash. */
@@ -35,24 +36,29 @@ export const HASH_LISTING_COMMANDS: readonly KeyCommand[] = [
   read('hlen', 2, ONE_KEY, (words, keyspace, to) =>
     to.integer(findCollection(keyspace, words[1]!, 'hash')?.items.size ?? 0),
   ),
-  listing('hkeys', 'array', giveField),
-  listing('hvals', 'array', (to, _field, value) => to.text(value)),
-  listing('hgetall', 'map', giveBoth),
+  listing('hkeys', 'array', giveKey, giveKey),
+  listing('hvals', 'array', giveValue, givePlacedValue),
+  listing('hgetall', 'map', giveBoth, givePlacedBoth),
   read('hscan', -3, ONE_KEY, (words, keyspace, to) => scanMembers(words, keyspace, to, SCANNED)),
   read('hrandfield', -2, ONE_KEY, (words, keyspace, to) =>
     (words.length === 2 ? randomField : randomFields)(words, keyspace, to),
   ),
 ];
 
-function listing(name: string, kind: 'array' | 'map', give: GiveItem): KeyCommand {
+/** `givePlaced` is for the items of a listpack, whose values begin with their places. */
+function listing(
+  name: string,
+  kind: 'array' | 'map',
+  give: GiveItem,
+  givePlaced: GiveItem,
+): KeyCommand {
   return sliced(name, 2, ONE_KEY, (words, keyspace, to) => {
     const hash = findCollection(keyspace, words[1]!, 'hash');
     const size = hash?.items.size ?? 0;
     to[kind](size);
     if (hash === undefined) return NO_SLICES;
     if (!isListpack(hash)) return itemSlices(to, hash.items.first(), size, false, give);
-    const { keys, values } = itemsInOrder(hash);
-    for (let at = 0; at < size; at++) give(to, keys[at]!, values[at]!);
+    visitInOrder(hash, (leaf, slot) => givePlaced(to, leaf, slot));
     return NO_SLICES;
   });
 }
@@ -69,9 +75,11 @@ function randomFields(words: Command, keyspace: Keyspace, to: Receiver): Replied
   if (withValues && Math.abs(count) >= 2 ** 62) throw TOO_MANY_PAIRS;
   const hash = findCollection(keyspace, words[1]!, 'hash');
   if (hash === undefined) return to.array(0);
-  const giveWithValue = to.protocol === 2 ? giveBoth : givePair;
-  const give = withValues ? giveWithValue : giveField;
   const list = to.newList();
-  visitRandom(hash, count, keyspace, (field, value) => give(list, field, value));
+  visitRandom(hash, count, keyspace, (field, value) => {
+    if (withValues && to.protocol === 3) list.array(2);
+    list.text(field);
+    if (withValues) list.text(value);
+  });
   return giveArray(to, list);
 }

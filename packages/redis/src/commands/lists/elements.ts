@@ -9,14 +9,7 @@ import { thresholds } from '../../thresholds.js';
 import { findCollection, newCollection, save } from '../access.js';
 import { choiceIn, countIn, integerIn, rankRange, signedCountIn } from '../arguments.js';
 import { type KeyCommand, ONE_KEY, read, write } from '../command.js';
-import {
-  foundSlices,
-  type GiveItem,
-  itemSlices,
-  NO_SLICES,
-  type Slices,
-  sliced,
-} from '../slices.js';
+import { foundSlices, giveValue, itemSlices, NO_SLICES, type Slices, sliced } from '../slices.js';
 
 const OUT_OF_RANGE = refusal('index out of range');
 const NEGATIVE_COUNT = refusal("COUNT can't be negative");
@@ -39,8 +32,6 @@ export const ELEMENT_COMMANDS: readonly KeyCommand[] = [
   write('lrem', 4, ONE_KEY, removeEqual),
 ];
 
-export const giveElement: GiveItem = (to, _key, element) => to.text(element);
-
 function elementAt(items: Tree, index: number): Cursor | undefined {
   const rank = index < 0 ? items.size + index : index;
   return rank >= 0 && rank < items.size ? items.seekRank(rank) : undefined;
@@ -60,7 +51,7 @@ function* ranksOf(
   const end = Math.min(length || items.size, items.size);
   let skips = Math.abs(rank) - 1;
   for (let seen = 0, found = 0; seen < end; seen++) {
-    if (at.value === element && skips-- <= 0) {
+    if (at.leaf.hasValueAt(at.slot, element) && skips-- <= 0) {
       yield rank < 0 ? items.size - 1 - seen : seen;
       if (++found === count) return;
     } else if (seen % 8 === 7) yield undefined;
@@ -82,7 +73,7 @@ function getRange(words: Command, keyspace: Keyspace, to: Receiver): Slices {
   const { first, count } = rankRange(start, stop, list?.items.size ?? 0);
   to.array(count);
   if (count === 0) return NO_SLICES;
-  return itemSlices(to, list!.items.seekRank(first), count, false, giveElement);
+  return itemSlices(to, list!.items.seekRank(first), count, false, giveValue);
 }
 
 interface Search {

@@ -15,8 +15,7 @@ import {
   timeoutIn,
 } from '../arguments.js';
 import { type KeyCommand, NO_KEYS, ONE_KEY, TWO_KEYS, type Wait, write } from '../command.js';
-import { giveAtOnce, itemSlices } from '../slices.js';
-import { giveElement } from './elements.js';
+import { giveAtOnce, giveValue, itemSlices } from '../slices.js';
 
 /** A side of a list, `LEFT` or `RIGHT`, is an index into these tables. */
 const SIDES = ['left', 'right'];
@@ -79,7 +78,7 @@ function popCount(
   const count = Math.min(most, items.size);
   const at = side === LEFT ? items.first() : items.last();
   to.array(count);
-  giveAtOnce(itemSlices(to, at, count, side === RIGHT, giveElement));
+  giveAtOnce(itemSlices(to, at, count, side === RIGHT, giveValue));
   items.removeAt(side === LEFT ? 0 : items.size - count, count);
   if (count > 0) save(keyspace, key, list, POPS[side]);
   return REPLIED;

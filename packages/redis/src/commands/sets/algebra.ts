@@ -8,9 +8,15 @@ import { isWord } from '../../protocol/words.js';
 import { findCollection, newCollection, save } from '../access.js';
 import { countIn, keyCountIn } from '../arguments.js';
 import { ALL_KEYS, type KeyCommand, NO_KEYS, ONE_KEY, read, write } from '../command.js';
-import { isListpack, itemsInOrder, LISTPACK_MEMBERS, makeListpack } from '../compact.js';
+import {
+  isListpack,
+  keysInOrder,
+  LISTPACK_MEMBERS,
+  makeListpack,
+  visitInOrder,
+} from '../compact.js';
 import { foundSlices, itemSlices, NO_SLICES, type Slices, sliced } from '../slices.js';
-import { isInt64Key, memberOf } from './member-keys.js';
+import { giveMember, isInt64Key, memberOf } from './member-keys.js';
 import { addMember } from './set.js';
 
 const TOO_FEW_KEYS = refusal("Number of keys can't be greater than number of args");
@@ -66,14 +72,14 @@ function intersection(sets: Sets): Keys | Ordered {
   const [smallest, ...others] = existing(sets).sort((a, b) => a.items.size - b.items.size);
   const common = filtered(smallest!, others, true);
   if (!isListpack(smallest!)) return common;
-  return new Ordered(among(itemsInOrder(smallest!).keys, common));
+  return new Ordered(among(keysInOrder(smallest!), common));
 }
 
 function difference([first, ...rest]: Sets): Keys | Ordered {
   if (first === undefined) return [];
   const left = filtered(first, existing(rest), false);
   if (!isListpack(first)) return left;
-  const { keys } = itemsInOrder(first);
+  const keys = keysInOrder(first);
   // The order of the result depends on the algorithm of Redis. It either adds the members that
   // stay, or adds all members and then removes the others, whichever is less work.
   const sizes = [first, ...rest].flatMap((set) => set?.items.size ?? []);
@@ -88,7 +94,7 @@ function union(sets: Sets): Keys | Ordered {
   if (!areSmall || !all.some(isListpack)) return merged(all);
   const keys = new Set<string>();
   for (const set of all) {
-    for (const key of itemsInOrder(set).keys) keys.add(key);
+    for (const key of keysInOrder(set)) keys.add(key);
     if (keys.size > LISTPACK_MEMBERS) return merged(all);
   }
   return new Ordered(asAdded([...keys]));
@@ -136,7 +142,7 @@ function keysOf(result: Keys | Ordered): Keys {
   return result instanceof Ordered ? result.keys : result;
 }
 
-function giveMember(to: Receiver, key: string): Replied {
+function giveMemberOf(to: Receiver, key: string): Replied {
   return to.text(memberOf(key));
 }
 
@@ -145,14 +151,14 @@ function listMembers(words: Command, keyspace: Keyspace, to: Receiver): Slices {
   to.set(set?.items.size ?? 0);
   if (set === undefined) return NO_SLICES;
   if (!isListpack(set)) return itemSlices(to, set.items.first(), set.items.size, false, giveMember);
-  for (const key of itemsInOrder(set).keys) giveMember(to, key);
+  visitInOrder(set, (leaf, slot) => giveMember(to, leaf, slot));
   return NO_SLICES;
 }
 
 function listing(name: string, operation: Operation): KeyCommand {
   return sliced(name, -2, ALL_KEYS, (words, keyspace, to) => {
     const sets = setsOf(words.slice(1), keyspace);
-    return foundSlices(to, 'set', () => keysOf(operation(sets)), giveMember);
+    return foundSlices(to, 'set', () => keysOf(operation(sets)), giveMemberOf);
   });
 }
 

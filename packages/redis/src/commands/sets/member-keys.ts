@@ -1,4 +1,5 @@
 import { latin1 } from '@dle/common/internal';
+import type { GiveItem } from '../slices.js';
 
 /*
  * The keys of the tree of a set. Redis returns a small set of integers in numeric order, and
@@ -35,6 +36,15 @@ export function memberOf(key: string): string {
   if (key.charCodeAt(0) !== 0) return key;
   return key.charCodeAt(1) > ZERO_LENGTH ? key.slice(2) : `-${complement(key.slice(2))}`;
 }
+
+export const giveMember: GiveItem = (to, leaf, slot) => {
+  const { memory } = leaf;
+  const start = leaf.keyStart(slot);
+  const end = leaf.keyEnd(slot);
+  if (start === end || memory[start] !== 0) return to.part(memory, start, end);
+  if (memory[start + 1]! > ZERO_LENGTH) return to.part(memory, start + 2, end);
+  return to.text(memberOf(leaf.keyAt(slot)!));
+};
 
 /** Whether the member fits into an intset of Redis. */
 export function isInt64Key(key: string): boolean {

@@ -6,17 +6,18 @@ import { giveArray, REPLIED, type Receiver, type Replied } from '../../protocol/
 import { findCollection, newCollection, openCollection, save } from '../access.js';
 import { countIn, signedCountIn } from '../arguments.js';
 import { type KeyCommand, ONE_KEY, read, TWO_KEYS, write } from '../command.js';
-import { isFinal, isListpack, itemsInOrder } from '../compact.js';
+import { isFinal, isListpack } from '../compact.js';
 import { type Scanned, scanMembers } from '../member-scan.js';
 import { deleteAll, MANY_MEMBERS, updateAll } from '../ordering.js';
 import { visitRandom } from '../random-members.js';
 import { asAdded } from './algebra.js';
-import { keyOf, memberOf } from './member-keys.js';
+import { giveMember, keyOf, memberOf } from './member-keys.js';
 import { addMember, encodingOfSet } from './set.js';
 
 const SCANNED: Scanned = {
   type: 'set',
-  smallItems: (set) => (encodingOfSet(set) === 'hashtable' ? undefined : itemsInOrder(set)),
+  isSmall: (set) => encodingOfSet(set) !== 'hashtable',
+  giverOf: () => giveMember,
   memberOf,
 };
 

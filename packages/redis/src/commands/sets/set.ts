@@ -21,7 +21,7 @@ import { isInt64Key, memberOf } from './member-keys.js';
 export function addMember(keyspace: Keyspace, set: Collection, key: string): void {
   const { items } = set;
   let at = items.find(key);
-  if (at.key === key) return;
+  if (at.hasKey(key)) return;
   if (!isFinal(set, keyspace)) {
     const encoding = encodingOfSet(set);
     if (encoding === 'intset' && isInt64Key(key) && items.size < INTSET_MEMBERS) {

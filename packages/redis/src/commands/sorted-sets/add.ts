@@ -62,7 +62,7 @@ export function addMembers(
   for (let pair = 0; pair < scores.length && !areMany; pair++) {
     const member = latin1(words[first + width * pair]!);
     const at = set.index.find(member);
-    const old = at.key === member ? scoreIn(at.value) : undefined;
+    const old = at.hasKey(member) ? scoreIn(at.value) : undefined;
     score = flags.incr && old !== undefined ? old + scores[pair]! : scores[pair]!;
     if (isRuledOut(flags, old, score)) {
       if (flags.incr) return to.null();

@@ -9,19 +9,30 @@ import { isWord } from '../../protocol/words.js';
 import { findCollection } from '../access.js';
 import { signedCountIn } from '../arguments.js';
 import { type KeyCommand, ONE_KEY, read } from '../command.js';
-import { type Items, itemsInOrder } from '../compact.js';
 import { type Scanned, scanMembers } from '../member-scan.js';
 import { visitRandom } from '../random-members.js';
-import { isSmallSortedSet, memberIn, scoreIn, scoreOf } from './members.js';
-import { GIVE_ENTRY, layoutOf } from './scored-list.js';
+import { type GiveItem, giveKey } from '../slices.js';
+import { isSmallSortedSet, memberIn, scoreAt, scoreIn, scoreOf } from './members.js';
+import { GIVE_ENTRY, giveEntry, layoutOf } from './scored-list.js';
 import { giveScore } from './scores.js';
 
 const TOO_MANY_PAIRS = refusal('value is out of range');
 
+// A scan returns scores as strings, also in RESP3.
+const giveFromItems: GiveItem = (to, leaf, slot) => {
+  GIVE_ENTRY.members(to, leaf, slot);
+  return to.text(printDouble(scoreAt(leaf.memory, leaf.keyStart(slot))));
+};
+const giveFromIndex: GiveItem = (to, leaf, slot) => {
+  giveKey(to, leaf, slot);
+  return to.text(printDouble(scoreAt(leaf.memory, leaf.valueStart(slot))));
+};
+
 const SCANNED: Scanned = {
   type: 'zset',
-  smallItems,
-  detailOf: (score) => printDouble(scoreIn(score)),
+  isSmall: isSmallSortedSet,
+  giverOf: (_set, isSmall) => (isSmall ? giveFromItems : giveFromIndex),
+  memberOf: (key, isSmall) => (isSmall ? memberIn(key) : key),
 };
 
 /** Commands that read a sorted set by member. */
@@ -51,12 +62,6 @@ function scores(words: Command, keyspace: Keyspace, to: Receiver): Replied {
 function giveScoreOf(to: Receiver, set: Collection | undefined, member: Uint8Array): Replied {
   const score = scoreOf(set, latin1(member));
   return score === undefined ? to.null() : giveScore(to, score);
-}
-
-function smallItems(set: Collection): Items | undefined {
-  if (!isSmallSortedSet(set)) return undefined;
-  const { keys: entries } = itemsInOrder(set);
-  return { keys: entries.map(memberIn), values: entries };
 }
 
 function ranking(name: string, isReversed: boolean): KeyCommand {
@@ -92,8 +97,8 @@ function randomMembers(words: Command, keyspace: Keyspace, to: Receiver): Replie
   if (withScores && Math.abs(count) >= 2 ** 62) throw TOO_MANY_PAIRS;
   const set = findCollection(keyspace, words[1]!, 'zset');
   if (set === undefined) return to.array(0);
-  const give = GIVE_ENTRY[layoutOf(withScores, to)];
+  const layout = layoutOf(withScores, to);
   const list = to.newList();
-  visitRandom(set, count, keyspace, (entry) => give(list, entry, ''));
+  visitRandom(set, count, keyspace, (entry) => giveEntry(list, layout, entry));
   return giveArray(to, list);
 }

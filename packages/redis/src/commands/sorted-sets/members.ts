@@ -65,6 +65,14 @@ export function scoreIn(entry: string): number {
   return view.getFloat64(0);
 }
 
+/** Does the same as `scoreIn` for a score that is encoded at `start`. */
+export function scoreAt(memory: Uint8Array, start: number): number {
+  const flip = memory[start]! < 128 ? 255 : 0;
+  bytes[0] = memory[start]! ^ (flip | 128);
+  for (let at = 1; at < SCORE_BYTES; at++) bytes[at] = memory[start + at]! ^ flip;
+  return view.getFloat64(0);
+}
+
 export function memberIn(entry: string): string {
   return entry.slice(SCORE_BYTES);
 }
@@ -82,7 +90,7 @@ export function isSmallSortedSet(set: Collection): boolean {
 /** Adds a member, or changes its score. `at` is where the member belongs in the index. */
 export function putMember(set: Collection, at: Cursor, member: string, score: number): void {
   const encoded = encodeScore(score);
-  const old = at.key === member ? at.value : undefined;
+  const old = at.hasKey(member) ? at.value : undefined;
   if (old === undefined) set.index.insert(at, member, encoded);
   else {
     set.index.replace(at, encoded);

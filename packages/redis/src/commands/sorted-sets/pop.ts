@@ -22,7 +22,7 @@ import {
 } from '../command.js';
 import { visitSpan } from './members.js';
 import { removeSpan } from './remove.js';
-import { beginScored, GIVE_ENTRY, type Layout, layoutOf } from './scored-list.js';
+import { beginScored, giveEntry, type Layout, layoutOf } from './scored-list.js';
 
 const SIDES = ['min', 'max'];
 const KEYS_AND_TIMEOUT: KeyPositions = [1, -2, 1];
@@ -103,7 +103,7 @@ function pop(
   const { size } = set.items;
   const count = Math.min(most, size);
   const span = isMax ? { start: size - count, end: size } : { start: 0, end: count };
-  visitSpan(set, span, isMax, (entry) => GIVE_ENTRY[layout](to, entry, ''));
+  visitSpan(set, span, isMax, (entry) => giveEntry(to, layout, entry));
   removeSpan(keyspace, key, set, span, isMax ? 'zpopmax' : 'zpopmin');
   return REPLIED;
 }

@@ -1,6 +1,6 @@
 import type { Receiver, Replied } from '../../protocol/receiver.js';
 import type { GiveItem } from '../slices.js';
-import { memberIn, scoreIn } from './members.js';
+import { memberIn, SCORE_BYTES, scoreAt, scoreIn } from './members.js';
 import { giveScore } from './scores.js';
 
 /**
@@ -25,9 +25,24 @@ export function giveScored(to: Receiver, layout: Layout, member: string, score: 
   return layout === 'members' ? replied : giveScore(to, score);
 }
 
+export function giveEntry(to: Receiver, layout: Layout, entry: string): Replied {
+  return giveScored(to, layout, memberIn(entry), scoreIn(entry));
+}
+
+const giveMember: GiveItem = (to, leaf, slot) =>
+  to.part(leaf.memory, leaf.keyStart(slot) + SCORE_BYTES, leaf.keyEnd(slot));
+
+const giveBoth: GiveItem = (to, leaf, slot) => {
+  giveMember(to, leaf, slot);
+  return giveScore(to, scoreAt(leaf.memory, leaf.keyStart(slot)));
+};
+
 /** For each layout, the function that writes an entry of the tree to a reply. */
 export const GIVE_ENTRY: Readonly<Record<Layout, GiveItem>> = {
-  members: (to, entry) => to.text(memberIn(entry)),
-  flat: (to, entry) => giveScored(to, 'flat', memberIn(entry), scoreIn(entry)),
-  pairs: (to, entry) => giveScored(to, 'pairs', memberIn(entry), scoreIn(entry)),
+  members: giveMember,
+  flat: giveBoth,
+  pairs: (to, leaf, slot) => {
+    to.array(2);
+    return giveBoth(to, leaf, slot);
+  },
 };

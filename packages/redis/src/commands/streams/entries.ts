@@ -1,7 +1,9 @@
 import { latin1 } from '@dle/common/internal';
 import type { Command } from '../../backend.js';
-import { REPLIED, type Receiver, type Replied } from '../../protocol/receiver.js';
-import { giveId, type Id } from './ids.js';
+import { endOfNumber, endOfString } from '../../collections/encoding.js';
+import { REPLIED } from '../../protocol/receiver.js';
+import type { GiveItem } from '../slices.js';
+import { giveIdAt } from './ids.js';
 
 /*
  * The stored value of a stream entry: alternating fields and values, each with its length as in
@@ -37,11 +39,19 @@ export function unpackFields(packed: string): string[] {
   return fields;
 }
 
-export function giveEntry(to: Receiver, id: Id, packed: string): Replied {
-  const fields = unpackFields(packed);
+export const giveEntry: GiveItem = (to, leaf, slot) => {
+  const { memory } = leaf;
+  const start = leaf.valueStart(slot);
+  const end = leaf.valueEnd(slot);
+  let count = 0;
+  for (let at = start; at < end; at = endOfString(memory, at)) count++;
   to.array(2);
-  giveId(to, id);
-  to.array(fields.length);
-  for (const field of fields) to.text(field);
+  giveIdAt(to, memory, leaf.keyStart(slot));
+  to.array(count);
+  for (let at = start; at < end; ) {
+    const from = endOfNumber(memory, at);
+    at = endOfString(memory, at);
+    to.part(memory, from, at);
+  }
   return REPLIED;
-}
+};

@@ -1,4 +1,5 @@
-import { latin1 } from '@dle/common/internal';
+import { StoredBytes } from '@dle/common';
+import { latin1, latin1Between } from '@dle/common/internal';
 import { refusal } from '../../protocol/errors.js';
 import type { Receiver, Replied } from '../../protocol/receiver.js';
 
@@ -19,6 +20,11 @@ const MAX_PART = MAX_ID.slice(PART_BYTES);
 const MAX_TEXT = 127;
 const SAFE_DIGITS = 15;
 const PART = /^[\t-\r ]*\+?(\d+)$/;
+const DASH = 45;
+const ZERO = 48;
+
+/** Room for the text of an id. It has the class of the bytes of a page, which keeps `part` fast. */
+const printed = new StoredBytes(2 * SAFE_DIGITS + 1);
 
 const INVALID_ID = refusal('Invalid stream ID specified as stream command argument');
 const INVALID_START = refusal('invalid start ID for the interval');
@@ -40,6 +46,37 @@ export function printId(id: Id): string {
 
 export function giveId(to: Receiver, id: Id): Replied {
   return to.text(printId(id));
+}
+
+/** Does the same as `giveId` for the id at `start`, without making a string. */
+export function giveIdAt(to: Receiver, bytes: Uint8Array, start: number): Replied {
+  const time = partAt(bytes, start);
+  const sequence = partAt(bytes, start + PART_BYTES);
+  if (Math.max(time, sequence) >= 10 ** SAFE_DIGITS) {
+    return giveId(to, latin1Between(bytes, start, start + ID_BYTES));
+  }
+  const dash = printBefore(printed.length, sequence) - 1;
+  printed[dash] = DASH;
+  return to.part(printed, printBefore(dash, time), printed.length);
+}
+
+function partAt(bytes: Uint8Array, start: number): number {
+  let value = 0;
+  for (let at = start; at < start + PART_BYTES; at++) value = value * 256 + bytes[at]!;
+  return value;
+}
+
+/** Puts the digits of `value` into `printed` in front of `end`, and returns where they begin. */
+function printBefore(end: number, value: number): number {
+  // The digits are made in two groups, because integers of 32 bits divide much faster.
+  const high = (value / 1e8) | 0;
+  let rest = (value - high * 1e8) | 0;
+  let at = end;
+  do {
+    printed[--at] = ZERO + (rest % 10);
+    rest = (rest / 10) | 0;
+  } while (high > 0 ? at > end - 8 : rest > 0);
+  return high > 0 ? printBefore(at, high) : at;
 }
 
 /** Reads `5-1`, or `5` for `5-0`. Returns undefined for anything else. */

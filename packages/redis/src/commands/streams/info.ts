@@ -61,7 +61,7 @@ function describeStream(words: Command, keyspace: Keyspace, to: Receiver): Repli
     'recorded-first-entry-id': printId(stream.firstId),
   };
   if (words.length === 3) {
-    const entry = (at: Cursor) => (at.isItem ? () => giveEntry(to, at.key, at.value) : undefined);
+    const entry = (at: Cursor) => (at.isItem ? () => giveEntry(to, at.leaf, at.slot) : undefined);
     const ends = { 'first-entry': entry(entries.first()), 'last-entry': entry(entries.last()) };
     return giveFields(to, { ...facts, groups: Group.countOf(stream), ...ends });
   }

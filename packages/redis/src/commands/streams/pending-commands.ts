@@ -135,8 +135,8 @@ class Claim {
 
   take(group: Group, id: Id, pending: Pending | undefined): void {
     const { entries, keyspace } = group.stream;
-    const fields = entries.get(id);
-    if (fields === undefined) {
+    const at = entries.find(id);
+    if (!at.hasKey(id)) {
       if (group.acknowledge(id)) giveId(this.dropped, id);
       return;
     }
@@ -146,7 +146,7 @@ class Claim {
     const deliveries = this.deliveries < 0 ? counted : this.deliveries;
     group.assign({ id, consumer, deliveredAt: this.deliveredAt, deliveries });
     if (this.isOnlyIds) giveId(this.claimed, id);
-    else giveEntry(this.claimed, id, fields);
+    else giveEntry(this.claimed, at.leaf, at.slot);
   }
 }
 

@@ -115,7 +115,7 @@ function deliver(list: Receiver, group: Group, consumer: string | undefined, isF
     if (isCounted) entriesRead++;
     else if (stream.entriesAdded > 0) entriesRead = stream.addedUpTo(lastId);
     if (consumer !== undefined) group.assign({ id: lastId, consumer, deliveredAt, deliveries: 1 });
-    giveEntry(list, lastId, at.value);
+    giveEntry(list, at.leaf, at.slot);
     if (isFull(list)) break;
   }
   group.moveTo(lastId, entriesRead);
@@ -135,14 +135,14 @@ function redeliver(
   const delivered: Pending[] = [];
   for (const pending of group.pendingFrom(nextId(after)!, consumer)) {
     const { id } = pending;
-    const fields = entries.get(id);
-    if (fields === undefined) {
+    const at = entries.find(id);
+    if (!at.hasKey(id)) {
       list.array(2);
       giveId(list, id);
       list.nullArray();
     } else {
       delivered.push(pending);
-      giveEntry(list, id, fields);
+      giveEntry(list, at.leaf, at.slot);
     }
     if (isFull(list)) break;
   }

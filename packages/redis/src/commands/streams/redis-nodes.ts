@@ -1,6 +1,7 @@
+import { endOfNumber, endOfString } from '../../collections/encoding.js';
+import type { Page } from '../../collections/page.js';
 import type { Tree } from '../../collections/tree.js';
-import { unpackFields } from './entries.js';
-import { type Id, PART_BYTES } from './ids.js';
+import { ID_BYTES, PART_BYTES } from './ids.js';
 
 /*
  * Redis keeps the entries of a stream in nodes of its radix tree, and a trim with `~` removes only
@@ -16,32 +17,60 @@ const NODE_BYTES = 15;
 const ENTRY_BYTES = 8;
 /** The maximum overhead of an entry, which also includes the number of its fields. */
 const MOST_ENTRY_BYTES = 26;
-/** Pairs of bits and bytes: an integer below 2^bits takes that many bytes in a listpack. */
-const INTEGER_BYTES = [
-  [12, 3],
-  [15, 4],
-  [23, 5],
-  [31, 6],
-] as const;
-const NINE = 57;
-const INTEGER = /^(0|-?[1-9]\d{0,18})$/;
+/** The minimum overhead of an entry in a leaf: its id, and two lengths. */
+const ITEM_BYTES = ID_BYTES + 2;
+const MINUS = 45;
+const ZERO = 48;
+/** A listpack stores a word of up to this many digits as an integer. */
+const MAX_DIGITS = 19;
+
+/** The sizes of the words of an entry. One object serves a whole walk. */
+class Sizes {
+  /** The length of all words. */
+  length = 0;
+  /** What the field names and the values take in a node. */
+  fields = 0;
+  values = 0;
+
+  ofItem(leaf: Page, slot: number): this {
+    return this.of(leaf.memory, leaf.valueStart(slot), leaf.valueEnd(slot));
+  }
+
+  of(bytes: Uint8Array, start: number, end: number): this {
+    this.length = this.fields = this.values = 0;
+    for (let at = start, isField = true; at < end; isField = !isField) {
+      const from = endOfNumber(bytes, at);
+      at = endOfString(bytes, at);
+      const size = wordBytes(bytes, from, at);
+      this.length += at - from;
+      if (isField) this.fields += size;
+      else this.values += size;
+    }
+    return this;
+  }
+}
 
 /** Whether `count` entries of the size of `packed` would fill a node. */
 export function fillNode(count: number, packed: string): boolean {
   if (count >= MAX_ENTRIES) return true;
-  // The first condition is a cheap check that avoids decoding the entry.
-  return count * packed.length >= MAX_BYTES && count * leastBytes(packed) >= MAX_BYTES;
+  if (count * packed.length < MAX_BYTES) return false;
+  const { values } = new Sizes().of(Buffer.from(packed, 'latin1'), 0, packed.length);
+  return count * (ENTRY_BYTES + values) >= MAX_BYTES;
 }
 
-/** Whether the first node can end within `count` entries. It decodes none of them. */
+/** Whether the first node can end within `count` entries. It needs only the sizes of their leaves. */
 export function mayFillFirstNode(entries: Tree, count: number): boolean {
   if (count >= MAX_ENTRIES) return true;
   let bytes = NODE_BYTES;
-  const at = entries.first();
   // Redis begins a new node if the words of the next entry would fill the current one. An encoded
   // word takes at most twice its length.
-  for (let rank = 0; rank <= count; rank++, at.next())
-    bytes += MOST_ENTRY_BYTES + 2 * at.value.length;
+  for (let rank = 0; rank <= count; ) {
+    // Unlike a walk, a search keeps the leaf, for `wholeNodes` and for the next command.
+    const { leaf } = entries.seekRank(rank);
+    const items = Math.min(leaf.length, count + 1 - rank);
+    bytes += items * MOST_ENTRY_BYTES + 2 * (leaf.valueEnd(items - 1) - items * ITEM_BYTES);
+    rank += items;
+  }
   return bytes >= MAX_BYTES;
 }
 
@@ -52,11 +81,12 @@ export function mayFillFirstNode(entries: Tree, count: number): boolean {
 export function nodeStartAtLeast(entries: Tree, rank: number): number {
   if (rank === entries.size) return rank;
   const at = entries.seekRank(rank);
-  let bytes = NODE_BYTES + lengthOf(unpackFields(at.value));
+  const sizes = new Sizes();
+  let bytes = NODE_BYTES + sizes.ofItem(at.leaf, at.slot).length;
   let start = rank;
   for (; start > 0 && rank - start < MAX_ENTRIES - 1 && bytes < MAX_BYTES; start--) {
     at.previous();
-    bytes += leastBytes(at.value);
+    bytes += ENTRY_BYTES + sizes.ofItem(at.leaf, at.slot).values;
     if (bytes >= MAX_BYTES) break;
   }
   return start;
@@ -67,59 +97,76 @@ export function nodeStartAtLeast(entries: Tree, rank: number): number {
  * together. `limit` must be below the length of the stream.
  */
 export function wholeNodes(entries: Tree, limit: number): number {
-  const at = entries.seekRank(0);
-  let [start, bytes, firstId] = [0, MAX_BYTES, at.key];
-  let first: readonly string[] = [];
-  for (let rank = 0; rank <= limit; rank++, at.next()) {
-    const words = unpackFields(at.value);
-    if (rank - start === MAX_ENTRIES || bytes + lengthOf(words) >= MAX_BYTES) {
-      [start, firstId, first] = [rank, at.key, words];
-      bytes = NODE_BYTES + bytesOf(words, isField);
+  const at = entries.first();
+  const sizes = new Sizes();
+  let start = 0;
+  let bytes = MAX_BYTES;
+  let { leaf: firstLeaf, slot: firstSlot } = at;
+  for (let rank = 0; ; rank++, at.next()) {
+    const { leaf, slot } = at;
+    const { length, fields, values } = sizes.ofItem(leaf, slot);
+    if (rank - start === MAX_ENTRIES || bytes + length >= MAX_BYTES) {
+      start = rank;
+      firstLeaf = leaf;
+      firstSlot = slot;
+      bytes = NODE_BYTES + fields;
     }
+    if (rank === limit) return start;
     // An entry stores its own field names only if they differ from those of the node's first entry.
-    const isLike =
-      words.length === first.length && words.every((word, at) => isValue(at) || word === first[at]);
-    bytes += bytesOf(words, isValue) + (isLike ? 0 : 2 + bytesOf(words, isField));
-    bytes += 4 + distanceBytes(at.key, firstId, 0) + distanceBytes(at.key, firstId, PART_BYTES);
+    if (!haveSameFields(leaf, slot, firstLeaf, firstSlot)) bytes += 2 + fields;
+    bytes += 4 + values + idBytes(leaf, slot, firstLeaf, firstSlot);
   }
-  return start;
 }
 
-const isField = (at: number): boolean => at % 2 === 0;
-const isValue = (at: number): boolean => at % 2 === 1;
-
-function leastBytes(packed: string): number {
-  return ENTRY_BYTES + bytesOf(unpackFields(packed), isValue);
+function haveSameFields(leaf: Page, slot: number, other: Page, otherSlot: number): boolean {
+  const bytes = leaf.memory;
+  const otherBytes = other.memory;
+  const end = leaf.valueEnd(slot);
+  const otherEnd = other.valueEnd(otherSlot);
+  let at = leaf.valueStart(slot);
+  let otherAt = other.valueStart(otherSlot);
+  while (at < end && otherAt < otherEnd) {
+    const value = endOfString(bytes, at);
+    while (at < value) if (bytes[at++] !== otherBytes[otherAt++]) return false;
+    at = endOfString(bytes, at);
+    otherAt = endOfString(otherBytes, otherAt);
+  }
+  return at === end && otherAt === otherEnd;
 }
 
-function lengthOf(words: readonly string[]): number {
-  return words.reduce((sum, { length }) => sum + length, 0);
+/** Returns the size of an id in a node, which stores each part as the difference to its first id. */
+function idBytes(leaf: Page, slot: number, first: Page, firstSlot: number): number {
+  const bytes = leaf.memory;
+  const firstBytes = first.memory;
+  let at = leaf.keyStart(slot);
+  let firstAt = first.keyStart(firstSlot);
+  let time = 0;
+  let sequence = 0;
+  for (const end = at + PART_BYTES; at < end; at++, firstAt++) {
+    time = time * 256 + bytes[at]! - firstBytes[firstAt]!;
+    sequence = sequence * 256 + bytes[at + PART_BYTES]! - firstBytes[firstAt + PART_BYTES]!;
+  }
+  return integerBytes(time) + integerBytes(sequence);
 }
 
-/** Returns the encoded size in a node of the words that `counts` selects by their index. */
-function bytesOf(words: readonly string[], counts: (at: number) => boolean): number {
-  return words.reduce((sum, word, at) => sum + (counts(at) ? wordBytes(word) : 0), 0);
-}
-
-function wordBytes(word: string): number {
-  const { length } = word;
-  if (word.charCodeAt(0) <= NINE && INTEGER.test(word)) return integerBytes(Number(word));
-  return length + (length < 64 ? 2 : length < 126 ? 3 : 4);
+function wordBytes(bytes: Uint8Array, start: number, end: number): number {
+  const length = end - start;
+  const asText = length + (length < 64 ? 2 : length < 126 ? 3 : 4);
+  const first = length > 0 && bytes[start] === MINUS ? start + 1 : start;
+  if (first === end || end - first > MAX_DIGITS) return asText;
+  if (length > 1 && bytes[first] === ZERO) return asText;
+  let value = 0;
+  for (let at = first; at < end; at++) {
+    const digit = bytes[at]! - ZERO;
+    if (digit < 0 || digit > 9) return asText;
+    value = value * 10 + digit;
+  }
+  return integerBytes(first > start ? -value : value);
 }
 
 function integerBytes(value: number): number {
   if (value >= 0 && value < 128) return 2;
-  return INTEGER_BYTES.find(([bits]) => value >= -(2 ** bits) && value < 2 ** bits)?.[1] ?? 10;
-}
-
-/**
- * Returns the encoded size of one part of an id. A node stores it as the difference to its first
- * id.
- */
-function distanceBytes(id: Id, firstId: Id, part: number): number {
-  let distance = 0;
-  for (let at = part; at < part + PART_BYTES; at++) {
-    distance = distance * 256 + id.charCodeAt(at) - firstId.charCodeAt(at);
-  }
-  return integerBytes(distance);
+  const size = value < 0 ? -1 - value : value;
+  if (size < 2 ** 15) return size < 2 ** 12 ? 3 : 4;
+  return size < 2 ** 23 ? 5 : size < 2 ** 31 ? 6 : 10;
 }
