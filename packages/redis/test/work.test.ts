@@ -25,12 +25,29 @@ test.each([100, 600])('reads of %i members make no string for each', (size) => {
     'HGETALL hash',
     'HSCAN hash 0 COUNT 1000',
     'ZRANGE zset 0 -1 WITHSCORES',
+    'ZSCAN zset 0 COUNT 1000',
     'XREAD STREAMS stream 0',
   ]) {
     expect([store.run(line)].flat(4).length, line).toBeGreaterThanOrEqual(size);
   }
   expect(store.run(`LPOS list m${size - 1}`)).toBe(`${size - 1}`);
   expect(spies.flatMap(({ mock }) => mock.calls).length).toBeLessThan(5);
+});
+
+test('XPENDING decodes only the entries that are idle for long enough', () => {
+  const store = filled(200);
+  store.run('XGROUP CREATE stream group 0');
+  store.run('XREADGROUP GROUP group early COUNT 1 STREAMS stream >');
+  store.now++;
+  store.run('XREADGROUP GROUP group late STREAMS stream >');
+  store.now += 9;
+  const valueAt = vi.spyOn(Page.prototype, 'valueAt');
+  expect(store.run('XPENDING stream group IDLE 10 - + 5')).toEqual([
+    ['1000-0', 'early', '10', '1'],
+  ]);
+  expect(valueAt.mock.calls.length).toBeLessThan(5);
+  expect(store.run('XPENDING stream group IDLE 10 - + 5 late')).toEqual([]);
+  expect(store.run('XPENDING stream group IDLE 9 - 1000-3 5 late')).toHaveLength(3);
 });
 
 test('a large ZADD writes a new set as full pages', () => {

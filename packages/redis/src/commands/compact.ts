@@ -52,7 +52,9 @@ export function withoutPlace(collection: Collection, value: string): string {
 export function fitsListpack(tree: Tree, most: number): boolean {
   if (tree.size > most) return false;
   for (const at = tree.first(); at.isItem; at.next()) {
-    if (Math.max(at.key.length, at.value.length) > LISTPACK_BYTES) return false;
+    const { leaf, slot } = at;
+    if (leaf.keyEnd(slot) - leaf.keyStart(slot) > LISTPACK_BYTES) return false;
+    if (leaf.valueEnd(slot) - leaf.valueStart(slot) > LISTPACK_BYTES) return false;
   }
   return true;
 }

@@ -1,8 +1,9 @@
 import { latin1 } from '@dle/common/internal';
+import type { Cursor } from '../../collections/cursor.js';
 import { compareKeys } from '../../collections/page.js';
 import type { Tree } from '../../collections/tree.js';
 import { withLength } from './entries.js';
-import { ID_BYTES, type Id, MIN_ID } from './ids.js';
+import { ID_BYTES, type Id, MAX_ID, MIN_ID } from './ids.js';
 import { type Stream, UNKNOWN } from './stream.js';
 import { counterOf } from './words.js';
 
@@ -18,6 +19,8 @@ import { counterOf } from './words.js';
  *     o, group, consumer, id       nothing: the pending entries of one consumer
  */
 const GROUPS = 'g';
+const SPACE = 32;
+const ZERO = 48;
 /** A character that sorts after every byte. */
 const BEHIND_ALL = '\u0100';
 
@@ -182,13 +185,24 @@ export class Group {
   }
 
   /**
-   * Lists the pending entries of the group, or of one consumer. The iterator is invalid after any
-   * change of the index.
+   * Lists the pending entries of the group, or of one consumer, up to the id `end`. It skips those
+   * that were delivered after the time `latest`. The iterator is invalid after any change of the
+   * index.
    */
-  *pendingFrom(start: Id, consumer?: string): Generator<Pending, void> {
+  *pendingFrom(
+    start: Id,
+    consumer?: string,
+    end: Id = MAX_ID,
+    latest: number = Number.POSITIVE_INFINITY,
+  ): Generator<Pending, void> {
     const prefix = consumer === undefined ? `p${this.#part}` : this.#ownedBy(consumer);
-    for (const [id, value] of itemsUnder(this.#index, prefix, start)) {
-      yield consumer === undefined ? pendingOf(id, value) : this.pending(id)!;
+    const behind = this.#index.rankOf(`${prefix}${end}\0`);
+    const at = this.#index.seek(prefix + start);
+    for (let left = behind - at.rank; left > 0; left--, at.next()) {
+      if (consumer === undefined && leastTimeAt(at) > latest) continue;
+      const id = at.key.slice(-ID_BYTES);
+      const pending = consumer === undefined ? pendingOf(id, at.value) : this.pending(id)!;
+      if (pending.deliveredAt <= latest) yield pending;
     }
   }
 
@@ -279,13 +293,24 @@ function pendingOf(id: Id, value: string): Pending {
   };
 }
 
+/** Returns the time of delivery of a pending entry, or less if that is not made of digits alone. */
+function leastTimeAt({ leaf, slot }: Cursor): number {
+  const { memory } = leaf;
+  let time = 0;
+  for (let at = leaf.valueStart(slot); memory[at] !== SPACE; at++) {
+    const digit = memory[at]! - ZERO;
+    if (!(digit >= 0 && digit <= 9)) return Number.NEGATIVE_INFINITY;
+    time = time * 10 + digit;
+  }
+  return time;
+}
+
 /** Lists the items whose keys begin with `prefix`, with the rest of their keys. */
 function* itemsUnder(
   index: Tree,
   prefix: string,
-  start = '',
 ): Generator<readonly [rest: string, value: string]> {
-  for (const at = index.seek(prefix + start); at.isItem && at.key.startsWith(prefix); at.next()) {
+  for (const at = index.seek(prefix); at.isItem && at.key.startsWith(prefix); at.next()) {
     yield [at.key.slice(prefix.length), at.value];
   }
 }

@@ -60,16 +60,17 @@ function listPending(words: Command, keyspace: Keyspace, to: Receiver): Replied 
   const start = startIn(first!);
   const end = endIn(last!);
   const list = to.newList();
-  for (const pending of groupOf(words, keyspace).pendingFrom(start, owner && latin1(owner))) {
+  const group = groupOf(words, keyspace);
+  if (count <= 0) return to.array(0);
+  const latest = minIdleMs > 0 ? keyspace.now - minIdleMs : undefined;
+  for (const pending of group.pendingFrom(start, owner && latin1(owner), end, latest)) {
     const { id, consumer, deliveries } = pending;
-    if (list.count >= count || id > end) break;
-    const idle = idleMs(pending, keyspace);
-    if (idle < minIdleMs) continue;
     list.array(4);
     giveId(list, id);
     list.text(consumer);
-    list.integer(idle);
+    list.integer(idleMs(pending, keyspace));
     list.integer(deliveries);
+    if (list.count === count) break;
   }
   return giveArray(to, list);
 }
