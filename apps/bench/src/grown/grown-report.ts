@@ -59,6 +59,7 @@ export function grownReport(machine: Machine, rows: readonly GrownRow[]): Report
       'A request reads an item, prolongs it, and counts against a rate limit. CPU, written bytes and ' +
         'disk are those of the leader. Memory is the peak of the largest server, without mapped files.',
       'Sessions and jobs have 200 bytes, hashes three fields, and values 100 kB. The jobs are one list.',
+      'Bare Node is the limit: three processes with the messages and flushes of dle, but no data and no consensus.',
       'Valkey and Kvrocks take part if they are on the PATH. Each has two replicas, and flushes each ' +
         'write. Only Valkey waits for a replica. A backup of Kvrocks links its files, and copies nothing.',
     ],

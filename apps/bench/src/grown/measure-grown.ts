@@ -13,9 +13,10 @@ import { median } from '../summary.js';
 import { seededRandom } from '../workload.js';
 import { type Figures, type GrownRow, grownReport, USUAL_RATE } from './grown-report.js';
 import { DAY_SECONDS, KINDS, type Kind, type KindName, type Words } from './kinds.js';
-import { dleSystem, PEERS, peerSystem, type System } from './systems.js';
+import { bareSystem, dleSystem, PEERS, peerSystem, type System } from './systems.js';
 
 const CONNECTIONS = 20;
+const BARE = 'bare Node';
 
 export interface GrownOptions {
   readonly keys: number;
@@ -35,11 +36,9 @@ export async function measureGrown(
   for (const kind of kinds) {
     const isCompared = kind === 'sessions';
     const items = Math.ceil(keys * KINDS[kind].share);
-    for (const name of ['dle' as const, ...(isCompared ? peers : [])]) {
+    for (const name of ['dle' as const, ...(isCompared ? ([...peers, BARE] as const) : [])]) {
       const folder = mkdtempSync(join(directory, 'grown-'));
-      const system = await (name === 'dle'
-        ? dleSystem(folder, signal)
-        : peerSystem(name, folder, signal));
+      const system = await systemOf(name, folder, signal);
       const load = new Load(system, KINDS[kind], items, signal);
       const measure = async (phase: string, rate: number, work: () => Promise<unknown>) => {
         progress(`${kind}, ${name}: ${phase}`);
@@ -49,7 +48,7 @@ export async function measureGrown(
       const rest = () => sleep(seconds * 1_000, undefined, { signal });
       try {
         await system.start();
-        await measure('fill', 0, () => load.fill());
+        if (name !== BARE) await measure('fill', 0, () => load.fill());
         await load.during(USUAL_RATE, rest);
         await measure('steady', USUAL_RATE, rest);
         for (const rate of isCompared ? [50, 5_000] : []) await measure('steady', rate, rest);
@@ -63,6 +62,15 @@ export async function measureGrown(
     }
   }
   return grownReport(machine, rows);
+}
+
+function systemOf(
+  name: 'dle' | typeof BARE | keyof typeof PEERS,
+  folder: string,
+  signal: AbortSignal,
+): Promise<System> {
+  if (name === BARE) return bareSystem(folder, signal);
+  return name === 'dle' ? dleSystem(folder, signal) : peerSystem(name, folder, signal);
 }
 
 /** Each request reads an item, prolongs it, and counts against a rate limit. */

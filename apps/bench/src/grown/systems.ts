@@ -4,6 +4,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { cp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { freePorts, ProcessCluster } from '@dle/server/testing';
 import { Redis } from 'ioredis';
@@ -78,6 +79,30 @@ export async function dleSystem(directory: string, signal: AbortSignal): Promise
         await until(signal, async () => (await cluster.status(4))!.applied >= applied);
         await until(signal, async () => (await cluster.status(1))!.members[3]!.caughtUp);
       },
+    },
+  };
+}
+
+/** Three processes of `bare-server.ts`. */
+export async function bareSystem(folder: string, signal: AbortSignal): Promise<System> {
+  const program = fileURLToPath(new URL('../../dist/grown/bare-server.js', import.meta.url));
+  const ports = await freePorts(3);
+  const children: ChildProcess[] = [];
+  return {
+    port: ports[0]!,
+    folder,
+    wait: undefined,
+    upkeep: {},
+    pids: () => children.map(({ pid }) => pid),
+    term: async () => undefined,
+    stop: () => Promise.all(children.map(kill)),
+    async start() {
+      for (const own of [[ports[2]], [ports[1]], ports]) {
+        const child = spawn(process.execPath, [program, folder, ...own.map(String)]);
+        children.unshift(child);
+        await Promise.race([once(child.stdout, 'data', { signal }), once(child, 'exit')]);
+        if (child.exitCode !== null) throw new Error('a bare server has not started');
+      }
     },
   };
 }
