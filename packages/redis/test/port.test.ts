@@ -74,6 +74,19 @@ test('values decide whether SET and DELEX take effect', async () => {
   ]);
 });
 
+test('SCAN begins anew at a small cursor, which Redis accepts too', async () => {
+  const client = await open(await start());
+  const [, fromZero, fromOther] = await send(client, 'MSET a 1 b 1', 'SCAN 0', 'SCAN 12345');
+  expect(fromOther).toBe(fromZero);
+});
+
+test('CONFIG SET accepts only the default of hz', async () => {
+  expect(await send(await open(await start()), 'CONFIG SET hz 10', 'CONFIG SET hz 11')).toEqual([
+    '+OK',
+    expect.stringContaining("can't set immutable config"),
+  ]);
+});
+
 test('SCAN returns each key once, in any number of pages', async () => {
   const client = await open(await start());
   const keys = Array.from({ length: 95 }, (_, at) => `k${at}`);
@@ -88,7 +101,9 @@ test('SCAN returns each key once, in any number of pages', async () => {
     expect(Number(cursor)).toBeLessThan(Number.MAX_SAFE_INTEGER);
   } while (cursor !== '0');
   expect(found.sort()).toEqual(keys.sort());
-  expect(await send(client, 'SCAN 12345', 'SCAN x', 'MULTI', 'SCAN 0 COUNT 95', 'EXEC')).toEqual([
+  expect(
+    await send(client, 'SCAN 123456789', 'SCAN x', 'MULTI', 'SCAN 0 COUNT 95', 'EXEC'),
+  ).toEqual([
     '-ERR invalid cursor',
     '-ERR invalid cursor',
     '+OK',

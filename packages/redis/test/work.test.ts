@@ -89,3 +89,10 @@ test('ids of all sizes are read back as they were written', () => {
   for (const id of ids) store.run(`XADD stream ${id} f v`);
   expect(store.run('XRANGE stream - +')).toEqual(ids.map((id) => [id, ['f', 'v']]));
 });
+
+test('PFCOUNT of a small counter does not go through its 16,384 registers', () => {
+  const store = new Store();
+  store.run('PFADD counter a b c');
+  store.keyspace.budget = 2_000;
+  expect(store.run('PFCOUNT counter')).toBe('3');
+});

@@ -9,6 +9,8 @@ import { type Changeable, contentOf, saveString } from '../string-content.js';
 import {
   CACHE_AT,
   CORRUPTED,
+  countRuns,
+  countValues,
   DENSE,
   DENSE_BYTES,
   denseOf,
@@ -77,6 +79,17 @@ class Counter {
   get cachedCount(): bigint | undefined {
     if (this.#content.byteAt(HEADER_BYTES - 1) >= STALE) return undefined;
     return Buffer.from(this.#content.read(CACHE_AT, HEADER_BYTES)).readBigInt64LE();
+  }
+
+  /** Returns the number of registers with each value. */
+  countValues(): number[] {
+    if (!this.isDense) {
+      this.#keyspace.spend(this.#content.length);
+      return countRuns(this.#bytes);
+    }
+    const registers = new Uint8Array(REGISTERS);
+    this.mergeInto(registers);
+    return countValues(registers);
   }
 
   mergeInto(registers: Uint8Array): void {
@@ -158,14 +171,16 @@ function add(words: Command, keyspace: Keyspace, to: Receiver): Replied {
 }
 
 function count(words: Command, keyspace: Keyspace, to: Receiver): Replied {
+  if (words.length === 2) {
+    const counter = new Counter(keyspace, words[1]!);
+    return to.integer(counter.cachedCount ?? estimate(counter.countValues()));
+  }
   const registers = new Uint8Array(REGISTERS);
   for (let at = 1; at < words.length; at++) {
     const counter = new Counter(keyspace, words[at]!);
-    const cached = words.length === 2 ? counter.cachedCount : undefined;
-    if (cached !== undefined) return to.integer(cached);
     if (counter.exists) counter.mergeInto(registers);
   }
-  return to.integer(estimate(registers));
+  return to.integer(estimate(countValues(registers)));
 }
 
 function merge(words: Command, keyspace: Keyspace, to: Receiver): Replied {

@@ -63,6 +63,26 @@ export function mergeInto(registers: Uint8Array, counter: Uint8Array): void {
   if (index !== REGISTERS) throw CORRUPTED;
 }
 
+/** Returns the number of registers with each value. */
+export function countValues(registers: Uint8Array): number[] {
+  const counts = new Array<number>(64).fill(0);
+  for (let at = 0; at < registers.length; at++) counts[registers[at]!]!++;
+  return counts;
+}
+
+/** Does the same for the runs of a sparse counter. @throws Refusal if that is corrupt */
+export function countRuns(sparse: Uint8Array): number[] {
+  const counts = new Array<number>(64).fill(0);
+  let registers = 0;
+  for (let at = HEADER_BYTES; at < sparse.length; at += sizeOf(sparse[at]!)) {
+    const length = lengthAt(sparse, at);
+    counts[valueIn(sparse[at]!)]! += length;
+    registers += length;
+  }
+  if (registers !== REGISTERS) throw CORRUPTED;
+  return counts;
+}
+
 /**
  * Sets a register to the maximum of itself and `value`. It uses no branch, which the processor
  * would mispredict half of the time.

@@ -6,10 +6,9 @@ const ALPHA = 0.721_347_520_444_481_7;
 /**
  * Returns the number of different elements, by the improved estimator in Otmar Ertl's "New
  * cardinality estimation algorithms for HyperLogLog sketches" (2017), which Redis uses too.
+ * `counts` has the number of registers with each value.
  */
-export function estimate(registers: Uint8Array): bigint {
-  const counts = new Uint32Array(64);
-  for (let at = 0; at < registers.length; at++) counts[registers[at]!]!++;
+export function estimate(counts: readonly number[]): bigint {
   let sum = REGISTERS * tau(1 - counts[RANK_BITS + 1]! / REGISTERS);
   for (let value = RANK_BITS; value >= 1; value--) sum = (sum + counts[value]!) / 2;
   sum += REGISTERS * sigma(counts[0]! / REGISTERS);

@@ -10,6 +10,7 @@ import { bytesOf, numberWord } from '../peer-request-words.js';
  */
 
 const UNBLOCKED = errorMessage('UNBLOCKED client unblocked via CLIENT UNBLOCK');
+const FILTERS = ['id', 'user', 'addr', 'laddr', 'type', 'except'];
 
 type Clients = ReadonlyMap<number, PortClient>;
 
@@ -89,14 +90,14 @@ function* matching(clients: Clients, filter: Command): Iterable<readonly PortCli
     const name = latin1(filter[at]!);
     wanted.set(name, (wanted.get(name) ?? new Set<string>()).add(latin1(filter[at + 1]!)));
   }
-  const allows = (name: string, value: string): boolean => wanted.get(name)?.has(value) ?? true;
-  const isWanted = ({ id, user, addresses, subscriptionCount }: PortClient): boolean =>
-    allows('id', `${id}`) &&
-    allows('user', user) &&
-    allows('addr', addresses.remote) &&
-    allows('laddr', addresses.local) &&
-    allows('type', subscriptionCount > 0 ? 'pubsub' : 'normal') &&
-    wanted.get('except')?.has(`${id}`) !== true;
+  const [ids, users, remotes, locals, types, spared] = FILTERS.map((name) => wanted.get(name));
+  const isWanted = (client: PortClient): boolean =>
+    ids?.has(`${client.id}`) !== false &&
+    users?.has(client.user) !== false &&
+    remotes?.has(client.addresses.remote) !== false &&
+    locals?.has(client.addresses.local) !== false &&
+    types?.has(client.subscriptionCount > 0 ? 'pubsub' : 'normal') !== false &&
+    spared?.has(`${client.id}`) !== true;
   const all = [...clients.values()];
   for (let at = 0; at < all.length; at += NAMES_AT_ONCE) {
     yield all.slice(at, at + NAMES_AT_ONCE).filter(isWanted);

@@ -80,6 +80,7 @@ function settingsOf({
     appendonly: 'yes',
     'cluster-enabled': 'no',
     databases: `${DATABASES}`,
+    hz: '10',
     'latency-monitor-threshold': '0',
     ...(limits && { maxclients: `${limits.clients}` }),
     maxmemory: '0',

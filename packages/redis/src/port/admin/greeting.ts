@@ -3,16 +3,8 @@ import { latin1 } from '@dle/common/internal';
 import type { Command } from '../../backend.js';
 import { errorReply } from '../../protocol/errors.js';
 import { parseInteger } from '../../protocol/integers.js';
-import {
-  bulkReply,
-  EMPTY_ARRAY,
-  errorMessage,
-  integerReply,
-  mapReply,
-  OK,
-  statusReply,
-  textReply,
-} from '../../protocol/replies.js';
+import { bulkReply, errorMessage, OK, statusReply } from '../../protocol/replies.js';
+import { encodeReply } from '../../protocol/resp-writer.js';
 import { isWord } from '../../protocol/words.js';
 import type { Answer, PortWork } from '../answers.js';
 import { DEFAULT_USER, type PortClient } from '../client.js';
@@ -72,33 +64,29 @@ function hello(words: Command, client: PortClient): Answer {
       return errorMessage(`ERR Syntax error in HELLO option '${latin1(option)}'`);
     }
   }
-  return async () => {
-    if (credentials !== undefined) {
-      const refusal = await enter(client, utf8(credentials[0]), utf8(credentials[1]));
-      if (refusal !== undefined) return refusal;
-    }
+  const greet = (): Uint8Array => {
     if (client.caller === undefined) return client.unauthenticated(NO_HELLO);
     const refusal = name && rename(client, name);
     if (refusal !== undefined) return refusal;
     client.protocol = protocol;
     return facts(client);
   };
+  if (credentials === undefined) return greet;
+  const [user, password] = credentials;
+  return async () => (await enter(client, utf8(user), utf8(password))) ?? greet();
 }
 
 function facts({ id, protocol, port }: PortClient): Uint8Array {
-  const items = [
-    ['server', textReply('redis')],
-    ['version', textReply(port.backend.redisVersion)],
-    ['proto', integerReply(protocol)],
-    ['id', integerReply(id)],
-    ['mode', textReply('standalone')],
-    ['role', textReply('master')],
-    ['modules', EMPTY_ARRAY],
-  ] as const;
-  return mapReply(
-    items.flatMap(([name, value]) => [textReply(name), value]),
-    protocol,
-  );
+  return encodeReply(protocol, (to) => {
+    to.map(7);
+    for (const text of ['server', 'redis', 'version', port.backend.redisVersion]) to.text(text);
+    to.text('proto');
+    to.integer(protocol);
+    to.text('id');
+    to.integer(id);
+    for (const text of ['mode', 'standalone', 'role', 'master', 'modules']) to.text(text);
+    return to.array(0);
+  });
 }
 
 function authenticate(words: Command, client: PortClient): Answer {

@@ -11,6 +11,12 @@ import { numberWord, peerRequest } from '../peer-request-words.js';
 /** Stands in for the position of an unknown cursor. Backends answer it with an error. */
 const NO_POSITION = new Uint8Array(0);
 const CURSOR = /^[0-9]{1,20}$/;
+/**
+ * A lower cursor is made up, or comes from Redis, which accepts any number. The scan then begins
+ * anew, as `HSCAN` does. A cursor that a client has cut to 32 bits is nearly always higher, and
+ * gets an error in place of a scan without end.
+ */
+const FOREIGN_CURSORS = 2 ** 24;
 
 /**
  * Returns the `SCAN` command for the backend, with the client's numeric cursor replaced by the
@@ -35,8 +41,8 @@ export function withCursor(reply: Uint8Array, { port }: PortClient): Uint8Array 
 async function findPosition(text: string, { port }: PortClient): Promise<Uint8Array | undefined> {
   if (!CURSOR.test(text)) return undefined;
   const cursor = Number(text);
-  if (cursor === 0) return SCAN_START;
   const { backend, cursors } = port;
+  if (cursor < FOREIGN_CURSORS) return (cursors.owns(cursor) && cursors.find(cursor)) || SCAN_START;
   const known = cursors.find(cursor);
   if (known !== undefined) return known;
   // The cursor is unknown here, because this node has restarted or forgotten it. Others are asked.
