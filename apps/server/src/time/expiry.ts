@@ -14,6 +14,7 @@ import {
   type Deadline,
   deadlineIn,
   deadlinesFrom,
+  dueIn,
   lifetimeKey,
   type Moment,
 } from '../state/system-keys.js';
@@ -124,16 +125,16 @@ export class Expiry {
   }
 
   async #deleteSome(clock: ClockName, now: Moment, signal: AbortSignal): Promise<void> {
-    const { gte, lt } = deadlinesFrom({ clock, due: this.#deletedUpTo[clock] });
     const before = this.#nextDue[clock];
     this.#nextDue[clock] = Number.POSITIVE_INFINITY;
     try {
       // After this empty write, all earlier deadlines are applied and found by `keys`.
       // `deadlineSet` reports later ones.
       await this.#write(() => {});
-      const limit = thresholds.expiredKeys + 1;
-      const listed = await this.#components.store.keys({ gte, lt: lt!, limit, signal }).all();
-      const due = listed.slice(0, limit - 1).filter((key) => isDue(deadlineIn(key), now));
+      const listed = await this.#list(clock, now[clock], signal);
+      const due = listed
+        .slice(0, thresholds.expiredKeys)
+        .filter((key) => dueIn(key, 0) <= now[clock]);
       await this.#load(due);
       let done = 0;
       if (due.length > 0) {
@@ -149,6 +150,18 @@ export class Expiry {
       this.deadlineSet({ clock, due: before });
       throw thrown;
     }
+  }
+
+  /** Returns the deadlines for one entry that are due at `time`, and the next one after them. */
+  async #list(clock: ClockName, time: number, signal: AbortSignal): Promise<Uint8Array[]> {
+    const { gte, lt } = deadlinesFrom({ clock, due: this.#deletedUpTo[clock] });
+    const limit = thresholds.expiredKeys + 1;
+    const listed: Uint8Array[] = [];
+    for await (const key of this.#components.store.keys({ gte, lt: lt!, limit, signal })) {
+      listed.push(key);
+      if (dueIn(key, 0) > time) break;
+    }
+    return listed;
   }
 
   /**
