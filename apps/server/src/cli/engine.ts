@@ -61,6 +61,14 @@ const BYTES_BEFORE_OPTIMIZING = 10_000;
 const CALLS_BEFORE_OPTIMIZING = 450;
 
 /**
+ * A node that takes over a running load executes all of its code for the first time. V8 would
+ * optimize it at once, in four threads, and leave the main thread too little CPU time on a small
+ * machine. So the thresholds above begin at this multiple, near V8's defaults, and are halved in
+ * steps. With a much higher multiple, the unoptimized code falls behind a heavy load.
+ */
+const TAKEOVER = { factor: 8, stepMs: 3_000 };
+
+/**
  * With a Redis port, V8's optimizer starts only after this many requests and entries. The first
  * scripts make the Lua compiler look hot, and optimizing it would take 6 MB, and the CPU that their
  * clients wait for.
@@ -77,6 +85,40 @@ const WITHOUT_OPTIMIZER = /--(?:jitless|lite.mode|no.?opt\b|no.?turbofan)/;
 
 /** Newest version of Node whose flags are known. V8 prints an error for an unknown flag. */
 const NEWEST_KNOWN_NODE = 26;
+const NODE = Number.parseInt(process.versions.node, 10);
+
+function setsFlags(): boolean {
+  return NODE <= NEWEST_KNOWN_NODE && process.env.DLE_V8_FLAGS !== '0';
+}
+
+function setThresholds(factor: number): void {
+  if (!setsFlags()) return;
+  setFlagsFromString(
+    NODE === 20
+      ? `--interrupt-budget=${factor * BYTES_BEFORE_OPTIMIZING}`
+      : `--invocation-count-for-turbofan=${factor * CALLS_BEFORE_OPTIMIZING}`,
+  );
+}
+
+/**
+ * Returns a function to call when the node has started or become the leader: see `TAKEOVER`. It does
+ * nothing in a new cluster, which has no load to take over.
+ */
+export function followTakeovers(
+  clock: Clock,
+  handled: () => number,
+  setFactor: (factor: number) => void = setThresholds,
+): () => void {
+  let cancel: (() => void) | undefined;
+  const lowerTo = (factor: number): void => {
+    cancel?.();
+    setFactor(factor);
+    if (factor > 1) cancel = clock.setTimer(() => lowerTo(factor / 2), TAKEOVER.stepMs);
+  };
+  return () => {
+    if (handled() > FIRST_REQUESTS) lowerTo(TAKEOVER.factor);
+  };
+}
 
 /**
  * Sets flags of V8 that suit a process that runs only a node, unless `DLE_V8_FLAGS` is 0. Returns a
@@ -87,17 +129,12 @@ export function tuneEngine(
   handled: () => number = () => 0,
   hasScripts: boolean = false,
 ): () => void {
-  const major = Number.parseInt(process.versions.node, 10);
-  if (major > NEWEST_KNOWN_NODE || process.env.DLE_V8_FLAGS === '0') return () => {};
+  if (!setsFlags()) return () => {};
   // Requests that wait for a flush survive a garbage collection. In some runs, V8 concludes that
   // all later ones live long, and allocates them in the old generation. The full collections for
   // them then take a third of the time of a busy node.
   setFlagsFromString('--no-allocation-site-pretenuring');
-  const optimizeSooner =
-    major === 20
-      ? `--interrupt-budget=${BYTES_BEFORE_OPTIMIZING}`
-      : `--invocation-count-for-turbofan=${CALLS_BEFORE_OPTIMIZING}`;
-  setFlagsFromString(optimizeSooner);
+  setThresholds(1);
   let present = '';
   // V8 sets the growth factor back to 2 when it creates the heap of a thread.
   process.on('worker', (worker) => worker.once('online', () => setFlagsFromString(present)));
@@ -105,7 +142,7 @@ export function tuneEngine(
   const rest = followRest(systemClock, processCpuMs, handled);
   // An optimizer that the user has turned off must stay off.
   const mayPause =
-    major < FIRST_NODE_WITH_MAGLEV &&
+    NODE < FIRST_NODE_WITH_MAGLEV &&
     !WITHOUT_OPTIMIZER.test(`${process.execArgv} ${process.env.NODE_OPTIONS}`);
   let [isNew, isLight, heap] = [hasScripts && mayPause, false, ''];
   const setFlags = (isPaused: boolean = isNew || isLight): void => {

@@ -17,7 +17,7 @@ import {
   optionsIn,
   readConfiguration,
 } from './configuration.js';
-import { tuneEngine } from './engine.js';
+import { followTakeovers, tuneEngine } from './engine.js';
 import { serverCommandLine, withFlags, withRecoveryFlags } from './flags.js';
 import { LineOutput } from './line-output.js';
 import { describeLimits } from './memory-limits.js';
@@ -113,14 +113,18 @@ async function runNode(
 
   let endRest: (() => void) | undefined;
   let newest: DleNode;
+  const handled = (): number => newest.internals.handled;
+  const takeOver = followTakeovers(systemClock, handled);
   const started = (running: DleNode, id: number): void => {
     node = id;
     newest = running;
     clearInterval(starting);
     // Set the V8 flags only now. With changed flags, Node could not use the code cache of its own
     // modules.
-    endRest ??= tuneEngine(() => newest.internals.handled, options.redisPort !== undefined);
+    endRest ??= tuneEngine(handled, options.redisPort !== undefined);
     running.internals.busy.onLong(endRest);
+    running.internals.life.onLeading.add(takeOver);
+    takeOver();
     const present = { ...settings, id };
     if (isTerminal('stderr')) errorOutput.write(`${greeting(running.address, present)}\n`);
     // Process managers such as pm2 wait for this message.

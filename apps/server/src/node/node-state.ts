@@ -16,7 +16,7 @@ import type { Life, Parts } from './life.js';
 /** What simulations read about a node. */
 export type NodeInternals = Pick<
   NodeState,
-  'busy' | 'cluster' | 'consensus' | 'failure' | 'handled' | 'isWaiting' | 'store'
+  'busy' | 'cluster' | 'consensus' | 'failure' | 'handled' | 'isWaiting' | 'life' | 'store'
 >;
 
 /** The state of a node, as its parts read it. */

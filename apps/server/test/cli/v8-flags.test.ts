@@ -5,6 +5,7 @@ import {
   afterFirstRequests,
   followLoad,
   followRest,
+  followTakeovers,
   heapFlags,
   type Load,
   workMeter,
@@ -187,6 +188,29 @@ it('optimizes code that has become hot during a rest, at the latest after it', (
   const optimized = /completed (?:compiling|optimizing) .*JSFunction hot .*TURBOFAN/;
   const waits = Number.parseInt(process.versions.node, 10) <= 22;
   expect(stdout.split('afterwards').map((part) => optimized.test(part))).toEqual([!waits, waits]);
+});
+
+it('holds the optimizer back for 9 seconds after a takeover, but not in a new cluster', () => {
+  const clock = new ManualClock();
+  let [handled, factor] = [3, 1];
+  const takeOver = followTakeovers(
+    clock,
+    () => handled,
+    (value) => {
+      factor = value;
+    },
+  );
+  const after = (steps: number): number => {
+    for (let step = 0; step < steps; step++) clock.pass(3_000);
+    return factor;
+  };
+  takeOver();
+  expect([0, 1].map(after)).toEqual([1, 1]);
+  handled = 1e6;
+  takeOver();
+  expect([0, 2].map(after)).toEqual([8, 2]);
+  takeOver();
+  expect([0, 1, 1, 1, 100].map(after)).toEqual([8, 4, 2, 1, 1]);
 });
 
 it('takes neither a first job nor the entries of an earlier run as load', () => {

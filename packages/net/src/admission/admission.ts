@@ -164,6 +164,8 @@ export class Admission {
       isOpen: true,
       cancelTimer: ignore,
     };
+    // Node accepts one connection in each turn, and others may be waiting behind this one.
+    this.turns.hurry();
     port.connections++;
     port.withoutSlot.add(entry);
     socket.setKeepAlive?.(true, TCP_KEEPALIVE_MS);

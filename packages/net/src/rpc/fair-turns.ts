@@ -5,6 +5,8 @@ import type { Clock } from '@dle/common';
  * than a heartbeat interval, because members depend on timely heartbeats.
  */
 const MAX_TURN_MS = 20;
+/** The same time after `hurry`. */
+const HURRIED_TURN_MS = 2;
 /** The least time that postponed work gets, however much other work waits, in milliseconds. */
 const MIN_SHARE_MS = 0.2;
 
@@ -24,6 +26,8 @@ export class FairTurns {
   #first: Waiting | undefined;
   #last: Waiting | undefined;
   #count = 0;
+  #turnMs = MAX_TURN_MS;
+  #nextTurnMs = MAX_TURN_MS;
   /** When the share of the postponed work that is running ends. Undefined if none is running. */
   #shareEndsAt: number | undefined;
   /**
@@ -47,7 +51,7 @@ export class FairTurns {
       this.#begin(now);
       return true;
     }
-    return this.#count === 0 && now - this.#beganAt < MAX_TURN_MS;
+    return this.#count === 0 && now - this.#beganAt < this.#turnMs;
   }
 
   /** Calls `work` in one of the next turns. */
@@ -60,6 +64,13 @@ export class FairTurns {
     if (this.#beganAt === undefined) this.#begin(this.#clock.now());
   }
 
+  /** Shortens the running turn and the next one, for work that advances only once in each turn. */
+  hurry(): void {
+    if (this.#beganAt === undefined) return;
+    this.#turnMs = HURRIED_TURN_MS;
+    this.#nextTurnMs = HURRIED_TURN_MS;
+  }
+
   #begin(now: number): void {
     this.#beganAt = now;
     this.#clock.defer(this.#endTurn);
@@ -67,10 +78,12 @@ export class FairTurns {
 
   #next(): void {
     this.#beganAt = undefined;
+    this.#turnMs = this.#count === 0 ? MAX_TURN_MS : this.#nextTurnMs;
+    this.#nextTurnMs = MAX_TURN_MS;
     if (this.#count === 0) return;
     let now = this.#clock.now();
     this.#beganAt = now;
-    const endsAt = now + MAX_TURN_MS;
+    const endsAt = now + this.#turnMs;
     try {
       // Work that is postponed again goes after work that has waited longer, into a later turn.
       for (let left = this.#count; left > 0 && now < endsAt; left--) {

@@ -36,6 +36,17 @@ test('greedy work takes 20 ms of each turn, however much of it there is', () => 
   }
 });
 
+test('turns are short while connections arrive, and only then', () => {
+  const { turns, turn, greedy } = loop();
+  turns.hurry();
+  turns.postpone(greedy);
+  const lengths = [false, true, true, false].map((hasArrived) => {
+    if (hasArrived) turns.hurry();
+    return turn();
+  });
+  expect(lengths).toEqual([20, 2, 2, 20]);
+});
+
 test('new work does not wait a whole turn for each greedy one', () => {
   const { clock, turns, turn, greedy } = loop();
   for (let at = 0; at < 1_000; at++) turns.postpone(greedy);
