@@ -1,6 +1,6 @@
 /*
  * The entry point of the addon. It is initialized once in each thread that loads it. Threads share
- * no state.
+ * only the list of maps to unmap (map.c).
  */
 #define _GNU_SOURCE
 #include <time.h>

@@ -23,12 +23,13 @@ const WARNINGS = ['-Wall', '-Wextra', '-Werror'];
  * A binary for Linux does not name a C library. It uses the one that Node has loaded, so the same
  * binary works with musl and with each version of glibc. If glibc has several versions of a
  * function, such a binary gets the oldest one. The oldest memcpy is slow, but memmove has only one
- * version, which is fast.
+ * version, which is fast. `nodelete` keeps the binary loaded after the end of a worker, because the
+ * thread of map.c may still run.
  *
  * @type {Record<string, readonly string[]>}
  */
 const PLATFORM_FLAGS = {
-  linux: ['-Dmemcpy=memmove', '-nostdlib', '-lgcc'],
+  linux: ['-Dmemcpy=memmove', '-nostdlib', '-Wl,-z,nodelete', '-lgcc'],
   darwin: ['-undefined', 'dynamic_lookup'],
 };
 

@@ -196,7 +196,7 @@ static void release_shown(napi_env env, void *data, void *hint) {
   int64_t total;
   shown_window *shown = hint;
   napi_adjust_external_memory(env, shown->size, &total);
-  dle_map_release(shown->map);
+  dle_map_release_in_background(shown->map);
   free(shown);
 }
 

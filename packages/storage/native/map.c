@@ -2,6 +2,7 @@
 #include "map.h"
 
 #include <errno.h>
+#include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -87,3 +88,45 @@ void dle_map_release(dle_map *map) {
   free(map->cached);
   free(map);
 }
+
+#ifdef __linux__
+/* The maps that wait for the unmapping thread. One such thread serves the whole process. */
+static pthread_mutex_t waiting_lock = PTHREAD_MUTEX_INITIALIZER;
+static dle_map *waiting;
+static int is_unmapping;
+
+static void *unmap_waiting(void *nothing) {
+  for (;;) {
+    pthread_mutex_lock(&waiting_lock);
+    dle_map *map = waiting;
+    if (map == NULL) is_unmapping = 0;
+    else waiting = map->next;
+    pthread_mutex_unlock(&waiting_lock);
+    if (map == NULL) return nothing;
+    /* While a part is unmapped, other threads cannot map memory. */
+    while (dle_map_shrink(map)) continue;
+    dle_map_release(map);
+  }
+}
+
+void dle_map_release_in_background(dle_map *map) {
+  if (map->holders > 1) {
+    dle_map_release(map);
+    return;
+  }
+  dle_close_probe(map->probed_fd);
+  map->probed_fd = -1;
+  pthread_mutex_lock(&waiting_lock);
+  map->next = waiting;
+  waiting = map;
+  int has_thread = is_unmapping;
+  is_unmapping = 1;
+  pthread_mutex_unlock(&waiting_lock);
+  if (has_thread) return;
+  pthread_t thread;
+  if (pthread_create(&thread, NULL, unmap_waiting, NULL) == 0) pthread_detach(thread);
+  else unmap_waiting(NULL);
+}
+#else
+void dle_map_release_in_background(dle_map *map) { dle_map_release(map); }
+#endif

@@ -44,6 +44,12 @@ typedef struct dle_map {
  */
 int dle_map_slot(dle_map ***maps, uint32_t *count, uint32_t slot, int fd, size_t size);
 void dle_map_release(dle_map *map);
+
+/*
+ * As dle_map_release, but on Linux another thread unmaps. The last map of a deleted file frees its
+ * disk space, which can take 0.1 s, and one garbage collection can release dozens of maps.
+ */
+void dle_map_release_in_background(dle_map *map);
 void dle_map_set_random(dle_map *map, int is_random);
 /* Asks the kernel to read ahead a part of the file. Does not wait. */
 void dle_map_request(const dle_map *map, size_t from, size_t to);

@@ -1,13 +1,16 @@
 // @module-tag long
 
+import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { LogStore, nativeStatus } from '../../src/index.js';
 import { Child } from '../support/child.js';
 import { expectReads } from '../support/read-forms.js';
+import { canTrace } from '../support/traced.js';
 
 let directory: string;
 
@@ -22,6 +25,18 @@ describe('a view of a value', () => {
     const child = await Child.start('view-keeper.mjs', directory);
     expect(child.lines).toEqual(['unchanged']);
     expect(await child.ends()).toBe(0);
+  });
+
+  it.runIf(nativeStatus().loaded && canTrace())('lets another thread free its deleted file', () => {
+    const script = fileURLToPath(new URL('../support/view-dropper.mjs', import.meta.url));
+    const trace = join(directory, 'trace');
+    const node = [process.execPath, '--expose-gc', script, join(directory, 'store')];
+    const words = ['-f', '-o', trace, '-s', '64', '-e', 'trace=munmap,write', ...node];
+    const [main, address] = String(execFileSync('strace', words, { timeout: 60_000 })).split(/\s/);
+    // Other memory may have had the same address before.
+    const later = readFileSync(trace, 'utf8').split(`${main} ${address}`)[1]!.split('\n');
+    const call = later.find((line) => line.includes(`munmap(${address},`))!;
+    expect(call.split(' ')[0]).not.toBe(main);
   });
 
   it('is a part of the memory map with the addon, and a copy without it', async () => {
