@@ -103,6 +103,7 @@ export interface WriteParts {
   readonly redisVersion?: string | undefined;
   readonly requestKeysOf: RequestKeysOf;
   readonly rehearse: RehearseOnKeys;
+  readonly disk: Pick<DiskWaits, 'lookAhead'>;
   readonly dayClock: DayClock;
   readonly keyStats: KeyStats;
   readonly observed: Pick<ObservedKeys, 'announcerOf'>;
@@ -173,6 +174,7 @@ export class Coordinator {
     const { keyStats } = this;
     this.writeParts = {
       ...parts,
+      disk,
       random,
       logger: components.logger,
       redisVersion: components.redisVersion,
@@ -297,6 +299,11 @@ export class Coordinator {
     run: (read: DiskRead) => T | Promise<T>,
   ): T | Promise<T> {
     return this.disk.read(run, this.#rehearseRead, request);
+  }
+
+  /** See `DiskWaits.lookAhead`. `request` runs on the applied keys. */
+  lookAhead(request: (keys: RequestKeys) => void): void {
+    this.disk.lookAhead(() => this.#rehearseRead(0, request));
   }
 
   readonly #rehearseRead: RehearseOnKeys = (round, request) =>

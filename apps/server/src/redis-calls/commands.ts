@@ -314,9 +314,9 @@ export class Commands implements MemberCommands {
       settle(undefined, { replies: run.replies, isLargeRead: run.isLargeRead, isLocal: true });
     };
     let rehearsal: StepsRehearsal | undefined;
-    const rehearse = (keys: RequestKeys): void => {
+    const rehearse = (keys: RequestKeys, firstStep = 0): void => {
       rehearsal ??= new StepsRehearsal(this.#components);
-      rehearsal.run(keys, call);
+      rehearsal.run(keys, { steps: call.steps.slice(firstStep), protocol: call.protocol });
     };
     const attempt = (): void => {
       let result: EvaluatedSteps | Promise<EvaluatedSteps>;
@@ -325,7 +325,11 @@ export class Commands implements MemberCommands {
         result = this.#readKeys(consensus, call.caller, rehearse, (keys, permissions) => {
           const begin = () =>
             new RedisKeyspace(keys, permissions, rehearsal?.components() ?? this.#components);
-          return runSteps(call, begin);
+          const run = runSteps(call, begin);
+          const done = run.replies.length;
+          if (done < call.steps.length)
+            consensus.coordinator.lookAhead((all) => rehearse(all, done));
+          return run;
         });
       } catch (thrown) {
         fail(thrown);

@@ -234,17 +234,21 @@ class StepsWrite implements Write {
       throw thrown === NOT_IN_MEMORY ? unavailable(NOT_IN_MEMORY.message) : thrown;
     }
     this.#call.evaluated?.();
+    const done = this.#result?.replies.length ?? 0;
+    if (done < this.#call.steps.length)
+      this.#components.disk.lookAhead(() => this.rehearse(0, done));
   }
 
-  rehearse(round: number): void {
+  rehearse(round: number, firstStep = 0): void {
+    const steps = this.#call.steps.slice(firstStep);
     const { dayClock, rehearse } = this.#components;
     this.#rehearsal ??= new StepsRehearsal(this.#components);
     const leader = { dayClock, countSubscribers: this.#call.countSubscribers };
     rehearse(round, (keys) => {
-      for (const step of this.#call.steps) {
+      for (const step of steps) {
         for (const watched of watchedBy(step)) keys.expect(watched.key, true);
       }
-      this.#rehearsal!.run(keys, this.#call, leader);
+      this.#rehearsal!.run(keys, { steps, protocol: this.#call.protocol }, leader);
     });
   }
 

@@ -113,6 +113,19 @@ export class DiskWaits {
     return cold.takeMissing();
   }
 
+  /**
+   * To be called within an attempt that has left steps for later. If it has stopped at a cold
+   * record, the records of all those steps are prefetched. Each would otherwise stop another call.
+   */
+  lookAhead(rehearse: () => void): void {
+    if (this.cold.missing.size === 0) return;
+    try {
+      rehearse();
+    } catch {
+      // An error of the rehearsal is ignored. If it persists, the step reports it.
+    }
+  }
+
   /** Resolves when the records are in memory. Rejects with `DLE_UNAVAILABLE` if the disk hangs. */
   load(wanted: Missing): Promise<void> {
     const { cold } = this;

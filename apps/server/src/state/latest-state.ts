@@ -8,7 +8,7 @@ import { FirstKeys } from './first-keys.js';
 import { PageCache } from './page-cache.js';
 import { PendingWrites } from './pending-writes.js';
 import { RecentDeletes } from './recent-deletes.js';
-import { databaseOf, isLifetimeKey, isSystemKey } from './system-keys.js';
+import { databaseOf, isDeadlineKey, isLifetimeKey, isSystemKey } from './system-keys.js';
 
 /** The leader evaluates no writes while more bytes of its log than this are not applied. */
 const MAX_TAIL_BYTES: number = 64 * 1024 * 1024;
@@ -180,9 +180,16 @@ export class LatestState {
   /**
    * Asks the store to prefetch the records that the changes replace. Returns whether one is cold.
    */
-  expectOldRecords(changes: Iterable<{ readonly key: Uint8Array }>): boolean {
+  expectOldRecords(
+    changes: Iterable<{ readonly key: Uint8Array; readonly value?: unknown }>,
+  ): boolean {
     let isCold = false;
-    for (const { key } of changes) isCold = this.#store.cold.expect(key, false) || isCold;
+    for (const { key, value } of changes) {
+      if (!this.#store.cold.expect(key, false)) continue;
+      // A new deadline has no old record, but may share its hash with a cold one. A retry would
+      // have a later deadline, and so meet another record.
+      isCold ||= value === undefined || !(isSystemKey(key) && isDeadlineKey(key));
+    }
     return isCold;
   }
 

@@ -34,7 +34,7 @@ export async function startColdCluster(
         if (!file.isCached!(position)) {
           keyReads.now += isKeyFile;
           keyReads.most = Math.max(keyReads.most, keyReads.now);
-          await world.sleep(disk.readMs[id - 1]!);
+          if (disk.readMs[id - 1]! > 0) await world.sleep(disk.readMs[id - 1]!);
           keyReads.now -= isKeyFile;
         }
         return read.call(file, target, position);

@@ -126,6 +126,21 @@ it('a large read in slices waits for the pages of its next slices', LONG, async 
   expect([disk.blocked, warmMs < READ_MS / 2]).toEqual([0, true]);
 });
 
+it('a pipeline that stops at a cold record asks the disk for all later ones', async () => {
+  const { cluster, redis, disk, cool } = await startColdCluster();
+  for (const key of KEY_NAMES) await redis.mset(key, '1', `${key} filler`, VALUE.repeat(9));
+  // The disk has read a record before its step is sent again, so no step waits for it.
+  disk.readMs.fill(0);
+  await cool(redis);
+  const { log } = cluster.nodes[0]!.internals.store;
+  const before = log.lastIndex;
+  const pipeline = redis.pipeline().set('warm', 'value');
+  for (const key of KEY_NAMES) pipeline.incr(key);
+  await pipeline.exec();
+  expect(log.lastIndex - before).toBeLessThan(5);
+  expect(await redis.mget(KEY_NAMES)).toEqual(KEY_NAMES.map(() => '2'));
+});
+
 it('SPOP takes the members whose pages it has waited for', async () => {
   const { redis, disk, cool, beside } = await startColdCluster();
   await fill(redis);

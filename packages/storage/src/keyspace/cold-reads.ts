@@ -70,6 +70,8 @@ export class ColdReads {
   #readyIndex = 0;
   /** The entries up to this one were just loaded from their files. */
   #loadedIndex = 0;
+  /** The entries up to this one have had their second look. */
+  #recheckedIndex = 0;
   #loading: Promise<void> | undefined;
   /** When entries last began to wait for a load, and until when `delaysEntries` stays true. */
   #loadingSince = 0;
@@ -230,9 +232,13 @@ export class ColdReads {
     this.#loadingSince = quickNow(clock);
     this.#loading = loaded.then(() => {
       const now = quickNow(clock);
-      if (now - this.#loadingSince > SLOW_LOAD_MS) this.#delaysUntil = now + DELAYING_MS;
+      const isSlow = now - this.#loadingSince > SLOW_LOAD_MS;
+      if (isSlow) this.#delaysUntil = now + DELAYING_MS;
       this.#loading = undefined;
-      this.#readyIndex = last;
+      // During a slow load, other records of these entries can leave the page cache. They are looked
+      // at only once more, so that they are applied even if they never all fit.
+      if (isSlow && index >= this.#recheckedIndex) this.#recheckedIndex = last;
+      else this.#readyIndex = last;
     });
     return { index, loaded: this.#loading };
   }
