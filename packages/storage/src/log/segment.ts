@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { assert, isDleError } from '@dle/common';
 import { isMissing } from '../vfs/system-error.js';
-import { BLOCK_BYTES, type Vfs, type VfsFile, writeZeros, ZERO_BLOCK } from '../vfs/vfs.js';
+import { BLOCK_BYTES, type Vfs, type VfsFile, writeZeros, ZEROS } from '../vfs/vfs.js';
 import { segmentName } from './segment-header.js';
 
 /**
@@ -52,6 +52,7 @@ export class Segment {
   #filled: number;
   /** Whether allocating space writes zeros into it, so that it needs no separate filling. */
   #comesFilled = true;
+  #lastWriteBytes = 0;
 
   private constructor(id: number, capacity: number, file: VfsFile) {
     this.id = id;
@@ -134,7 +135,7 @@ export class Segment {
         FILL_STEP_BYTES - (this.#filled % BLOCK_BYTES),
         this.#reserved - this.#filled,
       );
-      writeZeros(this.#file, this.#filled, length);
+      writeZeros(this.#file, this.#filled, length, this.#lastWriteBytes);
       this.#filled += length;
     } else {
       this.#filled = end;
@@ -152,8 +153,9 @@ export class Segment {
   ): void {
     const end = parts.reduce((sum, part) => sum + part.length, position);
     assert(end <= this.#filled, `segment ${this.id} was not reserved up to ${end}`);
+    this.#lastWriteBytes = end - position;
     const padding = this.#paddingOf(position, end);
-    const padded = padding === 0 ? parts : [...parts, ZERO_BLOCK.subarray(0, padding)];
+    const padded = padding === 0 ? parts : [...parts, ZEROS.subarray(0, padding)];
     try {
       this.#file.writeSync(padded, position);
     } catch (thrown) {

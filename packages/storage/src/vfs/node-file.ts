@@ -23,6 +23,7 @@ export class NodeFile implements VfsFile {
   readonly path: string;
   readonly descriptor: number;
   #inode: Pick<fs.BigIntStats, 'dev' | 'ino'> | undefined;
+  #lastWriteBytes = 0;
   #underWay = 0;
   #closing = false;
   #closed: Promise<void> | undefined;
@@ -63,6 +64,7 @@ export class NodeFile implements VfsFile {
   writeSync(parts: readonly Uint8Array[], position: number): void {
     let length = 0;
     for (const part of parts) length += part.length;
+    this.#lastWriteBytes = length;
     // Most writes are small and need not be split.
     if ((position % WRITE_BYTES) + length <= WRITE_BYTES) this.#write(parts, position, length);
     else this.#writeInSteps(parts, position);
@@ -100,7 +102,7 @@ export class NodeFile implements VfsFile {
 
   allocateSync(position: number, length: number): boolean {
     if (this.#setAside(position, length)) return false;
-    writeZeros(this, position, length);
+    writeZeros(this, position, length, this.#lastWriteBytes);
     return true;
   }
 

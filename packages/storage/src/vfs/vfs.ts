@@ -129,17 +129,23 @@ export interface VfsFile {
 
 /** The usual size of a disk block, and of a page of the page cache. */
 export const BLOCK_BYTES = 4_096;
-export const ZERO_BLOCK: Uint8Array = new Uint8Array(BLOCK_BYTES);
+export const ZEROS: Uint8Array = new Uint8Array(256 * 1024);
 
 /**
- * Writes zeros that small writes will replace. Linux may keep the bytes of one call in one large
- * page, and each flush of a small write then handles all of it. So each block gets its own call.
+ * Writes zeros that later writes of about `writeBytes` will replace. Linux may keep the bytes of one
+ * call in one large page, and each flush of a small write then handles all of it. So for writes
+ * below a block, each block gets its own call.
  */
-export function writeZeros(file: VfsFile, position: number, length: number): void {
+export function writeZeros(
+  file: VfsFile,
+  position: number,
+  length: number,
+  writeBytes: number,
+): void {
   for (let at = position, end = position + length; at < end; ) {
-    const bytes = Math.min(BLOCK_BYTES - (at % BLOCK_BYTES), end - at);
-    file.writeSync([ZERO_BLOCK.subarray(0, bytes)], at);
-    at += bytes;
+    const step = writeBytes < BLOCK_BYTES ? BLOCK_BYTES - (at % BLOCK_BYTES) : ZEROS.length;
+    file.writeSync([ZEROS.subarray(0, Math.min(step, end - at))], at);
+    at += step;
   }
 }
 

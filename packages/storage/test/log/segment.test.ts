@@ -117,6 +117,14 @@ describe('the space of a segment', () => {
     expect(file.calls.slice(before)).toEqual(blocksFrom(700 * KIB));
   });
 
+  it('is filled in one call after a write of several blocks', () => {
+    const segment = segmentOf(64 * MIB);
+    segment.reserve(8 * KIB);
+    segment.write([new Uint8Array(8 * KIB)], 0);
+    segment.reserve(257 * KIB);
+    expect(file.calls.at(-1)).toEqual({ what: 'write', position: 256 * KIB, length: 256 * KIB });
+  });
+
   it('refuses writes into space that is not allocated', () => {
     const segment = segmentOf(MIB);
     segment.reserve(100);
