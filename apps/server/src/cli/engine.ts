@@ -101,8 +101,8 @@ function setThresholds(factor: number): void {
 }
 
 /**
- * Returns a function to call when the node has started or become the leader: see `TAKEOVER`. It does
- * nothing in a new cluster, which has no load to take over.
+ * Returns a function to call when the node has started or become the leader: see `TAKEOVER`. It
+ * does nothing in a new cluster, which has no load to take over.
  */
 export function followTakeovers(
   clock: Clock,

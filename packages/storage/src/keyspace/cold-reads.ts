@@ -235,8 +235,8 @@ export class ColdReads {
       const isSlow = now - this.#loadingSince > SLOW_LOAD_MS;
       if (isSlow) this.#delaysUntil = now + DELAYING_MS;
       this.#loading = undefined;
-      // During a slow load, other records of these entries can leave the page cache. They are looked
-      // at only once more, so that they are applied even if they never all fit.
+      // During a slow load, other records of these entries can leave the page cache. They are
+      // looked at only once more, so that they are applied even if they never all fit.
       if (isSlow && index >= this.#recheckedIndex) this.#recheckedIndex = last;
       else this.#readyIndex = last;
     });

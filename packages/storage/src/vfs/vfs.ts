@@ -132,8 +132,8 @@ export const BLOCK_BYTES = 4_096;
 export const ZEROS: Uint8Array = new Uint8Array(256 * 1024);
 
 /**
- * Writes zeros that later writes of about `writeBytes` will replace. Linux may keep the bytes of one
- * call in one large page, and each flush of a small write then handles all of it. So for writes
+ * Writes zeros that later writes of about `writeBytes` will replace. Linux may keep the bytes of
+ * one call in one large page, and each flush of a small write then handles all of it. So for writes
  * below a block, each block gets its own call.
  */
 export function writeZeros(
