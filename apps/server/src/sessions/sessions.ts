@@ -17,11 +17,6 @@ import {
 } from '../state/system-keys.js';
 
 const MAX_SESSIONS = 10_000;
-/**
- * A new leader opens this many sessions before it knows how many exist. The first write of a Redis
- * client at a node needs one, and must not wait until the store has been read.
- */
-const MAX_EARLY_SESSIONS = 32;
 /** Maximum number of slots of all sessions together. Each slot has a record in the store. */
 const MAX_CLUSTER_SLOTS = 100_000;
 /**
@@ -61,7 +56,6 @@ export class Sessions {
   /** The session clock at its last step, and the monotonic time of that step. */
   #now = 0;
   #advancedAt = 0;
-  #earlySessions = 0;
   #isLoaded = false;
   #hasLoadFailed = false;
 
@@ -118,7 +112,6 @@ export class Sessions {
     this.#mirror.clear();
     this.#endedWhileLoading.clear();
     this.#slots = 0;
-    this.#earlySessions = 0;
     this.#isLoaded = false;
     this.#hasLoadFailed = false;
   }
@@ -159,7 +152,7 @@ export class Sessions {
 
   /** @throws DleError `DLE_LIMIT` if the cluster has too many sessions, `DLE_UNAVAILABLE` */
   checkSessionLimit(): void {
-    if (!this.#isLoaded && ++this.#earlySessions > MAX_EARLY_SESSIONS) this.#checkLoaded();
+    this.#checkLoaded();
     if (this.#live.size < MAX_SESSIONS) return;
     throw new DleError(
       'DLE_LIMIT',
