@@ -40,8 +40,9 @@ export class RunningSteps {
   /** Like `writeAtLeader`, with poison detection. `node` is the member that forwarded the call. */
   write(consensus: Consensus, call: StepsCall, settle: SettleSteps, node?: number): void {
     const { busyHeartbeats } = consensus.transport;
-    const { slot, steps, after } = call;
-    call.link = slot && steps.length > 0 ? this.#chains.add(node ?? 0, slot, after) : undefined;
+    const { slot, steps, after, isGroup } = call;
+    call.link =
+      slot && steps.length > 0 ? this.#chains.add(node ?? 0, slot, after, isGroup) : undefined;
     if (busyHeartbeats.holdsBack(call.steps))
       busyHeartbeats.whenReady(() => this.#write(consensus, call, settle, node));
     else this.#write(consensus, call, settle, node);

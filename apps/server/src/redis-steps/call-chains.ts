@@ -15,6 +15,11 @@ export const OUT_OF_ORDER: DleError = unavailable(
  */
 export class ChainLink {
   readonly call: SessionCall;
+  /**
+   * The calls of a chain share a `Write.lane`, so they wait behind one that waits for the disk.
+   * Undefined for a merged call, which the chains of several clients follow.
+   */
+  readonly lane: object | undefined;
   #previous: ChainLink | undefined;
   /** The term in which all steps of the call have run, or 0 if no call may follow it. */
   #term = 0;
@@ -25,8 +30,9 @@ export class ChainLink {
   /** Whether the call has a log entry, which then also stores the replies of earlier calls. */
   #hasEntry = false;
 
-  constructor(call: SessionCall, previous: ChainLink | undefined) {
+  constructor(call: SessionCall, previous: ChainLink | undefined, isGroup = false) {
     this.call = call;
+    this.lane = isGroup ? undefined : (previous?.lane ?? call);
     this.#previous = previous;
   }
 
@@ -100,8 +106,8 @@ export class CallChains {
   }
 
   /** To be called when a first attempt arrives. `node` is 0 for the leader itself. */
-  add(node: number, call: SessionCall, after: EarlierCall | undefined): ChainLink {
-    const link = new ChainLink(call, after && this.#find(node, call.session, after));
+  add(node: number, call: SessionCall, after?: EarlierCall, isGroup?: boolean): ChainLink {
+    const link = new ChainLink(call, after && this.#find(node, call.session, after), isGroup);
     this.#links.set(node * MAX_SLOTS + call.slot, link);
     if (!this.#isSweeping) this.#sweepLater();
     return link;

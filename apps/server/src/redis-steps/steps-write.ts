@@ -105,8 +105,8 @@ export interface EvaluatedSteps extends StepsResult {
 /**
  * Runs the first steps of a call: at least one, and as many as fit into one entry and one
  * event-loop turn. A refused step gets an error reply and does not affect the others. `begin`
- * returns a fresh keyspace. `haveFitted` says that these steps have just fitted into one turn, so
- * all of them run again.
+ * returns a fresh keyspace. In the mode `fitted`, these steps have just fitted into one turn, so
+ * all of them run again. In the mode `waits`, a cold record of any step ends the whole attempt.
  *
  * @throws DleError if the first step should be retried, here or at another node
  */
@@ -114,7 +114,7 @@ export function runSteps(
   call: Pick<StepsCall, 'steps' | 'protocol' | 'slot' | 'from' | 'readsWhole' | 'memberScale'>,
   begin: () => RedisKeyspace,
   state?: LatestState,
-  haveFitted = false,
+  mode?: 'fitted' | 'waits',
 ): EvaluatedSteps {
   const { steps, protocol } = call;
   const keyspace = begin();
@@ -130,7 +130,7 @@ export function runSteps(
   for (const step of steps) {
     const { version } = keys;
     const at = replies.length;
-    if (at > 0 && !haveFitted && isFull(keys, bytes)) break;
+    if (at > 0 && mode !== 'fitted' && isFull(keys, bytes)) break;
     if (call.slot !== undefined && bytes > thresholds.earlierReplyBytes && !isReadOnly(step)) break;
     keys.beginStep();
     // A script may block for longer than its work suggests: the first one loads Lua, unoptimized.
@@ -150,6 +150,7 @@ export function runSteps(
         return { replies, rest: keyspace.clearsFrom, keyspace, changing };
       }
     } catch (thrown) {
+      if (thrown === NOT_IN_MEMORY && mode === 'waits') throw thrown;
       if (thrown === LARGE_READ && at > 0) break;
       if (thrown === LARGE_READ)
         return { replies, isLargeRead: true, keyspace: undefined, changing };
@@ -159,7 +160,7 @@ export function runSteps(
       if ((isTransient || isChanged) && at > 0) {
         // The changes of the failed step cannot be separated from those of the earlier steps, so
         // these run again on a fresh keyspace. They have taken little time.
-        const before = runSteps({ ...call, steps: steps.slice(0, at) }, begin, state, true);
+        const before = runSteps({ ...call, steps: steps.slice(0, at) }, begin, state, 'fitted');
         const isFinal = !isTransient && keyspace.clearsFrom === undefined;
         if (!isFinal || before.replies.length < at) return before;
         return { ...before, replies: [...before.replies, errorReply(error)] };
@@ -207,17 +208,20 @@ export function writeAtLeader(call: StepsCall, parts: WriteParts, settle: Settle
 /** Runs the first steps of a call at the leader. They take effect together with their slot. */
 class StepsWrite implements Write {
   isRead = false;
+  readonly lane: object | undefined;
   readonly #components: WriteParts;
   readonly #settle: SettleSteps;
   readonly #link: ChainLink | undefined;
   #call: StepsCall;
   #result: StepsResult | undefined;
   #rehearsal: StepsRehearsal | undefined;
+  #hasWaited = false;
   #hasCleared = false;
   #clearsLittle = false;
 
   constructor(call: StepsCall, components: WriteParts, settle: SettleSteps) {
     this.#link = call.link;
+    this.lane = call.link?.lane;
     this.#call = call;
     this.#components = components;
     this.#settle = settle;
@@ -229,6 +233,7 @@ class StepsWrite implements Write {
     } catch (thrown) {
       // A merged call is refused at a cold record. Its node then sends each client's steps alone.
       const isRefused = thrown !== NOT_IN_MEMORY || (this.#call.isGroup && !this.#call.isRetry);
+      this.#hasWaited = !isRefused;
       if (!isRefused) throw thrown;
       this.#call.evaluated?.();
       throw thrown === NOT_IN_MEMORY ? unavailable(NOT_IN_MEMORY.message) : thrown;
@@ -302,7 +307,10 @@ class StepsWrite implements Write {
       keyspace.clearsLittle = this.#clearsLittle || batch.isDiskFull;
       return keyspace;
     };
-    let run = runSteps(this.#call, begin, state);
+    // A call that ends early breaks its chain, and all later calls have to be sent again. So the
+    // whole call waits for the disk, but only once.
+    const waits = this.lane !== undefined && !this.#hasWaited;
+    let run = runSteps(this.#call, begin, state, waits ? 'waits' : undefined);
     const { keys, events, hasCleared = false } = run.keyspace ?? {};
     this.#hasCleared = hasCleared;
     let draft = keys?.draftOfSteps(batch) ?? new EntryDraft();

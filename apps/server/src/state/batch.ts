@@ -42,7 +42,7 @@ export interface Write {
    * While this write waits for the disk, later writes with the same lane wait behind it. They must
    * have `rehearse` too.
    */
-  readonly lane?: number | string | undefined;
+  readonly lane?: number | string | object | undefined;
 }
 
 /** Queues a write of the leader itself with `push`, and resolves when the write is applied. */

@@ -141,6 +141,26 @@ it('a pipeline that stops at a cold record asks the disk for all later ones', as
   expect(await redis.mget(KEY_NAMES)).toEqual(KEY_NAMES.map(() => '2'));
 });
 
+it.each([1, 2])('cold writes that trickle in at node %i wait for the disk together', async (id) => {
+  const { redis, connect, disk, cool, beside } = await startColdCluster();
+  const keys = KEY_NAMES.slice(0, 24);
+  for (const key of keys) await redis.mset(key, '1', `${key} filler`, VALUE.repeat(9));
+  const client = connect(id);
+  await cool(client);
+  const { result, ms, warmMs } = await beside(async () => {
+    const replies = [];
+    for (const key of keys) {
+      replies.push(client.pipeline().incr('count').incr(key).exec());
+      await world.sleep(2);
+    }
+    return (await Promise.all(replies)).map((pair) => pair!.map(([, reply]) => reply));
+  });
+  expect(result).toEqual(keys.map((_, at) => [at + 1, 2]));
+  expect(ms).toBeLessThan(8 * READ_MS);
+  expect(disk.blocked).toBe(0);
+  expect(warmMs).toBeLessThan(READ_MS / 2);
+});
+
 it('SPOP takes the members whose pages it has waited for', async () => {
   const { redis, disk, cool, beside } = await startColdCluster();
   await fill(redis);
