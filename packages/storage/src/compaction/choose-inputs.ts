@@ -20,6 +20,11 @@ export interface ChoiceLimits {
   readonly maxKeptBytes: number;
   /** The same limit for a job with a single input. */
   readonly maxKeptOfOne: number;
+  /**
+   * The most bytes of log segments in a job that has more than two. Their records are read in
+   * random order, so they have to fit into the page cache together.
+   */
+  readonly maxLogBytes: number;
   /** How many times larger than the live data the files may become before compaction starts. */
   readonly spaceRatio: number;
   /** Whether the disk is full. Then only freeing space matters, and any gain is welcome. */
@@ -88,6 +93,8 @@ class Job<File extends FileStats> {
   readonly #sources = new Set<string>();
   readonly #limits: ChoiceLimits;
   #kept = 0;
+  /** The log segments from which the job copies records. */
+  readonly #segments: File[] = [];
 
   constructor(limits: ChoiceLimits) {
     this.#limits = limits;
@@ -129,6 +136,13 @@ class Job<File extends FileStats> {
     if (!this.hasSpaceFor([file])) return false;
     const source = sourceOf(file);
     if (!file.isSpent && this.freeSources === 0 && !this.#sources.has(source)) return false;
+    if (file.kind === 'log' && file.keep > 0) {
+      const logBytes = file.bytes + sum(this.#segments, ({ bytes }) => bytes);
+      const isOver =
+        this.#segments.length >= MIN_JOB_SEGMENTS && logBytes > this.#limits.maxLogBytes;
+      if (isOver) return false;
+      this.#segments.push(file);
+    }
     if (!file.isSpent) this.#sources.add(source);
     this.#chosen.add(file);
     this.files.push(file);

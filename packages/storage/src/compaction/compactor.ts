@@ -2,6 +2,7 @@ import { type Clock, DleError, isDleError, untilAborted } from '@dle/common';
 import { quickNow } from '@dle/common/internal';
 import { FILE_OVERHEAD_BYTES } from '../files/disk-reserve.js';
 import type { FileRemover } from '../files/file-remover.js';
+import { JOB_CACHE_BYTES } from '../shared/limits.js';
 import type { CompactionCounters } from '../shared/types.js';
 import type { Background, RunningCompaction } from './background.js';
 import {
@@ -320,6 +321,7 @@ export class Compactor {
       maxKeptBytes: forRecords * KEPT_PART_OF_MANY,
       maxKeptOfOne: forRecords * KEPT_PART_OF_ONE,
       spaceRatio: this.#statistics.spaceRatio(),
+      maxLogBytes: JOB_CACHE_BYTES,
       isUrgent,
     };
   }

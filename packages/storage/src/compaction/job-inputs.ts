@@ -12,6 +12,7 @@ import { nativeBinding } from '../native/native.js';
 import type { RecordReader } from '../native/native-binding.js';
 import { allocate } from '../shared/bytes.js';
 import { corrupt } from '../shared/errors.js';
+import { JOB_CACHE_BYTES } from '../shared/limits.js';
 import type { Vfs } from '../vfs/vfs.js';
 import type { CandidateBatch, ExpectedRecord } from './candidate-batch.js';
 import type { CompactionInput, CompactionOrder } from './compaction-order.js';
@@ -124,7 +125,7 @@ export class JobInputs {
     try {
       if (file.descriptor === undefined) return;
       const size = file.size();
-      if (this.#bytesLoaded + size > freemem() * PART_OF_MEMORY) return;
+      if (this.#bytesLoaded + size > Math.min(freemem() * PART_OF_MEMORY, JOB_CACHE_BYTES)) return;
       for (let at = 0; at < size; at += GROUP_BYTES) {
         this.#bytesLoaded += await file.read(this.group, at);
       }
@@ -175,7 +176,7 @@ const SINGLE_BYTES = 4 * 1024;
  * of a sorted run in large pieces, because their records are needed in order.
  */
 export class InputRecords {
-  readonly #files: SegmentFiles;
+  readonly #files: Pick<SegmentFiles, 'get'>;
   readonly #isRun: boolean;
   #window: Uint8Array;
   #view: RecordView;
@@ -185,7 +186,7 @@ export class InputRecords {
   #end = 0;
   #bytesRead = 0;
 
-  constructor(files: SegmentFiles, isRun: boolean) {
+  constructor(files: Pick<SegmentFiles, 'get'>, isRun: boolean) {
     this.#files = files;
     this.#isRun = isRun;
     this.#window = allocate(isRun ? RUN_BYTES : SINGLE_BYTES);

@@ -120,6 +120,12 @@ export class KeyEntryView {
     return length - otherLength;
   }
 
+  /** Changes the current entry in the block. */
+  setRecordOffset(offset: number): void {
+    this.recordOffset = offset;
+    this.#view.setUint32(this.keyStart - ENTRY_BYTES, offset / 8, true);
+  }
+
   moveTo(at: number): void {
     const view = this.#view;
     const keyLength = view.getUint16(at + 10, true);

@@ -68,3 +68,6 @@ export const MANY_CLEARS = 64;
  * a compaction to reach this limit.
  */
 export const MAX_CLEARS = 16_384;
+
+/** The page cache that a compaction can count on, also in a container: a quarter of the memory. */
+export const JOB_CACHE_BYTES: number = memoryBytes() / 4;

@@ -14,6 +14,7 @@ const LIMITS: ChoiceLimits = {
   segmentBytes: SEGMENT,
   maxKeptBytes: Number.MAX_SAFE_INTEGER,
   maxKeptOfOne: Number.MAX_SAFE_INTEGER,
+  maxLogBytes: Number.MAX_SAFE_INTEGER,
   spaceRatio: 1.4,
   isUrgent: false,
 };
@@ -231,4 +232,19 @@ describe('the choice of files to compact', () => {
       }),
     );
   });
+});
+
+it.each([0, 2, 5])('jobs with page cache for %i log segments reach all limits', (cached) => {
+  const limits = { ...LIMITS, maxLogBytes: cached * SEGMENT };
+  const segmentsOf = (files: FileStats[]): number =>
+    files.filter(({ kind, keep }) => kind === 'log' && keep > 0).length;
+  let files = Array.from({ length: 200 }, (_, at) => weighed(at + 1, 0, SEGMENT, 1));
+  for (let job = 0; job < 100; job++) {
+    const chosen = chooseInputs(files, limits);
+    expect(segmentsOf(chosen)).toBeLessThanOrEqual(Math.max(2, cached));
+    files = afterJob(files, chosen);
+  }
+  expect(chooseInputs(files, limits)).toEqual([]);
+  expect(segmentsOf(files)).toBeLessThanOrEqual(MAX_LOG_SEGMENTS);
+  expect(runsOf(files)).toBeLessThanOrEqual(MAX_RUNS);
 });

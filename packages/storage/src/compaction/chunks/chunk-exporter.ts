@@ -1,4 +1,4 @@
-import type { Clock } from '@dle/common';
+import { type Clock, isDleError } from '@dle/common';
 import { DamageList, type FoundDamage } from '../../files/damage.js';
 import { LiveBytes } from '../../files/live-bytes.js';
 import { sortedName } from '../../key-files/sorted-segment.js';
@@ -6,7 +6,6 @@ import { SegmentSlots } from '../../key-index/position.js';
 import { SegmentFiles } from '../../log/segment-files.js';
 import { nativeBinding } from '../../native/native.js';
 import { type KeyGatherer, typescriptGatherer } from '../../scan/gather-keys.js';
-import type { KeySource } from '../../scan/key-source.js';
 import { nativeGatherer } from '../../scan/native-gatherer.js';
 import { SealedSources } from '../../scan/sealed-sources.js';
 import { run, type ScanTask, TimeSlices } from '../../scan/task.js';
@@ -16,8 +15,9 @@ import { allocate, copyInto } from '../../shared/bytes.js';
 import { closeAll } from '../../shared/close-all.js';
 import type { Vfs } from '../../vfs/vfs.js';
 import { type CountedChunk, isSameStart } from './chunk.js';
-import { ExportKeys } from './export-keys.js';
+import { type BlockSource, ExportKeys } from './export-keys.js';
 import { ExportRecords, readInPool } from './export-records.js';
+import { SortedCopies } from './sorted-copies.js';
 
 /** The memory of a larger chunk grows with its records. */
 const FIRST_CHUNK_BYTES = 4 * 1024 * 1024;
@@ -43,8 +43,9 @@ export class ChunkExporter {
   readonly #unindexed: UnindexedFileComponents;
   readonly #sealed: SealedSources;
   readonly #records: ExportRecords;
+  readonly #copies: SortedCopies;
   readonly #damage: FoundDamage[] = [];
-  #sources: readonly KeySource[] | undefined;
+  #sources: readonly BlockSource[] | undefined;
   /** The merge at the end of the last chunk, where the next one usually begins. */
   #paused: { readonly after: Uint8Array; readonly keys: ExportKeys } | undefined;
 
@@ -72,16 +73,25 @@ export class ChunkExporter {
     this.#unindexed = unindexed;
     this.#sealed = new SealedSources(components, view.directory, NO_CACHE);
     this.#records = new ExportRecords(files, slots, view);
+    this.#copies = new SortedCopies(vfs, view.directory, this.#records, unindexed.pause);
   }
 
   /** Rejects with `DLE_CORRUPT`, `DLE_FORMAT`, `DLE_IO`. */
   async call(wanted: WantedChunk): Promise<ExportedChunk> {
-    return { ...(await run(this.#read(wanted))), damage: this.#damage.splice(0) };
+    await this.#copies.addIfDue();
+    try {
+      return { ...(await run(this.#read(wanted))), damage: this.#damage.splice(0) };
+    } catch (thrown) {
+      if (this.#copies.isEmpty || !isDleError(thrown, 'DLE_CORRUPT', 'DLE_IO')) throw thrown;
+      // Only an error in the files of the store may be reported, because it starts a repair.
+      await this.#copies.close();
+      return this.call(wanted);
+    }
   }
 
   close(): Promise<void> {
-    this.#records.unmap();
     return closeAll(
+      () => this.#copies.close(),
       () => this.#sealed.close(),
       () => this.#unindexed.files.close(),
     );
@@ -119,8 +129,15 @@ export class ChunkExporter {
     return new ExportKeys(this.#sources, this.#view.clears, after);
   }
 
-  *#openSources(): ScanTask<KeySource[]> {
-    const sources: KeySource[] = [...this.#sealed.sourcesOf(this.#view.sealed)];
+  *#openSources(): ScanTask<BlockSource[]> {
+    const { sealed } = this.#view;
+    const sources: BlockSource[] = [];
+    for (const file of sealed.filter(({ kind }) => kind === 'log')) {
+      for (const keys of this.#sealed.sourcesOf([file])) {
+        sources.push(this.#copies.sourceFor(file, keys));
+      }
+    }
+    sources.push(...this.#sealed.sourcesOf(sealed.filter(({ kind }) => kind === 'sorted')));
     for (const { id, kind, end } of this.#view.unindexed) {
       const file = new UnindexedFile(this.#unindexed, id, kind === 'sorted');
       sources.push(...(yield* file.runsOf(file.prefix(end))));

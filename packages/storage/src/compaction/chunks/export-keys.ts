@@ -11,12 +11,14 @@ const BATCH = 2_048;
 /** An export does not use the hashes that the merge computes. */
 const ANY_SEED = { low: 0, high: 0 };
 
+export type BlockSource = Pick<KeySource, 'count' | 'find' | 'load'>;
+
 /** Finds the newest put of each key after a given one, in key order and a batch at a time. */
 export class ExportKeys {
   readonly batch: CandidateBatch = new CandidateBatch();
   /** The places in `batch` of the puts that the caller has not taken yet. */
   places: Uint32Array = new Uint32Array(0);
-  readonly #sources: readonly KeySource[];
+  readonly #sources: readonly BlockSource[];
   readonly #clears: readonly Clear[];
   readonly #merge: KeyFileMerge;
   /** The number of the next block of each source. */
@@ -25,7 +27,7 @@ export class ExportKeys {
   #after: Uint8Array | undefined;
   #isDone = false;
 
-  constructor(sources: readonly KeySource[], clears: readonly Clear[], after?: Uint8Array) {
+  constructor(sources: readonly BlockSource[], clears: readonly Clear[], after?: Uint8Array) {
     this.#sources = sources;
     this.#clears = clears;
     this.#after = after;

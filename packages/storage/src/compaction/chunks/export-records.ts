@@ -6,6 +6,7 @@ import type { RecordReader } from '../../native/native-binding.js';
 import type { ReadFrom, ScanTask } from '../../scan/task.js';
 import type { ViewFiles } from '../../scan/view.js';
 import { allocate } from '../../shared/bytes.js';
+import type { VfsFile } from '../../vfs/vfs.js';
 import type { CandidateBatch } from '../candidate-batch.js';
 import { InputRecords, RUN_BYTES } from '../job-inputs.js';
 
@@ -13,6 +14,8 @@ import { InputRecords, RUN_BYTES } from '../job-inputs.js';
 const UNMAP_AFTER_BYTES = 1024 ** 3;
 /** A cold record is loaded together with this much of its file. */
 const REGION_BYTES = 256 * 1024;
+/** Larger records are read about as fast in any order. */
+const SMALL_RECORD_BYTES = 16 * 1024;
 
 /** An export has one read at a time in the thread pool, which the flushes of the log need too. */
 export const readInPool: ReadFrom = function* (open, target, position) {
@@ -33,13 +36,16 @@ export const readInPool: ReadFrom = function* (open, target, position) {
  * memory maps. The others are read with system calls, which can report an error of the disk.
  */
 export class ExportRecords {
-  readonly #files: SegmentFiles;
+  readonly #files: Pick<SegmentFiles, 'get'>;
+  /** The sorted copies of log segments. Each has the negated id of its segment, also as its run. */
+  readonly #copies = new Map<number, VfsFile>();
+  readonly #rereads = new Map<number, number>();
   readonly #slots: SegmentSlots;
   readonly #native: RecordReader | undefined = nativeBinding()?.createRecordReader(1);
-  /** The slots of the files that are mapped, or that turned out not to be mappable. */
-  readonly #mapped = new Set<number>();
+  /** For the slot of each file that was read, whether it could be mapped. */
+  readonly #mapped = new Map<number, boolean>();
   /** The sorted run of each sealed file, by id. Log segments have 0. */
-  readonly #runs: ReadonlyMap<number, number>;
+  readonly #runs: Map<number, number>;
   readonly #readers = new Map<number, InputRecords>();
   /** The numbers of the regions that were loaded, by segment. */
   readonly #loaded = new Map<number, Set<number>>();
@@ -47,7 +53,7 @@ export class ExportRecords {
   #bytesSinceUnmap = 0;
 
   constructor(files: SegmentFiles, slots: SegmentSlots, { sealed }: ViewFiles) {
-    this.#files = files;
+    this.#files = { get: (id) => this.#copies.get(id) ?? files.get(id) };
     this.#slots = slots;
     this.#runs = new Map(sealed.map(({ id, run }) => [id, run]));
   }
@@ -65,6 +71,27 @@ export class ExportRecords {
     }
     this.#bytesSinceUnmap += offset;
     if (this.#bytesSinceUnmap > UNMAP_AFTER_BYTES) this.unmap();
+  }
+
+  /** Returns how many small records of a segment had left the page cache again when needed. */
+  rereadsOf(id: number): number {
+    return this.#rereads.get(id) ?? 0;
+  }
+
+  /** Loads the first `bytes` of a segment into the page cache, and counts its rereads anew. */
+  *reload(id: number, bytes: number): ScanTask<void> {
+    // The kernel evicts pages sooner if they are not mapped.
+    this.unmap();
+    this.#rereads.delete(id);
+    for (let at = 0; at * REGION_BYTES < bytes; at++) yield* this.#loadRegion(id, at);
+  }
+
+  /** Adds the sorted copy of a log segment, and returns its slot. The caller closes the file. */
+  addCopy(id: number, file: VfsFile): number {
+    this.unmap();
+    this.#copies.set(-id, file);
+    this.#runs.set(-id, -id);
+    return this.#slots.slotOf(-id);
   }
 
   unmap(): void {
@@ -91,18 +118,22 @@ export class ExportRecords {
   *#read(batch: CandidateBatch, place: number): ScanTask<Uint8Array> {
     const slot = slotOf(batch.positionAt(place));
     const id = this.#slots.segmentAt(slot);
-    if (!this.#mapped.has(slot)) {
-      this.#mapped.add(slot);
-      const file = this.#files.get(id);
-      if (file.descriptor !== undefined) this.#native?.map(slot, file.descriptor, file.size());
+    const file = this.#files.get(id);
+    const expected = batch.expectedAt(place);
+    const isCold = this.#mapped.get(slot) === true || file.isCached?.(expected.offset) === false;
+    const wasLoaded = this.#loaded.get(id)?.has(Math.floor(expected.offset / REGION_BYTES));
+    if (isCold && wasLoaded && expected.bytes <= SMALL_RECORD_BYTES) {
+      this.#rereads.set(id, this.rereadsOf(id) + 1);
+    }
+    if (!this.#mapped.has(slot) && file.descriptor !== undefined) {
+      this.#mapped.set(slot, this.#native?.map(slot, file.descriptor, file.size()) === 0);
     }
     const run = this.#runs.get(id) ?? 0;
-    const expected = batch.expectedAt(place);
-    const end = expected.offset + Math.max(expected.bytes, run > 0 ? RUN_BYTES : 0);
+    const end = expected.offset + Math.max(expected.bytes, run !== 0 ? RUN_BYTES : 0);
     for (let at = Math.floor(expected.offset / REGION_BYTES); at * REGION_BYTES < end; at++) {
       if (this.#loaded.get(id)?.has(at) !== true) yield* this.#loadRegion(id, at);
     }
-    if (!this.#readers.has(run)) this.#readers.set(run, new InputRecords(this.#files, run > 0));
+    if (!this.#readers.has(run)) this.#readers.set(run, new InputRecords(this.#files, run !== 0));
     return this.#readers.get(run)!.read(id, expected);
   }
 
