@@ -5,6 +5,7 @@ import type { LogStore } from '@dle/storage';
 import { recordBytes } from '@dle/storage/internal';
 import { unavailable } from '../shared/errors.js';
 import type { SessionMirror } from '../shared/session-mirror.js';
+import type { KeyCounts } from '../state/key-counts.js';
 import {
   decodeNumber,
   lifetimeKey,
@@ -47,6 +48,7 @@ export class Sessions {
   readonly #clock: Clock;
   readonly #store: LogStore;
   readonly #mirror: SessionMirror;
+  readonly #counts: Pick<KeyCounts, 'sessions'>;
   /** Factor by which the clocks of client and leader may differ in speed. */
   readonly #margin: number;
   readonly #live = new Map<string, LiveSession>();
@@ -60,12 +62,18 @@ export class Sessions {
   #hasLoadFailed = false;
 
   constructor(
-    components: { readonly clock: Clock; readonly store: LogStore; readonly mirror: SessionMirror },
+    components: {
+      readonly clock: Clock;
+      readonly store: LogStore;
+      readonly mirror: SessionMirror;
+      readonly counts: Pick<KeyCounts, 'sessions'>;
+    },
     maxDriftPercent: number,
   ) {
     this.#clock = components.clock;
     this.#store = components.store;
     this.#mirror = components.mirror;
+    this.#counts = components.counts;
     this.#margin = 100 / (100 - maxDriftPercent);
   }
 
@@ -152,6 +160,9 @@ export class Sessions {
 
   /** @throws DleError `DLE_LIMIT` if the cluster has too many sessions, `DLE_UNAVAILABLE` */
   checkSessionLimit(): void {
+    // Each session is applied, or was opened here. So far below the limit, the first Redis write
+    // at a new leader need not wait for `load`.
+    if (this.#counts.sessions + this.#live.size < MAX_SESSIONS) return;
     this.#checkLoaded();
     if (this.#live.size < MAX_SESSIONS) return;
     throw new DleError(

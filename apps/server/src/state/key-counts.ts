@@ -104,6 +104,10 @@ export class KeyCounts {
     return database === 0 ? this.keys : this.#tally.kinds[database]!;
   }
 
+  get sessions(): number {
+    return this.#tally.kinds[KINDS.session]!;
+  }
+
   /** Number of Lua scripts. */
   get scripts(): number {
     return this.#tally.kinds[KINDS.script]!;

@@ -121,13 +121,14 @@ export function kindOf(key: Uint8Array, start: number = 0): number {
 }
 
 export const KINDS: Readonly<
-  Record<'lifetime' | 'script' | 'dropped' | 'paged' | 'ended', number>
+  Record<'lifetime' | 'script' | 'dropped' | 'paged' | 'ended' | 'session', number>
 > = {
   lifetime: kindOf(LIFETIME),
   script: kindOf(SCRIPT),
   dropped: kindOf(DROPPED_COLLECTION),
   paged: kindOf(PAGED_STRING),
   ended: kindOf(ENDED_STRING),
+  session: kindOf(SESSION),
 };
 
 /**

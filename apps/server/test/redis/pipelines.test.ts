@@ -49,6 +49,9 @@ describe.each([
 ])('at $where', ({ id, nodes }) => {
   it('a pipeline of any mix takes one commit', async () => {
     const { costOf } = await startCountingCluster(3);
+    // A follower forwards a long pipeline in several packets, which share a flush only if they
+    // arrive together.
+    Object.assign(world.network, { latency: () => 0 });
     const connection = await RawConnection.open(id, 'SET session open');
     const costOfAll = (commands: string[]) => costOf(() => pipeline(connection, commands));
     const commit = { client: 1, nodes, flushes: 1 };
@@ -163,6 +166,8 @@ describe.each([
     ]);
     connection.pipeline(commands.slice(0, 560));
     await (await stream(connection, commands.slice(560))).replies;
+    // The last messages travel on another connection than the replies.
+    await world.sleep(1);
     expect(subscriber.pushes.map(([, , text]) => text)).toEqual(times(300, String));
     expect(early).toEqual([]);
   });

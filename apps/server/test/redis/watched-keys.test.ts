@@ -51,7 +51,7 @@ const OF_THE_KEY: Record<string, Work> = {
   'is deleted by a large step': (redis) =>
     redis.set(KEY, 1).then(() => redis.eval(`redis.call('DEL', KEYS[1]) ${LARGE}`, 1, KEY)),
   'is flushed': (redis) => redis.set(KEY, 1).then(() => redis.flushall()),
-  'has just expired': (redis) => redis.set(KEY, 1, 'PX', 1),
+  'has just expired': (redis) => redis.set(KEY, 1, 'PX', 1).then(() => world.sleep(3)),
   'has long expired': (redis) => redis.set(KEY, 1, 'PX', 1).then(() => world.sleep(2_000)),
 };
 
@@ -89,6 +89,17 @@ describe.each([
       expect(await runsAfter()).toBe(50);
     },
   );
+});
+
+it.each([1, 2])('EXEC runs at node %i if a key had expired before WATCH', async (node) => {
+  const redis = (await startRedisCluster(3)).connect(node);
+  for (const pauseMs of [0, 1, 10, 100, 2_000]) {
+    await redis.set(KEY, 1, 'PX', 1);
+    await world.sleep(3);
+    await redis.watch(KEY);
+    await world.sleep(pauseMs);
+    expect(await redis.multi().incr('runs').exec(), `${pauseMs} ms`).not.toBeNull();
+  }
 });
 
 it.each([
