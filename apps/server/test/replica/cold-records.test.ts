@@ -161,6 +161,15 @@ it.each([1, 2])('cold writes that trickle in at node %i wait for the disk togeth
   expect(warmMs).toBeLessThan(READ_MS / 2);
 });
 
+it('SCAN does not wait for the expiry of cold keys that do not match', async () => {
+  const { redis, cool, beside } = await startColdCluster();
+  await fill(redis);
+  await cool(redis);
+  const { result, ms } = await beside(() => redis.scan(0, 'MATCH', '*arm', 'COUNT', 1_000));
+  expect(result).toEqual(['0', ['warm']]);
+  expect(ms).toBeLessThan(READ_MS);
+});
+
 it('SPOP takes the members whose pages it has waited for', async () => {
   const { redis, disk, cool, beside } = await startColdCluster();
   await fill(redis);

@@ -83,8 +83,10 @@ export function scan(
   const from = Buffer.compare(after, prefix) > 0 ? after : prefix;
   const page = keyspace.keysFrom(prefix, from, limit);
   const found = to.newList();
-  for (const key of existing(page, keyspace)) {
+  for (const key of page) {
+    // The pattern comes first, because the expiry of a key may have to be read from the disk.
     if (pattern !== undefined && !matches(pattern, key, keyspace)) continue;
+    if (!keyspace.exists(key)) continue;
     if (type === undefined || isWord(type, typeOf(keyspace.get(key)))) found.bytes(key);
   }
   const next = page.length < limit ? SCAN_START : cursorOf(positionAt(successor(page.at(-1)!)));

@@ -93,8 +93,6 @@ class Job<File extends FileStats> {
   readonly #sources = new Set<string>();
   readonly #limits: ChoiceLimits;
   #kept = 0;
-  /** The log segments from which the job copies records. */
-  readonly #segments: File[] = [];
 
   constructor(limits: ChoiceLimits) {
     this.#limits = limits;
@@ -136,19 +134,24 @@ class Job<File extends FileStats> {
     if (!this.hasSpaceFor([file])) return false;
     const source = sourceOf(file);
     if (!file.isSpent && this.freeSources === 0 && !this.#sources.has(source)) return false;
-    if (file.kind === 'log' && file.keep > 0) {
-      const logBytes = file.bytes + sum(this.#segments, ({ bytes }) => bytes);
-      const isOver =
-        this.#segments.length >= MIN_JOB_SEGMENTS && logBytes > this.#limits.maxLogBytes;
-      if (isOver) return false;
-      this.#segments.push(file);
-    }
+    if (!fitsIntoCache(file, this.files, this.#limits.maxLogBytes)) return false;
     if (!file.isSpent) this.#sources.add(source);
     this.#chosen.add(file);
     this.files.push(file);
     this.#kept += file.keepAtMost;
     return true;
   }
+}
+
+/** Whether a job with the inputs `others` can also take `file`: see `ChoiceLimits.maxLogBytes`. */
+function fitsIntoCache(file: FileStats, others: readonly FileStats[], maxBytes: number): boolean {
+  if (!isReadAtRandom(file)) return true;
+  const segments = [file, ...others.filter(isReadAtRandom)];
+  return segments.length <= MIN_JOB_SEGMENTS || sum(segments, ({ bytes }) => bytes) <= maxBytes;
+}
+
+function isReadAtRandom({ kind, keep }: FileStats): boolean {
+  return kind === 'log' && keep > 0;
 }
 
 function sourceOf({ kind, run, id }: FileStats): string {
@@ -281,9 +284,7 @@ export class ScanCounter {
   }
 }
 
-export interface MergeLimits {
-  /** As in `ChoiceLimits`. */
-  readonly maxKeptBytes: number;
+export interface MergeLimits extends Pick<ChoiceLimits, 'maxKeptBytes' | 'maxLogBytes'> {
   /** Size of replaced files that readers still hold. */
   readonly pinnedBytes: number;
 }
@@ -300,7 +301,7 @@ export interface MergeLimits {
 export function chooseForReads<File extends FileStats>(
   files: readonly File[],
   scansOf: (file: File) => number,
-  { maxKeptBytes, pinnedBytes }: MergeLimits,
+  { maxKeptBytes, maxLogBytes, pinnedBytes }: MergeLimits,
 ): File[] {
   const sources = sourcesOf(files).slice(0, MAX_SOURCES);
   if (sources.length <= FEW_SOURCES) return [];
@@ -313,6 +314,7 @@ export function chooseForReads<File extends FileStats>(
       if (isPaid()) break;
       [group, bytes, kept, paid] = [[], 0, 0, 0];
     }
+    if (!fitsIntoCache(source.files[0]!, group, maxLogBytes)) continue;
     for (const { keepAtMost } of source.files) kept += keepAtMost;
     if (kept > most) break;
     // After the merge, reads still access one source, so the reads of the first one do not count as

@@ -263,7 +263,7 @@ export class Compactor {
     const { freeBytes } = this.#components.reserve;
     const limits = this.#limits(freeBytes, false);
     if (this.#choose(files, Number.MAX_SAFE_INTEGER, false).length === 0) {
-      this.#mergeForReads(files, limits.maxKeptBytes);
+      this.#mergeForReads(files, limits);
       return;
     }
     const chosen = this.#choose(files, freeBytes, false);
@@ -278,10 +278,10 @@ export class Compactor {
   }
 
   /** Merges files that are often read in order, if there are many of them. */
-  #mergeForReads(files: readonly SealedFileStats[], maxKeptBytes: number): void {
+  #mergeForReads(files: readonly SealedFileStats[], limits: ChoiceLimits): void {
     const { pinnedBytes } = this.#components.catalog;
     const scansOf = ({ file }: SealedFileStats): number => this.#scans.countOf(file);
-    const chosen = chooseForReads(files, scansOf, { maxKeptBytes, pinnedBytes });
+    const chosen = chooseForReads(files, scansOf, { ...limits, pinnedBytes });
     if (chosen.length > 0) this.#start(chosen, files);
   }
 

@@ -8,7 +8,7 @@ import {
 } from '../../src/compaction/choose-inputs.js';
 
 const MIB = 1024 * 1024;
-const PLENTY = { maxKeptBytes: Number.MAX_SAFE_INTEGER, pinnedBytes: 0 };
+const PLENTY = { maxKeptBytes: Number.MAX_SAFE_INTEGER, maxLogBytes: Infinity, pinnedBytes: 0 };
 
 interface Looked extends FileStats {
   readonly looks: number;
@@ -91,7 +91,7 @@ describe('the choice of files to merge for ordered reads', () => {
   it('leaves free disk space, and keeps the files not much larger than their live data', () => {
     fc.assert(
       fc.property(store, sizes, sizes, (files, maxKeptBytes, pinnedBytes) => {
-        const chosen = chooseForReads(files, looksInto, { maxKeptBytes, pinnedBytes });
+        const chosen = chooseForReads(files, looksInto, { ...PLENTY, maxKeptBytes, pinnedBytes });
         const kept = sum(chosen, ({ keep }) => keep);
         expect(kept).toBeLessThanOrEqual(maxKeptBytes);
         const keep = sum(files, (file) => file.keep);
@@ -163,4 +163,11 @@ describe('the number of scans', () => {
     looks.count();
     expect([looks.countOf(old), looks.countOf(young)]).toEqual([3, 1]);
   });
+});
+
+it('a merge for reads takes only as many log segments as the page cache holds', () => {
+  const files = Array.from({ length: 20 }, (_, at) => looked(at + 1, 0, 64 * MIB, 1, 1e6));
+  const countWith = (maxLogBytes: number): number =>
+    chooseForReads(files, looksInto, { ...PLENTY, maxLogBytes }).length;
+  expect([0, 200 * MIB, 512 * MIB].map(countWith)).toEqual([2, 3, 8]);
 });
