@@ -52,6 +52,8 @@ export class Expiry {
   /** All earlier deadlines are deleted. Starting here avoids reading their tombstones again. */
   #deletedUpTo: Record<ClockName, number> = { slow: 0, real: 0 };
   #round: Promise<SettledTime> | undefined;
+  /** The due deadlines that the last round has left out, because too many records were cold. */
+  #unloaded: Uint8Array[] = [];
   #isReviewing = false;
 
   constructor(components: ExpiryComponents) {
@@ -83,7 +85,11 @@ export class Expiry {
     if (this.#isReviewing) return;
     this.#isReviewing = true;
     try {
-      while (!this.isIdle(clock.now()) && !signal.aborted) await this.#joinRound(signal);
+      while (!this.isIdle(clock.now()) && !signal.aborted) {
+        await this.#joinRound(signal);
+        // No read waits between two rounds, so the records for a full entry are loaded here.
+        if (this.#unloaded.length > 0) await this.#load(this.#unloaded, Number.POSITIVE_INFINITY);
+      }
       const hasDeadlines = Object.values(this.#nextDue).some(Number.isFinite);
       if (hasDeadlines && clock.needsStamp) await this.#stamp();
     } finally {
@@ -135,7 +141,7 @@ export class Expiry {
       const due = listed
         .slice(0, thresholds.expiredKeys)
         .filter((key) => dueIn(key, 0) <= now[clock]);
-      await this.#load(due);
+      await this.#load(due, MAX_COLD_RECORDS);
       let done = 0;
       if (due.length > 0) {
         await this.#write((batch) => {
@@ -167,16 +173,16 @@ export class Expiry {
   /**
    * Prefetches the cold records of the first deadlines, and cuts the other deadlines off the list.
    */
-  #load(deadlines: Uint8Array[]): Promise<void> | undefined {
+  #load(deadlines: Uint8Array[], maxRecords: number): Promise<void> | undefined {
     const { disk } = this.#components;
     const { cold } = disk;
     let count = 0;
-    while (count < deadlines.length && cold.missing.size < MAX_COLD_RECORDS) {
+    while (count < deadlines.length && cold.missing.size < maxRecords) {
       const deadline = deadlines[count++]!;
       const { key } = deadlineIn(deadline);
       for (const one of [deadline, lifetimeKey(key), key]) cold.expect(one, true);
     }
-    deadlines.length = count;
+    this.#unloaded = deadlines.splice(count);
     return disk.loadMissing();
   }
 

@@ -170,6 +170,19 @@ it('SCAN does not wait for the expiry of cold keys that do not match', async () 
   expect(ms).toBeLessThan(READ_MS);
 });
 
+it('many cold keys that expire together are deleted in few entries', async () => {
+  const { cluster, redis, disk, cool } = await startColdCluster();
+  const fillAll = "for at = 1, 1000 do redis.call('SET', at, ARGV[1], 'EX', 3) end";
+  await redis.eval(fillAll, 0, 'v'.repeat(600));
+  disk.readMs.fill(1);
+  await cool(redis);
+  const { store, counts } = cluster.node(1).internals.consensus!.replica;
+  const before = store.log.lastIndex;
+  await world.sleep(4_000);
+  expect([counts.keys, disk.blocked]).toEqual([1, 0]);
+  expect(store.log.lastIndex - before).toBeLessThan(25);
+});
+
 it('SPOP takes the members whose pages it has waited for', async () => {
   const { redis, disk, cool, beside } = await startColdCluster();
   await fill(redis);
