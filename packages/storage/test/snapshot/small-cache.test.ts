@@ -1,8 +1,9 @@
 import { DleError, toBytes } from '@dle/common';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { LogStore, type Vfs, type VfsFile } from '../../src/index.js';
+import { LogStore } from '../../src/index.js';
 import { EntryBatchBuilder } from '../../src/internal.js';
 import { overrideVfs } from '../../src/testing/index.js';
+import type { Vfs, VfsFile } from '../../src/vfs/vfs.js';
 import { DIRECTORY, Machine } from '../support/logs.js';
 
 const KEYS = 12_000;
