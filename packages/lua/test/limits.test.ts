@@ -91,6 +91,18 @@ describe('the limit of memory', { tags: 'long' }, () => {
     expect(fill).toThrow(expect.objectContaining({ code: 'DLE_LIMIT' }));
   });
 
+  test.each([
+    ['tables', '{unpack({}, 1, 7000)}', 75],
+    ['long strings', 'i % 40 == 0 and ("a"):rep(2.24e6):upper()', 100],
+  ])('does not grow by the %s that an earlier script has left', (_, value, tooMuch) => {
+    const keep = (megabytes: number) =>
+      within(`local all = {} for i = 1, ${megabytes}e6 / 56e3 do all[i] = ${value} end`);
+    for (let round = 0; round < 5; round++) {
+      keep(20 + 5 * round);
+      expect(() => keep(tooMuch)).toThrow(expect.objectContaining({ code: 'DLE_LIMIT' }));
+    }
+  });
+
   test('the error of a stopped script does not keep its tables alive', async () => {
     const source = 'local t = {} for i = 1, 1e4 do t[i] = {} end for i = 1, 1e9 do t[-i] = 1 end';
     const before = queryObjects(LuaTable, { format: 'count' });

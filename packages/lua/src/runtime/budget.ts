@@ -62,7 +62,7 @@ export function report(coming = 0): void {
   if (budget.unchecked < CHECKED_BYTES) return;
   budget.unchecked = 0;
   budget.memory ??= new MemoryLimit(budget.maxBytes);
-  budget.memory.check(coming);
+  budget.memory.check(coming, budget.total);
 }
 
 export function work(amount: number): void {

@@ -23,6 +23,10 @@ export const DEFAULT_MAX_BYTES: number = memoryScale.ofBuffers(FULL_MAX_BYTES);
 const HEAP_SHARE = 0.7;
 /** Less garbage than this is not worth a collection. */
 const SLACK = 48 * MIB;
+/** A script can begin with this much garbage in the process, which adds to what it may keep. */
+const INHERITED_BYTES = 2 * SLACK;
+/** The largest share by which that garbage may raise a limit. */
+const INHERITED_SHARE = 1 / 4;
 /** The part of V8's limit that is left for the young generation, and for the host. */
 const HEAP_RESERVE = 80 * MIB;
 /**
@@ -73,7 +77,9 @@ function findCollector(): () => void {
 /** Limits the memory of one run: heap and buffers. */
 export class MemoryLimit {
   readonly #maxBytes: number;
-  readonly #start: Usage;
+  #start: Omit<Usage, 'room'>;
+  /** When the script has allocated this much, inherited garbage is taken out of `#start`. */
+  #correctsAt: number;
   /** Lets a script that is close to its limit make some garbage between two collections. */
   #slack = 0;
 
@@ -81,13 +87,20 @@ export class MemoryLimit {
     this.#maxBytes = maxBytes;
     const now = usage();
     // The garbage of earlier scripts must not add to what this one may take.
-    this.#start = now.total > (floor ?? 0) + 2 * SLACK ? usageWithoutGarbage() : now;
+    this.#start = now.total > (floor ?? 0) + INHERITED_BYTES ? usageWithoutGarbage() : now;
     floor = this.#start === now ? Math.min(floor ?? now.total, now.total) : this.#start.total;
+    const tolerated = maxBytes * INHERITED_SHARE;
+    this.#correctsAt = tolerated < INHERITED_BYTES ? tolerated : Infinity;
   }
 
-  /** @throws DleError `DLE_LIMIT` unless there is room for `bytes` more bytes */
-  check(bytes: number): void {
+  /**
+   * `allocated` is all that the script has allocated, with its garbage and with `bytes`.
+   *
+   * @throws DleError `DLE_LIMIT` unless there is room for `bytes` more bytes
+   */
+  check(bytes: number, allocated: number): void {
     if (bytes > MAX_BLOCK) this.#refuse('a string or table of more than 256 MiB', Infinity);
+    if (allocated >= this.#correctsAt) this.#correctStart();
     if (this.#fits(usage(), bytes, this.#slack)) return;
     // Collect twice, because the buffers that one collection frees are still counted until the
     // next.
@@ -106,6 +119,14 @@ export class MemoryLimit {
         : `more memory than ${this.#maxBytes} bytes, or than ${HEAP_SHARE * 100} % of them on the heap`,
       Math.max(onHeap, total + bytes - this.#start.total),
     );
+  }
+
+  #correctStart(): void {
+    this.#correctsAt = Infinity;
+    usageWithoutGarbage();
+    const { heap, total } = usageWithoutGarbage();
+    const start = this.#start;
+    this.#start = { heap: Math.min(start.heap, heap), total: Math.min(start.total, total) };
   }
 
   #fits({ heap, total, room }: Usage, bytes: number, slack: number): boolean {
