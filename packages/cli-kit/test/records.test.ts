@@ -369,6 +369,12 @@ describe('a table with more than two columns', () => {
     expect(notes).toEqual(expected.map((text) => expect.stringContaining(text)));
   });
 
+  it('can stand in a code block of Markdown', async () => {
+    const read = (file: string) => recordsOf(file, { keyColumn: 'id' });
+    expect(await read('```csv\nid,n\n7,1\n8,2\n```\n')).toEqual(['7={"n":"1"}', '8={"n":"2"}']);
+    expect(await read('id,n\n7,1\n```\n')).toEqual(['7={"n":"1"}', '```={}']);
+  });
+
   it('can be a list of objects', async () => {
     const one = '{ "id": 7, "Name": "Müller, Zoé",\n "tags": [1.50, "a b"] }';
     const other = '{"tags":null,"id":"x"}';

@@ -26,6 +26,8 @@ interface Row {
  */
 const STREAM = { readableHighWaterMark: Number.MAX_SAFE_INTEGER };
 
+const FENCE = '```';
+
 /**
  * Reads cells with a delimiter between them. Cells are in quotes if they contain a delimiter, a
  * quote or a line break.
@@ -39,6 +41,8 @@ export class CsvReader implements RecordReader {
   /** The line of the next row. */
   #nextLine = 1;
   #endsInReturn = false;
+  /** Whether the table was copied from Markdown with the fences of its code block. */
+  #isFenced = false;
   line = 1;
 
   /**
@@ -107,7 +111,11 @@ export class CsvReader implements RecordReader {
   }
 
   #holdsNothing(record: readonly string[], text: string, line: number): boolean {
-    if (line <= this.#table.header.lines) return true;
+    if (line <= this.#table.header.lines) {
+      this.#isFenced ||= text.startsWith(FENCE);
+      return true;
+    }
+    if (this.#isFenced && text.trimEnd() === FENCE) return true;
     if (this.#columns !== undefined) {
       return record.every((cell) => cell.trim() === '') || this.#columns.areIn(record, line);
     }
