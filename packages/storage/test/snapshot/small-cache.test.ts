@@ -51,10 +51,13 @@ async function openStore(overrides: Partial<Vfs> = {}, onCopy: (file: VfsFile) =
     store.apply(store.log.lastIndex);
   }
   await store.compact();
-  const exportAll = async (): Promise<string> => {
+  const exportAll = async (afterChunk?: () => void): Promise<string> => {
     const snapshot = store.exportSnapshot(toBytes(''));
     const chunks = [await snapshot.read(undefined, 4_096)];
-    while (chunks.at(-1)!.next) chunks.push(await snapshot.read(chunks.at(-1)!.next, 4_096));
+    while (chunks.at(-1)!.next) {
+      chunks.push(await snapshot.read(chunks.at(-1)!.next, 4_096));
+      afterChunk?.();
+    }
     // A transfer that resumes reads an earlier chunk again.
     expect(await snapshot.read(chunks[3]!.after, 4_096)).toEqual(chunks[3]);
     snapshot.close();
@@ -64,7 +67,8 @@ async function openStore(overrides: Partial<Vfs> = {}, onCopy: (file: VfsFile) =
   const warm = await exportAll();
   expect(cache.copies, 'copies with a large page cache').toBe(0);
   cache.isSmall = true;
-  return { store, machine, cache, isExportRight: async () => (await exportAll()) === warm };
+  const isExportRight = async (afterChunk?: () => void) => (await exportAll(afterChunk)) === warm;
+  return { store, machine, cache, isExportRight };
 }
 
 const failure = (code: 'DLE_IO' | 'DLE_DISK_FULL') => (): never => {
@@ -86,6 +90,19 @@ describe('an export whose log segments do not fit into the page cache', () => {
     freeBytes = 3 * OPTIONS.segmentSize;
     expect([await isExportRight(), cache.copies]).toEqual([true, 0]);
     expect(cache.misses).toBeGreaterThan(KEYS / 2);
+  });
+
+  it('gives its space back when the disk fills up', async () => {
+    let freeBytes = 1e9;
+    const { cache, isExportRight } = await openStore({ freeBytes: () => freeBytes });
+    const open: number[] = [];
+    const afterChunk = (): void => {
+      open.push(cache.openCopies);
+      if (open.length === 30) freeBytes = OPTIONS.segmentSize / 2;
+    };
+    expect(await isExportRight(afterChunk)).toBe(true);
+    expect(open[29]).toBeGreaterThan(0);
+    expect(new Set(open.slice(31))).toEqual(new Set([0]));
   });
 
   it.each<[string, Partial<VfsFile>]>([

@@ -80,11 +80,12 @@ export class ChunkExporter {
   async call(wanted: WantedChunk): Promise<ExportedChunk> {
     await this.#copies.addIfDue();
     try {
+      if (this.#copies.takeScarceSpace) await this.#dropCopies();
       return { ...(await run(this.#read(wanted))), damage: this.#damage.splice(0) };
     } catch (thrown) {
       if (this.#copies.isEmpty || !isDleError(thrown, 'DLE_CORRUPT', 'DLE_IO')) throw thrown;
       // Only an error in the files of the store may be reported, because it starts a repair.
-      await this.#copies.close();
+      await this.#dropCopies();
       return this.call(wanted);
     }
   }
@@ -95,6 +96,12 @@ export class ChunkExporter {
       () => this.#sealed.close(),
       () => this.#unindexed.files.close(),
     );
+  }
+
+  #dropCopies(): Promise<void> {
+    // The keys of the paused merge point into the copies.
+    this.#paused = undefined;
+    return this.#copies.close();
   }
 
   *#read({ after, maxBytes }: WantedChunk): ScanTask<CountedChunk> {

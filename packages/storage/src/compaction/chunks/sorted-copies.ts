@@ -95,6 +95,11 @@ export class SortedCopies {
     }
   }
 
+  /** Whether the disk has filled up since the copies were made, so that the log needs their space. */
+  get takeScarceSpace(): boolean {
+    return !this.isEmpty && this.#bytes > this.#vfs.freeBytes(this.#directory);
+  }
+
   /** Deletes all copies, and makes no further ones. */
   async close(): Promise<void> {
     this.#hasGivenUp = true;
@@ -105,10 +110,13 @@ export class SortedCopies {
   }
 
   #hasRoomFor(next: Segment): boolean {
-    const all = this.#segments.filter((segment) => segment.copy || segment === next);
-    const bytes = all.reduce((sum, segment) => sum + segment.bytes, 0);
+    const count = this.#segments.filter(({ copy }) => copy).length;
     const room = this.#vfs.freeBytes(this.#directory) * PART_OF_FREE_SPACE;
-    return all.length <= MAX_COPIES && bytes <= room;
+    return count < MAX_COPIES && this.#bytes + next.bytes <= room;
+  }
+
+  get #bytes(): number {
+    return this.#segments.reduce((sum, { copy, bytes }) => (copy ? sum + bytes : sum), 0);
   }
 
   async #write({ id, bytes, keys }: Segment, file: VfsFile): Promise<Copy | undefined> {
