@@ -183,6 +183,15 @@ it('many cold keys that expire together are deleted in few entries', async () =>
   expect(store.log.lastIndex - before).toBeLessThan(25);
 });
 
+it('neither does KEYS in a transaction', async () => {
+  const { redis, cool, beside } = await startColdCluster();
+  await fill(redis);
+  await cool(redis);
+  const { result, ms } = await beside(() => redis.multi().keys('*arm').exec());
+  expect(result).toEqual([[null, ['warm']]]);
+  expect(ms).toBeLessThan(READ_MS);
+});
+
 it('SPOP takes the members whose pages it has waited for', async () => {
   const { redis, disk, cool, beside } = await startColdCluster();
   await fill(redis);

@@ -1,5 +1,6 @@
 import { DleError } from '@dle/common';
 import type { Step } from '../backend.js';
+import type { Keyspace } from '../keyspace.js';
 import { giveArray, type Receiver, type Replied } from '../protocol/receiver.js';
 import { MAX_REPLY_BYTES, replyAdvice } from '../protocol/replies.js';
 import { ITEM_BYTES } from '../protocol/reply-limits.js';
@@ -37,13 +38,13 @@ export class KeyListing {
   }
 
   /**
-   * Adds the key if it matches. Returns an upper bound for the byte comparisons that this has
-   * taken.
+   * Adds the key if it matches, and has not expired in `keyspace`, which may have to ask the disk.
+   * Returns an upper bound for the byte comparisons that this has taken.
    *
    * @throws DleError `DLE_LIMIT` if the reply becomes too large
    */
-  add(key: Uint8Array): number {
-    if (matchesGlob(this.#pattern, key)) {
+  add(key: Uint8Array, keyspace?: Keyspace): number {
+    if (matchesGlob(this.#pattern, key) && keyspace?.exists(key) !== false) {
       const bytes = this.bytes + 2 * ITEM_BYTES + key.length;
       if (bytes > MAX_REPLY_BYTES) {
         const message = `the reply of KEYS can have at most ${MAX_REPLY_BYTES} bytes: use SCAN${replyAdvice(bytes)}`;

@@ -47,17 +47,13 @@ function successor(key: Uint8Array): Uint8Array {
   return next;
 }
 
-function existing(page: readonly Uint8Array[], keyspace: Keyspace): readonly Uint8Array[] {
-  return page.filter((key) => keyspace.exists(key));
-}
-
 function listKeys(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const listing = new KeyListing(words[1]!, to.newList());
   const { prefix } = listing;
   for (let from = prefix; ; ) {
     const page = keyspace.keysFrom(prefix, from, MAX_PAGE);
-    for (const key of existing(page, keyspace)) {
-      const steps = listing.add(key);
+    for (const key of page) {
+      const steps = listing.add(key, keyspace);
       keyspace.spend(steps * MATCH_WORK);
     }
     if (page.length < MAX_PAGE) return listing.giveTo(to);
@@ -105,7 +101,7 @@ function randomKey(_words: Command, keyspace: Keyspace, to: Receiver): Replied {
 function firstFrom(start: Uint8Array, keyspace: Keyspace): Uint8Array | undefined {
   for (let from = start, limit = 1; ; limit = Math.min(2 * limit, MAX_PAGE)) {
     const page = keyspace.keysFrom(EMPTY_BYTES, from, limit);
-    const [key] = existing(page, keyspace);
+    const key = page.find((one) => keyspace.exists(one));
     if (key !== undefined || page.length < limit) return key;
     from = successor(page.at(-1)!);
   }
