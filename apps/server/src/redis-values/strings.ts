@@ -176,7 +176,7 @@ function baseToKeep(
 ): Uint8Array | undefined {
   if (baseIndex === 0 || !head.hasHistory || isDiskFull) return undefined;
   if (draft.bytes > MAX_KEEPING_BYTES || draft.records > MAX_KEEPING_RECORDS) return undefined;
-  if (state.logBytesAfter(revision) > RECENT_BYTES) return undefined;
+  if (state.logBytesAfter(revision) === Number.POSITIVE_INFINITY) return undefined;
   if (state.logBytesAfter(baseIndex) <= RECENT_BYTES / 2) return undefined;
   const found = state.read(key);
   return found?.index === baseIndex ? found.value : undefined;

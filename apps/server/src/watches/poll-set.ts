@@ -3,8 +3,9 @@ import { ByteWriter, writeChange } from '@dle/protocol';
 import { type ChangeCursor, ChangeKind } from '../feed/changes.js';
 import { RangeIndex, type RangeNode } from '../feed/range-index.js';
 import { stringIn } from '../state/lifetime-records.js';
+import type { Reading } from './log-puts.js';
 import type { Poll } from './poll.js';
-import type { Reading, StringHistory } from './string-history.js';
+import type { StringHistory } from './string-history.js';
 
 /** A scan can yield to the event loop after this many comparisons of changes with polls. */
 const STEP_WORK = 20_000;
@@ -15,7 +16,7 @@ const MAX_BYTES = 16 * 1024 * 1024;
 
 /** Polls that are answered from the same scan of the log. */
 export class PollSet {
-  /** The disk read of the entries that these polls need next. It stays set until the next scan. */
+  /** The read of the log that these polls need next. It stays set until the next scan. */
   load: { readonly from: number; isDone: boolean } | undefined;
   readonly #ranges: RangeIndex<Poll>;
   readonly #nodes = new Map<Poll, RangeNode<Poll>>();

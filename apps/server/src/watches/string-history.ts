@@ -1,24 +1,21 @@
 import { equalBytes, MAX_VALUE_BYTES } from '@dle/common';
-import { latin1, memoryScale, type Sliced } from '@dle/common/internal';
+import { latin1, memoryScale } from '@dle/common/internal';
 import { recordOfPage, StringPage } from '@dle/redis/internal';
 import type { LogStore } from '@dle/storage';
-import { NOT_IN_MEMORY, RecordKind, type RecordView } from '@dle/storage/internal';
-import { endOfRead } from '../feed/change-feed.js';
+import { NOT_IN_MEMORY, type RecordView } from '@dle/storage/internal';
 import { thresholds } from '../shared/thresholds.js';
 import type { StoredPages } from '../state/lifetime-records.js';
 import { KEPT_BASE, readString, STRING_LABEL } from '../state/string-records.js';
 import { stringPageIn, stringPageKey } from '../state/system-keys.js';
+import type { BaseCopies } from './base-copies.js';
+import { type Reading, scanPuts } from './log-puts.js';
 
 /** The size of the cache of recently rebuilt string values. */
 const KEPT_BYTES: number = memoryScale.ofBuffers(32 * 1024 * 1024);
-/** Rebuilding a value can yield after this many pages, or this many bytes of the log. */
+/** Rebuilding a value can yield after this many pages. */
 const STEP_PAGES = 256;
-const STEP_BYTES = 256 * 1024;
 
 export type HistoryStore = Pick<LogStore, 'log' | 'getEntry' | 'getView' | 'cold'>;
-
-/** Work that is done in time slices, and that also pauses while it waits for the disk. */
-export type Reading<Result = void> = Sliced<Result, Promise<void>>;
 
 /** One revision of a paged string. */
 export interface StringChange {
@@ -34,6 +31,7 @@ export interface StringChange {
  */
 export class StringHistory {
   readonly #store: HistoryStore;
+  readonly #copies: BaseCopies;
   /**
    * Cached values by string id and version, oldest first. The next version of a cached value is
    * built by applying only the pages that its entries have written.
@@ -41,11 +39,16 @@ export class StringHistory {
   readonly #values = new Map<string, Uint8Array>();
   #bytes = 0;
 
-  constructor(store: HistoryStore) {
+  constructor(store: HistoryStore, copies: BaseCopies) {
     this.#store = store;
+    this.#copies = copies;
   }
 
-  /** Returns undefined if the history is gone. The value is valid until the next call. */
+  /**
+   * Returns undefined if the history is gone. The value is valid until the next call.
+   *
+   * @throws LONG_SEARCH
+   */
   *valueAt(change: StringChange): Reading<Uint8Array | undefined> {
     const { id, head } = change.stored;
     if (head.length > MAX_VALUE_BYTES) return STRING_LABEL;
@@ -77,7 +80,7 @@ export class StringHistory {
     if (before === undefined) return undefined;
     const { length, pageBytes } = stored.head;
     const value = before.length === length ? before : withLength(before, length);
-    const isRead = yield* this.#scan(stored.firstIndex, revision, (record) => {
+    const isRead = yield* scanPuts(this.#store, stored.firstIndex, revision, (record) => {
       const number = pageIn(record, stored);
       if (number >= 0) lay(value, number * pageBytes, pageBytes, StringPage.read(record.value));
       return true;
@@ -119,7 +122,7 @@ export class StringHistory {
       from = pages.length < STEP_PAGES ? end : pages.at(-1)![0] + 1;
       if (from < end) yield;
     }
-    yield* this.#scan(revision + 1, last, (record) => {
+    yield* scanPuts(store, revision + 1, last, (record) => {
       const number = pageIn(record, stored);
       const page = newer.delete(number) ? StringPage.before(record.value, pageBytes) : undefined;
       if (page !== undefined) {
@@ -135,17 +138,25 @@ export class StringHistory {
   *#baseOf({ key, stored }: StringChange): Reading<Uint8Array | undefined> {
     const { id, baseIndex } = stored;
     if (baseIndex === 0) return new Uint8Array(0);
-    let base: Uint8Array | undefined = yield* this.#read(() => {
-      const present = this.#store.getEntry(key);
-      if (present?.index === baseIndex) return present.value;
-      return this.#store.getView(stringPageKey(id, KEPT_BASE));
-    });
-    if (base !== undefined) return base;
-    yield* this.#scan(baseIndex, baseIndex, (record) => {
-      if (equalBytes(record.key, key)) base = record.value;
+    const copy = stringPageKey(id, KEPT_BASE);
+    const base =
+      (yield* this.#read(() => {
+        const present = this.#store.getEntry(key);
+        return present?.index === baseIndex ? present.value : this.#store.getView(copy);
+      })) ?? (yield* this.#valueInLog(baseIndex, key));
+    // The pages of a string are deleted with the copy, and the base alone is then of no use.
+    if (base !== undefined || stored.head.pageCount > 0) return base;
+    const index = yield* this.#copies.indexOf(copy);
+    return index === undefined ? undefined : yield* this.#valueInLog(index, copy);
+  }
+
+  *#valueInLog(index: number, key: Uint8Array): Reading<Uint8Array | undefined> {
+    let value: Uint8Array | undefined;
+    yield* scanPuts(this.#store, index, index, (record) => {
+      if (equalBytes(record.key, key)) value = record.value;
       return true;
     });
-    return base;
+    return value;
   }
 
   /** Returns the result of `read`, which runs again when the disk has loaded its cold records. */
@@ -164,30 +175,6 @@ export class StringHistory {
       }
       yield loaded;
     }
-  }
-
-  /**
-   * Calls `visit` for the puts in the entries `first` to `last`, and stops soon after it returns
-   * false. Returns false if the log has purged the entries.
-   */
-  *#scan(first: number, last: number, visit: (record: RecordView) => boolean): Reading<boolean> {
-    const { log, cold } = this.#store;
-    let goesOn = true;
-    for (let from = first; from <= last && goesOn; ) {
-      if (from < log.firstIndex) return false;
-      const to = endOfRead(log, from, last, STEP_BYTES);
-      const loaded = cold.loadEntries(log.entries, from, to);
-      if (loaded !== undefined) yield loaded;
-      if (from < log.firstIndex) return false;
-      log.entries.visit(from, to, (batch, ...part) => {
-        batch.slice(...part).forEachRecord((record) => {
-          if (record.kind === RecordKind.put) goesOn = visit(record);
-        });
-      });
-      from = to + 1;
-      yield;
-    }
-    return true;
   }
 }
 

@@ -6,9 +6,11 @@ import { type ChangeFeed, lowest } from '../feed/change-feed.js';
 import { MIN_SLICE_MS, type NodeTurns } from '../shared/node-turns.js';
 import { thresholds } from '../shared/thresholds.js';
 import type { LongPolls, PollKind } from '../waiting/long-polls.js';
+import { BaseCopies, LONG_SEARCH } from './base-copies.js';
+import type { Reading } from './log-puts.js';
 import { Poll, type SettlePoll } from './poll.js';
 import { PollSet } from './poll-set.js';
-import { type HistoryStore, type Reading, StringHistory } from './string-history.js';
+import { type HistoryStore, StringHistory } from './string-history.js';
 
 /**
  * A poll is answered without a change when the log has grown by this fraction of its size, and by
@@ -61,6 +63,7 @@ export class Watches {
     },
     fail: (poll, error) => poll.fail(error),
   };
+  readonly #copies: BaseCopies;
   readonly #history: StringHistory;
   /** The atomic entry groups when the running scan began. The log may purge them during a pause. */
   #scannedGroups: readonly RevisionGroup[] | undefined;
@@ -78,7 +81,8 @@ export class Watches {
 
   constructor(components: WatchesComponents) {
     this.#components = components;
-    this.#history = new StringHistory(components.store);
+    this.#copies = new BaseCopies(components.store);
+    this.#history = new StringHistory(components.store, this.#copies);
     this.#synced = new PollSet(components);
     this.#near = new PollSet(components);
     this.#behind = new PollSet(components);
@@ -202,6 +206,11 @@ export class Watches {
       }
       if (changes !== undefined) return yield* polls.scan(changes, this.#history);
     } catch (thrown) {
+      if (thrown === LONG_SEARCH) {
+        for (const poll of polls) poll.rewind();
+        this.#pause(polls, start, this.#searchFor(polls));
+        return from;
+      }
       for (const poll of polls) poll.fail(DleError.from(thrown));
     } finally {
       this.#scannedGroups = undefined;
@@ -214,14 +223,26 @@ export class Watches {
     const isLoaded = polls.load?.from === from;
     polls.load = undefined;
     const loaded = isLoaded ? undefined : this.#components.feed.load(from - 1, last);
-    if (loaded === undefined) return false;
+    if (loaded !== undefined) this.#pause(polls, from, loaded);
+    return loaded !== undefined;
+  }
+
+  async #searchFor(polls: PollSet): Promise<void> {
+    try {
+      await inTurns(this.#components, this.#copies.catchUp(), MIN_SLICE_MS);
+    } catch (thrown) {
+      for (const poll of polls) poll.fail(DleError.from(thrown));
+    }
+  }
+
+  /** Leaves these polls out of the rounds until `loaded` has resolved. */
+  #pause(polls: PollSet, from: number, loaded: Promise<void>): void {
     const load = { from, isDone: false };
     polls.load = load;
     void loaded.then(() => {
       load.isDone = true;
       if (this.size > 0) this.#schedule();
     });
-    return true;
   }
 
   /** Returns the revision below which a poll is outdated, and is answered even without a change. */

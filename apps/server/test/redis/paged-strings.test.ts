@@ -338,6 +338,37 @@ it('no record of a string is left, however it ends', async () => {
   });
 });
 
+it('a watch that comes back late gets the prolonged strings that have ended', async () => {
+  const sizes = { logRetentionBytes: 48 * 2 ** 20, segmentSize: 2 * 2 ** 20 };
+  const { cluster, redis } = await startRedisCluster(2, sizes);
+  const { client } = cluster;
+  const write = async (megabytes: number): Promise<void> => {
+    for (let left = 2 * megabytes; left > 0; left--) await client.put('other', filled(500_000));
+  };
+  const keys = ['k expires', 'k is deleted', 'k is set', 'k is put', 'k is renamed'];
+  for (const [at, key] of keys.entries()) await redis.set(key, filled(8_000, at));
+  const based = storeOf(cluster).appliedIndex;
+  while ([1, 2].some((id) => storeOf(cluster, id).log.firstIndex <= based)) await write(1);
+  const after = storeOf(cluster).appliedIndex;
+  await redis.set('k comes first', 'small');
+  for (const key of keys) await redis.expire(key, 60);
+  const until = storeOf(cluster).appliedIndex;
+  const expected = await changesOf(client, after, until);
+  expect(expected).toHaveLength(6);
+  await write(36);
+  await redis.multi().del('k is deleted').set('k is set', 1).rename('k is renamed', 'k').exec();
+  await client.put('k is put', 'new');
+  await world.sleep(900_000);
+  expect(await recordsAt(cluster)).toBe(0);
+  // A restart empties the cache of rebuilt values.
+  for (const id of [1, 2]) cluster.killNode(id);
+  await Promise.all([1, 2].map((id) => cluster.startNode(id)));
+  await cluster.converged();
+  for (const id of [1, 2]) {
+    expect(await changesOf(cluster.clientOf(id), after, until)).toEqual(expected);
+  }
+});
+
 it('a node that has got a snapshot serves the last changes of a deleted string', async () => {
   const { cluster, redis } = await startRedisCluster(3, SMALL_LOG);
   const value = filled(30_000);
