@@ -134,3 +134,19 @@ it('a watch whose loop is busy keeps its place while other keys fill the log', a
   stop.abort();
   await expect(events.next()).rejects.toMatchObject({ code: 'DLE_ABORTED' });
 });
+
+it('a watch with until ends at once after many pages, if its last change is earlier', async () => {
+  const { client } = await start(1, {
+    segmentSize: 2 ** 22,
+    logRetentionBytes: 1e8,
+    maxLogBytes: 1e8,
+  });
+  for (let at = 0; at < 20; at++) await put(client, 'key', 'x'.repeat(600_000));
+  const { revision: until } = await client.put('other', 'x'.repeat(600_000));
+  const began = world.now;
+  let count = 0;
+  for await (const { changes } of client.watch({ key: 'key' }, { after: 0, until }))
+    count += changes.length;
+  expect(count).toBe(20);
+  expect(world.now - began).toBeLessThan(1_000);
+});

@@ -197,8 +197,10 @@ export class Watches {
           // Round up: a wait of less than 1 ms would repeat the request many times.
           const remainingMs = Math.ceil(Math.max(0, progressAt - clock.now()));
           const waitMs = Math.min(maxMs, MAX_WAIT_MS, remainingMs);
-          maxMs = maxMs * 2 || 1;
           found = await changesOf(polls.ask({ after, waitMs }), initial, unfinished);
+          // The node does not know `until`, so the poll after the last change waits its full time.
+          const isCatchingUp = until !== undefined && found.events.length + unfinished.length > 0;
+          maxMs = (isCatchingUp ? maxMs : maxMs * 2) || 1;
         }
         const { events, through } = found;
         after = through;
