@@ -18,6 +18,7 @@ export type {
   LogObservers,
   LogOptions,
 } from './log/log-options.js';
+export type { RecordPlace } from './log/log-reader.js';
 export {
   Namespace,
   RECORD_HEADER_BYTES,

@@ -1,4 +1,4 @@
-import { equalBytes, MAX_VALUE_BYTES } from '@dle/common';
+import { MAX_VALUE_BYTES } from '@dle/common';
 import { latin1, memoryScale } from '@dle/common/internal';
 import { recordOfPage, StringPage } from '@dle/redis/internal';
 import type { LogStore } from '@dle/storage';
@@ -9,6 +9,7 @@ import { KEPT_BASE, readString, STRING_LABEL } from '../state/string-records.js'
 import { stringPageIn, stringPageKey } from '../state/system-keys.js';
 import type { BaseCopies } from './base-copies.js';
 import { type Reading, scanPuts } from './log-puts.js';
+import { LogValues } from './log-values.js';
 
 /** The size of the cache of recently rebuilt string values. */
 const KEPT_BYTES: number = memoryScale.ofBuffers(32 * 1024 * 1024);
@@ -32,6 +33,7 @@ export interface StringChange {
 export class StringHistory {
   readonly #store: HistoryStore;
   readonly #copies: BaseCopies;
+  readonly #logValues: LogValues;
   /**
    * Cached values by string id and version, oldest first. The next version of a cached value is
    * built by applying only the pages that its entries have written.
@@ -42,6 +44,7 @@ export class StringHistory {
   constructor(store: HistoryStore, copies: BaseCopies) {
     this.#store = store;
     this.#copies = copies;
+    this.#logValues = new LogValues(store);
   }
 
   /**
@@ -143,20 +146,11 @@ export class StringHistory {
       (yield* this.#read(() => {
         const present = this.#store.getEntry(key);
         return present?.index === baseIndex ? present.value : this.#store.getView(copy);
-      })) ?? (yield* this.#valueInLog(baseIndex, key));
+      })) ?? (yield* this.#logValues.read(baseIndex, key));
     // The pages of a string are deleted with the copy, and the base alone is then of no use.
     if (base !== undefined || stored.head.pageCount > 0) return base;
     const index = yield* this.#copies.indexOf(copy);
-    return index === undefined ? undefined : yield* this.#valueInLog(index, copy);
-  }
-
-  *#valueInLog(index: number, key: Uint8Array): Reading<Uint8Array | undefined> {
-    let value: Uint8Array | undefined;
-    yield* scanPuts(this.#store, index, index, (record) => {
-      if (equalBytes(record.key, key)) value = record.value;
-      return true;
-    });
-    return value;
+    return index === undefined ? undefined : yield* this.#logValues.read(index, copy);
   }
 
   /** Returns the result of `read`, which runs again when the disk has loaded its cold records. */

@@ -369,6 +369,23 @@ it('a watch that comes back late gets the prolonged strings that have ended', as
   }
 });
 
+it.each([0, 40])('a watch reads an entry with many bases once, %i entries later', async (later) => {
+  const { cluster, redis } = await startRedisCluster(1, { logRetentionBytes: 2 ** 28 });
+  const keys = Array.from({ length: 100 }, (_, at) => `k${100 + at}`);
+  await redis.mset(keys.flatMap((key, at) => [key, filled(2_000, at)]));
+  const { appliedIndex: after, log } = storeOf(cluster);
+  await redis.multi(keys.map((key) => ['expire', key, 60])).exec();
+  const until = storeOf(cluster).appliedIndex;
+  await redis.del(keys);
+  for (let left = later; left > 0; left--) await cluster.client.put('other', 'x');
+  expect(log.entries.isInMemory(after)).toBe(later === 0);
+  const visit = vi.spyOn(log.entries, 'visit');
+  const seen = await changesOf(cluster.client, after, until);
+  const expected = keys.map((_, at) => hashOf(filled(2_000, at)));
+  expect(seen.map((line) => line.split(' ')[2])).toEqual(expected);
+  expect(visit.mock.calls.filter(([from]) => from === after)).toHaveLength(1);
+});
+
 it('a node that has got a snapshot serves the last changes of a deleted string', async () => {
   const { cluster, redis } = await startRedisCluster(3, SMALL_LOG);
   const value = filled(30_000);

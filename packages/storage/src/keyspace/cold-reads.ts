@@ -5,6 +5,7 @@ import type { NativeIndex } from '../files/segment-maps.js';
 import type { KeyIndex } from '../key-index/key-index.js';
 import { NO_POSITION, type Position } from '../key-index/position.js';
 import type { LogEntries } from '../log/log-entries.js';
+import type { RecordPlace } from '../log/log-reader.js';
 import { RecordKind, RecordView } from '../log/record.js';
 
 /** Ends a synchronous read while `ColdReads.refuses` is set. */
@@ -184,6 +185,20 @@ export class ColdReads {
   loadEntries(entries: LogEntries, from: number, to: number): Promise<void> | undefined {
     if (!this.#isOn || entries.isInMemory(from)) return undefined;
     return this.#components.loader.loadSpans(entries.spansOf(from, to), { isSequential: true });
+  }
+
+  /** Does the same as `loadEntries` for one record. */
+  loadRecord(
+    entries: LogEntries,
+    { index, offset, bytes }: RecordPlace,
+  ): Promise<void> | undefined {
+    if (!this.#isOn || entries.isInMemory(index)) return undefined;
+    const span = {
+      segment: entries.segmentAt(index),
+      offset: entries.offsetAt(index) + offset,
+      bytes,
+    };
+    return this.#components.loader.loadSpans([span], {});
   }
 
   /**

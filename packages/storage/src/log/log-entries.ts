@@ -2,7 +2,8 @@ import { DleError } from '@dle/common';
 import { DeadExtents } from './dead-extents.js';
 import { EntryBatch } from './entry-batch.js';
 import { EntryTable } from './entry-table.js';
-import { LogReader } from './log-reader.js';
+import { LogReader, type RecordPlace } from './log-reader.js';
+import { RecordView } from './record.js';
 import type { SegmentFiles } from './segment-files.js';
 import { TailCache, withoutWaste } from './tail-cache.js';
 
@@ -168,6 +169,17 @@ export class LogEntries {
       visitor(batch, index, last);
       index = last + 1;
     }
+  }
+
+  /** Reads one record of an entry, as `visit` reads all of them. */
+  recordAt(place: RecordPlace): RecordView {
+    const { index } = place;
+    this.#checkRange(index, index, this.firstIndex);
+    const batch = this.#cache.batchOf(index);
+    if (batch === undefined) return this.#reader.readRecord(place);
+    const record = new RecordView(batch.entryBytes(index));
+    record.moveTo(place.offset);
+    return record;
   }
 
   read(from: number, to: number): EntryBatch | Promise<EntryBatch> {

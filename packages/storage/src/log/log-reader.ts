@@ -4,6 +4,7 @@ import { corrupt } from '../shared/errors.js';
 import { MAX_BATCH_BYTES } from '../shared/limits.js';
 import { EntryBatch } from './entry-batch.js';
 import type { EntryTable } from './entry-table.js';
+import { RecordView } from './record.js';
 import type { SegmentFiles } from './segment-files.js';
 
 /** Read size when entries are visited one after the other. */
@@ -15,6 +16,13 @@ interface Extent {
   readonly offset: number;
   readonly firstIndex: number;
   readonly lastIndex: number;
+  readonly bytes: number;
+}
+
+/** Where a record is in the entry `index`. */
+export interface RecordPlace {
+  readonly index: number;
+  readonly offset: number;
   readonly bytes: number;
 }
 
@@ -55,6 +63,19 @@ export class LogReader {
     const bytes = allocate(extent.bytes);
     const count = this.#files.get(extent.segment).readSync(bytes, extent.offset);
     return this.#decode(extent, bytes.subarray(0, count));
+  }
+
+  /** Reads one record synchronously. Throws `DLE_CORRUPT`, `DLE_IO`. */
+  readRecord(place: RecordPlace): RecordView {
+    const segment = this.#table.segmentAt(place.index);
+    const offset = this.#table.offsetAt(place.index) + place.offset;
+    const origin = { name: this.#files.pathOf(segment), offset };
+    const bytes = allocate(place.bytes);
+    const count = this.#files.get(segment).readSync(bytes, offset);
+    const record = new RecordView(bytes.subarray(0, count), origin);
+    record.read(0);
+    if (record.index !== place.index) throw corrupt(origin, 0, `unexpected entry ${record.index}`);
+    return record;
   }
 
   #extents(from: number, to: number): Extent[] {
