@@ -25,7 +25,7 @@ const HEAP_SHARE = 0.7;
 const SLACK = 48 * MIB;
 /** A script can begin with this much garbage in the process, which adds to what it may keep. */
 const INHERITED_BYTES = 2 * SLACK;
-/** The largest share by which that garbage may raise a limit. */
+/** That garbage is collected if it could raise a limit by more than this share. */
 const INHERITED_SHARE = 1 / 4;
 /** The part of V8's limit that is left for the young generation, and for the host. */
 const HEAP_RESERVE = 80 * MIB;
@@ -123,6 +123,7 @@ export class MemoryLimit {
 
   #correctStart(): void {
     this.#correctsAt = Infinity;
+    // Freed buffers are counted until a second collection.
     usageWithoutGarbage();
     const { heap, total } = usageWithoutGarbage();
     const start = this.#start;
