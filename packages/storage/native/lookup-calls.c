@@ -186,18 +186,10 @@ static napi_value lend(napi_env env, napi_callback_info info) {
 /* See WINDOW_BYTES in src/files/segment-maps.ts. */
 enum { WINDOW_BYTES = 16 * 1024 * 1024, MAX_WINDOWS = 64 };
 
-typedef struct {
-  dle_map *map;
-  uint32_t size;
-} shown_window;
-
-static void release_shown(napi_env env, void *data, void *hint) {
+static void release_shown(napi_env env, void *data, void *map) {
+  (void)env;
   (void)data;
-  int64_t total;
-  shown_window *shown = hint;
-  napi_adjust_external_memory(env, shown->size, &total);
-  dle_map_release_in_background(shown->map);
-  free(shown);
+  dle_map_release_in_background(map);
 }
 
 /* show(slot, window, size) */
@@ -215,22 +207,15 @@ static napi_value show(napi_env env, napi_callback_info info) {
   if (map->shown >> window & 1 || from + size > map->size) return NULL;
   /* An application that writes to a view must not damage the file or crash. */
   if (map->shown == 0 && !dle_map_unseal(map)) return NULL;
-  shown_window *shown = malloc(sizeof *shown);
-  if (shown == NULL) return NULL;
-  *shown = (shown_window){map, size};
   map->shown |= 1ull << window;
   map->holders++;
   napi_value buffer;
   napi_status status =
-      napi_create_external_arraybuffer(env, map->base + from, size, release_shown, shown, &buffer);
+      napi_create_external_arraybuffer(env, map->base + from, size, release_shown, map, &buffer);
   if (status != napi_ok) {
     dle_map_release(map);
-    free(shown);
     return NULL;
   }
-  /* Excludes mapped bytes from the external memory, or V8 would collect garbage too often. */
-  int64_t total;
-  napi_adjust_external_memory(env, -(int64_t)size, &total);
   return buffer;
 }
 
