@@ -30,6 +30,7 @@ import { Locks } from '../sessions/locks.js';
 import { endSession, expectSessionEnd } from '../sessions/session-end.js';
 import { Sessions } from '../sessions/sessions.js';
 import { sessionEnded } from '../sessions/slots.js';
+import type { HeardReading } from '../shared/clock-reading.js';
 import { type DiskRead, DiskWaits } from '../shared/disk-waits.js';
 import { unavailable, upgradeNotFinished } from '../shared/errors.js';
 import { LEVELS, levelOf } from '../shared/level.js';
@@ -330,6 +331,14 @@ export class Coordinator {
     return { ...now, cleanAt };
   }
 
+  /** Compares the clock with that of `member`, unless this node already sets deadlines by it. */
+  hearClock(member: number, heard: HeardReading): void {
+    if (this.#leadership !== undefined) return;
+    const { leader, term } = this.#components.raft.core;
+    if (member === leader) this.clock.hear(heard, term);
+    else if (leader === 0 || this.clock.reading === undefined) this.clock.hear(heard);
+  }
+
   /** The time for a read that does not ask the leader. */
   ownTime(): KnownTime {
     return this.#timeNow(true);
@@ -426,7 +435,7 @@ export class Coordinator {
     if (appliedIndex === 0 || log.termAt(appliedIndex) !== raft.core.term) return false;
     // Without coordination there are no sessions, locks or deadlines to load.
     if (!this.isEnabled) return true;
-    this.clock.startLeading();
+    this.clock.startLeading(raft.core.term);
     this.#expiry.startLeading();
     this.#leadership = new AbortController();
     this.#loadSessions(this.#leadership.signal);
@@ -455,15 +464,14 @@ export class Coordinator {
     try {
       this.#writes.expire(patientClock.now() - this.#components.waits.commitMs);
       if (!this.isEnabled) return;
+      if (this.clock.mayHaveNewStamp()) this.clock.update();
       if (this.#isReady()) this.#runLeaderTasks(this.#leadership!.signal);
-      else if (this.clock.mayHaveNewStamp()) this.clock.update();
     } catch (thrown) {
       this.#components.failed(DleError.from(thrown));
     }
   }
 
   #runLeaderTasks(signal: AbortSignal): void {
-    if (this.clock.mayHaveNewStamp()) this.clock.noteOwnStamp();
     this.#locks.grantStalled();
     if (this.#sessions.hasLoadFailed) this.#loadSessions(signal);
     const overdue = this.#sessions.advance();

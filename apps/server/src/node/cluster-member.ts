@@ -321,9 +321,7 @@ export class ClusterMember {
   }
 
   #setClockBy({ member, isAnswering, report }: Peer): void {
-    const { raft, coordinator } = this.consensus ?? {};
-    if (!isAnswering || report?.reading === undefined || raft?.isLeader !== false) return;
-    coordinator?.clock.hear(report.reading, raft.core.leader === member.id);
+    if (isAnswering && report) this.consensus?.coordinator.hearClock(member.id, report);
   }
 
   #entered(state: MemberState): void {
@@ -340,6 +338,10 @@ export class ClusterMember {
       case 'following':
       case 'leading': {
         const { term, leader } = state.consensus.raft.core;
+        // A new replica has a new clock, and can lead before the next probes are answered.
+        if (state.consensus.coordinator.clock.reading === undefined) {
+          for (const peer of this.transport.peers) this.#setClockBy(peer);
+        }
         this.identity.updateTerm(term);
         this.repairPermits.updateRole();
         this.repairs.checkProgress();

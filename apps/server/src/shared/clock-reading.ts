@@ -7,11 +7,21 @@ export interface ClockReading {
   readonly stamp: number;
   readonly slow: number;
   readonly real: number;
+  /** See `RealTimeClock.term`. Releases up to 0.4.0 do not send it. */
+  readonly term?: number | undefined;
+}
+
+/** The reading of another member, with the monotonic times of the request and of its answer. */
+export interface HeardReading {
+  readonly reading: ClockReading | undefined;
+  readonly askedAt: number;
+  readonly receivedAt: number;
 }
 
 /** Parses the reading that another member has sent. Returns undefined if it has sent none. */
 export function parseClockReading(sent: unknown): ClockReading | undefined {
-  const { stamp, slow, real } = Object(sent) as Readonly<Record<string, unknown>>;
+  const { stamp, slow, real, term } = Object(sent) as Readonly<Record<string, unknown>>;
   const isValid = Number.isFinite(stamp) && Number.isFinite(slow) && Number.isFinite(real);
-  return isValid ? ({ stamp, slow, real } as ClockReading) : undefined;
+  if (!isValid) return undefined;
+  return { stamp, slow, real, term: Number.isFinite(term) ? term : undefined } as ClockReading;
 }

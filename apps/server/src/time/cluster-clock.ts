@@ -1,7 +1,7 @@
 import type { Clock } from '@dle/common';
 import { pooledBytes, timeOfDayOn } from '@dle/common/internal';
 import type { LogStore } from '@dle/storage';
-import type { ClockReading } from '../shared/clock-reading.js';
+import type { ClockReading, HeardReading } from '../shared/clock-reading.js';
 import type { EntryDraft } from '../state/batch.js';
 import {
   CLOCK_KEY,
@@ -11,6 +11,7 @@ import {
   TIME_LIMIT_KEY,
 } from '../state/system-keys.js';
 import { DayClock } from './day-clock.js';
+import { RealTimeClock } from './real-time-clock.js';
 
 /** Maximum age of the newest stamp while keys have deadlines, in milliseconds. */
 const MAX_STAMP_AGE_MS = 10_000;
@@ -26,17 +27,22 @@ export interface Seen {
   readonly seenAt: number;
 }
 
+/** A conservative time, with the index of the stamp that it continues. */
+interface SlowTime {
+  readonly index: number;
+  readonly slow: number;
+  readonly seenAt: number;
+}
+
 /**
- * The time by which keys expire. The leader writes it into the log as a stamp. Each member notes
- * when it saw the newest stamp, and continues from there when it becomes the leader. So neither a
- * jump of the time of day nor a difference between the members' times of day affects it.
+ * The time by which keys expire. The leader writes it into the log as a stamp. Each member
+ * continues it by its monotonic clock, so neither a jump of the time of day nor a difference
+ * between the members' times of day affects it.
  *
- * It consists of two clocks. The conservative clock (`slow`) never runs faster than real time, and
- * stands still while the cluster is down. The real-time clock (`real`) runs at the speed of the
- * leader's clock, and counts downtime by the time of day.
- *
- * The newest stamp counts, and not the highest time, because the leader that wrote the newest stamp
- * has set its deadlines by the same clock.
+ * It consists of two clocks. `real` is the `RealTimeClock`. The conservative clock (`slow`) never
+ * runs faster than real time, and stands still while the cluster is down. It continues from the
+ * newest stamp, and not from the highest time, because the leader that wrote the newest stamp has
+ * set its deadlines by the same clock.
  */
 export class ClusterClock {
   /** The speed of the conservative clock, relative to real time. */
@@ -46,14 +52,16 @@ export class ClusterClock {
   readonly #clock: Clock;
   readonly #store: LogStore;
   readonly #drift: number;
-  /** The newest applied stamp, with the index of its entry. */
-  #stamp: Seen & { readonly index: number };
+  readonly #real: RealTimeClock;
+  #slow: SlowTime;
+  /** The newest stamp that this node has read from its store. */
+  #stamp: Moment = { slow: 0, real: 0 };
+  /** The term that this node has led, until another leader sets the conservative clock. */
+  #ownTerm: number | undefined;
   /** Whether a key has used the real-time clock. Until then, stamps leave that clock out. */
   #hasRealTimeClock = false;
-  /** Whether the downtime has been counted, by this node as a leader or by an earlier leader. */
-  #isRunning = false;
   /** The last reading of another member. */
-  #heard: (Seen & { readonly index: number }) | undefined;
+  #heard: SlowTime | undefined;
   /** The conservative time of the last stamp that this node wrote as the leader. */
   #stampedAt = Number.NEGATIVE_INFINITY;
   #stampedReal = 0;
@@ -70,11 +78,13 @@ export class ClusterClock {
     this.day = new DayClock(components.clock);
     this.#drift = maxDriftPercent / 100;
     this.slowness = 1 - this.#drift;
-    this.#stamp = { index: 0, time: { slow: 0, real: 0 }, seenAt: components.clock.now() };
+    this.#real = new RealTimeClock(components.clock);
+    this.#slow = { index: 0, slow: 0, seenAt: components.clock.now() };
   }
 
   now(): Moment {
-    return this.#after(this.#stamp.time, this.#clock.now() - this.#stamp.seenAt, this.#day());
+    const now = this.#clock.now();
+    return { slow: this.#slowAt(now), real: this.#real.at(now), day: this.#day() };
   }
 
   /** Estimates the leader's current time from an earlier reading. */
@@ -85,7 +95,7 @@ export class ClusterClock {
 
   /** Advances a time that a follower has got from the leader to the newest applied stamp. */
   notBeforeStamp({ slow, real, day }: Moment): Moment {
-    const { time } = this.#stamp;
+    const time = this.#stamp;
     return {
       slow: Math.max(slow, time.slow + SINCE_STAMP_MS),
       real: Math.max(real, time.real + SINCE_STAMP_MS),
@@ -123,8 +133,7 @@ export class ClusterClock {
       this.#stampedAt = Number.NEGATIVE_INFINITY;
     }
     if (draft.isStamped) return;
-    const { time, seenAt } = this.#stamp;
-    const isRealLater = isReal && time.real + this.#clock.now() - seenAt >= this.#stampedReal + 1;
+    const isRealLater = isReal && this.#real.at(this.#clock.now()) >= this.#stampedReal + 1;
     if (isRealLater || this.#age >= 1) this.stamp(draft);
   }
 
@@ -159,68 +168,76 @@ export class ClusterClock {
     return true;
   }
 
-  /** Adopts a newer stamp of the leader, on a follower. @throws DleError `DLE_CORRUPT` */
+  /** Reads the newest applied stamp. @throws DleError `DLE_CORRUPT` */
   update(): void {
     const found = this.#store.getEntry(CLOCK_KEY);
-    if (found === undefined || found.index === this.#stamp.index) return;
+    if (found === undefined || found.index === this.#slow.index) return;
     const { index, value } = found;
     const slow = decodeNumber(value);
     const real = value.length > 8 ? decodeNumber(value, 8) : 0;
     const day = value.length > 16 ? decodeNumber(value, 16) : undefined;
+    const [term, seenAt] = [this.#termOf(index), this.#clock.now()];
+    this.#stamp = { slow, real, day };
+    this.#real.noteStamp(this.#stamp, term, seenAt);
+    // A stamp of this node can be committed long after it has stopped leading.
+    if (term === this.#ownTerm) {
+      this.#slow = { ...this.#slow, index };
+      return;
+    }
     this.#hasRealTimeClock = day !== undefined;
-    const read = { index, time: { slow, real, day }, seenAt: this.#clock.now() };
-    this.#stamp = this.#heard?.index === index ? this.#heard : read;
+    this.#follow(this.#heard?.index === index ? this.#heard : { index, slow, seenAt });
   }
 
   /**
    * The reading that this node sends to the others. Undefined while it may have missed downtime.
    */
   get reading(): ClockReading | undefined {
-    if (!this.#isRunning) return undefined;
-    const { slow, real } = this.#after(
-      this.#stamp.time,
-      this.#clock.now() - this.#stamp.seenAt,
-      undefined,
-    );
-    return { stamp: this.#stamp.index, slow, real };
+    const { term } = this.#real;
+    if (term === undefined) return undefined;
+    const { slow, real } = this.now();
+    return { stamp: this.#slow.index, slow, real, term };
   }
 
   /**
-   * Sets a follower's clock from a reading of the leader, or at first of any member. A node that
-   * starts or catches up needs this, because a stamp does not say how old it is.
+   * Compares a follower's clock with that of another member. A node that starts or catches up needs
+   * this, because a stamp does not say how old it is. `leaderTerm` is given if that member leads.
    */
-  hear({ stamp: index, slow, real }: ClockReading, isOfLeader: boolean): void {
-    if (this.#isRunning && !isOfLeader) return;
-    this.#isRunning = true;
-    this.#heard = { index, time: { slow, real }, seenAt: this.#clock.now() };
-    if (index === this.#stamp.index) this.#stamp = this.#heard;
+  hear({ reading, askedAt, receivedAt }: HeardReading, leaderTerm?: number): void {
+    if (reading === undefined) return;
+    const { stamp: index, slow, real } = reading;
+    const isOfLeader = leaderTerm !== undefined;
+    if (isOfLeader || this.#real.term === undefined) {
+      this.#heard = { index, slow, seenAt: receivedAt };
+      if (index === this.#slow.index) this.#follow(this.#heard);
+    }
+    const term = reading.term ?? leaderTerm ?? (index < this.#slow.index ? 0 : this.#termOf(index));
+    this.#real.hear({ real, term, askedAt, receivedAt }, isOfLeader);
   }
 
   /** @throws DleError `DLE_CORRUPT` */
-  startLeading(): void {
+  startLeading(term: number): void {
     this.update();
     this.day.startLeading(this.#store.getEntry(TIME_LIMIT_KEY)?.value);
     this.#stampedAt = Number.NEGATIVE_INFINITY;
-    const { time } = this.#stamp;
-    if (!this.#isRunning && time.day !== undefined) {
-      const now = this.now();
-      const real = Math.max(now.real, time.real + now.day! - time.day);
-      this.#stamp = { ...this.#stamp, time: { ...now, real }, seenAt: this.#clock.now() };
-    }
-    this.#isRunning = true;
+    this.#real.startLeading(term);
+    this.#ownTerm = term;
   }
 
-  /**
-   * Notes that a stamp of this leader is committed. The clock then continues from there if the node
-   * stops leading.
-   *
-   * @throws DleError `DLE_CORRUPT`
-   */
-  noteOwnStamp(): void {
-    const index = this.#store.getEntry(CLOCK_KEY)?.index ?? 0;
-    if (index !== this.#stamp.index) {
-      this.#stamp = { index, time: this.now(), seenAt: this.#clock.now() };
-    }
+  #follow(time: SlowTime): void {
+    this.#slow = time;
+    this.#ownTerm = undefined;
+  }
+
+  /** Returns the term of an applied entry, or of the nearest one that is in the log. */
+  #termOf(index: number): number {
+    const { floor, log, appliedIndex } = this.#store;
+    const applied = Math.min(index, appliedIndex);
+    return applied > floor.index ? log.termAt(applied) : floor.term;
+  }
+
+  #slowAt(now: number): number {
+    const { slow, seenAt } = this.#slow;
+    return slow + (now - seenAt) * this.slowness;
   }
 
   #after({ slow, real }: Moment, ms: number, day: number | undefined): Moment {
@@ -232,7 +249,6 @@ export class ClusterClock {
   }
 
   get #age(): number {
-    const { time, seenAt } = this.#stamp;
-    return time.slow + (this.#clock.now() - seenAt) * this.slowness - this.#stampedAt;
+    return this.#slowAt(this.#clock.now()) - this.#stampedAt;
   }
 }

@@ -195,7 +195,8 @@ describe('the remaining time', () => {
     const { reading } = node.coordinator.clock;
     await node.restart();
     // A member that has kept running says what time it is.
-    node.coordinator.clock.hear(reading!, false);
+    const now = node.clock.now();
+    node.coordinator.clock.hear({ reading, askedAt: now, receivedAt: now });
     dayOffset += DAY_MS;
     await node.live(1_000);
     await node.lead();
