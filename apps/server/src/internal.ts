@@ -1,6 +1,13 @@
 /** For the other packages of this repository. Not a public API. */
 
-export { type NewNode, type Restored, restoreBackup, verifyBackup } from './backup/restore.js';
+export {
+  createStore,
+  type NewNode,
+  type Restored,
+  restoreBackup,
+  verifyBackup,
+} from './backup/restore.js';
+export { endOfLog, withSurvivingState } from './backup/surviving-log.js';
 export { removeUnfinished } from './backup/work-directory.js';
 export { type BackupProgress, type WrittenBackup, writeBackup } from './backup/write-backup.js';
 export { Thresholds, thresholds } from './shared/thresholds.js';

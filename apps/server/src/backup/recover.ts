@@ -3,7 +3,6 @@ import { basename, dirname, join } from 'node:path';
 import {
   type Clock,
   DleError,
-  EMPTY_BYTES,
   isDleError,
   type Logger,
   silentLogger,
@@ -18,7 +17,8 @@ import { readIdentity } from '../data/identity.js';
 import { membershipOf, type ReplacedCluster, replacement } from '../membership/membership.js';
 import { identify, identifyingClient, type NodeInfo } from '../peers/identify.js';
 import type { Member } from '../shared/member.js';
-import { chunksOf, type Restored, restoreState } from './restore.js';
+import { type Restored, restoreState } from './restore.js';
+import { endOfLog, type LogEnd, withSurvivingState } from './surviving-log.js';
 import { renameDurably, WorkDirectory } from './work-directory.js';
 
 /** Timeout for the answer of another member of the old cluster, in milliseconds. */
@@ -36,10 +36,8 @@ export interface RecoverComponents {
 }
 
 /** The state of a surviving node, to compare it with other survivors. */
-export interface Survivor {
+export interface Survivor extends LogEnd {
   readonly cluster: string;
-  readonly term: number;
-  readonly lastIndex: number;
   /** Entries up to this index are known to be committed. */
   readonly commit: number;
   /** The members that the survivor knows. */
@@ -76,31 +74,9 @@ export async function recover(
   const restored = await withCopy(directory, async (store) => {
     const survivor = await survivorOf(store, dataDir, id);
     await refuseIfOthersRun(components, survivor, id);
-    const last = await new RaftLog(store).lastWholeIndex();
-    store.log.setCommit(last);
-    store.apply(last);
-    const base = store.exportSnapshot(EMPTY_BYTES);
-    try {
-      const latest = await new RaftLog(store).latestConfiguration();
-      const membership = membershipOf(latest?.configuration);
-      const { level = 1, wantsTokens = false, replaced = [] } = membership ?? {};
-      const { index, term } = base;
-      const state = {
-        index,
-        term: Math.max(term, survivor.term),
-        level,
-        wantsTokens,
-        replaced: [...replaced, oldCluster(survivor, id)],
-      };
-      const chunks = chunksOf(base);
-      return await restoreState(
-        made,
-        { ...state, chunks },
-        { ...self, owned: directory, keepsTokens: true },
-      );
-    } finally {
-      base.close();
-    }
+    return withSurvivingState(store, oldCluster(survivor, id), (state) =>
+      restoreState(made, state, { ...self, owned: directory, keepsTokens: true }),
+    );
   });
   const keptIn = `${directory}${OLD_DATA}${timeOfDay()}`;
   await renameDurably(directory, keptIn);
@@ -204,7 +180,7 @@ async function copyStore(vfs: NodeVfs, from: string, to: string): Promise<void> 
 
 async function survivorOf(store: LogStore, dataDir: string, id: number): Promise<Survivor> {
   const log = new RaftLog(store);
-  const { term, commit } = await log.recover();
+  const { commit } = await log.recover();
   const membership = membershipOf((await log.latestConfiguration())?.configuration);
   if (membership === undefined) {
     throw new DleError('DLE_INVALID_ARGUMENT', `node ${id} in ${dataDir} is not in a cluster`);
@@ -213,7 +189,7 @@ async function survivorOf(store: LogStore, dataDir: string, id: number): Promise
   const identity = await readIdentity(parts, nodeDirectory(dataDir, id));
   const { cluster } = membership;
   const members = identity?.members ?? membership.members;
-  return { cluster, term, lastIndex: store.log.lastIndex, commit, members };
+  return { cluster, ...endOfLog(store), commit, members };
 }
 
 /**

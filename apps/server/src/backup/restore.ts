@@ -2,7 +2,12 @@ import { readdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { DleError, isDleError, randomId, systemRandom } from '@dle/common';
 import { encodeBaseState } from '@dle/raft';
-import { type CountedChunk, LogStore, type SnapshotExport } from '@dle/storage';
+import {
+  type CountedChunk,
+  LogStore,
+  type LogStoreComponents,
+  type SnapshotExport,
+} from '@dle/storage';
 import { NodeVfs, RecordView } from '@dle/storage/internal';
 import { firstConfiguration, type ReplacedCluster } from '../membership/membership.js';
 import { isAccessKey } from '../state/system-keys.js';
@@ -88,17 +93,19 @@ async function refuseNonEmpty(directory: string): Promise<void> {
   throw new DleError('DLE_INVALID_ARGUMENT', message);
 }
 
-async function createStore(
+/** Writes the store of a new cluster of one node into `directory`. */
+export async function createStore(
   directory: string,
   state: RestorableState,
   { id, address, keepsTokens }: NewNode,
+  components: LogStoreComponents = {},
 ): Promise<Restored> {
   const options = { replicated: true, segmentSize: SEGMENT_BYTES };
-  const empty = await LogStore.open(directory, options);
+  const empty = await LogStore.open(directory, options, components);
   const { storeId } = empty.log;
   await empty.close();
   const index = state.index + REVISION_GAP;
-  const cluster = randomId(systemRandom);
+  const cluster = randomId(components.random ?? systemRandom);
   const member = { id, instance: storeId, address };
   const wantsTokens = keepsTokens && state.wantsTokens;
   const { voters, members } = firstConfiguration(cluster, [member], state.level);
@@ -109,11 +116,8 @@ async function createStore(
     term: state.term + 1,
     state: encodeBaseState({ index, configuration }),
   };
-  const importer = await LogStore.beginImport(directory, {
-    storeId,
-    segmentSize: SEGMENT_BYTES,
-    floor,
-  });
+  const importOptions = { storeId, segmentSize: SEGMENT_BYTES, floor };
+  const importer = await LogStore.beginImport(directory, importOptions, components);
   try {
     let records = 0;
     let after: Uint8Array | undefined;
@@ -132,7 +136,7 @@ async function createStore(
     }
     await writing;
     await importer.finish(new Map());
-    const restored = await LogStore.open(directory, options);
+    const restored = await LogStore.open(directory, options, components);
     const { keys } = restored.stats();
     await restored.close();
     if (keys === records) return { cluster, index, records, level: state.level };

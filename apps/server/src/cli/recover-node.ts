@@ -14,14 +14,16 @@ export async function recoverNode(
   const options = resolveOptions(optionsIn(configuration));
   const { id, dataDir, host, port, advertise } = options;
   if (!isConfirmed) {
-    const { cluster, term, lastIndex, commit, members } = await inspectSurvivor(dataDir, id);
+    const survivor = await inspectSurvivor(dataDir, id);
+    const { cluster, freshness, lastTerm, lastIndex, commit, members } = survivor;
     const ids = members.map((member) => member.id).join(', ');
     process.stdout.write(
       `node ${id} of cluster ${cluster}, whose members are ${ids}:\n` +
-        `  term ${term}, last entry ${lastIndex}, known to be committed up to ${commit}\n` +
+        `  freshness ${freshness}\n` +
+        `  its log ends with term ${lastTerm}, last entry ${lastIndex}, known to be committed up to ${commit}\n` +
         'If the surviving nodes are a majority, start them, and nothing is lost. If not, run this ' +
-        'command for each of them. Choose the node with the highest term and, if several have it, ' +
-        'the highest last entry, and add --confirm there. Writes that only lost nodes had are lost, ' +
+        'command for each of them, and add --confirm at the one with the highest freshness. ' +
+        'Writes that only lost nodes had are lost, ' +
         'and entries that were never committed may take effect.\n',
     );
     return;

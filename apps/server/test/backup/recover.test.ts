@@ -45,6 +45,9 @@ it('a survivor becomes a new cluster with all acknowledged writes', async () => 
   const survivor = await inspectSurvivor(cluster.dataDir, id);
   expect(survivor.members.map((member) => member.id)).toEqual([1, 2, 3]);
   expect(survivor.lastIndex).toBeGreaterThanOrEqual(200);
+  expect(survivor.freshness).toMatch(
+    new RegExp(`^0+${survivor.lastTerm}\\.0+${survivor.lastIndex}$`),
+  );
   const made = await recover(components, cluster.dataDir, { id, address });
   expect(made.cluster).not.toBe(survivor.cluster);
   expect(readdirSync(made.keptIn).length).toBeGreaterThan(2);
