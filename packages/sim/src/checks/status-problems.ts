@@ -7,14 +7,19 @@ import { isOfClient } from './system-records.js';
 
 /**
  * Returns everything that is wrong in the status reports of a cluster at rest: all members have
- * everything committed and agree on the rest, and removed members know that they were removed.
+ * everything committed and agree on the rest, and removed members know that they were removed if
+ * they know a member that can tell them.
  */
 export function statusProblems(cluster: SimCluster, retired: ReadonlySet<number>): string[] {
   if (!isSettled(cluster)) return ['the cluster has become active again'];
   const members = membersOf(cluster);
   const leader = leaderOf(members)!;
   const uninformed = cluster.machines.filter(({ id, node }) => {
-    return retired.has(id) && node !== undefined && node.status().role !== 'removed';
+    if (!retired.has(id) || node === undefined) return false;
+    const { role, members: known } = node.status();
+    // Each node has the first members as its peers.
+    const canAsk = members.some((one) => !one.isSpare || known.some((it) => it.id === one.id));
+    return canAsk && role !== 'removed';
   });
   const problems = uninformed.map(({ name, node }) => {
     return `${name} was removed, but reports the role ${node!.status().role}`;

@@ -1,5 +1,6 @@
 import type { Life } from '@dle/virtual';
 import { POPPED } from '../checks/system-records.js';
+import { settledConfiguration } from '../cluster/at-rest.js';
 import type { Machine } from '../cluster/machine.js';
 import { ambush, deafen } from '../faults/held-packets.js';
 import { brief, type RedisRun } from './caller.js';
@@ -151,7 +152,11 @@ export class FailedPops {
       coverage.counts.get('fault: fillDisk')! + coverage.counts.get('fault: fillReceiverDisk')!;
     const isAlive =
       !life.gone && !removed.has(machine) && machine.node?.internals.failure === undefined;
-    return isAlive && fills === 0 && this.#calmAt - sentAt < PROMISED_MS;
+    // A node that was cut off may not know that it was removed.
+    const settled = settledConfiguration(this.#run.cluster);
+    const isMember =
+      !settled || [...settled.voters, ...(settled.learners ?? [])].includes(machine.id);
+    return isAlive && isMember && fills === 0 && this.#calmAt - sentAt < PROMISED_MS;
   }
 }
 
