@@ -24,7 +24,8 @@ const HELP = `Simulates whole clusters and their clients with faults, and checks
   --prefix N       end that phase after N events of all nodes
   --without LIST   skip the faults with these numbers, for example 1,3-7
   --no-shrink      do not search for a shorter run of a failure
-  --workload NAME  run queue or replicate instead, in one thread, up to the first failure
+  --workload NAME  run queue, replicate, expiry or recovery instead, in one thread, up to the
+                   first failure
   --unreached      list the kinds of messages and the source files of the server that no seed
                    runs, and fail if one has no reason. It stops as soon as all have one
 
@@ -130,9 +131,13 @@ async function runWorkload(name: string, first: number, count: number): Promise<
   const workloads = new Map<string, (seed: number) => Promise<unknown>>([
     ['queue', (await import('./workloads/queue-run.js')).runQueue],
     ['replicate', (await import('./workloads/replicate-run.js')).runReplicate],
+    ['expiry', (await import('./workloads/expiry-run.js')).runExpiry],
+    ['recovery', (await import('./workloads/recovery-run.js')).runRecovery],
   ]);
   const run = workloads.get(name);
-  if (run === undefined) throw new UsageError(`--workload is queue or replicate, not ${name}`);
+  if (run === undefined) {
+    throw new UsageError(`--workload is one of ${[...workloads.keys()].join(', ')}, not ${name}`);
+  }
   for (let seed = first; seed < first + count; seed++) {
     try {
       await run(seed);

@@ -1,0 +1,124 @@
+import { Dice } from '@dle/common/testing';
+import { OF_REDIS } from '../checks/system-records.js';
+import type { Machine } from '../cluster/machine.js';
+import { ScriptedCluster } from './scripted-cluster.js';
+
+const OUTAGES = ['crash', 'kill', 'close', 'pause', 'sleep', 'isolate'] as const;
+const ROUNDS = 6;
+const HOUR_MS = 3_600_000;
+/** Stamps and wall clocks have whole milliseconds, so each round can add this error. */
+const ROUNDING_MS = 2;
+
+/** A key, and the true times between which it has to expire. */
+interface Token {
+  readonly key: string;
+  readonly earliest: number;
+  readonly latest: number;
+}
+
+/** Takes away the leader, a majority or all nodes, and compares each expiry with the true time. */
+class ExpiryRun {
+  readonly #cluster: ScriptedCluster;
+  /** Without a common wall clock, one node always keeps running. */
+  readonly #hasCommonDay: boolean;
+  readonly #delayMs: number;
+  readonly #tokens: Token[] = [];
+  readonly #faults: string[] = [];
+  #keys = 0;
+  #isOver = false;
+  #expired = 0;
+
+  constructor(seed: number) {
+    const dice = new Dice(seed, 10);
+    this.#hasCommonDay = seed % 2 === 1;
+    this.#delayMs = dice.pick([0, 0, 20]);
+    this.#cluster = new ScriptedCluster(seed, {
+      nodes: dice.pick([3, 3, 5]),
+      spares: 0,
+      wallOffsetMs: this.#hasCommonDay ? 0 : HOUR_MS,
+    });
+  }
+
+  run(): Promise<number> {
+    const cluster = this.#cluster;
+    const { machines, network } = cluster;
+    for (const { id } of machines) network.addedDelays.set(id, () => this.#delayMs);
+    return cluster.run(async () => {
+      while (this.#tokens.length === 0) await this.#set(machines[0]!, HOUR_MS);
+      const work = this.#work();
+      for (let round = 0; round < ROUNDS; round++) {
+        await cluster.sleep(cluster.dice.between(this.#hasCommonDay ? 0 : 1_000, 2_000));
+        await this.#disturb(await cluster.serving());
+        await cluster.serving();
+        await Promise.all(machines.map((machine) => this.#check(machine, this.#tokens[0]!)));
+      }
+      this.#isOver = true;
+      await work;
+      return this.#expired;
+    });
+  }
+
+  async #work(): Promise<void> {
+    const { dice, machines } = this.#cluster;
+    while (!this.#isOver) {
+      void this.#set(dice.pick(machines), dice.between(100, 8_000));
+      void this.#check(dice.pick(machines), dice.pick(this.#tokens.slice(-10)));
+      await this.#cluster.sleep(dice.between(0, 1_000));
+    }
+  }
+
+  async #disturb(leader: Machine): Promise<void> {
+    const cluster = this.#cluster;
+    const { dice, machines } = cluster;
+    const count = dice.between(1, machines.length - (this.#hasCommonDay ? 0 : 1));
+    const victims = count === 1 ? [leader] : cluster.some(count, machines);
+    const outage = dice.pick(OUTAGES);
+    const ms = dice.pick([100, 2_000, 6_000]);
+    this.#faults.push(`${outage} ${victims.map(({ id }) => id)} for ${ms} ms`);
+    // The stamp of this write is often committed only after the outage.
+    void this.#set(leader, 3_000);
+    await cluster.sleep(dice.within(0, 4 + 6 * this.#delayMs));
+    const hit = async (machine: Machine): Promise<void> => {
+      if (outage === 'close') await new Promise<void>((closed) => machine.close(closed));
+      else if (outage === 'isolate') cluster.isolate(machine);
+      else machine[outage](ms);
+    };
+    await Promise.all(victims.map(hit));
+    await cluster.sleep(ms);
+    cluster.network.links.heal();
+    for (const machine of victims) cluster.start(machine);
+  }
+
+  async #set(machine: Machine, ttlMs: number): Promise<void> {
+    const { time, dice } = this.#cluster;
+    const key = `${OF_REDIS}token/${this.#keys++}`;
+    const earliest = Math.floor(time.now + ttlMs);
+    const isDate = this.#hasCommonDay && dice.chance(0.5);
+    const expiry = isDate ? ['PXAT', earliest] : ['PX', ttlMs];
+    if ((await this.#cluster.ask(machine, ['SET', key, 'valid', ...expiry])) !== 'OK') return;
+    this.#tokens.push({ key, earliest, latest: isDate ? earliest : time.now + ttlMs });
+  }
+
+  async #check(machine: Machine, { key, earliest, latest }: Token): Promise<void> {
+    const { time, fail } = this.#cluster;
+    const askedAt = time.now;
+    const leftMs = await this.#cluster.ask(machine, ['PTTL', key]);
+    if (typeof leftMs !== 'number') return;
+    const isGone = leftMs === -2;
+    if (isGone) this.#expired++;
+    const earlyMs = earliest - time.now - (isGone ? 0 : leftMs);
+    const lateMs = isGone ? 0 : askedAt + leftMs - latest;
+    const rounds = this.#faults.length;
+    const roundingMs = (rounds + 1) * ROUNDING_MS;
+    // A node that cannot use its wall clock is behind by the time of the message that told it.
+    const messagesMs = (this.#hasCommonDay ? 1 : 2 * rounds) * 2 * this.#delayMs;
+    const where = `at ${machine.name}, after: ${this.#faults.join('; ')}`;
+    if (earlyMs > roundingMs) fail(`${key} expires ${earlyMs} ms early ${where}`);
+    if (lateMs > roundingMs + messagesMs) fail(`${key} expires ${lateMs} ms late ${where}`);
+  }
+}
+
+/** The workload `expiry`. Throws at a violation, and returns how many reads found a key expired. */
+export function runExpiry(seed: number): Promise<number> {
+  return new ExpiryRun(seed).run();
+}
