@@ -248,7 +248,7 @@ export class MemberChanges {
    * even the end of the change.
    */
   #refuseLostQuorum(
-    { voters }: Configuration,
+    { voters, learners = [] }: Configuration,
     { promote = [], remove = [] }: MembershipChange,
   ): void {
     const { raft, transport } = this.#components;
@@ -261,10 +261,14 @@ export class MemberChanges {
       id === self.id || (answering.has(id) && transport.peer(id)?.reachable === true);
     const up = target.filter(isUp);
     if (target.length === 0 || up.length > target.length / 2) return;
+    // A node that was just added can need a while for its first answer.
+    const late = promote.find((id) => !isUp(id));
+    if (late !== undefined && learners.includes(late)) throw notCaughtUp(late);
+    const down = target.filter((id) => !isUp(id)).map((id) => `node ${id}`);
     throw refusedChange(
       'wouldLoseQuorum',
-      `the change would lose the quorum: of the new voters ${target.join(', ')}, only ` +
-        `${up.join(', ') || 'none'} would be up. Start the others first`,
+      `the change would lose the quorum: of the new voters ${target.join(', ')}, too few are up. ` +
+        `Start ${down.join(' and ')} first`,
     );
   }
 
@@ -358,6 +362,12 @@ function reservedKey(key: Uint8Array): DleError {
     'for the cluster, and a client has stored one. Store its value under another key, delete it, ' +
     `and try again. The key in hexadecimal digits: ${hex}`;
   return refusedChange('reservedKey', message);
+}
+
+function notCaughtUp(id: number): DleError {
+  const message = `node ${id} does not answer the leader yet; check that it runs, and try again`;
+  const details = { reason: 'notCaughtUp' };
+  return new DleError('DLE_CHANGE_REFUSED', message, { retryable: true, details });
 }
 
 function changeUnderWay(): DleError {

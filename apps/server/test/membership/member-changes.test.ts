@@ -172,6 +172,18 @@ describe('a membership change', () => {
     }
   });
 
+  it('lets the client wait for the node that replaces the only voter', async () => {
+    const leader = new Leader([1], { learners: [4] });
+    const request = { op: 'replaceMember', id: 1, by: 4, forwarded: false } as const;
+    expect(await refusalOf(leader.changes().run(request))).toMatchObject({
+      message: expect.stringContaining('node 4 does not answer the leader yet'),
+      retryable: true,
+      details: { reason: 'notCaughtUp' },
+    });
+    leader.silentMs.set(4, 5);
+    expect(await leader.changes().run(request)).toBe(11);
+  });
+
   it('waits a moment for voters that seem to be down', async () => {
     const leader = new Leader([1, 2, 3]);
     let looks = 0;
