@@ -45,10 +45,14 @@ export function nodeStatus(node: NodeState, uptimeMs: number): NodeStatus {
   const figures = node.replica?.figures ?? NO_FIGURES;
   const contactOf = ({
     id,
-  }: Member): Pick<MemberStatus, 'reachable' | 'busy' | 'level' | 'version'> => {
+  }: Member): Pick<MemberStatus, 'reachable' | 'caughtUp' | 'busy' | 'level' | 'version'> => {
     if (id === self.id) return { reachable: true, level: NEWEST_LEVEL, version: BUILD_VERSION };
-    const { reachable = false, isBusy, level, report } = consensus?.transport.peer(id) ?? {};
-    return { reachable, ...(isBusy && { busy: true }), level, version: report?.version };
+    const peer = consensus?.transport.peer(id);
+    const { reachable = false, isBusy, isAnswering, level, report } = peer ?? {};
+    const contact = { reachable, ...(isBusy && { busy: true }), level, version: report?.version };
+    // Raft misses a hanging member only after an election timeout, which may be long.
+    const hangs = reachable && report !== undefined && !isAnswering && !isBusy;
+    return hangs && core?.role === 'leader' ? { ...contact, caughtUp: false } : contact;
   };
   return {
     node: self.id,

@@ -33,6 +33,11 @@ export function describeHealth(survey: Survey, now: number = timeOfDay()): strin
     const [summary, ...lastResort] = withoutLeader(survey);
     return [summary!, ...instability, ...problems(survey, undefined), ...lastResort];
   }
+  // A leader steps down only an election timeout after it has lost its majority.
+  if (source !== undefined && !reachesMajority(survey, source)) {
+    const cannot = `Clients cannot write: the leader, node ${leader}, reaches no majority.`;
+    return [cannot, ...instability, ...problems(survey, undefined)];
+  }
   const summary = isUnstable(survey)
     ? 'Reads and writes often fail: the cluster cannot keep a leader.'
     : `${describeWrites(view, source !== undefined)} ${describeSpares(survey, view)}`.trimEnd();
@@ -55,6 +60,11 @@ function withoutAnswer(survey: Survey): string {
     return `Whether clients can write is unknown: ${refusal.message}. ${next}`;
   }
   return 'No node answers. If there are no others, clients cannot read or write.';
+}
+
+function reachesMajority(survey: Survey, leader: NodeStatus): boolean {
+  const isUp = canElectIn(survey, leader);
+  return spareVoters(leader.members, (member) => isUp(member) && !isCutOff(member, leader)) >= 0;
 }
 
 function describeWrites({ node, leader, reason }: NodeStatus, isLeader: boolean): string {

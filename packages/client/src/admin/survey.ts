@@ -1,6 +1,6 @@
 import { DleError, isDleError, systemClock } from '@dle/common';
 import { realSleep } from '@dle/common/internal';
-import type { NodeStatus } from '@dle/protocol';
+import { type NodeStatus, spareVoters } from '@dle/protocol';
 import type { Client } from '../client.js';
 import { DEFAULT_ENDPOINTS, startOrName } from './default-endpoints.js';
 
@@ -40,10 +40,10 @@ const FIRST_REQUEST_MS = 75;
  */
 const SILENT_MS = 525;
 
-/** After this time, the followers have noticed that their leader does not respond. */
+/** After this time, a node has noticed that another one does not respond. */
 const LEADER_LOST_MS = 1_000;
 
-/** Interval between two requests to a follower that may notice the loss of its leader. */
+/** Interval between two requests to a node that may notice the loss of another one. */
 const POLL_MS = 50;
 
 /** Says why no leader has answered. */
@@ -146,9 +146,15 @@ export function followerOf({
   return findings.find(follows)?.status;
 }
 
-/** Whether only a follower says that the leader works. It may not have noticed its failure yet. */
+/**
+ * Whether only a follower says that the leader works, or only the leader that a majority does. That
+ * node may not have noticed a failure yet.
+ */
 function isLeaderInDoubt(survey: Survey): boolean {
-  return statusOf(survey.findings, survey.leader) === undefined && followerOf(survey) !== undefined;
+  const { findings } = survey;
+  const leader = statusOf(findings, survey.leader);
+  if (leader === undefined) return followerOf(survey) !== undefined;
+  return spareVoters(leader.members, ({ id }) => statusOf(findings, id) !== undefined) < 0;
 }
 
 function settled(found: ReadonlyMap<string, Finding | undefined>): Finding[] {

@@ -89,6 +89,14 @@ it('a node that only this program cannot reach is not reported as lost', () => {
   expect(first).toMatch(/^Clients can read and write through node 2, .* leader, node 1\. One more/);
 });
 
+it('a leader that has not stepped down yet promises no writes without a majority', () => {
+  expect(said({ kinds: voters(3), leader: 1, down: [2, 3] })).toEqual([
+    'Clients cannot write: the leader, node 1, reaches no majority.',
+    'Node 2 at n2:1 does not answer. Start it again.',
+    'Node 3 at n3:1 does not answer. Start it again.',
+  ]);
+});
+
 it('without a leader, the report says how many nodes are missing', () => {
   const [first, ...advice] = said({ kinds: voters(5), down: [1, 2, 3, 4] });
   expect(first).toBe('Clients cannot write: the cluster has no leader. 2 more nodes must be up.');
