@@ -149,7 +149,9 @@ function witnessesOf(modules) {
 
 function isUpToDate() {
   if (!existsSync(join(FOLDER, STAMP))) return false;
-  const { paths, checksum } = JSON.parse(read(STAMP));
+  const { paths, checksum, node } = JSON.parse(read(STAMP));
+  // The code cache belongs to one version of Node.
+  if (node !== process.version) return false;
   const exists = (/** @type {string} */ path) => existsSync(join(FOLDER, path));
   return paths.every(exists) && fingerprint(FOLDER, paths) === checksum;
 }
@@ -184,7 +186,7 @@ async function bundle() {
   writeFileSync(join(DIST, LICENCES), licencesOf(modules));
   const paths = witnessesOf(modules);
   const checksum = fingerprint(FOLDER, paths);
-  writeFileSync(join(FOLDER, STAMP), JSON.stringify({ paths, checksum }));
+  writeFileSync(join(FOLDER, STAMP), JSON.stringify({ paths, checksum, node: process.version }));
 }
 
 /** Vitest calls this before the tests. */

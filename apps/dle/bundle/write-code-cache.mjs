@@ -6,6 +6,7 @@
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { knowsNodeInternals } from '@dle/common/internal';
 
 const HOST = '127.0.0.1';
 const IDS = [1, 2];
@@ -22,7 +23,8 @@ for (const name of Object.keys(process.env)) if (name.startsWith('DLE_')) delete
 process.env.DLE_V8_FLAGS = '0';
 
 const { writeCache } = await import(new URL('../dist/code-cache.js', import.meta.url).href);
-await writeCache(file, dataDir === undefined ? undefined : train);
+// Only the binary that has written a cache accepts it, so an untested Node never uses one.
+if (knowsNodeInternals()) await writeCache(file, dataDir === undefined ? undefined : train);
 process.exit();
 
 /** @param {{ run(words: string[], signals: object): Promise<void> }} program */

@@ -1,5 +1,6 @@
 import os from 'node:os';
 import { cgroupLimitBytes } from './cgroup.js';
+import { heapLimitBytes } from './heap-limit.js';
 
 const MIB = 1024 * 1024;
 /**
@@ -73,13 +74,14 @@ export class MemoryScale {
   }
 }
 
+let heapBytes: number | undefined;
+
 /** The scale of this process. */
 export const memoryScale: MemoryScale = new MemoryScale({
   bytes: memoryBytes(),
-  // The heap limit is read only on demand, because loading `node:v8` takes 4 ms, and a store or a
-  // client does not need it.
   get heapBytes() {
-    return process.getBuiltinModule('node:v8').getHeapStatistics().heap_size_limit;
+    heapBytes ??= heapLimitBytes(this.bytes);
+    return heapBytes;
   },
 });
 

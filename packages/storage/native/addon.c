@@ -51,7 +51,6 @@ static napi_status init(napi_env env, napi_value exports) {
       {"seal", dle_seal},
       {"verify", dle_verify},
       {"slab", dle_slab},
-      {"keepFreeMemory", dle_keep_free_memory},
       {"returnFreeMemory", dle_return_free_memory},
       {"crc32", crc32},
       {"bootTime", boot_time},

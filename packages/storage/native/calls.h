@@ -42,7 +42,6 @@ napi_value dle_create_candidate_merge(napi_env env, napi_callback_info info);
 napi_value dle_create_record_reader(napi_env env, napi_callback_info info);
 napi_value dle_seal(napi_env env, napi_callback_info info);
 napi_value dle_verify(napi_env env, napi_callback_info info);
-napi_value dle_keep_free_memory(napi_env env, napi_callback_info info);
 napi_value dle_return_free_memory(napi_env env, napi_callback_info info);
 napi_value dle_slab(napi_env env, napi_callback_info info);
 

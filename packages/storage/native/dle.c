@@ -28,9 +28,13 @@ napi_value dle_object_of(napi_env env, const dle_function *functions, size_t cou
   napi_create_object(env, &object);
   for (size_t at = 0; at < count; at++) {
     napi_value function;
-    napi_create_function(env, functions[at].name, NAPI_AUTO_LENGTH, functions[at].call, shared,
-                         &function);
-    napi_add_finalizer(env, function, shared, release, NULL, NULL);
+    /* These calls fail in a worker that is being terminated. */
+    if (napi_create_function(env, functions[at].name, NAPI_AUTO_LENGTH, functions[at].call, shared,
+                             &function) != napi_ok ||
+        napi_add_finalizer(env, function, shared, release, NULL, NULL) != napi_ok) {
+      if (shared->count == 0) finalize(env, shared);
+      return NULL;
+    }
     shared->count++;
     napi_set_named_property(env, object, functions[at].name, function);
   }
@@ -47,13 +51,25 @@ void *dle_begin(napi_env env, napi_callback_info info, size_t count, napi_value 
   return shared;
 }
 
+/* An empty array may have no memory, but memcpy and memcmp must never get NULL. */
+static void *never_null(void *data) {
+  static uint64_t nothing;
+  return data != NULL ? data : &nothing;
+}
+
+int dle_new_buffer(napi_env env, size_t length, void **bytes, napi_value *buffer) {
+  if (napi_create_arraybuffer(env, length, bytes, buffer) != napi_ok) return 0;
+  *bytes = never_null(*bytes);
+  return 1;
+}
+
 int dle_bytes_of(napi_env env, napi_value value, uint8_t **bytes, size_t *length) {
   void *data = NULL;
   if (napi_get_typedarray_info(env, value, NULL, length, &data, NULL, NULL) != napi_ok) {
     napi_throw_type_error(env, NULL, "an argument is not a typed array");
     return 0;
   }
-  *bytes = data;
+  *bytes = never_null(data);
   return 1;
 }
 

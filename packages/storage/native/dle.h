@@ -9,7 +9,7 @@
 #include <node_api.h>
 
 /* Must be NATIVE_VERSION of src/native/native-binding.ts. Increase both when a function changes. */
-enum { DLE_NATIVE_VERSION = 38 };
+enum { DLE_NATIVE_VERSION = 39 };
 
 typedef struct {
   const char *name;
@@ -46,5 +46,7 @@ int dle_bytes_of(napi_env env, napi_value value, uint8_t **bytes, size_t *length
 int dle_column_of(napi_env env, napi_value value, void *numbers, size_t *length);
 
 napi_value dle_integer(napi_env env, int32_t number);
+/* Creates an ArrayBuffer. Returns 0 if that fails. */
+int dle_new_buffer(napi_env env, size_t length, void **bytes, napi_value *buffer);
 
 #endif

@@ -56,7 +56,7 @@ static napi_value run_of(napi_env env, const uint8_t *bytes, uint64_t offset, ui
     }
     size = dle_run_end(&writer);
     if (pass > 0) return buffer;
-    if (napi_create_arraybuffer(env, size, &target, &buffer) != napi_ok) return NULL;
+    if (!dle_new_buffer(env, size, &target, &buffer)) return NULL;
   }
   return buffer;
 }

@@ -219,6 +219,19 @@ static napi_value show(napi_env env, napi_callback_info info) {
   return buffer;
 }
 
+/* Tells JavaScript where a value is, the index of its entry, and its length. */
+static void report(dle_lookup *self, const dle_record *record, uint32_t slot, size_t offset) {
+  uint64_t index = record_index(record->key - RECORD_HEADER);
+  self->results[0] = slot;
+  self->results[1] = (uint32_t)offset;
+  self->results[2] = (uint32_t)index;
+  self->results[3] = (uint32_t)(index >> 32);
+  self->results[4] = record->value_length;
+}
+
+/* See NO_ROOM in src/native/lookup.ts. */
+enum { NO_ROOM = -3 };
+
 /* get(key, target, at) */
 static napi_value get(napi_env env, napi_callback_info info) {
   napi_value arguments[3];
@@ -235,8 +248,9 @@ static napi_value get(napi_env env, napi_callback_info info) {
   uint32_t slot;
   size_t offset;
   int64_t length = dle_find(&self->index, hash, key, key_length, &record, &slot, &offset);
+  if (length >= 0) report(self, &record, slot, offset);
   if (length > 0) {
-    if (at > target_length || (size_t)length > target_length - at) return dle_integer(env, DLE_ASK);
+    if (at > target_length || (size_t)length > target_length - at) return dle_integer(env, NO_ROOM);
     memcpy(target + at, record.value, (size_t)length);
   }
   return dle_integer(env, (int32_t)length);
@@ -253,14 +267,27 @@ static napi_value locate(napi_env env, napi_callback_info info) {
   dle_record record;
   uint32_t slot;
   int64_t length = dle_find(&self->index, hash, key, key_length, &record, &slot, &offset);
-  if (length >= 0) {
-    self->results[0] = slot;
-    self->results[1] = (uint32_t)offset;
-    uint64_t index = record_index(record.key - RECORD_HEADER);
-    self->results[2] = (uint32_t)index;
-    self->results[3] = (uint32_t)(index >> 32);
-  }
+  if (length >= 0) report(self, &record, slot, offset);
   return dle_integer(env, (int32_t)length);
+}
+
+/* copy(slot, offset, target) */
+static napi_value copy(napi_env env, napi_callback_info info) {
+  napi_value arguments[3];
+  dle_lookup *self = dle_begin(env, info, 3, arguments);
+  uint32_t slot, offset;
+  uint8_t *target;
+  size_t length;
+  if (self == NULL || !dle_number_of(env, arguments[0], &slot)) return NULL;
+  if (!dle_number_of(env, arguments[1], &offset)) return NULL;
+  if (!dle_bytes_of(env, arguments[2], &target, &length)) return NULL;
+  const dle_map *map = dle_map_at(&self->index, slot);
+  if (map == NULL || offset > map->size || length > map->size - offset) {
+    napi_throw_range_error(env, NULL, "the bytes are not mapped");
+    return NULL;
+  }
+  memcpy(target, map->base + offset, length);
+  return NULL;
 }
 
 /* release() */
@@ -297,6 +324,7 @@ napi_value dle_create_lookup(napi_env env, napi_callback_info info) {
 #ifdef __linux__
       {"releasePages", release_pages},
 #endif
+      {"copy", copy},
       {"copyValues", dle_copy_values},        {"release", release},
   };
   napi_value arguments[4];
@@ -306,7 +334,7 @@ napi_value dle_create_lookup(napi_env env, napi_callback_info info) {
   napi_get_cb_info(env, info, &given, arguments, NULL, NULL);
   if (self == NULL || given < 4 || !dle_number_of(env, arguments[0], &self->index.seed_low) ||
       !dle_number_of(env, arguments[1], &self->index.seed_high) ||
-      !dle_bytes_of(env, arguments[2], &results, &length) || length < 4 ||
+      !dle_bytes_of(env, arguments[2], &results, &length) || length < 5 ||
       !dle_bytes_of(env, arguments[3], &live, &live_length) ||
       live_length < 2 * MAX_SLOTS) {
     free(self);

@@ -99,7 +99,7 @@ static napi_value ask(napi_env env, const dle_scan_entry *entry, uint32_t *page)
   page[PAGE_INDEX] = (uint32_t)entry->index;
   page[PAGE_INDEX + 1] = (uint32_t)(entry->index >> 32);
   size_t length = key_length(entry->entry);
-  if (napi_create_arraybuffer(env, length, &key, &buffer) != napi_ok) return NULL;
+  if (!dle_new_buffer(env, length, &key, &buffer)) return NULL;
   memcpy(key, entry->entry + ENTRY, length);
   return buffer;
 }
@@ -143,7 +143,7 @@ napi_value dle_run_scan(napi_env env, napi_callback_info info) {
     page[PAGE_COLD] = dle_scan_find_cold(scan, index, scan->pending_count, cold);
     return NULL;
   }
-  if (napi_create_arraybuffer(env, next.bytes, &target, &buffer) != napi_ok) return NULL;
+  if (!dle_new_buffer(env, next.bytes, &target, &buffer)) return NULL;
   uint32_t shown = dle_scan_copy(scan, index, next, target, page + PAGE_LENGTHS);
   if (shown == 0) return ask(env, &scan->pending[0], page);
   dle_scan_drop(scan, shown);

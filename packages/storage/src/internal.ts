@@ -8,6 +8,7 @@ export {
   NOT_IN_MEMORY,
 } from './keyspace/cold-reads.js';
 export type { KeyCounter } from './keyspace/key-applier.js';
+export { type LocatedValue, MappedValue } from './keyspace/mapped-value.js';
 export { EntryBatch, type OpaqueEntry } from './log/entry-batch.js';
 export { EntryBatchBuilder } from './log/entry-batch-builder.js';
 export { decodeFlushMark, FLUSH_MARK_NAME } from './log/flush-mark.js';
@@ -32,6 +33,7 @@ export {
   MAX_ENTRY_RECORDS,
 } from './shared/limits.js';
 export { abandonSnapshot, discardImport } from './snapshot/staging.js';
+export { readersOf } from './store/readers.js';
 export { segmentBytesFor } from './store/store-sizes.js';
 export { absolutePath } from './vfs/absolute-path.js';
 export { isRunning } from './vfs/lock-holder.js';

@@ -31,6 +31,7 @@ import { ABSENT } from '../keyspace/stored-keys.js';
 import { isNodeFailure } from '../repair/error-mapper.js';
 import type { Replica } from '../replica/replica.js';
 import { unavailable } from '../shared/errors.js';
+import { type Located, locate, locateAll, wholeOf } from '../state/located.js';
 import { mayHavePages, pagedValueOf } from '../state/string-records.js';
 import { isSystemKey, lifetimeKey, NOOP_KEY } from '../state/system-keys.js';
 import { MAX_POLLS } from '../waiting/long-polls.js';
@@ -308,45 +309,50 @@ function readAnswer(
   }
   const entries: FoundEntry[] = [];
   let bytes = 0;
+  const add = (entry: FoundEntry): void => {
+    bytes += entry.value?.length ?? 0;
+    if (bytes > MAX_CALL_BYTES) throw tooManyBytes();
+    entries.push(entry);
+  };
   const asked = readKeys(request.raw).map((key) => (isHidden(key) ? NOOP_KEY : key));
   for (let at = 0; at < asked.length; at += READ_AT_ONCE) {
-    for (const entry of entriesOf(consensus.replica, keys, asked.slice(at, at + READ_AT_ONCE))) {
-      bytes += entry.value?.length ?? 0;
-      entries.push(entry);
-    }
-    if (bytes > MAX_CALL_BYTES) throw tooManyBytes();
+    readEntries(consensus.replica, keys, asked.slice(at, at + READ_AT_ONCE), add);
   }
   return readResult({ index, entries });
 }
 
-function valueOfKey({ store, counts }: Replica, key: Uint8Array): Uint8Array | undefined {
-  const value = store.getSync(key);
-  return (
-    (value &&
-      mayHavePages(value) &&
-      counts.mayHavePagedStrings &&
-      pagedValueOf(store, key)?.value) ||
-    value
-  );
+function valueOfKey(replica: Replica, key: Uint8Array): Uint8Array | undefined {
+  if (!replica.counts.mayHavePagedStrings) return replica.store.getSync(key);
+  return entryOf(replica, key, locate(replica.store, key)).value;
 }
 
-/** Reads keys with their lifetimes in one call of the store. */
-function entriesOf(
-  { store, counts }: Replica,
+/** Returns what clients get for the record of a key, if no key has a deadline. */
+function entryOf({ store, counts }: Replica, key: Uint8Array, plain?: Located): FoundEntry {
+  if (plain === undefined) return ABSENT;
+  const mayBePaged = mayHavePages(plain.value) && counts.mayHavePagedStrings;
+  const found = (mayBePaged && pagedValueOf(store, key)) || plain;
+  return { value: wholeOf(found.value), revision: found.index, ttlMs: undefined };
+}
+
+/** Finds keys with their lifetimes in one call of the store. `add` may refuse further values. */
+function readEntries(
+  replica: Replica,
   keys: RequestKeys | undefined,
   asked: readonly Uint8Array[],
-): FoundEntry[] {
+  add: (entry: FoundEntry) => void,
+): void {
   if (keys === undefined) {
-    return store.getManyEntries(asked).map((plain, at) => {
-      if (plain === undefined) return ABSENT;
-      const mayBePaged = mayHavePages(plain.value) && counts.mayHavePagedStrings;
-      const found = (mayBePaged && pagedValueOf(store, asked[at]!)) || plain;
-      return { value: found.value, revision: found.index, ttlMs: undefined };
-    });
+    const found = locateAll(replica.store, asked);
+    for (let at = 0; at < asked.length; at++) add(entryOf(replica, asked[at]!, found[at]));
+    return;
   }
   const lifetimeKeys = asked.map((key) =>
     key.length > MAX_OWNED_KEY_BYTES ? NOOP_KEY : lifetimeKey(key),
   );
-  const stored = store.getManyEntries(asked.concat(lifetimeKeys));
-  return asked.map((key, at) => keys.entryOf(key, stored[at], stored[asked.length + at]));
+  const found = locateAll(replica.store, asked.concat(lifetimeKeys));
+  for (let at = 0; at < asked.length; at++) {
+    const lifetime = found[asked.length + at];
+    const record = lifetime && { value: wholeOf(lifetime.value), index: lifetime.index };
+    add(keys.entryOf(asked[at]!, found[at], record));
+  }
 }

@@ -17,7 +17,7 @@ import {
   optionsIn,
   readConfiguration,
 } from './configuration.js';
-import { followTakeovers, tuneEngine } from './engine.js';
+import { tuneEngine } from './engine.js';
 import { serverCommandLine, withFlags, withRecoveryFlags } from './flags.js';
 import { LineOutput } from './line-output.js';
 import { describeLimits } from './memory-limits.js';
@@ -111,20 +111,10 @@ async function runNode(
   // Keeps the process alive until the node listens.
   const starting = setInterval(() => {}, 60_000);
 
-  let endRest: (() => void) | undefined;
-  let newest: DleNode;
-  const handled = (): number => newest.internals.handled;
-  const takeOver = followTakeovers(systemClock, handled);
+  tuneEngine();
   const started = (running: DleNode, id: number): void => {
     node = id;
-    newest = running;
     clearInterval(starting);
-    // Set the V8 flags only now. With changed flags, Node could not use the code cache of its own
-    // modules.
-    endRest ??= tuneEngine(handled, options.redisPort !== undefined);
-    running.internals.busy.onLong(endRest);
-    running.internals.life.onLeading.add(takeOver);
-    takeOver();
     const present = { ...settings, id };
     if (isTerminal('stderr')) errorOutput.write(`${greeting(running.address, present)}\n`);
     // Process managers such as pm2 wait for this message.

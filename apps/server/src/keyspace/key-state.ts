@@ -1,14 +1,17 @@
 import type { KeyBounds } from '@dle/protocol';
 import type { Collection } from '@dle/redis';
-import type { PagedString } from '@dle/redis/internal';
+import type { PagedString, Ranges } from '@dle/redis/internal';
 import type { StoredValue } from '@dle/storage';
 import type { StoredLifetime } from '../state/lifetime-records.js';
+import type { Located } from '../state/located.js';
 import type { PageCache } from '../state/page-cache.js';
 import type { Moment } from '../state/system-keys.js';
 
 /** The applied state, or the state after the last entry of the log. */
 export interface KeyState {
   read(key: Uint8Array): StoredValue | undefined;
+  /** Like `read`, for a value that may not be needed whole. It is valid as long as the state. */
+  locate(key: Uint8Array): Located | undefined;
   /** Like `read`, but faster and without the index. */
   view(key: Uint8Array): Uint8Array | undefined;
   /** Returns the first `limit` keys of a range. Some may not exist. */
@@ -52,4 +55,6 @@ export interface KeyEntry {
   readonly collection: Collection | undefined;
   /** Set if the key is a string with pages. Reading `value` then assembles it. */
   readonly paged?: PagedString | undefined;
+  /** Set if the key has a large value without pages. Reading `value` then copies it. */
+  readonly unread?: Ranges;
 }

@@ -3,6 +3,7 @@ import type { KeyBounds } from '@dle/protocol';
 import type { StoredValue } from '@dle/storage';
 import type { ColdReads } from '@dle/storage/internal';
 import { thresholds } from '../shared/thresholds.js';
+import type { Located } from '../state/located.js';
 import { isPageKey } from '../state/system-keys.js';
 import type { KeyState, KnownTime } from './key-state.js';
 import { RequestKeys } from './request-keys.js';
@@ -60,6 +61,10 @@ class RehearsedState implements KeyState {
 
   read(key: Uint8Array): StoredValue | undefined {
     return this.#isAbsent(key) ? undefined : this.#state.read(key);
+  }
+
+  locate(key: Uint8Array): Located | undefined {
+    return this.#isAbsent(key) ? undefined : this.#state.locate(key);
   }
 
   view(key: Uint8Array): Uint8Array | undefined {

@@ -187,7 +187,7 @@ export class RequestKeys extends StoredKeys {
     for (const { key, value } of this.#changes?.values() ?? []) {
       this.work.spend(KEY_WORK);
       if (databaseOf(key) !== database) continue;
-      if (this.state.view(key) !== undefined) keyCount--;
+      if (this.state.locate(key) !== undefined) keyCount--;
       if (value !== undefined) keyCount++;
     }
     for (const [text, key] of this.expired ?? []) {
@@ -222,8 +222,10 @@ export class RequestKeys extends StoredKeys {
    */
   createString(key: Uint8Array, value: Uint8Array): PagedString | undefined {
     if (this.keepsOldFormats || key.length > MAX_OWNED_KEY_BYTES) return undefined;
-    const index = value.length === 0 || this.hasChanged(key) ? 0 : this.stored(key)!.index;
-    return this.openStrings().create(key, value, index);
+    if (value.length === 0 || this.hasChanged(key)) return this.openStrings().create(key, value, 0);
+    // The string lives as long as the request, so it must not keep the copy of a large value.
+    const { unread, index } = this.stored(key)!;
+    return this.openStrings().create(key, unread ?? value, index);
   }
 
   /** See `StringStore.keep`. */
@@ -244,7 +246,7 @@ export class RequestKeys extends StoredKeys {
     // Among many changes, avoid `get`, because it would open each collection.
     const isAmongMany = this.changed > MAX_CALL_KEYS && !this.hasChanged(key);
     if (isAmongMany && !this.isHidden(key)) {
-      return this.state.view(key) !== undefined && this.deleteListed(key);
+      return this.state.locate(key) !== undefined && this.deleteListed(key);
     }
     if (this.get(key) === undefined) return false;
     this.#remove(key);
@@ -419,7 +421,7 @@ export class RequestKeys extends StoredKeys {
     const text = this.textOf(key);
     this.work.spend(KEY_WORK);
     if (value === undefined) this.#created!.delete(text);
-    else if (this.state.view(key) === undefined) this.#created!.set(text, key);
+    else if (this.state.locate(key) === undefined) this.#created!.set(text, key);
   }
 
   #changeOf(key: Uint8Array): Change | undefined {

@@ -1,6 +1,7 @@
 import type { DleError } from '@dle/common';
 import { isLatin1Of, latin1, timeOfDayOn } from '@dle/common/internal';
 import { type FoundEntry, type KeyBounds, MAX_CALL_KEYS, MAX_OWNED_KEY_BYTES } from '@dle/protocol';
+import type { Ranges } from '@dle/redis/internal';
 import type { StoredValue } from '@dle/storage';
 import { Collections, type CollectionsHost } from '../redis-values/collections.js';
 import { PagedEntry, Strings } from '../redis-values/strings.js';
@@ -19,11 +20,12 @@ import {
   type StoredLifetime,
   stringIn,
 } from '../state/lifetime-records.js';
+import { isCopied, type Located, wholeOf } from '../state/located.js';
 import { databaseOf, isSystemKey, lifetimeLookupKey } from '../state/system-keys.js';
 import { type Lifetimes, lifetimeOf, lifetimeRecord } from '../time/lifetimes.js';
 import type { KeyEntry, KeyState, KnownTime } from './key-state.js';
 
-/** Longer values are not cached in `#found`, because without the addon each value is a copy. */
+/** Longer values are not cached in `#found`, because each value is a copy. */
 const MAX_FOUND_BYTES = 1_024;
 export const ABSENT: FoundEntry = { value: undefined, revision: 0, ttlMs: undefined };
 
@@ -31,6 +33,24 @@ export const ABSENT: FoundEntry = { value: undefined, revision: 0, ttlMs: undefi
 interface Found {
   readonly entry: KeyEntry | undefined;
   readonly record: StoredValue | undefined;
+}
+
+/** A key with a large value, of which many requests need only the revision or the lifetime. */
+class LargeEntry implements KeyEntry {
+  readonly collection = undefined;
+  readonly unread: Ranges;
+  readonly index: number;
+  readonly lifetime: StoredLifetime | undefined;
+
+  constructor(unread: Ranges, index: number, lifetime: StoredLifetime | undefined) {
+    this.unread = unread;
+    this.index = index;
+    this.lifetime = lifetime;
+  }
+
+  get value(): Uint8Array {
+    return wholeOf(this.unread);
+  }
 }
 
 export interface StoredKeysComponents extends WorkComponents {
@@ -79,7 +99,7 @@ export abstract class StoredKeys {
   /**
    * The last large values that were read. All maps are keyed by `textOf`, and created on demand.
    */
-  #large: Map<string, StoredValue> | undefined;
+  #large: Map<string, Located> | undefined;
   /** The stored collections and paged strings that were read, with their lifetime records. */
   #opened: Map<string, KeyEntry & { readonly record: StoredValue }> | undefined;
   /**
@@ -147,7 +167,7 @@ export abstract class StoredKeys {
   /** Whether the stored key has expired. Reads its value only if its deadline is over. */
   isExpired(key: Uint8Array, record: StoredValue | undefined = this.recordOf(key)): boolean {
     if (record === undefined || !this.#isDue(decodeLifetime(record.value))) return false;
-    const found = this.state.read(key);
+    const found = this.state.locate(key);
     this.work.spend(KEY_WORK + (found?.value.length ?? 0));
     return found !== undefined && this.#live(key, found, record) === undefined;
   }
@@ -159,7 +179,7 @@ export abstract class StoredKeys {
   }
 
   /** Returns what clients get for `found`, a value with the record of its lifetime. */
-  entryOf(key: Uint8Array, found: StoredValue | undefined, record?: StoredValue): FoundEntry {
+  entryOf(key: Uint8Array, found: Located | undefined, record?: StoredValue): FoundEntry {
     this.work.spend(KEY_WORK + (found?.value.length ?? 0));
     return this.describe(found && this.#live(key, found, record));
   }
@@ -178,7 +198,7 @@ export abstract class StoredKeys {
   /** Returns the session that owns the stored key. */
   ownerOf(key: Uint8Array): Uint8Array | undefined {
     const record = this.recordOf(key);
-    const found = record && this.state.read(key);
+    const found = record && this.state.locate(key);
     const lifetime = found && lifetimeOf(found, record);
     return lifetime !== undefined && 'session' in lifetime ? lifetime.session : undefined;
   }
@@ -205,20 +225,20 @@ export abstract class StoredKeys {
     }
   }
 
-  /** Like `stored`, but caches what it finds. The `index` of the result may be 0. */
+  /** Like `stored`, but caches what it finds. */
   protected find(key: Uint8Array): KeyEntry | undefined {
     if (this.isHidden(key)) return undefined;
     const opened = this.#opened?.get(this.textOf(key));
     if (opened !== undefined) return opened;
     const all = this.#found;
-    if (all === undefined) return this.#lookUp(key, this.recordOf(key));
+    if (all === undefined) return this.#stored(key, this.recordOf(key));
     const found = all.get(this.textOf(key));
     if (found !== undefined) {
       this.work.spendOnValue(found.entry?.value);
       return found.entry;
     }
     const record = this.recordOf(key);
-    const entry = this.#lookUp(key, record);
+    const entry = this.#stored(key, record);
     // An absent key with a record may have expired, which `deleteExpired` must notice.
     if (entry === undefined ? record === undefined : isSmallAndPlain(entry)) {
       if (all.size === thresholds.foundKeys) all.clear();
@@ -288,17 +308,8 @@ export abstract class StoredKeys {
     return this.state.mayHaveLifetimes ? lifetimeRecord(this.state, key) : undefined;
   }
 
-  #lookUp(key: Uint8Array, record: StoredValue | undefined): KeyEntry | undefined {
-    if (record !== undefined || this.#large !== undefined) return this.#stored(key, record);
-    const value = this.state.view(key);
-    this.work.spendOnValue(value);
-    if (value === undefined) return undefined;
-    if (value.length > thresholds.largeValueBytes) this.#large = new Map();
-    return { value, index: 0, lifetime: undefined, collection: undefined };
-  }
-
   #stored(key: Uint8Array, record: StoredValue | undefined): KeyEntry | undefined {
-    const found = this.#large?.get(this.textOf(key)) ?? this.state.read(key);
+    const found = this.#large?.get(this.textOf(key)) ?? this.state.locate(key);
     this.work.spendOnValue(found?.value);
     if (found === undefined) return undefined;
     if (found.value.length > thresholds.largeValueBytes) {
@@ -310,7 +321,7 @@ export abstract class StoredKeys {
     return this.#live(key, found, record);
   }
 
-  #live(key: Uint8Array, found: StoredValue, record?: StoredValue): KeyEntry | undefined {
+  #live(key: Uint8Array, found: Located, record?: StoredValue): KeyEntry | undefined {
     const lifetime = lifetimeOf(found, record);
     if (this.#isDue(lifetime)) {
       if (!this.time.isSettled) this.#noteExpired(key);
@@ -326,11 +337,12 @@ export abstract class StoredKeys {
     }
     const collection = stored && this.openCollections().open(stored, index);
     if (collection === undefined && string === undefined) {
+      if (!isCopied(value)) return new LargeEntry(value, index, lifetime);
       return { value, index, lifetime, collection };
     }
     const entry = string
       ? new PagedEntry(this.openStrings().open(key, value, string), lifetime, record!)
-      : { value, index, lifetime, collection, record: record! };
+      : { value: wholeOf(value), index, lifetime, collection, record: record! };
     this.#opened ??= new Map();
     this.#opened.set(this.textOf(key), entry);
     return entry;
@@ -345,7 +357,10 @@ export abstract class StoredKeys {
 }
 
 function isSmallAndPlain(entry: KeyEntry): boolean {
-  return (entry.collection ?? entry.paged) === undefined && entry.value.length <= MAX_FOUND_BYTES;
+  return (
+    (entry.collection ?? entry.paged ?? entry.unread) === undefined &&
+    entry.value.length <= MAX_FOUND_BYTES
+  );
 }
 
 export function stillExpiring(): DleError {

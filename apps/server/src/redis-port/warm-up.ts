@@ -53,6 +53,7 @@ const RUNS = [
 const NO_KEYS: KeyState = {
   read: () => undefined,
   view: () => undefined,
+  locate: () => undefined,
   keysInOrder: () => [],
   isDeleted: () => false,
   keyCount: () => 0,

@@ -21,7 +21,7 @@ import {
   type StoredString,
   type StringStore,
 } from '@dle/redis';
-import { isNativeKey, isPop, type Keyspace, runStep } from '@dle/redis/internal';
+import { isNativeKey, isPop, type Keyspace, runStep, UnreadString } from '@dle/redis/internal';
 import type { Permissions } from '../access/permissions.js';
 import type { RequestKeys } from '../keyspace/request-keys.js';
 import { isSameCollection } from '../redis-values/collections.js';
@@ -180,16 +180,20 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
       return undefined;
     }
     if (this.countsLookups) this.hits++;
-    const { lifetime, collection, paged } = entry;
-    const value = paged === undefined ? entry.value : EMPTY_BYTES;
+    const { lifetime, collection, paged, unread } = entry;
     const ttlMs = this.keys.ttlMs(entry);
-    this.#lastExpiry = undefined;
-    if (ttlMs === undefined)
-      return { value, collection, paged, lifetime, ttlMs, expiresAt: undefined };
+    const expiresAt = ttlMs === undefined ? undefined : this.#expiryOf(lifetime, ttlMs);
+    this.#lastExpiry = expiresAt;
+    if (unread) return Object.assign(new UnreadString(unread), { lifetime, ttlMs, expiresAt });
+    const value = paged === undefined ? entry.value : EMPTY_BYTES;
+    return { value, collection, paged, lifetime, ttlMs, expiresAt };
+  }
+
+  /** Returns the time of day at which a key expires. */
+  #expiryOf(lifetime: StoredLifetime | undefined, ttlMs: number): number {
     const asked = lifetime !== undefined && 'due' in lifetime ? lifetime.expiresAt : undefined;
     const isOnTime = asked !== undefined && Math.abs(asked - this.now - ttlMs) <= TOLERANCE_MS;
-    this.#lastExpiry = isOnTime ? asked : this.now + ttlMs;
-    return { value, collection, paged, lifetime, ttlMs, expiresAt: this.#lastExpiry };
+    return isOnTime ? asked : this.now + ttlMs;
   }
 
   set(key: Uint8Array, value: Uint8Array, expiresAt?: number, like?: StoredString): void {

@@ -134,7 +134,7 @@ export function runSteps(
     if (call.slot !== undefined && bytes > thresholds.earlierReplyBytes && !isReadOnly(step)) break;
     keys.beginStep();
     // A script may block for longer than its work suggests: the first one loads Lua, unoptimized.
-    if (hasScript(step)) keys.work.renew(false);
+    if (hasScript(step)) keys.work.renew();
     let reply: Uint8Array;
     try {
       const isAborted = state !== undefined && hasChanged(step, state, keys);

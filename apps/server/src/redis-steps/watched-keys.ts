@@ -24,7 +24,7 @@ export class WatchedKey {
     const revision = keys.stored(this.key)?.index ?? 0;
     if (revision !== this.revision) return true;
     if (revision !== 0) return false;
-    const expired = state.read(this.key);
+    const expired = state.locate(this.key);
     if (expired !== undefined) return expired.index > this.seenAt;
     return state.mayBeDeletedSince(this.key, this.seenAt);
   }

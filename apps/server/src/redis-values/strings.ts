@@ -1,6 +1,6 @@
 import { EMPTY_BYTES, equalBytes, MAX_VALUE_BYTES } from '@dle/common';
 import { latin1, memoryScale } from '@dle/common/internal';
-import { PagedString, type StringHost } from '@dle/redis/internal';
+import { PagedString, type Ranges, type StringHost } from '@dle/redis/internal';
 import type { StoredValue } from '@dle/storage';
 import { thresholds } from '../shared/thresholds.js';
 import type { Batch, EntryDraft } from '../state/batch.js';
@@ -67,7 +67,7 @@ export class Strings {
   /** Returns a string with the present value of `key`. `index` is 0 if that is not stored. */
   create(
     key: Uint8Array,
-    value: Uint8Array,
+    value: Ranges,
     index: number,
     keepsBase: boolean = value.length > thresholds.plainStringBytes,
   ): PagedString {
@@ -85,7 +85,7 @@ export class Strings {
   /**
    * Opens a stored string, and returns the same object each time. `value` is the key's own record.
    */
-  open(key: Uint8Array, value: Uint8Array, { id, baseIndex, head }: StoredPages): PagedString {
+  open(key: Uint8Array, value: Ranges, { id, baseIndex, head }: StoredPages): PagedString {
     const name = latin1(id);
     let string = this.#open.get(name);
     if (string === undefined) {
@@ -133,7 +133,7 @@ export class Strings {
     return string !== undefined && this.#written.has(string);
   }
 
-  #hostOf(id: Uint8Array | undefined, base: Uint8Array): StringHost {
+  #hostOf(id: Uint8Array | undefined, base: Ranges): StringHost {
     const { view, state, spend, changing } = this.#host;
     const record = (number: number): Uint8Array | undefined =>
       id && view(stringPageKey(id, number));

@@ -38,7 +38,7 @@ export class Thresholds {
   earlierReplyBytes: number = 1024 * 1024;
   /** After this much work (see `WorkMeter`), a step is timed, and a read continues in slices. */
   untimedWork: number = 2 * 1024 * 1024;
-  /** A request reads a larger value only once, because each read verifies its checksum. */
+  /** A request verifies a larger value only once, and copies only the parts that it needs. */
   largeValueBytes: number = 16 * 1024;
   /** A request keeps about this many collections as objects. Each takes more than a kilobyte. */
   openCollections = 4_096;

@@ -25,11 +25,6 @@ const CALL_SHARE = 1 / 5;
 /** Even if other clients have used up the turn, steps go on for this time, in milliseconds. */
 const MIN_SLICE_MS = 1;
 /**
- * After this many milliseconds, work counts as long for certain. Compiling a script takes less,
- * even before V8 has optimized the compiler.
- */
-const CERTAIN_MS = 50;
-/**
  * `SCRIPT KILL` can stop a script only after this many milliseconds, so that it spares the ordinary
  * scripts of a loaded node.
  */
@@ -59,7 +54,6 @@ export class WorkMeter {
   /** `spend` reads the clock when this much work is done. */
   #looksAt = FREE_WORK;
   #beganAt: number | undefined;
-  #isCertain = false;
   /** `isTurnOver` reads the clock when this much work is done. */
   #turnLooksAt = LOOK_WORK;
   #sliceEndsAt: number | undefined;
@@ -106,8 +100,8 @@ export class WorkMeter {
   }
 
   /** Reports progress of work that has no time limit, such as encoding a large step. */
-  renew(isCertain: boolean = true): void {
-    this.#components.busy.renew(isCertain);
+  renew(): void {
+    this.#components.busy.renew();
   }
 
   /** Whether the step has used half of its time limit. Work that can stop anywhere should stop. */
@@ -127,10 +121,6 @@ export class WorkMeter {
     if (this.#beganAt === undefined) {
       this.whenLong?.();
       this.#beganAt = now;
-      this.#isCertain = false;
-      busy.renew(false);
-    } else if (!this.#isCertain && now - this.#beganAt > CERTAIN_MS) {
-      this.#isCertain = true;
       busy.renew();
     }
     if (this.#script !== 'none' && now - this.#beganAt > KILLABLE_MS) {
@@ -145,7 +135,7 @@ export class WorkMeter {
    * Counts the work of reading a key. The first large value of a step does not make the step long,
    * because reading one value cannot be split into slices anyway.
    */
-  spendOnValue(value: Uint8Array | undefined): void {
+  spendOnValue(value: { readonly length: number } | undefined): void {
     const bytes = value?.length ?? 0;
     if (bytes > LOOK_WORK && this.#hasFreeValue) {
       this.#hasFreeValue = false;

@@ -1,6 +1,7 @@
 import type { KeyBounds } from '@dle/protocol';
 import type { LogStore, StoredValue } from '@dle/storage';
 import { type AppliedCounts, firstKeysIn } from './latest-state.js';
+import { type Located, locate } from './located.js';
 
 /** The state that this node has applied. It is read in the same way as `LatestState`. */
 export class AppliedState {
@@ -28,8 +29,12 @@ export class AppliedState {
     return this.#store.getEntry(key);
   }
 
+  locate(key: Uint8Array): Located | undefined {
+    return locate(this.#store, key);
+  }
+
   view(key: Uint8Array): Uint8Array | undefined {
-    return this.#store.getView(key);
+    return this.#store.getSync(key);
   }
 
   keysInOrder(range: KeyBounds, limit: number): Uint8Array[] {

@@ -187,7 +187,7 @@ export class EntryDraft {
     if (this.#givesBack || this.open.length < this.#records) return;
     let gain = freed;
     for (const { key, value } of this.open) {
-      const old = state.view(key);
+      const old = state.locate(key)?.value;
       if (old !== undefined) gain += recordBytes(key.length, old.length);
       if (value !== undefined) gain -= recordBytes(key.length, value.length);
     }

@@ -5,6 +5,7 @@ import { NOT_IN_MEMORY, RecordKind } from '@dle/storage/internal';
 import { unavailable } from '../shared/errors.js';
 import { thresholds } from '../shared/thresholds.js';
 import { FirstKeys } from './first-keys.js';
+import { type Located, locate } from './located.js';
 import { PageCache } from './page-cache.js';
 import { PendingWrites } from './pending-writes.js';
 import { RecentDeletes } from './recent-deletes.js';
@@ -44,7 +45,7 @@ export class LatestState {
     this.#counts = counts;
     this.#firstKeys = new FirstKeys({
       list: (range, limit) => this.keysInOrder(range, limit),
-      exists: (key) => this.read(key) !== undefined,
+      exists: (key) => this.has(key),
     });
   }
 
@@ -203,10 +204,18 @@ export class LatestState {
     return this.#store.cold.isCold(key, true);
   }
 
+  /** Does the same as `read`, but copies a large value only on demand, within the current task. */
+  locate(key: Uint8Array): Located | undefined {
+    const pending = this.#pending.get(key);
+    if (pending === undefined) return locate(this.#store, key);
+    const { value, index } = pending;
+    return value && { value, index };
+  }
+
   /** Does the same as `read`, faster and without the index. */
   view(key: Uint8Array): Uint8Array | undefined {
     const pending = this.#pending.get(key);
-    return pending === undefined ? this.#store.getView(key) : pending.value;
+    return pending === undefined ? this.#store.getSync(key) : pending.value;
   }
 
   /** To be called regularly. */

@@ -1,6 +1,8 @@
 import type { LogStore, Snapshot, StoredValue } from '@dle/storage';
+import { MappedValue } from '@dle/storage/internal';
 import { AppliedState } from './applied-state.js';
 import type { AppliedCounts } from './latest-state.js';
+import { type Located, locate, wholeOf } from './located.js';
 
 /** A snapshot of the applied state, for a read that takes many turns of the event loop. */
 export class PinnedState extends AppliedState {
@@ -25,10 +27,10 @@ export class PinnedState extends AppliedState {
   /**
    * Tries the key index first: it is much faster than the snapshot, and most records are unchanged.
    */
-  override read(key: Uint8Array): StoredValue | undefined {
+  #locateNow(key: Uint8Array): Located | undefined {
     const store = this.#store;
     const snapshot = this.#snapshot;
-    const found = store.getEntry(key);
+    const found = locate(store, key);
     if ((found?.index ?? store.appliedIndex) <= snapshot.index) return found;
     // The key is copied, because it may be in the reused memory of `lookupKey`.
     const bound = Uint8Array.from(key);
@@ -38,6 +40,24 @@ export class PinnedState extends AppliedState {
     } finally {
       void entries.close();
     }
+  }
+
+  override read(key: Uint8Array): StoredValue | undefined {
+    const found = this.#locateNow(key);
+    return found && { value: wholeOf(found.value), index: found.index };
+  }
+
+  /** The value stays readable in later turns: if compaction has moved it, it is found again. */
+  override locate(key: Uint8Array): Located | undefined {
+    const found = this.#locateNow(key);
+    if (!(found?.value instanceof MappedValue)) return found;
+    const ownKey = Uint8Array.from(key);
+    let value: Located['value'] = found.value;
+    const subarray = (start: number, end: number): Uint8Array => {
+      if (value instanceof MappedValue && !value.isMapped) value = this.#locateNow(ownKey)!.value;
+      return value.subarray(start, end);
+    };
+    return { value: { length: value.length, subarray }, index: found.index };
   }
 
   override view(key: Uint8Array): Uint8Array | undefined {

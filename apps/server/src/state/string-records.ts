@@ -1,9 +1,10 @@
 import { equalBytes, MAX_VALUE_BYTES } from '@dle/common';
 import { MAX_OWNED_KEY_BYTES } from '@dle/protocol';
-import { PagedString } from '@dle/redis/internal';
+import { PagedString, type Ranges } from '@dle/redis/internal';
 import type { LogStore, StoredValue } from '@dle/storage';
 import { thresholds } from '../shared/thresholds.js';
 import { keyIndexOf, type StoredPages, stringIn } from './lifetime-records.js';
+import { locate, wholeOf } from './located.js';
 import { lifetimeKey, stringPageKey } from './system-keys.js';
 
 /*
@@ -28,7 +29,7 @@ export function valueOfString(string: PagedString): Uint8Array {
 /** Opens a string for reading. `view` returns the records of the store. */
 export function readString(
   { id, head }: StoredPages,
-  base: Uint8Array,
+  base: Ranges,
   view: (key: Uint8Array) => Uint8Array | undefined,
 ): PagedString {
   const record = (number: number): Uint8Array | undefined => view(stringPageKey(id, number));
@@ -36,8 +37,8 @@ export function readString(
 }
 
 /** Whether the record of a key can belong to a paged string. Small values need no further lookup. */
-export function mayHavePages(value: Uint8Array): boolean {
-  if (value.length === STRING_LABEL.length) return equalBytes(value, STRING_LABEL);
+export function mayHavePages(value: Ranges): boolean {
+  if (value.length === STRING_LABEL.length) return equalBytes(wholeOf(value), STRING_LABEL);
   return value.length > Math.min(thresholds.plainStringBytes, thresholds.rewrittenStringBytes);
 }
 
@@ -45,8 +46,8 @@ export function mayHavePages(value: Uint8Array): boolean {
 export function pagedValueOf(store: LogStore, key: Uint8Array): StoredValue | undefined {
   const record = key.length > MAX_OWNED_KEY_BYTES ? undefined : store.getEntry(lifetimeKey(key));
   const stored = record && stringIn(record.value);
-  const found = stored && store.getEntry(key);
+  const found = stored && locate(store, key);
   if (found === undefined || found.index !== keyIndexOf(record!)) return undefined;
-  const string = readString(stored!, found.value, (page) => store.getView(page));
+  const string = readString(stored!, found.value, (page) => store.getSync(page));
   return { value: valueOfString(string), index: record!.index };
 }

@@ -222,7 +222,7 @@ export class Expiry {
       if (isDue(own, now)) {
         if (due !== own.due && due !== own.filedAt) draft.delete(deadline);
         keys.push(key);
-        bytes += state.view(key)?.length ?? 0;
+        bytes += state.locate(key)?.value.length ?? 0;
       } else {
         draft.delete(deadline);
         lifetimes.refile(batch, draft, key, own);
@@ -260,7 +260,7 @@ export function deleteExpired(
     const collection = collectionIn(record.value);
     if (collection !== undefined) dropPages(batch, draft, collection);
     // If a later plain put has replaced the value, the key does not expire.
-    const isSame = batch.state.read(key)?.index === keyIndexOf(record);
+    const isSame = batch.state.locate(key)?.index === keyIndexOf(record);
     if (!isSame) continue;
     draft.delete(key);
     events.push({ name: 'expired', key });

@@ -16,7 +16,7 @@ const KEPT_BYTES: number = memoryScale.ofBuffers(32 * 1024 * 1024);
 /** Rebuilding a value can yield after this many pages. */
 const STEP_PAGES = 256;
 
-export type HistoryStore = Pick<LogStore, 'log' | 'getEntry' | 'getView' | 'cold'>;
+export type HistoryStore = Pick<LogStore, 'log' | 'getEntry' | 'getSync' | 'cold'>;
 
 /** One revision of a paged string. */
 export interface StringChange {
@@ -99,7 +99,7 @@ export class StringHistory {
     if (base === undefined) return undefined;
     const value = withLength(base, length);
     // The page directory only grows, so the current one lists all pages of the old revision.
-    const string = readString(stored, base, (key) => store.getView(key));
+    const string = readString(stored, base, (key) => store.getSync(key));
     const end = Math.ceil(length / pageBytes);
     const newer = new Set<number>();
     let [found, last] = [0, revision];
@@ -145,7 +145,7 @@ export class StringHistory {
     const base =
       (yield* this.#read(() => {
         const present = this.#store.getEntry(key);
-        return present?.index === baseIndex ? present.value : this.#store.getView(copy);
+        return present?.index === baseIndex ? present.value : this.#store.getSync(copy);
       })) ?? (yield* this.#logValues.read(baseIndex, key));
     // The pages of a string are deleted with the copy, and the base alone is then of no use.
     if (base !== undefined || stored.head.pageCount > 0) return base;

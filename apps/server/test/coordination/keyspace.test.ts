@@ -2,7 +2,7 @@
 
 import { DleError, toBytes, toText } from '@dle/common';
 import { LogStore } from '@dle/storage';
-import { RecordKind } from '@dle/storage/internal';
+import { RecordKind, readersOf } from '@dle/storage/internal';
 import { onVirtualTime } from '@dle/virtual/testing';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
@@ -323,13 +323,12 @@ describe('the time of a turn', () => {
   async function slowValues(count: number, ms: number): Promise<string[]> {
     const keys = Array.from({ length: count }, (_, at) => `large${at}`);
     for (const key of keys) await node.redis([`SETRANGE ${key} ${MIB} x`]);
-    for (const method of ['getEntry', 'getView'] as const) {
-      const read = node.store[method].bind(node.store) as (key: Uint8Array) => never;
-      vi.spyOn(node.store, method).mockImplementation((key) => {
-        if (toText(key as Uint8Array)?.startsWith('large')) node.clock.spend(ms);
-        return read(key as Uint8Array);
-      });
-    }
+    const { reader } = readersOf(node.store);
+    const locate = reader.locate.bind(reader);
+    vi.spyOn(reader, 'locate').mockImplementation((key, maxCopied) => {
+      if (toText(key)?.startsWith('large')) node.clock.spend(ms);
+      return locate(key, maxCopied);
+    });
     return keys;
   }
 

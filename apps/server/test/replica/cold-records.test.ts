@@ -284,10 +284,9 @@ it('a step whose records do not stay in memory ends, as a long step', LONG, asyn
   const { cold } = cluster.node(1).internals.store;
   const load = cold.load.bind(cold);
   cold.load = (wanted) => load(wanted).then(() => vfs.dropCaches());
-  let isLong = false;
-  cluster.node(1).internals.busy.onLong(() => {
-    isLong = true;
-  });
+  const { mark } = cluster.node(1).internals.busy.counters;
+  const markBefore = mark[0];
   expect(await redis.mget(...KEY_NAMES)).toEqual(KEY_NAMES.map(() => VALUE));
+  const isLong = mark[0] !== markBefore;
   expect([disk.blocked > 0, isLong]).toEqual([true, true]);
 });

@@ -1,7 +1,6 @@
-import { getHeapStatistics, setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
+import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
 import { DleError } from '@dle/common';
-import { memoryScale } from '@dle/common/internal';
+import { garbageCollector, memoryScale } from '@dle/common/internal';
 
 /*
  * Only V8 knows what a script keeps alive: a string may share its bytes with others, or hold on to
@@ -27,8 +26,10 @@ const SLACK = 48 * MIB;
 const INHERITED_BYTES = 2 * SLACK;
 /** That garbage is collected if it could raise a limit by more than this share. */
 const INHERITED_SHARE = 1 / 4;
-/** The part of V8's limit that is left for the young generation, and for the host. */
+/** The part of the heap's limit that is left for the young generation, and for the host. */
 const HEAP_RESERVE = 80 * MIB;
+/** That limit has room for this much of the young generation's pages. */
+const YOUNG_BYTES = 32 * MIB;
 /**
  * The limit for one string or table. V8 has no strings of twice this size, and its larger arrays
  * are slow.
@@ -43,35 +44,34 @@ interface Usage {
   readonly room: number;
 }
 
-let collector: (() => void) | undefined;
+/**
+ * Fetched when this module is loaded, so that no script changes a flag of V8. Without it, the
+ * garbage of a script counts until V8 collects it.
+ */
+const collectGarbage = garbageCollector();
 /** The memory that the process needed, without garbage, when the last large script began. */
 let floor: number | undefined;
 
 function usage(): Usage {
   const found = getHeapStatistics();
-  const { used_heap_size: heap, heap_size_limit: limit } = found;
+  const heap = found.used_heap_size;
+  const limit = memoryScale.memory.heapBytes;
   // V8 aborts after four collections in a row that leave its old generation 80 % full.
   const reach = Math.max(Math.min(limit - HEAP_RESERVE, limit * 0.75), limit / 2);
-  return { heap, total: heap + found.external_memory, room: reach - found.total_heap_size };
+  const room = reach - found.total_heap_size + spareYoungBytes();
+  return { heap, total: heap + found.external_memory, room };
+}
+
+/** Returns the empty part of a large young generation, which takes nothing from the old one. */
+function spareYoungBytes(): number {
+  const young = getHeapSpaceStatistics().find((space) => space.space_name === 'new_space');
+  if (young === undefined) return 0;
+  return Math.max(0, young.space_size - Math.max(young.space_used_size, YOUNG_BYTES));
 }
 
 function usageWithoutGarbage(): Usage {
-  collector ??= globalThis.gc ?? findCollector();
-  collector();
+  collectGarbage?.();
   return usage();
-}
-
-/**
- * Returns the function `gc`. V8 adds it to the contexts that are created while `--expose-gc` is
- * set.
- */
-function findCollector(): () => void {
-  const exposed = runInNewContext('globalThis.gc');
-  if (exposed !== undefined) return exposed;
-  setFlagsFromString('--expose-gc');
-  const found = runInNewContext('gc');
-  setFlagsFromString('--no-expose-gc');
-  return found;
 }
 
 /** Limits the memory of one run: heap and buffers. */
@@ -139,7 +139,10 @@ export class MemoryLimit {
   }
 
   #refuse(what: string, needed: number): never {
-    const message = `the script needs ${what}, and has changed nothing: give each call less to do`;
+    const hint = collectGarbage
+      ? ''
+      : ', or start Node with --expose-gc so that garbage does not count';
+    const message = `the script needs ${what}, and has changed nothing: give each call less to do${hint}`;
     throw new DleError(
       'DLE_LIMIT',
       message + memoryScale.advice(DEFAULT_MAX_BYTES, FULL_MAX_BYTES, needed),

@@ -1,6 +1,7 @@
 import { writeSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { Readable } from 'node:stream';
+import { knowsNodeInternals } from '@dle/common/internal';
 import type { Borrower, DirectIo } from './shortcuts.js';
 
 /*
@@ -14,8 +15,7 @@ import type { Borrower, DirectIo } from './shortcuts.js';
  * off.
  */
 
-const isNode = process.versions.bun === undefined && process.versions.deno === undefined;
-const isOn = (): boolean => isNode && process.env.DLE_DIRECT_IO !== '0';
+const isOn = (): boolean => knowsNodeInternals() && process.env.DLE_DIRECT_IO !== '0';
 
 /** The errors of a lost connection. The operating system may report them only once. */
 const LOST: ReadonlySet<string | undefined> = new Set(['ECONNRESET', 'EPIPE', 'ETIMEDOUT']);

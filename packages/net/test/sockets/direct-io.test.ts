@@ -59,6 +59,16 @@ test('DLE_DIRECT_IO=0 leaves sockets as they are', async () => {
   }
 });
 
+test('a Node that is newer than those tested gets plain sockets', async () => {
+  const claim = (value: string) => void Object.defineProperty(process.versions, 'node', { value });
+  const { node } = process.versions;
+  claim('99.0.0');
+  onTestFinished(() => claim(node));
+  for (const { lend, writeNow } of Object.values(await connectedSockets())) {
+    expect([lend, writeNow]).toEqual([undefined, undefined]);
+  }
+});
+
 describe('lend', () => {
   test.each(['dialed', 'accepted'] as const)('works on this Node for a %s socket', async (side) => {
     const pair = await connectedSockets();

@@ -4,6 +4,7 @@ import { TOO_LONG } from '../protocol/errors.js';
 import { MAX_REPLY_BYTES, replyAdvice } from '../protocol/replies.js';
 import { type Content, MAX_STRING_BYTES, PlainString } from '../strings/content.js';
 import type { PagedString } from '../strings/paged-string.js';
+import { UnreadString } from '../strings/unread-string.js';
 
 /* How commands read and change parts of a string, whether it is plain or has pages. */
 
@@ -16,6 +17,7 @@ export type Changeable = PlainString | PagedString;
 
 /** Returns the content of a stored string. An absent key counts as an empty string. */
 export function contentOf(stored: StoredString | undefined): Content {
+  if (stored instanceof UnreadString) return stored;
   return stored === undefined ? NOTHING : (stored.paged ?? new PlainString(stored.value));
 }
 
@@ -129,5 +131,5 @@ export function forNewExpiry(
   const paged =
     pagedForChange(keyspace, key, stored, stored.value.length, 0) ??
     keyspace.strings.keep?.(key, stored.value);
-  return paged === undefined ? stored : { ...stored, paged };
+  return paged === undefined ? stored : { ...stored, value: EMPTY_BYTES, paged };
 }

@@ -7,7 +7,7 @@ import {
   systemClock,
   systemRandom,
 } from '@dle/common';
-import { atOnce, latin1, type TimeBudget } from '@dle/common/internal';
+import { atOnce, knowsNodeInternals, latin1, type TimeBudget } from '@dle/common/internal';
 import type { Command, KeyChange } from '../backend.js';
 import { BackendWithDefaults, type MinimalBackend } from '../minimal-backend.js';
 import { isWord } from '../protocol/words.js';
@@ -257,10 +257,13 @@ type Arrival = [socket: PortSocket, host?: PortHost];
 /** Serves the client of a new connection until the connection closes. */
 function serve(state: PortState, id: number, ...[socket, host = NO_HOST]: Arrival): Connection {
   const { remoteAddress, remotePort, localAddress, localPort } = socket as Partial<Socket>;
+  const handle = knowsNodeInternals()
+    ? (socket as { _handle?: { fd?: number } })._handle
+    : undefined;
   const addresses = {
     remote: `${remoteAddress}:${remotePort}`,
     local: `${localAddress}:${localPort}`,
-    descriptor: (socket as { _handle?: { fd?: number } })._handle?.fd ?? -1,
+    descriptor: handle?.fd ?? -1,
   };
   const connection = new Connection(
     socket,

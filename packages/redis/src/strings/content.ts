@@ -1,6 +1,12 @@
 /** The longest string of Redis: 2^32 bits. */
 export const MAX_STRING_BYTES: number = 512 * 1024 * 1024;
 
+/** A `Uint8Array`, or stored bytes of which `subarray` fetches only the range that is asked for. */
+export interface Ranges {
+  readonly length: number;
+  subarray(start: number, end: number): Uint8Array;
+}
+
 /** Some bytes of a string, from the offset `start` on. */
 export interface Part {
   readonly start: number;

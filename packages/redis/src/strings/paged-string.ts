@@ -1,6 +1,6 @@
 import { DleError, EMPTY_BYTES, MAX_VALUE_BYTES } from '@dle/common';
 import { isZero } from '@dle/common/internal';
-import type { Content, Part } from './content.js';
+import type { Content, Part, Ranges } from './content.js';
 import type { StringHead } from './head.js';
 import { Page } from './page.js';
 
@@ -26,7 +26,7 @@ export interface StringHost {
    * The plain value that supplies the bytes where there is no page. The head says whether there is
    * one.
    */
-  readonly base: Uint8Array;
+  readonly base: Ranges;
   /** See `Keyspace.spend`. */
   spend(work: number): void;
   /**
@@ -91,7 +91,7 @@ export class PagedString implements Content {
     if (offset >= this.length) return 0;
     const page = this.#keptPage(Math.floor(offset / this.#pageBytes));
     if (page !== undefined) return page.byteAt(offset % this.#pageBytes);
-    return offset < this.baseBytes ? this.#host.base[offset]! : 0;
+    return offset < this.baseBytes ? this.#host.base.subarray(offset, offset + 1)[0]! : 0;
   }
 
   read(start: number, end: number): Uint8Array {

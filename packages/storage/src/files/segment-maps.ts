@@ -29,7 +29,7 @@ const MAX_MAPS = 32_768;
 const PREFAULT_BYTES = 2 * 1024 * 1024;
 
 /**
- * JavaScript gets a buffer for each window of this size in a map. V8 starts a full collection when
+ * `getView` gets a buffer for each window of this size in a map. V8 starts a full collection when
  * its external memory grows by 64 MiB, so a buffer of a whole segment would cause one each time.
  */
 const WINDOW_BYTES = 16 * 1024 * 1024;
@@ -68,6 +68,8 @@ const PART_OF_MEMORY = 1 / 2;
  * positions of written records.
  */
 export class SegmentMaps {
+  /** A counter that rises whenever a map is removed. */
+  removals = 0;
   readonly #lookup: Lookup;
   readonly #files: SegmentFiles;
   readonly #slots: SegmentSlots;
@@ -214,6 +216,7 @@ export class SegmentMaps {
     const mapped = this.#sizes[slot];
     if (mapped === undefined) return;
     this.#count--;
+    this.removals++;
     this.#lookup.unmap(slot);
     this.#sizes[slot] = undefined;
     this.#shown[slot] = undefined;
@@ -251,6 +254,7 @@ export class SegmentMaps {
   close(): void {
     // The files were only read, so a failed close changes nothing.
     this.begin().catch(() => {});
+    this.removals++;
     this.#lookup.release();
     this.#shown.length = 0;
   }
@@ -273,7 +277,7 @@ export function createNativeIndex(
   },
   options: { readonly seed: HashSeed; readonly segmentSize: number },
 ): NativeIndex {
-  const results = new Uint32Array(4);
+  const results = new Uint32Array(5);
   const { low, high } = options.seed;
   const lookup = binding.createLookup(low, high, results, components.live.counts);
   const maps = new SegmentMaps({ ...components, lookup }, options.segmentSize);

@@ -7,11 +7,12 @@ import type { SegmentReader } from '../files/segment-reader.js';
 import type { KeyIndex } from '../key-index/key-index.js';
 import { NO_POSITION, type Position } from '../key-index/position.js';
 import { RecordKind, type RecordView } from '../log/record.js';
-import { ABSENT, ASK } from '../native/lookup.js';
+import { ABSENT, ASK, NO_ROOM } from '../native/lookup.js';
 import { copyOf } from '../shared/bytes.js';
 import { corrupt } from '../shared/errors.js';
 import type { StoredValue } from '../shared/types.js';
 import type { ColdReads } from './cold-reads.js';
+import { type LocatedValue, MappedValue } from './mapped-value.js';
 import { ValuePool } from './value-pool.js';
 
 interface KeyReaderComponents {
@@ -72,6 +73,7 @@ export class KeyReader {
       const length = native.lookup.get(key, pool.bytes, pool.at);
       if (length >= 0) return pool.take(length);
       if (length === ABSENT) return undefined;
+      if (length === NO_ROOM) return this.#unpooled(native).subarray();
     }
     const record = this.find(key);
     return record === undefined ? undefined : pool.copy(record.value);
@@ -85,7 +87,7 @@ export class KeyReader {
     const native = this.usableNative();
     if (native !== undefined) {
       const length = native.lookup.get(key, target, 0);
-      if (length !== ASK) return length;
+      if (length >= ABSENT) return length;
     }
     const record = this.find(key);
     if (record === undefined) return ABSENT;
@@ -119,22 +121,32 @@ export class KeyReader {
 
   /** As `LogStore.getEntry`. */
   getEntry(key: Uint8Array): StoredValue<StoredBytes> | undefined {
+    return this.locate(key, Number.POSITIVE_INFINITY) as StoredValue<StoredBytes> | undefined;
+  }
+
+  /** As `getEntry`, but a value above `maxCopied` bytes may stay in its memory map. */
+  locate(key: Uint8Array, maxCopied: number): LocatedValue | undefined {
+    const pool = this.#pool;
     const native = this.usableNative();
     if (native !== undefined) {
-      const length = native.lookup.locate(key);
+      const length = native.lookup.get(key, pool.bytes, pool.at);
       if (length === ABSENT) return undefined;
       if (length !== ASK) {
-        const { results, maps } = native;
-        const offset = results[1]!;
-        const index = results[2]! + results[3]! * 2 ** 32;
-        const buffer = maps.bufferOf(results[0]!, offset, length);
-        if (buffer !== undefined) {
-          return { value: new StoredBytes(buffer, inWindow(offset), length), index };
-        }
+        const index = native.results[2]! + native.results[3]! * 2 ** 32;
+        if (length >= 0) return { value: pool.take(length), index };
+        const mapped = this.#unpooled(native);
+        return { value: mapped.length > maxCopied ? mapped : mapped.subarray(), index };
       }
     }
     const record = this.find(key);
-    return record && { value: copyOf(record.value), index: record.index };
+    return record && { value: pool.copy(record.value), index: record.index };
+  }
+
+  /** Returns the value for which the addon has found no room in the pool. */
+  #unpooled(native: NativeIndex): MappedValue {
+    this.#pool.checkPresent();
+    const { results } = native;
+    return new MappedValue(native, results[0]!, results[1]!, results[4]!);
   }
 
   /** As `getSync`, in the thread pool. */

@@ -3,7 +3,7 @@ import { DleError, isBytes, StoredBytes } from '@dle/common';
 import { isEmpty } from '@dle/common/internal';
 import { type ClearList, unlessCleared } from '../files/clear-list.js';
 import type { RecordLoader, Wanted } from '../files/record-loader.js';
-import { inWindow, type NativeIndex } from '../files/segment-maps.js';
+import type { NativeIndex } from '../files/segment-maps.js';
 import type { SegmentReader } from '../files/segment-reader.js';
 import type { KeyIndex } from '../key-index/key-index.js';
 import { NO_POSITION } from '../key-index/position.js';
@@ -15,6 +15,7 @@ import type { BytesLike, StoredValue } from '../shared/types.js';
 import type { ColdReads } from './cold-reads.js';
 import type { KeyReader } from './key-reader.js';
 import { CANDIDATE, KeyTable, MAX_KEYS, READ } from './key-table.js';
+import { type LocatedValue, MappedValue } from './mapped-value.js';
 import { MAX_POOLED_BYTES, ValuePool } from './value-pool.js';
 
 /** A larger table is not kept for the next call. */
@@ -76,6 +77,13 @@ export class ManyReader {
     this.#verifySync(table, (at, record) => {
       values[at] = pool.copy(record.value);
     });
+    this.#copyMapped(table, values);
+    return values;
+  }
+
+  /** Copies the values that the addon has verified in the memory maps. */
+  #copyMapped(table: KeyTable, values: Values): void {
+    const pool = this.#pool;
     const { rows, count } = table;
     pool.checkPresent();
     // The values from this row on have a place in the pool, and are not copied yet.
@@ -95,7 +103,6 @@ export class ManyReader {
       from = at + 1;
     }
     this.#native?.lookup.copyValues(rows, count, from, pool.bytes);
-    return values;
   }
 
   /** As `LogStore.getManyInto`. */
@@ -124,20 +131,33 @@ export class ManyReader {
 
   /** As `LogStore.getManyEntries`. */
   getEntries(keys: readonly BytesLike[]): Entries {
+    return this.locate(keys, Number.POSITIVE_INFINITY) as Entries;
+  }
+
+  /** As `getEntries`, but values above `maxCopied` bytes may stay in their memory maps. */
+  locate(keys: readonly BytesLike[], maxCopied: number): (LocatedValue | undefined)[] {
     const table = this.#tableOf(keys);
-    const entries: Entries = new Array(table.count).fill(undefined);
+    const entries: (LocatedValue | undefined)[] = new Array(table.count).fill(undefined);
     this.#verifySync(table, (at, { value, index }) => {
-      entries[at] = { value: copyOf(value), index };
+      entries[at] = { value: this.#pool.copy(value), index };
     });
     for (let at = 0; at < table.count; at++) {
       const length = table.lengthAt(at);
-      if (length < 0) continue;
-      const offset = table.valueOffsetAt(at);
-      const buffer = this.#native!.maps.bufferOf(table.slotAt(at), offset, length);
-      const value = buffer
-        ? new StoredBytes(buffer, inWindow(offset), length)
-        : this.#ownValue(table, at);
+      if (length <= maxCopied) continue;
+      const value = new MappedValue(
+        this.#native!,
+        table.slotAt(at),
+        table.valueOffsetAt(at),
+        length,
+      );
       entries[at] = { value, index: table.indexAt(at) };
+      table.setLength(at, READ);
+    }
+    const values: Values = new Array(table.count).fill(undefined);
+    this.#copyMapped(table, values);
+    for (let at = 0; at < table.count; at++) {
+      const value = values[at];
+      if (value !== undefined) entries[at] = { value, index: table.indexAt(at) };
     }
     return entries;
   }

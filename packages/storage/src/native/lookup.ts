@@ -2,6 +2,8 @@
 export const ABSENT = -1;
 /** The TypeScript code has to do the work, for example because of damage or a missing map. */
 export const ASK = -2;
+/** `get` has found and verified a value that does not fit into its target. */
+export const NO_ROOM = -3;
 
 /** `runMerge` has stopped because an index page is full. */
 export const SPLIT = -2;
@@ -105,14 +107,16 @@ export interface Lookup extends PageListener {
    */
   show(slot: number, window: number, size: number): ArrayBuffer | undefined;
   /**
-   * Copies the value of `key` to the offset `at` of `target`. Returns its length, `ABSENT` or
-   * `ASK`.
+   * Copies the value of `key` to the offset `at` of `target`. Returns its length, `ABSENT`,
+   * `NO_ROOM` or `ASK`. Sets `results` as `locate` does.
    */
   get(key: Uint8Array, target: Uint8Array, at: number): number;
+  /** Fills `target` with the bytes of the map at `slot` from `offset` on. Verifies nothing. */
+  copy(slot: number, offset: number, target: Uint8Array): void;
   /**
    * Finds the value of `key`. Returns its length, `ABSENT` or `ASK`. Sets `results[0]` to the slot
    * of its segment and `results[1]` to its offset there. The next two results are the low and the
-   * high half of the index of its entry.
+   * high half of the index of its entry, and the last one is its length.
    */
   locate(key: Uint8Array): number;
   /**

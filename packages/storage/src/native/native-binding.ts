@@ -4,7 +4,7 @@ import type { LookupBinding } from './lookup.js';
  * Version of the interface between TypeScript and C. Increase it here and in native/dle.h when a
  * function changes.
  */
-export const NATIVE_VERSION = 38;
+export const NATIVE_VERSION = 39;
 
 /** The functions that the addon exports. Functions that return an errno return 0 on success. */
 export interface NativeBinding extends LookupBinding {
@@ -36,11 +36,9 @@ export interface NativeBinding extends LookupBinding {
    */
   writeAt(descriptor: number, bytes: Uint8Array, length: number, position: number): number;
   /**
-   * Sets whether `malloc` keeps free memory of the whole process for reuse. If not, also returns
-   * what is free now to the system. Does nothing without glibc.
+   * Makes `malloc` return the free memory of the whole process to the system, now and from now on.
+   * Does nothing without glibc.
    */
-  keepFreeMemory(keeps: boolean): void;
-  /** Returns what is free now to the system, and changes no setting. */
   returnFreeMemory(): void;
   /**
    * Returns the milliseconds of a monotonic clock that includes the time while the machine is

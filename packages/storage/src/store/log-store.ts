@@ -51,6 +51,7 @@ import {
   TASK_OPTIONS,
   WRITE_OPTIONS,
 } from './options.js';
+import { offerReaders } from './readers.js';
 import { isShared, openShared, type Share } from './shared-stores.js';
 import { type InSpaces, namesSpace, type SpacesConditionalOptions, StoreSpace } from './space.js';
 import { StoreStates } from './states.js';
@@ -173,6 +174,7 @@ export class LogStore {
     this.#states = states;
     this.#parts = states.current;
     this.#durability = durability;
+    offerReaders(this, () => this.#parts.keys);
   }
 
   /** The log of the store. In a replicated store, Raft appends to it. */
@@ -313,15 +315,15 @@ export class LogStore {
 
   /**
    * Returns the value without a copy, which is the fastest read. Do not write to it. The value
-   * stays valid after later writes, deletes, and the close of the store. It keeps the memory map of
-   * its whole segment alive, so copy values that you keep.
+   * stays valid after later writes, deletes, and the close of the store. It keeps the memory map and
+   * the disk space of its whole segment until V8 collects it, which can be long after its last use.
    */
   getView(key: BytesLike): StoredBytes | undefined {
     return this.#parts.keys.reader.getView(this.#encoder.key(key));
   }
 
   /**
-   * Returns the value as `getView` does, with the index of the log entry that wrote it. Undefined
+   * Returns the value as `getSync` does, with the index of the log entry that wrote it. Undefined
    * if the key does not exist.
    */
   getEntry(key: BytesLike): StoredValue<StoredBytes> | undefined {

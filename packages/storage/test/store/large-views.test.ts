@@ -23,11 +23,14 @@ it.runIf(nativeStatus().loaded)(
       store.getView(key);
       const entries = [store.getEntry(key)!, store.getManyEntries([key])[0]!];
       expect(entries.map(({ index }) => index)).toEqual([1, 1]);
-      for (const view of [store.getView(key)!, ...entries.map((entry) => entry.value)]) {
-        expect(value.equals(view)).toBe(true);
-        expect(view.buffer === store.getView(key)!.buffer).toBe(true);
-        expect(view.buffer.byteLength).toBeLessThan(32 * MIB);
+      for (const entry of entries) {
+        expect(value.equals(entry.value)).toBe(true);
+        expect(entry.value.buffer.byteLength).toBeLessThanOrEqual(Math.max(value.length, 16_384));
       }
+      const view = store.getView(key)!;
+      expect(value.equals(view)).toBe(true);
+      expect(view.buffer === store.getView(key)!.buffer).toBe(true);
+      expect(view.buffer.byteLength).toBeLessThan(32 * MIB);
     }
   },
 );

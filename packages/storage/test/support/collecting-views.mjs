@@ -9,14 +9,16 @@ const [, , directory, thread] = process.argv;
 if (thread === 'worker' && isMainThread) {
   new Worker(new URL(import.meta.url), { argv: [directory] });
 } else {
-  const keys = Array.from({ length: 24 }, (_, at) => `photo/${at}`);
+  const store = await LogStore.open(directory);
+  const keys = Array.from({ length: 80 }, (_, at) => `photo/${at}`);
   for (let round = 0; round < 3; round++) {
-    const store = await LogStore.open(directory);
-    if (round === 0) await Promise.all(keys.map((key) => store.put(key, Buffer.alloc(2 ** 20))));
-    globalThis.held = keys.map((key) => store.getView(key));
-    await store.close();
+    for (const key of keys) await store.put(key, Buffer.alloc(500_000, round));
+    for (const key of keys) store.getView(key);
+    await store.compact();
     globalThis.gc();
     await nextTurn();
   }
+  globalThis.held = keys.map((key) => store.getView(key));
+  await store.close();
   console.log('alive');
 }

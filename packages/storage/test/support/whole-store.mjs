@@ -49,7 +49,7 @@ function hashOf(values) {
 
 // This call uses functions that only glibc has.
 const { nativeBinding } = await import(entry.replace(/index\.js$/, 'internal.js'));
-for (const keeps of [true, false]) nativeBinding()?.keepFreeMemory(keeps);
+nativeBinding()?.returnFreeMemory();
 
 console.log(nativeStatus().loaded ? 'with the addon' : 'without the addon');
 let store = await LogStore.open(directory, options);
