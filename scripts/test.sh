@@ -58,9 +58,11 @@ if [ $tier = all ]; then
   step 'installation from git' node scripts/check-git-install.mjs &
   step 'packages as their users get them' node scripts/check-packages.mjs
   step 'Windows' node scripts/check-windows.mjs
+  wait
+  step 'the addon with sanitizers' node scripts/check-sanitizers.mjs
+  step 'the package on each version of Node' node scripts/check-node-versions.mjs
   # Packing has rebuilt the pages. A test that builds would restore them while others read.
   step 'build' node scripts/setup.mjs
-  wait
 fi
 
 names=()

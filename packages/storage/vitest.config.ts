@@ -37,13 +37,16 @@ function temporaryFolders(): Record<string, string> {
   return bavail * bsize < MEMORY_BYTES ? {} : { TMPDIR: MEMORY, DLE_TEST_DISK: tmpdir() };
 }
 
+/** With scripts/check-sanitizers.mjs, the tests load AddressSanitizer, and Vitest itself does not. */
+const LD_PRELOAD = process.env.DLE_TEST_PRELOAD;
+
 const project = (name: string, mode: string, exclude: string[] = []) =>
   packageTests({
     name,
     root: import.meta.dirname,
     exclude,
     // Children of the tests inherit the environment.
-    env: { DLE_NATIVE: mode, ...temporaryFolders() },
+    env: { DLE_NATIVE: mode, ...temporaryFolders(), ...(LD_PRELOAD && { LD_PRELOAD }) },
     setupFiles: [join(import.meta.dirname, 'test/support/equal-bytes.ts')],
   });
 

@@ -99,7 +99,7 @@ function remainingFiles(files, done) {
 }
 
 /** @param {string} file */
-function isLong(file) {
+export function isLong(file) {
   return LONG_FILE.test(readFileSync(file, 'utf8'));
 }
 

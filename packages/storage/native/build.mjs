@@ -2,7 +2,8 @@
  * Compiles the native addon into `prebuilds`. `node native/build.mjs` compiles it for this machine,
  * with `cc` or the compiler in `CC`. With `--all`, it also compiles for each Linux platform that
  * the package supports, with Debian's cross compilers. With `--if-possible`, a missing compiler is
- * not an error, because the package works without the addon.
+ * not an error, because the package works without the addon. `--sanitize` adds AddressSanitizer and
+ * UBSan, for tests.
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs';
@@ -32,6 +33,13 @@ const PLATFORM_FLAGS = {
   linux: ['-Dmemcpy=memmove', '-nostdlib', '-Wl,-z,nodelete', '-lgcc'],
   darwin: ['-undefined', 'dynamic_lookup'],
 };
+
+const SANITIZER_FLAGS = [
+  '-g',
+  '-fsanitize=address,undefined',
+  '-fno-sanitize-recover=all',
+  '-Wl,-z,nodelete',
+];
 
 /** The targets of `--all`, with the machine names of their compilers. */
 const CROSS = { 'linux-x64': 'x86_64-linux-gnu', 'linux-arm64': 'aarch64-linux-gnu' };
@@ -104,7 +112,8 @@ function buildFor(target, compiler) {
   const draft = `${binary}.${process.pid}`;
   try {
     const [platform = ''] = target.split('-');
-    compile(compiler, [`-I${include}`, '-o', draft], PLATFORM_FLAGS[platform] ?? []);
+    const flags = values.sanitize ? SANITIZER_FLAGS : (PLATFORM_FLAGS[platform] ?? []);
+    compile(compiler, [`-I${include}`, '-o', draft], flags);
     renameSync(draft, binary);
   } finally {
     rmSync(draft, { force: true });
@@ -152,7 +161,11 @@ function compile(compiler, paths, platformFlags) {
 }
 
 const { values } = parseArgs({
-  options: { all: { type: 'boolean' }, 'if-possible': { type: 'boolean' } },
+  options: {
+    all: { type: 'boolean' },
+    'if-possible': { type: 'boolean' },
+    sanitize: { type: 'boolean' },
+  },
 });
 const isComplete = build(values.all ?? false);
 if (!isComplete && !values['if-possible']) process.exitCode = 1;

@@ -1,5 +1,8 @@
 /** Builds the released commits from the history of this clone, for the upgrade tests. */
+import { execFile } from 'node:child_process';
+import { renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import type { Client } from '@dle/client';
 import { buildCommit } from '@dle/harness';
 
@@ -32,8 +35,27 @@ export async function loadRelease(name: ReleaseName): Promise<Release> {
   const folder = await buildCommit(COMMITS[name]);
   const client = await import(join(folder, 'packages/client/dist/index.js'));
   return {
-    server: join(folder, 'apps/server/bin/dle-server.js'),
+    server: await onSuitableNode(join(folder, 'apps/server/bin/dle-server.js')),
     dle: join(folder, 'packages/client/bin/dle.js'),
     Client: client.Client,
   };
+}
+
+/**
+ * Released servers abort on Node 24 and newer. There, this returns a script that replaces its own
+ * process with `program` on Node 22.
+ */
+async function onSuitableNode(program: string): Promise<string> {
+  if (Number.parseInt(process.versions.node, 10) < 24) return program;
+  const installer = join(import.meta.dirname, '../../../../scripts/node-versions.mjs');
+  const env = { ...process.env, NODE_EXTRA_CA_CERTS: process.env.DLE_TEST_EXTRA_CA_CERTS };
+  const { stdout } = await promisify(execFile)(process.execPath, [installer, '22'], { env });
+  const source = `
+    const words = ${JSON.stringify([stdout.trim(), program])}.concat(process.argv.slice(2));
+    process.execve(words[0], words, process.env);`;
+  const script = `${program}.on-node-22.cjs`;
+  // Other tests may start the script meanwhile.
+  writeFileSync(`${script}.${process.pid}`, source);
+  renameSync(`${script}.${process.pid}`, script);
+  return script;
 }
