@@ -30,7 +30,7 @@ const { values, positionals } = parseArgs({
 const folder = mkdtempSync(join(tmpdir(), 'dle-wear-in-'));
 
 /**
- * Runs a command with `node` first on the PATH, prints a line for it, and returns whether it passed.
+ * Runs a command with `node` first on the PATH, prints a line, and returns whether it passed.
  *
  * @param {string} title
  * @param {readonly string[]} words

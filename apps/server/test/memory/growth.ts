@@ -91,10 +91,18 @@ interface HeapObject {
   readonly bytes: number;
 }
 
+function takeSnapshot(): Buffer {
+  const stream = getHeapSnapshot();
+  const chunks: Buffer[] = [];
+  // From Node 26 on, `read` returns only one chunk.
+  for (let chunk = stream.read(); chunk !== null; chunk = stream.read()) chunks.push(chunk);
+  return Buffer.concat(chunks);
+}
+
 /** The objects that a garbage collection leaves. */
 class Snapshot {
   /** It stays outside the heap, so that the next snapshot is no larger. */
-  readonly #json: Buffer = getHeapSnapshot().read();
+  readonly #json: Buffer = takeSnapshot();
 
   /** Returns the bytes that each field has gained. An object that moves to another one adds none. */
   growthSince(earlier: Snapshot, uncounted: ReadonlySet<string>): Map<string, number> {

@@ -316,7 +316,7 @@ export class LogStore {
   /**
    * Returns the value without a copy, which is the fastest read. Do not write to it. The value
    * stays valid after later writes, deletes, and the close of the store. It keeps the memory map and
-   * the disk space of its whole segment until V8 collects it, which can be long after its last use.
+   * the disk space of its whole segment until V8 collects it, which can take long.
    */
   getView(key: BytesLike): StoredBytes | undefined {
     return this.#parts.keys.reader.getView(this.#encoder.key(key));

@@ -1,19 +1,18 @@
 /** Gives a node the readers of its store, whose `locate` is not part of `LogStore`. */
 import type { KeyReader } from '../keyspace/key-reader.js';
 import type { ManyReader } from '../keyspace/many-reader.js';
-import type { LogStore } from './log-store.js';
 
 interface Readers {
   readonly reader: KeyReader;
   readonly many: ManyReader;
 }
 
-const readers = new WeakMap<LogStore, () => Readers>();
+const readers = new WeakMap<object, () => Readers>();
 
-export function offerReaders(store: LogStore, current: () => Readers): void {
+export function offerReaders(store: object, current: () => Readers): void {
   readers.set(store, current);
 }
 
-export function readersOf(store: LogStore): Readers {
+export function readersOf(store: object): Readers {
   return readers.get(store)!();
 }
