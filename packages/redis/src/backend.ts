@@ -100,6 +100,8 @@ export interface Endpoint {
   readonly port: number;
   /** The `Backend.node` of that node. The sentinels never name a node without it as the master. */
   readonly node?: number;
+  /** Whether the node stops or cannot apply writes, so that its clients should leave it. */
+  readonly isFailing?: boolean;
   /** @deprecated The port ignores this field. */
   readonly isLeader?: boolean;
   /** The sentinels prefer a node with a higher priority as the master. */

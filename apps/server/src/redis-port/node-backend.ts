@@ -372,8 +372,10 @@ export class NodeBackend implements Omit<Backend, 'provides'> {
       isAnswering || (reachable && member.id === raft?.core.leader);
     const others = [...(transport?.peers ?? [])]
       .filter(answers)
-      .flatMap(({ redisAddress, member }) =>
-        redisAddress ? { ...redisAddress, node: member.id } : [],
+      .flatMap(({ redisAddress, member, report }) =>
+        redisAddress
+          ? { ...redisAddress, node: member.id, isFailing: !report?.health?.canLead }
+          : [],
       );
     return { own: this.#options.own, others };
   }

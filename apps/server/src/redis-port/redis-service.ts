@@ -89,6 +89,7 @@ export class RedisService implements Sentinel {
       const replica = components.consensus()?.replica;
       if (replica !== undefined) this.#scripts.review(replica);
       port.reviewWaits();
+      void port.reviewNodes();
       if ([...(components.consensus()?.transport.peers ?? [])].some(isOlder)) this.#tellOlder();
     };
     review();

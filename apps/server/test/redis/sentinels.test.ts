@@ -92,3 +92,31 @@ it('a leader without a Redis port is not the master', async () => {
   await cluster.startNode(1);
   expect(await mastersAt(started, 1, 3)).toEqual([3, 3]);
 });
+
+it.each(['stopNode', 'killNode', 'partition'] as const)(
+  'a master is called down after %s, also a former one, and no node that serves',
+  async (fault) => {
+    const started = await startRedisCluster(3);
+    const { cluster } = started;
+    await mastersAt(started, 1);
+    const heard: string[] = [];
+    const subscriber = started.connect(3);
+    subscriber.on('pmessage', (_, event, text) => heard.push(`${event} ${text}`));
+    await subscriber.psubscribe('[-+]sdown');
+    const failAndReturn = async (id: number): Promise<void> => {
+      const about = (event: string) => [expect.stringMatching(`^${event} [^@]*${addressOf(id)} `)];
+      await cluster[fault](id);
+      await world.sleep(5_000);
+      expect(heard.splice(0)).toEqual(about('[+]sdown'));
+      if (fault === 'partition') cluster.heal();
+      else await cluster.startNode(id);
+      await world.sleep(10_000);
+      expect(heard.splice(0)).toEqual(about('-sdown'));
+    };
+    await failAndReturn(1);
+    for (const id of [3, 2, 1]) await cluster.client.transferLeadership(id);
+    await world.sleep(30_000);
+    expect(heard).toEqual([]);
+    await failAndReturn(2);
+  },
+);

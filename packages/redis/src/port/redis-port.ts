@@ -150,7 +150,7 @@ export class RedisPort {
     return [numberWord(topic?.since.size ?? 0)];
   }
 
-  /** Tells clients with `+switch-master` if the master has changed since the last call. */
+  /** Tells clients if the master has changed, or a former one has failed, since the last call. */
   reviewNodes(): Promise<void> {
     return this.#state.masters.announce();
   }

@@ -1,8 +1,7 @@
-import type { Backend, Master } from '../../backend.js';
+import type { Backend, Endpoint, Master } from '../../backend.js';
 import { bytesOf } from '../peer-request-words.js';
 
-const CHANNEL = bytesOf('+switch-master');
-/** How many names of masters a port remembers, and how long they may be. */
+/** How many names and addresses of masters a port remembers, and how long a name may be. */
 const MAX_NAMES = 64;
 const MAX_NAME_BYTES = 256;
 export const DEFAULT_NAME = 'dle';
@@ -18,6 +17,8 @@ export class Masters {
   readonly #publish: Publish;
   /** The names under which clients have asked this port, the latest one last. */
   readonly #names = new Set<string>();
+  /** The masters that this port has named before, by address. Clients may have stayed there. */
+  readonly #former = new Map<string, { isDown: boolean }>();
   #announced: Master | undefined;
 
   constructor(backend: Backend, publish: Publish) {
@@ -41,16 +42,47 @@ export class Masters {
     return this.#announced;
   }
 
-  /** Publishes `+switch-master` at this node if the address of the master has changed. */
+  /**
+   * Publishes at this node that the master has changed, or that a former master has failed or is
+   * back. node-redis ignores `+switch-master`. At any of the other events, it asks for the master,
+   * and sends the commands that are in flight at another node a second time. So these events come
+   * only when the successor is known, and never call a node down that serves.
+   */
   async announce(): Promise<void> {
     const backend = this.#backend;
     const old = this.#announced;
     const master = backend.provides('findMaster') ? backend.master : this.#firstEndpoint();
     this.#announced = master ?? old;
-    if (!old || !master || (old.host === master.host && old.port === master.port)) return;
-    const change = `${old.host} ${old.port} ${master.host} ${master.port}`;
-    const names = [...new Set([...master.names, ...this.#names])];
-    await Promise.all(names.map((name) => this.#publish(CHANNEL, bytesOf(`${name} ${change}`))));
+    if (!old || !master) return;
+    const [from, to] = [addressOf(old), addressOf(master)];
+    if (from === to && this.#former.size === 0) return;
+    const { own, others } = backend.endpoints();
+    const serving = [own, ...others].filter(({ isFailing }) => !isFailing).map(addressOf);
+    const sent: unknown[] = [];
+    const publish = (event: string, textOf: (name: string) => string): void => {
+      for (const name of new Set([...master.names, ...this.#names])) {
+        sent.push(this.#publish(bytesOf(event), bytesOf(textOf(name))));
+      }
+    };
+    if (from !== to) {
+      const isDown = !serving.includes(from);
+      this.#former.delete(to);
+      this.#former.set(from, { isDown });
+      if (this.#former.size > MAX_NAMES) this.#former.delete(this.#former.keys().next().value!);
+      if (isDown) {
+        const votes = `${others.length + 1}/${quorumWith(others)}`;
+        publish('+sdown', (name) => `master ${name} ${from}`);
+        publish('+odown', (name) => `master ${name} ${from} #quorum ${votes}`);
+      }
+      publish('+switch-master', (name) => `${name} ${from} ${to}`);
+    }
+    for (const [address, former] of this.#former) {
+      if (former.isDown !== serving.includes(address)) continue;
+      former.isDown = !former.isDown;
+      const sentinel = `sentinel ${address.replace(' ', ':')} ${address}`;
+      publish(former.isDown ? '+sdown' : '-sdown', (name) => `${sentinel} @ ${name} ${to}`);
+    }
+    await Promise.all(sent);
   }
 
   /** For a backend that names no master, all ports choose by the same order. */
@@ -64,4 +96,13 @@ export class Masters {
     if (first === undefined || first.node === node) return this.#announced;
     return { host: first.host, port: first.port, node: first.node!, epoch: epoch + 1, names: [] };
   }
+}
+
+/** Returns the majority of this sentinel and the others. */
+export function quorumWith(others: readonly Endpoint[]): number {
+  return Math.floor((others.length + 1) / 2) + 1;
+}
+
+function addressOf({ host, port }: Endpoint): string {
+  return `${host} ${port}`;
 }

@@ -14,7 +14,7 @@ import {
 } from '../../protocol/replies.js';
 import type { PortClient } from '../client.js';
 import { type PortCommand, portCommand } from '../port-command.js';
-import { DEFAULT_NAME } from './masters.js';
+import { DEFAULT_NAME, quorumWith } from './masters.js';
 
 const NO_MASTER = errorMessage('ERR No such master with that name');
 
@@ -66,7 +66,7 @@ async function describeMaster(name: string, client: PortClient): Promise<Uint8Ar
     'config-epoch': `${master.epoch}`,
     'num-slaves': '0',
     'num-other-sentinels': `${others.length}`,
-    quorum: `${Math.floor((others.length + 1) / 2) + 1}`,
+    quorum: `${quorumWith(others)}`,
   };
   return instance(master, facts, client.protocol, name);
 }
