@@ -2,7 +2,16 @@
 
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -34,6 +43,36 @@ it('a regular backup removes the files of a killed one', async () => {
   child.kill('SIGINT');
   await ended;
   expect(readdirSync(backups)).toEqual([expect.stringMatching(/^dle-.*\.backup$/)]);
+});
+
+it.each([[[]], [['--every', '1h']]])(
+  'the files of killed backups go before the next one needs room, and good ones stay: %j',
+  async (every) => {
+    const [[port], folder] = [await freePorts(1), temporaryFolder()];
+    const [killed, ...good] = [3, 1, 2].map((day) => nameOfBackup(day * 86_400_000));
+    for (const name of good) writeFileSync(join(folder, name), '');
+    for (const ending of ['partial', 'verifying']) mkdirSync(join(folder, `${killed}.${ending}`));
+    // No node listens, so the backup never gets any data.
+    const flags = [...every, '--keep', '1', '--endpoints', `127.0.0.1:${port}`];
+    const child = spawn(process.execPath, [DLE, 'backup', folder, ...flags]);
+    onTestFinished(() => void child.kill('SIGKILL'));
+    const ended = once(child, 'close');
+    const old = () => readdirSync(folder).filter((name) => name.startsWith('dle-1970'));
+    await expect.poll(() => old().sort(), { timeout: 30_000 }).toEqual(good);
+    child.kill('SIGTERM');
+    await ended;
+    expect(old().sort()).toEqual(good);
+  },
+);
+
+it.runIf(existsSync('/dev/full'))('a backup names its full disk (needs Linux)', async () => {
+  const [[port], folder] = [await freePorts(1), temporaryFolder()];
+  await startTarget({ port: port! });
+  mkdirSync(join(folder, 'b.partial'));
+  symlinkSync('/dev/full', join(folder, 'b.partial', 'data'));
+  const { err } = await shell(folder, `dle backup b --endpoints 127.0.0.1:${port}`);
+  expect(err).toContain(`DLE_DISK_FULL: the disk of ${folder} is full`);
+  expect(err).not.toContain('nodes');
 });
 
 it('a restart does not make another backup before its time, and keeps the earlier ones', async () => {

@@ -1,5 +1,5 @@
 import { mkdir, stat } from 'node:fs/promises';
-import { join, resolve } from 'node:path';
+import { basename, dirname, join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
   complain,
@@ -21,7 +21,14 @@ import {
 } from '@dle/client/cli';
 import { DleError } from '@dle/common';
 import type { BackupProgress } from '@dle/server/internal';
-import { type Keep, lastBackupTime, nameOfBackup, parseKeep, tidyBackups } from './kept-backups.js';
+import {
+  type Keep,
+  lastBackupTime,
+  nameOfBackup,
+  parseKeep,
+  tidyBackups,
+  tidyUnfinished,
+} from './kept-backups.js';
 
 interface BackupFlags extends ClusterArguments {
   readonly file: string;
@@ -60,7 +67,9 @@ export const backupCommand: FurtherCommand = {
         ['$0 backup /backups --every 1d --keep 14d --verify', 'a backup each day, until Ctrl-C'],
         ['$0 backup /backups --keep 14d', 'one backup, for example from cron'],
       ])
-      .epilogue('To resume an interrupted backup, run the command again within ten minutes.'),
+      .epilogue(
+        'To resume an interrupted backup to a file, run the command again within ten minutes.',
+      ),
   handler(parsed) {
     const flags = parsed as unknown as BackupFlags;
     return interruptible(async ({ stop }) => {
@@ -97,9 +106,15 @@ async function fileOf(path: string): Promise<string> {
   return linked === resolve(path) ? path : linked;
 }
 
-async function once(flags: BackupFlags, path: string, signal: AbortSignal): Promise<void> {
+/** Makes one backup. With `keep`, it then deletes the old ones beside it. */
+async function once(
+  flags: BackupFlags,
+  path: string,
+  signal: AbortSignal,
+  keep?: Keep,
+): Promise<void> {
   const timeout = flags.timeout ?? DEFAULT_TIMEOUT_MS;
-  await withClient({ ...flags, timeout }, (client) => make(client, flags, path, signal));
+  await withClient({ ...flags, timeout }, (client) => make(client, flags, path, signal, keep));
 }
 
 async function make(
@@ -107,23 +122,21 @@ async function make(
   { verify, quiet }: BackupFlags,
   path: string,
   signal: AbortSignal,
+  keep: Keep | undefined,
 ): Promise<void> {
   // The server is imported only here, because it is large, and the other commands start faster
   // without it.
-  const { verifyBackup, writeBackup } = await import('@dle/server/internal');
+  const { writeBackup } = await import('@dle/server/internal');
   let done: BackupProgress = { records: 0, bytes: 0, totalBytes: 0 };
   const hide = quiet ? () => {} : showProgress(() => done);
   const noted = (progress: BackupProgress): void => {
     done = progress;
   };
-  const written = await writeBackup(client, path, noted, signal).finally(hide);
+  const written = await writeBackup(client, path, noted, signal, verify).finally(hide);
   const what = `${path}: ${written.records} records, as of index ${written.index}`;
-  if (!verify) {
-    process.stdout.write(`${what}\n`);
-    return;
-  }
-  await verifyBackup(path, undefined, signal);
-  process.stdout.write(`${what}; verified\n`);
+  if (keep !== undefined) await tidy(dirname(path), basename(path), keep);
+  process.stdout.write(verify ? `${what}; verified\n` : `${what}\n`);
+  if (!verify) return;
   // The backup is valid even if the metrics do not show it.
   await client.noteBackup(Date.now()).catch((thrown: unknown) => {
     complain('dle', `the metrics do not show this backup: ${DleError.from(thrown).message}`);
@@ -155,8 +168,8 @@ async function repeatedly(flags: BackupFlags, keep: Keep, signal: AbortSignal): 
     name ??= nameOfBackup(startedAt);
     dueAt = startedAt + everyMs;
     try {
-      await once(flags, join(directory, name), signal);
-      await tidy(directory, name, keep);
+      await tidyUnfinished(directory, name);
+      await once(flags, join(directory, name), signal, keep);
       name = undefined;
     } catch (thrown) {
       if (signal.aborted) return;
@@ -170,9 +183,13 @@ async function repeatedly(flags: BackupFlags, keep: Keep, signal: AbortSignal): 
 
 /** Makes one backup in an existing directory, for example from cron. */
 async function inDirectory(flags: BackupFlags, keep: Keep, signal: AbortSignal): Promise<void> {
-  const name = nameOfBackup(Date.now());
-  await once(flags, join(flags.file, name), signal);
-  await tidy(flags.file, name, keep);
+  await tidyUnfinished(flags.file);
+  try {
+    await once(flags, join(flags.file, nameOfBackup(Date.now())), signal, keep);
+  } finally {
+    // The next run has another name, so it cannot resume this one.
+    await tidyUnfinished(flags.file);
+  }
 }
 
 /** Deletes old backups. A failure is only reported, because the new backup is valid anyway. */

@@ -1,7 +1,7 @@
 /** The directory of regular backups: names, times, and which backups are deleted. */
 import { readdir, unlink } from 'node:fs/promises';
 import { join } from 'node:path';
-import { UsageError } from '@dle/cli-kit';
+import { complain, failureLine, UsageError } from '@dle/cli-kit';
 
 const DAY_MS = 86_400_000;
 /** The units of `--keep`. There is none for minutes or months, because `m` could mean either. */
@@ -70,13 +70,20 @@ export async function lastBackupTime(directory: string, now: number): Promise<nu
   return times.filter((time) => time <= now).sort((a, b) => b - a)[0];
 }
 
-/** Deletes old backups after the backup `made`, and unfinished files of killed processes. */
+/** Deletes old backups after the backup `made`. */
 export async function tidyBackups(directory: string, made: string, keep: Keep): Promise<void> {
   const obsolete = obsoleteBackups(await filesIn(directory), made, Date.now(), keep);
   for (const name of obsolete) await unlink(join(directory, name));
+}
+
+/** Deletes what interrupted runs have left, except for the backup `resumed` and those in progress. */
+export async function tidyUnfinished(directory: string, resumed?: string): Promise<void> {
   const { removeUnfinished } = await import('@dle/server/internal');
   for (const name of await readdir(directory)) {
-    if (UNFINISHED.test(name)) await removeUnfinished(join(directory, name));
+    if (!UNFINISHED.test(name) || name === `${resumed}.partial`) continue;
+    await removeUnfinished(join(directory, name)).catch((thrown: unknown) => {
+      complain('dle', `${name} could not be deleted: ${failureLine('dle', thrown)}`);
+    });
   }
 }
 

@@ -344,7 +344,7 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
           ? this.#pagedReads.first(request, rpc, caller)
           : this.#pagedReads.next(request, request.cursor, rpc);
       case 'backup':
-        return this.#pagedReads.backUp(request, caller);
+        return this.#pagedReads.backUp(request, rpc, caller);
       case 'release':
         return this.#pagedReads.release(request);
     }

@@ -104,7 +104,7 @@ export class PagedReads {
     }
   }
 
-  async backUp(request: BackupRequest, caller: Caller): Promise<Answer> {
+  async backUp(request: BackupRequest, rpc: Rpc, caller: Caller): Promise<Answer> {
     const { raft } = this.#components.consensus();
     if (request.cursor === undefined) await waitForReadIndex(raft, 'follower');
     const { state, backups } = this.#components.replica();
@@ -114,7 +114,7 @@ export class PagedReads {
     if (membership === undefined) {
       throw unavailable('this node does not know its cluster yet; try again');
     }
-    const part = await backups.read(request, membership);
+    const part = await backups.read(request, membership, rpc);
     await this.#components.transferLimit()?.take(part.records.length, MAX_PART_WAIT_MS);
     return backupResult(part);
   }

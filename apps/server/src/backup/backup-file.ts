@@ -54,7 +54,10 @@ export class BackupWriter {
     giveToOwnerOf(dirname(path), file.fd);
     const writer = new BackupWriter(file);
     const text = toBytes(JSON.stringify(header));
-    await writer.#write([MAGIC, uint32(text.length), text]);
+    await writer.#write([MAGIC, uint32(text.length), text]).catch(async (thrown: unknown) => {
+      await file.close();
+      throw thrown;
+    });
     return writer;
   }
 
@@ -90,7 +93,7 @@ export class BackupWriter {
     if (this.#position - this.#flushedPosition < FLUSH_BYTES) return;
     await this.#flushing;
     this.#flushedPosition = this.#position;
-    this.#flushing = this.#file.datasync().catch(throwDiskError);
+    this.#flushing = this.#file.datasync();
     // The next flush reports the error.
     this.#flushing.catch(() => undefined);
   }
@@ -99,7 +102,7 @@ export class BackupWriter {
   async finish(): Promise<void> {
     await this.#put(this.#hash.digest());
     await this.#flushing;
-    await this.#file.datasync().catch(throwDiskError);
+    await this.#file.datasync();
     await this.close();
   }
 
@@ -117,9 +120,7 @@ export class BackupWriter {
   async #put(bytes: Uint8Array): Promise<void> {
     for (let at = 0; at < bytes.length; ) {
       const [length, position] = [bytes.length - at, this.#position + at];
-      const { bytesWritten } = await this.#file
-        .write(bytes, at, length, position)
-        .catch(throwDiskError);
+      const { bytesWritten } = await this.#file.write(bytes, at, length, position);
       at += bytesWritten;
     }
     this.#position += bytes.length;
@@ -223,13 +224,6 @@ export class BackupReader {
       count: head.readUInt32LE(4),
     };
   }
-}
-
-function throwDiskError(cause: NodeJS.ErrnoException): never {
-  if (cause.code !== 'ENOSPC' && cause.code !== 'EDQUOT') throw cause;
-  const message =
-    'the disk for the backup is full: free some space, then run the same command again';
-  throw new DleError('DLE_DISK_FULL', message, { cause });
 }
 
 async function readAt(file: FileHandle, position: number, length: number): Promise<Buffer> {

@@ -12,7 +12,7 @@ import { NodeVfs, RecordView } from '@dle/storage/internal';
 import { firstConfiguration, type ReplacedCluster } from '../membership/membership.js';
 import { isAccessKey } from '../state/system-keys.js';
 import { BackupReader } from './backup-file.js';
-import { renameDurably, WorkDirectory } from './work-directory.js';
+import { onDiskOf, renameDurably, WorkDirectory } from './work-directory.js';
 
 /**
  * The revisions of the new cluster start this far above those of the backup. Clients therefore
@@ -78,6 +78,8 @@ export async function restoreState(
     const restored = await createStore(made, state, node);
     await renameDurably(made, directory);
     return restored;
+  } catch (thrown) {
+    throw onDiskOf(directory, thrown);
   } finally {
     await workDirectory.remove();
   }
@@ -189,6 +191,8 @@ export async function verifyBackup(
     const node = { id: 1, address: '127.0.0.1:1', keepsTokens: true };
     const scratch = await workDirectory.empty('node');
     return await restoreBackup(path, scratch, node, progress, signal);
+  } catch (thrown) {
+    throw onDiskOf(path, thrown);
   } finally {
     await workDirectory.remove();
   }

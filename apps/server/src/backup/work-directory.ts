@@ -1,5 +1,5 @@
 import { mkdir, rm } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { DleError, isDleError } from '@dle/common';
 import { giveDirectoryToOwnerOf, NodeVfs, type VfsLock } from '@dle/storage/internal';
 
@@ -55,6 +55,13 @@ export class WorkDirectory {
     await this.#lock.release();
     await rm(this.directory, { recursive: true, force: true });
   }
+}
+
+/** If a write beside `path` has found the disk full, returns an error that names this disk. */
+export function onDiskOf(path: string, cause: unknown): unknown {
+  if (!['ENOSPC', 'EDQUOT', 'DLE_DISK_FULL'].includes(Object(cause).code)) return cause;
+  const message = `the disk of ${dirname(resolve(path))} is full: free some space there, then try again`;
+  return new DleError('DLE_DISK_FULL', message, { cause });
 }
 
 /** Renames a file or directory. The new name is on disk when the promise resolves. */

@@ -5,7 +5,8 @@ import { DleError, equalBytes, isDleError, timeOfDay } from '@dle/common';
 import type { CountedChunk } from '@dle/storage';
 import { RecordView } from '@dle/storage/internal';
 import { BackupReader, BackupWriter } from './backup-file.js';
-import { renameDurably, WorkDirectory } from './work-directory.js';
+import { verifyBackup } from './restore.js';
+import { onDiskOf, renameDurably, WorkDirectory } from './work-directory.js';
 
 /** How often a backup starts again at another node after it has lost its node. */
 const MAX_RETRIES = 3;
@@ -35,8 +36,8 @@ interface Unfinished {
 
 /**
  * Writes the state of a cluster at one moment to the file `path`. The file appears only when it is
- * complete. An interrupted backup stays in the directory `path.partial`, and the next call
- * continues it if the node still holds that state.
+ * complete, and verified if `verifies` is set. An interrupted backup stays in the directory
+ * `path.partial`, and the next call continues it if the node still holds that state.
  *
  * @throws DleError `DLE_LOCKED` if another process writes this backup; otherwise as `Client.backup`
  *   does
@@ -46,16 +47,21 @@ export async function writeBackup(
   path: string,
   progress: (progress: BackupProgress) => void = () => {},
   signal?: AbortSignal,
+  verifies: boolean = false,
 ): Promise<WrittenBackup> {
   await refuseDirectory(path);
   const workDirectory = await WorkDirectory.open(`${path}.partial`);
   let isComplete = false;
   try {
     const file = join(workDirectory.directory, 'data');
+    await workDirectory.empty('data.verifying');
     const written = await writeWithRetries(client, file, progress, signal);
+    if (verifies) await verifyBackup(file, undefined, signal);
     await renameDurably(file, path);
     isComplete = true;
     return written;
+  } catch (thrown) {
+    throw onDiskOf(path, thrown);
   } finally {
     await (isComplete ? workDirectory.remove() : workDirectory.close());
   }

@@ -3,18 +3,19 @@ import type { BackupPart, BackupRequest } from '@dle/protocol';
 import type { LogStore, SnapshotExport } from '@dle/storage';
 import type { Membership } from '../membership/membership.js';
 import { BackupParts, MAX_SKIP } from './backup-parts.js';
-import type { CursorComponents } from './range-cursors.js';
+import type { CursorComponents, CursorOwner } from './range-cursors.js';
 
 /** Maximum number of backups at a time. Each one keeps files that compaction has replaced. */
 const MAX_EXPORTS = 4;
 /** A backup ends if its client asks for no further part within this time, in milliseconds. */
 const IDLE_MS = 600_000;
-/** A new backup may end one that has been idle for this time, in milliseconds. */
+/** A new backup may end one whose client has left, or has been idle for this many milliseconds. */
 const EVICTABLE_AFTER_MS = 60_000;
 
 interface Export {
   readonly snapshot: SnapshotExport;
   readonly parts: BackupParts;
+  owner: CursorOwner;
   askedAt: number;
   cancelTimer: () => void;
 }
@@ -42,17 +43,19 @@ export class BackupExports {
   async read(
     request: BackupRequest,
     { cluster, level, wantsTokens = false }: Pick<Membership, 'cluster' | 'level' | 'wantsTokens'>,
+    owner: CursorOwner,
   ): Promise<BackupPart> {
     if ((request.skip ?? 0) > MAX_SKIP) {
       throw new DleError('DLE_INVALID_ARGUMENT', `skip must be at most ${MAX_SKIP}`);
     }
-    const { cursor = this.#begin() } = request;
+    const { cursor = this.#begin(owner) } = request;
     const found = this.#exports.get(cursor);
     if (found === undefined) {
       const message =
         'this node has closed the snapshot that the backup was reading; start the backup again';
       throw new DleError('DLE_CURSOR_LOST', message);
     }
+    found.owner = owner;
     this.#touch(cursor, found);
     const { snapshot, parts } = found;
     const { records, next, count } = await parts.read(request);
@@ -72,12 +75,13 @@ export class BackupExports {
     for (const cursor of [...this.#exports.keys()]) this.release(cursor);
   }
 
-  #begin(): string {
+  #begin(owner: CursorOwner): string {
     const now = this.#clock.now();
-    const [leastRecent] = this.#exports;
-    const isFull = this.#exports.size >= MAX_EXPORTS;
-    if (isFull && now - leastRecent![1].askedAt >= EVICTABLE_AFTER_MS)
-      this.release(leastRecent![0]);
+    for (const [cursor, old] of this.#exports) {
+      const isLeft =
+        old.owner.closedReason !== undefined || now - old.askedAt >= EVICTABLE_AFTER_MS;
+      if (isLeft && this.#exports.size >= MAX_EXPORTS) this.release(cursor);
+    }
     if (this.#exports.size >= MAX_EXPORTS) {
       const message = `${MAX_EXPORTS} backups are already being read from this node; ask another node, or try again later`;
       throw new DleError('DLE_OVERLOADED', message, { retryable: true });
@@ -85,7 +89,7 @@ export class BackupExports {
     const cursor = randomId(this.#random);
     const snapshot = this.#store.exportSnapshot(EMPTY_BYTES);
     const parts = new BackupParts(snapshot);
-    this.#exports.set(cursor, { snapshot, parts, askedAt: now, cancelTimer: () => {} });
+    this.#exports.set(cursor, { snapshot, parts, owner, askedAt: now, cancelTimer: () => {} });
     return cursor;
   }
 

@@ -19,7 +19,7 @@ const MIN_EVICTABLE_AFTER_MS = 5_000;
 const IDLE_FACTOR = 3;
 
 /** The connection that asks for pages. */
-type CursorOwner = Pick<Rpc, 'closedReason'>;
+export type CursorOwner = Pick<Rpc, 'closedReason'>;
 
 export interface CursorComponents {
   readonly store: LogStore;

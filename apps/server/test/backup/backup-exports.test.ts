@@ -18,7 +18,9 @@ it('interrupted backups are replaced by a new one after a minute', async () => {
     random: new SeededRandom(1),
   });
   const read = (cursor?: string) =>
-    exports.read({ op: 'backup', cursor, after: undefined, maxBytes: 1 }, MEMBERSHIP);
+    exports.read({ op: 'backup', cursor, after: undefined, maxBytes: 1 }, MEMBERSHIP, {
+      closedReason: undefined,
+    });
   const first = await read();
   const second = await read();
   await read();

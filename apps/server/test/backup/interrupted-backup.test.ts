@@ -86,6 +86,26 @@ it('a backup does not continue the unfinished backup of another cluster', async 
   }
 });
 
+it('backups whose clients have left do not keep the next one waiting', async () => {
+  for (let run = 0; run < 6; run++) {
+    const leaving = new Client(node.address);
+    expect((await leaving.backup().next()).done).toBe(false);
+    await leaving.close();
+  }
+});
+
+it('a backup that is interrupted in its verification does not replace a good one', async () => {
+  const path = join(root, 'verified.backup');
+  writeFileSync(path, 'good');
+  const { records: all } = await writeBackup(client, join(root, 'counted.backup'));
+  const stop = new AbortController();
+  const atEnd = ({ records }: { records: number }) => records === all && stop.abort();
+  await expect(writeBackup(client, path, atEnd, stop.signal, true)).rejects.toThrow();
+  expect(readFileSync(path, 'utf8')).toBe('good');
+  expect((await writeBackup(client, path, undefined, undefined, true)).records).toBe(all);
+  expect(existsSync(`${path}.partial`)).toBe(false);
+});
+
 it('an interrupted restore leaves no directory', async () => {
   const directory = join(root, 'restored/node-1');
   const made = { id: 1, address: '127.0.0.1:1', keepsTokens: true };

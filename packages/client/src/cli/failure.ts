@@ -39,6 +39,9 @@ export function describeFailure(
   if (isUnanswered(thrown)) {
     return failureLine('dle', shorten(thrown), { DLE_TIMEOUT: startOrName(endpoints) });
   }
+  // These commands fill a disk of this machine, which their error names.
+  const isLocal = command === 'backup' || command === 'restore';
+  if (isLocal && isDleError(thrown, 'DLE_DISK_FULL')) return failureLine('dle', thrown);
   const check = CHECKS.get(command) ?? 'dle get';
   const unknown = `check with "${check}" before you try again`;
   const error = isDleError(thrown, 'DLE_TIMEOUT') ? shorten(thrown) : thrown;
