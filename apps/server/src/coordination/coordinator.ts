@@ -97,6 +97,7 @@ export interface CoordinatorComponents extends WorkComponents {
 
 /** The parts of the coordinator that writes of other modules, such as Redis steps, need. */
 export interface WriteParts {
+  readonly clock: Clock;
   readonly sessions: Sessions;
   readonly random: Random;
   /** The logger to which Lua scripts write with `redis.log`. */

@@ -1,7 +1,14 @@
 import { assert, DleError, isDleError, type Random } from '@dle/common';
 import type { EarlierCall, SessionCall } from '@dle/protocol';
 import { errorReply, type QueuedCall, type RunOptions, type Step } from '@dle/redis';
-import { CLIENT_LEFT, isBasic, isDropped, isListing, STALE_MS } from '@dle/redis/internal';
+import {
+  CLIENT_LEFT,
+  isBasic,
+  isDropped,
+  isListing,
+  STALE_MS,
+  TWO_LEADERS,
+} from '@dle/redis/internal';
 import { NOT_IN_MEMORY } from '@dle/storage/internal';
 import type { Consensus } from '../consensus/raft-runner.js';
 import { OUT_OF_ORDER } from '../redis-steps/call-chains.js';
@@ -15,11 +22,6 @@ import { GroupCommit, isWoken, type RedisWrite } from './group-commit.js';
 import { LongStrings } from './long-strings.js';
 import { NodeSession } from './node-session.js';
 import { FATAL, Suspects } from './suspects.js';
-
-const TWO_LEADERS = new DleError(
-  'DLE_LIMIT',
-  'two leaders were lost during this command, so it is not sent to a third. It has changed nothing',
-);
 
 const IN_DOUBT = new DleError(
   'DLE_OUTCOME_UNKNOWN',
@@ -210,6 +212,7 @@ export class CommandRunner {
       from,
       after,
       link: undefined,
+      isGone: () => calls.some(isWriteOfGoneClient),
       // Blocked clients that were woken together keep their order.
       isGroup: calls.length > 1 && !isWoken(write),
       countSubscribers: commands.countSubscribers,
@@ -387,6 +390,10 @@ function followsWrite({ previous }: Call): boolean {
     if (!call.isRead) return true;
   }
   return false;
+}
+
+function isWriteOfGoneClient({ isRead, isGone }: Call): boolean {
+  return !isRead && isGone?.() === true;
 }
 
 function hasAttemptInFlight(first: Call): boolean {

@@ -51,6 +51,7 @@ import {
   fetchInChunks,
   sendInChunks,
 } from './chunked-transfers.js';
+import { answerGone, askIfGone, GONE } from './gone-clients.js';
 import { RedisListings } from './listings.js';
 import { RUNNING, RunningSteps } from './running-steps.js';
 import { SharedSubscribers, SUBSCRIBERS } from './shared-subscribers.js';
@@ -75,6 +76,8 @@ export class Commands implements MemberCommands {
   readonly countSubscribers: StepsCall['countSubscribers'] = (channel, isSharded, spend) =>
     this.subscribers.count(channel, isSharded, spend);
   readonly #components: ApiParts;
+  /** The calls of this node that wait for the answer of the leader. */
+  readonly #forwarded = new Set<StepsCall>();
   readonly #listings: RedisListings;
   readonly #chunkedTransfers: ChunkedTransfers;
 
@@ -172,6 +175,7 @@ export class Commands implements MemberCommands {
       isGroup: request.isGroup,
       after: request.after,
       link: undefined,
+      isGone: () => !isClient && askIfGone(consensus, node, call),
       countSubscribers: this.countSubscribers,
     };
     this.running.write(consensus, whole, settle, node);
@@ -180,6 +184,7 @@ export class Commands implements MemberCommands {
 
   hear(control: Control, raw: Uint8Array, rpc: Rpc): Answer | undefined {
     if (control.op === RUNNING) return this.running.hear(control);
+    if (control.op === GONE) return answerGone(this.#forwarded, control);
     if (control.op === SUBSCRIBERS) return this.subscribers.hear(control, raw, rpc);
     return this.#chunkedTransfers.answer(control, raw, rpc);
   }
@@ -452,9 +457,16 @@ export class Commands implements MemberCommands {
     if (raft.stopped !== undefined) settle(raft.stopped);
     else if (raft.isLeader) this.running.write(consensus, call, settle);
     else {
+      this.#forwarded.add(call);
       this.#forward(consensus, call).then(
-        (result) => settle(undefined, result),
-        (thrown: unknown) => settle(DleError.from(thrown)),
+        (result) => {
+          this.#forwarded.delete(call);
+          settle(undefined, result);
+        },
+        (thrown: unknown) => {
+          this.#forwarded.delete(call);
+          settle(DleError.from(thrown));
+        },
       );
     }
   }

@@ -10,7 +10,14 @@ import {
   type ReplyRest,
   type Step,
 } from '@dle/redis';
-import { checkReplyFits, hasBlocked, hasScript, isFlush, readInSlices } from '@dle/redis/internal';
+import {
+  checkReplyFits,
+  hasBlocked,
+  hasScript,
+  isFlush,
+  readInSlices,
+  STALE_MS,
+} from '@dle/redis/internal';
 import { NOT_IN_MEMORY } from '@dle/storage/internal';
 import type { Caller } from '../access/access.js';
 import type { Permissions } from '../access/permissions.js';
@@ -43,6 +50,8 @@ const REPLY_LOST = errorReply(
   new DleError('DLE_LIMIT', 'the command has run, but its large reply was lost with the leader'),
 );
 
+const GIVEN_UP = unavailable('a client has left while its write waited for the disk; try again');
+
 const LARGE_READ = new DleError('DLE_INTERNAL', 'the step has to be read in slices');
 
 /** The commands that a Redis client has sent together. The watches of their steps are `KeyWatch`es. */
@@ -72,6 +81,8 @@ export interface StepsCall {
    */
   link?: ChainLink | undefined;
   readonly countSubscribers: LeaderParts['countSubscribers'];
+  /** Whether a client whose write is among the steps has left. Only its own node knows that. */
+  readonly isGone?: (() => boolean | Promise<boolean>) | undefined;
   /** Called at the leader when the steps have run, before their entry is committed. */
   readonly evaluated?: (() => void) | undefined;
 }
@@ -216,6 +227,8 @@ class StepsWrite implements Write {
   #result: StepsResult | undefined;
   #rehearsal: StepsRehearsal | undefined;
   #hasWaited = false;
+  #parkedAt: number | undefined;
+  #isGivenUp = false;
   #hasCleared = false;
   #clearsLittle = false;
 
@@ -246,7 +259,8 @@ class StepsWrite implements Write {
 
   rehearse(round: number, firstStep = 0): void {
     const steps = this.#call.steps.slice(firstStep);
-    const { dayClock, rehearse } = this.#components;
+    const { clock, dayClock, rehearse } = this.#components;
+    this.#parkedAt ??= clock.now();
     this.#rehearsal ??= new StepsRehearsal(this.#components);
     const leader = { dayClock, countSubscribers: this.#call.countSubscribers };
     rehearse(round, (keys) => {
@@ -255,6 +269,15 @@ class StepsWrite implements Write {
       }
       this.#rehearsal!.run(keys, { steps, protocol: this.#call.protocol }, leader);
     });
+  }
+
+  /**
+   * Other writes have overtaken this one, and a client that has timed out may have sent one of them.
+   * After a short wait, the write runs in any case: `nc` ends its side, and waits for the reply.
+   */
+  async loaded(): Promise<void> {
+    if (this.#components.clock.now() - this.#parkedAt! <= STALE_MS) return;
+    this.#isGivenUp = (await this.#call.isGone?.()) === true;
   }
 
   #evaluate(batch: Batch): void {
@@ -273,6 +296,7 @@ class StepsWrite implements Write {
     }
     if (slot?.isNew === true) this.#components.sessions.checkSlotLimit();
     caller.requireWaiting();
+    if (this.#isGivenUp) throw GIVEN_UP;
     if (!caller.isChecked) this.#run(batch, slot, undefined);
     else caller.check(batch.state, (permissions) => this.#run(batch, slot, permissions));
   }

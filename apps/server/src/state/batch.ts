@@ -36,6 +36,8 @@ export interface Write {
    * it has added an entry that must not be repeated.
    */
   rehearse?(round: number): void;
+  /** Called when the disk has read those records. `evaluate` follows when this has resolved. */
+  loaded?(): Promise<void>;
   /** Set by `evaluate` if the write only reads. The leader's lease is then enough to confirm it. */
   readonly isRead?: boolean;
   /**

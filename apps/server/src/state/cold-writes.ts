@@ -63,10 +63,13 @@ export class ColdWrites {
       const lane = this.#lanes.get(name)!;
       if (lane.isLoading) void this.#disk.cold.load(wanted);
       else {
-        this.#disk.load(wanted).then(
-          () => this.#end(name, lane, undefined),
-          (thrown: unknown) => this.#end(name, lane, DleError.from(thrown)),
-        );
+        this.#disk
+          .load(wanted)
+          .then(() => Promise.all(lane.writes.map((write) => write.loaded?.())))
+          .then(
+            () => this.#end(name, lane, undefined),
+            (thrown: unknown) => this.#end(name, lane, DleError.from(thrown)),
+          );
       }
       lane.isLoading = true;
     }

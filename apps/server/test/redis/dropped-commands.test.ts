@@ -2,6 +2,7 @@
 import { DleError } from '@dle/common';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { describe, expect, it } from 'vitest';
+import { fill, KEY_NAMES, READ_MS, startColdCluster, VALUE } from '../replica/cold-cluster.js';
 import { RawConnection, type Value } from './raw-connection.js';
 import { interceptSteps, startRedisCluster } from './redis-cluster.js';
 
@@ -95,12 +96,16 @@ describe('behind a dropped command', () => {
     expect([connection.isClosed, await redis.exists('queue')]).toEqual([true, 0]);
   });
 
-  it('a client that waits for each reply keeps its connection', async () => {
-    await startRedisCluster(3);
-    const connection = await openAt(2);
-    refuseJob();
-    expect(await connection.send('HSET job a 1')).toMatch(/^-LOADING/);
-    expect(await connection.send('INCR n')).toBe(1);
+  it('the first command that a connection pipelines does not run either', async () => {
+    const { redis } = await startRedisCluster(1);
+    const connection = await openAt(1);
+    world.network.holdRules.add(() => 300);
+    refuseJob(new DleError('DLE_IO', 'the node has failed'));
+    void connection.send('HSET job a 1');
+    await world.sleep(100);
+    void connection.send('RPUSH queue 1');
+    await world.sleep(2_000);
+    expect([connection.isClosed, await redis.exists('queue')]).toEqual([true, 0]);
   });
 
   it.each([0, 1_500])('no message is sent, %d ms after the loss of the majority', async (ms) => {
@@ -271,5 +276,36 @@ describe('a change of leader fails no call of a client that waits', () => {
       expect(connection.heard).toEqual(upTo(sent));
       await world.sleep(500);
     }
+  });
+});
+
+describe.each([1, 2])('a write at node %d that waits for cold data', (id) => {
+  it('does not overwrite what its client has written since', async () => {
+    const { redis, cool } = await startColdCluster();
+    await fill(redis);
+    const connections = await Promise.all(upTo(50).map(() => openAt(id)));
+    await cool();
+    const replies = connections.map((connection, at) =>
+      connection.send(`COPY ${KEY_NAMES[at]} copy${at} REPLACE`),
+    );
+    await world.sleep(READ_MS / 2);
+    const [left, stayed] = [connections.slice(0, 25), replies.slice(25)];
+    for (const connection of left) connection.end();
+    const copies = left.map((_, at) => `copy${at}`);
+    await redis.mset(copies.flatMap((key) => [key, 'newer']));
+    expect(await Promise.all(stayed)).toEqual(stayed.map(() => 1));
+    expect(await Promise.all(replies.slice(0, 25))).toEqual(left.map(() => LEFT));
+    expect(await redis.mget(copies)).toEqual(left.map(() => 'newer'));
+  });
+
+  it('runs for a client that has ended its side, if the disk is quick', async () => {
+    const { redis, cool, disk } = await startColdCluster();
+    await fill(redis);
+    const connection = await openAt(id);
+    disk.readMs.fill(5);
+    await cool();
+    const reply = connection.send('APPEND key9 x');
+    connection.end();
+    expect(await reply).toBe(VALUE.length + 1);
   });
 });

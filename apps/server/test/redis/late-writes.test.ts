@@ -246,7 +246,12 @@ it('a step that has ended two leaders goes to no third, and the calls beside it 
   const others = [clients[1].eval(count, 1, 'a'), clients[2].eval(count, 1, 'b')];
   expect(await Promise.all([...others, clients[3].set('c', 1)])).toEqual([1, 1, 'OK']);
   const replies = (await fatal)!.map(([error, reply]) => error?.message ?? reply);
-  expect(replies).toEqual([1, expect.stringMatching(/two leaders.*changed nothing/), 1]);
+  expect(replies).toEqual([
+    1,
+    expect.stringMatching(/two leaders.*changed nothing/),
+    expect.stringMatching(/^LOADING an earlier command/),
+  ]);
+  expect(await clients[1].exists('after')).toBe(0);
   expect(killed).toHaveLength(2);
 });
 

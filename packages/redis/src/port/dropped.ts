@@ -17,6 +17,11 @@ export const CLIENT_LEFT: DleError = new DleError('DLE_UNAVAILABLE', 'the client
   retryable: true,
 });
 
+export const TWO_LEADERS: DleError = new DleError(
+  'DLE_LIMIT',
+  'two leaders were lost during this command, so it is not sent to a third. It has changed nothing',
+);
+
 export const BEHIND_DROPPED: Uint8Array = errorReply(
   new DleError(
     'DLE_UNAVAILABLE',
@@ -29,7 +34,7 @@ export const BEHIND_DROPPED: Uint8Array = errorReply(
 export function isDropped(reply: Uint8Array): boolean {
   const error = failureOf(reply);
   if (error === undefined) return false;
-  if (error.effect === 'unknown' || isRetryableReply(reply)) return true;
+  if (error.effect === 'unknown' || isRetryableReply(reply) || error === TWO_LEADERS) return true;
   // No retry at this node ends these faults, but they are not the command's own either.
   return isDleError(error, 'DLE_MEMBER_REMOVED', 'DLE_IO', 'DLE_CORRUPT', 'DLE_STORAGE_POISONED');
 }

@@ -9,7 +9,7 @@ export const CHANNEL = 'impatient';
 export const MARKS: RegExp = /<[\w-]+\.\d+>/g;
 const SCRIPT = 'return redis.call(ARGV[1], KEYS[1], ARGV[2])';
 /** These errors count as those of the command itself, so they stop no pipeline. */
-const OWN_ERROR = /^(OOM|ERR DLE_LIMIT) /;
+const OWN_ERROR = /^(OOM|ERR DLE_LIMIT) (?!two leaders)/;
 
 const WRITES = ['write', 'script', 'transaction'] as const;
 export type Kind = (typeof WRITES)[number] | 'read' | 'publish' | 'interrupt';
@@ -108,7 +108,7 @@ export class Pipeline {
         return `${what} has ${hasRun ? '' : 'not '}run, and got ${brief(reply!)}`;
       const isRight = isWrite || kind === 'read' ? lastOf(reply) === length : error === undefined;
       if (outcome === 'done' && !isRight) return `${what} got ${brief(reply!)} at length ${length}`;
-      // A script or transaction without a reply may have been refused after two lost leaders.
+      // A script or transaction without a reply may have been refused for its length.
       const mayBeOwn =
         outcome === 'unknown' ? mayBeFull || kind !== 'write' : OWN_ERROR.test(error ?? '');
       if (isWrite && !hasRun && !mayBeOwn) missing ??= what;

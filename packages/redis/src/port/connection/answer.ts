@@ -196,6 +196,7 @@ function refuse(client: PortClient, error: Uint8Array): Uint8Array {
 }
 
 function refuseDropped({ name, isOversized, size }: Dropped, client: PortClient): Uint8Array {
+  client.lastCommand = COMMANDS.find(name)?.name ?? 'NULL';
   if (isWord(name, 'watch')) client.hasLostWatch = true;
   return refuse(client, isOversized ? tooLarge(size) : errorReply(client.link.memory.shortage()));
 }

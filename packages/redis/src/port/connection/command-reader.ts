@@ -8,6 +8,7 @@ import {
 } from '../../protocol/request-parser.js';
 import { type Answer, failure, isLater, isStep, type PortWork, workOf } from '../answers.js';
 import type { PortClient } from '../client.js';
+import { isDropped } from '../dropped.js';
 import type { PortHost } from '../host.js';
 import type { TransactionQueue } from '../keys/transaction-queue.js';
 import { answer } from './answer.js';
@@ -132,6 +133,8 @@ export class CommandReader {
       // process.
       found = failure(error);
     }
+    // As work, the error breaks the pipeline in its turn, before a later command is taken.
+    if (found instanceof Uint8Array && isDropped(found)) found = workOf(found);
     if (found instanceof Uint8Array) {
       this.#tally.note(client.kind, client.stats, words);
       burst.add(found);

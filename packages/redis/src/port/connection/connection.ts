@@ -47,7 +47,7 @@ const LEFT = errorReply(CLIENT_LEFT);
  * - Work of the port runs only while the pipeline is empty, so its reply is the next one.
  * - A client that ends its side (`#hasEnded`) gets all replies. Waits for keys end, and so do
  *   retries. After a change of leader, its remaining commands fail.
- * - Behind a dropped command, no command runs that the client has sent before it got the error.
+ * - Behind a dropped command, no command runs, and the connection ends.
  * - A closed connection (`#isClosed`) begins nothing. It keeps its memory while it is busy.
  */
 export class Connection implements HostedConnection, Link, PipelineOwner {
@@ -78,8 +78,6 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
   #endedIn = 0;
   /** Whether a probe has shown that a client that has ended its side still reads. */
   #isReading = false;
-  /** Whether the client has ever sent a command before it had all earlier replies. */
-  #hasPipelined = false;
   #isClosed = false;
 
   constructor(socket: PortSocket, host: PortHost, clientOf: (link: Link) => PortClient) {
@@ -281,7 +279,6 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
     const { totals } = this.client.port;
     totals.reads++;
     totals.receivedBytes += chunk.length;
-    this.#hasPipelined ||= this.#isRunning();
     this.#reader.push(chunk);
     this.#advance();
   }
@@ -300,7 +297,8 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
       if (this.#end.phase === 'finished' || this.#isReplyDue) break;
       if (this.#pipeline.isBusy && !this.#canOverlap()) break;
       if (!this.#reader.hasInput && !this.#isRunning()) {
-        if (this.#pipeline.isBroken) this.#endBreak();
+        // Commands in the network look like those that the client sends after it has the error.
+        if (this.#pipeline.isBroken) this.hangUp();
         if (this.#hasEnded && !this.#waitForOutput()) this.#socket.end();
         break;
       }
@@ -311,16 +309,6 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
     this.#isAdvancing = false;
     if (this.#isClosed) this.#release();
     else this.#flow.regulate();
-  }
-
-  /**
-   * Called when all commands that have arrived behind a dropped one have failed. A client that
-   * pipelines may have more on their way, which look like the commands that it sends after it has
-   * read the error. So its connection ends.
-   */
-  #endBreak(): void {
-    if (this.#hasPipelined) this.hangUp();
-    else this.#pipeline.isBroken = false;
   }
 
   /** Whether further commands can begin while earlier ones are in flight. */
@@ -344,8 +332,6 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
     const { blocked } = pipeline;
     if (blocked === undefined && pipeline.next === undefined && this.#reader.work === undefined) {
       const burst = this.#reader.collect(now);
-      const commands = burst.replies.length + (this.#reader.work === undefined ? 0 : 1);
-      this.#hasPipelined ||= commands > 1 || (commands > 0 && this.#reader.parser.waitingBytes > 0);
       if (burst.replies.length > 0) pipeline.add(burst);
     }
     if (this.#output.delay !== undefined && !this.#passesDelay() && this.#waitForOutput()) return;

@@ -99,7 +99,7 @@ export class Burst {
 export class Pipeline implements CallListener<Burst> {
   /** The memory of the bursts in addition to the received bytes. */
   bytes = 0;
-  /** Whether a command was dropped. The connection decides when commands may run again. */
+  /** Whether a command was dropped. */
   isBroken = false;
   readonly #client: PortClient;
   readonly #tally: Tally;
