@@ -285,7 +285,9 @@ describe('memory', () => {
   test('without memory, a wait for many keys is refused, and a small one works', async () => {
     const { open, ask } = start({ maxBytes: 512 * KIB });
     const wire = open();
-    expect(await ask(wire, command('BLPOP', ...names(2_000), '0'))).toBe('-LOADING no memory\r\n');
+    expect(await ask(open(), command('BLPOP', ...names(2_000), '0'))).toBe(
+      '-LOADING no memory\r\n',
+    );
     expect(await ask(wire, 'BLPOP q 0\n')).toBe('');
     await ask(open(), 'RPUSH q a\n');
     expect(wire.received).toBe('*2\r\n$1\r\nq\r\n$1\r\na\r\n');
@@ -392,12 +394,22 @@ describe('memory', () => {
   });
 
   const refusal = '-LOADING no memory\r\n';
+  test.each<[string, Buffer | string]>([
+    ['a large command', command('SET', 'a', large)],
+    ['a large command behind WATCH', `WATCH a\n${command('SET', 'a', large)}`],
+    ['a long transaction', `MULTI\n${'INCR a\n'.repeat(2_000)}EXEC\n`],
+    ['many subscriptions', command('SUBSCRIBE', ...names(2_000))],
+  ])('without memory, %s is refused, and nothing runs behind it', async (_, bytes) => {
+    const { open, ask } = start({ maxBytes: 256 * KIB });
+    const wire = open();
+    expect(await ask(wire, `INCR before\n${bytes}INCR a\n`)).toContain(refusal);
+    expect(wire.writable).toBe(false);
+    expect(await ask(open(), 'MGET before a\n')).toBe('*2\r\n$1\r\n1\r\n$-1\r\n');
+  });
+
   test.each<[string, Buffer | string, string]>([
-    ['a large command', command('SET', 'a', large), refusal],
     ['a large reply', 'GET big\n', refusal],
     ['the large reply of a write', 'GETDEL big\n', '-ERR DLE_OUTCOME_UNKNOWN no memory\r\n'],
-    ['a long transaction', `MULTI\n${'INCR a\n'.repeat(2_000)}EXEC\n`, '-EXECABORT'],
-    ['many subscriptions', command('SUBSCRIBE', ...names(2_000)), refusal],
     ['many watched keys', `${command('WATCH', ...names(2_000))}MULTI\nINCR a\nEXEC\n`, '*-1'],
     ['a large WATCH', `${command('WATCH', large)}MULTI\nINCR a\nEXEC\n`, '*-1'],
   ])('without memory, %s is refused, and the connection goes on', async (_, bytes, reply) => {

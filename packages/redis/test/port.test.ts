@@ -245,6 +245,8 @@ test('a command that fails says whether clients may repeat it', async () => {
     throw failures.shift()!;
   };
   const replies: string[] = [];
+  // The first two failures end their connections.
+  while (failures.length > 2) replies.push(...(await send(await open(server), 'WATCH a')));
   while (failures.length > 0) replies.push(...(await send(client, 'WATCH a')));
   expect([...replies, ...(await send(client, 'PING'))]).toEqual([
     '-LOADING no leader',
@@ -263,6 +265,7 @@ test('a transaction does not run if its WATCH has failed', async () => {
   };
   const transaction = ['MULTI', 'INCR a', 'EXEC'];
   expect((await send(await open(server), 'WATCH a', ...transaction)).at(-1)).toBe('*-1');
+  server.backend.watch = () => Promise.reject(new DleError('DLE_FORBIDDEN', 'not allowed'));
   await send(client, 'WATCH a');
   expect((await send(client, ...transaction)).at(-1)).toBe('*-1');
   expect((await send(client, ...transaction)).at(-1)).toBe('*1 :1');

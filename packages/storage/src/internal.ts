@@ -1,3 +1,4 @@
+export { longReadsOf } from './files/long-reads.js';
 export { decodeManifest, isGone, MANIFEST_NAME, type Manifest } from './files/manifest.js';
 export { isStoreName } from './files/store-names.js';
 export { sortedName } from './key-files/sorted-segment.js';

@@ -10,8 +10,9 @@ import {
   type SnapshotsStatus,
 } from '@dle/protocol';
 import type { CoreStatus } from '@dle/raft';
+import { longReadsOf } from '@dle/storage/internal';
 import type { ReadableState } from '../access/access.js';
-import { NO_FIGURES } from '../replica/replica.js';
+import { NO_FIGURES, type Replica } from '../replica/replica.js';
 import type { Member } from '../shared/member.js';
 import { BACKUP_KEY } from '../state/system-keys.js';
 import type { LifeState, StateName } from './life.js';
@@ -125,9 +126,24 @@ function diskFullReason({ running, reason }: NodeState): string | undefined {
   if (running === undefined) return undefined;
   const { core } = running.raft;
   if (core.role === 'leader' && core.isClusterFull) {
-    return 'too few nodes have free disk space: free space or delete keys';
+    return `too few nodes have free disk space: free space or delete keys; ${spaceOf(running.replica)}`;
   }
-  return core.isFull ? `its disk is full: free space or delete keys (${reason})` : undefined;
+  if (!core.isFull) return undefined;
+  return `its disk is full: free space or delete keys (${reason}); ${spaceOf(running.replica)}`;
+}
+
+/** Says what takes the disk space of a node. */
+function spaceOf({ store, figures }: Replica): string {
+  const { liveBytes, snapshots } = store.stats();
+  const [files, live, log] = [figures.bytes, liveBytes, figures.logBytes].map(megabytes);
+  const sizes = `its files take ${files}, for ${live} of live data and a log of ${log}`;
+  const { kinds } = longReadsOf(store);
+  if (kinds.length === 0) return sizes;
+  const counts = [...new Set(kinds)].map(
+    (kind) => `${kind}: ${kinds.filter((one) => one === kind).length}`,
+  );
+  const pinned = megabytes(snapshots.pinnedBytes);
+  return `${sizes}; open reads (${counts.join(', ')}) keep ${pinned} of deleted files, and end if they keep any`;
 }
 
 function megabytes(bytes: number): string {

@@ -102,6 +102,7 @@ export class SlicedRead implements ReplyRest {
   }
 
   #read(): Uint8Array | undefined {
+    this.#failure ??= this.#state.failure;
     if (this.#failure !== undefined) throw this.#failure;
     this.#keyspace.keys.beginStep();
     // A slice is a busy section, because the first slice looks up all keys, which can be many.

@@ -272,7 +272,7 @@ class StepsWrite implements Write {
   }
 
   /**
-   * Other writes have overtaken this one, and a client that has timed out may have sent one of them.
+   * Other writes have overtaken this one, and its client may have sent one after a timeout.
    * After a short wait, the write runs in any case: `nc` ends its side, and waits for the reply.
    */
   async loaded(): Promise<void> {

@@ -1,4 +1,4 @@
-import { type Clock, DleError, EMPTY_BYTES, type Random, randomId } from '@dle/common';
+import { type Clock, DleError, EMPTY_BYTES, isDleError, type Random, randomId } from '@dle/common';
 import type { BackupPart, BackupRequest } from '@dle/protocol';
 import type { LogStore, SnapshotExport } from '@dle/storage';
 import type { Membership } from '../membership/membership.js';
@@ -58,7 +58,10 @@ export class BackupExports {
     found.owner = owner;
     this.#touch(cursor, found);
     const { snapshot, parts } = found;
-    const { records, next, count } = await parts.read(request);
+    const { records, next, count } = await parts.read(request).catch((thrown: unknown) => {
+      if (isDleError(thrown, 'DLE_CURSOR_LOST')) this.release(cursor);
+      throw thrown;
+    });
     const { index, term, bytes: totalBytes } = snapshot;
     const from = { cluster, level, wantsTokens };
     return { cursor, ...from, index, term, totalBytes, count, records, next, maxSkip: MAX_SKIP };

@@ -1,6 +1,8 @@
+import type { DleError } from '@dle/common';
 import { type PackedPage, PackedReader } from '@dle/common/internal';
 import type { KeyBounds } from '@dle/protocol';
 import type { LogStore, StoredKey, StoreIterator } from '@dle/storage';
+import { longReadsOf } from '@dle/storage/internal';
 import { type Deadline, databaseRanges } from '../state/system-keys.js';
 import { type Omissions, OmittedKeys } from './omitted-keys.js';
 import { type RangePage, RangeStrings } from './range-strings.js';
@@ -49,6 +51,10 @@ export class RangeReader {
   /** Whether a page may be empty. Otherwise the reader continues until it finds a key to return. */
   readonly #mayBeEmpty: boolean;
   readonly #hasDeadlines: boolean;
+  readonly #leave: () => void;
+  #isReading = false;
+  /** Set when a full disk has ended the range. A page that is being read is finished first. */
+  #failure: DleError | undefined;
 
   constructor(store: LogStore, query: RangeQuery) {
     const { range, reverse, keysOnly, limit, hasSystemKeys, expiredAt, database = 0 } = query;
@@ -64,6 +70,13 @@ export class RangeReader {
     this.#mayBeEmpty = query.omitsCollections === true;
     if (expiredAt !== undefined || this.#mayBeEmpty) this.#omitted = new OmittedKeys(store, query);
     if (query.hasPagedStrings === true) this.#strings = new RangeStrings(store);
+    this.#leave = longReadsOf(store).add({
+      kind: 'range or dump',
+      end: (error) => {
+        this.#failure = error;
+        if (!this.#isReading) this.close();
+      },
+    });
   }
 
   /** How many collections were left out so far. */
@@ -73,10 +86,17 @@ export class RangeReader {
 
   /** Returns the next entries, up to `maxBytes` in total, or a single larger entry. */
   async next(maxBytes: number): Promise<ReadEntries> {
-    const read = await this.#next(
-      this.#hasDeadlines ? Math.min(maxBytes, MAX_DEADLINE_PAGE) : maxBytes,
-    );
-    return { ...read, deadlines: this.#omitted?.takeDeadlines(read.entries) };
+    if (this.#failure !== undefined) throw this.#failure;
+    this.#isReading = true;
+    try {
+      const read = await this.#next(
+        this.#hasDeadlines ? Math.min(maxBytes, MAX_DEADLINE_PAGE) : maxBytes,
+      );
+      return { ...read, deadlines: this.#omitted?.takeDeadlines(read.entries) };
+    } finally {
+      this.#isReading = false;
+      if (this.#failure !== undefined) this.close();
+    }
   }
 
   async #next(maxBytes: number): Promise<ReadEntries> {
@@ -118,6 +138,7 @@ export class RangeReader {
     for (const part of this.#parts) void part.close();
     this.#omitted?.close();
     this.#strings?.close();
+    this.#leave();
   }
 
   /** Reads about `maxBytes` of entries into `#read`. At the end, no part is left. */

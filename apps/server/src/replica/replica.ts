@@ -7,6 +7,7 @@ import {
   type LogStoreComponents,
   type LogStoreOptions,
 } from '@dle/storage';
+import { longReadsOf } from '@dle/storage/internal';
 import type { ReadableState } from '../access/access.js';
 import type { ChangeFeed } from '../feed/change-feed.js';
 import type { Busy } from '../shared/busy.js';
@@ -20,6 +21,7 @@ export interface ReplicaComponents {
   readonly random: Random;
   readonly busy: Busy;
   readonly feed: ChangeFeed;
+  readonly logger?: Logger;
   readonly vfs?: NonNullable<LogStoreComponents['vfs']>;
 }
 
@@ -212,6 +214,7 @@ export class Replica {
     this.#feed.source = this;
     this.ranges = new RangeCursors({ ...components, store });
     this.backups = new BackupExports({ ...components, store });
+    longReadsOf(store).onEnded = ({ code, message }) => components.logger?.warn({ code }, message);
     // A read that still blocks this thread on the disk counts as a long step.
     store.cold.onWait = () => components.busy.renew();
     store.log.onSubmitted(() => options.appended?.(store.log.lastIndex));

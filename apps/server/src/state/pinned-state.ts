@@ -1,11 +1,15 @@
+import type { DleError } from '@dle/common';
 import type { LogStore, Snapshot, StoredValue } from '@dle/storage';
-import { MappedValue } from '@dle/storage/internal';
+import { longReadsOf, MappedValue } from '@dle/storage/internal';
 import { AppliedState } from './applied-state.js';
 import type { AppliedCounts } from './latest-state.js';
 import { type Located, locate, wholeOf } from './located.js';
 
 /** A snapshot of the applied state, for a read that takes many turns of the event loop. */
 export class PinnedState extends AppliedState {
+  /** Set when a full disk has closed the snapshot. */
+  failure: DleError | undefined;
+  readonly #leave: () => void;
   readonly #store: LogStore;
   readonly #snapshot: Snapshot;
   readonly #mayHaveLifetimes: boolean;
@@ -17,6 +21,13 @@ export class PinnedState extends AppliedState {
     super(store, counts);
     this.#store = store;
     this.#snapshot = store.snapshot();
+    this.#leave = longReadsOf(store).add({
+      kind: 'large Redis reply',
+      end: (error) => {
+        this.failure = error;
+        this.close();
+      },
+    });
     this.#mayHaveLifetimes = counts.mayHaveLifetimes;
   }
 
@@ -86,5 +97,6 @@ export class PinnedState extends AppliedState {
 
   close(): void {
     this.#snapshot.close();
+    this.#leave();
   }
 }

@@ -1,6 +1,7 @@
 import type { DleError } from '@dle/common';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { afterEach, expect, it } from 'vitest';
+import { startRedisCluster } from '../redis/redis-cluster.js';
 import { VirtualCluster } from '../support/virtual-cluster.js';
 
 onVirtualTime();
@@ -88,4 +89,95 @@ it('a transaction waits on if the disk refuses the write that has met its condit
   vfs.capacityBytes = Number.POSITIVE_INFINITY;
   expect(await taken).toMatchObject({ succeeded: false });
   expect(world.now - began).toBeGreaterThanOrEqual(3_000);
+});
+
+const LARGE = 'x'.repeat(50_000);
+const SMALL_FILES = { segmentSize: 256 * 1024, logRetentionBytes: 4_096 };
+
+/** Puts keys until `id` reports a full disk. */
+async function fillUp(id: number): Promise<void> {
+  let [count, refusals] = [0, 0];
+  while (refusals < 3 || !cluster.node(id).status().reason?.includes('disk')) {
+    const put = cluster.client.put(`more ${count++}`, LARGE, { timeoutMs: 2_000 });
+    refusals = await put.then(
+      () => 0,
+      () => refusals + 1,
+    );
+  }
+}
+
+async function drain(parts: AsyncIterator<unknown>): Promise<void> {
+  while ((await parts.next()).done !== true);
+}
+
+it.each(['backup', 'range', 'large Redis reply'])(
+  'a %s gives way once it keeps deleted files on a full disk, and not before',
+  async (kind) => {
+    const started = await startRedisCluster(1, SMALL_FILES);
+    cluster = started.cluster;
+    const { redis } = started;
+    const { client } = cluster;
+    const { store } = cluster.node(1).internals;
+    const write = async (count: number): Promise<void> => {
+      await redis.del('list');
+      for (let at = 0; at < count; at++) {
+        if (kind === 'large Redis reply') await redis.rpush('list', LARGE);
+        else await redis.set(`key${at}`, LARGE, 'EX', 20);
+      }
+      await redis.expire('list', 20);
+    };
+    /** Begins the read, and returns the function that finishes it. */
+    const begin = async (): Promise<() => Promise<unknown>> => {
+      if (kind === 'large Redis reply') {
+        const slow = started.connect(1);
+        await slow.ping();
+        slow.stream.pause();
+        const reply = slow.lrange('list', 0, -1);
+        await world.sleep(100);
+        return () => {
+          slow.stream.resume();
+          return reply;
+        };
+      }
+      const parts = (kind === 'backup' ? client.backup() : client.range({}))[
+        Symbol.asyncIterator
+      ]();
+      await parts.next();
+      return () => drain(parts);
+    };
+    await write(120);
+    const withSpace = await begin();
+    await write(120);
+    await world.sleep(3_000);
+    expect(store.stats().snapshots.pinnedBytes).toBeGreaterThan(0);
+    await withSpace();
+    await world.sleep(1_000);
+
+    const { vfs } = cluster.disks[0]!;
+    vfs.capacityBytes = vfs.usedBytes;
+    await fillUp(1);
+    const [keepingNothing, keeping] = [await begin(), await begin()];
+    await world.sleep(3_000);
+    expect(cluster.node(1).status().reason).toMatch(new RegExp(`open reads .${kind}.*: 2`));
+    await keepingNothing();
+    await world.sleep(20_000);
+    await write(60);
+    await expect(keeping()).rejects.toThrow(/the disk of the node is full|Connection is closed/);
+  },
+);
+
+it('a member that cannot catch up does not keep the disk of the leader full', {
+  tags: 'long',
+}, async () => {
+  cluster = await VirtualCluster.start(3, SMALL_FILES);
+  const { client } = cluster;
+  for (let at = 0; at < 20; at++) await client.put(`key ${at}`, LARGE);
+  await cluster.converged();
+  const leader = await cluster.leader();
+  for (const [at, { vfs }] of cluster.disks.entries()) {
+    vfs.capacityBytes = vfs.usedBytes + (at === leader % 3 ? 0 : 60 * LARGE.length);
+  }
+  await fillUp(leader);
+  for (let at = 0; at < 60; at++) await client.del(`more ${at}`, { timeoutMs: 20_000 });
+  for (let at = 0; at < 30; at++) await client.put(`new ${at}`, LARGE, { timeoutMs: 20_000 });
 });

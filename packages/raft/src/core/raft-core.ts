@@ -145,7 +145,9 @@ export class RaftCore {
    */
   purgeableBeyond(retainedBytes: number, extraBytes = 0): number {
     const [state, leader] = [this.#state, this.#leader];
-    if (leader === undefined) return state.purgeableIndex(retainedBytes, this.lastIndex, 0);
+    // Without space on a majority, the entries for a member that is behind would stop all writes.
+    if (leader === undefined || (this.isFull && this.isClusterFull))
+      return state.purgeableIndex(retainedBytes, this.lastIndex, 0);
     return Math.min(
       state.purgeableIndex(retainedBytes, leader.neededAfter(false), 0),
       state.purgeableIndex(retainedBytes, leader.neededAfter(true), extraBytes),

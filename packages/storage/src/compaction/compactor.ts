@@ -2,6 +2,7 @@ import { type Clock, DleError, isDleError, untilAborted } from '@dle/common';
 import { quickNow } from '@dle/common/internal';
 import { FILE_OVERHEAD_BYTES } from '../files/disk-reserve.js';
 import type { FileRemover } from '../files/file-remover.js';
+import { LongReads } from '../files/long-reads.js';
 import { JOB_CACHE_BYTES } from '../shared/limits.js';
 import type { CompactionCounters } from '../shared/types.js';
 import type { Background, RunningCompaction } from './background.js';
@@ -79,6 +80,7 @@ export interface CompactorOptions {
 export class Compactor {
   readonly counters: CompactionCounters;
   readonly diskSpace: FullDisk;
+  readonly longReads: LongReads;
   readonly #components: CompactorComponents;
   readonly #options: CompactorOptions;
   readonly #statistics: FileStatistics;
@@ -103,8 +105,14 @@ export class Compactor {
     const { counters } = this;
     const statistics = this.#statistics;
     this.#speed = new JobSpeed({ clock, log, statistics, counters }, options.bytesPerSecond);
+    this.longReads = new LongReads(components.catalog);
     this.diskSpace = new FullDisk(components, options.segmentBytes, {
       schedule: (withinMs) => this.#watch(withinMs),
+      endReads: async () => {
+        if (!this.longReads.giveWay()) return false;
+        await components.fileRemover.idle();
+        return true;
+      },
       canFreeSpace: () =>
         options.automatic && this.#chooseUrgent(this.#statistics.collect()).length > 0,
       freeSpace: () => this.#freeSpace(),

@@ -21,6 +21,8 @@ export interface FullDiskComponents {
 export interface FullDiskJobs {
   /** Schedules a check within `withinMs` milliseconds. */
   schedule(withinMs: number): void;
+  /** Ends the long reads that keep deleted files. Returns whether there were any. */
+  endReads(): Promise<boolean>;
   /** Whether there are files that can be rewritten in the available space. */
   canFreeSpace(): boolean;
   /**
@@ -157,6 +159,7 @@ export class FullDisk implements DiskSpace {
 
   async #freeSome(): Promise<boolean> {
     const { keyFiles, relocation, reserve } = this.#components;
+    if (await this.#jobs.endReads()) return true;
     if (this.#jobs.canFreeSpace()) {
       // Even the removal of dead files needs space for a new manifest.
       reserve.release();

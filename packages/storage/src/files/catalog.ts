@@ -81,6 +81,12 @@ export class Catalog {
     };
   }
 
+  /** Returns a function that tells whether a hold of this moment keeps a replaced file. */
+  watchPins(): () => boolean {
+    const holders = [{ lastId: this.#components.lastId(), change: this.#changes }];
+    return () => this.#retired.some((retired) => this.#isHeld(retired, holders));
+  }
+
   /** Calls `listener` as soon as nothing holds files any more. */
   whenUnheld(listener: () => void): void {
     this.#onUnheld = listener;
@@ -109,8 +115,8 @@ export class Catalog {
     for (const { file } of unheld) this.#components.free(file);
   }
 
-  #isHeld({ file, change }: Retired): boolean {
-    for (const holder of this.#holders) {
+  #isHeld({ file, change }: Retired, holders: Iterable<Holder> = this.#holders): boolean {
+    for (const holder of holders) {
       if (file.id <= holder.lastId && change > holder.change) return true;
     }
     return false;

@@ -4,6 +4,7 @@ import type { CountedChunk } from '../compaction/chunks/chunk.js';
 import type { ExportedChunk, WantedChunk } from '../compaction/chunks/chunk-exporter.js';
 import type { ChunkJob } from '../compaction/chunks/chunk-jobs.js';
 import type { DamageList } from '../files/damage.js';
+import type { LongReads } from '../files/long-reads.js';
 import type { OrderedReads } from '../scan/ordered-reads.js';
 import type { StoreIterator } from '../scan/store-iterator.js';
 import type { Snapshot } from '../scan/types.js';
@@ -13,7 +14,8 @@ import type { KeySnapshot, Pair, StoredBytes } from '../shared/types.js';
 /**
  * The state of a replicated store at one log index, for another node. Writes and compaction
  * continue meanwhile. Creating it copies nothing. Until it is closed, files that compaction has
- * replaced stay on the disk.
+ * replaced stay on the disk. If a full disk needs their space, the export closes, and its reads
+ * reject with `DLE_CURSOR_LOST`.
  */
 export interface SnapshotExport {
   /** Index and term of the last entry in the snapshot. */
@@ -37,6 +39,7 @@ export interface ExportComponents {
   readonly ordered: OrderedReads;
   readonly background: Background;
   readonly damages: DamageList;
+  readonly compactor: { readonly longReads: LongReads };
 }
 
 export class StoreSnapshotExport implements SnapshotExport {
@@ -47,6 +50,9 @@ export class StoreSnapshotExport implements SnapshotExport {
   readonly #components: ExportComponents;
   readonly #snapshot: Snapshot;
   readonly #job: ChunkJob<WantedChunk, ExportedChunk>;
+  readonly #leave: () => void;
+  #hasCopies = false;
+  #failure: DleError | undefined;
 
   /** Exports the current state of the store. */
   constructor(
@@ -63,6 +69,14 @@ export class StoreSnapshotExport implements SnapshotExport {
     this.#components = components;
     this.#snapshot = snapshot;
     this.#job = components.background.openChunkJob({ export: files }, fileBytes);
+    this.#leave = components.compactor.longReads.add({
+      kind: 'backup or snapshot',
+      hasCopies: () => this.#hasCopies,
+      end: (error) => {
+        this.#failure = error;
+        this.close();
+      },
+    });
   }
 
   async read(after: Uint8Array | undefined, maxBytes: number): Promise<CountedChunk> {
@@ -72,7 +86,12 @@ export class StoreSnapshotExport implements SnapshotExport {
     }
     const { ordered, damages } = this.#components;
     const read = () => this.#job.call({ after: after && copyOf(after), maxBytes });
-    const { damage, ...chunk } = await ordered.keepFiles(this.#snapshot, read);
+    const { damage, hasCopies, ...chunk } = await ordered
+      .keepFiles(this.#snapshot, read)
+      .catch((thrown: unknown) => {
+        throw this.#failure ?? thrown;
+      });
+    this.#hasCopies = hasCopies;
     for (const found of damage) damages.add(found);
     return { ...chunk, after };
   }
@@ -80,6 +99,7 @@ export class StoreSnapshotExport implements SnapshotExport {
   close(): void {
     void this.#job.close();
     this.#snapshot.close();
+    this.#leave();
   }
 }
 

@@ -6,6 +6,7 @@ import type { CompactOptions } from '../compaction/compactor.js';
 import type { FoundDamage } from '../files/damage.js';
 import { takeSpace, withReserve } from '../files/disk-reserve.js';
 import type { Floor } from '../files/log-floor.js';
+import { LONG_READS } from '../files/long-reads.js';
 import type { ColdReads } from '../keyspace/cold-reads.js';
 import type { OnCounted, OnFound } from '../keyspace/key-applier.js';
 import type { Log } from '../log/log.js';
@@ -173,6 +174,7 @@ export class LogStore {
     }
     this.#states = states;
     this.#parts = states.current;
+    LONG_READS.set(this, this.#parts.compactor.longReads);
     this.#durability = durability;
     offerReaders(this, () => this.#parts.keys);
   }

@@ -105,6 +105,18 @@ describe('an export whose log segments do not fit into the page cache', () => {
     expect(new Set(open.slice(31))).toEqual(new Set([0]));
   });
 
+  it('ends if the disk becomes full while nobody reads it', async () => {
+    const { store, machine, cache } = await openStore();
+    const snapshot = store.exportSnapshot(toBytes(''));
+    let after: Uint8Array | undefined;
+    while (cache.openCopies === 0) after = (await snapshot.read(after, 4_096)).next;
+    machine.vfs.capacityBytes = machine.vfs.usedBytes;
+    expect(() => store.reserve(OPTIONS.segmentSize, 'ordinary')).toThrow();
+    machine.clock.pass(2_000);
+    await expect.poll(() => cache.openCopies).toBe(0);
+    await expect(snapshot.read(after, 4_096)).rejects.toMatchObject({ code: 'DLE_CURSOR_LOST' });
+  });
+
   it.each<[string, Partial<VfsFile>]>([
     ['cannot be written', { writeSync: failure('DLE_DISK_FULL') }],
     ['cannot be read', { readSync: failure('DLE_IO') }],

@@ -32,6 +32,8 @@ export interface WantedChunk {
 export interface ExportedChunk extends CountedChunk {
   /** The key files that this call has found damaged. Their keys were read from the segments. */
   readonly damage: readonly FoundDamage[];
+  /** Whether the export has `SortedCopies` on the disk now. */
+  readonly hasCopies: boolean;
 }
 
 /**
@@ -81,7 +83,8 @@ export class ChunkExporter {
     await this.#copies.addIfDue();
     try {
       if (this.#copies.takeScarceSpace) await this.#dropCopies();
-      return { ...(await run(this.#read(wanted))), damage: this.#damage.splice(0) };
+      const chunk = await run(this.#read(wanted));
+      return { ...chunk, damage: this.#damage.splice(0), hasCopies: !this.#copies.isEmpty };
     } catch (thrown) {
       if (this.#copies.isEmpty || !isDleError(thrown, 'DLE_CORRUPT', 'DLE_IO')) throw thrown;
       // Only an error in the files of the store may be reported, because it starts a repair.
