@@ -70,7 +70,7 @@ function startNode(id) {
 
 async function startCluster() {
   const stops = IDS.map(startNode);
-  const client = await dle.connect({ endpoints, timeoutMs: PATIENCE_MS });
+  const client = await dle.connect({ endpoints, requestTimeoutMs: PATIENCE_MS });
   const connections = redisPorts.map((port) => new Redis(port, HOST));
   const redisFor = (/** @type {number} */ at) => connections[at % connections.length];
   return {
