@@ -68,7 +68,6 @@ const EVENTS = [
   'snapshot installed',
   'log purged',
   'cold record loaded',
-  'read ended by a full disk',
   'files compacted',
   'replaced file held',
   'replaced file removed',

@@ -78,8 +78,6 @@ export class Machine {
     const logger = loggerFor(time, runHistory, this.name);
     const warn: Logger['warn'] = (fields, message) => {
       if (message.includes('is degraded')) this.degradations++;
-      if (message.includes('kept the space'))
-        components.coverage.count('read ended by a full disk');
       logger.warn(fields, message);
     };
     this.#logger = { ...logger, warn };
