@@ -197,6 +197,7 @@ export class RaftRunner {
       {
         ...parts,
         freeBytesAt,
+        probe: (node) => transport.peer(node)?.probe(),
         patientClock,
         waits,
         mirror: transport.busyHeartbeats,

@@ -89,6 +89,8 @@ export interface CoordinatorComponents extends WorkComponents {
   readonly store: LogStore;
   /** See `WriteQueueComponents`. */
   readonly freeBytesAt?: (node: number) => number | undefined;
+  /** Asks a member at once for the reading that `hearClock` gets. */
+  readonly probe?: (node: number) => void;
   /** Called when the store could not be read. */
   readonly failed: (error: DleError) => void;
   readonly observed: Pick<ObservedKeys, 'observe' | 'announcerOf'>;
@@ -141,6 +143,8 @@ export class Coordinator {
   #leadership: AbortController | undefined;
   #cancelReview: () => void;
   #isEndingSessions = false;
+  /** The last term in which `#shareClock` has run. */
+  #sharedTerm = 0;
 
   /** `maxDriftPercent`: how much the clocks of members may differ in speed. */
   constructor(components: CoordinatorComponents, maxDriftPercent: number) {
@@ -553,9 +557,23 @@ export class Coordinator {
     if (this.#leadership !== undefined || !counts.mayHaveDeadlines || !this.isEnabled) return;
     try {
       this.clock.update();
+      this.#shareClock();
     } catch {
       // The error is ignored here. The next review reports it.
     }
+  }
+
+  /**
+   * Once the first entry of a term is applied, its leader takes over the clock, and the followers
+   * ask for it. The leader may be gone before the next regular probe.
+   */
+  #shareClock(): void {
+    const { raft, store, probe } = this.#components;
+    const { term, leader } = raft.core;
+    if (term === this.#sharedTerm || leader === 0) return;
+    if (store.log.termAt(store.appliedIndex) !== term) return;
+    this.#sharedTerm = term;
+    if (!this.#isReady()) probe?.(leader);
   }
 
   /** Reads the keys of ranges in slices. Listing them again in one step is then fast. */

@@ -40,3 +40,17 @@ it('failovers add no time to a key', async () => {
   const leftMs = await connect(await cluster.leader()).pttl('offer');
   expect(Math.abs(leftMs + world.now - endsAt)).toBeLessThan(20);
 });
+
+it('followers know the clock of a new leader before their next regular probe', async () => {
+  const { cluster, redis } = await startRedisCluster(3);
+  await redis.set('offer', 'valid', 'EX', 600);
+  for (const id of [2, 3, 1]) {
+    await cluster.client.transferLeadership(id);
+    await cluster.converged();
+    await world.sleep(20);
+    for (const node of cluster.nodes) {
+      const { coordinator, raft } = node!.internals.consensus!;
+      expect(coordinator.clock.reading?.term).toBe(raft.core.term);
+    }
+  }
+});
