@@ -1,4 +1,3 @@
-export { longReadsOf } from './files/long-reads.js';
 export { decodeManifest, isGone, MANIFEST_NAME, type Manifest } from './files/manifest.js';
 export { isStoreName } from './files/store-names.js';
 export { sortedName } from './key-files/sorted-segment.js';
@@ -34,7 +33,7 @@ export {
   MAX_ENTRY_RECORDS,
 } from './shared/limits.js';
 export { abandonSnapshot, discardImport } from './snapshot/staging.js';
-export { readersOf } from './store/readers.js';
+export { longReadsOf, readersOf } from './store/node-parts.js';
 export { segmentBytesFor } from './store/store-sizes.js';
 export { absolutePath } from './vfs/absolute-path.js';
 export { isRunning } from './vfs/lock-holder.js';

@@ -52,10 +52,3 @@ export class LongReads {
     return keeping.length > 0;
   }
 }
-
-/** Those of each `LogStore`. Only a node needs them, so they are no member of that public class. */
-export const LONG_READS: WeakMap<object, LongReads> = new WeakMap();
-
-export function longReadsOf(store: object): LongReads {
-  return LONG_READS.get(store)!;
-}

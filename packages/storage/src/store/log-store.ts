@@ -6,7 +6,6 @@ import type { CompactOptions } from '../compaction/compactor.js';
 import type { FoundDamage } from '../files/damage.js';
 import { takeSpace, withReserve } from '../files/disk-reserve.js';
 import type { Floor } from '../files/log-floor.js';
-import { LONG_READS } from '../files/long-reads.js';
 import type { ColdReads } from '../keyspace/cold-reads.js';
 import type { OnCounted, OnFound } from '../keyspace/key-applier.js';
 import type { Log } from '../log/log.js';
@@ -37,6 +36,7 @@ import { type ImportOptions, SnapshotImporter } from '../snapshot/snapshot-impor
 import { absolutePath } from '../vfs/absolute-path.js';
 import type { GroupWriter } from './group-writer.js';
 import { waitForLock } from './lock-wait.js';
+import { offerParts } from './node-parts.js';
 import {
   BATCH_OPTIONS,
   COMPACT_OPTIONS,
@@ -52,7 +52,6 @@ import {
   TASK_OPTIONS,
   WRITE_OPTIONS,
 } from './options.js';
-import { offerReaders } from './readers.js';
 import { isShared, openShared, type Share } from './shared-stores.js';
 import { type InSpaces, namesSpace, type SpacesConditionalOptions, StoreSpace } from './space.js';
 import { StoreStates } from './states.js';
@@ -174,9 +173,8 @@ export class LogStore {
     }
     this.#states = states;
     this.#parts = states.current;
-    LONG_READS.set(this, this.#parts.compactor.longReads);
     this.#durability = durability;
-    offerReaders(this, () => this.#parts.keys);
+    offerParts(this, () => this.#parts);
   }
 
   /** The log of the store. In a replicated store, Raft appends to it. */
@@ -317,8 +315,8 @@ export class LogStore {
 
   /**
    * Returns the value without a copy, which is the fastest read. Do not write to it. The value
-   * stays valid after later writes, deletes, and the close of the store. It keeps the memory map and
-   * the disk space of its whole segment until V8 collects it, which can take long.
+   * stays valid after later writes, deletes, and the close of the store. It keeps the memory map
+   * and the disk space of its whole segment until V8 collects it, which can take long.
    */
   getView(key: BytesLike): StoredBytes | undefined {
     return this.#parts.keys.reader.getView(this.#encoder.key(key));

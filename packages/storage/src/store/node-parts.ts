@@ -1,0 +1,23 @@
+/** The parts of a store that only a node needs, and that the public `LogStore` does not offer. */
+import type { LongReads } from '../files/long-reads.js';
+import type { KeyReader } from '../keyspace/key-reader.js';
+import type { ManyReader } from '../keyspace/many-reader.js';
+
+interface NodeParts {
+  readonly keys: { readonly reader: KeyReader; readonly many: ManyReader };
+  readonly compactor: { readonly longReads: LongReads };
+}
+
+const partsOfStores = new WeakMap<object, () => NodeParts>();
+
+export function offerParts(store: object, current: () => NodeParts): void {
+  partsOfStores.set(store, current);
+}
+
+export function readersOf(store: object): NodeParts['keys'] {
+  return partsOfStores.get(store)!().keys;
+}
+
+export function longReadsOf(store: object): LongReads {
+  return partsOfStores.get(store)!().compactor.longReads;
+}
