@@ -71,7 +71,8 @@ function startNode(id) {
 async function startCluster() {
   const stops = IDS.map(startNode);
   const client = await dle.connect({ endpoints, requestTimeoutMs: PATIENCE_MS });
-  const connections = redisPorts.map((port) => new Redis(port, HOST));
+  // A node may not listen yet. ioredis then connects again, and commands fail if it gives up.
+  const connections = redisPorts.map((port) => new Redis(port, HOST).on('error', () => {}));
   const redisFor = (/** @type {number} */ at) => connections[at % connections.length];
   return {
     client,
