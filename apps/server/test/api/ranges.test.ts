@@ -2,6 +2,7 @@
 
 import type { Client, KeyEntry } from '@dle/client';
 import { rounds } from '@dle/common/testing';
+import { readersOf } from '@dle/storage/internal';
 import { onVirtualTime } from '@dle/virtual/testing';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { VirtualCluster } from '../support/virtual-cluster.js';
@@ -140,7 +141,7 @@ it('getMany of more than fits into one answer is refused quickly', async () => {
   await client.put('large', 'x'.repeat(4_000_000));
   const some = await client.getMany(['large', 'none', 'large', 'large']);
   expect(some.map(({ value }) => value?.length)).toEqual([4_000_000, undefined, 4e6, 4e6]);
-  const reads = vi.spyOn(cluster.node(1).internals.store, 'getManyEntries');
+  const reads = vi.spyOn(readersOf(cluster.node(1).internals.store).many, 'locate');
   await expect(client.getMany(Array(10_000).fill('large'))).rejects.toMatchObject({
     code: 'DLE_LIMIT',
   });

@@ -10,7 +10,7 @@ it('a script looks up each key and its lifetime once', async () => {
   const { redis } = await startRedisCluster(1);
   await redis.multi().set('k:plain', 1).set('k:timed', 1, 'EX', 100).hset('k:hash', 'f', 1).exec();
   const lookups: string[] = [];
-  for (const method of ['read', 'view'] as const) {
+  for (const method of ['read', 'view', 'locate'] as const) {
     const original: (key: Uint8Array) => unknown = LatestState.prototype[method];
     const spy = vi.spyOn(LatestState.prototype, method);
     spy.mockImplementation(function (this: LatestState, key: Uint8Array) {
