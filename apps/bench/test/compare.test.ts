@@ -2,10 +2,11 @@ import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { randomBelow, SeededRandom } from '@dle/common';
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { nodeForReleases } from '@dle/harness';
+import { describe, expect, it } from 'vitest';
 import { figuresOf } from '../src/compare/figures.js';
 import { meanRatio, verdictOf } from '../src/compare/ratio.js';
-import { directory, finish, json, POSITIVE, start } from './support/program.js';
+import { directory, finish, json, POSITIVE, start, startOn } from './support/program.js';
 
 const CHECKOUT = join(import.meta.dirname, '../../..');
 const SHORT = ['--seconds', '1', '--starts', '2', '--json', 'out.json'];
@@ -106,10 +107,8 @@ describe.runIf(existsSync('/proc/self/schedstat'))(
     });
 
     it('measures the cluster of an old commit, and skips the commands that it lacks', async () => {
-      // The addon of that commit can abort on Node 24 and newer.
-      vi.stubEnv('DLE_NATIVE', '0');
-      onTestFinished(() => void vi.unstubAllEnvs());
-      const started = start('compare', 'c5d1cfb', '--only', 'put,SET,HSET', ...SHORT);
+      const node = await nodeForReleases();
+      const started = startOn(node, 'compare', 'c5d1cfb', '--only', 'put,SET,HSET', ...SHORT);
       const { exitCode, stdout, stderr } = await finish(started);
       expect({ exitCode, stderr }).toEqual({ exitCode: 0, stderr: '' });
       expect(stdout).toContain('a build lacks the command: HSET.');

@@ -1,10 +1,8 @@
 /** Builds the released commits from the history of this clone, for the upgrade tests. */
-import { execFile } from 'node:child_process';
 import { renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import type { Client } from '@dle/client';
-import { buildCommit } from '@dle/harness';
+import { buildCommit, nodeForReleases } from '@dle/harness';
 
 /** The released commits, oldest first. */
 export const RELEASES = ['2d7d81b', '3dd1630', 'c5d1cfb', 'ad45459', '2027ef1', '6e94230'] as const;
@@ -41,17 +39,12 @@ export async function loadRelease(name: ReleaseName): Promise<Release> {
   };
 }
 
-/**
- * Released servers abort on Node 24 and newer. There, this returns a script that replaces its own
- * process with `program` on Node 22.
- */
+/** Returns `program`, or a script that replaces its own process with it on another Node. */
 async function onSuitableNode(program: string): Promise<string> {
-  if (Number.parseInt(process.versions.node, 10) < 24) return program;
-  const installer = join(import.meta.dirname, '../../../../scripts/node-versions.mjs');
-  const env = { ...process.env, NODE_EXTRA_CA_CERTS: process.env.DLE_TEST_EXTRA_CA_CERTS };
-  const { stdout } = await promisify(execFile)(process.execPath, [installer, '22'], { env });
+  const node = await nodeForReleases();
+  if (node === process.execPath) return program;
   const source = `
-    const words = ${JSON.stringify([stdout.trim(), program])}.concat(process.argv.slice(2));
+    const words = ${JSON.stringify([node, program])}.concat(process.argv.slice(2));
     process.execve(words[0], words, process.env);`;
   const script = `${program}.on-node-22.cjs`;
   // Other tests may start the script meanwhile.
