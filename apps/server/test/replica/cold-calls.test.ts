@@ -76,20 +76,28 @@ it('keep-alives of cold sessions do not stop the thread', async () => {
   expect([disk.blocked, sessions.some(({ signal }) => signal.aborted)]).toEqual([0, false]);
 });
 
-it('a write that shares its turn with a cold one runs although its client has left', async () => {
-  const { connect, redis, cool } = await startColdCluster();
-  const clients = numbers(16).map(() => connect(2));
-  await fill(redis);
-  await cool(...clients);
-  await Promise.all(clients.map((client, at) => client.incr(`counter${at}`)));
-  for (const [at, client] of clients.entries()) {
-    client.append(`key${at * 4}`, '!').catch(() => {});
-    client.stream.end();
-  }
-  await world.sleep(10 * READ_MS);
-  const values = await redis.mget(clients.map((_, at) => `key${at * 4}`));
-  expect(values.map((value) => value!.at(-1))).toEqual(clients.map(() => '!'));
-});
+it.each([
+  { readMs: 5, cold: 'runs too', last: '!' },
+  { readMs: READ_MS, cold: 'is dropped', last: 'v' },
+])(
+  'a write that shares its turn with a cold one runs although its client has left; after $readMs ms, the cold one $cold',
+  async ({ readMs, last }) => {
+    const { connect, redis, cool, disk } = await startColdCluster();
+    const clients = numbers(32).map(() => connect(2));
+    const keys = clients.map((_, at) => (at % 2 === 0 ? `key${at * 2}` : `counter${at}`));
+    await fill(redis);
+    disk.readMs.fill(readMs);
+    await cool(...clients);
+    await Promise.all(clients.map((client, at) => client.incr(`counter${at}`)));
+    for (const [at, client] of clients.entries()) {
+      client.append(keys[at]!, '!').catch(() => {});
+      client.stream.end();
+    }
+    await world.sleep(10 * READ_MS);
+    const ends = (await redis.mget(keys)).map((value) => value!.at(-1));
+    expect(ends).toEqual(keys.map((_, at) => (at % 2 === 0 ? last : '!')));
+  },
+);
 
 it('a read at a follower that meets a deadline and a cold tree does not stop the thread', async () => {
   const { connect, redis, disk, cool } = await startColdCluster();
