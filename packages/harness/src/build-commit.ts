@@ -97,7 +97,9 @@ async function removeAbandonedDrafts(): Promise<void> {
 }
 
 async function run(cwd: string, program: string, ...words: string[]): Promise<string> {
-  const { stdout } = await promisify(execFile)(program, words, { cwd }).catch((cause) => {
+  // Vite would leave its compile cache in the folder for temporary files.
+  const env = { ...process.env, NODE_DISABLE_COMPILE_CACHE: '1' };
+  const { stdout } = await promisify(execFile)(program, words, { cwd, env }).catch((cause) => {
     // tsc prints its errors on stdout, which the message of the error does not include.
     throw new Error(`${cause.message}${cause.stdout}`, { cause });
   });
