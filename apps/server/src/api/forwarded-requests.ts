@@ -34,6 +34,13 @@ const READS: ReadonlySet<ClientRequest['op']> = new Set([
   'locks',
 ]);
 
+/** For these requests, the leader may hand over its role, and answers after the election. */
+const TRANSFERS: ReadonlySet<ClientRequest['op']> = new Set([
+  'transfer',
+  'removeMember',
+  'replaceMember',
+]);
+
 /** A connection to the node that was the leader when the connection was picked. */
 export interface LeaderConnection {
   readonly peer: Peer;
@@ -106,7 +113,8 @@ export class ForwardedRequests {
     // restart that adds an administrator token, the leader may already require them.
     const envelope = forwardRequest(request, caller.hash, order);
     const timeoutMs = this.#timeoutMs + waitMsOf(request);
-    const isLeading = (): boolean => raft.core.leader === leader;
+    const isLeading = (): boolean =>
+      raft.core.leader === leader || (TRANSFERS.has(request.op) && peer.isAnswering);
     const lease = isWrite ? this.#leaseFor(consensus, peer, rpc) : undefined;
     if (isWrite) this.#writes++;
     return this.#send(rpc, envelope, isLeading, timeoutMs, lease).then(
