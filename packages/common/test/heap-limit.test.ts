@@ -31,3 +31,9 @@ it('a worker thread has the limit of its own heap', async () => {
   const worker = new Worker(program, { eval: true, resourceLimits, execArgv: [], env: {} });
   expect(await once(worker, 'message')).toEqual([148]);
 });
+
+it('a percentage of the memory takes precedence over a size, as in Node', () => {
+  // Node 20 lacks the flag, so it is added after the start.
+  const flag = 'data:text/javascript,process.execArgv.push("--max-old-space"+"-size-percentage=5")';
+  expect(limitMib('--max-old-space-size=2000', '--import', flag)).toBeCloseTo(4096 * 0.05 + 48);
+});
