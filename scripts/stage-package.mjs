@@ -23,5 +23,5 @@ const reference = join(REPOSITORY, 'scripts/api/reference.mjs');
 execFileSync(process.execPath, [reference, folder, join(directory, 'api')], { stdio: 'inherit' });
 appendFileSync(
   join(directory, 'README.md'),
-  '\n## API reference\n\nThe [API reference](api/README.md) describes every export.\n',
+  '\n## API reference\n\nThe [API reference](api/README.md) describes the exports.\n',
 );

@@ -1,31 +1,69 @@
 /**
- * Compares the build of each published package with its `api-report.txt`. With `--update`, it adds
- * new names to the reports. It never takes a name out, because programs may use it.
+ * Compares the build of each published package with its `api-report.txt` and `api-signatures.txt`.
+ * With `--update`, it adds what is new, unless that is internal. With `--compatible` as well, it
+ * takes changed signatures. It never takes a name out, because programs may use it.
  */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { REPOSITORY, workspacePackages } from '../workspace.mjs';
 import { entriesOf, programOf, WHOLE } from './declarations.mjs';
 import { namesGone, reportOf } from './report.mjs';
+import { compareSignatures, signaturesOf } from './signatures.mjs';
 
 const published = workspacePackages().filter(({ manifest }) => !manifest.private);
 const folders = [...published.map(({ folder }) => folder), WHOLE];
-const program = programOf(folders.flatMap(entriesOf));
-const problems = folders.flatMap((folder) => {
-  const path = `${folder}/api-report.txt`;
-  const file = join(REPOSITORY, path);
-  const before = existsSync(file) ? readFileSync(file, 'utf8') : '';
-  const after = reportOf(program, entriesOf(folder));
-  const gone = namesGone(before, after);
-  if (gone.length > 0) {
-    return gone.map(
-      (name) => `${name} is gone: bring it back, or delete it from ${path} if no release has it`,
-    );
-  }
-  if (after === before) return [];
-  if (!process.argv.includes('--update')) return `${path} lacks new names: run "npx pnpm api"`;
-  writeFileSync(file, after);
-  return [];
-});
+const entries = folders.flatMap(entriesOf);
+const program = programOf(entries);
+const signatures = signaturesOf(program, entries);
+const problems = folders.flatMap((folder) => [...checkNames(folder), ...checkSignatures(folder)]);
 console.log(problems.join('\n') || `${folders.length} API reports are up to date`);
 if (problems.length > 0) process.exitCode = 1;
+
+/** @param {string} folder */
+function checkNames(folder) {
+  const path = `${folder}/api-report.txt`;
+  const after = reportOf(program, entriesOf(folder));
+  const gone = namesGone(read(path), after).map(
+    (name) => `${name} is gone: bring it back, or delete it from ${path} if no release has it`,
+  );
+  return gone.length > 0 ? gone : update(path, after);
+}
+
+/** @param {string} folder */
+function checkSignatures(folder) {
+  const path = `${folder}/api-signatures.txt`;
+  const after = signatures
+    .filter(({ file }) => join(file).startsWith(join(REPOSITORY, folder, '/')))
+    .map(({ line }) => line)
+    .sort();
+  const { changed, added, leaked } = compareSignatures(read(path).match(/.+/g) ?? [], after);
+  if (leaked.length > 0) {
+    return [`${folder} shows new internals: make them private, or use "/internal"`, ...leaked];
+  }
+  if (changed.length > 0 && !process.argv.includes('--compatible')) {
+    return [
+      `Signatures of ${folder} have changed. If each program that compiled before still does, ` +
+        'run "npx pnpm api --compatible".',
+      ...changed.map((line) => `- ${line}`),
+      ...added.map((line) => `+ ${line}`),
+    ];
+  }
+  return update(path, after.map((line) => `${line}\n`).join(''));
+}
+
+/** @param {string} path */
+function read(path) {
+  const file = join(REPOSITORY, path);
+  return existsSync(file) ? readFileSync(file, 'utf8') : '';
+}
+
+/**
+ * @param {string} path
+ * @param {string} text
+ */
+function update(path, text) {
+  if (text === read(path)) return [];
+  if (!process.argv.includes('--update')) return [`${path} lacks new names: run "npx pnpm api"`];
+  writeFileSync(join(REPOSITORY, path), text);
+  return [];
+}

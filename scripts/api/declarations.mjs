@@ -40,3 +40,17 @@ export function programOf(entries) {
     typeRoots: [join(REPOSITORY, 'node_modules/@types')],
   });
 }
+
+/**
+ * @param {ts.Program} program
+ * @param {Entry} entry
+ */
+export function moduleOf(program, { file }) {
+  const source = /** @type {ts.SourceFile} */ (program.getSourceFile(file));
+  return /** @type {ts.Symbol} */ (program.getTypeChecker().getSymbolAtLocation(source));
+}
+
+/** @param {ts.Declaration} declaration */
+export function isOurs(declaration) {
+  return !declaration.getSourceFile().fileName.includes('/node_modules/');
+}

@@ -3,9 +3,12 @@
  * Usage: `node scripts/api/reference.mjs packages/net DESTINATION`.
  */
 import { resolve } from 'node:path';
-import { Application } from 'typedoc';
+import { Application, PageEvent } from 'typedoc';
 import { load } from 'typedoc-plugin-markdown';
 import { entriesOf, programOf } from './declarations.mjs';
+
+/** The entry points that applications use. All others export building blocks. */
+const FOR_APPLICATIONS = /^(?:dle|@?dle\/(?:client|server|storage))$/;
 
 const [folder, destination] = process.argv.slice(2);
 const entries = entriesOf(folder);
@@ -20,6 +23,8 @@ const options = {
   flattenOutputFiles: true,
   disableSources: true,
   excludeExternals: true,
+  excludeInternal: true,
+  alwaysCreateEntryPointModule: true,
   hidePageHeader: true,
   hideBreadcrumbs: true,
   useHTMLAnchors: true,
@@ -38,5 +43,30 @@ const project = typedoc.converter.convert(
     sourceFile: /** @type {import('typescript').SourceFile} */ (program.getSourceFile(file)),
   })),
 );
+typedoc.renderer.on(PageEvent.END, (page) => {
+  if (page.model === project) page.contents = firstPage();
+});
 await typedoc.generateOutputs(project);
 if (typedoc.logger.hasErrors()) process.exitCode = 1;
+
+/** Lists each name for applications, and then only the entry points of the building blocks. */
+function firstPage() {
+  const link = (/** @type {import('typedoc').Reflection} */ target) =>
+    `[\`${target.name}\`](${typedoc.renderer.router?.getFullUrl(target)})`;
+  const modules = project.children ?? [];
+  const leading = modules.filter(({ name }) => FOR_APPLICATIONS.test(name));
+  const blocks = modules.filter((module) => !leading.includes(module));
+  const paragraphs = [`# ${options.name}`];
+  if (leading.length > 0) paragraphs.push('## For applications');
+  for (const module of leading) {
+    paragraphs.push(`### ${link(module)}`, (module.children ?? []).map(link).join(', '));
+  }
+  if (blocks.length > 0) {
+    paragraphs.push(
+      '## Building blocks',
+      'dle is built and tested with these. Use them to build a server or a tool of your own.',
+      blocks.map((module) => `- ${link(module)}`).join('\n'),
+    );
+  }
+  return `${paragraphs.join('\n\n')}\n`;
+}

@@ -3,6 +3,7 @@
  * `@dle/net value TcpServer: close listen stats`.
  */
 import ts from 'typescript';
+import { isOurs, moduleOf } from './declarations.mjs';
 
 /**
  * @param {ts.Program} program
@@ -10,9 +11,8 @@ import ts from 'typescript';
  */
 export function reportOf(program, entries) {
   const checker = program.getTypeChecker();
-  const lines = entries.flatMap(({ name, file }) => {
-    const source = /** @type {ts.SourceFile} */ (program.getSourceFile(file));
-    const module = /** @type {ts.Symbol} */ (checker.getSymbolAtLocation(source));
+  const lines = entries.flatMap((entry) => {
+    const module = moduleOf(program, entry);
     // A class that is exported with `export type` is not among these.
     const values = checker
       .getTypeOfSymbol(module)
@@ -21,7 +21,7 @@ export function reportOf(program, entries) {
     return checker.getExportsOfModule(module).map((exported) => {
       const kind = values.includes(exported.name) ? 'value' : 'type';
       const members = [...new Set(membersOf(checker, exported))].sort();
-      return `${[`${name} ${kind} ${exported.name}:`, ...members].join(' ')}\n`;
+      return `${[`${entry.name} ${kind} ${exported.name}:`, ...members].join(' ')}\n`;
     });
   });
   return lines.sort().join('');
@@ -71,9 +71,4 @@ function membersOf(checker, exported) {
         !name.includes('#') && name !== 'prototype' && (declarations?.some(isOurs) ?? true),
     );
   return [...strings, ...properties.map(({ name }) => name.replace(/^__@(\w+)@\d+$/, '[$1]'))];
-}
-
-/** @param {ts.Declaration} declaration */
-function isOurs(declaration) {
-  return !declaration.getSourceFile().fileName.includes('/node_modules/');
 }

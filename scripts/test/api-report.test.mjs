@@ -1,9 +1,12 @@
 // @module-tag long
 
+import { execFileSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { programOf } from '../api/declarations.mjs';
 import { namesGone, reportOf } from '../api/report.mjs';
+import { compareSignatures, signaturesOf } from '../api/signatures.mjs';
 import { makeFolder } from './trees.mjs';
 
 it('a report notices each kind of name that goes, and accepts new ones', () => {
@@ -36,3 +39,65 @@ it('a report notices each kind of name that goes, and accepts new ones', () => {
     'a value WORDS',
   ]);
 });
+
+it('the signatures show a changed parameter, result or hidden type, and a new internal', () => {
+  const root = makeFolder({
+    'before.d.ts': `interface Options { ttl?: number }
+      interface Unused { size: number }
+      export function open(options: Options): void;
+      export const LIMIT: number;
+      export class Store<Value> {
+        get(key: string): Value;
+        count(): number;
+        /** Closes it. */
+        close(): void;
+        log: string;
+      }
+      export {};`,
+    'after.d.ts': `interface Options { ttl: number }
+      interface Unused { size: string }
+      export function open(options: Options): void;
+      export const LIMIT: bigint;
+      export class Store<Value extends object> {
+        #private;
+        /** Closes the store. */
+        close(): void;
+        get(key: number): Value;
+        count(): Promise<number>;
+        /** @internal */
+        log: string;
+        /** Runs sooner. @internal */
+        hurry(): void;
+        has(): boolean;
+      }
+      export {};`,
+  });
+  const entries = ['before', 'after'].map((name) => ({ name, file: join(root, `${name}.d.ts`) }));
+  const program = programOf(entries);
+  const [before, after] = entries.map((entry) =>
+    signaturesOf(program, [entry]).map(({ line }) => line),
+  );
+  const { changed, leaked } = compareSignatures(before, after);
+  expect(changed.sort()).toEqual([
+    'LIMIT: number',
+    'Options { ttl?: number; }',
+    'Store class<Value>',
+    'Store { count(): number; }',
+    'Store { get(key: string): Value; }',
+  ]);
+  expect(leaked).toEqual(['Store { hurry(): void; } // internal']);
+});
+
+it('the reference leads with the names for applications, and has no internals', () => {
+  const folder = makeFolder({});
+  const script = join(import.meta.dirname, '../api/reference.mjs');
+  execFileSync(process.execPath, [script, 'packages/storage', folder]);
+  const first = readFileSync(join(folder, 'README.md'), 'utf8');
+  const [leading, blocks] = first.split('## Building blocks');
+  expect(blocks).toContain('@dle/storage/testing');
+  expect(leading).not.toContain('MemVfs');
+  const [, file] = leading.match(/\[`LogStore`\]\(([^#]+)#/) ?? [];
+  const page = readFileSync(join(folder, file), 'utf8');
+  expect(page).toContain('getManyInto');
+  expect(page).not.toMatch(/reachesSegment|ColdReads/);
+}, 120_000);

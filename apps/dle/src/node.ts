@@ -60,6 +60,7 @@ export class DleNode implements Pick<ServerNode, keyof ServerNode> {
     wrap = (node) => new DleNode(node);
   }
 
+  /** Applications call `createNode`. @internal */
   static async start(...given: Parameters<typeof ServerNode.start>): Promise<DleNode> {
     return new DleNode(await withServer((server) => server.DleNode.start(...given)));
   }
@@ -74,7 +75,7 @@ export class DleNode implements Pick<ServerNode, keyof ServerNode> {
     return this.#node.address;
   }
 
-  /** The inner state of this node, for simulations. It is not part of the public API. */
+  /** The inner state of this node, for simulations. @internal */
   get internals(): ServerNode['internals'] {
     return this.#node.internals;
   }

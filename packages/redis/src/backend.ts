@@ -231,7 +231,7 @@ export interface Backend {
   readonly redisVersion: string;
   /**
    * Whether every node that may run a step supports cluster version 5. Steps can then have `TIME`,
-   * `PUBLISH` and `reports`, which `CLIENT TRACKING` and `MONITOR` need.
+   * `PUBLISH` and `reports`, which `CLIENT TRACKING` and `MONITOR` need. @internal
    */
   readonly supportsLevel5: boolean;
   /** Whether `supportsLevel5` may be false only because the node has not caught up since its start. */

@@ -1,4 +1,5 @@
 import { assert, type DleError, type Logger } from '@dle/common';
+import { Listeners } from '@dle/common/internal';
 import type { Consensus, MemberState } from '../consensus/raft-runner.js';
 import type { OpenedReplica } from '../data/open-replica.js';
 import type { Formation } from '../formation/formation.js';
@@ -102,6 +103,8 @@ export interface Parts {
 
 /** The present state of a node. */
 export class Life {
+  /** Is notified when this node has become the leader. Only `DleNode.internals` offers it. */
+  readonly onLeading: Listeners<void> = new Listeners();
   readonly #logger: Logger;
   #state: LifeState = { name: 'opening' };
   #parts: Parts = {};
@@ -136,5 +139,6 @@ export class Life {
     const isEnd = isStep || next.name === 'removed';
     this.#parts = isEnd ? { ...this.#parts, ...next } : next;
     this.#state = next;
+    if (next.name === 'leading' && name !== 'leading') this.onLeading.notify();
   }
 }

@@ -85,6 +85,7 @@ export class DleNode {
   /** Resolves when the node has closed. Rejects with the error that forced it to stop. */
   readonly closed: Promise<void> = this.#closed.promise;
 
+  /** Applications call `createNode`. @internal */
   static async start(
     options: ResolvedOptions,
     components: NodeComponents & LowerLimits,
@@ -254,7 +255,7 @@ export class DleNode {
     return this.#state.self.address;
   }
 
-  /** The inner state of this node, for simulations. It is not part of the public API. */
+  /** The inner state of this node, for simulations. @internal */
   get internals(): NodeInternals {
     return this.#state;
   }

@@ -160,9 +160,9 @@ export interface NodeComponents {
   readonly vfs?: Vfs;
   /** Default: the network of this machine. */
   readonly sockets?: Sockets;
-  /** Internal. Default: a real thread, unless `sockets` is set. */
+  /** Default: a real thread, unless `sockets` is set. @internal */
   readonly startBeatThread?: StartBeatThread | undefined;
-  /** Internal settings. The defaults suit every deployment; simulations draw unusual values. */
+  /** The defaults suit every deployment; simulations draw unusual values. @internal */
   readonly tuning?: {
     readonly store?: Omit<LogStoreOptions, 'segmentSize' | 'replicated'>;
     readonly core?: CoreTuning;

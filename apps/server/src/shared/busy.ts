@@ -16,10 +16,10 @@ export interface Busy {
   /** Ends a section. It must be called once for each `begin`, also after an error. */
   end(): void;
   /**
-   * Declares that the current section may be long. Each call restarts the time limit, so each step
-   * or phase gets the full limit.
+   * Declares that the current section is long, or, if `isCertain` is false, that it may be. Each
+   * call restarts the time limit, so each step or phase gets the full limit.
    */
-  renew(): void;
+  renew(isCertain?: boolean): void;
   /** Lets the heartbeat thread kill the running script. Returns whether it has been killed. */
   offerScript(): boolean;
   /** Ends a script for which `offerScript` was called. Returns whether the script was killed. */
@@ -67,6 +67,7 @@ export class BusySections implements Busy {
   readonly #clock: Clock;
   readonly #timerMs: number;
   readonly #blocked = new Listeners<number>();
+  readonly #long = new Listeners<void>();
   #depth = 0;
   #isLong = false;
   /** When the timer is due; a late timer means a blocked event loop. Undefined without a timer. */
@@ -91,6 +92,11 @@ export class BusySections implements Busy {
     return this.#blocked.add(listener);
   }
 
+  /** Calls `listener` whenever a section may be long. Only `DleNode.internals` offers it. */
+  onLong(listener: () => void): void {
+    this.#long.add(listener);
+  }
+
   begin(): void {
     this.#depth++;
   }
@@ -102,8 +108,9 @@ export class BusySections implements Busy {
     Atomics.add(this.counters.mark, 0, 1);
   }
 
-  renew(): void {
+  renew(isCertain: boolean = true): void {
     if (this.#depth === 0) return;
+    if (isCertain) this.#long.notify();
     const { mark, asleep } = this.counters;
     Atomics.add(mark, 0, this.#isLong ? 2 : 1);
     if (this.#isLong) return;

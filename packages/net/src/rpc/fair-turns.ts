@@ -64,7 +64,11 @@ export class FairTurns {
     if (this.#beganAt === undefined) this.#begin(this.#clock.now());
   }
 
-  /** Shortens the running turn and the next one, for work that advances only once in each turn. */
+  /**
+   * Shortens the running turn and the next one, for work that advances only once in each turn.
+   *
+   * @internal
+   */
   hurry(): void {
     if (this.#beganAt === undefined) return;
     this.#turnMs = HURRIED_TURN_MS;

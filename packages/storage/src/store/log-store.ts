@@ -177,7 +177,7 @@ export class LogStore {
     offerParts(this, () => this.#parts);
   }
 
-  /** The log of the store. In a replicated store, Raft appends to it. */
+  /** The log of the store. In a replicated store, Raft appends to it. @internal */
   get log(): Log {
     return this.#parts.log;
   }

@@ -40,7 +40,7 @@ export interface LogStoreOptions {
   /**
    * Id of a segment that the log is known to have begun, for example from `log.onSealed`. If the
    * log ends before it, `open` fails with `DLE_CORRUPT`, because the end of the log is lost.
-   * Default: unknown.
+   * Default: unknown. @internal
    */
   readonly reachesSegment?: number;
   /**
