@@ -6,7 +6,7 @@ import { packageOf } from './tree.mjs';
 
 const LINK = /\]\(([^)\s]+)\)/g;
 const ELSEWHERE = /^[a-z]+:/;
-const MANUAL = /^docs\/.*\.md$|\/FORMAT\.md$/;
+const MANUAL = /^docs\/.*\.md$|\/(?:FORMAT|INTERNALS)\.md$/;
 /** npm always packs these files. */
 const ALWAYS_PACKED = /^(?:README|LICENSE|package\.json)/;
 

@@ -50,7 +50,7 @@ const sentinelsAt = (ports: readonly number[]) =>
 const ONCE = { autoResendUnfulfilledCommands: false, commandTimeout: 5_000 };
 
 /** What the manual sets to notice a node that hangs. */
-const HANGS = { socketTimeout: 3_000, sentinelCommandTimeout: 2_000, failoverDetector: true };
+const HANGS = { socketTimeout: 5_000, sentinelCommandTimeout: 5_000, failoverDetector: true };
 
 const ioredisOptions = (ports: readonly number[], { resends, proxies = {} }: Settings = {}) => ({
   sentinels: sentinelsAt(ports),
@@ -322,7 +322,7 @@ it('a frozen follower delays no command, and its clients and subscribers move', 
     name: 'dle',
     sentinelRootNodes: sentinelsAt(ports),
     maxCommandRediscovers: 0,
-    sentinelClientOptions: { pingInterval: 1_000, socket: { socketTimeout: 3_000 } },
+    sentinelClientOptions: { pingInterval: 1_000, socket: { socketTimeout: 5_000 } },
   }).on('error', () => {});
   await nodeRedis.connect();
   onTestFinished(() => nodeRedis.destroy());
