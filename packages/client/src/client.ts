@@ -697,8 +697,8 @@ export class Client implements AsyncDisposable {
    * watches end, and the client accepts no more calls.
    *
    * With `timeoutMs`, workers take no more jobs, and the client waits up to that long until no
-   * job runs and no call is pending. It accepts calls meanwhile, so that work of several steps can
-   * end. A further call of `close` can shorten the time.
+   * job runs, no call is pending and no lock is held. It accepts calls meanwhile, so that work of
+   * several steps can end. A further call of `close` can shorten the time.
    */
   close(options?: CloseOptions): Promise<void>;
   /** This form lets `close` be a listener, whatever the arguments of its event are. */

@@ -233,11 +233,15 @@ export class Locks {
     return undefined;
   }
 
+  /** A held lock counts as a pending call, so that `close` can wait for the work under it. */
   #hold(lock: Lock): Lock {
+    const { pending } = this.#components.calls.components;
     const name = latin1(lock.key);
     this.#held.set(name, lock);
+    pending.begin();
     const forget = (): void => {
       if (this.#held.get(name) === lock) this.#held.delete(name);
+      pending.end();
     };
     lock.signal.addEventListener('abort', forget);
     if (lock.signal.aborted) forget();
