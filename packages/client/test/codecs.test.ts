@@ -59,6 +59,9 @@ function documented(value: unknown, isJson: boolean): unknown {
   const objectOf = (pairs: [unknown, unknown][]) =>
     Object.fromEntries(pairs.map(([key, part]) => [key, inner(part)]));
   if (typeof value !== 'object' || value === null) return value === 0 ? 0 : (value ?? null);
+  if (isJson && [Number, String, Boolean].some((Box) => value instanceof Box))
+    return value.valueOf();
+  if (value instanceof Uint8ClampedArray) return Buffer.from(value);
   if (value instanceof URL) return value.href;
   if (isJson && (value instanceof Date || value instanceof Buffer)) return value.toJSON() ?? value;
   if (Array.isArray(value) || (!isJson && value instanceof Set)) return Array.from(value, inner);

@@ -1,109 +1,192 @@
 /** Finds the parts of a value that JSON or MessagePack would lose or change without an error. */
+import { types } from 'node:util';
 
 type Format = 'JSON' | 'MessagePack';
 
-interface Loss {
-  /** Names the part, such as "the Float32Array". */
-  readonly what: string;
-  /** The fields that lead to the part, the innermost first. */
-  readonly fields: (string | number)[];
+/** The place of a part in the whole value, which itself has no parent. */
+interface Place {
+  readonly field: string | number;
+  readonly parent: Place | undefined;
 }
 
-/** Throws if `format` cannot hold all of `value`, which must have no cycle. */
+interface Part extends Place {
+  readonly value: object;
+}
+
+/** The classes that msgpackr writes in a way of its own, apart from typed arrays. */
+const PACKED_CLASSES: readonly unknown[] = [
+  ...[Object, Map, Set, Date],
+  ...[Error, RegExp, ArrayBuffer, DataView],
+];
+
+/**
+ * Throws if `format` cannot hold all of `value`. The check visits the same parts as the encoder,
+ * which must have run before, because only that notices a cycle.
+ */
 export function checkStorable(value: unknown, format: Format): void {
-  const loss = lossIn(value, format);
-  if (loss === undefined) return;
-  const { what, fields } = loss;
-  const where = fields.length === 0 ? '' : ` in the field "${fields.reverse().join('.')}"`;
-  throw new TypeError(
-    `${format} cannot hold ${what}${where}: convert it to plain data, or use a codec of your own`,
+  new Check(format).run(value);
+}
+
+class Check {
+  readonly #format: Format;
+  /** The objects to visit. A recursion would not get as deep as the encoders do. */
+  readonly #parts: Part[] = [];
+
+  constructor(format: Format) {
+    this.#format = format;
+  }
+
+  run(value: unknown): void {
+    this.#visit(value, '', undefined);
+    for (let part = this.#parts.pop(); part !== undefined; part = this.#parts.pop()) {
+      if (this.#format === 'JSON') this.#checkForJson(part);
+      else this.#checkForMessagePack(part);
+    }
+  }
+
+  #visit(value: unknown, field: string | number, parent: Place | undefined): void {
+    if (typeof value === 'string') {
+      if (this.#format === 'JSON' || isWellFormed(value)) return;
+      this.#refuse('half a surrogate pair', { field, parent });
+    } else if (typeof value === 'number') {
+      if (this.#format !== 'JSON' || Number.isFinite(value)) return;
+      this.#refuse(`the number ${value}`, { field, parent });
+    } else if (isObject(value)) this.#parts.push({ value, field, parent });
+    else if (typeof value === 'symbol') this.#refuse('the symbol', { field, parent });
+  }
+
+  /** `JSON.stringify` calls `toJSON` with the name of the field, and not again on the result. */
+  #checkForJson(part: Part): void {
+    const toJSON = converterOf(part.value);
+    const value = toJSON === undefined ? part.value : toJSON.call(part.value, String(part.field));
+    if (value === null && isInvalidDate(part.value)) this.#refuse('the invalid Date', part);
+    if (!isObject(value)) this.#visit(value, part.field, part.parent);
+    else if (Array.isArray(value)) this.#checkElements(value, part);
+    else if (isBoxed(value)) this.#visit(value.valueOf(), part.field, part.parent);
+    else this.#checkRecord(value, part);
+  }
+
+  /** These are the tests by which msgpackr knows the types. */
+  #checkForMessagePack(part: Part): void {
+    const { value } = part;
+    if (value.constructor === Object) this.#checkRecord(value, part);
+    else if (Array.isArray(value)) this.#checkElements(value, part);
+    else if (isInvalidDate(value)) this.#refuse('the invalid Date', part);
+    else if (isPackedByToJson(value)) this.#checkConverted(part);
+    else if (value instanceof Set) this.#checkElements([...value], part);
+    else if (value.constructor === Map) this.#checkMap(value as Map<unknown, unknown>, part);
+    else if (value instanceof Error) this.#refuse('the Error', part);
+    else if (!(value instanceof Date || isBytes(value))) this.#checkRecord(value, part);
+  }
+
+  /** msgpackr calls `toJSON` without an argument, and treats the result as any other value. */
+  #checkConverted(part: Part): void {
+    const { value } = part;
+    if (types.isDate(value) && !(value instanceof Date)) {
+      this.#refuse('a Date of another realm', part);
+    }
+    const converted = converterOf(value)?.call(value);
+    if (converted === value) this.#checkRecord(value, part);
+    else this.#visit(converted, part.field, part.parent);
+  }
+
+  #checkElements(elements: readonly unknown[], place: Place): void {
+    for (let at = 0; at < elements.length; at++) this.#visit(elements[at], at, place);
+  }
+
+  /** Checks an object of which the encoder writes only the fields. */
+  #checkRecord(record: object, place: Place): void {
+    const hidden = typeWithHiddenContent(record);
+    if (hidden !== undefined) this.#refuse(`the ${hidden}`, place);
+    for (const name of Object.keys(record)) {
+      const value = (record as Record<string, unknown>)[name];
+      if (value === undefined) continue;
+      if (this.#format === 'JSON') {
+        // A `toJSON` that copies the fields of its object copies itself too. It is not data.
+        if (name === 'toJSON' && typeof value === 'function') continue;
+      } else if (name === '__proto__' || !isWellFormed(name)) {
+        // msgpackr renames `__proto__` when it reads.
+        this.#refuse(`the name ${JSON.stringify(name)}`, place);
+      }
+      this.#visit(value, name, place);
+    }
+  }
+
+  /** A `Map` is read as an object, so each key must have a text of its own. */
+  #checkMap(map: ReadonlyMap<unknown, unknown>, place: Place): void {
+    const fields: Record<string, unknown> = Object.create(null);
+    for (const [key, value] of map) {
+      if (key === undefined || isObject(key)) {
+        this.#refuse(`the Map with a key of type ${typeof key}`, place);
+      }
+      if (String(key) in fields) this.#refuse(`the Map with two keys "${key}"`, place);
+      fields[String(key)] = value ?? null;
+    }
+    this.#checkRecord(fields, place);
+  }
+
+  #refuse(what: string, place: Place): never {
+    const fields: (string | number)[] = [];
+    for (let at = place; at.parent !== undefined; at = at.parent) fields.push(at.field);
+    const where = fields.length === 0 ? '' : ` in the field "${fields.reverse().join('.')}"`;
+    const advice = 'convert it to plain data, or use a codec of your own';
+    throw new TypeError(`${this.#format} cannot hold ${what}${where}: ${advice}`);
+  }
+}
+
+function isObject(value: unknown): value is object {
+  return typeof value === 'object' ? value !== null : typeof value === 'function';
+}
+
+function isBoxed(value: object): boolean {
+  return value.constructor !== Object && types.isBoxedPrimitive(value);
+}
+
+function isBytes(value: object): boolean {
+  return (
+    value instanceof Uint8Array ||
+    value instanceof Uint8ClampedArray ||
+    value instanceof ArrayBuffer
   );
 }
 
-function lossIn(value: unknown, format: Format): Loss | undefined {
-  if (typeof value === 'string') {
-    return format === 'JSON' || isWellFormed(value) ? undefined : lost('half a surrogate pair');
-  }
-  if (typeof value === 'number') {
-    return Number.isFinite(value) || format !== 'JSON' ? undefined : lost(`the number ${value}`);
-  }
-  if (typeof value === 'object') return value === null ? undefined : lossInObject(value, format);
-  const isCode = typeof value === 'function' || typeof value === 'symbol';
-  return isCode ? lost(`the ${typeof value}`) : undefined;
+function isInvalidDate(value: object): boolean {
+  return types.isDate(value) && Number.isNaN(value.getTime());
 }
 
-function lossInObject(value: object, format: Format): Loss | undefined {
-  const { toJSON } = value as { readonly toJSON?: unknown };
-  const isPlain = value.constructor === Object;
-  // msgpackr ignores the `toJSON` of plain objects and arrays.
-  if (typeof toJSON !== 'function' || format !== 'JSON') {
-    if (isPlain) return lossInFields(value, format);
-    if (Array.isArray(value)) return lossInElements(value, format);
-  }
-  const type = Object.prototype.toString.call(value).slice('[object '.length, -1);
-  if (type === 'Date') {
-    if (Number.isNaN((value as Date).getTime())) return lost('the invalid Date');
-    return format === 'JSON' || value instanceof Date ? undefined : lost('a Date of another realm');
-  }
-  if (format === 'MessagePack') {
-    // These are the tests by which msgpackr knows the types. It asks none of them for `toJSON`.
-    if (value instanceof Uint8Array || value instanceof ArrayBuffer) return undefined;
-    if (value instanceof Set) return lossInElements([...value], format);
-    if (value.constructor === Map) return lossInMap(value as Map<unknown, unknown>);
-    if (ArrayBuffer.isView(value) || value instanceof Error || value instanceof RegExp) {
-      return lost(`the ${type}`);
-    }
-  }
-  const converted: unknown = typeof toJSON === 'function' ? toJSON.call(value, '') : value;
-  if (converted !== value) return lossIn(converted, format);
-  if (type !== 'Object' && type !== 'Module' && !isTaggedRecord(value)) return lost(`the ${type}`);
-  if (hasOnlyPrivateFields(value)) return lost(`the ${value.constructor.name}`);
-  return lossInFields(value, format);
+function converterOf(value: object): ((field?: string) => unknown) | undefined {
+  const { toJSON } = value as { readonly toJSON?: () => unknown };
+  return typeof toJSON === 'function' ? toJSON : undefined;
 }
 
-function lossInElements(elements: readonly unknown[], format: Format): Loss | undefined {
-  for (let at = 0; at < elements.length; at++) {
-    const loss = lossIn(elements[at], format);
-    if (loss !== undefined) return below(at, loss);
-  }
-  return undefined;
+/** msgpackr ignores the `toJSON` of the classes that it knows, but not one that a subclass adds. */
+function isPackedByToJson(value: object): boolean {
+  const toJSON = converterOf(value);
+  if (toJSON === undefined || PACKED_CLASSES.includes(value.constructor)) return false;
+  return toJSON !== Date.prototype.toJSON && toJSON !== Buffer.prototype.toJSON;
 }
 
-function lossInFields(value: object, format: Format): Loss | undefined {
-  let isEmpty = true;
-  for (const name in value) {
-    isEmpty = false;
-    // msgpackr renames `__proto__` when it reads.
-    const isBadName = format !== 'JSON' && (name === '__proto__' || !isWellFormed(name));
-    if (isBadName) return lost(`the name ${JSON.stringify(name)}`);
-    const loss = lossIn((value as Record<string, unknown>)[name], format);
-    if (loss !== undefined && Object.hasOwn(value, name)) return below(name, loss);
-  }
-  // Before Node 22, iterators have the constructor of plain objects.
-  const isHidden = isEmpty && Symbol.toStringTag in value;
-  return isHidden ? lost(`the ${String(value[Symbol.toStringTag as never])}`) : undefined;
+/** Returns the name of the type of `value`, if its fields are not all of its content. */
+function typeWithHiddenContent(value: object): string | undefined {
+  if (typeof value === 'function') return 'function';
+  // Before Node 22, iterators have the constructor of plain objects, and differ only by their tag.
+  if (value.constructor === Object && !(Symbol.toStringTag in value)) return undefined;
+  const tag = Object.prototype.toString.call(value).slice('[object '.length, -1);
+  if (tag === 'Object') return hasOnlyPrivateFields(value) ? value.constructor.name : undefined;
+  const isRecord = tag === 'Module' || (Object.keys(value).length > 0 && !extendsBuiltIn(value));
+  return isRecord ? undefined : tag;
 }
 
-/** A `Map` is read as an object, so each key must have a text of its own. */
-function lossInMap(map: ReadonlyMap<unknown, unknown>): Loss | undefined {
-  const fields: Record<string, unknown> = Object.create(null);
-  for (const [key, value] of map) {
-    if (!['string', 'number', 'bigint', 'boolean'].includes(typeof key)) {
-      return lost(`the Map with a key of type ${typeof key}`);
-    }
-    if (String(key) in fields) return lost(`the Map with two keys "${key}"`);
-    fields[String(key)] = value;
-  }
-  return lossInFields(fields, 'MessagePack');
-}
-
-/** Whether `value` has fields, and a class of the application that sets `Symbol.toStringTag`. */
-function isTaggedRecord(value: object): boolean {
+/** Whether `value` belongs to a class of JavaScript or Node that holds data, in any realm. */
+function extendsBuiltIn(value: object): boolean {
   let own = Object.getPrototypeOf(value) as object | null;
-  for (; own !== null && Object.getPrototypeOf(own) !== null; own = Object.getPrototypeOf(own)) {
-    if (Reflect.get(globalThis, own.constructor?.name) === own.constructor) return false;
+  for (; own !== null; own = Object.getPrototypeOf(own)) {
+    const type: unknown = own.constructor;
+    if (typeof type !== 'function' || type.name === 'Object' || type === EventTarget) continue;
+    if (Reflect.get(globalThis, type.name) === type) return true;
+    if (Function.prototype.toString.call(type).includes('[native code]')) return true;
   }
-  return own === Object.prototype && Symbol.toStringTag in value && Object.keys(value).length > 0;
+  return false;
 }
 
 /** Getters of a class show that an object without fields has private ones. */
@@ -116,13 +199,4 @@ function hasOnlyPrivateFields(value: object): boolean {
 
 function isWellFormed(text: string): boolean {
   return (text as string & { isWellFormed(): boolean }).isWellFormed();
-}
-
-function lost(what: string): Loss {
-  return { what, fields: [] };
-}
-
-function below(field: string | number, loss: Loss): Loss {
-  loss.fields.push(field);
-  return loss;
 }

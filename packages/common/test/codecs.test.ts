@@ -1,6 +1,7 @@
 import { runInNewContext } from 'node:vm';
 import { expect, it, vi } from 'vitest';
 import { DleError, isDleError, json } from '../src/index.js';
+import { checkStorable } from '../src/storable.js';
 
 class Account {
   readonly #balance = 5;
@@ -54,4 +55,22 @@ it('json stores the fields of a class with a tag, unless it extends a built-in t
   expect(json().encode(new Money())).toBe('{"cents":5}');
   for (const value of [new Prices(), runInNewContext('new Float32Array(1)')])
     expect(() => json().encode(value)).toThrow('cannot hold');
+});
+
+it('json() does not call the toJSON of what toJSON has returned', () => {
+  const user = {
+    name: 'Ada',
+    toJSON(): object {
+      return { ...this };
+    },
+  };
+  expect(json().encode(user)).toBe('{"name":"Ada"}');
+  // JSON would store this date as {}.
+  expect(() => json().encode({ toJSON: () => new Date(0) })).toThrow('cannot hold the Date');
+});
+
+it.each(['JSON', 'MessagePack'] as const)('the check for %s does not limit the depth', (format) => {
+  let value: unknown = Symbol('deep');
+  for (let depth = 0; depth < 50_000; depth++) value = [value];
+  expect(() => checkStorable(value, format)).toThrow('cannot hold the symbol');
 });
