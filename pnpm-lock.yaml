@@ -30,6 +30,9 @@ importers:
       '@types/yargs':
         specifier: 17.0.35
         version: 17.0.35
+      crc-32:
+        specifier: 1.2.2
+        version: 1.2.2
       fast-check:
         specifier: 4.10.2
         version: 4.10.2
@@ -142,6 +145,9 @@ importers:
       '@dle/protocol':
         specifier: workspace:*
         version: link:../../packages/protocol
+      '@dle/raft':
+        specifier: workspace:*
+        version: link:../../packages/raft
       '@dle/redis':
         specifier: workspace:*
         version: link:../../packages/redis
@@ -228,9 +234,6 @@ importers:
       connect-redis:
         specifier: 9.0.0
         version: 9.0.0(express-session@1.19.0)(redis@6.4.0(@opentelemetry/api@1.9.1))
-      crc-32:
-        specifier: 1.2.2
-        version: 1.2.2
       express-session:
         specifier: 1.19.0
         version: 1.19.0
@@ -356,6 +359,10 @@ importers:
     publishDirectory: .pack
 
   packages/common:
+    dependencies:
+      crc-32:
+        specifier: 1.2.2
+        version: 1.2.2
     publishDirectory: .pack
 
   packages/console:

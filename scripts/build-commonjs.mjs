@@ -43,8 +43,11 @@ export async function buildCommonJs(root) {
 
 /** @param {string} root */
 function entriesOf(root) {
-  const { exports } = readJson(join(root, 'package.json'));
-  return Object.values(exports).filter((entry) => entry.require !== undefined);
+  const { exports, publishConfig } = readJson(join(root, 'package.json'));
+  // If the package has a bundle, the copy is made from that, so that both behave alike.
+  return Object.values(publishConfig?.exports ?? exports).filter(
+    (entry) => entry.require !== undefined,
+  );
 }
 
 /**

@@ -6,7 +6,7 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
 import { build } from 'rolldown';
-import { LICENCES, licencesOf, QUICK_START, READABLE_OUTPUT } from './bundling.mjs';
+import { LICENCES, licencesOf, READABLE_OUTPUT, SHARED_PLUGINS } from './bundling.mjs';
 import { readJson } from './workspace.mjs';
 
 /**
@@ -16,6 +16,8 @@ import { readJson } from './workspace.mjs';
 const FOLDER = 'dist/bundle';
 /** Further entry points: the programs that the code starts by a relative file name. */
 const INNER_ENTRIES = ['dist/compaction/background-worker.js', 'dist/cli/lock-watchdog.js'];
+/** The libraries that become part of the bundle, because every start loads them. */
+const BUNDLED = ['crc-32', 'msgpackr'];
 
 /**
  * Lets the source maps of the bundle lead to the TypeScript sources.
@@ -51,8 +53,8 @@ rmSync(FOLDER, { force: true, recursive: true });
 const { output } = await build({
   input: Object.fromEntries([...entries, ...inner]),
   platform: 'node',
-  external: (id) => id !== 'msgpackr' && /^(?![A-Z]:\\)[\w@]/.test(id),
-  plugins: [...QUICK_START, withSourceMaps, findMain],
+  external: (id) => !BUNDLED.includes(id) && /^(?![A-Z]:\\)[\w@]/.test(id),
+  plugins: [...SHARED_PLUGINS, withSourceMaps, findMain],
   output: {
     ...READABLE_OUTPUT,
     dir: FOLDER,

@@ -77,6 +77,40 @@ const leanMsgpackr = {
 };
 
 /**
+ * Without its addon, msgpackr reads long strings with a `TextDecoder` that drops a leading byte
+ * order mark. It has no option for that.
+ *
+ * @type {import('rolldown').Plugin}
+ */
+const keepByteOrderMarks = {
+  name: 'keep-byte-order-marks',
+  transform: {
+    filter: { id: /msgpackr[\\/]unpack\.js$/ },
+    handler: (code) => ({
+      code: code.replace('new TextDecoder()', "new TextDecoder('utf-8', { ignoreBOM: true })"),
+      map: null,
+    }),
+  },
+};
+
+/**
+ * Turns crc-32 into an ES module, with the switch that it has for that. As CommonJS, it would need
+ * the helpers of rolldown, which are one more file to load.
+ *
+ * @type {import('rolldown').Plugin}
+ */
+const crc32AsModule = {
+  name: 'crc-32-as-module',
+  transform: {
+    filter: { id: /crc-32[\\/]crc32\.js$/ },
+    handler: (code) => ({
+      code: `const DO_NOT_EXPORT_CRC = true; ${code}\nexport default CRC32;`,
+      map: null,
+    }),
+  },
+};
+
+/**
  * Rewrites the finished files so that they load faster. No line moves, so their source maps stay
  * valid.
  *
@@ -140,4 +174,4 @@ export function asAscii(code) {
   );
 }
 
-export const QUICK_START = [leanMsgpackr, cheaperText];
+export const SHARED_PLUGINS = [leanMsgpackr, keepByteOrderMarks, crc32AsModule, cheaperText];

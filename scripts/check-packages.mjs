@@ -280,6 +280,8 @@ async function runJest(packages, consumer, jest) {
   const environment = {
     DLE_ENTRIES: entries.join(' '),
     DLE_NATIVE: String(nativeModes(consumer).at(-1)),
+    // smoke.mjs runs with the addon of msgpackr, which is optional.
+    MSGPACKR_NATIVE_ACCELERATION_DISABLED: 'true',
   };
   const words = [jest, '--runInBand', '--cacheDirectory', join(consumer, '.jest')];
   await run(process.execPath, words, consumer, environment);

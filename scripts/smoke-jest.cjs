@@ -12,6 +12,12 @@ test.each(entries)('%s loads', (entry) => {
   expect(require(entry)).toBeDefined();
 });
 
+test.each(['client', 'storage'])('msgpack() of the %s keeps a byte order mark', (name) => {
+  const codec = load(name).msgpack();
+  const marked = '\ufeffname;city\n'.repeat(20);
+  expect(codec.decode(codec.encode(marked))).toBe(marked);
+});
+
 test('a store keeps its values, with the native addon if there is one', async () => {
   const { LogStore, nativeStatus } = load('storage');
   expect(nativeStatus().loaded).toBe(process.env.DLE_NATIVE === 'require');

@@ -29,6 +29,10 @@ try {
   // The entry points of all packages must share one class `DleError`.
   const client = await import(String(entries.find((entry) => entry.endsWith('dle/client'))));
   assert.equal(client.DleError, DleError);
+  const marked = '\ufeffname;city\n'.repeat(20);
+  for (const codec of [client.msgpack(), msgpack()]) {
+    assert.equal(codec.decode(codec.encode(marked)), marked);
+  }
   // A value of this size loads the addon of msgpackr.
   const large = Array.from({ length: 30_000 }, (_, at) => `Zürich ${at}`);
   assert.deepEqual(client.msgpack().decode(msgpack().encode(large)), large);

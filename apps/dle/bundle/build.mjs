@@ -12,7 +12,12 @@ import {
 } from 'node:fs';
 import { basename, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { LICENCES, licencesOf, QUICK_START, READABLE_OUTPUT } from '../../../scripts/bundling.mjs';
+import {
+  LICENCES,
+  licencesOf,
+  READABLE_OUTPUT,
+  SHARED_PLUGINS,
+} from '../../../scripts/bundling.mjs';
 import { fingerprint, STAMP } from './fingerprint.mjs';
 import { buildServerScript } from './server-script.mjs';
 
@@ -26,6 +31,7 @@ const PUBLIC_ENTRIES = {
   client: 'dist/modules/client.js',
   storage: 'dist/modules/storage.js',
   server: 'dist/modules/server.js',
+  raft: 'dist/modules/raft.js',
 };
 const PROGRAMS = {
   dle: 'dist/modules/cli.js',
@@ -59,11 +65,12 @@ const GROUPS = Object.entries({
   client: /\/packages\/(?:net|protocol|client)\/dist\/(?!cli\/)/,
   storage: /\/packages\/storage\/dist\/(?!cli\/|compaction\/background-worker)/,
   'cli-kit': /\/packages\/cli-kit\/dist\//,
+  raft: /\/packages\/raft\/dist\//,
   // What the thread for busy heartbeats loads must not bring the whole server with it.
   beats:
     /\/apps\/server\/dist\/(?:peers\/busy-heartbeats\/(?:thread-requests|message-port)|shared\/busy)\.js/,
   server:
-    /\/(?:packages\/(?:raft|redis|console)|apps\/server)\/dist\/(?!cli\/|main\.js|peers\/busy-heartbeats\/(?:heartbeat-sender|beat-worker))/,
+    /\/(?:packages\/(?:redis|console)|apps\/server)\/dist\/(?!cli\/|main\.js|peers\/busy-heartbeats\/(?:heartbeat-sender|beat-worker))/,
 }).map(([name, pattern], place, all) => ({
   name,
   test: (/** @type {string} */ path) => pattern.test(path.replaceAll('\\', '/')),
@@ -163,7 +170,7 @@ async function bundle() {
     input: { ...PUBLIC_ENTRIES, ...PROGRAMS, ...INNER_ENTRIES },
     platform: 'node',
     external: INSTALLED.filter((name) => name !== 'msgpackr'),
-    plugins: [...QUICK_START, keepLoaders, lazyHelpLayout],
+    plugins: [...SHARED_PLUGINS, keepLoaders, lazyHelpLayout],
     write: false,
     output: {
       ...READABLE_OUTPUT,

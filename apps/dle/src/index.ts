@@ -1,6 +1,6 @@
 /**
- * The exports that most applications need. `dle/storage`, `dle/client` and `dle/server` export
- * everything.
+ * The exports that most applications need. `dle/storage`, `dle/client`, `dle/server` and
+ * `dle/raft` export everything.
  */
 export {
   bytes,

@@ -1,9 +1,11 @@
 import * as clientPackage from '@dle/client';
+import * as raftPackage from '@dle/raft';
 import * as serverPackage from '@dle/server';
 import * as storagePackage from '@dle/storage';
 import { expect, it } from 'vitest';
 import * as client from '../dist/client.js';
 import * as dle from '../dist/index.js';
+import * as raft from '../dist/raft.js';
 import * as server from '../dist/server.js';
 import * as storage from '../dist/storage.js';
 
@@ -14,7 +16,7 @@ it('all entries of the package export the same classes', () => {
     expect.arrayContaining(['Client', 'createNode', 'DleError', 'LogStore']),
   );
   for (const [name, value] of Object.entries(dle)) expect(value, name).toBe(all[name]);
-  for (const entry of [storage, server, client]) expect(entry.DleError).toBe(dle.DleError);
+  for (const entry of [storage, server, client, raft]) expect(entry.DleError).toBe(dle.DleError);
 });
 
 /** The names of the exports, and the names and members of those that are classes or functions. */
@@ -31,6 +33,7 @@ it.each([
   ['client', client, clientPackage],
   ['storage', storage, storagePackage],
   ['server', server, serverPackage],
+  ['raft', raft, raftPackage],
 ])('dle/%s exports what its package does', (_, bundled, original) => {
   expect(outlineOf(bundled)).toEqual(outlineOf(original));
 });

@@ -39,7 +39,7 @@ async function expectToLoad(words: readonly string[], parts: string[], kilobytes
     .filter(({ url }) => url.startsWith('file:') && !url.includes('eval'))
     .map(({ url }) => fileURLToPath(url));
   const large = files.flatMap(
-    (file) => /^(client|storage|server|cliui)\.part\.js$/.exec(basename(file))?.[1] ?? [],
+    (file) => /^(client|storage|raft|server|cliui)\.part\.js$/.exec(basename(file))?.[1] ?? [],
   );
   expect(large.sort()).toEqual(parts);
   expect(files.length).toBeLessThan(20);
@@ -50,6 +50,7 @@ it.each([
   ['@dle/dle', ['client', 'storage'], 1_400],
   ['@dle/dle/client', ['client'], 700],
   ['@dle/dle/storage', ['storage'], 850],
+  ['@dle/dle/raft', ['client', 'raft', 'storage'], 1_700],
 ])('%s loads only %j', (entry, parts, kilobytes) =>
   expectToLoad(script(`import '${entry}'`), parts, kilobytes),
 );
@@ -184,7 +185,7 @@ it('the bundle refuses to run after a package in it was built again', async () =
 
 it('the bundle comes with the licences of the libraries in it', () => {
   const licences = readFileSync(join(PACKAGE, 'dist/third-party-licenses.txt'), 'utf8');
-  for (const name of ['yargs', 'yargs-parser', 'cliui', 'zod', 'msgpackr']) {
+  for (const name of ['yargs', 'yargs-parser', 'cliui', 'zod', 'msgpackr', 'crc-32']) {
     expect(licences).toMatch(new RegExp(`^${name} \\d.*\\n\\n[^]*?Copyright`, 'm'));
   }
 });

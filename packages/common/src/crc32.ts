@@ -1,33 +1,23 @@
 import { crc32 as zlibCrc32 } from 'node:zlib';
+import library from 'crc-32';
 
 /**
- * From this size on, `zlib.crc32` is faster than the loop below. For less data, the fixed cost of
- * a subarray and of the native call (about 200 ns) is higher.
+ * From this size on, `zlib.crc32` is faster than the package `crc-32`. For less data, the fixed
+ * cost of a subarray and of the native call (about 200 ns) is higher.
  */
-const NATIVE_FROM_BYTES = 256;
+const ZLIB_FROM_BYTES = 256;
+/** The addon of the store needs no subarray, so its call pays off sooner. */
+const ADDON_FROM_BYTES = 48;
 
 type Crc32Between = (bytes: Uint8Array, start: number, end: number, seed: number) => number;
 
-let nativeCrc32: Crc32Between = (bytes, start, end, seed) =>
-  zlibCrc32(end - start === bytes.length ? bytes : bytes.subarray(start, end), seed);
+let addonCrc32: Crc32Between | undefined;
+let addonBeatsZlib = false;
 
-/** Replaces zlib in this thread by a function that gives the same results sooner. */
-export function useFasterCrc32(faster: Crc32Between): void {
-  nativeCrc32 = faster;
-}
-
-const POLYNOMIAL = 0xedb88320;
-
-/** Eight tables of 256 words, for slicing-by-8 (Kounavis and Berry, 2005). */
-const TABLES = new Int32Array(8 * 256);
-for (let byte = 0; byte < 256; byte++) {
-  let crc = byte;
-  for (let bit = 0; bit < 8; bit++) crc = (crc >>> 1) ^ (crc & 1 ? POLYNOMIAL : 0);
-  TABLES[byte] = crc;
-}
-for (let at = 256; at < TABLES.length; at++) {
-  const before = TABLES[at - 256]!;
-  TABLES[at] = (before >>> 8) ^ TABLES[before & 0xff]!;
+/** Lets this thread use the function of an addon wherever it gives the same results sooner. */
+export function useFasterCrc32(faster: Crc32Between, beatsZlib: boolean = true): void {
+  addonCrc32 = faster;
+  addonBeatsZlib = beatsZlib;
 }
 
 /**
@@ -38,26 +28,28 @@ export function crc32(bytes: Uint8Array, seed: number = 0): number {
   return crc32Between(bytes, 0, bytes.length, seed);
 }
 
-/**
- * Does the same for the bytes from `start` to `end`, which must exist. The package `crc-32` needs a
- * subarray for that. With it, `getSync` of 100-byte values without the addon takes 5 to 16 % more
- * CPU time than with this loop.
- */
+/** Does the same for the bytes from `start` to `end`, which must exist. */
 export function crc32Between(bytes: Uint8Array, start: number, end: number, seed = 0): number {
-  if (end - start >= NATIVE_FROM_BYTES) return nativeCrc32(bytes, start, end, seed);
-  let crc = ~seed;
-  let at = start;
-  for (; at + 8 <= end; at += 8) {
-    crc =
-      TABLES[7 * 256 + ((crc ^ bytes[at]!) & 0xff)]! ^
-      TABLES[6 * 256 + (((crc >>> 8) ^ bytes[at + 1]!) & 0xff)]! ^
-      TABLES[5 * 256 + (((crc >>> 16) ^ bytes[at + 2]!) & 0xff)]! ^
-      TABLES[4 * 256 + ((crc >>> 24) ^ bytes[at + 3]!)]! ^
-      TABLES[3 * 256 + bytes[at + 4]!]! ^
-      TABLES[2 * 256 + bytes[at + 5]!]! ^
-      TABLES[256 + bytes[at + 6]!]! ^
-      TABLES[bytes[at + 7]!]!;
+  const length = end - start;
+  const isShort = length < ZLIB_FROM_BYTES;
+  if (length >= ADDON_FROM_BYTES && addonCrc32 !== undefined && (isShort || addonBeatsZlib)) {
+    return addonCrc32(bytes, start, end, seed);
   }
-  for (; at < end; at++) crc = (crc >>> 8) ^ TABLES[(crc ^ bytes[at]!) & 0xff]!;
-  return ~crc >>> 0;
+  const isWhole = length === bytes.length;
+  if (isShort) return library.buf(isWhole ? bytes : copyOf(bytes, start, length), seed) >>> 0;
+  return zlibCrc32(isWhole ? bytes : bytes.subarray(start, end), seed);
+}
+
+const SCRATCH = new Uint8Array(ZLIB_FROM_BYTES);
+/** The views of the beginning of `SCRATCH`, by their length. */
+const VIEWS = new Array<Uint8Array | undefined>(ZLIB_FROM_BYTES);
+
+/**
+ * Returns a copy that is valid until the next call. `crc-32` takes only whole arrays, and a
+ * subarray would be an allocation for each record.
+ */
+function copyOf(bytes: Uint8Array, start: number, length: number): Uint8Array {
+  for (let at = 0; at < length; at++) SCRATCH[at] = bytes[start + at]!;
+  VIEWS[length] ??= SCRATCH.subarray(0, length);
+  return VIEWS[length];
 }

@@ -1,7 +1,7 @@
 import type { Codec } from './codecs.js';
 import { checkStorable } from './storable.js';
 
-/** `Packr` of msgpackr. This package has no dependencies, so its users pass the class. */
+/** `Packr` of msgpackr. This package does not depend on it, so its users pass the class. */
 type PackrClass = new (
   options: object,
 ) => {

@@ -2,15 +2,13 @@
 import { execFile } from 'node:child_process';
 import { existsSync, statSync } from 'node:fs';
 import { mkdir, mkdtemp, readdir, rename, rm, symlink } from 'node:fs/promises';
-import { dirname, join, relative } from 'node:path';
+import { join } from 'node:path';
 import { promisify } from 'node:util';
 
 const CHECKOUT = join(import.meta.dirname, '../../..');
 
 /** Holds a folder for each built commit. From here, Node finds the packages of the root. */
 const BUILDS = join(CHECKOUT, '.cache/releases');
-/** The only dependency of a release that the root does not have. */
-const CRC_32 = join(CHECKOUT, 'apps/server/node_modules/crc-32');
 
 const DRAFT = 'draft-';
 /** A draft of this age was left by an interrupted build. */
@@ -75,8 +73,6 @@ async function build(folder: string): Promise<void> {
   for (const name of await readdir(join(folder, 'packages'))) {
     await symlink(join('../../packages', name), join(links, name));
   }
-  const modules = dirname(links);
-  await symlink(relative(modules, CRC_32), join(modules, 'crc-32'));
   const tsc = join(CHECKOUT, 'node_modules/.bin/tsc');
   await run(folder, tsc, '--build', '--noCheck', 'apps/server');
   for (const name of ['playground', 'console']) {

@@ -1,7 +1,7 @@
 /** Builds the released commits from the history of this clone, for the upgrade tests. */
 import { renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Client } from '@dle/client';
+import type { Client, Codec } from '@dle/client';
 import { buildCommit, nodeForReleases } from '@dle/harness';
 
 /** The released commits, oldest first. */
@@ -26,6 +26,8 @@ export interface Release {
   readonly server: string;
   readonly dle: string;
   readonly Client: typeof Client;
+  /** The first release has none. */
+  readonly codecs: Readonly<Record<'json' | 'msgpack', () => Codec<unknown>>>;
 }
 
 /** Returns a release. The first call in a clone builds it, in a few seconds. */
@@ -36,6 +38,7 @@ export async function loadRelease(name: ReleaseName): Promise<Release> {
     server: await onSuitableNode(join(folder, 'apps/server/bin/dle-server.js')),
     dle: join(folder, 'packages/client/bin/dle.js'),
     Client: client.Client,
+    codecs: client,
   };
 }
 

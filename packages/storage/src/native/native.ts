@@ -45,7 +45,7 @@ export class NativeLoading {
       const binding = loadAddon(path);
       if (binding.version === version) {
         // On x64, the addon's CRC-32 is several times as fast as zlib's. Network frames use it too.
-        if (process.arch === 'x64') useFasterCrc32(binding.crc32);
+        useFasterCrc32(binding.crc32, process.arch === 'x64');
         return new NativeLoading({ loaded: true, mode, path }, binding);
       }
       const reason = `its version is ${binding.version} instead of ${version}; it belongs to another @dle/storage`;
