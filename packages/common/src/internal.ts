@@ -20,6 +20,12 @@ export {
   PackedReader,
 } from './packed-entries.js';
 export { doubledDelay, endOfTurn, realSleep, sleep } from './sleep.js';
+export {
+  SNAPSHOT_PATIENCE_MS,
+  SnapshotPatience,
+  type SnapshotWatch,
+  STALLED_SNAPSHOT_DELAY_MS,
+} from './snapshot-patience.js';
 export { pooledBytes, pooledCopy } from './stored-bytes.js';
 export { TaskQueue } from './task-queue.js';
 export { threadPool } from './thread-pool.js';

@@ -1,5 +1,5 @@
 import { type Clock, DleError, isDleError, type Random, randomId } from '@dle/common';
-import { offAbort, onAbort } from '@dle/common/internal';
+import { SnapshotPatience, STALLED_SNAPSHOT_DELAY_MS } from '@dle/common/internal';
 import type { FoundEntry } from '@dle/protocol';
 import type { KeyRange } from '../base/key-range.js';
 import type { TxnOperation } from '../kv/txn.js';
@@ -15,16 +15,6 @@ import type { MachineLog } from './machine-log.js';
 const TAKEN_MS = 1_000;
 /** The delay after a failed snapshot, in milliseconds. */
 const FAILED_MS = 5_000;
-/**
- * The initial time limit in milliseconds for a machine to return its next chunk. It grows if the
- * machine proves to be slow.
- */
-const PATIENCE_MS = 20_000;
-/**
- * After its snapshot has hung, a copy attempts none for this many milliseconds. It applies commands
- * again, and leaves the lock to the other copies.
- */
-const HUNG_MS = 40_000;
 /** If `submitVersion` has prevented a snapshot for this many intervals, the copy reports that. */
 const OVERDUE_INTERVALS = 4;
 
@@ -56,7 +46,7 @@ export interface SnapshotWriterComponents {
 export class SnapshotWriter {
   readonly #components: SnapshotWriterComponents;
   readonly #settings: SnapshotSettings;
-  #patienceMs = PATIENCE_MS;
+  readonly #patience: SnapshotPatience;
   #hasToldOverdue = false;
   #notBefore = Number.NEGATIVE_INFINITY;
   #writing: Promise<void> | undefined;
@@ -64,6 +54,7 @@ export class SnapshotWriter {
   constructor(components: SnapshotWriterComponents, settings: SnapshotSettings) {
     this.#components = components;
     this.#settings = settings;
+    this.#patience = new SnapshotPatience(components);
   }
 
   /** Pending while this copy writes a snapshot. Never rejects. */
@@ -184,41 +175,16 @@ export class SnapshotWriter {
   }
 
   /** Passes the parts to `store`, and gives up if the machine takes too long for a chunk. */
-  async #read(store: (part: Uint8Array) => Promise<void>): Promise<Place> {
-    const { applier, clock, signal } = this.#components;
-    const stop = new AbortController();
-    const end = (): void => stop.abort(signal.reason);
-    /** When the machine was asked for its next chunk. Undefined while a part is being stored. */
-    let askedAt: number | undefined = clock.now();
-    const watch = (): void => {
-      const leftMs = (askedAt ?? clock.now()) + this.#patienceMs - clock.now();
-      if (leftMs > 0) cancelTimer = clock.setTimer(watch, Math.ceil(leftMs));
-      else {
-        this.#notBefore = clock.now() + HUNG_MS;
-        stop.abort(lateError('snapshot has returned no further data', this.#patienceMs));
-      }
-    };
-    let cancelTimer = clock.setTimer(watch, this.#patienceMs);
-    onAbort(signal, end);
-    try {
-      return await applier.snapshot({
-        signal: stop.signal,
-        onChunk: () => {
-          const now = clock.now();
-          // A late chunk shows that the machine is slow, but does not hang, so it gets more time.
-          this.#patienceMs = Math.max(this.#patienceMs, Math.ceil(2 * (now - (askedAt ?? now))));
-          askedAt = now;
-        },
-        async store(part) {
-          askedAt = undefined;
-          await store(part);
-          askedAt = clock.now();
-        },
-      });
-    } finally {
-      cancelTimer();
-      offAbort(signal, end);
-    }
+  #read(store: (part: Uint8Array) => Promise<void>): Promise<Place> {
+    const { applier, clock } = this.#components;
+    return this.#patience.watch(
+      ({ signal, onChunk, excuse }) =>
+        applier.snapshot({ signal, onChunk, store: (part) => excuse(() => store(part)) }),
+      (limitMs) => {
+        this.#notBefore = clock.now() + STALLED_SNAPSHOT_DELAY_MS;
+        return lateError('snapshot has returned no further data', limitMs);
+      },
+    );
   }
 
   async #change(lock: Lock, operations: readonly TxnOperation[]): Promise<void> {
