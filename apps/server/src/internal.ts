@@ -7,7 +7,7 @@ export {
   restoreBackup,
   verifyBackup,
 } from './backup/restore.js';
-export { endOfLog, withSurvivingState } from './backup/surviving-log.js';
+export { withSurvivingState } from './backup/surviving-log.js';
 export { removeUnfinished } from './backup/work-directory.js';
 export { type BackupProgress, type WrittenBackup, writeBackup } from './backup/write-backup.js';
 export { Thresholds, thresholds } from './shared/thresholds.js';

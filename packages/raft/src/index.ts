@@ -61,5 +61,11 @@ export {
 export type { LogProposal } from './log/log-proposal.js';
 export { RaftLog, type RaftStore } from './log/raft-log.js';
 export type { MemberInfo } from './member/membership.js';
-export type { RaftMemberOptions, ReplicatedState, SnapshotData } from './member/options.js';
+export type {
+  RaftMemberOptions,
+  ReplicatedState,
+  SnapshotContext,
+  SnapshotData,
+  SurvivorInfo,
+} from './member/options.js';
 export { type MemberStatus, RaftMember } from './member/raft-member.js';

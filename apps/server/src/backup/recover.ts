@@ -9,8 +9,9 @@ import {
   systemRandom,
   timeOfDay,
 } from '@dle/common';
-import { nodeSockets, openSocket, parseAddress, type Sockets } from '@dle/net';
+import type { Sockets } from '@dle/net';
 import { RaftLog } from '@dle/raft';
+import { acceptsConnections, endOfLog, type LogEnd } from '@dle/raft/internal';
 import { LogStore } from '@dle/storage';
 import { NodeVfs } from '@dle/storage/internal';
 import { readIdentity } from '../data/identity.js';
@@ -18,7 +19,7 @@ import { membershipOf, type ReplacedCluster, replacement } from '../membership/m
 import { identify, identifyingClient, type NodeInfo } from '../peers/identify.js';
 import type { Member } from '../shared/member.js';
 import { type Restored, restoreState } from './restore.js';
-import { endOfLog, type LogEnd, withSurvivingState } from './surviving-log.js';
+import { withSurvivingState } from './surviving-log.js';
 import { renameDurably, WorkDirectory } from './work-directory.js';
 
 /** Timeout for the answer of another member of the old cluster, in milliseconds. */
@@ -214,7 +215,7 @@ async function refuseIfOthersRun(
         return info.cluster === cluster ? `node ${other} at ${address}` : undefined;
       } catch {
         // A node that refuses the request or hangs still runs, so it is not lost.
-        return (await acceptsConnections(parts, address))
+        return (await acceptsConnections({ clock, logger }, address))
           ? `node ${other} at ${address}`
           : undefined;
       } finally {
@@ -235,19 +236,4 @@ async function refuseIfOthersRun(
     `${present.join(' and ')} of the old cluster still answers: stop it permanently first. If you can ` +
     'start enough members for a majority instead, no data is lost';
   throw new DleError('DLE_CHANGE_REFUSED', message);
-}
-
-/** Whether a process accepts connections at `address`. */
-async function acceptsConnections(
-  { clock, logger }: RecoverComponents,
-  address: string,
-): Promise<boolean> {
-  const parts = { clock, logger, sockets: nodeSockets };
-  try {
-    const socket = await openSocket(parts, parseAddress(address), AbortSignal.timeout(ANSWER_MS));
-    socket.destroy();
-    return true;
-  } catch {
-    return false;
-  }
 }

@@ -4,22 +4,6 @@ import type { LogStore } from '@dle/storage';
 import { membershipOf, type ReplacedCluster } from '../membership/membership.js';
 import { chunksOf, type RestorableState } from './restore.js';
 
-/** The end of a survivor's log. */
-export interface LogEnd {
-  /** The term of the last entry. The current term says nothing, because survivors share it. */
-  readonly lastTerm: number;
-  readonly lastIndex: number;
-  /** Both numbers in one value of fixed width, which orders logs as an election does. */
-  readonly freshness: string;
-}
-
-export function endOfLog({ log, floor }: LogStore): LogEnd {
-  const { lastIndex } = log;
-  const lastTerm = lastIndex === floor.index ? floor.term : log.termAt(lastIndex);
-  const freshness = `${`${lastTerm}`.padStart(10, '0')}.${`${lastIndex}`.padStart(16, '0')}`;
-  return { lastTerm, lastIndex, freshness };
-}
-
 /**
  * Applies the whole log of a survivor of the cluster `old`, and passes the state to `use`. An entry
  * may have been acknowledged although this node has not heard that it is committed.

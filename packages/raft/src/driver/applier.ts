@@ -3,7 +3,7 @@ import type { RaftCore } from '../core/raft-core.js';
 import type { StateMachine } from './ports.js';
 
 /** Number of entries that are applied in one event-loop turn. They take a few milliseconds. */
-const MAX_ENTRIES_PER_TURN = 4_096;
+export const MAX_ENTRIES_PER_TURN = 4_096;
 
 export interface ApplierComponents {
   readonly stateMachine: StateMachine;

@@ -23,16 +23,16 @@ interface Identity {
 export class MemberData {
   /** The id of this node for Raft. It is random, so a wiped member never votes as the old one. */
   readonly node: number;
+  readonly address: string;
   readonly #runtime: Runtime;
   readonly #directory: string;
-  readonly #address: string;
   #store: LogStore;
   #saved = { index: 0, bytes: 0 };
 
   static async open(runtime: Runtime, directory: string, address: string): Promise<MemberData> {
     const store = await openStore(runtime, directory);
     const data = new MemberData(runtime, directory, address, store);
-    const owner = data.#identity()?.address ?? address;
+    const owner = identityIn(store)?.address ?? address;
     if (owner !== address) {
       await store.close();
       const message = `${directory} belongs to the member at ${owner}: start ${address} with an empty directory`;
@@ -42,10 +42,22 @@ export class MemberData {
     return data;
   }
 
+  /** Opens the directory of a member of a cluster, at whatever address. It creates none. */
+  static async openExisting(runtime: Runtime, directory: string): Promise<MemberData> {
+    if ((await runtime.vfs.list(join(directory, 'log'))).length > 0) {
+      const store = await openStore(runtime, directory);
+      const address = identityIn(store)?.address;
+      if (address !== undefined) return new MemberData(runtime, directory, address, store);
+      await store.close();
+    }
+    const message = `${directory} has no data of a member: check the path, or use another survivor`;
+    throw new DleError('DLE_INVALID_ARGUMENT', message);
+  }
+
   private constructor(runtime: Runtime, directory: string, address: string, store: LogStore) {
     this.#runtime = runtime;
     this.#directory = directory;
-    this.#address = address;
+    this.address = address;
     this.#store = store;
     this.node = Number.parseInt(store.log.storeId.slice(0, 12), 16) + 1;
   }
@@ -61,13 +73,13 @@ export class MemberData {
 
   /** Undefined until `enter` has been called on this directory. */
   get cluster(): Cluster | undefined {
-    return this.#identity()?.cluster;
+    return identityIn(this.#store)?.cluster;
   }
 
-  /** Binds the directory to a cluster for good. */
+  /** Binds the directory to a cluster. Only a recovery changes it. */
   async enter(cluster: Cluster): Promise<void> {
     const { log } = this.#store;
-    const identity: Identity = { address: this.#address, cluster };
+    const identity: Identity = { address: this.address, cluster };
     await log.whenFlushed(log.setLocalState(IDENTITY, toBytes(JSON.stringify(identity))));
   }
 
@@ -130,11 +142,6 @@ export class MemberData {
     return this.#runtime.vfs.unlink(path).catch(() => {});
   }
 
-  #identity(): Identity | undefined {
-    const bytes = this.#store.log.localState(IDENTITY);
-    return bytes && JSON.parse(toText(bytes)!);
-  }
-
   async #read(): Promise<Snapshot | undefined> {
     const { vfs } = this.#runtime;
     if (!(await vfs.list(this.#directory)).includes(SNAPSHOT)) return undefined;
@@ -167,6 +174,11 @@ export class MemberData {
     const advice = `move ${this.#directory} away and start again, to get the data from the other members`;
     return new DleError('DLE_CORRUPT', `${problem}: ${advice}`);
   }
+}
+
+function identityIn({ log }: LogStore): Identity | undefined {
+  const bytes = log.localState(IDENTITY);
+  return bytes && JSON.parse(toText(bytes)!);
 }
 
 function openStore(runtime: Runtime, directory: string): Promise<LogStore> {

@@ -1,29 +1,67 @@
-import { DleError } from '@dle/common';
+import { DleError, untilAborted } from '@dle/common';
+import {
+  endOfTurn,
+  type Resolvers,
+  SNAPSHOT_PATIENCE_MS,
+  withResolvers,
+} from '@dle/common/internal';
+import { MAX_ENTRIES_PER_TURN } from '../driver/applier.js';
 import type { StateMachine } from '../driver/ports.js';
 import { CommandMachine } from '../log/commands.js';
 import type { MemberData } from './member-data.js';
-import type { ReplicatedState, SnapshotData } from './options.js';
+import type { ReplicatedState, Runtime, SnapshotData } from './options.js';
 import { type Proposals, TAG_BYTES, termOf } from './proposals.js';
 import type { Snapshot } from './snapshot-file.js';
 
-/** Runs the state machine of an application on the log of a member. */
+export interface MemberMachineComponents<Result> extends Pick<Runtime, 'clock' | 'logger'> {
+  readonly data: MemberData;
+  readonly proposals: Proposals<Result>;
+  /** Aborts when the member stops. */
+  readonly signal: AbortSignal;
+  readonly fail: (thrown: unknown) => void;
+}
+
+/** Lasts from the call of `snapshot` until the state has the commands that arrived meanwhile. */
+interface Pause {
+  /** The last entry that the driver has handed over. */
+  index: number;
+  isCatchingUp?: true;
+  readonly ended: Resolvers<void>;
+  /** Lets the driver hand over entries again. */
+  retry?: () => void;
+}
+
+/**
+ * Runs the state machine of an application on the log of a member. The driver does not see the pause
+ * for a snapshot. It would slow down the commands of all members for a machine that is behind.
+ */
 export class MemberMachine<Result> implements StateMachine {
+  readonly #components: MemberMachineComponents<Result>;
   readonly #data: MemberData;
   readonly #state: ReplicatedState<Result>;
   readonly #proposals: Proposals<Result>;
   /** Set by `restore`. */
   #commands!: CommandMachine;
-  /** Set while the application produces a snapshot. It lets the driver apply entries again. */
-  #resume: (() => void) | undefined;
+  #pause: Pause | undefined;
 
-  constructor(data: MemberData, state: ReplicatedState<Result>, proposals: Proposals<Result>) {
-    this.#data = data;
+  constructor(components: MemberMachineComponents<Result>, state: ReplicatedState<Result>) {
+    this.#components = components;
+    this.#data = components.data;
     this.#state = state;
-    this.#proposals = proposals;
+    this.#proposals = components.proposals;
   }
 
   get appliedIndex(): number {
+    return this.#pause?.index ?? this.stateIndex;
+  }
+
+  /** The last entry in the state of the application. */
+  get stateIndex(): number {
     return this.#commands.appliedIndex;
+  }
+
+  get isPaused(): boolean {
+    return this.#pause !== undefined;
   }
 
   get savedIndex(): number {
@@ -38,11 +76,7 @@ export class MemberMachine<Result> implements StateMachine {
   async restore(snapshot: Snapshot | undefined): Promise<void> {
     const appliedIndex = snapshot?.floor.index ?? 0;
     this.#proposals.skipped();
-    try {
-      if (snapshot !== undefined) await this.#state.restore(snapshot.state, appliedIndex);
-    } catch (thrown) {
-      throw machineFailed('restore', appliedIndex, thrown);
-    }
+    if (snapshot !== undefined) await this.#restoreState(snapshot.state, appliedIndex);
     const apply = (bytes: Uint8Array, index: number): void =>
       this.#applyCommand(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length), index);
     this.#commands = new CommandMachine(this.#data.store, { apply, appliedIndex });
@@ -50,25 +84,78 @@ export class MemberMachine<Result> implements StateMachine {
     this.#commands.apply(appliedIndex);
   }
 
-  /** Passes the state at `appliedIndex` to `write`, and applies nothing until that has ended. */
-  async snapshot(write: (data: SnapshotData) => Promise<void>): Promise<void> {
-    this.#resume = () => {};
+  /**
+   * Passes the state at `stateIndex` to `write`. It applies nothing until that has ended, the
+   * application resumes, or `signal` aborts.
+   */
+  async snapshot(write: (data: SnapshotData) => Promise<void>, signal: AbortSignal): Promise<void> {
+    const pause: Pause = { index: this.stateIndex, ended: withResolvers() };
+    const resume = (): void => {
+      if (pause.isCatchingUp) return;
+      pause.isCatchingUp = true;
+      void this.#catchUp(pause).catch(this.#components.fail).then(pause.ended.resolve);
+    };
+    const take = async (): Promise<void> => write(await this.#state.snapshot({ resume }));
+    this.#pause = pause;
     try {
-      await write(await this.#state.snapshot());
+      await untilAborted(signal, take());
     } finally {
-      const resume = this.#resume;
-      this.#resume = undefined;
       resume();
+      await pause.ended.promise;
     }
   }
 
+  /** Resolves when the state has an entry that the driver has handed over. */
+  async reach(index: number): Promise<void> {
+    if (this.stateIndex >= index) return;
+    await this.#pause?.ended.promise;
+    this.#components.signal.throwIfAborted();
+  }
+
   readyUpTo(index: number, retry: () => void): number {
-    if (this.#resume === undefined) return index;
-    this.#resume = retry;
+    if (!this.#pause?.isCatchingUp) return index;
+    this.#pause.retry = retry;
     return this.appliedIndex;
   }
 
   apply(index: number): void {
+    if (this.#pause === undefined) this.#applyUpTo(index);
+    else this.#pause.index = index;
+  }
+
+  async #catchUp(pause: Pause): Promise<void> {
+    const { clock, signal } = this.#components;
+    do {
+      await endOfTurn(clock);
+      signal.throwIfAborted();
+      const index = Math.min(pause.index, this.stateIndex + MAX_ENTRIES_PER_TURN);
+      if (index > this.stateIndex) this.#applyUpTo(index);
+    } while (this.stateIndex < pause.index);
+    this.#pause = undefined;
+    pause.retry?.();
+  }
+
+  /** A restore shows no progress. A long one is reported, and `close` no longer waits for it. */
+  async #restoreState(state: Buffer, index: number): Promise<void> {
+    const { clock, logger, signal } = this.#components;
+    const late = new AbortController();
+    const cancel = clock.setTimer(() => late.abort(), SNAPSHOT_PATIENCE_MS);
+    try {
+      const restoring = Promise.resolve(this.#state.restore(state, index));
+      await untilAborted(late.signal, restoring).catch((thrown: unknown) => {
+        if (!late.signal.aborted) throw thrown;
+        const message = `restore has not returned within ${SNAPSHOT_PATIENCE_MS} ms: if it hangs, start this member again`;
+        logger.warn({ index }, message);
+        return untilAborted(signal, restoring);
+      });
+    } catch (thrown) {
+      throw machineFailed('restore', index, thrown);
+    } finally {
+      cancel();
+    }
+  }
+
+  #applyUpTo(index: number): void {
     this.#commands.apply(index);
     this.#proposals.reached(this.#data.store.log.termAt(index));
   }

@@ -1,6 +1,7 @@
 import type { MemberTransport } from '@dle/net';
 import { membersOf } from '../core/configuration.js';
-import type { MembershipChange } from '../core/types.js';
+import { majority } from '../core/quorum.js';
+import type { Configuration, MembershipChange } from '../core/types.js';
 import { changeRefused } from '../driver/errors.js';
 import type { RaftNode } from '../driver/raft-node.js';
 import { settled } from '../driver/waiting-calls.js';
@@ -17,6 +18,18 @@ export interface MemberInfo {
   readonly address: string;
   /** False until a new or wiped member has caught up, and its promotion is committed. */
   readonly isVoter: boolean;
+  /** Whether this member has a connection to it, and the leader does not find it silent. */
+  readonly isReachable: boolean;
+  /** Whether it is reachable, and the leader confirms that its log keeps up. */
+  readonly isCaughtUp: boolean;
+}
+
+/** The leader's view of the nodes. */
+export interface Health {
+  /** The index of the leader's latest configuration. */
+  readonly configurationIndex: number;
+  readonly silent: readonly number[];
+  readonly caughtUp: readonly number[];
 }
 
 /** How long the leader keeps connecting to an address after it was last asked to add it. */
@@ -43,17 +56,51 @@ export class Membership {
     this.#self = self;
   }
 
-  get members(): MemberInfo[] {
-    const addresses = new Set(this.#seats().map(({ address }) => address));
-    const { core } = this.#raft;
+  /** This node, and the members to which it has a connection. */
+  get connected(): number[] {
+    const seats = this.#seats().filter(({ node, address }) => this.#presentAt(address) === node);
+    return seats.map(({ node }) => node);
+  }
+
+  /** Only a leader knows this. */
+  health(electionTimeoutMs: number): Health {
+    const { id, peers, configurationIndex } = this.#raft.core.status();
+    const { connected } = this;
+    const silent = peers.filter(({ silentMs }) => silentMs >= electionTimeoutMs);
+    const caughtUp = peers.filter((peer) => peer.isCaughtUp && connected.includes(peer.id));
+    return {
+      configurationIndex,
+      silent: silent.map((peer) => peer.id),
+      caughtUp: [id, ...caughtUp.map((peer) => peer.id)],
+    };
+  }
+
+  members(health?: Health): MemberInfo[] {
     // Until the end of a joint phase is committed, the cluster still depends on its old voters.
-    const committed = core.baseAt(core.commit).configuration?.configuration;
+    const committed = this.#committed();
     const voters = committed?.outgoing ?? committed?.voters ?? [];
-    return [...addresses].sort().map((address) => {
+    return addressesOf(this.#seats()).map((address) => {
       const nodes = this.#nodesAt(address);
-      const present = this.#presentAt(address) ?? nodes[0]!;
-      return { address, isVoter: [present, ...nodes].every((node) => voters.includes(node)) };
+      const present = this.#presentAt(address);
+      const isReachable = present !== undefined && !health?.silent.includes(present);
+      return {
+        address,
+        isVoter: [present ?? nodes[0]!, ...nodes].every((node) => voters.includes(node)),
+        isReachable,
+        isCaughtUp: isReachable && health?.caughtUp.includes(present) === true,
+      };
     });
+  }
+
+  /** Each set of voters that an election may still need must keep its majority. */
+  spareVoters(health: Health | undefined): number {
+    const { index, configuration } = this.#raft.core.configuration!;
+    if (health?.configurationIndex !== index) return 0;
+    const able = this.connected.filter((node) => health.caughtUp.includes(node));
+    const spares = [configuration, this.#committed() ?? configuration]
+      .flatMap(({ voters, outgoing = voters }) => [voters, outgoing])
+      .map((set) => set.filter((node) => able.includes(node)).length - majority(set.length));
+    return Math.max(0, Math.min(...spares));
   }
 
   /** Undefined if the node is not a member. */
@@ -110,9 +157,12 @@ export class Membership {
     const { learners, peers } = this.#raft.core.status();
     const others = this.#nodesAt(address).filter((other) => other !== node);
     const gone = others.filter((other) => learners.includes(other));
-    if (gone.length > 0) return { remove: gone };
     const known = this.addressOf(node);
-    if (known === undefined) return { add: [node], members: [...this.#seats(), { node, address }] };
+    // One change does both, because an address without a node would no longer be a member.
+    if (known === undefined) {
+      return { add: [node], remove: gone, members: [...this.#seats(), { node, address }] };
+    }
+    if (gone.length > 0) return { remove: gone };
     const isReady = learners.includes(node) && peers.find(({ id }) => id === node)?.isCaughtUp;
     return isReady && known === address ? { promote: [node], remove: others } : undefined;
   }
@@ -132,9 +182,22 @@ export class Membership {
     return this.#seats().flatMap((seat) => (seat.address === address ? seat.node : []));
   }
 
-  #seats(): Seat[] {
-    const { configuration } = this.#raft.core.configuration!;
-    const ids = membersOf(configuration);
-    return (configuration.members as Seat[]).filter(({ node }) => ids.includes(node));
+  #committed(): Configuration | undefined {
+    const { core } = this.#raft;
+    return core.baseAt(core.commit).configuration?.configuration;
   }
+
+  #seats(): Seat[] {
+    return seatsOf(this.#raft.core.configuration!.configuration);
+  }
+}
+
+export function seatsOf(configuration: Configuration): Seat[] {
+  const ids = membersOf(configuration);
+  return (configuration.members as Seat[]).filter(({ node }) => ids.includes(node));
+}
+
+/** Returns each address once, in sorted order. */
+export function addressesOf(seats: readonly Seat[]): string[] {
+  return [...new Set(seats.map(({ address }) => address))].sort();
 }

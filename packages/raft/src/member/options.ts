@@ -7,7 +7,7 @@ import {
   type Random,
   silentLogger,
 } from '@dle/common';
-import { parseAddress, type TlsMaterial } from '@dle/net';
+import { parseAddress, type Sockets, type TlsMaterial } from '@dle/net';
 import type { Vfs } from '@dle/storage/internal';
 import { MAX_MEMBERS } from '../core/configuration.js';
 import { DEFAULT_RAFT_CONFIG, type RaftConfig, validateRaftConfig } from '../driver/raft-config.js';
@@ -26,6 +26,25 @@ export type SnapshotData =
   | Iterable<Uint8Array | string>
   | AsyncIterable<Uint8Array | string>;
 
+export interface SnapshotContext {
+  /**
+   * Lets the member apply commands again before the last part is taken. Call it only when later
+   * commands cannot change the parts.
+   */
+  readonly resume: () => void;
+}
+
+/** What the directory of a stopped member contains. */
+export interface SurvivorInfo {
+  readonly address: string;
+  /** The id of its cluster. A recovery makes a new one. */
+  readonly cluster: string;
+  /** The addresses of the members that it knows. */
+  readonly members: readonly string[];
+  /** Among the survivors of one cluster, recover the one with the highest value, compared as text. */
+  readonly freshness: string;
+}
+
 /** The state machine of an application. It must be empty when its member starts. */
 export interface ReplicatedState<Result = unknown> {
   /**
@@ -33,8 +52,11 @@ export interface ReplicatedState<Result = unknown> {
    * synchronous and deterministic. `propose` returns its result. If it throws, the member fails.
    */
   apply(command: NodeBuffer, index: number): Result;
-  /** Returns the whole state, up to 2 GiB. No command is applied until its last part is taken. */
-  snapshot(): SnapshotData | Promise<SnapshotData>;
+  /**
+   * Returns the whole state, up to 2 GiB. This member applies no command until the last part is
+   * taken, or `resume` is called. A member always passes `context`.
+   */
+  snapshot(context?: SnapshotContext): SnapshotData | Promise<SnapshotData>;
   /** Replaces the whole state by a snapshot, which comes as one `Buffer`. It may return a promise. */
   restore(snapshot: NodeBuffer, index: number): unknown;
 }
@@ -71,6 +93,8 @@ export interface Runtime {
   readonly random: Random;
   readonly logger: Logger;
   readonly vfs: Vfs;
+  /** Default: the network of this machine. */
+  readonly sockets?: Sockets | undefined;
 }
 
 const NAMES: OptionNames<RaftMemberOptions> = {

@@ -1,4 +1,12 @@
-import { DleError, EMPTY_BYTES, systemClock, systemRandom, untilAborted } from '@dle/common';
+import {
+  DleError,
+  EMPTY_BYTES,
+  type Logger,
+  silentLogger,
+  systemClock,
+  systemRandom,
+  untilAborted,
+} from '@dle/common';
 import { FaultLog, sleep } from '@dle/common/internal';
 import { type Contact, type Control, MemberTransport } from '@dle/net';
 import { absolutePath, NodeVfs, type VfsFile } from '@dle/storage/internal';
@@ -18,9 +26,12 @@ import {
   configOf,
   type RaftMemberOptions,
   type Runtime,
+  type SurvivorInfo,
   stderrLogger,
 } from './options.js';
 import { Proposals, type Route, TAG_BYTES } from './proposals.js';
+import { inspectMember, recoverMember } from './recovery.js';
+import { Reports } from './reports.js';
 import type { Snapshot } from './snapshot-file.js';
 import { Snapshots } from './snapshots.js';
 
@@ -35,6 +46,11 @@ export interface MemberStatus {
   readonly leader: string | undefined;
   /** Empty while the member looks for its cluster or installs a snapshot, and after it has stopped. */
   readonly members: readonly MemberInfo[];
+  /**
+   * How many more voters may fail or lose their disks while the cluster keeps working. It is 0
+   * unless a leader confirms it.
+   */
+  readonly spareVoters: number;
   /** The index of the last log entry in the state. */
   readonly appliedIndex: number;
   /** The index of the last log entry in the saved snapshot, or 0. */
@@ -44,7 +60,14 @@ export interface MemberStatus {
 interface Running {
   readonly raft: RaftNode<LogProposal>;
   readonly membership: Membership;
+  readonly reports: Reports;
 }
+
+/** As `RaftMember.start`, on the clock, disk and network of a simulation. */
+export let startMember: <Result>(
+  runtime: Runtime,
+  options: RaftMemberOptions<Result>,
+) => Promise<RaftMember<Result>>;
 
 /**
  * A complete member of a cluster that replicates your state machine. It stores the log and the
@@ -75,9 +98,40 @@ export class RaftMember<Result = unknown> implements AsyncDisposable {
   static async start<Result>(options: RaftMemberOptions<Result>): Promise<RaftMember<Result>> {
     const config = configOf(options);
     const { address, logger = stderrLogger(address) } = options;
-    const runtime = { clock: systemClock, random: systemRandom, logger, vfs: new NodeVfs() };
+    return RaftMember.#start(systemRuntime(logger), options, config);
+  }
+
+  /**
+   * Reads the directory of a stopped member, to choose the survivor for `recover`. Rejects with
+   * `DLE_INVALID_ARGUMENT` if it has no member, with `DLE_LOCKED`, and with `DLE_CORRUPT`.
+   */
+  static async inspect(directory: string | URL): Promise<SurvivorInfo> {
+    return inspectMember(
+      systemRuntime(silentLogger),
+      absolutePath(directory, 'RaftMember.inspect'),
+    );
+  }
+
+  /**
+   * Makes a stopped member the only one of a new cluster, with all commands in its log. Use it only
+   * if a majority is lost for good. Rejects as `inspect` does, and with `DLE_CHANGE_REFUSED` while
+   * another member runs.
+   */
+  static async recover(directory: string | URL): Promise<void> {
+    await recoverMember(systemRuntime(silentLogger), absolutePath(directory, 'RaftMember.recover'));
+  }
+
+  static {
+    startMember = (runtime, options) => RaftMember.#start(runtime, options, configOf(options));
+  }
+
+  static async #start<Result>(
+    runtime: Runtime,
+    options: RaftMemberOptions<Result>,
+    config: Omit<RaftConfig, 'id'>,
+  ): Promise<RaftMember<Result>> {
     const directory = absolutePath(options.directory, 'RaftMember.start');
-    const data = await MemberData.open(runtime, directory, address);
+    const data = await MemberData.open(runtime, directory, options.address);
     const member = new RaftMember(options, config, runtime, data);
     try {
       await member.#open();
@@ -100,13 +154,15 @@ export class RaftMember<Result = unknown> implements AsyncDisposable {
     this.#runtime = runtime;
     this.#data = data;
     this.#proposals = new Proposals(runtime, config, () => this.#route());
-    this.#machine = new MemberMachine(data, options.machine, this.#proposals);
+    const parts = { ...runtime, data, signal: this.#life.signal };
+    this.#machine = new MemberMachine(
+      { ...parts, proposals: this.#proposals, fail: (thrown) => this.#fail(thrown) },
+      options.machine,
+    );
     this.#snapshots = new Snapshots(
       {
-        ...runtime,
-        data,
+        ...parts,
         machine: this.#machine,
-        signal: this.#life.signal,
         core: () => this.#require().raft.core,
         request: (...request) => this.#transport!.request(...request),
         install: (draft, snapshot) => this.#install(draft, snapshot),
@@ -127,10 +183,12 @@ export class RaftMember<Result = unknown> implements AsyncDisposable {
 
   status(): MemberStatus {
     const running = this.#running;
+    const health = running?.reports.health;
     return {
       leader: running?.membership.addressOf(running.raft.core.leader),
-      members: running?.membership.members ?? [],
-      appliedIndex: this.#machine.appliedIndex,
+      members: running?.membership.members(health) ?? [],
+      spareVoters: running?.membership.spareVoters(health) ?? 0,
+      appliedIndex: this.#machine.stateIndex,
       snapshotIndex: this.#machine.savedIndex,
     };
   }
@@ -150,7 +208,9 @@ export class RaftMember<Result = unknown> implements AsyncDisposable {
    * the call. Rejects with `DLE_UNAVAILABLE` if there is no majority.
    */
   read(): Promise<void> {
-    return this.#retry(() => this.#require().raft.readAsync('follower'));
+    return this.#retry(async () =>
+      this.#machine.reach(await this.#require().raft.readAsync('follower')),
+    );
   }
 
   /**
@@ -208,7 +268,13 @@ export class RaftMember<Result = unknown> implements AsyncDisposable {
     );
     if (this.stopped !== undefined) return raft.stop();
     const self = { node, address: this.#options.address, cluster: this.#cluster!.id };
-    this.#running = { raft, membership: new Membership(this.#runtime, raft, transport, self) };
+    const membership = new Membership(this.#runtime, raft, transport, self);
+    const askLeader = (control: Control) => this.#askLeader(control);
+    const reports = new Reports(
+      { ...this.#runtime, raft, membership, snapshots: this.#snapshots, askLeader },
+      this.#config.electionTimeoutMs,
+    );
+    this.#running = { raft, membership, reports };
     raft.onFailure((error) => this.#fail(error));
     raft.onRole(({ role, term }) =>
       this.#runtime.logger.info({ role, term }, `${role} in term ${term}`),
@@ -222,7 +288,7 @@ export class RaftMember<Result = unknown> implements AsyncDisposable {
     while (!signal.aborted) {
       this.#proposals.review(() => this.#unavailable());
       this.#running?.membership.review();
-      if (this.#running !== undefined) this.#snapshots.review();
+      this.#running?.reports.review().catch((thrown: unknown) => this.#fail(thrown));
       await sleep(this.#runtime.clock, REVIEW_MS, signal);
     }
     await joining;
@@ -263,10 +329,11 @@ export class RaftMember<Result = unknown> implements AsyncDisposable {
   async #answer(control: Control, raw: Uint8Array, from: Contact): Promise<Control> {
     const { op, address } = control;
     if (op === 'identify') return { ...this.#introduction() };
-    const { raft, membership } = this.#require();
+    const { raft, membership, reports } = this.#require();
     if (from.cluster !== this.#cluster?.id) {
       throw new DleError('DLE_FOREIGN_CLUSTER', 'only a member of the cluster can ask for this');
     }
+    if (op === 'report') return reports.answer(from.id, control);
     if (op === 'propose' && raw.length >= TAG_BYTES) await raft.proposeAsync(commandProposal(raw));
     else if (op === 'snapshot') await this.#snapshots.receive(control, raw);
     else if (op === 'add' || op === 'remove') {
@@ -276,12 +343,12 @@ export class RaftMember<Result = unknown> implements AsyncDisposable {
     return {};
   }
 
-  async #askLeader(control: Control, raw: Uint8Array = EMPTY_BYTES): Promise<unknown> {
+  async #askLeader(control: Control, raw: Uint8Array = EMPTY_BYTES): Promise<Control> {
     const { leader } = this.#require().raft.core;
     if (this.isLeader)
       return this.#answer(control, raw, { id: leader, cluster: this.#cluster?.id });
     const timeoutMs = this.#config.requestTimeoutMs;
-    return this.#transport!.request(leader, control, raw, { timeoutMs });
+    return (await this.#transport!.request(leader, control, raw, { timeoutMs })).control;
   }
 
   /** A node outside the configuration sends nothing, because it would never learn the result. */
@@ -330,11 +397,17 @@ export class RaftMember<Result = unknown> implements AsyncDisposable {
   }
 
   #unavailable(): DleError {
-    const reason = this.#isMember()
-      ? 'no leader has answered in time: check that a majority of the members runs'
-      : `${this.#options.address} is not a member now: a wiped member waits for a leader, and a new or removed one for addMember`;
-    const message = this.#running === undefined ? this.#pause : reason;
-    return new DleError('DLE_UNAVAILABLE', message, { retryable: true });
+    return new DleError('DLE_UNAVAILABLE', this.#obstacle(), { retryable: true });
+  }
+
+  #obstacle(): string {
+    if (this.#running === undefined) return this.#pause;
+    if (!this.#isMember()) {
+      return `${this.#options.address} is not a member now: a wiped member waits for a leader, and a new or removed one for addMember`;
+    }
+    return this.#machine.isPaused
+      ? 'this member is taking a snapshot: ask another member, or let snapshot call resume'
+      : 'no leader has answered in time: check that a majority of the members runs';
   }
 
   #fail(thrown: unknown): void {
@@ -363,4 +436,8 @@ export class RaftMember<Result = unknown> implements AsyncDisposable {
     await Promise.all([this.#reviewing, this.#snapshots.close()]);
     await Promise.all([this.#transport?.close(), this.#data.store.close()]);
   }
+}
+
+function systemRuntime(logger: Logger): Runtime {
+  return { clock: systemClock, random: systemRandom, logger, vfs: new NodeVfs() };
 }

@@ -19,12 +19,16 @@ export interface Snapshot {
   readonly state: Buffer;
 }
 
-/** Writes a snapshot into an empty file, and does not flush it. Awaits `pause` after each chunk. */
+/**
+ * Writes a snapshot into an empty file, and does not flush it. It awaits `pause` after each chunk,
+ * and calls `onProgress` after each part of `data` and at their end. If either throws, it ends.
+ */
 export async function writeSnapshot(
   file: VfsFile,
   floor: Floor,
   data: SnapshotData,
   pause: () => Promise<void>,
+  onProgress: () => void = () => {},
 ): Promise<void> {
   let position = 0;
   let checksum = 0;
@@ -39,13 +43,13 @@ export async function writeSnapshot(
   header.writeBigUInt64LE(BigInt(floor.index), 8);
   header.writeBigUInt64LE(BigInt(floor.term), 16);
   header.writeUInt32LE(floor.state.length, 24);
-  write(Buffer.concat([header, floor.state]));
   const chunk = Buffer.allocUnsafe(CHUNK_BYTES);
-  let filled = 0;
+  let filled = Buffer.concat([header, floor.state]).copy(chunk);
   let stateBytes = 0;
   // A text that is cut into parts may be cut between the two halves of a surrogate pair.
   let half = '';
   for await (let part of partsOf(data)) {
+    onProgress();
     if (typeof part === 'string') {
       const text = half + part;
       half = (text.charCodeAt(text.length - 1) & 0xfc00) === 0xd800 ? text.slice(-1) : '';
@@ -66,6 +70,7 @@ export async function writeSnapshot(
     chunk.set(rest, filled);
     filled += rest.length;
   }
+  onProgress();
   if (half !== '') {
     throw new DleError('DLE_INVALID_ARGUMENT', 'the result of snapshot has half a surrogate pair');
   }

@@ -1,6 +1,14 @@
 import { DleError, isDleError, randomId, untilAborted } from '@dle/common';
-import { doubledDelay, endOfTurn, TaskQueue } from '@dle/common/internal';
+import {
+  doubledDelay,
+  endOfTurn,
+  SnapshotPatience,
+  type SnapshotWatch,
+  STALLED_SNAPSHOT_DELAY_MS,
+  TaskQueue,
+} from '@dle/common/internal';
 import type { Control, MemberTransport } from '@dle/net';
+import type { Floor } from '@dle/storage';
 import type { VfsFile } from '@dle/storage/internal';
 import type { RaftCore } from '../core/raft-core.js';
 import type { LogBase, NodeId } from '../core/types.js';
@@ -10,13 +18,16 @@ import type { MemberData } from './member-data.js';
 import type { MemberMachine } from './member-machine.js';
 import type { Runtime } from './options.js';
 import { CHUNK_BYTES, readSnapshot, type Snapshot, writeSnapshot } from './snapshot-file.js';
+import type { SnapshotPhase } from './snapshot-turns.js';
 
 /** The answer to the last chunk waits for `restore`. A lost connection ends the wait sooner. */
 const CHUNK_TIMEOUT_MS = 600_000;
+/** Each stall pauses the member, so the delay between them grows up to this many milliseconds. */
+const LONGEST_DELAY_MS = 600_000;
 
 export interface SnapshotsComponents extends Runtime {
   readonly data: MemberData;
-  readonly machine: Pick<MemberMachine<unknown>, 'appliedIndex' | 'snapshot'>;
+  readonly machine: Pick<MemberMachine<unknown>, 'stateIndex' | 'isPaused' | 'snapshot'>;
   /** Aborts when the member stops. */
   readonly signal: AbortSignal;
   readonly core: () => Omit<RaftCore, 'step'>;
@@ -31,36 +42,53 @@ export class Snapshots implements SnapshotTransfer {
   readonly #intervalBytes: number;
   /** Saving and receiving take turns, so an older snapshot never replaces a newer one. */
   readonly #queue = new TaskQueue();
+  readonly #patience: SnapshotPatience;
   #incoming: { readonly transfer: unknown; readonly draft: VfsFile } | undefined;
   #nextSaveAt = Number.NEGATIVE_INFINITY;
   #failures = 0;
+  #stalls = 0;
   /** Whether the saved snapshot has turned out to be unreadable. */
   #isDamaged = false;
 
   constructor(components: SnapshotsComponents, intervalBytes: number) {
     this.#components = components;
     this.#intervalBytes = intervalBytes;
+    this.#patience = new SnapshotPatience(components);
   }
 
   get index(): number {
     return this.#components.data.saved.index;
   }
 
-  /** Starts to save a snapshot if one is due. Raft must be running. */
-  review(): void {
+  /** Raft must be running. */
+  get phase(): SnapshotPhase {
+    const { clock, machine } = this.#components;
+    if (machine.isPaused) return 'paused';
+    return clock.now() >= this.#nextSaveAt && this.#isDue() ? 'due' : 'idle';
+  }
+
+  /** Starts to save the snapshot that is due. */
+  begin(): void {
     const { clock, logger, signal } = this.#components;
-    if (clock.now() < this.#nextSaveAt || !this.#isDue()) return;
     this.#nextSaveAt = Number.POSITIVE_INFINITY;
     void this.#queue.run(async () => {
       try {
         await this.#save();
         this.#failures = 0;
+        this.#stalls = 0;
         this.#nextSaveAt = clock.now();
       } catch (thrown) {
         if (signal.aborted) return;
         const err = DleError.from(thrown);
-        logger.error({ err }, `no snapshot was saved, so the log keeps growing: ${err.message}`);
-        this.#nextSaveAt = clock.now() + doubledDelay(500, 60_000, this.#failures++);
+        logger.error(
+          { code: err.code, err },
+          `no snapshot was saved, so the log keeps growing: ${err.message}`,
+        );
+        const delayMs =
+          err.code === 'DLE_TIMEOUT'
+            ? doubledDelay(STALLED_SNAPSHOT_DELAY_MS, LONGEST_DELAY_MS, this.#stalls++)
+            : doubledDelay(500, 60_000, this.#failures++);
+        this.#nextSaveAt = clock.now() + delayMs;
       }
     });
   }
@@ -121,29 +149,38 @@ export class Snapshots implements SnapshotTransfer {
     const { data, machine, core } = this.#components;
     const { index, bytes } = data.saved;
     if (this.#isDamaged) return true;
-    if (machine.appliedIndex <= index) return false;
-    const unsavedBytes = core().bytesBetween(index + 1, machine.appliedIndex);
+    if (machine.stateIndex <= index) return false;
+    const unsavedBytes = core().bytesBetween(index + 1, machine.stateIndex);
     return unsavedBytes >= Math.max(this.#intervalBytes, bytes);
   }
 
   async #save(): Promise<void> {
-    const { data, machine, core, clock, signal, logger } = this.#components;
+    const { data, machine, core, signal, logger } = this.#components;
     signal.throwIfAborted();
-    const { index, term, configuration } = core().baseAt(machine.appliedIndex);
+    const { index, term, configuration } = core().baseAt(machine.stateIndex);
     const floor = { index, term, state: encodeBaseState(configuration) };
-    const pause = (): Promise<void> => untilAborted(signal, endOfTurn(clock));
     const draft = data.draft('snapshot.saving');
     try {
-      await untilAborted(
-        signal,
-        machine.snapshot((state) => writeSnapshot(draft, floor, state, pause)),
-      );
+      await this.#patience.watch((watch) => this.#write(draft, floor, watch), stalledError);
       await data.publish(draft, index);
       this.#isDamaged = false;
       logger.info(data.saved, `saved a snapshot at index ${index}`);
     } finally {
       await data.discard(draft);
     }
+  }
+
+  #write(draft: VfsFile, floor: Floor, { signal, onChunk, excuse }: SnapshotWatch): Promise<void> {
+    const { machine, clock } = this.#components;
+    const pause = (): Promise<void> => excuse(() => untilAborted(signal, endOfTurn(clock)));
+    const onProgress = (): void => {
+      onChunk();
+      signal.throwIfAborted();
+    };
+    return machine.snapshot(
+      (state) => writeSnapshot(draft, floor, state, pause, onProgress),
+      signal,
+    );
   }
 
   async #install(draft: VfsFile): Promise<void> {
@@ -161,4 +198,9 @@ export class Snapshots implements SnapshotTransfer {
     if (this.#incoming !== undefined) await this.#components.data.discard(this.#incoming.draft);
     this.#incoming = undefined;
   }
+}
+
+function stalledError(limitMs: number): DleError {
+  const message = `snapshot has returned no further data within ${limitMs} ms: check what it waits for`;
+  return new DleError('DLE_TIMEOUT', message, { retryable: true });
 }

@@ -50,7 +50,14 @@ it('the counter loses nothing while its processes are killed, wiped and replaced
       const members = [...running.keys()].map((at) => addresses[at]).sort();
       const all = await Promise.all([...running.keys()].map(status));
       for (const one of all)
-        expect(one.members).toEqual(members.map((address) => ({ address, isVoter: true })));
+        expect(one.members).toEqual(
+          members.map((address) => ({
+            address,
+            isVoter: true,
+            isReachable: true,
+            isCaughtUp: true,
+          })),
+        );
       expect(addresses).toContain(all[0]!.leader);
       return addresses.indexOf(all[0]!.leader!);
     }, PATIENCE);

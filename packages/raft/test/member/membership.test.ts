@@ -23,8 +23,10 @@ it.each([1, 2, 3])(
       { ...runtime, log, transport, stateMachine: store },
       { ...DEFAULT_RAFT_CONFIG, id: 1 },
     );
-    const shown = new Membership(runtime, raft, transport, { ...members[0]!, cluster: 'c' })
-      .members;
+    const shown = new Membership(runtime, raft, transport, {
+      ...members[0]!,
+      cluster: 'c',
+    }).members();
     raft.stop();
     await Promise.all([store.close(), transport.close()]);
     expect(shown.map(({ isVoter }) => isVoter)).toEqual([true, true, commit === 3]);

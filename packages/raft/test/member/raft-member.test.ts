@@ -249,6 +249,26 @@ it('a cluster of one grows, takes back its wiped founder, and removes its leader
   await expect((await start(old, IMPATIENT)).propose('y')).rejects.toThrow('is not a member');
 });
 
+it('the survivor of a lost quorum is recovered, and takes new members', async () => {
+  const { startAll, start, peers, fill, wipe, closeAll, items, directory } = await cluster(2);
+  await startAll();
+  await fill(0, 100);
+  expect(await codeOf(RaftMember.recover(directory(0)))).toBe('DLE_LOCKED');
+  await closeAll();
+  await wipe(1);
+  expect(await codeOf(RaftMember.inspect(directory(1)))).toBe('DLE_INVALID_ARGUMENT');
+  expect(await RaftMember.inspect(directory(0))).toMatchObject({
+    address: peers[0],
+    members: peers.toSorted(),
+    freshness: expect.stringMatching(/^\d{10}\.\d{16}$/),
+  });
+  await RaftMember.recover(directory(0));
+  const survivor = await start(0);
+  await start(1);
+  await survivor.addMember(peers[1]!);
+  expect(await items(1)).toHaveLength(100);
+});
+
 it('members with TLS refuse one with a foreign certificate or none (needs openssl)', async () => {
   const { startAll, start, folder, fill } = await cluster(3);
   const [tls, foreign] = ['own', 'foreign'].map((name) => {

@@ -1,7 +1,8 @@
 import { posix } from 'node:path';
 import { silentLogger } from '@dle/common';
+import { endOfLog } from '@dle/raft/internal';
 import { createNode } from '@dle/server';
-import { createStore, endOfLog, withSurvivingState } from '@dle/server/internal';
+import { createStore, withSurvivingState } from '@dle/server/internal';
 import { payloadOf } from '@dle/server/testing';
 import { LogStore } from '@dle/storage';
 import { MemVfs } from '@dle/storage/testing';
