@@ -24,8 +24,8 @@ const HELP = `Simulates whole clusters and their clients with faults, and checks
   --prefix N       end that phase after N events of all nodes
   --without LIST   skip the faults with these numbers, for example 1,3-7
   --no-shrink      do not search for a shorter run of a failure
-  --workload NAME  run queue, replicate, expiry or recovery instead, in one thread, up to the
-                   first failure
+  --workload NAME  run queue, replicate, expiry, recovery or member instead, in one thread, up to
+                   the first failure
   --unreached      list the kinds of messages and the source files of the server that no seed
                    runs, and fail if one has no reason. It stops as soon as all have one
 
@@ -79,7 +79,7 @@ async function main(): Promise<void> {
   // The result of a seed must not depend on the addon. This must come before any import that loads
   // it.
   process.env.DLE_NATIVE = '0';
-  if (values.workload !== undefined) return runWorkload(values.workload, first, count);
+  if (values.workload !== undefined) return runWorkload(values.workload, first, count, trace);
   if (values.unreached) {
     const { listUnreached } = await import('./reach/unreached.js');
     if (!(await listUnreached(first, count, print))) process.exitCode = 1;
@@ -127,12 +127,19 @@ async function main(): Promise<void> {
   if (failures.length > 0) process.exitCode = 1;
 }
 
-async function runWorkload(name: string, first: number, count: number): Promise<void> {
+async function runWorkload(
+  name: string,
+  first: number,
+  count: number,
+  trace?: typeof print,
+): Promise<void> {
+  const { runMember } = await import('./member/member-run.js');
   const workloads = new Map<string, (seed: number) => Promise<unknown>>([
     ['queue', (await import('./workloads/queue-run.js')).runQueue],
     ['replicate', (await import('./workloads/replicate-run.js')).runReplicate],
     ['expiry', (await import('./workloads/expiry-run.js')).runExpiry],
     ['recovery', (await import('./workloads/recovery-run.js')).runRecovery],
+    ['member', (seed) => runMember(seed, trace)],
   ]);
   const run = workloads.get(name);
   if (run === undefined) {

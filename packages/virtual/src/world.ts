@@ -76,9 +76,9 @@ export class World {
   #processes = 0;
   #freeHost = FIRST_FREE_HOST;
 
-  constructor(seed: number) {
+  constructor(seed: number, plan: NetworkPlan = CALM_NETWORK) {
     this.#dice = new Dice(seed, 0);
-    this.network = new VirtualNetwork({ time: this.time, dice: this.#dice }, CALM_NETWORK);
+    this.network = new VirtualNetwork({ time: this.time, dice: this.#dice }, plan);
     this.clock = this.#newLife().clock;
   }
 
