@@ -4,8 +4,8 @@ import type { Clock } from './clock.js';
 /** The initial time limit in milliseconds for a state machine to return its next chunk. */
 export const SNAPSHOT_PATIENCE_MS = 20_000;
 /**
- * After its snapshot has stalled, a machine is asked for none for this many milliseconds. It applies
- * commands again, and leaves the turn to the others.
+ * After its snapshot has stalled, a machine is asked for none for this many milliseconds. It
+ * applies commands again, and leaves the turn to the others.
  */
 export const STALLED_SNAPSHOT_DELAY_MS = 40_000;
 

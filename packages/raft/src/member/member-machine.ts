@@ -32,8 +32,8 @@ interface Pause {
 }
 
 /**
- * Runs the state machine of an application on the log of a member. The driver does not see the pause
- * for a snapshot. It would slow down the commands of all members for a machine that is behind.
+ * Runs the state machine of an application on the log of a member. The driver does not see the
+ * pause for a snapshot, because it slows down all members for a machine that is behind.
  */
 export class MemberMachine<Result> implements StateMachine {
   readonly #components: MemberMachineComponents<Result>;

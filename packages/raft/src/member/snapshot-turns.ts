@@ -19,12 +19,12 @@ interface Claim {
  * log, so their snapshots are due at the same command.
  */
 export class SnapshotTurns {
-  readonly #clock: Clock;
+  readonly #clock: Pick<Clock, 'now'>;
   readonly #timeoutMs: number;
   readonly #claims = new Map<number, Claim>();
   readonly #startedAt: number;
 
-  constructor(clock: Clock, electionTimeoutMs: number) {
+  constructor(clock: Pick<Clock, 'now'>, electionTimeoutMs: number) {
     this.#clock = clock;
     this.#timeoutMs = electionTimeoutMs;
     this.#startedAt = clock.now();

@@ -1,12 +1,11 @@
 import { withResolvers } from '@dle/common/internal';
 import type { Dice } from '@dle/common/testing';
-import type { RaftMemberOptions } from '@dle/raft';
 import type { World } from '@dle/virtual';
 import { RunHistory } from '../checks/run-history.js';
 import { CommandLedger } from './command-ledger.js';
-import { MemberHost } from './member-host.js';
+import { MemberHost, type Surroundings } from './member-host.js';
 
-type Options = Pick<RaftMemberOptions, 'logRetentionBytes' | 'electionTimeoutMs'>;
+type Options = Surroundings['options'];
 
 export interface MemberClusterComponents {
   readonly world: World;
@@ -15,7 +14,7 @@ export interface MemberClusterComponents {
 }
 
 /** Hosts with a `RaftMember` each, and what they have done. */
-export class MemberCluster {
+export class MemberCluster implements Surroundings {
   readonly world: World;
   readonly dice: Dice;
   readonly options: Options;

@@ -1,13 +1,28 @@
 import { type DleError, SeededRandom, silentLogger } from '@dle/common';
 import { sleep } from '@dle/common/internal';
-import type { MemberStatus, RaftMember, ReplicatedState } from '@dle/raft';
+import type { Dice } from '@dle/common/testing';
+import type { MemberStatus, RaftMember, RaftMemberOptions, ReplicatedState } from '@dle/raft';
 import { type Runtime, startMember } from '@dle/raft/internal';
 import { MemVfs } from '@dle/storage/testing';
-import { addressOf, Life } from '@dle/virtual';
+import { addressOf, Life, type World } from '@dle/virtual';
 import { Device } from '../cluster/device.js';
-import type { MemberCluster } from './member-cluster.js';
+import type { CommandLedger } from './command-ledger.js';
 
 export const DIRECTORY = '/member';
+
+/** What a host needs of its cluster. */
+export interface Surroundings {
+  readonly world: World;
+  readonly dice: Dice;
+  readonly options: Pick<RaftMemberOptions, 'logRetentionBytes'>;
+  readonly hosts: readonly MemberHost[];
+  readonly ledger: CommandLedger;
+  readonly term: number;
+  fail(problem: string): void;
+  say(host: MemberHost, what: string): void;
+  logged(host: MemberHost, isWarning: boolean, fields: object, message: string): void;
+  beganSnapshot(host: MemberHost): void;
+}
 
 /** How the state machine of a host behaves. A time can be `Infinity`. */
 export interface Habits {
@@ -29,11 +44,11 @@ export class MemberHost {
   items: string[] = [];
   /** Whether the state machine holds up the commands for a snapshot. */
   isPaused = false;
-  readonly #cluster: MemberCluster;
+  readonly #cluster: Surroundings;
   #member: RaftMember<number> | undefined;
   #calls = 0;
 
-  constructor(cluster: MemberCluster, id: number) {
+  constructor(cluster: Surroundings, id: number) {
     const { world, dice } = cluster;
     this.#cluster = cluster;
     this.id = id;
