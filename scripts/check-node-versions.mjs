@@ -9,6 +9,7 @@ import { tmpdir } from 'node:os';
 import { delimiter, dirname, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { installNode, NODE_VERSIONS } from './node-versions.mjs';
+import { packDle } from './release/packing.mjs';
 import { REPOSITORY, readJson } from './workspace.mjs';
 
 /** The tests of what "Versions of Node" in docs/install.md lists. */
@@ -52,11 +53,11 @@ function passes(title, [command, ...words], { cwd = folder, node = process.execP
   return status === 0;
 }
 
-function install() {
-  const { version } = readJson(join(REPOSITORY, 'package.json'));
+async function install() {
   const { ioredis } = readJson(join(REPOSITORY, 'apps/server/package.json')).devDependencies;
-  if (values.tarball === undefined && !passes('packing', ['npm', 'pack', REPOSITORY])) return false;
-  const tarball = resolve(values.tarball ?? join(folder, `dle-${version}.tgz`));
+  const tarball = resolve(
+    values.tarball ?? process.env.DLE_TEST_TARBALL ?? (await packDle(folder)),
+  );
   writeFileSync(join(folder, 'package.json'), '{ "private": true }');
   cpSync(join(REPOSITORY, 'scripts/wear-in'), folder, { recursive: true });
   const options = ['--no-audit', '--no-fund', '--prefer-offline'];
@@ -78,7 +79,7 @@ function check(major) {
 
 try {
   const majors = positionals.length > 0 ? positionals : Object.keys(NODE_VERSIONS);
-  if (install()) for (const major of majors) check(major);
+  if (await install()) for (const major of majors) check(major);
 } finally {
   rmSync(folder, { recursive: true, force: true });
 }

@@ -1,8 +1,9 @@
 /**
  * Checks the public packages as users get them. Packs them, checks them with publint and
  * are-the-types-wrong, installs them in an empty folder, checks that each stands alone, imports and
- * type-checks them, and uses them with and without the native addon, and under Jest. Does nothing
- * if the packed files have not changed since the last success.
+ * type-checks them, and uses them with and without the native addon, and under Jest. It also runs
+ * the commands of the manual that install tarballs. Does nothing if the packed files have not
+ * changed since the last success.
  */
 import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -19,8 +20,10 @@ import {
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
+import { packDle, tarballOf } from './release/packing.mjs';
 import { toolEnvironment } from './setup.mjs';
 import { tarballProblems } from './tarball-rules.mjs';
+import { CommandFailed, NewUser } from './testing/new-user.mjs';
 import { REPOSITORY, readJson, workspacePackages } from './workspace.mjs';
 
 const PASSED_STAMP = join(REPOSITORY, 'node_modules/.cache/dle-packages-checked');
@@ -47,12 +50,15 @@ const CHECKED_WITH = [
   'scripts/bundle-package.mjs',
   'scripts/bundling.mjs',
   'scripts/check-packages.mjs',
+  'scripts/pack.mjs',
   'scripts/package-dle.mjs',
-  'scripts/release/manual.mjs',
+  'scripts/release',
+  'scripts/smoke-counter.mjs',
   'scripts/smoke.mjs',
   'scripts/smoke-jest.cjs',
   'scripts/stage-package.mjs',
   'scripts/tarball-rules.mjs',
+  'scripts/testing/new-user.mjs',
   'README.md',
   'docs',
 ];
@@ -77,9 +83,6 @@ const NEEDS_YARGS = /\/cli(?:-kit)?$/;
 const MOST_FILES = { '@dle/client': 10, '@dle/storage': 6, dle: 7 };
 
 const JEST = 'jest@30.5.2';
-
-/** A command failed. The message is its output. */
-class CommandFailed extends Error {}
 
 /** @typedef {import('./workspace.mjs').WorkspacePackage} WorkspacePackage */
 
@@ -115,14 +118,13 @@ async function checkPackages(packages, tarballs, jest) {
 }
 
 /**
- * @param {WorkspacePackage} found
- * @param {string} destination
- * @returns {Promise<string>} the tarball, which contains the versions of the other packages
+ * Packs the separate packages with the command of the manual, and returns the folder with them.
+ *
+ * @param {string} project
  */
-async function pack({ folder, manifest }, destination) {
-  await run('pnpm', ['pack', '--pack-destination', destination], join(REPOSITORY, folder));
-  const name = manifest.name.replace('@', '').replace('/', '-');
-  return join(destination, `${name}-${manifest.version}.tgz`);
+async function packForProject(project) {
+  await run(process.execPath, [join(REPOSITORY, 'scripts/pack.mjs'), 'vendor'], project);
+  return join(project, 'vendor');
 }
 
 /**
@@ -297,8 +299,13 @@ async function compilePrograms(consumer) {
   const program = `
     import { Client, DleError, LogStore, type LogStoreOptions } from 'dle';
     import * as client from 'dle/client';
+    import { RaftMember, type RaftMemberOptions } from 'dle/raft';
     import { createNode, type NodeOptions } from 'dle/server';
     import { type NativeStatus, nativeStatus } from 'dle/storage';
+
+    export async function count(options: RaftMemberOptions<number>): Promise<number> {
+      return (await RaftMember.start(options)).propose('1');
+    }
 
     export async function use(options: LogStoreOptions & NodeOptions): Promise<NativeStatus> {
       const same: client.Client = new Client({ endpoints: ['127.0.0.1:9001'] });
@@ -402,14 +409,21 @@ if (existsSync(PASSED_STAMP) && readFileSync(PASSED_STAMP, 'utf8') === stamp) {
 } else {
   const tools = mkdtempSync(join(tmpdir(), 'dle-jest-'));
   try {
-    const jest = installJest(tools);
-    // Packing `dle` rebuilds the console and the addon, so the others must not copy them meanwhile.
-    const [tarball] = await Promise.all([pack(whole, tools), jest]);
-    const packing = Promise.all(packages.map((found) => pack(found, tools)));
-    await Promise.all([
-      packing.then((tarballs) => checkPackages(packages, tarballs, jest)),
+    const jest = installJest(mkdtempSync(join(tools, 'jest-')));
+    const packing = process.env.DLE_TEST_TARBALL ?? packDle(tools);
+    const [tarball, user] = await Promise.all([packing, NewUser.create(tools), jest]);
+    const [vendor] = await Promise.all([
+      packForProject(tools),
       checkPackages([whole], [tarball], jest),
     ]);
+    const followManual = async () => {
+      for (const installer of /** @type {const} */ (['pnpm', 'npm'])) {
+        await user.install('a tarball', installer, dirname(tarball));
+        await user.install('separate tarballs', installer, vendor);
+      }
+    };
+    const tarballs = packages.map(({ manifest }) => join(vendor, tarballOf(manifest)));
+    await Promise.all([checkPackages(packages, tarballs, jest), followManual()]);
     mkdirSync(dirname(PASSED_STAMP), { recursive: true });
     writeFileSync(PASSED_STAMP, stamp);
     console.log(`${packages.length + 1} packages install, import and run`);

@@ -132,6 +132,16 @@ function rewrite(file, all) {
   writeFileSync(file.replace(/\.ts$/, '.cts'), rewritten.replace(RELATIVE_IMPORT, "$1.cjs'"));
 }
 
+/** Adds the examples of `@dle/raft`, with the import that works in the package `dle`. */
+function copyRaftExamples() {
+  const [from, to] = [join(REPOSITORY, 'packages/raft/examples'), join(DESTINATION, 'examples')];
+  mkdirSync(to);
+  for (const name of readdirSync(from).filter((found) => found.endsWith('.mjs'))) {
+    const text = readFileSync(join(from, name), 'utf8');
+    writeFileSync(join(to, name), text.replaceAll("'@dle/raft'", "'dle/raft'"));
+  }
+}
+
 // At the top of a checkout, `npx dle` links the checkout into the cache of npm and prepares it.
 // Then it runs the program that setup.mjs linked, so there is nothing to build.
 if (process.env.npm_command === 'exec') process.exit();
@@ -151,6 +161,7 @@ for (const name of ['playground', 'console']) {
 }
 runNode('apps/dle/bundle/build.mjs');
 copy(all);
+copyRaftExamples();
 // When npm installs dle from git, it installs only the tools at the top.
 if (existsSync(join(REPOSITORY, 'scripts/api/node_modules'))) {
   runNode('scripts/api/reference.mjs', 'apps/dle', 'dist/api');

@@ -9,6 +9,12 @@ import { writeManual } from './release/manual.mjs';
 import { isPacked } from './tidy/link-rules.mjs';
 import { REPOSITORY, readJson } from './workspace.mjs';
 
+// npm would leave `workspace:*` in the manifest, and such a tarball cannot be installed.
+if (process.env.npm_execpath?.endsWith('npm-cli.js') && process.env.npm_command === 'pack') {
+  console.error(`npm cannot pack this package: run "node ${REPOSITORY}scripts/pack.mjs FOLDER"`);
+  process.exit(1);
+}
+
 const folder = relative(REPOSITORY, process.cwd()).replaceAll('\\', '/');
 const manifest = readJson('package.json');
 const { directory, linkDirectory: _, ...publishConfig } = manifest.publishConfig;

@@ -21,8 +21,10 @@ stop() {
   exit 1
 }
 
-failed_steps=$(mktemp) || stop 'test.sh: there is no folder for temporary files.'
-trap 'rm -f "$failed_steps"' EXIT
+scratch=$(mktemp -d) || stop 'test.sh: there is no folder for temporary files.'
+trap 'rm -rf "$scratch"' EXIT
+failed_steps=$scratch/failed
+: >"$failed_steps"
 # Prints one line for a step, and its warnings. If the step fails, prints all of its output.
 step() {
   local name=$1 start=$SECONDS output
@@ -56,6 +58,10 @@ wait
 if [ $tier = all ]; then
   # It works in a clone of its own.
   step 'installation from git' node scripts/check-git-install.mjs &
+  # Three of the next steps install this tarball.
+  step 'packing' npm pack --silent --pack-destination "$scratch"
+  DLE_TEST_TARBALL=$(echo "$scratch"/dle-*.tgz)
+  export DLE_TEST_TARBALL
   step 'packages as their users get them' node scripts/check-packages.mjs
   step 'Windows' node scripts/check-windows.mjs
   wait
