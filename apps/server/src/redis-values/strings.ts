@@ -5,7 +5,7 @@ import type { StoredValue } from '@dle/storage';
 import { thresholds } from '../shared/thresholds.js';
 import type { Batch, EntryDraft } from '../state/batch.js';
 import { type StoredLifetime, type StoredPages, stringIn } from '../state/lifetime-records.js';
-import { KEPT_BASE, STRING_LABEL, valueOfString } from '../state/string-records.js';
+import { isOnlyBase, KEPT_BASE, STRING_LABEL, valueOfString } from '../state/string-records.js';
 import { endedStringKey, isSystemKey, stringId, stringPageKey } from '../state/system-keys.js';
 import type { ExpectingState } from './collections.js';
 
@@ -147,8 +147,8 @@ export class Strings {
 /**
  * Adds the records that free a paged string whose key the entry replaces or deletes. `record` is
  * the key's lifetime record. Watches may still ask for the string's last revisions, so its pages
- * stay for a while, and its base is copied unless the log still has it. `goesOn` says that the
- * string lives on under another key.
+ * stay for a while, and the base of a changed string is copied unless the log still has it.
+ * `goesOn` says that the string lives on under another key.
  */
 export function endString(
   batch: Batch,
@@ -160,7 +160,7 @@ export function endString(
   const stored = stringIn(record.value);
   if (stored === undefined) return;
   const { id, head } = stored;
-  const base = baseToKeep(batch, draft, key, stored, record.index);
+  const base = isOnlyBase(stored) ? undefined : baseToKeep(batch, draft, key, stored, record.index);
   if (base !== undefined) draft.putBeside(stringPageKey(id, KEPT_BASE), base);
   const isEmpty = head.pageCount === 0 && !batch.state.has(stringPageKey(id, KEPT_BASE));
   if (goesOn || (isEmpty && base === undefined)) return;

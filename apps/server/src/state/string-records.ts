@@ -26,6 +26,11 @@ export function valueOfString(string: PagedString): Uint8Array {
   return string.length > MAX_VALUE_BYTES ? STRING_LABEL : string.read(0, string.length);
 }
 
+/** Whether a string still equals its base, as after changes of its expiry alone. */
+export function isOnlyBase({ baseIndex, head }: StoredPages): boolean {
+  return baseIndex > 0 && head.pageCount === 0 && head.length === head.baseBytes;
+}
+
 /** Opens a string for reading. `view` returns the records of the store. */
 export function readString(
   { id, head }: StoredPages,

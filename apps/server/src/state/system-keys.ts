@@ -230,7 +230,7 @@ export function isPageKey(key: Uint8Array): boolean {
   return (last === PAGE[TAG_BYTES - 1] || last === STRING_PAGE[TAG_BYTES - 1]) && isSystemKey(key);
 }
 
-/** Returns the number in a key from `stringPageKey` whose id begins with `id`, or else -1. */
+/** Returns the number in a key from `stringPageKey` with this `id`, or else -1. */
 export function stringPageIn(
   bytes: Uint8Array,
   start: number,

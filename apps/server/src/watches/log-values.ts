@@ -1,12 +1,8 @@
-import { latin1, memoryScale } from '@dle/common/internal';
+import { latin1 } from '@dle/common/internal';
 import type { LogStore } from '@dle/storage';
 import type { RecordPlace } from '@dle/storage/internal';
 import { thresholds } from '../shared/thresholds.js';
 import { type Reading, scanPuts } from './log-puts.js';
-
-/** The memory for all places, and what one takes beside its key. */
-const MAX_BYTES: number = memoryScale.ofHeap(32 * 1024 * 1024);
-const PLACE_BYTES = 128;
 
 type Store = Pick<LogStore, 'log' | 'cold'>;
 
@@ -16,9 +12,8 @@ type Store = Pick<LogStore, 'log' | 'cold'>;
  */
 export class LogValues {
   readonly #store: Store;
-  /** The places of records, by the index of their entry and their key. */
+  /** The places of the records in the entry that was searched last, by key. */
   readonly #places = new Map<string, RecordPlace>();
-  #bytes = 0;
 
   constructor(store: Store) {
     this.#store = store;
@@ -28,30 +23,22 @@ export class LogValues {
   *read(index: number, key: Uint8Array): Reading<Uint8Array | undefined> {
     const { log, cold } = this.#store;
     if (index < log.firstIndex) return undefined;
-    const place = this.#places.get(nameOf(index, key));
-    if (place === undefined) return yield* this.#search(index, key);
+    const place = this.#places.get(latin1(key));
+    if (place?.index !== index) return yield* this.#search(index, key);
     yield cold.loadRecord(log.entries, place);
     return index < log.firstIndex ? undefined : log.entries.recordAt(place).value;
   }
 
   *#search(index: number, key: Uint8Array): Reading<Uint8Array | undefined> {
-    if (this.#bytes > MAX_BYTES) {
-      this.#places.clear();
-      this.#bytes = 0;
-    }
+    this.#places.clear();
     let value: Uint8Array | undefined;
     yield* scanPuts(this.#store, index, index, (record) => {
       if (record.hasKey(key)) value = record.value;
       if (record.valueLength <= thresholds.rewrittenStringBytes) return true;
       const { offset, end } = record;
-      this.#places.set(nameOf(index, record.key), { index, offset, bytes: end - offset });
-      this.#bytes += PLACE_BYTES + record.keyLength;
+      this.#places.set(latin1(record.key), { index, offset, bytes: end - offset });
       return true;
     });
     return value;
   }
-}
-
-function nameOf(index: number, key: Uint8Array): string {
-  return `${index} ${latin1(key)}`;
 }

@@ -3,6 +3,7 @@ import { ByteWriter, writeChange } from '@dle/protocol';
 import { type ChangeCursor, ChangeKind } from '../feed/changes.js';
 import { RangeIndex, type RangeNode } from '../feed/range-index.js';
 import { stringIn } from '../state/lifetime-records.js';
+import { isOnlyBase } from '../state/string-records.js';
 import type { Reading } from './log-puts.js';
 import type { Poll } from './poll.js';
 import type { StringHistory } from './string-history.js';
@@ -117,6 +118,8 @@ export class PollSet {
     });
     if (polls.length === 0) return;
     const value = yield* history.valueAt({ key, revision, stored });
+    // This revision has not changed the value, and the one that has ended it is still to come.
+    if (value === undefined && isOnlyBase(stored)) return;
     const start = changes.length;
     if (value !== undefined) writeChange(changes, { revision, key, value });
     for (const poll of polls) {

@@ -82,13 +82,6 @@ export class Poll implements LongPoll {
     else places.push(start, end);
   }
 
-  /** Forgets the changes of a scan that will be repeated. */
-  rewind(): void {
-    this.#places = [];
-    this.#bytes = this.#revision = 0;
-    this.#through = undefined;
-  }
-
   /** Answers with the accepted parts of `changes`. The scan has ended at the revision `through`. */
   answer(through: number, changes: Uint8Array): void {
     const parts: Uint8Array[] = [];

@@ -5,9 +5,8 @@ import type { LogStore } from '@dle/storage';
 import { NOT_IN_MEMORY, type RecordView } from '@dle/storage/internal';
 import { thresholds } from '../shared/thresholds.js';
 import type { StoredPages } from '../state/lifetime-records.js';
-import { KEPT_BASE, readString, STRING_LABEL } from '../state/string-records.js';
+import { isOnlyBase, KEPT_BASE, readString, STRING_LABEL } from '../state/string-records.js';
 import { stringPageIn, stringPageKey } from '../state/system-keys.js';
-import type { BaseCopies } from './base-copies.js';
 import { type Reading, scanPuts } from './log-puts.js';
 import { LogValues } from './log-values.js';
 
@@ -32,7 +31,6 @@ export interface StringChange {
  */
 export class StringHistory {
   readonly #store: HistoryStore;
-  readonly #copies: BaseCopies;
   readonly #logValues: LogValues;
   /**
    * Cached values by string id and version, oldest first. The next version of a cached value is
@@ -41,20 +39,16 @@ export class StringHistory {
   readonly #values = new Map<string, Uint8Array>();
   #bytes = 0;
 
-  constructor(store: HistoryStore, copies: BaseCopies) {
+  constructor(store: HistoryStore) {
     this.#store = store;
-    this.#copies = copies;
     this.#logValues = new LogValues(store);
   }
 
-  /**
-   * Returns undefined if the history is gone. The value is valid until the next call.
-   *
-   * @throws LONG_SEARCH
-   */
+  /** Returns undefined if the history is gone. The value is valid until the next call. */
   *valueAt(change: StringChange): Reading<Uint8Array | undefined> {
     const { id, head } = change.stored;
     if (head.length > MAX_VALUE_BYTES) return STRING_LABEL;
+    if (isOnlyBase(change.stored)) return yield* this.#read(() => this.#presentBase(change));
     const nameOf = (version: number): string => latin1(id) + (version >>> 0);
     const value =
       this.#take(nameOf(head.version)) ??
@@ -138,19 +132,18 @@ export class StringHistory {
     return found === pageCount ? value : undefined;
   }
 
-  *#baseOf({ key, stored }: StringChange): Reading<Uint8Array | undefined> {
-    const { id, baseIndex } = stored;
+  *#baseOf(change: StringChange): Reading<Uint8Array | undefined> {
+    const { id, baseIndex } = change.stored;
     if (baseIndex === 0) return new Uint8Array(0);
     const copy = stringPageKey(id, KEPT_BASE);
-    const base =
-      (yield* this.#read(() => {
-        const present = this.#store.getEntry(key);
-        return present?.index === baseIndex ? present.value : this.#store.getSync(copy);
-      })) ?? (yield* this.#logValues.read(baseIndex, key));
-    // The pages of a string are deleted with the copy, and the base alone is then of no use.
-    if (base !== undefined || stored.head.pageCount > 0) return base;
-    const index = yield* this.#copies.indexOf(copy);
-    return index === undefined ? undefined : yield* this.#logValues.read(index, copy);
+    const base = yield* this.#read(() => this.#presentBase(change) ?? this.#store.getSync(copy));
+    return base ?? (yield* this.#logValues.read(baseIndex, change.key));
+  }
+
+  /** Returns the base, unless a later revision has replaced or deleted the record of its key. */
+  #presentBase({ key, stored }: StringChange): Uint8Array | undefined {
+    const present = this.#store.getEntry(key);
+    return present?.index === stored.baseIndex ? present.value : undefined;
   }
 
   /** Returns the result of `read`, which runs again when the disk has loaded its cold records. */

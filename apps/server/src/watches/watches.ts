@@ -6,7 +6,6 @@ import { type ChangeFeed, lowest } from '../feed/change-feed.js';
 import { MIN_SLICE_MS, type NodeTurns } from '../shared/node-turns.js';
 import { thresholds } from '../shared/thresholds.js';
 import type { LongPolls, PollKind } from '../waiting/long-polls.js';
-import { BaseCopies, LONG_SEARCH } from './base-copies.js';
 import type { Reading } from './log-puts.js';
 import { Poll, type SettlePoll } from './poll.js';
 import { PollSet } from './poll-set.js';
@@ -63,7 +62,6 @@ export class Watches {
     },
     fail: (poll, error) => poll.fail(error),
   };
-  readonly #copies: BaseCopies;
   readonly #history: StringHistory;
   /** The atomic entry groups when the running scan began. The log may purge them during a pause. */
   #scannedGroups: readonly RevisionGroup[] | undefined;
@@ -81,8 +79,7 @@ export class Watches {
 
   constructor(components: WatchesComponents) {
     this.#components = components;
-    this.#copies = new BaseCopies(components.store);
-    this.#history = new StringHistory(components.store, this.#copies);
+    this.#history = new StringHistory(components.store);
     this.#synced = new PollSet(components);
     this.#near = new PollSet(components);
     this.#behind = new PollSet(components);
@@ -206,11 +203,6 @@ export class Watches {
       }
       if (changes !== undefined) return yield* polls.scan(changes, this.#history);
     } catch (thrown) {
-      if (thrown === LONG_SEARCH) {
-        for (const poll of polls) poll.rewind();
-        this.#pause(polls, start, this.#searchFor(polls));
-        return from;
-      }
       for (const poll of polls) poll.fail(DleError.from(thrown));
     } finally {
       this.#scannedGroups = undefined;
@@ -225,14 +217,6 @@ export class Watches {
     const loaded = isLoaded ? undefined : this.#components.feed.load(from - 1, last);
     if (loaded !== undefined) this.#pause(polls, from, loaded);
     return loaded !== undefined;
-  }
-
-  async #searchFor(polls: PollSet): Promise<void> {
-    try {
-      await inTurns(this.#components, this.#copies.catchUp(), MIN_SLICE_MS);
-    } catch (thrown) {
-      for (const poll of polls) poll.fail(DleError.from(thrown));
-    }
   }
 
   /** Leaves these polls out of the rounds until `loaded` has resolved. */

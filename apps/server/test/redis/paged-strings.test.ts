@@ -185,6 +185,12 @@ describe.for(Array.from({ length: rounds(1) }, (_, seed) => seed))('seed %i', (s
     stop.abort();
     await watching;
     expect(live.map((line) => line.replace(/^\d+( \w+ none)$/, '-$1'))).toEqual(expected);
+    // A late watch may skip a change that has kept the value, if the key changes again.
+    const isOptional = (line: string): boolean => {
+      const [, key, hash] = line.split(' ');
+      const ofKey = live.filter((other) => other.includes(` ${key} `));
+      return line !== ofKey.at(-1) && ofKey[ofKey.indexOf(line) - 1]?.endsWith(` ${hash}`) === true;
+    };
     const last = storeOf(cluster).appliedIndex;
     for (const id of [1, 2, 3]) {
       await client.transferLeadership(id);
@@ -192,8 +198,9 @@ describe.for(Array.from({ length: rounds(1) }, (_, seed) => seed))('seed %i', (s
       for (let after = last - 20; after > first; after -= 20) {
         const within = (line: string) =>
           Number.parseInt(line, 10) > after && Number.parseInt(line, 10) <= after + 20;
-        expect(await changesOf(cluster.clientOf(id), after, after + 20)).toEqual(
-          live.filter(within),
+        const seen = await changesOf(cluster.clientOf(id), after, after + 20);
+        expect(seen).toEqual(
+          live.filter((line) => within(line) && (seen.includes(line) || !isOptional(line))),
         );
       }
     }
@@ -338,50 +345,56 @@ it('no record of a string is left, however it ends', async () => {
   });
 });
 
-it('a watch that comes back late gets the prolonged strings that have ended', async () => {
+it('a watch that comes back late skips the new expiry of strings that have ended', async () => {
   const sizes = { logRetentionBytes: 48 * 2 ** 20, segmentSize: 2 * 2 ** 20 };
   const { cluster, redis } = await startRedisCluster(2, sizes);
   const { client } = cluster;
   const write = async (megabytes: number): Promise<void> => {
     for (let left = 2 * megabytes; left > 0; left--) await client.put('other', filled(500_000));
   };
-  const keys = ['k expires', 'k is deleted', 'k is set', 'k is put', 'k is renamed'];
+  const keys = ['k expires', 'k is deleted', 'k is set', 'k is put', 'k is renamed', 'k stays'];
   for (const [at, key] of keys.entries()) await redis.set(key, filled(8_000, at));
   const based = storeOf(cluster).appliedIndex;
   while ([1, 2].some((id) => storeOf(cluster, id).log.firstIndex <= based)) await write(1);
   const after = storeOf(cluster).appliedIndex;
   await redis.set('k comes first', 'small');
-  for (const key of keys) await redis.expire(key, 60);
+  for (const key of keys) await redis.expire(key, key === 'k stays' ? 9_000 : 60);
   const until = storeOf(cluster).appliedIndex;
   const expected = await changesOf(client, after, until);
-  expect(expected).toHaveLength(6);
+  expect(expected).toHaveLength(7);
   await write(36);
   await redis.multi().del('k is deleted').set('k is set', 1).rename('k is renamed', 'k').exec();
-  await client.put('k is put', 'new');
+  expect(await writtenBy(cluster, () => client.put('k is put', 'new'))).toBeLessThan(1_000);
   await world.sleep(900_000);
-  expect(await recordsAt(cluster)).toBe(0);
+  // Only the string that stays has its head and its mark.
+  expect(await recordsAt(cluster)).toBe(2);
+  const last = storeOf(cluster).appliedIndex;
   // A restart empties the cache of rebuilt values.
   for (const id of [1, 2]) cluster.killNode(id);
   await Promise.all([1, 2].map((id) => cluster.startNode(id)));
   await cluster.converged();
   for (const id of [1, 2]) {
-    expect(await changesOf(cluster.clientOf(id), after, until)).toEqual(expected);
+    const seen = await changesOf(cluster.clientOf(id), after, last);
+    expect(seen.slice(0, 2)).toEqual([expected[0], expected[6]]);
+    const later = seen.slice(2).map((line) => line.replace(/^\d+ | \S+$/g, ''));
+    // The key `k` comes by the rename, and then expires.
+    expect(later.sort()).toEqual(['k', 'k', ...keys.slice(0, 5)].sort());
   }
 });
 
 it.each([0, 40])('a watch reads an entry with many bases once, %i entries later', async (later) => {
   const { cluster, redis } = await startRedisCluster(1, { logRetentionBytes: 2 ** 28 });
-  const keys = Array.from({ length: 100 }, (_, at) => `k${100 + at}`);
-  await redis.mset(keys.flatMap((key, at) => [key, filled(2_000, at)]));
+  const keys = Array.from({ length: 12 }, (_, at) => `k${100 + at}`);
+  await redis.mset(keys.flatMap((key, at) => [key, filled(17_000, at)]));
   const { appliedIndex: after, log } = storeOf(cluster);
-  await redis.multi(keys.map((key) => ['expire', key, 60])).exec();
+  await redis.multi(keys.map((key) => ['setrange', key, 0, 'T'])).exec();
   const until = storeOf(cluster).appliedIndex;
   await redis.del(keys);
   for (let left = later; left > 0; left--) await cluster.client.put('other', 'x');
   expect(log.entries.isInMemory(after)).toBe(later === 0);
   const visit = vi.spyOn(log.entries, 'visit');
   const seen = await changesOf(cluster.client, after, until);
-  const expected = keys.map((_, at) => hashOf(filled(2_000, at)));
+  const expected = keys.map((_, at) => hashOf(filled(17_000, at).fill('T', 0, 1)));
   expect(seen.map((line) => line.split(' ')[2])).toEqual(expected);
   expect(visit.mock.calls.filter(([from]) => from === after)).toHaveLength(1);
 });

@@ -72,17 +72,20 @@ it('each new expiry is a revision, and the move of a deadline record is none', a
   for await (const entry of client.range({})) listed.push([entry.revision, entry.value?.length]);
   expect(listed).toEqual([[revision, LARGE.length]]);
 
+  const watch = async () => {
+    const seen = [];
+    const until = storeOf(cluster).appliedIndex;
+    for await (const { changes } of client.watch({ prefix: 'k' }, { after, until })) {
+      for (const change of changes) seen.push([change.revision === revision, change.value?.length]);
+    }
+    return seen;
+  };
+  expect(await watch()).toEqual([[true, LARGE.length]]);
+
   await world.sleep(1_600);
   expect(await countOf(cluster, 'txP')).toBe(0);
-  const seen = [];
-  const until = storeOf(cluster).appliedIndex;
-  for await (const { changes } of client.watch({ prefix: 'k' }, { after, until })) {
-    for (const change of changes) seen.push([change.revision === revision, change.value?.length]);
-  }
-  expect(seen).toEqual([
-    [true, LARGE.length],
-    [false, undefined],
-  ]);
+  // The value is gone now, so a watch gets only the delete.
+  expect(await watch()).toEqual([[false, undefined]]);
 });
 
 it('keys that expire one after the other are deleted in two entries a second', async () => {

@@ -42,9 +42,6 @@ export const REASONS: Readonly<Record<string, string>> = {
     'It has the errors for steps above a limit. Computing takes no virtual time, and the least ' +
     'limits for keys and bytes are far above a simulated step.',
   'testing/': 'It starts real processes, or describes a history that has failed.',
-  'watches/base-copies.ts':
-    'It serves a watch that is over five minutes behind, and simulated watchers are not. ' +
-    'apps/server/test/redis/paged-strings.test.ts runs it on virtual time.',
 };
 
 export function reasonFor(name: string): string | undefined {

@@ -138,7 +138,30 @@ export class Owner {
       if (this.#models.some(({ texts }) => texts.has(change))) continue;
       this.#caller.complain(`a watch has reported ${brief(change)}, which never was so`);
     }
+    if (this.#isReadByDle) await this.#watchEndedString();
     this.#caller.close();
+  }
+
+  /** A late watch skips the new expiry of a deleted string, and rebuilds its changed value. */
+  async #watchEndedString(): Promise<void> {
+    const caller = this.#caller;
+    const [key, text] = [`${OF_REDIS}${caller.name}/ended`, 'v'.repeat(1_100)];
+    await caller.withClient(`watch ${key}`, async (client) => {
+      const after = (await client.entry(key)).asOf;
+      await caller.insist(['SET', key, text]);
+      await caller.insist(['EXPIRE', key, 100_000]);
+      await caller.insist(['SETRANGE', key, 0, 'w']);
+      await caller.insist(['DEL', key]);
+      const until = (await client.entry(key)).asOf;
+      // A command can have run twice.
+      const seen = new Set<string | undefined>();
+      for await (const { changes } of client.watch({ key }, { after, until })) {
+        for (const { value } of changes) seen.add(value && latin1(value));
+      }
+      const isRight = isDeepStrictEqual([...seen], [text, `w${text.slice(1)}`, undefined]);
+      if (!isRight) caller.complain(`a late watch of ${key} got ${brief([...seen].map(String))}`);
+      return null;
+    });
   }
 
   /** Clients of dle see the strings of database 0, which nodes assemble from their pages. */
