@@ -390,6 +390,15 @@ const RULES: Readonly<Record<string, Rule>> = {
     },
   },
 
+  'a node serves only a few backups at once': {
+    texts: ['backups that are read from one node'],
+    not: {
+      dle: 'the tests of backups check it',
+      redis: 'no command reads a backup',
+      http: 'no path reads a backup',
+    },
+  },
+
   'each request and each refused token counts once in the metrics': {
     texts: [],
     async check(port) {
