@@ -58,6 +58,7 @@ struct dle_merge {
 static int empty_bin(bin *bin, dle_index *index, uint32_t *added) {
   for (; bin->count > 0; bin->count--) {
     const pending_key *key = &bin->keys[bin->count - 1];
+    if (bin->count > 4 * AHEAD) dle_prefetch(key - 4 * AHEAD);
     if (bin->count > AHEAD) dle_prefetch_buckets(index, key[-AHEAD].hash);
     if (!dle_add(index, key->hash, key->slot, key->offset)) return 0;
     ++*added;

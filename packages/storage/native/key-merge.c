@@ -10,6 +10,7 @@ void dle_key_merge_begin(dle_key_merge *merge, void *memory, uint32_t sources, u
   merge->heap_size = 0;
   merge->reverse = reverse != 0;
   merge->common = UINT32_MAX;
+  merge->fills = 0;
   merge->last = NULL;
 }
 
@@ -82,14 +83,26 @@ static void share(dle_key_merge *merge, const uint8_t *entry) {
   merge->common = common;
 }
 
-/*
- * Shortens the common prefix for a new block. Its keys are sorted, so it is enough to look at the
- * first and the last.
- */
+/* The keys of a block are sorted, so it is enough to look at the first and the last. */
 static void share_block(dle_key_merge *merge, const dle_key_cursor *cursor) {
-  uint32_t before = merge->common;
   share(merge, dle_entry_at(cursor, 0));
   share(merge, dle_entry_at(cursor, cursor->count - 1));
+}
+
+/*
+ * Shortens the common prefix for a new block. The prefix grows again when the merge has left other
+ * keys behind, so it is found anew after about one block of each source.
+ */
+static void renew_prefix(dle_key_merge *merge, const dle_key_cursor *cursor) {
+  uint32_t before = merge->common;
+  if (merge->fills++ > merge->heap_size) {
+    merge->fills = 0;
+    merge->common = UINT32_MAX;
+    for (uint32_t at = 0; at < merge->heap_size; at++) {
+      share_block(merge, &merge->cursors[merge->heap[at]]);
+    }
+  }
+  share_block(merge, cursor);
   if (merge->common == before) return;
   for (uint32_t at = 0; at < merge->heap_size; at++) {
     dle_key_cursor *other = &merge->cursors[merge->heap[at]];
@@ -99,7 +112,7 @@ static void share_block(dle_key_merge *merge, const dle_key_cursor *cursor) {
 
 void dle_key_merge_fill(dle_key_merge *merge, uint32_t source, dle_key_cursor cursor) {
   uint32_t *heap = merge->heap;
-  share_block(merge, &cursor);
+  renew_prefix(merge, &cursor);
   move_to(merge, &cursor, cursor.place);
   merge->cursors[source] = cursor;
   uint32_t child = merge->heap_size++;

@@ -36,6 +36,8 @@ typedef struct {
    */
   uint32_t common;
   uint8_t common_bytes[MAX_COMMON];
+  /* Number of blocks since the prefix was found anew. */
+  uint32_t fills;
   /* The last key, or NULL. It is copied to `last_key` before its block is released. */
   const uint8_t *last;
   uint8_t last_key[MAX_KEY];
