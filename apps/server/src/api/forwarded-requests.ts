@@ -1,6 +1,6 @@
 import { type Clock, DleError, type Random } from '@dle/common';
 import { type Resolvers, withResolvers } from '@dle/common/internal';
-import type { Answer, Control, Reply, Rpc, Waiter } from '@dle/net';
+import type { Answer, Control, Reply, Rpc } from '@dle/net';
 import {
   type ClientRequest,
   forwardRequest,
@@ -13,6 +13,7 @@ import type { Consensus } from '../consensus/raft-runner.js';
 import type { Peer } from '../peers/peer.js';
 import { LOCK_WAIT_MS } from '../sessions/locks.js';
 import { unavailable, upgradeNotFinished } from '../shared/errors.js';
+import { PendingSet } from '../shared/pending-set.js';
 import { type WaitSettings, waitsOf } from '../shared/waits.js';
 import { type LeaseComponents, OwnLease } from './forward-leases.js';
 
@@ -63,7 +64,7 @@ interface PendingRequest {
 export class ForwardedRequests {
   readonly #clock: Clock;
   readonly #timeoutMs: number;
-  readonly #pending = new Set<PendingRequest>();
+  readonly #pending = new PendingSet<PendingRequest>();
   readonly #remoteErrors = new WeakSet<DleError>();
   readonly #leaseParts: LeaseComponents;
   /** The lease under which new writes are forwarded. Earlier leases are not renewed. */
@@ -177,23 +178,17 @@ export class ForwardedRequests {
   ): Promise<Reply> {
     return new Promise((resolve, reject) => {
       const fail = (error: DleError): void => {
+        remove();
         if (lease === undefined || !isUnanswered(error)) reject(error);
         else this.#afterLease(lease, () => reject(error));
       };
-      const pending = { isLeading, fail, lease, isReplaced: false };
-      const waiter: Waiter = {
-        succeed: (reply) => {
-          this.#pending.delete(pending);
-          resolve(reply);
-        },
-        fail: (error) => {
-          this.#pending.delete(pending);
-          fail(error);
-        },
+      const succeed = (reply: Reply): void => {
+        remove();
+        resolve(reply);
       };
-      this.#pending.add(pending);
+      const remove = this.#pending.add({ isLeading, fail, lease, isReplaced: false });
       this.#scheduleCheck();
-      rpc.ask(control, raw, waiter, { timeoutMs });
+      rpc.ask(control, raw, { succeed, fail }, { timeoutMs });
     });
   }
 
@@ -214,10 +209,7 @@ export class ForwardedRequests {
     let isAwaited = false;
     for (const pending of this.#pending) {
       const isReplaced = !pending.isLeading();
-      if (isReplaced && pending.isReplaced) {
-        this.#pending.delete(pending);
-        pending.fail(leaderReplaced());
-      }
+      if (isReplaced && pending.isReplaced) pending.fail(leaderReplaced());
       pending.isReplaced = isReplaced;
       isAwaited ||= !isReplaced && pending.lease === this.#lease;
     }

@@ -22,7 +22,8 @@ export class Responder {
       if (answer === undefined) this.fail(later, error);
       else later.answer(answer);
     };
-    settle.wait = () => later.wait();
+    // A function literal in this place would keep the request in the old heap.
+    settle.wait = later.wait.bind(later);
     begin(settle);
     return later;
   }

@@ -39,6 +39,7 @@ import {
 } from '../redis-steps/steps-write.js';
 import { KeyWatch, WatchedKey } from '../redis-steps/watched-keys.js';
 import { unavailable } from '../shared/errors.js';
+import { PendingSet } from '../shared/pending-set.js';
 import { thresholds } from '../shared/thresholds.js';
 import type { Settle } from '../state/batch.js';
 import { isUnreadable } from '../state/latest-state.js';
@@ -77,7 +78,7 @@ export class Commands implements MemberCommands {
     this.subscribers.count(channel, isSharded, spend);
   readonly #components: ApiParts;
   /** The calls of this node that wait for the answer of the leader. */
-  readonly #forwarded = new Set<StepsCall>();
+  readonly #forwarded = new PendingSet<StepsCall>();
   readonly #listings: RedisListings;
   readonly #chunkedTransfers: ChunkedTransfers;
 
@@ -457,14 +458,14 @@ export class Commands implements MemberCommands {
     if (raft.stopped !== undefined) settle(raft.stopped);
     else if (raft.isLeader) this.running.write(consensus, call, settle);
     else {
-      this.#forwarded.add(call);
+      const remove = this.#forwarded.add(call);
       this.#forward(consensus, call).then(
         (result) => {
-          this.#forwarded.delete(call);
+          remove();
           settle(undefined, result);
         },
         (thrown: unknown) => {
-          this.#forwarded.delete(call);
+          remove();
           settle(DleError.from(thrown));
         },
       );

@@ -8,7 +8,7 @@ import type { StepsCall } from '../redis-steps/steps-write.js';
 export const GONE = 'gone';
 
 /** Answers `GONE`. The calls without a slot count as one: those of other clients are sent again. */
-export function answerGone(forwarded: ReadonlySet<StepsCall>, { slot }: Control): Answer {
+export function answerGone(forwarded: Iterable<StepsCall>, { slot }: Control): Answer {
   const isGone = [...forwarded].some(
     (call) => call.slot?.slot === slot && call.isGone?.() === true,
   );

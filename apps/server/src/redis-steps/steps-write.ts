@@ -133,10 +133,12 @@ export function runSteps(
   const replies: Uint8Array[] = [];
   let [bytes, changing] = [0, 0];
   keyspace.clearsFrom = call.from;
-  keys.work.whenLong = () => {
+  // A function literal that is assigned to a property would keep the whole call in the old heap.
+  const whenLong = (): void => {
     if (!call.readsWhole && readInSlices(steps[replies.length]!, keyspace, protocol))
       throw LARGE_READ;
   };
+  keys.work.whenLong = whenLong;
   let beganAt = keys.work.now();
   for (const step of steps) {
     const { version } = keys;

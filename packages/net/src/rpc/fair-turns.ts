@@ -104,6 +104,8 @@ export class FairTurns {
 
   #take(): () => void {
     const { work, next } = this.#first!;
+    // Otherwise one node in the old heap would keep all later work alive.
+    this.#first!.next = undefined;
     this.#first = next;
     if (next === undefined) this.#last = undefined;
     this.#count--;

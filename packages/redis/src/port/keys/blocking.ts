@@ -140,10 +140,11 @@ class BlockingCall {
       waiter.isWoken = false;
       return this.#attempt(step);
     };
-    waiter.attemptNow = () => {
+    const attemptNow = (): void => {
       waiter.isEarly = true;
       attempt = begin();
     };
+    waiter.attemptNow = attemptNow;
     for (;;) {
       link.beginWait();
       await waiter.next();
