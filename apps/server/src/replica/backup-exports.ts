@@ -1,37 +1,40 @@
-import { type Clock, DleError, EMPTY_BYTES, isDleError, type Random, randomId } from '@dle/common';
+import { type Clock, DleError, EMPTY_BYTES, isDleError } from '@dle/common';
 import type { BackupPart, BackupRequest } from '@dle/protocol';
 import type { LogStore, SnapshotExport } from '@dle/storage';
 import type { Membership } from '../membership/membership.js';
 import { BackupParts, MAX_SKIP } from './backup-parts.js';
-import type { CursorComponents, CursorOwner } from './range-cursors.js';
+import {
+  type Cursor,
+  type CursorComponents,
+  type CursorLimits,
+  type CursorOwner,
+  CursorTable,
+} from './cursor-table.js';
 
-/** Maximum number of backups at a time. Each one keeps files that compaction has replaced. */
-const MAX_EXPORTS = 4;
-/** A backup ends if its client asks for no further part within this time, in milliseconds. */
-const IDLE_MS = 600_000;
+const LIMITS: CursorLimits = {
+  maxCursors: 4,
+  refusal: 'backups are already being read from this node; ask another node, or try again later',
+  idleMs: 600_000,
+  disconnectedMs: 600_000,
+};
 /** A new backup may end one whose client has left, or has been idle for this many milliseconds. */
 const EVICTABLE_AFTER_MS = 60_000;
 
-interface Export {
-  readonly snapshot: SnapshotExport;
+interface Export extends Cursor {
+  readonly reader: SnapshotExport;
   readonly parts: BackupParts;
-  owner: CursorOwner;
-  askedAt: number;
-  cancelTimer: () => void;
 }
 
 /** Holds the states that clients are backing up from this node, and returns them in parts. */
 export class BackupExports {
   readonly #store: LogStore;
   readonly #clock: Clock;
-  readonly #random: Random;
-  /** By cursor. The least recently used one is first. */
-  readonly #exports = new Map<string, Export>();
+  readonly #exports: CursorTable<Export>;
 
   constructor(components: CursorComponents) {
     this.#store = components.store;
     this.#clock = components.clock;
-    this.#random = components.random;
+    this.#exports = new CursorTable(components, LIMITS);
   }
 
   /**
@@ -56,51 +59,36 @@ export class BackupExports {
       throw new DleError('DLE_CURSOR_LOST', message);
     }
     found.owner = owner;
-    this.#touch(cursor, found);
-    const { snapshot, parts } = found;
+    found.usedAt = this.#clock.now();
+    const { reader, parts } = found;
     const { records, next, count } = await parts.read(request).catch((thrown: unknown) => {
       if (isDleError(thrown, 'DLE_CURSOR_LOST')) this.release(cursor);
       throw thrown;
     });
-    const { index, term, bytes: totalBytes } = snapshot;
+    const { index, term, bytes: totalBytes } = reader;
     const from = { cluster, level, wantsTokens };
     return { cursor, ...from, index, term, totalBytes, count, records, next, maxSkip: MAX_SKIP };
   }
 
   release(cursor: string): void {
-    const found = this.#exports.get(cursor);
-    this.#exports.delete(cursor);
-    found?.cancelTimer();
-    found?.snapshot.close();
+    this.#exports.close(cursor);
   }
 
   closeAll(): void {
-    for (const cursor of [...this.#exports.keys()]) this.release(cursor);
+    this.#exports.closeAll();
   }
 
   #begin(owner: CursorOwner): string {
-    const now = this.#clock.now();
-    for (const [cursor, old] of this.#exports) {
-      const isLeft =
-        old.owner.closedReason !== undefined || now - old.askedAt >= EVICTABLE_AFTER_MS;
-      if (isLeft && this.#exports.size >= MAX_EXPORTS) this.release(cursor);
-    }
-    if (this.#exports.size >= MAX_EXPORTS) {
-      const message = `${MAX_EXPORTS} backups are already being read from this node; ask another node, or try again later`;
-      throw new DleError('DLE_OVERLOADED', message, { retryable: true });
-    }
-    const cursor = randomId(this.#random);
-    const snapshot = this.#store.exportSnapshot(EMPTY_BYTES);
-    const parts = new BackupParts(snapshot);
-    this.#exports.set(cursor, { snapshot, parts, owner, askedAt: now, cancelTimer: () => {} });
+    const cursor = this.#exports.newId();
+    const reader = this.#store.exportSnapshot(EMPTY_BYTES);
+    this.#exports.set(cursor, {
+      reader,
+      parts: new BackupParts(reader),
+      owner,
+      usedAt: this.#clock.now(),
+      endsAt: Number.POSITIVE_INFINITY,
+      evictableAfterMs: EVICTABLE_AFTER_MS,
+    });
     return cursor;
-  }
-
-  #touch(cursor: string, found: Export): void {
-    found.cancelTimer();
-    found.askedAt = this.#clock.now();
-    this.#exports.delete(cursor);
-    this.#exports.set(cursor, found);
-    found.cancelTimer = this.#clock.setTimer(() => this.release(cursor), IDLE_MS);
   }
 }

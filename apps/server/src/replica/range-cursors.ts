@@ -1,31 +1,26 @@
-import { type Clock, DleError, type Random, randomId } from '@dle/common';
-import type { Rpc } from '@dle/net';
+import { type Clock, DleError } from '@dle/common';
 import type { LogStore } from '@dle/storage';
+import {
+  type Cursor,
+  type CursorComponents,
+  type CursorLimits,
+  type CursorOwner,
+  CursorTable,
+} from './cursor-table.js';
 import { type RangeQuery, RangeReader, type ReadEntries } from './range-reader.js';
 
-/** Maximum number of open ranges. Each one keeps files on the disk that compaction has replaced. */
-const MAX_CURSORS = 64;
+const LIMITS: CursorLimits = {
+  maxCursors: 64,
+  refusal: 'ranges and dumps are already being read from this node; try again later',
+  idleMs: 60_000,
+  disconnectedMs: 5_000,
+};
 /** Maximum number of pages that are read at the same time, which limits their memory. */
 const MAX_READING = 16;
-/** A range ends if its client asks for no further page within this time, in milliseconds. */
-const IDLE_MS = 60_000;
-/** The same limit after a disconnection. The client may continue on another connection. */
-const DISCONNECTED_MS = 5_000;
-/** Interval at which abandoned ranges are looked for, in milliseconds. */
-const SWEEP_MS = 1_000;
 /** A new range may end one that has been idle for at least this time, in milliseconds. */
 const MIN_EVICTABLE_AFTER_MS = 5_000;
 /** A range of a slow client may be idle for this many times its longest pause so far. */
 const IDLE_FACTOR = 3;
-
-/** The connection that asks for pages. */
-export type CursorOwner = Pick<Rpc, 'closedReason'>;
-
-export interface CursorComponents {
-  readonly store: LogStore;
-  readonly clock: Clock;
-  readonly random: Random;
-}
 
 /** A range that a client reads page by page. */
 export interface PagedRange extends RangeQuery {
@@ -54,15 +49,9 @@ export interface UndoablePage extends ReadPage {
   readonly undo: () => void;
 }
 
-interface Cursor {
+interface RangeCursor extends Cursor {
   readonly reader: RangeReader;
   readonly authorize: (() => void) | undefined;
-  readonly endsAt: number;
-  caller: CursorOwner;
-  /** When the last page was requested or read. `Infinity` while a page is being read. */
-  usedAt: number;
-  /** A new range may evict this range once it has been idle for this time. */
-  evictableAfterMs: number;
   /** A page that was read and could not be sent. */
   unsent: ReadPage | undefined;
   /** Number of the next page. A request that repeats or skips a page is refused. */
@@ -76,18 +65,16 @@ interface Cursor {
 export class RangeCursors {
   readonly #store: LogStore;
   readonly #clock: Clock;
-  readonly #random: Random;
-  readonly #cursors = new Map<string, Cursor>();
+  readonly #cursors: CursorTable<RangeCursor>;
   #reading = 0;
   /** Reads that wait because `MAX_READING` pages are being read. */
   readonly #waiting: (() => void)[] = [];
-  #cancelSweep: (() => void) | undefined;
   #closed = false;
 
   constructor(components: CursorComponents) {
     this.#store = components.store;
     this.#clock = components.clock;
-    this.#random = components.random;
+    this.#cursors = new CursorTable(components, LIMITS);
   }
 
   /**
@@ -95,12 +82,12 @@ export class RangeCursors {
    *
    * @throws DleError `DLE_OVERLOADED` if the range has more pages and too many ranges are open
    */
-  async first(range: PagedRange, maxBytes: number, caller: CursorOwner): Promise<UndoablePage> {
+  async first(range: PagedRange, maxBytes: number, owner: CursorOwner): Promise<UndoablePage> {
     await this.#beginRead();
     let reader: RangeReader | undefined;
     try {
       if (this.#closed) throw storeClosed();
-      if (caller.closedReason !== undefined) throw caller.closedReason;
+      if (owner.closedReason !== undefined) throw owner.closedReason;
       reader = new RangeReader(this.#store, range);
       const { hasMore, ...page } = await reader.next(maxBytes);
       const read = { index: reader.index, ...page, collections: reader.collections };
@@ -109,8 +96,7 @@ export class RangeCursors {
         return { ...read, undo: () => {} };
       }
       if (this.#closed) throw storeClosed();
-      this.#evictIfFull();
-      const id = randomId(this.#random);
+      const id = this.#cursors.newId();
       const now = this.#clock.now();
       const times = {
         endsAt: now + range.maxMs,
@@ -118,9 +104,8 @@ export class RangeCursors {
         evictableAfterMs: MIN_EVICTABLE_AFTER_MS,
       };
       const { authorize } = range;
-      this.#cursors.set(id, { reader, authorize, caller, ...times, unsent: undefined, page: 1 });
-      this.#scheduleSweep();
-      return { ...read, cursor: `${id}.1`, undo: () => this.#close(id) };
+      this.#cursors.set(id, { reader, authorize, owner, ...times, unsent: undefined, page: 1 });
+      return { ...read, cursor: `${id}.1`, undo: () => this.#cursors.close(id) };
     } catch (thrown) {
       reader?.close();
       throw this.#closed ? storeClosed() : thrown;
@@ -134,7 +119,7 @@ export class RangeCursors {
    *
    * @throws DleError `DLE_CURSOR_LOST`
    */
-  async next(cursor: string, maxBytes: number, caller: CursorOwner): Promise<UndoablePage> {
+  async next(cursor: string, maxBytes: number, owner: CursorOwner): Promise<UndoablePage> {
     const [id = '', page] = cursor.split('.');
     const found = this.#cursors.get(id);
     if (found === undefined || Number(page) !== found.page) {
@@ -147,7 +132,7 @@ export class RangeCursors {
     found.authorize?.();
     const idleMs = this.#clock.now() - found.usedAt;
     found.evictableAfterMs = Math.max(found.evictableAfterMs, idleMs * IDLE_FACTOR);
-    found.caller = caller;
+    found.owner = owner;
     const read = await this.#readPage(id, found, maxBytes);
     const undo = (): void => {
       if (this.#closed) return;
@@ -155,23 +140,21 @@ export class RangeCursors {
       found.unsent = read;
       // The range was removed if this is the last page.
       this.#cursors.set(id, found);
-      this.#scheduleSweep();
     };
     return { ...read, undo };
   }
 
   release(cursor: string): void {
-    this.#close(cursor.split('.')[0] ?? '');
+    this.#cursors.close(cursor.split('.')[0] ?? '');
   }
 
   /** Ends all ranges, and refuses new ones. */
   closeAll(): void {
     this.#closed = true;
-    for (const id of [...this.#cursors.keys()]) this.#close(id);
-    this.#cancelSweep?.();
+    this.#cursors.closeAll();
   }
 
-  async #readPage(id: string, cursor: Cursor, maxBytes: number): Promise<ReadPage> {
+  async #readPage(id: string, cursor: RangeCursor, maxBytes: number): Promise<ReadPage> {
     // The page number rises before the first `await`, so that a second request for this page is
     // refused.
     cursor.page++;
@@ -179,7 +162,7 @@ export class RangeCursors {
     if (unsent !== undefined) {
       cursor.unsent = undefined;
       cursor.usedAt = this.#clock.now();
-      if (unsent.cursor === undefined) this.#close(id);
+      if (unsent.cursor === undefined) this.#cursors.close(id);
       return unsent;
     }
     // A range is not idle while a page is being read.
@@ -187,12 +170,12 @@ export class RangeCursors {
     await this.#beginRead();
     try {
       const { hasMore, ...page } = await reader.next(maxBytes);
-      if (!hasMore) this.#close(id);
+      if (!hasMore) this.#cursors.close(id);
       const following = hasMore ? { cursor: `${id}.${cursor.page}` } : {};
       return { index: reader.index, ...page, collections: reader.collections, ...following };
     } catch (thrown) {
       // A range cannot continue after a damaged record.
-      this.#close(id);
+      this.#cursors.close(id);
       throw this.#closed ? storeClosed() : thrown;
     } finally {
       cursor.usedAt = this.#clock.now();
@@ -210,49 +193,6 @@ export class RangeCursors {
     const next = this.#waiting.shift();
     if (next === undefined) this.#reading--;
     else next();
-  }
-
-  /** If too many ranges are open, ends the one that has exceeded its idle time by the most. */
-  #evictIfFull(): void {
-    if (this.#cursors.size < MAX_CURSORS) return;
-    const now = this.#clock.now();
-    let least = Number.POSITIVE_INFINITY;
-    let leastRecent = '';
-    for (const [id, { caller, usedAt, evictableAfterMs }] of this.#cursors) {
-      const isConnected = caller.closedReason === undefined;
-      const leftMs = isConnected ? usedAt + evictableAfterMs - now : Number.NEGATIVE_INFINITY;
-      if (leftMs >= least) continue;
-      least = leftMs;
-      leastRecent = id;
-    }
-    if (least > 0) {
-      const message = `${MAX_CURSORS} ranges and dumps are already being read from this node; try again later`;
-      throw new DleError('DLE_OVERLOADED', message, { retryable: true });
-    }
-    this.#close(leastRecent);
-  }
-
-  #scheduleSweep(): void {
-    this.#cancelSweep ??= this.#clock.setTimer(() => this.#sweep(), SWEEP_MS);
-  }
-
-  /** Ends ranges that are idle for too long or take too long in total. */
-  #sweep(): void {
-    const now = this.#clock.now();
-    for (const [id, { caller, usedAt, endsAt }] of this.#cursors) {
-      const limitMs = caller.closedReason === undefined ? IDLE_MS : DISCONNECTED_MS;
-      const isReading = usedAt === Number.POSITIVE_INFINITY;
-      if (!isReading && (now - usedAt >= limitMs || now >= endsAt)) this.#close(id);
-    }
-    this.#cancelSweep = undefined;
-    if (this.#cursors.size > 0) this.#scheduleSweep();
-  }
-
-  #close(id: string): void {
-    const cursor = this.#cursors.get(id);
-    if (cursor === undefined) return;
-    this.#cursors.delete(id);
-    cursor.reader.close();
   }
 }
 
