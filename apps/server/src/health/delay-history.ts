@@ -43,6 +43,11 @@ export class DelayHistory {
     return this.#longestMs ?? 0;
   }
 
+  /** The longest delay of all remembered periods. */
+  get peakMs(): number {
+    return Math.round(ranked(this.#measured, REMEMBERED, 1));
+  }
+
   note(ms: number): void {
     this.#longestMs = Math.max(this.longestMs, ms);
   }

@@ -1,7 +1,8 @@
-import type { Tick } from '../peers/leader-watch.js';
+import type { Timing } from '../peers/election-causes.js';
 import type { Delays } from '../shared/health-report.js';
 import type { PatientClock } from '../shared/patient-clock.js';
 import { DelayHistory, type Measure, UNKNOWN } from './delay-history.js';
+import type { Tick } from './ticks.js';
 
 export interface DelayMeterComponents {
   readonly patientClock: Pick<PatientClock, 'heldUpMs'>;
@@ -24,11 +25,14 @@ export class DelayMeter {
   readonly #periodMs: number;
   readonly #cpu = new DelayHistory();
   readonly #disk = new DelayHistory();
+  /** The flushes whose duration a blocked event loop does not explain. */
+  readonly #slowFlushes = new DelayHistory();
   readonly #links = new Map<number, DelayHistory>();
   /** The oldest entry that was not flushed at a tick, and the time of that tick. */
   #unflushed: { readonly index: number; readonly at: number } | undefined;
   #period: { readonly at: number; readonly cpuMs: number; readonly heldUpMs: number } | undefined;
   #lastStepsMs = 0;
+  #lastPauseMs = 0;
 
   constructor(components: DelayMeterComponents, periodMs: number) {
     this.#components = components;
@@ -49,6 +53,11 @@ export class DelayMeter {
       disk: Math.round(this.#disk.measures[measure]),
       network: nearest > 0 && Number.isFinite(network) ? Math.round(network) : UNKNOWN[measure],
     };
+  }
+
+  /** The longest delays of the remembered periods, which can explain lost elections. */
+  get longest(): Timing {
+    return { flushMs: this.#slowFlushes.peakMs, pauseMs: this.#cpu.peakMs };
   }
 
   noteRoundTrip(member: number, ms: number): void {
@@ -81,6 +90,11 @@ export class DelayMeter {
     const blockedMs =
       pauseMs + Math.max(stepsMs, this.#lastStepsMs, Math.min(workMs - pauseMs, intervalMs));
     this.#lastStepsMs = stepsMs;
+    // Half of a flush's time is enough to explain it, because the measured time is rounded up.
+    const diskMs = this.#disk.longestMs;
+    this.#slowFlushes.note(blockedMs + this.#lastPauseMs < diskMs / 2 ? diskMs : 0);
+    this.#slowFlushes.endPeriod(0, 1);
+    this.#lastPauseMs = pauseMs;
     // A long pause counts twice, because it takes up the time of the next period too.
     const weight = pauseMs >= this.#periodMs / 2 ? 2 : 1;
     this.#cpu.endPeriod(workMs, weight);

@@ -1,6 +1,5 @@
 import type { Logger } from '@dle/common';
 import { Listeners } from '@dle/common/internal';
-import type { Tick } from '../peers/leader-watch.js';
 import type { Peer } from '../peers/peer.js';
 import { PATIENCE_MS } from '../peers/probe.js';
 import {
@@ -13,6 +12,7 @@ import type { PatientClock } from '../shared/patient-clock.js';
 import type { Waits } from '../shared/waits.js';
 import type { Measure } from './delay-history.js';
 import { DelayMeter, type DelayMeterComponents, type LogProgress } from './delay-meter.js';
+import type { Tick } from './ticks.js';
 
 /** A delay counts as much worse than another if it exceeds this multiple of it plus `LEAST_MS`. */
 const FACTOR = 3;
@@ -65,9 +65,9 @@ export interface NodeHealthComponents extends DelayMeterComponents {
  */
 export class NodeHealth {
   readonly priority: number;
+  readonly meter: DelayMeter;
   readonly #components: NodeHealthComponents;
   readonly #id: number;
-  readonly #meter: DelayMeter;
   readonly #judged = new Listeners<void>();
   /** The last finding against this node, until it has had enough good periods. */
   #slowness: Degradation | undefined;
@@ -89,7 +89,7 @@ export class NodeHealth {
     this.#components = components;
     this.#id = options.id;
     this.priority = options.priority;
-    this.#meter = new DelayMeter(components, components.waits.healthPeriodMs);
+    this.meter = new DelayMeter(components, components.waits.healthPeriodMs);
   }
 
   get degradation(): Degradation | undefined {
@@ -136,12 +136,12 @@ export class NodeHealth {
 
   /** To be called with each result of a probe. */
   probed({ member, report, reachable, isAnswering }: Peer): void {
-    if (!reachable || report === undefined) this.#meter.forgetLink(member.id);
-    else this.#meter.noteRoundTrip(member.id, isAnswering ? report.roundTripMs : PATIENCE_MS);
+    if (!reachable || report === undefined) this.meter.forgetLink(member.id);
+    else this.meter.noteRoundTrip(member.id, isAnswering ? report.roundTripMs : PATIENCE_MS);
   }
 
   tick(tick: Tick): void {
-    const hasEnded = this.#meter.tick(tick, this.#components.log());
+    const hasEnded = this.meter.tick(tick, this.#components.log());
     // The rest runs less often: it needs less precision, and would be 5 % of an idle node's work.
     if (!hasEnded && tick.now - this.#reviewedAt < this.#components.waits.cutOffMs / 15) return;
     this.#reviewedAt = tick.now;
@@ -217,7 +217,7 @@ export class NodeHealth {
     const { voters } = progress;
     // A voter is a part of its own majority.
     const nearest = majorityOf(progress) - (voters.includes(this.#id) ? 1 : 0);
-    return this.#meter.delays(measure, voters, nearest);
+    return this.meter.delays(measure, voters, nearest);
   }
 
   #logChange(): void {

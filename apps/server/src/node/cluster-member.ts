@@ -17,10 +17,12 @@ import type { LostData, OpenedReplica } from '../data/open-replica.js';
 import type { ChangeFeed } from '../feed/change-feed.js';
 import type { ObservedKeys } from '../feed/observed-keys.js';
 import { NodeHealth, type RaftProgress } from '../health/node-health.js';
+import { startTicks } from '../health/ticks.js';
 import { membershipOf } from '../membership/membership.js';
 import type { Roster } from '../membership/roster.js';
 import type { NodeMetrics } from '../metrics/node-metrics.js';
 import type { CoreView } from '../peers/busy-heartbeats/busy-heartbeats.js';
+import { LONG_PART } from '../peers/election-causes.js';
 import type { NodeInfo } from '../peers/identify.js';
 import type { Peer } from '../peers/peer.js';
 import { PeerTransport } from '../peers/peer-transport.js';
@@ -96,6 +98,7 @@ export class ClusterMember {
   readonly repairPermits: RepairPermits;
   readonly raftRunner: RaftRunner;
   readonly identity: IdentityKeeper;
+  readonly #stopTicks: () => void;
   readonly #reopener: ReplicaReopener;
   readonly #components: ClusterMemberComponents;
   readonly #options: ClusterMemberOptions;
@@ -121,7 +124,7 @@ export class ClusterMember {
       return raft?.stopped === undefined ? raft?.core : undefined;
     };
     this.transport = new PeerTransport(
-      { ...components, core },
+      { ...components, core, longestDelays: () => this.health.meter.longest },
       {
         waits: components.waits,
         hasRedisPort: node.redisPort !== undefined,
@@ -146,7 +149,10 @@ export class ClusterMember {
     const log = () => (raft()?.stopped === undefined ? raft()?.core : undefined);
     const health = new NodeHealth({ ...components, cpuMs, peers, progress, log }, node);
     this.transport.onProbed((peer) => health.probed(peer));
-    this.transport.leaderWatch.onTick((tick) => health.tick(tick));
+    this.#stopTicks = startTicks(components, LONG_PART * electionTimeoutMs, (tick) => {
+      health.tick(tick);
+      this.transport.leaderWatch.review(tick.now);
+    });
     const { sentinel } = options;
     const master = new MasterKeeper({ ...components, sentinel, consensus: () => this.consensus });
     this.transport.onProbed((peer) => master.probed(peer));
@@ -298,6 +304,7 @@ export class ClusterMember {
     await this.receiver.close();
     this.#reopener.close();
     await this.repairs.close();
+    this.#stopTicks();
     await this.raftRunner.close();
   }
 

@@ -1,9 +1,16 @@
-import type { Timing } from './delays.js';
-
 /**
  * A delay of this fraction of the election timeout can spoil an election, which has several steps.
  */
 export const LONG_PART = 0.25;
+
+/** What can keep a node from answering in time, in milliseconds. */
+export interface Timing {
+  readonly electionTimeoutMs?: number | undefined;
+  /** The node's longest recent flush of the log. */
+  readonly flushMs?: number | undefined;
+  /** The longest recent block of the node's event loop. */
+  readonly pauseMs?: number | undefined;
+}
 
 /** What this node knows about a member, or about itself. */
 export interface MemberTiming extends Timing {

@@ -16,7 +16,7 @@ import type { ClockReading } from '../shared/clock-reading.js';
 import type { HealthReport } from '../shared/health-report.js';
 import { isMemberList, type Member } from '../shared/member.js';
 import type { NamedMaster } from '../shared/named-master.js';
-import type { Timing } from './delays.js';
+import type { Timing } from './election-causes.js';
 
 /** The memory of this process, if it is so small that limits are lowered. Otherwise undefined. */
 const SMALL_MEMORY = memoryScale.ofHeap(1) < 1 ? { ...memoryScale.memory } : undefined;

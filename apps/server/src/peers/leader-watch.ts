@@ -1,31 +1,16 @@
 import { type Clock, DleError, type Logger } from '@dle/common';
-import { FaultLog, Listeners } from '@dle/common/internal';
+import { FaultLog } from '@dle/common/internal';
 import type { Message } from '@dle/raft';
-import type { NodeMetrics } from '../metrics/node-metrics.js';
-import type { BusySections } from '../shared/busy.js';
-import { Delays, longestSince, type Timing } from './delays.js';
-import { causesIn, LONG_PART, type MemberTiming, unknownCause } from './election-causes.js';
+import { causesIn, type MemberTiming, type Timing, unknownCause } from './election-causes.js';
 import type { Peer } from './peer.js';
 
 /** This many leaders lost within `windowMs`, without a lost connection, indicate a problem. */
 const MANY_LOSSES = 3;
-/**
- * A slow flush is not blamed on the disk if the event loop was blocked for this fraction of it. The
- * fraction is low because the measured time of a flush is rounded up.
- */
-const BLOCKED_PART = 0.5;
-
-/**
- * Every sixth tick uses a short delay. Otherwise a process that gets the CPU about once per
- * interval would never appear late.
- */
-const SHORT_TICK = { every: 6, ms: 12 };
 
 /** Returns the periods that depend on the election timeout, in milliseconds. */
 function periodsOf(timeoutMs: number) {
   return {
-    tickMs: LONG_PART * timeoutMs,
-    /** How long lost leaders and delays are remembered. */
+    /** How long lost leaders are remembered. */
     windowMs: Math.max(60_000, 120 * timeoutMs),
     /**
      * How long the node may lack a leader before that is reported. An election takes far less time,
@@ -37,22 +22,11 @@ function periodsOf(timeoutMs: number) {
   } as const;
 }
 
-/** What a regular timer has measured. Times are in milliseconds. */
-export interface Tick {
-  readonly now: number;
-  readonly intervalMs: number;
-  /** How late the timer was, without the time of steps. */
-  readonly lateMs: number;
-  /** The longest flush of the log that has ended since the last tick. */
-  readonly flushMs: number;
-}
-
 export interface LeaderWatchComponents {
   readonly clock: Clock;
   readonly logger: Logger;
-  /** The time of long steps is excluded: they block the event loop too, but cause no election. */
-  readonly busy: Pick<BusySections, 'blockedMs'>;
-  readonly metrics?: Pick<NodeMetrics, 'flushes'> | undefined;
+  /** Returns the longest recent delays of this node. */
+  readonly longestDelays: () => Timing;
   readonly peers: () => readonly Pick<Peer, 'member' | 'report' | 'isAnswering' | 'isSilent'>[];
 }
 
@@ -66,10 +40,6 @@ export class LeaderWatch {
   readonly #timeoutMs: number;
   readonly #periods: ReturnType<typeof periodsOf>;
   readonly #faults: FaultLog;
-  readonly #flushes: Delays;
-  readonly #pauses: Delays;
-  readonly #longestFlushMs: () => number;
-  readonly #ticked = new Listeners<Tick>();
   /** The newest term that had a leader. */
   #term = 0;
   /** Since when this node has had its leader. Undefined without one. */
@@ -84,9 +54,6 @@ export class LeaderWatch {
   /** The kinds of causes that are currently reported in the log. */
   readonly #reported = new Set<string>();
   #instability: string | undefined;
-  #lastLateMs = 0;
-  #ticks = 0;
-  #cancelTimer: () => void = () => {};
 
   constructor(
     components: LeaderWatchComponents,
@@ -97,11 +64,6 @@ export class LeaderWatch {
     this.#timeoutMs = options.electionTimeoutMs;
     this.#periods = periodsOf(this.#timeoutMs);
     this.#faults = new FaultLog(components);
-    const newDelays = () => new Delays(LONG_PART * this.#timeoutMs, this.#periods.windowMs);
-    this.#flushes = newDelays();
-    this.#pauses = newDelays();
-    this.#longestFlushMs = longestSince(components.metrics?.flushes);
-    this.#tickLater();
   }
 
   /** The symptom and its causes, as a clause that follows this node's name. Usually undefined. */
@@ -110,13 +72,7 @@ export class LeaderWatch {
   }
 
   get timing(): Timing {
-    const electionTimeoutMs = this.#timeoutMs;
-    return { electionTimeoutMs, flushMs: this.#flushes.longestMs, pauseMs: this.#pauses.longestMs };
-  }
-
-  /** Calls `listener` about four times in each election timeout. */
-  onTick(listener: (tick: Tick) => void): void {
-    this.#ticked.add(listener);
+    return { electionTimeoutMs: this.#timeoutMs, ...this.#components.longestDelays() };
   }
 
   /** To be called with each message that this node sends or receives. */
@@ -142,7 +98,6 @@ export class LeaderWatch {
   }
 
   close(): void {
-    this.#cancelTimer();
     this.#faults.clear();
     this.#instability = undefined;
   }
@@ -158,35 +113,6 @@ export class LeaderWatch {
     this.#ledSince = undefined;
     const now = this.#components.clock.now();
     if (now - this.#explainedAt > this.#periods.settledMs) this.#losses.push(now);
-  }
-
-  #tickLater(): void {
-    const { clock, busy } = this.#components;
-    const { tickMs } = this.#periods;
-    const delayMs = ++this.#ticks % SHORT_TICK.every === 0 ? SHORT_TICK.ms : tickMs;
-    const lateFrom = clock.now() + delayMs;
-    const dueAt = lateFrom - busy.blockedMs;
-    this.#cancelTimer = clock.setTimer(() => {
-      const now = clock.now();
-      const lateMs = now - busy.blockedMs - dueAt;
-      const flushMs = this.#longestFlushMs();
-      this.#pauses.note(now, lateMs);
-      this.#noteFlush(now, flushMs, now - lateFrom);
-      this.#forget(now);
-      this.#review(now);
-      this.#tickLater();
-      this.#ticked.notify({ now, intervalMs: tickMs, lateMs, flushMs });
-    }, delayMs);
-  }
-
-  /**
-   * Records a flush, unless a blocked event loop explains its duration: a flush appears to last
-   * until the event loop sees its end, which can be before or after a late tick.
-   */
-  #noteFlush(now: number, ms: number, lateMs: number): void {
-    const isExplained = lateMs + this.#lastLateMs >= BLOCKED_PART * ms;
-    this.#flushes.note(now, isExplained ? 0 : ms);
-    this.#lastLateMs = lateMs;
   }
 
   #forget(now: number): void {
@@ -205,7 +131,9 @@ export class LeaderWatch {
     if (isSettled || 2 * down > peers.length) this.#elections = undefined;
   }
 
-  #review(now: number): void {
+  /** To be called regularly. */
+  review(now: number): void {
+    this.#forget(now);
     const { windowMs, leaderlessMs } = this.#periods;
     const { since = now, lastAt = now } = this.#elections ?? {};
     const isLeaderless = lastAt - since >= leaderlessMs;

@@ -38,7 +38,7 @@ const REFRESH_MS = 100;
 
 export interface PeerTransportComponents
   extends IdentifyComponents,
-    Pick<LeaderWatchComponents, 'metrics'>,
+    Pick<LeaderWatchComponents, 'longestDelays'>,
     Pick<BusyHeartbeatsComponents, 'busy' | 'startBeatThread' | 'core' | 'tls'> {
   readonly patientClock: PatientClock;
 }

@@ -4,7 +4,7 @@ import type { Control, Rpc } from '@dle/net';
 import { type ClockReading, parseClockReading } from '../shared/clock-reading.js';
 import { type HealthReport, parseHealthReport } from '../shared/health-report.js';
 import { type NamedMaster, parseNamedMaster } from '../shared/named-master.js';
-import type { Timing } from './delays.js';
+import type { Timing } from './election-causes.js';
 import { CLOCK } from './identify.js';
 
 /** Time from one result to the next request, in milliseconds. */

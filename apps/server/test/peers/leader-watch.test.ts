@@ -2,6 +2,8 @@ import { silentLogger } from '@dle/common';
 import { ManualClock } from '@dle/common/testing';
 import type { Message } from '@dle/raft';
 import { describe, expect, it } from 'vitest';
+import { DelayMeter } from '../../src/health/delay-meter.js';
+import { startTicks } from '../../src/health/ticks.js';
 import { Histogram } from '../../src/metrics/instruments.js';
 import { LeaderWatch } from '../../src/peers/leader-watch.js';
 import type { PeerReport } from '../../src/peers/probe.js';
@@ -23,10 +25,15 @@ function watching() {
     isAnswering: true,
     isSilent: false,
   }));
+  const meter = new DelayMeter({ patientClock: { heldUpMs: 0 }, cpuMs: () => 0 }, 1_000);
   const watch = new LeaderWatch(
-    { clock, logger, busy: { blockedMs: 0 }, metrics: { flushes }, peers: () => peers },
+    { clock, logger, longestDelays: () => meter.longest, peers: () => peers },
     { self: 1, electionTimeoutMs: 500 },
   );
+  startTicks({ clock, busy: { blockedMs: 0 }, metrics: { flushes } }, 125, (tick) => {
+    meter.tick(tick, undefined);
+    watch.review(tick.now);
+  });
   const note = (message: object): void => watch.note(message as Message);
   let term = 0;
   const lead = (ms: number): void => {

@@ -36,7 +36,14 @@ export async function startTransport(
   const waits = waitsOf({ electionTimeoutMs: 1_000, stepTimeoutMs: 10_000 });
   const busy = new BusySections(components, waits);
   const patientClock = new PatientClock(components.clock, busy);
-  const parts = { ...components, busy, patientClock, core: () => undefined, tls: () => undefined };
+  const parts = {
+    ...components,
+    busy,
+    patientClock,
+    longestDelays: () => ({}),
+    core: () => undefined,
+    tls: () => undefined,
+  };
   const transport = new PeerTransport(parts, {
     waits,
     hasRedisPort: false,

@@ -1,0 +1,66 @@
+import type { Clock } from '@dle/common';
+import { type Histogram, noCounts, quantile } from '../metrics/instruments.js';
+import type { NodeMetrics } from '../metrics/node-metrics.js';
+import type { BusySections } from '../shared/busy.js';
+
+/**
+ * Every sixth tick uses a short delay. Otherwise a process that gets the CPU about once per
+ * interval would never appear late.
+ */
+const SHORT_TICK = { every: 6, ms: 12 };
+
+/** What a regular timer has measured. Times are in milliseconds. */
+export interface Tick {
+  readonly now: number;
+  readonly intervalMs: number;
+  /** How late the timer was, without the time of steps. */
+  readonly lateMs: number;
+  /** The longest flush of the log that has ended since the last tick. */
+  readonly flushMs: number;
+}
+
+export interface TickComponents {
+  readonly clock: Clock;
+  /** The time of long steps is excluded: they block the event loop too, but cause no election. */
+  readonly busy: Pick<BusySections, 'blockedMs'>;
+  readonly metrics?: Pick<NodeMetrics, 'flushes'> | undefined;
+}
+
+/** Calls `listener` about once in each interval. Returns a function that ends the ticks. */
+export function startTicks(
+  { clock, busy, metrics }: TickComponents,
+  intervalMs: number,
+  listener: (tick: Tick) => void,
+): () => void {
+  const longestFlushMs = longestSince(metrics?.flushes);
+  let ticks = 0;
+  const tickLater = (): (() => void) => {
+    const delayMs = ++ticks % SHORT_TICK.every === 0 ? SHORT_TICK.ms : intervalMs;
+    const dueAt = clock.now() + delayMs - busy.blockedMs;
+    return clock.setTimer(() => {
+      const now = clock.now();
+      const lateMs = now - busy.blockedMs - dueAt;
+      cancel = tickLater();
+      listener({ now, intervalMs, lateMs, flushMs: longestFlushMs() });
+    }, delayMs);
+  };
+  let cancel = tickLater();
+  return () => cancel();
+}
+
+/** Returns a function that gives the approximate longest duration since its last call, or 0. */
+function longestSince(histogram: Pick<Histogram, 'addTo' | 'sum'> | undefined): () => number {
+  const [before, added] = [noCounts(), noCounts()];
+  histogram?.addTo(before);
+  let sum = histogram?.sum;
+  return () => {
+    if (histogram?.sum === sum) return 0;
+    sum = histogram?.sum;
+    histogram?.addTo(added.fill(0));
+    for (let bucket = 0; bucket < added.length; bucket++) {
+      added[bucket]! -= before[bucket]!;
+      before[bucket]! += added[bucket]!;
+    }
+    return quantile(added, 1) ?? 0;
+  };
+}
