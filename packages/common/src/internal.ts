@@ -19,6 +19,7 @@ export {
   type PackedPage,
   PackedReader,
 } from './packed-entries.js';
+export { RateLimit } from './rate-limit.js';
 export { doubledDelay, endOfTurn, realSleep, sleep } from './sleep.js';
 export {
   SNAPSHOT_PATIENCE_MS,

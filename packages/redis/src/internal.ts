@@ -1,6 +1,5 @@
 /** Tools for the other packages of this repository. They may change in any release. */
 export type { Backend, DatabaseSize, TopicKind } from './backend.js';
-export { type KeptPages, PageImages } from './collections/page-images.js';
 export type { ReadAhead, Subtree } from './collections/pages.js';
 export { keysOf } from './commands/command-keys.js';
 export { isPop } from './commands/give-back.js';
@@ -40,7 +39,6 @@ export { CODES, RdbError } from './rdb/format.js';
 export { Input, type Reading } from './rdb/input.js';
 export { int64Text, lengthText, stringText } from './rdb/output.js';
 export { encodingOf, type Visitor } from './rdb/read-value.js';
-export { compileAhead, compiled } from './scripts/compiled.js';
 export type { Ranges } from './strings/content.js';
 export { decodeHead, encodeHead, type StringHead } from './strings/head.js';
 export { Page as StringPage } from './strings/page.js';

@@ -3,7 +3,6 @@
 import { Dice, rounds } from '@dle/common/testing';
 import { assert, expect, test } from 'vitest';
 import { Collection, type CollectionType } from '../src/collections/collection.js';
-import { type KeptPages, PageImages } from '../src/collections/page-images.js';
 import type { Subtree } from '../src/collections/pages.js';
 import type { Tree } from '../src/collections/tree.js';
 import { buildSortedSet, putMember } from '../src/commands/sorted-sets/members.js';
@@ -22,7 +21,7 @@ class Stored {
       return this.pages.get(number);
     };
     const idle = () => {};
-    const fixed = {
+    this.host = {
       pageBytes,
       sweeps: true,
       takesPatches: true,
@@ -30,7 +29,6 @@ class Stored {
       spend: idle,
       changing: idle,
     };
-    this.host = { ...fixed, keptPages: undefined as KeptPages | undefined };
     this.collection = Collection.create(type, this.host);
   }
 
@@ -46,7 +44,6 @@ class Stored {
       if (page === undefined) assert(this.pages.delete(number));
       else sizes.push(this.pages.set(number, page).get(number)!.length);
     });
-    if (this.host.keptPages) this.collection.keepPages(this.host.keptPages);
     for (const subtree of this.collection.abandoned ?? []) this.#sweep(subtree);
     if (!this.#isEstimated) {
       // A patch needs its page.
@@ -96,17 +93,11 @@ function randomValue(dice: Dice): string {
   return `${dice.below(1_000)}\xff`.repeat(dice.chance(0.05) ? 40 : 1);
 }
 
-/** None, so few that they replace each other, or all. */
-function keptPagesFor(seed: number): KeptPages | undefined {
-  return seed % 3 === 0 ? undefined : new PageImages(seed % 3 === 1 ? 8_192 : 2 ** 22).newOwner();
-}
-
 const SEEDS = Array.from({ length: rounds(12) }, (_, seed) => seed);
 
 test.each(SEEDS)('a tree with keys behaves like a sorted array (seed %i)', (seed) => {
   const dice = new Dice(seed);
   const stored = new Stored('zset', dice.pick([16, 64, 512]));
-  stored.host.keptPages = keptPagesFor(seed);
   const model: [string, string][] = [];
   let [low, high] = [5_000, 5_000];
   for (let step = 0; step < 1_500; step++) {
@@ -147,7 +138,6 @@ test.each(SEEDS)('a tree with keys behaves like a sorted array (seed %i)', (seed
 test.each(SEEDS)('a tree without keys behaves like an array (seed %i)', (seed) => {
   const dice = new Dice(seed);
   const stored = new Stored('list', dice.pick([16, 64, 512]));
-  stored.host.keptPages = keptPagesFor(seed);
   const model: string[] = [];
   for (let step = 0; step < 2_000; step++) {
     const { tree } = stored;
@@ -318,38 +308,5 @@ test('a patch that does not fit its page is an error', () => {
     stored.pages.set(number, wrong);
     stored.commit();
     expect(() => stored.tree.get('member:7')).toThrow(/damaged/);
-  }
-});
-
-test('new scores in a sorted set whose pages are kept read few records', () => {
-  const dice = new Dice(1);
-  const stored = new Stored('zset', 512);
-  stored.host.keptPages = new PageImages(2 ** 20).newOwner();
-  const change = (): void => {
-    const member = `member:${dice.below(2_000)}`;
-    const set = stored.collection;
-    putMember(set, set.index.find(member), member, dice.below(2 ** 30));
-    stored.commit();
-  };
-  for (let count = 0; count < 4_000; count++) change();
-  stored.reads = 0;
-  for (let count = 0; count < 500; count++) change();
-  // Each change needs five pages. Only one that was written whole is read again.
-  expect(stored.reads).toBeLessThan(500);
-});
-
-test('the kept pages of one collection are not those of another', () => {
-  const images = new PageImages(1_024);
-  const lists = ['a', 'b'].map((letter) => {
-    const stored = new Stored('list', 512);
-    stored.host.keptPages = images.newOwner();
-    stored.tree.push(Array(20).fill(letter.repeat(50)), false);
-    stored.commit();
-    return stored;
-  });
-  for (const stored of [...lists, ...lists]) {
-    const { value } = stored.tree.first();
-    expect(value).toBe((stored === lists[0] ? 'a' : 'b').repeat(50));
-    stored.commit();
   }
 });

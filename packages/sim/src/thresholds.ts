@@ -34,8 +34,6 @@ const OF_SERVER: TinyValues<server.Thresholds> = {
   collectionPageBytes: [128, 256],
   fewPages: [0, 3],
   manyRecords: [2],
-  cachedFromPages: [1, 4],
-  pageCacheBytes: [1, 8_192],
   sweptRecords: [4, 20],
   largeWriteBytes: [40, 400],
   minWindowBytes: [1, 1_000],

@@ -1,5 +1,6 @@
 import type { Clock } from '@dle/common';
 import { DleError } from '@dle/common';
+import type { RateLimit } from '@dle/common/internal';
 import { endOfTurn } from '@dle/common/internal';
 import type { Answer, Rpc } from '@dle/net';
 import type { BackupRequest, RangeRequest, ReleaseRequest } from '@dle/protocol';
@@ -13,7 +14,6 @@ import type { RangeQuery } from '../replica/range-reader.js';
 import type { Replica } from '../replica/replica.js';
 import { unavailable } from '../shared/errors.js';
 import { levelOf } from '../shared/level.js';
-import type { RateLimit } from '../shared/rate-limit.js';
 import type { Moment } from '../state/system-keys.js';
 import type { LeaderTime } from './leader-time.js';
 import { type PageFacts, pageAnswer, pagedRangeOf, rangeLost } from './range-requests.js';

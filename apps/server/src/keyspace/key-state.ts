@@ -4,7 +4,6 @@ import type { PagedString, Ranges } from '@dle/redis/internal';
 import type { StoredValue } from '@dle/storage';
 import type { StoredLifetime } from '../state/lifetime-records.js';
 import type { Located } from '../state/located.js';
-import type { PageCache } from '../state/page-cache.js';
 import type { Moment } from '../state/system-keys.js';
 
 /** The applied state, or the state after the last entry of the log. */
@@ -20,8 +19,6 @@ export interface KeyState {
   isDeleted(key: Uint8Array): boolean;
   /** Number of keys in a Redis database. */
   keyCount(database: number): number;
-  /** The cache of collection pages. Only the state for the leader's writes has one. */
-  readonly pageCache?: PageCache;
   /** Set for a rehearsal or a read in slices. See `ColdReads.expect`. */
   expect?(key: Uint8Array, isWhole: boolean): boolean;
   /** Set for a read in slices. See `ReadAhead`. */

@@ -262,7 +262,7 @@ export abstract class StoredKeys {
   }
 
   protected openCollections(): Collections {
-    this.collections ??= new Collections(this.#pagesHost(), this.state.pageCache);
+    this.collections ??= new Collections(this.#pagesHost());
     return this.collections;
   }
 
@@ -335,7 +335,7 @@ export abstract class StoredKeys {
       this.#opened.clear();
       this.collections?.forget();
     }
-    const collection = stored && this.openCollections().open(stored, index);
+    const collection = stored && this.openCollections().open(stored);
     if (collection === undefined && string === undefined) {
       if (!isCopied(value)) return new LargeEntry(value, index, lifetime);
       return { value, index, lifetime, collection };

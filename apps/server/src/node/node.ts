@@ -302,7 +302,8 @@ export class DleNode {
     snapshotBytesPerSecond = this.#options.snapshotBytesPerSecond,
   }: Pick<NodeOptions, 'snapshotBytesPerSecond'> = {}): Promise<void> {
     this.#options = { ...this.#options, snapshotBytesPerSecond };
-    this.#state.parts.member?.sender.limit.setBytesPerSecond(snapshotBytesPerSecond);
+    const limit = this.#state.parts.member?.sender.limit;
+    if (limit !== undefined) limit.bytesPerSecond = snapshotBytesPerSecond;
     await this.#services.credentials.reload();
   }
 
@@ -398,7 +399,6 @@ export class DleNode {
     life.enter({ name: 'starting', member, ...(formation && { formation }) });
     await member.start();
     if (this.#stopping.signal.aborted) return member.close();
-    if (member.consensus !== undefined) this.#redis?.warmUp(member.consensus.coordinator);
     formation?.end();
     const { members } = roster;
     member.transport.setMembers(members);

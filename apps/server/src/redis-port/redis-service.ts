@@ -2,14 +2,11 @@ import type { Clock, Random } from '@dle/common';
 import { type Address, formatAddress, type Listening, parseAddress } from '@dle/net';
 import { RedisPort, type SlowLog } from '@dle/redis';
 import { isOlder } from '../consensus/leader-choice.js';
-import type { Coordinator } from '../coordination/coordinator.js';
 import type { Sentinel } from '../shared/named-master.js';
 import type { Waits } from '../shared/waits.js';
-import { KeptScripts } from './kept-scripts.js';
 import { keySpaceEvents } from './key-space-events.js';
 import { NodeBackend, type NodeBackendComponents } from './node-backend.js';
 import { listenForRedis, type RedisListenerComponents } from './redis-listener.js';
-import { WarmUp } from './warm-up.js';
 
 export interface RedisServiceOptions {
   readonly electionTimeoutMs: number;
@@ -36,8 +33,6 @@ export class RedisService implements Sentinel {
   readonly #clock: Clock;
   readonly #backend: NodeBackend;
   readonly #waits: Waits;
-  readonly #warmUp: WarmUp;
-  readonly #scripts: KeptScripts;
   #finishing: Promise<void> | undefined;
   /** Resolves when the port does not listen, and has no connections. */
   #closed: Promise<void> | undefined;
@@ -61,9 +56,6 @@ export class RedisService implements Sentinel {
     this.#clock = clock;
     this.#waits = components.waits;
     this.#listening = listening;
-    this.#warmUp = new WarmUp(components, redisVersion);
-    this.#warmUp.compile();
-    this.#scripts = new KeptScripts(components, redisVersion);
     const own =
       redisAdvertise === undefined
         ? { host: parseAddress(advertised).host, port: listening.port }
@@ -86,8 +78,6 @@ export class RedisService implements Sentinel {
       // A starting node catches up early, because commands such as `SELECT` check the cluster
       // version without waiting.
       if (backend.isStarting) backend.catchUp().catch(() => {});
-      const replica = components.consensus()?.replica;
-      if (replica !== undefined) this.#scripts.review(replica);
       port.reviewWaits();
       void port.reviewNodes();
       if ([...(components.consensus()?.transport.peers ?? [])].some(isOlder)) this.#tellOlder();
@@ -101,11 +91,6 @@ export class RedisService implements Sentinel {
 
   async whenFlowing(): Promise<unknown> {
     return this.#port.answerInTurns(wordsOf('catchUp', 'flowing'));
-  }
-
-  /** To be called when Raft has started, and before the node serves. */
-  warmUp(coordinator: Coordinator): void {
-    this.#warmUp.run(coordinator);
   }
 
   /**
@@ -131,8 +116,6 @@ export class RedisService implements Sentinel {
     const port = this.#port;
     const { maxBusyMs, leaderMs, answerMs } = this.#waits;
     this.#closed = this.#listening.close();
-    this.#warmUp.close();
-    this.#scripts.close();
     // Commands finish before the handover, because some clients disconnect when the master changes.
     await this.#within(maxBusyMs + leaderMs, port.finish());
     const backend = this.#backend;

@@ -1,12 +1,10 @@
 import { EMPTY_BYTES, equalBytes } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
-import { MAX_CALL_BYTES } from '@dle/protocol';
 import { Collection, type CollectionHost, type CollectionType } from '@dle/redis';
-import type { KeptPages, ReadAhead } from '@dle/redis/internal';
+import type { ReadAhead } from '@dle/redis/internal';
 import { thresholds } from '../shared/thresholds.js';
 import type { Batch, EntryDraft } from '../state/batch.js';
 import type { StoredCollection } from '../state/lifetime-records.js';
-import type { PageCache } from '../state/page-cache.js';
 import { collectionId, droppedKey, ID_BYTES, lookupKey, pageKey } from '../state/system-keys.js';
 import { abandonedKey, encodeSubtrees } from './abandoned-pages.js';
 
@@ -36,35 +34,25 @@ export interface CollectionsHost extends Pick<CollectionHost, 'spend' | 'changin
  */
 export class Collections {
   readonly #host: CollectionsHost;
-  readonly #cache: PageCache | undefined;
   /** The open collections, keyed by their id as Latin-1 text. */
   readonly #open = new Map<string, Collection>();
   #moved: Set<string> | undefined;
   #writes = 0;
 
-  constructor(host: CollectionsHost, cache: PageCache | undefined) {
+  constructor(host: CollectionsHost) {
     this.#host = host;
-    this.#cache = cache;
   }
 
   create(type: CollectionType): Collection {
     return Collection.create(type, new PagesHost(this.#host, undefined));
   }
 
-  /**
-   * Returns the same object each time, until `forget`. `index`: of the entry that has written the
-   * head. @throws DleError `DLE_INTERNAL`
-   */
-  open({ id, head }: StoredCollection, index: number): Collection {
+  /** Returns the same object each time, until `forget`. @throws DleError `DLE_INTERNAL` */
+  open({ id, head }: StoredCollection): Collection {
     const name = latin1(id);
     let collection = this.#open.get(name);
     if (collection === undefined) {
-      const host = new PagesHost(this.#host, id);
-      collection = Collection.open(head, host);
-      if (host.takesPatches && collection.pageCount >= thresholds.cachedFromPages) {
-        host.cached = this.#cache && { name, index };
-        host.keptPages = this.#cache?.get(name, index);
-      }
+      collection = Collection.open(head, new PagesHost(this.#host, id));
       this.#open.set(name, collection);
     }
     return collection;
@@ -95,13 +83,6 @@ export class Collections {
       if (page === undefined) draft.delete(pageKey(id, number));
       else draft.putFreeing(pageKey(id, number), page);
     });
-    const { cached } = collection.host as PagesHost;
-    // The pages of a large step are not cached, because they would stay in memory until it ends.
-    if (cached !== undefined && draft.bytes <= MAX_CALL_BYTES) {
-      draft.whenPending((index) =>
-        collection.keepPages(this.#cache!.advance(cached.name, cached.index, index)),
-      );
-    }
     const { abandoned } = collection;
     if (abandoned !== undefined) {
       draft.putFreeing(abandonedKey(id, batch.index), encodeSubtrees(abandoned));
@@ -132,9 +113,6 @@ class PagesHost implements CollectionHost {
   /** Undefined until the collection is stored. */
   readonly id: Uint8Array | undefined;
   readonly readAhead: ReadAhead | undefined;
-  keptPages: KeptPages | undefined;
-  /** Set if the pages are cached: the collection's name in the cache, and the entry of its head. */
-  cached: { readonly name: string; readonly index: number } | undefined;
   readonly #view: CollectionsHost['view'];
 
   constructor(host: CollectionsHost, id: Uint8Array | undefined) {

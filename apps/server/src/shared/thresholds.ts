@@ -71,10 +71,6 @@ export class Thresholds {
   fewPages = 32;
   /** An entry with this many records leaves the deletion of further pages to `PageSweeper`. */
   manyRecords = 10_000;
-  /** The leader caches the pages of collections that have at least this many pages. */
-  cachedFromPages = 64;
-  /** The size of the leader's cache of pages, given enough memory. A page takes a kilobyte. */
-  pageCacheBytes: number = 24 * 1024 * 1024;
   /** One entry of `PageSweeper` deletes at most this many records. */
   sweptRecords = 1_000;
 

@@ -1,12 +1,11 @@
 import { assert, type Clock, DleError, type Logger } from '@dle/common';
-import { sleep, TransferWindow } from '@dle/common/internal';
+import { RateLimit, sleep, TransferWindow } from '@dle/common/internal';
 import type { Rpc, TcpClient } from '@dle/net';
 import type { TransferStatus } from '@dle/protocol';
 import type { LogBase, NodeId, SnapshotTransfer } from '@dle/raft';
 import type { SnapshotChunk, SnapshotExport } from '@dle/storage';
 import type { Replica } from '../replica/replica.js';
 import { unavailable } from '../shared/errors.js';
-import { RateLimit } from '../shared/rate-limit.js';
 import { encodeSnapshotRequest, parseProgress, type SnapshotRequest } from './messages.js';
 import { TransferMeter } from './transfer-meter.js';
 
@@ -184,7 +183,9 @@ export class SnapshotSender {
     };
     const read = (from: Uint8Array | undefined): Promise<SnapshotChunk> => {
       signal.throwIfAborted();
-      const maxBytes = Math.min(window.size * CHUNK_STEP_BYTES, this.limit.maxChunkBytes);
+      // A larger chunk would be a burst far above a low limit.
+      const burstBytes = Math.ceil(this.limit.bytesPerSecond / 4);
+      const maxBytes = Math.min(window.size * CHUNK_STEP_BYTES, burstBytes);
       return this.#read(base, from, this.#chunkBytes ?? maxBytes);
     };
     let reading: Promise<SnapshotChunk> | undefined = read(after);

@@ -86,7 +86,6 @@ export class EntryDraft {
   readonly #isBounded: boolean;
   #records = 0;
   #accepted: (() => void)[] | undefined;
-  #pending: ((index: number) => void)[] | undefined;
   #next: Write[] | undefined;
   #earliest: Partial<Record<ClockName, Deadline>> | undefined;
   #clientKeys = 0;
@@ -132,15 +131,6 @@ export class EntryDraft {
   whenAccepted(callback: () => void): void {
     this.#accepted ??= [];
     this.#accepted.push(callback);
-  }
-
-  /**
-   * Calls `callback` as soon as later writes can see the records. It is never called for an atomic
-   * entry group.
-   */
-  whenPending(callback: (index: number) => void): void {
-    this.#pending ??= [];
-    this.#pending.push(callback);
   }
 
   /** Calls `set` with the earliest deadline of each clock when the entry is in the log. */
@@ -209,7 +199,6 @@ export class EntryDraft {
   /** Adds the records to `state`, with the index of the entry. */
   addTo(state: LatestState, index: number): void {
     for (const { key, value } of this.open) state.addPending(key, value, index);
-    if (this.#pending !== undefined) for (const callback of this.#pending) callback(index);
   }
 
   write(builder: EntryBatchBuilder): void {

@@ -31,7 +31,6 @@ export class Tally implements KeyCounter {
   all = 0;
   /** The number of records of each kind, indexed by `kindOf(key)`. */
   readonly kinds: Float64Array = new Float64Array(256);
-  scriptChanges = 0;
   deadlines = 0;
   /** By Redis database: the numbers of deadlines, and the sums of their times. */
   readonly expiring: Record<'deadlines' | 'dues', Record<ClockName, number>>[] = Array.from(
@@ -49,7 +48,6 @@ export class Tally implements KeyCounter {
     this.all += by;
     const kind = end - start < TAG_BYTES ? 0 : kindOf(bytes, start);
     this.kinds[kind]! += by;
-    if (kind === KINDS.script) this.scriptChanges++;
     const clock = clockOfKind(kind);
     const keyStart = start + TAG_BYTES + 8;
     if (clock === undefined || end < keyStart) return;
@@ -108,14 +106,14 @@ export class KeyCounts {
     return this.#tally.kinds[KINDS.session]!;
   }
 
+  /** Number of keys that belong to sessions. */
+  get ownedKeys(): number {
+    return this.#tally.kinds[KINDS.owned]!;
+  }
+
   /** Number of Lua scripts. */
   get scripts(): number {
     return this.#tally.kinds[KINDS.script]!;
-  }
-
-  /** Rises with each script that is counted, added or deleted. */
-  get scriptChanges(): number {
-    return this.#tally.scriptChanges;
   }
 
   /** Number of deleted collections that still have pages. */

@@ -6,7 +6,6 @@ import { unavailable } from '../shared/errors.js';
 import { thresholds } from '../shared/thresholds.js';
 import { FirstKeys } from './first-keys.js';
 import { type Located, locate } from './located.js';
-import { PageCache } from './page-cache.js';
 import { PendingWrites } from './pending-writes.js';
 import { RecentDeletes } from './recent-deletes.js';
 import { databaseOf, isDeadlineKey, isLifetimeKey, isSystemKey } from './system-keys.js';
@@ -27,7 +26,6 @@ export interface AppliedCounts {
  * before a write is evaluated.
  */
 export class LatestState {
-  readonly pageCache: PageCache = new PageCache();
   readonly #store: LogStore;
   readonly #counts: AppliedCounts;
   /** Index of the last entry with a lifetime that was added as pending. */
@@ -104,7 +102,6 @@ export class LatestState {
   /** Forgets all pending records, because the log did not accept them. */
   reset(): void {
     this.#pending.clear();
-    this.pageCache.clear();
     this.#firstKeys.clear();
     this.#deletes = undefined;
     this.#deletesAfter = undefined;
@@ -221,7 +218,6 @@ export class LatestState {
   /** To be called regularly. */
   review(): void {
     this.#firstKeys.review();
-    this.pageCache.review();
   }
 
   /** Returns the first key of a range. */

@@ -121,7 +121,7 @@ export function kindOf(key: Uint8Array, start: number = 0): number {
 }
 
 export const KINDS: Readonly<
-  Record<'lifetime' | 'script' | 'dropped' | 'paged' | 'ended' | 'session', number>
+  Record<'lifetime' | 'script' | 'dropped' | 'paged' | 'ended' | 'session' | 'owned', number>
 > = {
   lifetime: kindOf(LIFETIME),
   script: kindOf(SCRIPT),
@@ -129,6 +129,7 @@ export const KINDS: Readonly<
   paged: kindOf(PAGED_STRING),
   ended: kindOf(ENDED_STRING),
   session: kindOf(SESSION),
+  owned: kindOf(OWNED),
 };
 
 /**

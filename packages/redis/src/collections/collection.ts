@@ -1,7 +1,6 @@
 import { damaged, Reader, Writer } from './encoding.js';
 import { Page } from './page.js';
-import type { KeptPages } from './page-images.js';
-import { type CollectionHost, Pages, type Subtree } from './pages.js';
+import { type CollectionHost, type KeptPages, Pages, type Subtree } from './pages.js';
 import { Tree } from './tree.js';
 
 /** The types, as `TYPE` names them. A head stores the position in this list. */
@@ -181,13 +180,8 @@ export class Collection {
     this.#pages.write(store);
   }
 
-  /**
-   * To be called when the records from `writePages` are stored. `kept` must be empty, or belong to
-   * the head from which the collection was opened. It then belongs to the new head.
-   */
-  keepPages(kept: KeptPages): void {
-    this.#pages.keep(kept);
-  }
+  /** @deprecated It does nothing. */
+  keepPages(_kept: KeptPages): void {}
 
   /** Adds everything to `empty`, a new collection of the same type. */
   copyTo(empty: Collection): void {

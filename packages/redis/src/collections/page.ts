@@ -23,17 +23,8 @@ const ITEM_BYTES = 2;
 /** Spare room of a page, in bytes and items. A page that grows by more is reallocated. */
 const SPARE_BYTES = 64;
 const SPARE_ITEMS = 2;
-/** The numbers of an image in front of its starts. */
-const IMAGE_NUMBERS = 3;
 /** A string up to this length is made faster in a loop. */
 const SHORT_BYTES = 3;
-
-/** The buffer of `PageImages`, with two views. */
-export interface ImageMemory {
-  readonly buffer: ArrayBuffer;
-  readonly bytes: Uint8Array;
-  readonly numbers: Uint16Array;
-}
 
 export type ItemTest = (key: string, value: string) => boolean;
 
@@ -48,8 +39,6 @@ export class Page {
   /** 0 for the root, which is a part of the head. */
   number = 0;
   isDirty = false;
-  /** Whether the page was read from an image that is still up to date. */
-  isKept = false;
   /** Whether the tree has applied its `#edgeCounts` to this page. */
   hasEdgeCounts = false;
   /** Whether the page was read with a patch. */
@@ -125,44 +114,6 @@ export class Page {
     page.length = length;
     page.bytes = starts[length] = at - start;
     return page;
-  }
-
-  /** Returns a copy of the page that `writeImage` has written at `start`. */
-  static readImage({ buffer, numbers }: ImageMemory, start: number): Page {
-    let at = start / 2;
-    const first = numbers[at++]!;
-    const patchLength = numbers[at++]!;
-    const isPatched = numbers[at++] === 1;
-    const length = first >>> 1;
-    const starts: number[] = new Array(length + 1 + SPARE_ITEMS);
-    for (let item = 0; item <= length; item++) starts[item] = numbers[at++]!;
-    const page = new Page(first % 2 === 0, starts);
-    page.length = length;
-    page.bytes = starts[length]!;
-    page.isKept = true;
-    page.isPatched = isPatched;
-    if (patchLength > 0) page.patch = Patch.readImage(numbers, at, patchLength);
-    page.#bytes = pooledBytes(page.bytes + SPARE_BYTES);
-    page.#bytes.set(new Uint8Array(buffer, 2 * (at + patchLength), page.bytes));
-    return page;
-  }
-
-  /** Writes the page as it is decoded, and returns true, if that takes at most `room` bytes. */
-  writeImage({ bytes, numbers }: ImageMemory, start: number, room: number): boolean {
-    const { length, patch } = this;
-    const patchLength = patch?.imageLength ?? 0;
-    const headBytes = 2 * (IMAGE_NUMBERS + length + 1 + patchLength);
-    if (headBytes + this.bytes > room) return false;
-    let at = start / 2;
-    numbers[at++] = this.#first();
-    numbers[at++] = patchLength;
-    numbers[at++] = Number(this.isPatched);
-    for (let item = 0; item <= length; item++) numbers[at++] = this.#starts[item]!;
-    patch?.writeImage(numbers, at);
-    // Copying the spare bytes too is faster than making a view without them.
-    if (headBytes + this.#bytes.length <= room) bytes.set(this.#bytes, start + headBytes);
-    else copyBetween(this.#bytes, 0, this.bytes, bytes, start + headBytes);
-    return true;
   }
 
   /** Writes the root into a head. */

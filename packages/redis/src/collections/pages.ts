@@ -3,7 +3,6 @@ import { latin1, pooledCopy } from '@dle/common/internal';
 import { thresholds } from '../thresholds.js';
 import { damaged, type Reader, type Writer } from './encoding.js';
 import { Page } from './page.js';
-import type { KeptPages } from './page-images.js';
 import { Patch } from './patch.js';
 
 /** The work of reading or writing a page, without its bytes. See `Keyspace.spend`. */
@@ -24,6 +23,13 @@ export interface ReadAhead {
   walking?(walk: object, lookAhead: () => void): void;
 }
 
+/** @deprecated A collection uses no cache of pages. */
+export interface KeptPages {
+  get(number: number): Page | undefined;
+  set(page: Page): void;
+  delete(number: number): void;
+}
+
 /** What a collection needs of its store. */
 export interface CollectionHost {
   /** Pages are split above this size. A single larger item has a page to itself. */
@@ -32,9 +38,9 @@ export interface CollectionHost {
   readonly sweeps?: boolean;
   /** Whether a small change may write a patch. Its record has the negative number of its page. */
   readonly takesPatches?: boolean;
-  /** The cached pages that `keepPages` has left for the current head. Needs `takesPatches`. */
+  /** @deprecated It is ignored. */
   readonly keptPages?: KeptPages | undefined;
-  /** @deprecated It is ignored. `keptPages` has taken its place. */
+  /** @deprecated It is ignored. */
   readonly innerPages?: Map<number, Page> | undefined;
   readonly readAhead?: ReadAhead | undefined;
   /** Returns a stored page or patch. The bytes are not kept. @throws DleError */
@@ -100,7 +106,7 @@ export class Pages {
   find(number: number, keeps: boolean, hasRanks: boolean = true): Page | undefined {
     const decoded = this.#decoded?.get(number);
     if (decoded !== undefined) return decoded;
-    const page = this.#kept(number) ?? this.#read(number, hasRanks);
+    const page = this.#read(number, hasRanks);
     if (page === undefined) return undefined;
     this.host.spend(PAGE_WORK + page.bytes);
     if (!keeps) return page;
@@ -123,12 +129,6 @@ export class Pages {
     this.host.spend(EXPECT_WORK);
     const isPatchCold = this.mayHavePatches && readAhead.expect(-number);
     return readAhead.expect(number) || isPatchCold;
-  }
-
-  #kept(number: number): Page | undefined {
-    const records = this.#records;
-    if (records !== undefined && (records.has(number) || records.has(-number))) return undefined;
-    return this.host.keptPages?.get(number);
   }
 
   #read(number: number, hasRanks: boolean): Page | undefined {
@@ -228,25 +228,6 @@ export class Pages {
     });
     this.#records?.forEach((record, number) => {
       store(number, record);
-    });
-  }
-
-  /** Brings `kept` up to date after `write`. */
-  keep(kept: KeptPages): void {
-    const decoded = this.#decoded;
-    this.#records?.forEach((record, number) => {
-      if (number > 0) {
-        // A page that is written whole is read again, which begins its next patch.
-        kept.delete(number);
-        decoded?.delete(number);
-        return;
-      }
-      const page = record && decoded?.get(-number);
-      if (page === undefined) kept.delete(-number);
-      else page.isKept = false;
-    });
-    decoded?.forEach((page) => {
-      if (!page.isKept) kept.set(page);
     });
   }
 

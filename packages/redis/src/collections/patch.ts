@@ -23,28 +23,10 @@ export class Patch {
    * Three numbers for each splice, in rising order: where it begins and ends in the changed items,
    * and how many bytes of the record it replaces.
    */
-  readonly #splices: number[];
+  readonly #splices: number[] = [];
 
-  constructor(baseBytes: number, splices: number[] = []) {
+  constructor(baseBytes: number) {
     this.#baseBytes = baseBytes;
-    this.#splices = splices;
-  }
-
-  static readImage(numbers: Uint16Array, start: number, length: number): Patch {
-    const splices: number[] = new Array(length - 1);
-    for (let at = 1; at < length; at++) splices[at - 1] = numbers[start + at]!;
-    return new Patch(numbers[start]!, splices);
-  }
-
-  /** How many numbers `writeImage` writes. Infinite if they may be too large. */
-  get imageLength(): number {
-    return this.#baseBytes > 0xffff ? Number.POSITIVE_INFINITY : 1 + this.#splices.length;
-  }
-
-  writeImage(numbers: Uint16Array, start: number): void {
-    const splices = this.#splices;
-    numbers[start] = this.#baseBytes;
-    for (let at = 0; at < splices.length; at++) numbers[start + 1 + at] = splices[at]!;
   }
 
   /**

@@ -1,9 +1,5 @@
 import { Collection, type CollectionType } from '../collections/collection.js';
-import { type KeptPages, PageImages } from '../collections/page-images.js';
 import type { CollectionHost, Subtree } from '../collections/pages.js';
-
-/** The size of the page cache. It is so small that pages often evict each other. */
-const IMAGE_BYTES = 64 * 1024;
 
 /** The records of a collection. */
 export interface StoredCollection {
@@ -11,7 +7,6 @@ export interface StoredCollection {
   /** The pages by number. The patch of a page has the negated number. */
   readonly pages: Map<number, Uint8Array>;
   patches: number;
-  keptPages?: KeptPages | undefined;
   /** Whether the number of pages in the head may be only an estimate. */
   isEstimated?: boolean;
 }
@@ -23,7 +18,6 @@ export interface StoredCollection {
 export class MemoryCollections {
   readonly #pageBytes: number;
   readonly #spend: (work: number) => void;
-  #images: PageImages | undefined;
   /** The collections that the current step has opened. */
   #open = new Map<StoredCollection, Collection>();
   #records = new Map<Collection, StoredCollection>();
@@ -59,9 +53,6 @@ export class MemoryCollections {
         else stored.pages.set(number, page);
         if (number < 0) stored.patches += stored.pages.size - size;
       });
-      this.#images ??= new PageImages(IMAGE_BYTES);
-      stored.keptPages ??= this.#images.newOwner();
-      collection.keepPages(stored.keptPages);
       if (collection.pageCount === 0 && stored.patches > 0 && !collection.abandoned) {
         throw new Error('a patch was left behind');
       }
@@ -87,13 +78,12 @@ export class MemoryCollections {
   }
 
   #hostOf(stored: StoredCollection): CollectionHost {
-    const { pages, keptPages } = stored;
+    const { pages } = stored;
     const page = (number: number): Uint8Array | undefined => pages.get(number);
     return {
       pageBytes: this.#pageBytes,
       sweeps: true,
       takesPatches: true,
-      keptPages,
       page,
       spend: this.#spend,
       changing: () => {},

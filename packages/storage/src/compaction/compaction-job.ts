@@ -1,5 +1,5 @@
 import { type Clock, isDleError } from '@dle/common';
-import { endOfTurn } from '@dle/common/internal';
+import { endOfTurn, RateLimit, sleep } from '@dle/common/internal';
 import { DONE } from '../key-files/key-merge.js';
 import { positionOf } from '../key-index/position.js';
 import type { Vfs } from '../vfs/vfs.js';
@@ -11,10 +11,14 @@ import type {
   CompactionOutcome,
 } from './compaction-order.js';
 import { JobInputs } from './job-inputs.js';
-import { Pace } from './job-speed.js';
 import { MoveList } from './moves.js';
 import { OlderKeys } from './older-keys.js';
 import { SortedWriter } from './sorted-writer.js';
+
+/** Shorter waits for the rate limit are not worth a timer. */
+const MIN_WAIT_MS = 5;
+/** Longest wait before checking whether the job was stopped. */
+const MAX_WAIT_MS = 100;
 
 /** The number of records in one `areLive` call to the host. */
 const BATCH = 2_048;
@@ -67,7 +71,9 @@ export class CompactionJob {
   /** Batches for reuse. */
   readonly #spare: CandidateBatch[] = [];
   readonly #older: OlderKeys;
-  readonly #pace: Pace;
+  readonly #limit: RateLimit;
+  /** The bytes that were added to `#limit`. */
+  #limitedBytes = 0;
   #output: Output | undefined;
   /** Flushes the previous output while the next one is written. */
   #finishing: Promise<void> | undefined;
@@ -82,7 +88,7 @@ export class CompactionJob {
     this.#order = order;
     this.#inputs = new JobInputs(vfs, order);
     this.#older = new OlderKeys(vfs, order.directory, order.others);
-    this.#pace = new Pace(clock, order.bytesPerSecond);
+    this.#limit = new RateLimit({ clock }, order.bytesPerSecond);
   }
 
   async run(): Promise<CompactionOutcome> {
@@ -154,8 +160,13 @@ export class CompactionJob {
     await endOfTurn(this.#clock);
   }
 
-  #keepPace(): Promise<void> {
-    return this.#pace.keep(this.#inputs.bytesRead + this.#bytesWritten, () => this.#host.stopped);
+  async #keepPace(): Promise<void> {
+    const bytes = this.#inputs.bytesRead + this.#bytesWritten;
+    this.#limit.add(bytes - this.#limitedBytes);
+    this.#limitedBytes = bytes;
+    while (this.#limit.waitMs >= MIN_WAIT_MS && !this.#host.stopped) {
+      await sleep(this.#clock, Math.min(this.#limit.waitMs, MAX_WAIT_MS));
+    }
   }
 
   /** Whether the delete at `at` still hides a record in another file. */

@@ -1,5 +1,4 @@
 import type { Clock } from '@dle/common';
-import { sleep } from '@dle/common/internal';
 import type { Log } from '../log/log.js';
 import type { CompactionCounters } from '../shared/types.js';
 import type { FileStatistics, SealedFileStats } from './file-statistics.js';
@@ -83,39 +82,5 @@ export class GrowthRate {
     this.#measuredAt += span;
     this.#bytes = bytes;
     return this.#perSecond;
-  }
-}
-
-/** Shorter waits are not worth a timer. */
-const MIN_WAIT_MS = 5;
-
-/** Longest wait before checking whether the job was stopped. */
-const MAX_WAIT_MS = 100;
-
-/** The rate limit of a job, as an average since its start. */
-export class Pace {
-  readonly #clock: Clock;
-  readonly #bytesPerMs: number;
-  readonly #start: number;
-
-  /** `bytesPerSecond` of 0 means no limit. */
-  constructor(clock: Clock, bytesPerSecond: number) {
-    this.#clock = clock;
-    this.#bytesPerMs = bytesPerSecond / 1_000;
-    this.#start = clock.now();
-  }
-
-  /**
-   * Waits until the rate limit allows a total of `bytes` since the start, or until `isOver` returns
-   * true.
-   */
-  async keep(bytes: number, isOver: () => boolean): Promise<void> {
-    if (this.#bytesPerMs === 0) return;
-    const end = this.#start + bytes / this.#bytesPerMs;
-    for (;;) {
-      const wait = end - this.#clock.now();
-      if (wait < MIN_WAIT_MS || isOver()) return;
-      await sleep(this.#clock, Math.min(wait, MAX_WAIT_MS));
-    }
   }
 }

@@ -1,5 +1,5 @@
 import type { Clock } from '@dle/common';
-import { endOfTurn, sleep } from '@dle/common/internal';
+import { endOfTurn, RateLimit, sleep } from '@dle/common/internal';
 import { type ReadableFile, type ReadableFiles, TransientFile } from '../log/chunk-reader.js';
 import type { Vfs } from '../vfs/vfs.js';
 
@@ -9,6 +9,7 @@ export class PacedFiles implements ReadableFiles {
   readonly #clock: Clock;
   readonly #signal: AbortSignal | undefined;
   readonly #bytesPerSecond: () => number;
+  readonly #limit: RateLimit;
 
   /** `bytesPerSecond` may change. 0 means no limit. */
   constructor(
@@ -20,13 +21,16 @@ export class PacedFiles implements ReadableFiles {
     this.#clock = clock;
     this.#signal = signal;
     this.#bytesPerSecond = bytesPerSecond;
+    this.#limit = new RateLimit({ clock }, 0);
   }
 
   /** Throws `DLE_IO`. */
   openSync(path: string): ReadableFile {
     return new TransientFile(this.#vfs, path, async (bytes) => {
-      const speed = this.#bytesPerSecond();
-      if (speed > 0) await sleep(this.#clock, (bytes / speed) * 1_000, this.#signal);
+      this.#limit.bytesPerSecond = this.#bytesPerSecond();
+      this.#limit.add(bytes);
+      const { waitMs } = this.#limit;
+      if (waitMs > 0) await sleep(this.#clock, waitMs, this.#signal);
       await this.pause();
     });
   }

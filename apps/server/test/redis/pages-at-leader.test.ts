@@ -3,9 +3,8 @@
 import { Dice, rounds } from '@dle/common/testing';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import type { Redis } from 'ioredis';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { Thresholds, thresholds } from '../../src/shared/thresholds.js';
-import { PageCache } from '../../src/state/page-cache.js';
 import { startColdCluster } from '../replica/cold-cluster.js';
 import { startRedisCluster } from './redis-cluster.js';
 
@@ -39,21 +38,18 @@ function modelOf(redis: Redis, dice: Dice) {
   return { scores, change, sorted, fill };
 }
 
-/** Reads the sorted set in a write, and so from the pages that the leader keeps. */
+/** Reads the sorted set in a write, and so from the pages that the leader's writes see. */
 async function membersAtLeader(redis: Redis): Promise<unknown> {
   return (await redis.multi().incr('writes').zrange('z', 0, '-1').exec())![1]![1];
 }
 
 it.each(Array.from({ length: rounds(2) }, (_, seed) => seed))(
-  'the pages that a leader keeps are those of its log, whatever happens to their key (seed %i)',
+  'the pages that a leader sees are those of its log, whatever happens to their key (seed %i)',
   async (seed) => {
     const dice = new Dice(seed);
-    // In the small cache, pages replace each other all the time.
-    Object.assign(thresholds, { openCollections: 8 }, seed % 2 === 1 && { pageCacheBytes: 50_000 });
-    const found = vi.spyOn(PageCache.prototype, 'get');
+    Object.assign(thresholds, { openCollections: 8 });
     onTestFinished(() => {
       Object.assign(thresholds, new Thresholds());
-      found.mockRestore();
     });
     const { cluster, connect, redis } = await startRedisCluster(3, { maxStepKeys: MAX_STEP_KEYS });
     const { scores, change, sorted, fill } = modelOf(redis, dice);
@@ -61,7 +57,6 @@ it.each(Array.from({ length: rounds(2) }, (_, seed) => seed))(
     const events: (() => Promise<unknown>)[] = [
       () => cluster.client.transferLeadership(1 + (++leader % 2)),
       async () => {
-        // The other leader changes the pages that this one has kept.
         await cluster.client.transferLeadership(1 + (++leader % 2));
         await redis.zadd('z', ...Array.from({ length: 50 }, change).flat());
         await cluster.client.transferLeadership(1 + (++leader % 2));
@@ -111,7 +106,6 @@ it.each(Array.from({ length: rounds(2) }, (_, seed) => seed))(
       for (let step = 0; step < 10; step++) {
         const changes = Array.from({ length: dice.pick([1, 1, 12]) }, change);
         const [, member] = changes[0]!;
-        // The transaction reads the pages that the leader keeps.
         const replies = await redis
           .multi()
           .zadd('z', ...changes.flat())
@@ -122,7 +116,6 @@ it.each(Array.from({ length: rounds(2) }, (_, seed) => seed))(
       expect(await membersAtLeader(redis)).toEqual(sorted());
       expect(await redis.zrange('z', 0, '-1')).toEqual(sorted());
     }
-    expect(found.mock.results.filter(({ value }) => value).length).toBeGreaterThan(400);
     const follower = connect(3);
     const members = sorted();
     const ranks = await Promise.all(members.map((member) => follower.zrank('z', member)));
@@ -154,7 +147,7 @@ it('a leader that was cut off, and got a snapshot, keeps no page of its lost ent
   expect(await membersAtLeader(other)).toEqual(sorted());
 });
 
-it('writes use kept pages beside cold ones, and a read in slices sees its own moment', async () => {
+it('writes go on beside cold pages, and a read in slices sees its own moment', async () => {
   const { redis, connect, disk, cool } = await startColdCluster();
   const { change, sorted, fill } = modelOf(redis, new Dice(2));
   await fill();
@@ -174,22 +167,4 @@ it('writes use kept pages beside cold ones, and a read in slices sees its own mo
     expect(disk.blockedNodes).not.toContain(1);
   }
   expect(await membersAtLeader(redis)).toEqual(sorted());
-});
-
-it('keeps pages only for the head that they belong to', () => {
-  const cache = new PageCache();
-  const pages = cache.advance('a', 6, 7);
-  expect([cache.get('a', 6), cache.get('a', 8), cache.get('b', 7)].some(Boolean)).toBe(false);
-  expect(cache.advance('a', 7, 8)).toBe(pages);
-  expect(cache.advance('a', 9, 10)).not.toBe(pages);
-});
-
-it('forgets the oldest collections, and everything when nothing is written', () => {
-  const cache = new PageCache();
-  for (let id = 0; id < 2_000; id++) cache.advance(`${id}`, 1, 2);
-  expect(cache.get('0', 2)).toBeUndefined();
-  cache.review();
-  expect(cache.get('1999', 2)).toBeDefined();
-  for (let count = 0; count < 30; count++) cache.review();
-  expect(cache.get('1999', 2)).toBeUndefined();
 });

@@ -1,6 +1,6 @@
-import type { Clock } from '@dle/common';
 import { expect, it } from 'vitest';
-import { RateLimit } from '../../src/shared/rate-limit.js';
+import type { Clock } from '../src/clock.js';
+import { RateLimit } from '../src/rate-limit.js';
 
 /** A clock that advances when a timer is set. */
 function waitingClock(): Clock & { at: number } {
@@ -36,4 +36,15 @@ it('a sender that is held up now and then still reaches the rate limit', async (
     await limit.take(1_000);
   }
   expect(clock.at).toBe(1_000);
+});
+
+it.each([
+  [1_000, 4_900],
+  [0, 0],
+])('at %i bytes a second, work that is done already leads to a wait of %i ms', (rate, waitMs) => {
+  const clock = waitingClock();
+  const limit = new RateLimit({ clock }, rate);
+  limit.add(5_000);
+  clock.at += 100;
+  expect(limit.waitMs).toBe(waitMs);
 });
