@@ -4,17 +4,23 @@ import { nativeBinding } from '@dle/storage/internal';
 /** Whether the process has less than about a gigabyte, and so cannot spend memory on speed. */
 const IS_SMALL = memoryScale.share < 0.4;
 
+/**
+ * Most code of a node runs once for hundreds of puts, so with V8's thresholds a new leader would
+ * take minutes to reach its full speed. Node 20 counts the bytes of executed bytecode (default
+ * 67,584), and Node 22 counts calls (3,000). Later versions have a fast compiler for such code.
+ * There, a lower threshold gains little, and lets the slow compiler take the CPU from a new leader.
+ */
+const EARLY_OPTIMIZATION: Readonly<Record<number, readonly string[]>> = {
+  20: ['--interrupt-budget=10000'],
+  22: ['--invocation-count-for-turbofan=450'],
+};
+
 const FLAGS = [
   // Requests that wait for a flush survive a garbage collection. In some runs, V8 concludes that
   // all later ones live long, and allocates them in the old generation. The full collections for
   // them then take a third of the time of a busy node.
   '--no-allocation-site-pretenuring',
-  // Most code of a node runs once for hundreds of puts, so with V8's thresholds a new leader would
-  // take minutes to reach its full speed. Node 20 counts the bytes of executed bytecode (default
-  // 67,584), and later versions count calls (3,000).
-  process.versions.node.startsWith('20.')
-    ? '--interrupt-budget=10000'
-    : '--invocation-count-for-turbofan=450',
+  ...(EARLY_OPTIMIZATION[Number.parseInt(process.versions.node, 10)] ?? []),
   // The memory limit of Lua scripts needs the function `gc`.
   '--expose-gc',
   ...(IS_SMALL ? ['--heap-growing-percent=30'] : []),

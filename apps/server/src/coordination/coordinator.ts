@@ -141,7 +141,7 @@ export class Coordinator {
    * `LEVELS.coordination`.
    */
   #leadership: AbortController | undefined;
-  #cancelReview: () => void;
+  #cancelReview: () => void = () => {};
   #isEndingSessions = false;
   /** The last term in which `#shareClock` has run. */
   #sharedTerm = 0;
@@ -197,7 +197,7 @@ export class Coordinator {
     const { observed } = components;
     const evaluator = this.#evaluator;
     this.#waiting = new WaitingTransactions({ clock, random, polls, push, observed, evaluator });
-    this.#cancelReview = clock.setTimer(() => this.#review(), REVIEW_MS);
+    this.#reviewLater();
     this.#readStamp();
   }
 
@@ -443,12 +443,15 @@ export class Coordinator {
     this.clock.startLeading(raft.core.term);
     this.#expiry.startLeading();
     this.#leadership = new AbortController();
-    this.#loadSessions(this.#leadership.signal);
+    // The first ordered read sorts the keys of the active segment. That would delay the clients
+    // that are reconnecting now, so the tasks of a leader begin after a whole interval.
+    this.#loadSessions(this.#leadership.signal, REVIEW_MS);
+    this.#reviewLater();
     return true;
   }
 
-  #loadSessions(signal: AbortSignal): void {
-    this.#sessions.load(signal).then(
+  #loadSessions(signal: AbortSignal, delayMs?: number): void {
+    this.#sessions.load(signal, delayMs).then(
       () => this.#locks.grantStalled(),
       (thrown: unknown) => this.#failed(thrown, signal),
     );
@@ -463,9 +466,14 @@ export class Coordinator {
     this.#sessions.clear();
   }
 
+  #reviewLater(): void {
+    this.#cancelReview();
+    this.#cancelReview = this.#components.clock.setTimer(() => this.#review(), REVIEW_MS);
+  }
+
   #review(): void {
-    const { clock, patientClock } = this.#components;
-    this.#cancelReview = clock.setTimer(() => this.#review(), REVIEW_MS);
+    const { patientClock } = this.#components;
+    this.#reviewLater();
     try {
       this.#writes.expire(patientClock.now() - this.#components.waits.commitMs);
       if (!this.isEnabled) return;

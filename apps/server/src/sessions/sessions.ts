@@ -1,5 +1,5 @@
 import { type Clock, DleError } from '@dle/common';
-import { latin1 } from '@dle/common/internal';
+import { latin1, sleep } from '@dle/common/internal';
 import { MAX_CALL_BYTES, MAX_CALL_KEYS } from '@dle/protocol';
 import type { LogStore } from '@dle/storage';
 import { recordBytes } from '@dle/storage/internal';
@@ -48,7 +48,7 @@ export class Sessions {
   readonly #clock: Clock;
   readonly #store: LogStore;
   readonly #mirror: SessionMirror;
-  readonly #counts: Pick<KeyCounts, 'sessions'>;
+  readonly #counts: Pick<KeyCounts, 'sessions' | 'ownedKeys'>;
   /** Factor by which the clocks of client and leader may differ in speed. */
   readonly #margin: number;
   readonly #live = new Map<string, LiveSession>();
@@ -59,6 +59,8 @@ export class Sessions {
   #now = 0;
   #advancedAt = 0;
   #isLoaded = false;
+  /** Whether the sessions owned no keys when `load` began, so that all their keys are counted. */
+  #beganWithoutKeys = false;
   #hasLoadFailed = false;
 
   constructor(
@@ -66,7 +68,7 @@ export class Sessions {
       readonly clock: Clock;
       readonly store: LogStore;
       readonly mirror: SessionMirror;
-      readonly counts: Pick<KeyCounts, 'sessions'>;
+      readonly counts: Pick<KeyCounts, 'sessions' | 'ownedKeys'>;
     },
     maxDriftPercent: number,
   ) {
@@ -82,10 +84,16 @@ export class Sessions {
     return this.#hasLoadFailed;
   }
 
-  /** Reads the sessions when this node starts to lead. Rejects if the store cannot be read. */
-  async load(signal: AbortSignal): Promise<void> {
+  /**
+   * Reads the sessions when this node starts to lead: after `delayMs`, unless writes may depend on
+   * them. Their times to live begin at once. Rejects if the store cannot be read.
+   */
+  async load(signal: AbortSignal, delayMs: number = 0): Promise<void> {
     this.#hasLoadFailed = false;
     this.#advancedAt = this.#clock.now();
+    const beganAt = this.#now;
+    this.#beganWithoutKeys = this.#counts.ownedKeys === 0;
+    const canWait = this.#beganWithoutKeys && this.#counts.sessions < MAX_SESSIONS / 2;
     // The counts are reset, because an earlier call may have failed halfway.
     for (const session of this.#live.values()) Object.assign(session, NO_USAGE);
     this.#slots = 0;
@@ -94,8 +102,9 @@ export class Sessions {
     const owned = this.#store.keys({ ...bounds(OWNED_KEYS), signal });
     const slots = this.#store.keys({ ...bounds(SLOTS), signal });
     try {
+      if (canWait && delayMs > 0) await sleep(this.#clock, delayMs, signal);
       for await (const { key, value } of sessions) {
-        this.opened(sessionIn(key), decodeNumber(value));
+        this.opened(sessionIn(key), decodeNumber(value), beganAt);
       }
       for await (const key of owned) {
         const { session, owned: name } = ownershipIn(key);
@@ -121,14 +130,15 @@ export class Sessions {
     this.#endedWhileLoading.clear();
     this.#slots = 0;
     this.#isLoaded = false;
+    this.#beganWithoutKeys = false;
     this.#hasLoadFailed = false;
   }
 
   /** Adds a session that the state contains, or gives it its full time to live again. */
-  opened(id: Uint8Array, ttlMs: number): void {
+  opened(id: Uint8Array, ttlMs: number, at: number = this.#time): void {
     const text = latin1(id);
     if (this.#endedWhileLoading.has(text)) return;
-    const endsAt = this.#time + ttlMs * this.#margin;
+    const endsAt = at + ttlMs * this.#margin;
     const session = this.#live.get(text) ?? this.#add(id);
     session.ttlMs = ttlMs;
     session.endsAt = session.endsAt === UNKNOWN_END ? endsAt : Math.max(session.endsAt, endsAt);
@@ -184,7 +194,7 @@ export class Sessions {
    * @throws DleError `DLE_LIMIT` if the session would own too much, `DLE_UNAVAILABLE`
    */
   reserveKey(id: Uint8Array, key: Uint8Array, owned: { keys: number; bytes: number }): void {
-    this.#checkLoaded();
+    if (!this.#beganWithoutKeys) this.#checkLoaded();
     const { keys = 0, bytes = 0 } = this.#live.get(latin1(id)) ?? {};
     owned.keys++;
     owned.bytes += deleteBytes(id, key);

@@ -1,7 +1,9 @@
+import { MAX_CALL_KEYS, SESSION_ID_BYTES } from '@dle/protocol';
 import { LogStore } from '@dle/storage';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it } from 'vitest';
 import { Sessions } from '../../src/sessions/sessions.js';
+import { encodeNumber, sessionKey } from '../../src/state/system-keys.js';
 import { virtualDisk } from '../support/virtual-cluster.js';
 
 onVirtualTime();
@@ -10,7 +12,7 @@ it('a new leader opens sessions up to the limit before it has read the others, a
   await using store = await LogStore.open('/data', {}, virtualDisk(1));
   const mirror = Object.assign(new Set<string>(), { takeRenewed: () => [] });
   const sessions = new Sessions(
-    { clock: world.clock, store, mirror, counts: { sessions: 10_000 - 32 } },
+    { clock: world.clock, store, mirror, counts: { sessions: 10_000 - 32, ownedKeys: 0 } },
     0,
   );
   for (let term = 0; term < 2; term++) {
@@ -26,4 +28,41 @@ it('a new leader opens sessions up to the limit before it has read the others, a
     expect(sessions.advance()).toHaveLength(32);
     sessions.clear();
   }
+});
+
+/** Begins to load a stored session of one second, with a delay of half a second. */
+async function loadLate(store: LogStore, ownedKeys: number) {
+  const id = new Uint8Array(SESSION_ID_BYTES).fill(1);
+  await store.put(sessionKey(id), encodeNumber(1_000));
+  const mirror = Object.assign(new Set<string>(), { takeRenewed: () => [] });
+  const counts = { sessions: 1, ownedKeys };
+  const sessions = new Sessions({ clock: world.clock, store, mirror, counts }, 0);
+  void sessions.load(new AbortController().signal, 500);
+  const reserve = () => sessions.reserveKey(id, Uint8Array.of(1), { keys: 0, bytes: 0 });
+  return { id, sessions, mirror, reserve };
+}
+
+it('sessions without keys are read late, but can get keys at once, and end on time', async () => {
+  await using store = await LogStore.open('/data', {}, virtualDisk(1));
+  const { id, sessions, mirror, reserve } = await loadLate(store, 0);
+  for (let count = 0; count < MAX_CALL_KEYS; count++) {
+    reserve();
+    sessions.keyAdded(id, Uint8Array.of(1));
+  }
+  await world.sleep(400);
+  expect(mirror.size).toBe(0);
+  await world.sleep(500);
+  expect(reserve).toThrow('a session can own at most');
+  expect(sessions.advance()).toEqual([]);
+  await world.sleep(150);
+  expect(sessions.advance()).toEqual([id]);
+});
+
+it('sessions with keys, such as locks, are read at once', async () => {
+  await using store = await LogStore.open('/data', {}, virtualDisk(1));
+  const { mirror, reserve } = await loadLate(store, 1);
+  expect(reserve).toThrow('has not read the sessions');
+  await world.sleep(100);
+  reserve();
+  expect(mirror.size).toBe(1);
 });
