@@ -1,7 +1,13 @@
 import { type Clock, DleError, type Logger } from '@dle/common';
 import { FaultLog } from '@dle/common/internal';
 import type { Message } from '@dle/raft';
-import { causesIn, type MemberTiming, type Timing, unknownCause } from './election-causes.js';
+import {
+  causesIn,
+  LONG_PART,
+  type MemberTiming,
+  type Timing,
+  unknownCause,
+} from './election-causes.js';
 import type { Peer } from './peer.js';
 
 /** This many leaders lost within `windowMs`, without a lost connection, indicate a problem. */
@@ -72,7 +78,10 @@ export class LeaderWatch {
   }
 
   get timing(): Timing {
-    return { electionTimeoutMs: this.#timeoutMs, ...this.#components.longestDelays() };
+    const electionTimeoutMs = this.#timeoutMs;
+    const { flushMs, pauseMs } = this.#components.longestDelays();
+    const ifLong = (ms = 0) => (ms < LONG_PART * electionTimeoutMs ? undefined : ms);
+    return { electionTimeoutMs, flushMs: ifLong(flushMs), pauseMs: ifLong(pauseMs) };
   }
 
   /** To be called with each message that this node sends or receives. */

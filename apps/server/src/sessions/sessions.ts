@@ -59,6 +59,8 @@ export class Sessions {
   #now = 0;
   #advancedAt = 0;
   #isLoaded = false;
+  /** The number of stored sessions when `load` began, and 0 after it. */
+  #unread = 0;
   /** Whether the sessions owned no keys when `load` began, so that all their keys are counted. */
   #beganWithoutKeys = false;
   #hasLoadFailed = false;
@@ -93,7 +95,8 @@ export class Sessions {
     this.#advancedAt = this.#clock.now();
     const beganAt = this.#now;
     this.#beganWithoutKeys = this.#counts.ownedKeys === 0;
-    const canWait = this.#beganWithoutKeys && this.#counts.sessions < MAX_SESSIONS / 2;
+    this.#unread = this.#counts.sessions;
+    const canWait = this.#beganWithoutKeys && this.#unread < MAX_SESSIONS / 2;
     // The counts are reset, because an earlier call may have failed halfway.
     for (const session of this.#live.values()) Object.assign(session, NO_USAGE);
     this.#slots = 0;
@@ -114,6 +117,7 @@ export class Sessions {
       signal.throwIfAborted();
       for (const { id, endsAt } of this.#live.values()) if (endsAt === UNKNOWN_END) this.ended(id);
       this.#isLoaded = true;
+      this.#unread = 0;
       this.#endedWhileLoading.clear();
     } catch (thrown) {
       this.#hasLoadFailed = !signal.aborted;
@@ -170,11 +174,10 @@ export class Sessions {
 
   /** @throws DleError `DLE_LIMIT` if the cluster has too many sessions, `DLE_UNAVAILABLE` */
   checkSessionLimit(): void {
-    // Each session is applied, or was opened here. So far below the limit, the first Redis write
+    // Each session is unread, or was opened here. So far below the limit, the first Redis write
     // at a new leader need not wait for `load`.
-    if (this.#counts.sessions + this.#live.size < MAX_SESSIONS) return;
-    this.#checkLoaded();
-    if (this.#live.size < MAX_SESSIONS) return;
+    if (this.#unread + this.#live.size < MAX_SESSIONS) return;
+    if (this.#unread > 0) this.#checkLoaded();
     throw new DleError(
       'DLE_LIMIT',
       `the cluster already has ${MAX_SESSIONS} sessions, which is the maximum`,
