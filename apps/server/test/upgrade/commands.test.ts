@@ -12,7 +12,7 @@ import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { freePorts, ProcessCluster } from '../../src/testing/index.js';
 import { DLE } from '../support/dle-command.js';
 import { START_TIMEOUT_MS } from './mixed-cluster.js';
-import { loadRelease, PREVIOUS_RELEASE, type Release } from './releases.js';
+import { loadRelease, OLDEST_PEER_RELEASE, type Release } from './releases.js';
 
 /** The tests choose the leader. A busy machine must not cause another election. */
 const ELECTION_TIMEOUT_MS = 2_500;
@@ -80,7 +80,7 @@ describe('a cluster of the previous release', { timeout: TIMEOUT_MS }, () => {
   };
 
   beforeAll(async () => {
-    old = await loadRelease(PREVIOUS_RELEASE);
+    old = await loadRelease(OLDEST_PEER_RELEASE);
     cluster = await ProcessCluster.create({ nodes: 2 });
     redisPorts = await freePorts(2);
     for (const id of [1, 2]) start(id, old.server);

@@ -2,7 +2,7 @@ import type { Client, NodeStatus } from '@dle/client';
 import { isDleError } from '@dle/common';
 import { expect, vi } from 'vitest';
 import { Certificates, ProcessCluster } from '../../src/testing/index.js';
-import { loadRelease, PREVIOUS_RELEASE, type Release, type ReleaseName } from './releases.js';
+import { loadRelease, OLDEST_PEER_RELEASE, type Release, type ReleaseName } from './releases.js';
 import { isUnknownOutcome, untilKnown } from './unknown-outcome.js';
 
 /** Timeout for the start of a node on a busy machine. It usually takes a second or two. */
@@ -12,7 +12,7 @@ const MAX_ATTEMPTS = 5;
 const BULK_BYTES = 100_000;
 
 interface MixedOptions {
-  /** Default: the previous one. */
+  /** Default: the oldest one that runs beside the current one. */
   readonly release?: ReleaseName;
   /** A member that misses more than this needs a snapshot. */
   readonly keptLog?: string;
@@ -32,7 +32,7 @@ export class MixedCluster {
    * environment variables, which the first release ignores.
    */
   static async start(options: MixedOptions = {}): Promise<MixedCluster> {
-    const { release = PREVIOUS_RELEASE, keptLog = '64KB', redis = false } = options;
+    const { release = OLDEST_PEER_RELEASE, keptLog = '64KB', redis = false } = options;
     const old = await loadRelease(release);
     const flags = ['--segment-size', '64KB', '--log-retention-bytes', keptLog];
     const cluster = await ProcessCluster.create({ flags, redis });

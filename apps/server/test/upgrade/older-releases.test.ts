@@ -6,13 +6,13 @@ import { Client } from '@dle/client';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { Applications } from './applications.js';
 import { MixedCluster, START_TIMEOUT_MS } from './mixed-cluster.js';
-import { PREVIOUS_RELEASE, RELEASES } from './releases.js';
+import { OLDEST_PEER_RELEASE, RELEASES } from './releases.js';
 import { untilKnown } from './unknown-outcome.js';
 
 const TIMEOUT_MS = 5 * START_TIMEOUT_MS;
 const PATIENCE = { timeout: START_TIMEOUT_MS, interval: 200 };
 const THE_WAY = /Upgrade all nodes to 0\.3\.0 first, or stop all nodes and restart them together/;
-const OLDER = RELEASES.filter((release) => release !== PREVIOUS_RELEASE);
+const OLDER = RELEASES.slice(0, RELEASES.indexOf(OLDEST_PEER_RELEASE));
 
 /** The steps of one upgrade. Each test continues where the previous one has ended. */
 describe.each(OLDER)('a cluster of %s', { timeout: TIMEOUT_MS }, (release) => {

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { MixedCluster, START_TIMEOUT_MS } from './mixed-cluster.js';
-import { loadRelease, PREVIOUS_RELEASE } from './releases.js';
+import { loadRelease, OLDEST_PEER_RELEASE } from './releases.js';
 import { untilKnown } from './unknown-outcome.js';
 
 const TIMEOUT_MS = 5 * START_TIMEOUT_MS;
@@ -83,7 +83,7 @@ describe('Redis data of ad45459, upgraded through the previous release under loa
     mixed = await MixedCluster.start({ release: 'ad45459', keptLog: '32MB', redis: true });
     loops = [1, 2, 3].map(countAt);
     await expectWhole();
-    mixed.old = await loadRelease(PREVIOUS_RELEASE);
+    mixed.old = await loadRelease(OLDEST_PEER_RELEASE);
     for (const id of [1, 2, 3]) await mixed.restart(id, 'old');
   }, TIMEOUT_MS);
   afterAll(async () => {

@@ -5,10 +5,18 @@ import type { Client, Codec } from '@dle/client';
 import { buildCommit, nodeForReleases } from '@dle/harness';
 
 /** The released commits, oldest first. */
-export const RELEASES = ['2d7d81b', '3dd1630', 'c5d1cfb', 'ad45459', '2027ef1', '6e94230'] as const;
+export const RELEASES = [
+  '2d7d81b',
+  '3dd1630',
+  'c5d1cfb',
+  'ad45459',
+  '2027ef1',
+  '6e94230',
+  'c970f60',
+] as const;
 export const FIRST_RELEASE = '2d7d81b';
-/** The only release beside which the current one runs. */
-export const PREVIOUS_RELEASE = '6e94230';
+/** The oldest release beside which the current one runs. */
+export const OLDEST_PEER_RELEASE = '6e94230';
 export type ReleaseName = (typeof RELEASES)[number];
 
 /** Full hashes, because a short one can become ambiguous. */
@@ -19,6 +27,7 @@ const COMMITS: Readonly<Record<ReleaseName, string>> = {
   ad45459: 'ad4545944ac48b27ca0e02e55a6686099bba6d50',
   '2027ef1': '2027ef18878454633920e7f6efc0cfee5feeb0f0',
   '6e94230': '6e94230be44b8f7aee13430b55e2f5169b224495',
+  c970f60: 'c970f607faf1001aaa55b889f91ce6f19849458c',
 };
 
 export interface Release {

@@ -7,15 +7,19 @@ import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { OLDEST_PEER } from '../../src/shared/level.js';
 import { Applications } from './applications.js';
 import { MixedCluster, START_TIMEOUT_MS } from './mixed-cluster.js';
+import { OLDEST_PEER_RELEASE } from './releases.js';
 import { isUnknownOutcome } from './unknown-outcome.js';
 
 const TIMEOUT_MS = 5 * START_TIMEOUT_MS;
 const OPTIONS = { timeout: TIMEOUT_MS };
 const ALL = /./;
+const PEERS = [
+  [OLDEST_PEER.release, OLDEST_PEER.level, OLDEST_PEER_RELEASE],
+  ['0.4.0', 6, 'c970f60'],
+] as const;
 
 /** The steps of one upgrade. Each test continues where the previous one has ended. */
-describe('a cluster of the previous release with old and new applications', OPTIONS, () => {
-  const { release: version, level } = OLDEST_PEER;
+describe.each(PEERS)('a cluster of %s with applications', OPTIONS, (version, level, release) => {
   let mixed: MixedCluster;
   let applications: Applications;
 
@@ -34,7 +38,7 @@ describe('a cluster of the previous release with old and new applications', OPTI
   };
 
   beforeAll(async () => {
-    mixed = await MixedCluster.start({ keptLog: '256KB', redis: true });
+    mixed = await MixedCluster.start({ release, keptLog: '256KB', redis: true });
     const options = { endpoints: mixed.cluster.endpoints, requestTimeoutMs: START_TIMEOUT_MS };
     const clients = { old: new mixed.old.Client(options), new: new Client(options) };
     applications = new Applications(mixed.cluster, clients);
