@@ -1,20 +1,21 @@
 import type { Clock } from './clock.js';
 import { sleep } from './sleep.js';
 
-/** Work that is late by up to this time may make up for it, in milliseconds. */
-const MAX_LATE_MS = 250;
-
 /** Limits the bandwidth of background work: compaction, scrubbing, snapshots and backups. */
 export class RateLimit {
   /** 0 means no limit. */
   bytesPerSecond: number;
   readonly #clock: Clock;
+  readonly #maxLateMs: number;
   /** When the limit has allowed all bytes that were added. */
-  #freeAt = Number.NEGATIVE_INFINITY;
+  #freeAt: number;
 
-  constructor(components: { readonly clock: Clock }, bytesPerSecond: number) {
+  /** Work that is late by up to `maxLateMs` may make up for it. */
+  constructor(components: { readonly clock: Clock }, bytesPerSecond: number, maxLateMs = 250) {
     this.#clock = components.clock;
     this.bytesPerSecond = bytesPerSecond;
+    this.#maxLateMs = maxLateMs;
+    this.#freeAt = this.#clock.now();
   }
 
   /** How long the work has to wait because of the bytes that were added. */
@@ -25,7 +26,7 @@ export class RateLimit {
   add(bytes: number): void {
     if (this.bytesPerSecond === 0) return;
     const now = this.#clock.now();
-    const from = now - this.#freeAt > MAX_LATE_MS ? now : this.#freeAt;
+    const from = now - this.#freeAt > this.#maxLateMs ? now : this.#freeAt;
     this.#freeAt = from + (bytes / this.bytesPerSecond) * 1_000;
   }
 

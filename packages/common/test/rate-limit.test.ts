@@ -48,3 +48,11 @@ it.each([
   clock.at += 100;
   expect(limit.waitMs).toBe(waitMs);
 });
+
+it('as an average, the rate limit counts the time that slow work has taken', () => {
+  const clock = waitingClock();
+  const limit = new RateLimit({ clock }, 1_000, Number.POSITIVE_INFINITY);
+  clock.at += 4_000;
+  limit.add(5_000);
+  expect(limit.waitMs).toBe(1_000);
+});

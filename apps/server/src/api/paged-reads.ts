@@ -1,7 +1,6 @@
 import type { Clock } from '@dle/common';
 import { DleError } from '@dle/common';
-import type { RateLimit } from '@dle/common/internal';
-import { endOfTurn } from '@dle/common/internal';
+import { endOfTurn, type RateLimit } from '@dle/common/internal';
 import type { Answer, Rpc } from '@dle/net';
 import type { BackupRequest, RangeRequest, ReleaseRequest } from '@dle/protocol';
 import { backupResult, emptyResult } from '@dle/protocol';

@@ -88,7 +88,8 @@ export class CompactionJob {
     this.#order = order;
     this.#inputs = new JobInputs(vfs, order);
     this.#older = new OlderKeys(vfs, order.directory, order.others);
-    this.#limit = new RateLimit({ clock }, order.bytesPerSecond);
+    // The limit is an average over the job, because one step can read whole files.
+    this.#limit = new RateLimit({ clock }, order.bytesPerSecond, Number.POSITIVE_INFINITY);
   }
 
   async run(): Promise<CompactionOutcome> {
