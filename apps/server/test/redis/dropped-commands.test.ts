@@ -285,8 +285,10 @@ describe.each([1, 2])('a write at node %d that waits for cold data', (id) => {
     await fill(redis);
     const connections = await Promise.all(upTo(50).map(() => openAt(id)));
     await cool();
+    // The first keys do not stay cold: they lie beside the time stamp, which the leader reads.
+    const coldKeys = KEY_NAMES.slice(-connections.length);
     const replies = connections.map((connection, at) =>
-      connection.send(`COPY ${KEY_NAMES[at]} copy${at} REPLACE`),
+      connection.send(`COPY ${coldKeys[at]} copy${at} REPLACE`),
     );
     await world.sleep(READ_MS / 2);
     const [left, stayed] = [connections.slice(0, 25), replies.slice(25)];
