@@ -257,6 +257,8 @@ export class VirtualCluster {
       await this.client.put('failing', 'it', { timeoutMs: 1_000 }).catch(() => undefined);
       return consensus.raft.stopped !== undefined || undefined;
     });
+    // A put can end between the failure and the stop of Raft, so another failure may be planned.
+    vfs.plan({});
     return consensus;
   }
 
