@@ -342,5 +342,10 @@ export interface Backend {
   /** Whether the leader is another node, and is blocked by a long step. */
   readonly isLeaderBusy: boolean;
   /** Returns the addresses for clients of this node, and of the other nodes that answer. */
-  endpoints(): { readonly own: Endpoint; readonly others: readonly Endpoint[] };
+  endpoints(): {
+    readonly own: Endpoint;
+    readonly others: readonly Endpoint[];
+    /** The nodes that neither answer nor refuse connections, so that their clients notice nothing. */
+    readonly silent?: readonly number[];
+  };
 }

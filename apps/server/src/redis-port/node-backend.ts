@@ -1,6 +1,6 @@
 import { type Clock, DleError, type Logger } from '@dle/common';
 import type { Address, Admission } from '@dle/net';
-import type { Command, Endpoint, Following, QueuedCall, TopicKind, Watch } from '@dle/redis';
+import type { Command, Following, QueuedCall, TopicKind, Watch } from '@dle/redis';
 import { errorReply } from '@dle/redis';
 import { type Backend, CLIENT_LEFT, type DatabaseSize } from '@dle/redis/internal';
 import type { Access, Caller, ReadableState } from '../access/access.js';
@@ -365,19 +365,21 @@ export class NodeBackend implements Omit<Backend, 'provides'> {
     return this.#withLeader(() => this.#components.commands.setEventFlags(flags, caller as Caller));
   }
 
-  endpoints(): { readonly own: Endpoint; readonly others: readonly Endpoint[] } {
+  endpoints(): ReturnType<Backend['endpoints']> {
     const { raft, transport } = this.#components.consensus() ?? {};
     // A connected leader counts even if it is silent: it may be busy, and is replaced if it hangs.
     const answers = ({ isAnswering, reachable, member }: Peer): boolean =>
       isAnswering || (reachable && member.id === raft?.core.leader);
-    const others = [...(transport?.peers ?? [])]
+    const peers = [...(transport?.peers ?? [])];
+    const others = peers
       .filter(answers)
       .flatMap(({ redisAddress, member, report }) =>
         redisAddress
           ? { ...redisAddress, node: member.id, isFailing: !report?.health?.canLead }
           : [],
       );
-    return { own: this.#options.own, others };
+    const silent = peers.filter(({ isSilent }) => isSilent).map(({ member }) => member.id);
+    return { own: this.#options.own, others, silent };
   }
 
   /** Retries a call that may safely run twice, until there is a leader or the time is over. */

@@ -201,6 +201,31 @@ describe('a client with the addresses of all nodes goes on when the leader is ki
   });
 });
 
+it('clients of ioredis with a failover detector go on when the master is killed', async () => {
+  const options = () => ({ ...ioredisOptions(cluster.redisPorts), ...HANGS });
+  const operator = new Redis(ioredisOptions(cluster.redisPorts)).on('error', () => {});
+  onTestFinished(() => operator.disconnect());
+  await eventually('a master that leads', async () => {
+    const leader = await cluster.leader(PATIENCE_MS);
+    return cluster.redisPorts[leader - 1] === (await masterPortOf(cluster));
+  });
+  const clients = [1, 2, 3, 4, 5].flatMap(() => [new Redis(options()), new Redis5(options())]);
+  for (const redis of clients) {
+    redis.on('error', () => {});
+    onTestFinished(() => redis.disconnect());
+  }
+  await eventually('the subscribers of the sentinels', async () => {
+    const [, count] = await operator.pubsub('NUMSUB', '+switch-master');
+    return Number(count) >= 3 * clients.length;
+  });
+  await withoutLeader(async () => {
+    for (const redis of clients) {
+      await eventually('a write', () => redis.incr('detected').catch(() => redis.status === 'end'));
+    }
+  });
+  expect(clients.map(({ status }) => status)).not.toContain('end');
+});
+
 describe('an increment whose reply is lost', () => {
   /** Cuts the connection after the increment has run. Returns how often it has counted. */
   async function countOfLostIncrement(key: string, connect: Connect, resends: boolean) {

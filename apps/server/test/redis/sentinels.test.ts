@@ -18,9 +18,17 @@ function mastersAt({ connect }: RedisCluster, ...ids: number[]): Promise<number[
   );
 }
 
-async function listenAt({ connect }: RedisCluster, id: number): Promise<string[]> {
+async function listenAt(
+  { connect }: RedisCluster,
+  id: number,
+  version?: string,
+): Promise<string[]> {
   const heard: string[] = [];
   const subscriber = connect(id).on('message', (_channel, message) => heard.push(message));
+  if (version !== undefined) {
+    await subscriber.ping();
+    await subscriber.call('CLIENT', 'SETINFO', 'LIB-VER', version);
+  }
   await subscriber.subscribe('+switch-master');
   return heard;
 }
@@ -69,6 +77,50 @@ it.each(['stops', 'is killed', 'hangs', 'is cut off', 'is removed'])(
     await world.sleep(5_000);
     expect(await mastersAt(started, 1, 2, 3)).toEqual([3, 3, 3]);
     expect(heard.slice(1)).toEqual([[switched(1, 3)], [switched(1, 3)]]);
+  },
+);
+
+it.each(['waits', 'transfers'])(
+  'ioredis before 6.1 hears of a crash late, once and in order, if the operator %s',
+  async (action) => {
+    const started = await startRedisCluster(3);
+    const { cluster } = started;
+    await mastersAt(started, 1);
+    const listen = (...versions: string[]) =>
+      Promise.all(versions.map((version) => listenAt(started, 3, version)));
+    const old = await listen('5.11.1', '6.0.0', 'unknown');
+    const mended = await listen('6.1.0', '6.10.0', '7.0.0');
+    cluster.killNode(1);
+    const [master = 0] = await mastersAt(started, 3);
+    const [reconnected] = await listen('5.11.1');
+    await world.sleep(2_000);
+    const all = [switched(1, master)];
+    expect(mended).toEqual([all, all, all]);
+    expect(old).toEqual([[], [], []]);
+    if (action === 'transfers') {
+      const other = master === 2 ? 3 : 2;
+      await cluster.client.transferLeadership(other);
+      all.push(switched(master, other));
+    }
+    await world.sleep(4_000);
+    for (const heard of [...old, ...mended]) expect(heard).toEqual(all);
+    expect(reconnected).toEqual(all.slice(1));
+  },
+);
+
+it.each(['hangs', 'is cut off', 'hands over'])(
+  'ioredis before 6.1 hears at once of a master that %s, whose connections stay open',
+  async (change) => {
+    const started = await startRedisCluster(3);
+    const { cluster } = started;
+    await mastersAt(started, 1);
+    const heard = await Promise.all([2, 3].map((id) => listenAt(started, id, '5.11.1')));
+    if (change === 'hangs') cluster.processOf(1).pause();
+    else if (change === 'is cut off') cluster.partition(1);
+    else await cluster.client.transferLeadership(2);
+    await world.sleep(3_000);
+    expect(heard.map(({ length }) => length)).toEqual([1, 1]);
+    if (change === 'hangs') cluster.processOf(1).resume();
   },
 );
 

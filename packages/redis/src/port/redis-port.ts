@@ -27,6 +27,7 @@ import { numberWord } from './peer-request-words.js';
 import { answerInTurns, answerRequest } from './peer-requests.js';
 import { Subscriptions } from './pubsub/subscriptions.js';
 import { Masters } from './sentinel/masters.js';
+import { SentinelEvents } from './sentinel/sentinel-events.js';
 import { SlicedQueue } from './sliced-queue.js';
 import { TrackingTable } from './tracking/tracking-table.js';
 
@@ -68,8 +69,6 @@ export class RedisPort {
     this.#ids = new NodeNumbers(backend.node, backend.node === 0 ? undefined : random);
     const overflow = (): void => this.#drop(() => true, 'too many messages wait for delivery');
     const subscriptions = new Subscriptions({ clock, turns }, overflow);
-    const publish = (channel: Uint8Array, message: Uint8Array): unknown =>
-      subscriptions.publish(channel, message, false);
     this.#state = {
       backend,
       clock,
@@ -77,7 +76,7 @@ export class RedisPort {
       waiters: new Waiters(backend),
       clients: new Map(),
       subscriptions,
-      masters: new Masters(backend, publish),
+      masters: new Masters(backend, new SentinelEvents(subscriptions, clock)),
       returns: new Returns(backend, clock),
       cursors: new ScanCursors(backend.node, random),
       encodings: new Map(),

@@ -33,10 +33,16 @@ const KEYEVENT = Array.from({ length: DATABASES }, (_, at) => Buffer.from(`__key
 /** A receiver of messages. */
 export interface Subscriber {
   readonly protocol: Protocol;
+  /** What the client has said about itself with `CLIENT SETINFO`. */
+  readonly libraryName?: string;
+  readonly libraryVersion?: string;
   readonly push: (message: Uint8Array) => void;
   /** Whether it may still get messages, and hear of `key`. */
   mayRead(key?: Uint8Array, database?: number): boolean;
 }
+
+/** Chooses the subscribers that get a message. */
+export type Audience = (subscriber: Subscriber) => boolean;
 
 interface Topic {
   readonly bytes: Uint8Array;
@@ -81,6 +87,7 @@ interface Delivery {
   readonly last: number;
   /** The change of a key, if the message is a keyspace event. */
   readonly change: KeyChange | undefined;
+  readonly audience?: Audience | undefined;
 }
 
 /** All subscriptions at a port, and the delivery of messages to them within the time budget. */
@@ -127,9 +134,14 @@ export class Subscriptions {
   }
 
   /** Publishes a message behind the earlier ones. Returns how many subscriptions it has reached. */
-  publish(channel: Uint8Array, message: Uint8Array, isSharded: boolean): number | Promise<number> {
+  publish(
+    channel: Uint8Array,
+    message: Uint8Array,
+    isSharded: boolean,
+    audience?: Audience,
+  ): number | Promise<number> {
     if (this.isEmpty) return 0;
-    const delivery = { channel, message, last: this.#lastNumber, change: undefined };
+    const delivery = { channel, message, last: this.#lastNumber, change: undefined, audience };
     return this.#messages.run(isSharded ? this.#deliverSharded(delivery) : this.#deliver(delivery));
   }
 
@@ -204,7 +216,7 @@ export class Subscriptions {
   }
 
   *#send({ since }: Topic, head: readonly Uint8Array[], delivery: Delivery): Sliced<number> {
-    const { channel, message, last, change } = delivery;
+    const { channel, message, last, change, audience } = delivery;
     const items = [...head, bulkReply(channel), bulkReply(message)];
     const encoded: Partial<Record<Protocol, Uint8Array>> = {};
     let count = 0;
@@ -212,7 +224,8 @@ export class Subscriptions {
     for (const [subscriber, number] of since) {
       if (number > last) break;
       const isOld = change !== undefined && change.revision <= this.eventsAfter.get(subscriber)!;
-      if (!isOld && subscriber.mayRead(change?.key, change && (change.database ?? 0))) {
+      const isMeant = !isOld && (audience === undefined || audience(subscriber));
+      if (isMeant && subscriber.mayRead(change?.key, change && (change.database ?? 0))) {
         const { protocol, push } = subscriber;
         count++;
         encoded[protocol] ??= pushReply(items, protocol);

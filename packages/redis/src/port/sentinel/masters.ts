@@ -1,29 +1,26 @@
 import type { Backend, Endpoint, Master } from '../../backend.js';
-import { bytesOf } from '../peer-request-words.js';
+import type { SentinelEvents } from './sentinel-events.js';
 
 /** How many names and addresses of masters a port remembers, and how long a name may be. */
 const MAX_NAMES = 64;
 const MAX_NAME_BYTES = 256;
 export const DEFAULT_NAME = 'dle';
 
-/** Sends a message to the subscribers of this node. */
-type Publish = (channel: Uint8Array, message: Uint8Array) => unknown;
-
 /** Tells clients which node the backend names as the master, and when that changes. */
 export class Masters {
   /** A node that stops does not answer as a sentinel. */
   isStopping = false;
   readonly #backend: Backend;
-  readonly #publish: Publish;
+  readonly #events: SentinelEvents;
   /** The names under which clients have asked this port, the latest one last. */
   readonly #names = new Set<string>();
   /** The masters that this port has named before, by address. Clients may have stayed there. */
   readonly #former = new Map<string, { isDown: boolean }>();
   #announced: Master | undefined;
 
-  constructor(backend: Backend, publish: Publish) {
+  constructor(backend: Backend, events: SentinelEvents) {
     this.#backend = backend;
-    this.#publish = publish;
+    this.#events = events;
   }
 
   get known(): Master | undefined {
@@ -56,13 +53,12 @@ export class Masters {
     if (!old || !master) return;
     const [from, to] = [addressOf(old), addressOf(master)];
     if (from === to && this.#former.size === 0) return;
-    const { own, others } = backend.endpoints();
+    const { own, others, silent } = backend.endpoints();
     const serving = [own, ...others].filter(({ isFailing }) => !isFailing).map(addressOf);
     const sent: unknown[] = [];
+    const names = new Set([...master.names, ...this.#names]);
     const publish = (event: string, textOf: (name: string) => string): void => {
-      for (const name of new Set([...master.names, ...this.#names])) {
-        sent.push(this.#publish(bytesOf(event), bytesOf(textOf(name))));
-      }
+      for (const name of names) sent.push(this.#events.publish(event, textOf(name)));
     };
     if (from !== to) {
       const isDown = !serving.includes(from);
@@ -74,7 +70,10 @@ export class Masters {
         publish('+sdown', (name) => `master ${name} ${from}`);
         publish('+odown', (name) => `master ${name} ${from} #quorum ${votes}`);
       }
-      publish('+switch-master', (name) => `${name} ${from} ${to}`);
+      const areClientsAsking = isDown && !silent?.includes(old.node);
+      for (const name of names) {
+        sent.push(this.#events.publishSwitch(`${name} ${from} ${to}`, areClientsAsking));
+      }
     }
     for (const [address, former] of this.#former) {
       if (former.isDown !== serving.includes(address)) continue;
