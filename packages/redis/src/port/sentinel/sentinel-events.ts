@@ -9,10 +9,10 @@ const RECONNECT_MS = 5_000;
 /**
  * Publishes the events of a sentinel to the subscribers of this node.
  *
- * Before version 6.1, ioredis closes for good if its `failoverDetector` hears `+switch-master` while
- * the client asks for the master. After a crash, all clients are asking, because the answer waits for
- * the election. So these versions get that message late. A client that has found the new master by
- * then has a new subscription, which does not get it.
+ * Before version 6.1, ioredis closes for good if its `failoverDetector` hears `+switch-master`
+ * while the client asks for the master. After a crash, all clients are asking, because the answer
+ * waits for the election. So these versions get that message late. A client that has found the new
+ * master by then has a new subscription, which does not get it.
  */
 export class SentinelEvents {
   readonly #subscriptions: Subscriptions;
