@@ -115,6 +115,8 @@ export class PagedReads {
     }
     const part = await backups.read(request, membership, rpc);
     await this.#components.transferLimit()?.take(part.records.length, MAX_PART_WAIT_MS);
+    // A client that has left before the first part has no cursor with which it could continue.
+    if (request.cursor === undefined && rpc.closedReason) backups.release(part.cursor);
     return backupResult(part);
   }
 

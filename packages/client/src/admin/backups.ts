@@ -115,6 +115,12 @@ function ask(
     idempotent: true,
     route,
     parse: ({ control, raw }, connection) => ({ part: parseBackupPart(control, raw), connection }),
+    // Each attempt at the first part opens a snapshot, which keeps files on the disk of its node.
+    late: ({ control: { cursor } }, connection) => {
+      if (place.cursor === undefined && typeof cursor === 'string') {
+        releaseCursor(connection, cursor);
+      }
+    },
   };
   return calls.run('backup', undefined, () => calls.perform(request, options));
 }
