@@ -10,7 +10,7 @@ async function startSlowNode(slowRequest: number) {
   onTestFinished(() => cluster.close());
   await cluster.startNode(1);
   for (const key of 'abcd') await cluster.client.put(key, Buffer.alloc(700_000));
-  const { backups } = cluster.node(1).internals.replica;
+  const { backups } = cluster.node(1).internals.consensus!.replica;
   const read = backups.read.bind(backups);
   const cursors: string[] = [];
   vi.spyOn(backups, 'read').mockImplementation(async (...request) => {
