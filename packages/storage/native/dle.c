@@ -63,6 +63,22 @@ int dle_new_buffer(napi_env env, size_t length, void **bytes, napi_value *buffer
   return 1;
 }
 
+/* The value of napi_no_external_buffers_allowed, which the headers of old releases lack. */
+enum { NO_EXTERNAL_BUFFERS = 22 };
+
+napi_value dle_external_buffer(napi_env env, void *bytes, size_t length, napi_finalize finalize,
+                               void *hint) {
+  napi_value buffer;
+  napi_status status =
+      napi_create_external_arraybuffer(env, bytes, length, finalize, hint, &buffer);
+  /*
+   * After any other failure, as in a worker that is being terminated, Node may have called the
+   * finalizer or may call it later. A leak is better than memory that is freed twice.
+   */
+  if ((int)status == NO_EXTERNAL_BUFFERS) finalize(env, bytes, hint);
+  return status == napi_ok ? buffer : NULL;
+}
+
 int dle_bytes_of(napi_env env, napi_value value, uint8_t **bytes, size_t *length) {
   void *data = NULL;
   if (napi_get_typedarray_info(env, value, NULL, length, &data, NULL, NULL) != napi_ok) {

@@ -49,4 +49,8 @@ napi_value dle_integer(napi_env env, int32_t number);
 /* Creates an ArrayBuffer. Returns 0 if that fails. */
 int dle_new_buffer(napi_env env, size_t length, void **bytes, napi_value *buffer);
 
+/* Returns a buffer of `bytes`, or NULL. In both cases, only `finalize` may free them. */
+napi_value dle_external_buffer(napi_env env, void *bytes, size_t length, napi_finalize finalize,
+                               void *hint);
+
 #endif

@@ -209,14 +209,7 @@ static napi_value show(napi_env env, napi_callback_info info) {
   if (map->shown == 0 && !dle_map_unseal(map)) return NULL;
   map->shown |= 1ull << window;
   map->holders++;
-  napi_value buffer;
-  napi_status status =
-      napi_create_external_arraybuffer(env, map->base + from, size, release_shown, map, &buffer);
-  if (status != napi_ok) {
-    dle_map_release(map);
-    return NULL;
-  }
-  return buffer;
+  return dle_external_buffer(env, map->base + from, size, release_shown, map);
 }
 
 /* Tells JavaScript where a value is, the index of its entry, and its length. */

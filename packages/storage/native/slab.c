@@ -15,7 +15,6 @@ static void release_slab(napi_env env, void *data, void *hint) {
  * memory keeps each bucket in one cache line. Returns undefined if there is no memory.
  */
 napi_value dle_slab(napi_env env, napi_callback_info info) {
-  napi_value buffer;
   (void)info;
   /* Maps twice the size, so that it contains an aligned slab, and unmaps the rest. */
   uint8_t *base = mmap(NULL, 2 * SLAB_BYTES, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS,
@@ -28,10 +27,5 @@ napi_value dle_slab(napi_env env, napi_callback_info info) {
 #ifdef MADV_HUGEPAGE
   madvise(aligned, SLAB_BYTES, MADV_HUGEPAGE);
 #endif
-  if (napi_create_external_arraybuffer(env, aligned, SLAB_BYTES, release_slab, NULL, &buffer) !=
-      napi_ok) {
-    munmap(aligned, SLAB_BYTES);
-    return NULL;
-  }
-  return buffer;
+  return dle_external_buffer(env, aligned, SLAB_BYTES, release_slab, NULL);
 }
