@@ -33,7 +33,7 @@ export {
   MAX_ENTRY_RECORDS,
 } from './shared/limits.js';
 export { abandonSnapshot, discardImport } from './snapshot/staging.js';
-export { longReadsOf, readersOf } from './store/node-parts.js';
+export { backlogOf, longReadsOf, readersOf } from './store/node-parts.js';
 export { segmentBytesFor } from './store/store-sizes.js';
 export { absolutePath } from './vfs/absolute-path.js';
 export { isRunning } from './vfs/lock-holder.js';

@@ -3,7 +3,7 @@ import { systemClockWith, TaskQueue } from '@dle/common/internal';
 import type { FairTurns } from '@dle/net';
 import { type CoreOptions, DEFAULT_RAFT_CONFIG, type LogProposal, RaftNode } from '@dle/raft';
 import type { SlowLog } from '@dle/redis';
-import { nativeBinding } from '@dle/storage/internal';
+import { backlogOf, nativeBinding } from '@dle/storage/internal';
 import { Coordinator } from '../coordination/coordinator.js';
 import type { ChangeFeed } from '../feed/change-feed.js';
 import type { ObservedKeys } from '../feed/observed-keys.js';
@@ -239,7 +239,10 @@ export class RaftRunner {
       if (raft.stopped !== undefined) return;
       entered({ name: raft.isLeader ? 'leading' : 'following', consensus });
     };
+    const backlog = backlogOf(store);
     transport.onMessage((message, entries) => {
+      // While compaction is behind, entries count as lost, and the leader sends them again.
+      if (backlog.cleared !== undefined && entries.length > 0) return;
       readIndexTime.hear(message);
       raft.receive(message, entries);
     });

@@ -15,7 +15,7 @@ import {
 import type { LogProposal, RaftNode, Role } from '@dle/raft';
 import type { SlowLog } from '@dle/redis';
 import type { LogStore } from '@dle/storage';
-import { NOT_IN_MEMORY } from '@dle/storage/internal';
+import { backlogOf, NOT_IN_MEMORY } from '@dle/storage/internal';
 import type { Caller } from '../access/access.js';
 import { AccessWrite, type AccessWriteOptions } from '../access/access-write.js';
 import type { ObservedKeys } from '../feed/observed-keys.js';
@@ -156,7 +156,14 @@ export class Coordinator {
     const disk = new DiskWaits(components, store.cold);
     this.disk = disk;
     const added = (draft: EntryDraft): void => this.#waiting.wakeFor(draft);
-    this.#writes = new WriteQueue({ ...components, state: this.#state, disk, isReady, added });
+    this.#writes = new WriteQueue({
+      ...components,
+      state: this.#state,
+      disk,
+      backlog: backlogOf(store),
+      isReady,
+      added,
+    });
     const push = this.#writes.push.bind(this.#writes);
     this.clock = new ClusterClock(components, maxDriftPercent);
     const sessions = new Sessions(components, maxDriftPercent);

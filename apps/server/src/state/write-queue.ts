@@ -30,6 +30,8 @@ export interface WriteQueueComponents {
   readonly raft: RaftNode<LogProposal>;
   readonly state: LatestState;
   readonly disk: DiskWaits;
+  /** Writes wait while the compaction of the store is behind. */
+  readonly backlog: { readonly cleared: Promise<void> | undefined };
   /** Returns the free space on the disk of another member, as far as it is known. */
   readonly freeBytesAt?: (node: number) => number | undefined;
   /** Whether this leader has applied an entry of its own term. Writes wait until then. */
@@ -64,6 +66,8 @@ export class WriteQueue {
   /** When the queue got its first write, or last made progress. */
   #queuedSince = 0;
   #readOnly: ReadOnlyWrites[] = [];
+  /** The backlog of compaction after which the queue is already scheduled. */
+  #awaited: Promise<void> | undefined;
   #isScheduled = false;
   #isEvaluating = false;
   /** Until this time, `run` continues without checking the time budget of the turn. */
@@ -92,6 +96,7 @@ export class WriteQueue {
 
   /** Whether the latest state is complete, and no write waits. */
   get isIdle(): boolean {
+    if (this.#components.backlog.cleared !== undefined) return false;
     return this.#heldUntil === 0 && this.isEmpty && this.#cold.isEmpty;
   }
 
@@ -173,7 +178,7 @@ export class WriteQueue {
           return;
         }
         try {
-          if (this.#heldUntil > 0 || !isReady()) return;
+          if (this.#heldUntil > 0 || !isReady() || this.#awaitsCompaction()) return;
           state.readLogTail();
         } catch (thrown) {
           this.fail(DleError.from(thrown));
@@ -191,6 +196,13 @@ export class WriteQueue {
       this.#isEvaluating = false;
       busy.end();
     }
+  }
+
+  #awaitsCompaction(): boolean {
+    const { cleared } = this.#components.backlog;
+    if (cleared !== this.#awaited) void cleared?.then(() => this.schedule());
+    this.#awaited = cleared;
+    return cleared !== undefined;
   }
 
   #isTurnOver(): boolean {

@@ -2,13 +2,14 @@ import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { type Clock, DleError, systemClock } from '@dle/common';
-import { endOfTurn, KeepAlive, TaskQueue } from '@dle/common/internal';
+import { KeepAlive, TaskQueue } from '@dle/common/internal';
 import { buildKeyFile } from '../key-files/build-key-file.js';
 import type { KeyFileHeader } from '../key-files/key-file-format.js';
 import type { SegmentInfo } from '../key-files/read-log-segment.js';
 import { sortedName } from '../key-files/sorted-segment.js';
 import { segmentName } from '../log/segment-header.js';
 import { nativeStatus } from '../native/native.js';
+import { fairPause } from '../shared/fair-pause.js';
 import type { HeldDirectory } from '../vfs/held-directory.js';
 import { NodeVfs } from '../vfs/node-vfs.js';
 import type { Vfs } from '../vfs/vfs.js';
@@ -17,21 +18,15 @@ import { type ChunkJob, type ChunkOrder, createChunkJob } from './chunks/chunk-j
 import { CompactionJob } from './compaction-job.js';
 import type { CompactionHost, CompactionOrder, CompactionOutcome } from './compaction-order.js';
 
-/** Building the key file of a segment up to this size takes less time than starting the thread. */
-const SMALL_SEGMENT_BYTES = 4 * 1024 * 1024;
+const MIB = 1024 * 1024;
 /**
- * Replaces `SMALL_SEGMENT_BYTES` if the store rarely fills a segment. Starting the thread would
- * take 15 MB of memory each time.
+ * The bytes that jobs may handle in the main thread: at first, in addition for each millisecond,
+ * and at most. The background thread takes 15 MB of memory, which a store with little upkeep saves.
+ * Each job counts with a minimum size, because it creates and flushes files.
  */
-const RARE_SEGMENT_BYTES = 16 * 1024 * 1024;
-/**
- * A store counts as slow if it needs more than `ms` to fill a segment of at most `segmentBytes`. It
- * then does jobs up to `RARE_SEGMENT_BYTES` in the main thread, because they would otherwise keep
- * the background thread alive for ever.
- */
-const SLOW = { segmentBytes: 8 * 1024 * 1024, ms: 5_000 };
-/** A snapshot up to this size takes a few milliseconds, which is not worth starting the thread. */
-const SMALL_SNAPSHOT_BYTES = 1024 * 1024;
+const ALLOWANCE = { first: 4.5 * MIB, perMs: 2 * 1024, most: 16 * MIB, leastJob: MIB };
+/** A byte of a snapshot counts many times, because a chunk is handled without a pause. */
+const SNAPSHOT_WEIGHT = 16;
 /** The thread ends after this time without a job, in milliseconds. That frees its memory. */
 const IDLE_MS = 30_000;
 
@@ -48,20 +43,23 @@ export interface RunningCompaction {
  * started, it runs the work in the main thread in short slices.
  */
 export class Background {
+  /** Lets other work run in the main thread. */
+  readonly pause: () => Promise<void>;
   readonly #vfs: Vfs;
   readonly #clock: Clock;
   readonly #directory: string;
   readonly #keepAlive = new KeepAlive();
   readonly #chunkJobs = new Set<ChunkJob>();
   #thread: BackgroundShare | undefined;
-  #builtAt: number;
-  #isSlow = false;
+  #allowance = ALLOWANCE.first;
+  #lastJobAt: number;
 
   constructor({ vfs, clock }: { readonly vfs: Vfs; readonly clock: Clock }, directory: string) {
     this.#vfs = vfs;
     this.#clock = clock;
     this.#directory = directory;
-    this.#builtAt = clock.now();
+    this.#lastJobAt = clock.now();
+    this.pause = fairPause(clock);
     // A CommonJS bundle has no `import.meta.url`.
     const isBuilt = import.meta.url?.endsWith('.js') === true;
     if (isBuilt && vfs instanceof NodeVfs) this.#thread = new BackgroundShare();
@@ -69,14 +67,10 @@ export class Background {
 
   /** Creates a key file. Rejects with `DLE_CORRUPT`, `DLE_DISK_FULL`, `DLE_IO`. */
   async build(segment: SegmentInfo): Promise<KeyFileHeader> {
-    const now = this.#clock.now();
-    const most = now - this.#builtAt > IDLE_MS ? RARE_SEGMENT_BYTES : SMALL_SEGMENT_BYTES;
-    this.#isSlow = now - this.#builtAt > SLOW.ms && this.#isSmall(segment, SLOW.segmentBytes);
-    this.#builtAt = now;
-    const needsNoThread = this.#isSlow || (shared === undefined && this.#isSmall(segment, most));
-    if (this.#thread !== undefined && !needsNoThread) {
+    const thread = this.#threadFor(() => this.#sizeOf(segment.id, segment.sorted === true));
+    if (thread !== undefined) {
       try {
-        return await this.#thread.build(this.#held(), this.#directory, segment);
+        return await thread.build(this.#held(), this.#directory, segment);
       } catch (thrown) {
         this.#giveUpThread(thrown);
       }
@@ -85,10 +79,13 @@ export class Background {
   }
 
   compact(order: CompactionOrder, host: Omit<CompactionHost, 'stopped'>): RunningCompaction {
-    if (this.#thread === undefined || this.#isLight(order)) {
+    const thread = this.#threadFor(() =>
+      order.inputs.reduce((sum, { id, kind }) => sum + this.#sizeOf(id, kind === 'sorted'), 0),
+    );
+    if (thread === undefined) {
       return this.#compactHere(order, { ...host, stopped: false });
     }
-    const remote = this.#thread.compact(this.#held(), order, { ...host, stopped: false });
+    const remote = thread.compact(this.#held(), order, { ...host, stopped: false });
     const done = remote.done.catch((thrown: unknown) => {
       this.#giveUpThread(thrown);
       // Finished outputs stay. The next job runs in the main thread.
@@ -105,9 +102,10 @@ export class Background {
     const calls = new TaskQueue();
     let running: ChunkJob | undefined;
     const start = async (input: Input): Promise<unknown> => {
-      if (this.#thread !== undefined && bytes > SMALL_SNAPSHOT_BYTES) {
+      const thread = this.#threadFor(() => bytes * SNAPSHOT_WEIGHT);
+      if (thread !== undefined) {
         try {
-          running = this.#thread.openChunkJob(this.#held(), order);
+          running = thread.openChunkJob(this.#held(), order);
           return await running.call(input);
         } catch (thrown) {
           this.#giveUpThread(DleError.from(thrown));
@@ -147,20 +145,22 @@ export class Background {
     await this.#thread?.close();
   }
 
-  /** Lets other work run in the main thread. */
-  readonly pause = (): Promise<void> => endOfTurn(this.#clock);
-
-  #isSmall({ id, sorted }: SegmentInfo, mostBytes: number): boolean {
-    return !sorted && this.#sizeOf(segmentName(id)) <= mostBytes;
+  /**
+   * Returns the thread for a job that exceeds the allowance. Such a job uses it up too, so a store
+   * with much upkeep does all of it in the thread.
+   */
+  #threadFor(bytesOfJob: () => number): BackgroundShare | undefined {
+    if (this.#thread === undefined) return undefined;
+    const now = this.#clock.now();
+    const saved = this.#allowance + (now - this.#lastJobAt) * ALLOWANCE.perMs;
+    const left = Math.min(saved, ALLOWANCE.most) - Math.max(bytesOfJob(), ALLOWANCE.leastJob);
+    this.#lastJobAt = now;
+    this.#allowance = Math.max(0, left);
+    return left < 0 ? this.#thread : undefined;
   }
 
-  #isLight({ inputs }: CompactionOrder): boolean {
-    if (!this.#isSlow) return false;
-    const names = inputs.map(({ id, kind }) => (kind === 'log' ? segmentName(id) : sortedName(id)));
-    return names.reduce((bytes, name) => bytes + this.#sizeOf(name), 0) <= RARE_SEGMENT_BYTES;
-  }
-
-  #sizeOf(name: string): number {
+  #sizeOf(id: number, isSorted: boolean): number {
+    const name = isSorted ? sortedName(id) : segmentName(id);
     try {
       return statSync(join(this.#directory, name)).size;
     } catch {

@@ -1,7 +1,8 @@
 import { type Clock, isDleError } from '@dle/common';
-import { endOfTurn, RateLimit, sleep } from '@dle/common/internal';
+import { RateLimit, sleep } from '@dle/common/internal';
 import { DONE } from '../key-files/key-merge.js';
 import { positionOf } from '../key-index/position.js';
+import { fairPause } from '../shared/fair-pause.js';
 import type { Vfs } from '../vfs/vfs.js';
 import { CandidateBatch, candidateMerge } from './candidate-batch.js';
 import type {
@@ -61,6 +62,7 @@ interface Output {
 export class CompactionJob {
   readonly #vfs: Vfs;
   readonly #clock: Clock;
+  readonly #pause: () => Promise<void>;
   readonly #host: CompactionHost;
   readonly #order: CompactionOrder;
   readonly #inputs: JobInputs;
@@ -84,6 +86,7 @@ export class CompactionJob {
   constructor({ vfs, clock, host }: CompactionComponents, order: CompactionOrder) {
     this.#vfs = vfs;
     this.#clock = clock;
+    this.#pause = fairPause(clock);
     this.#host = host;
     this.#order = order;
     this.#inputs = new JobInputs(vfs, order);
@@ -119,7 +122,7 @@ export class CompactionJob {
       await inputs.fill(merge, place);
       if (this.#batch.count < BATCH) continue;
       this.#ask();
-      if (this.#asked.length <= OPEN_QUESTIONS) await endOfTurn(this.#clock);
+      if (this.#asked.length <= OPEN_QUESTIONS) await this.#pause();
       else if (this.#host.stopped) return false;
       else await this.#rewriteOldest();
     }
@@ -158,7 +161,7 @@ export class CompactionJob {
     this.#spare.push(batch);
     await this.#output?.writer.flushSome();
     await this.#keepPace();
-    await endOfTurn(this.#clock);
+    await this.#pause();
   }
 
   async #keepPace(): Promise<void> {

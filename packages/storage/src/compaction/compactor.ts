@@ -189,6 +189,25 @@ export class Compactor {
     await this.#components.fileRemover.idle();
   }
 
+  /** See `BacklogComponents.advance`. It starts a job that is due without the usual delay. */
+  async advance(): Promise<boolean> {
+    const { background, fileRemover, keyFiles, log } = this.#components;
+    try {
+      // The log calls in the middle of a write, when it must not be asked for a flush.
+      await background.pause();
+      await log.whenFlushed(log.rolledAt);
+      await keyFiles.idle();
+      this.#checkNow();
+      if (this.#job === undefined) return false;
+      await background.hold(this.#job);
+      await fileRemover.idle();
+      return true;
+    } catch {
+      // The log and the job report their own errors.
+      return false;
+    }
+  }
+
   /** Calls `work` while no file is rewritten. Stops a running job, whose finished outputs stay. */
   async whileIdle(work: () => Promise<void>): Promise<void> {
     while (this.#job !== undefined) {

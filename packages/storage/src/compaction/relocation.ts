@@ -1,5 +1,3 @@
-import type { Clock } from '@dle/common';
-import { endOfTurn } from '@dle/common/internal';
 import type { Catalog } from '../files/catalog.js';
 import type { LiveBytes } from '../files/live-bytes.js';
 import type { NativeIndex } from '../files/segment-maps.js';
@@ -13,7 +11,7 @@ import type { Candidates, CompactionHost, CompactionOutput, Moves } from './comp
 import { KeptMoves } from './moves.js';
 
 export interface RelocationComponents {
-  readonly clock: Clock;
+  readonly pause: () => Promise<void>;
   readonly log: Log;
   readonly catalog: Catalog;
   readonly index: KeyIndex;
@@ -30,6 +28,8 @@ export interface RelocationComponents {
  */
 export class Relocation {
   readonly live: LiveBytes;
+  /** The size of the finished outputs of the running job. */
+  outputBytes = 0;
   readonly #components: RelocationComponents;
   /** Outputs of the running job that are not finished. */
   readonly #unfinished = new Set<number>();
@@ -82,6 +82,7 @@ export class Relocation {
       log.space.adjust(-1, 0);
     }
     this.#unfinished.clear();
+    this.outputBytes = 0;
   }
 
   #areLive(candidates: Candidates): Candidates {
@@ -107,17 +108,18 @@ export class Relocation {
   }
 
   async #finished(output: CompactionOutput, run: number, kept: KeptMoves): Promise<void> {
-    const { catalog, clock, log, native } = this.#components;
+    const { catalog, pause, log, native } = this.#components;
     const { header, id, tombstoneBytes } = output;
     this.#unfinished.delete(id);
     log.space.adjust(0, header.segmentBytes);
+    this.outputBytes += header.segmentBytes;
     this.live.addTombstone(this.slotOf(id), tombstoneBytes);
     catalog.change([{ id, kind: 'sorted', run, header }]);
     // If prefaulting fails, the first reads are only slower.
     await native?.maps.prefault(this.slotOf(id)).catch(() => undefined);
     await kept.drain(this.slotOf(id), (moves) => {
       this.#move(moves);
-      return endOfTurn(clock);
+      return pause();
     });
   }
 

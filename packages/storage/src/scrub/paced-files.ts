@@ -1,12 +1,14 @@
 import type { Clock } from '@dle/common';
-import { endOfTurn, RateLimit, sleep } from '@dle/common/internal';
+import { RateLimit, sleep } from '@dle/common/internal';
 import { type ReadableFile, type ReadableFiles, TransientFile } from '../log/chunk-reader.js';
+import { fairPause } from '../shared/fair-pause.js';
 import type { Vfs } from '../vfs/vfs.js';
 
 /** Opens files for reading at a limited speed. Reads reject with the reason of the signal. */
 export class PacedFiles implements ReadableFiles {
   readonly #vfs: Vfs;
   readonly #clock: Clock;
+  readonly #pause: () => Promise<void>;
   readonly #signal: AbortSignal | undefined;
   readonly #bytesPerSecond: () => number;
   readonly #limit: RateLimit;
@@ -19,6 +21,7 @@ export class PacedFiles implements ReadableFiles {
   ) {
     this.#vfs = vfs;
     this.#clock = clock;
+    this.#pause = fairPause(clock);
     this.#signal = signal;
     this.#bytesPerSecond = bytesPerSecond;
     this.#limit = new RateLimit({ clock }, 0);
@@ -38,7 +41,7 @@ export class PacedFiles implements ReadableFiles {
   /** Lets other work run. Rejects with the reason of the signal. */
   readonly pause = async (): Promise<void> => {
     this.#signal?.throwIfAborted();
-    await endOfTurn(this.#clock);
+    await this.#pause();
     this.#signal?.throwIfAborted();
   };
 }

@@ -1,5 +1,6 @@
 import { DleError, isDleError } from '@dle/common';
 import { type Resolvers, transientBytesOf, withResolvers } from '@dle/common/internal';
+import type { Backlog } from '../compaction/backlog.js';
 import { checkSpace, type DiskSpace, withSpace } from '../files/disk-reserve.js';
 import type { EntryBatch } from '../log/entry-batch.js';
 import { checkLengths, EntryBatchBuilder } from '../log/entry-batch-builder.js';
@@ -75,6 +76,12 @@ class WriteGroup {
   }
 }
 
+interface GroupWriterComponents {
+  readonly log: Log;
+  readonly diskSpace: DiskSpace;
+  readonly backlog: Backlog;
+}
+
 /**
  * Group commit for a standalone store: collects its writes in groups, and resolves the promise of
  * each group when the group is durable.
@@ -86,6 +93,7 @@ export class GroupWriter {
   #gathering: WriteGroup | undefined;
   /** Groups that are appended and not applied yet, in order. */
   #groups: WriteGroup[] = [];
+  readonly #backlog: Backlog;
   readonly #diskSpace: DiskSpace;
   /**
    * Whether the last append has met a full disk. Then deletes get their own groups, because puts
@@ -93,12 +101,10 @@ export class GroupWriter {
    */
   #isFull = false;
 
-  constructor(
-    { log, diskSpace }: { readonly log: Log; readonly diskSpace: DiskSpace },
-    keys: BatchTarget,
-  ) {
+  constructor({ log, diskSpace, backlog }: GroupWriterComponents, keys: BatchTarget) {
     this.#log = log;
     this.#diskSpace = diskSpace;
+    this.#backlog = backlog;
     this.#keys = keys;
     log.onSubmitted(() => {
       this.#settle();
@@ -313,7 +319,11 @@ export class GroupWriter {
     } catch (thrown) {
       failure = thrown;
     }
-    for (const group of this.#groups.splice(0, done)) group.outcome.resolve();
+    const { cleared } = this.#backlog;
+    for (const { outcome } of this.#groups.splice(0, done)) {
+      if (cleared === undefined) outcome.resolve();
+      else void cleared.then(outcome.resolve);
+    }
     // An older record could not be read, so the newest record of a key is unknown. Stop all
     // writing.
     if (failure !== undefined) this.#log.fail(failure);

@@ -456,6 +456,8 @@ export class LogStore {
   async flush(): Promise<void> {
     this.#parts.standalone?.writer.append();
     await this.log.whenFlushed(this.log.accepted);
+    const { standalone, backlog } = this.#parts;
+    if (standalone !== undefined && backlog.cleared !== undefined) await backlog.cleared;
   }
 
   /**

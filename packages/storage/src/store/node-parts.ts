@@ -1,10 +1,12 @@
 /** The parts of a store that only a node needs, and that the public `LogStore` does not offer. */
+import type { Backlog } from '../compaction/backlog.js';
 import type { LongReads } from '../files/long-reads.js';
 import type { KeyReader } from '../keyspace/key-reader.js';
 import type { ManyReader } from '../keyspace/many-reader.js';
 
 interface NodeParts {
   readonly keys: { readonly reader: KeyReader; readonly many: ManyReader };
+  readonly backlog: Backlog;
   readonly compactor: { readonly longReads: LongReads };
 }
 
@@ -20,4 +22,8 @@ export function readersOf(store: object): NodeParts['keys'] {
 
 export function longReadsOf(store: object): LongReads {
   return partsOfStores.get(store)!().compactor.longReads;
+}
+
+export function backlogOf(store: object): Pick<Backlog, 'cleared'> {
+  return partsOfStores.get(store)!().backlog;
 }

@@ -3,6 +3,7 @@ import { type Clock, DleError, EMPTY_BYTES, type Random } from '@dle/common';
 import { quickNow } from '@dle/common/internal';
 import { Backups } from '../backup/backups.js';
 import { Background } from '../compaction/background.js';
+import { Backlog } from '../compaction/backlog.js';
 import { Compactor } from '../compaction/compactor.js';
 import { GrowthRate } from '../compaction/job-speed.js';
 import { Relocation } from '../compaction/relocation.js';
@@ -68,6 +69,7 @@ export interface StoreParts {
   readonly background: Background;
   readonly keyFiles: KeyFiles;
   readonly compactor: Compactor;
+  readonly backlog: Backlog;
   readonly manifestWriter: ManifestWriter;
   readonly fileRemover: FileRemover;
   readonly ordered: OrderedReads;
@@ -212,7 +214,16 @@ async function connectParts(
     const floor = isReplicated
       ? new LogFloor({ log, applied }, start.manifest?.floor ?? NO_FLOOR)
       : undefined;
-    const relocation = new Relocation({ clock, log, catalog, index, slots, files, live, native });
+    const relocation = new Relocation({
+      pause: background.pause,
+      log,
+      catalog,
+      index,
+      slots,
+      files,
+      live,
+      native,
+    });
     const liveBytesOf = (id: number): number => live.liveOf(relocation.slotOf(id));
     const manifestWriter = new ManifestWriter(
       { vfs, log, catalog, files, keyFiles, clears: applied.clears, liveBytesOf, floor },
@@ -236,6 +247,25 @@ async function connectParts(
       },
       { directory, segmentBytes, ...backgroundOptions('compaction', options) },
     );
+    const backlog = new Backlog({
+      sizes: () => ({
+        files: log.counters.bytes - relocation.outputBytes,
+        live: live.total,
+        retained: catalog.pinnedBytes + (isReplicated ? log.bytesFrom(log.firstIndex) : 0),
+        segment: segmentBytes(),
+      }),
+      advance: () => compactor.advance(),
+    });
+    if (backgroundOptions('compaction', options).automatic) {
+      backlog.check();
+      let checkedSegment = log.lastSegment;
+      // Writes that need no flush can fill many segments before one is sealed.
+      log.onSubmitted(() => {
+        if (checkedSegment === log.lastSegment) return;
+        checkedSegment = log.lastSegment;
+        backlog.check();
+      });
+    }
     log.freeSpace = () => compactor.diskSpace.releaseForDeletes();
     ordered.onRead.add(() => compactor.countScan());
     let replicated: ReplicatedParts | undefined;
@@ -251,7 +281,7 @@ async function connectParts(
     if (floor === undefined) {
       const backups = new Backups({ vfs, log, catalog, manifestWriter, applied }, directory);
       const writer = new GroupWriter(
-        { log, diskSpace: compactor.diskSpace },
+        { log, backlog, diskSpace: compactor.diskSpace },
         { prepare: (batch) => applied.prepare(batch), apply: (batch) => apply(keys, log, batch) },
       );
       const clears = new Clears({ keys, background, compactor, ordered, log }, writer, segmentSize);
@@ -278,7 +308,7 @@ async function connectParts(
     }
     log.onFailed(() => keyFiles.abandon());
     const place = { vfs, clock, directory };
-    const care = { damages, scrubber, fileRemover };
+    const care = { damages, scrubber, fileRemover, backlog };
     const common = { background, keyFiles, compactor, manifestWriter, ordered, ...care };
     return { place, log, keys, files, catalog, ...common, standalone, replicated };
   } catch (thrown) {

@@ -1,5 +1,6 @@
 // Compacts the store in the given directory. Prints how many jobs were completed, and how many
 // sorted segments the worker thread has reported.
+import { systemClock } from '@dle/common';
 import { LogStore } from '../../dist/index.js';
 
 let written = 0;
@@ -16,7 +17,10 @@ process.on('worker', (worker) => {
   });
 });
 
-const store = await LogStore.open(process.argv[2], { compaction: { automatic: false } });
+// The clock stands still, because a store that is written slowly compacts in the main thread.
+const clock = { ...systemClock, now: () => 0 };
+const compaction = { automatic: false, bytesPerSecond: 0 };
+const store = await LogStore.open(process.argv[2], { compaction }, { clock });
 for (const value of ['old', 'new']) {
   await Promise.all(Array.from({ length: 50_000 }, (_, n) => store.put(`key ${n}`, value)));
 }

@@ -9,7 +9,7 @@ let threads = 0;
 process.on('worker', () => threads++);
 
 let skippedMs = 0;
-const clock = { ...systemClock, now: () => systemClock.now() + skippedMs };
+const clock = { ...systemClock, now: () => skippedMs };
 const options = { segmentSize: 6 * 1024 ** 2, compaction: { automatic: false } };
 const store = await LogStore.open(directory, options, { clock });
 const keyFiles = () => readdirSync(directory).filter((name) => name.endsWith('.directory')).length;
