@@ -164,6 +164,16 @@ it('a token is the password, and its role limits the commands', async () => {
   await expect(stranger.get('public/a')).rejects.toThrow('NOAUTH');
 });
 
+it('a role that may only write can set a key with an expiry', async () => {
+  const { client, connect } = await start(1, { adminToken });
+  await client.access.setRole('writer', { write: ['in/'] });
+  const writer = connect(1, (await client.access.createToken({ role: 'writer' })).token);
+  for (const unit of ['EXAT', 'PXAT', 'PX', 'EX'])
+    expect(await writer.call('SET', 'in/a', 'x', unit, 100)).toBe('OK');
+  expect(await connect(1, adminToken).ttl('in/a')).toBe(100);
+  await expect(writer.set('in/a', 'y', 'EX', 1, 'GET')).rejects.toThrow('NOPERM');
+});
+
 it('a token hears only of keys that it may read, and nothing after it is revoked', async () => {
   const { client, connect } = await start(1, { adminToken });
   await client.access.setRole('reader', { read: ['public/'] });

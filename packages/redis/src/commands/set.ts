@@ -31,7 +31,9 @@ export function set(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const { unit, time } = options;
   const expiresAt = unit && positiveExpiryOf(time!, unit, keyspace.now, 'set');
   const readsOld = options.returnsOld || options.expected !== undefined;
-  const old = readsOld ? findString(keyspace, key) : keyspace.get(key);
+  // A lookup needs the right to read, so it is left out unless an option depends on it.
+  const needsOld = options.onlyNew || options.onlyExisting || options.keepsExpiry;
+  const old = readsOld ? findString(keyspace, key) : needsOld ? keyspace.get(key) : undefined;
   const allowed = isAllowed(options, old);
   let reply: Replied;
   if (options.returnsOld) reply = giveValue(to, old);
