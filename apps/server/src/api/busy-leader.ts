@@ -1,3 +1,4 @@
+import type { Clock } from '@dle/common';
 import type { Answer } from '@dle/net';
 import type { KeepAliveRequest } from '@dle/protocol';
 import type { Caller } from '../access/access.js';
@@ -12,6 +13,9 @@ import { unavailable } from '../shared/errors.js';
  * may need one round trip to the other members.
  */
 const THREAD_MS = 2_000;
+
+/** The interval at which a forwarded keep-alive checks for a busy leader, in milliseconds. */
+const CHECK_MS = 100;
 
 /**
  * While the leader is busy, a status request of a client of 0.2.0 is delayed by this time, in
@@ -38,6 +42,25 @@ export async function renewAtBusyLeader(
     throw unavailable('the leader is busy, and has not renewed the session; try again', thrown);
   }
   return { control: { busy: true } };
+}
+
+/**
+ * Resolves with the answer to a forwarded keep-alive, or with that of `renew` if the leader becomes
+ * busy first. Its client would otherwise take this node for silent too, and avoid it.
+ */
+export function unlessLeaderIsBusy(
+  { clock, isLeaderBusy }: { readonly clock: Clock; readonly isLeaderBusy: () => boolean },
+  forwarded: Promise<Answer>,
+  renew: () => Promise<Answer>,
+): Promise<Answer> {
+  return new Promise((resolve, reject) => {
+    const check = (): void => {
+      if (isLeaderBusy()) renew().then(resolve, reject);
+      else cancel = clock.setTimer(check, CHECK_MS);
+    };
+    let cancel = clock.setTimer(check, CHECK_MS);
+    forwarded.finally(() => cancel()).then(resolve, reject);
+  });
 }
 
 /**

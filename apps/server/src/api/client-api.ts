@@ -38,7 +38,7 @@ import { LEVELS, levelOf } from '../shared/level.js';
 import { PutEntries } from '../state/put-entries.js';
 import { sessionKey } from '../state/system-keys.js';
 import { LargeWrites } from '../waiting/large-writes.js';
-import { renewAtBusyLeader, STATUS_DELAY_MS } from './busy-leader.js';
+import { renewAtBusyLeader, STATUS_DELAY_MS, unlessLeaderIsBusy } from './busy-leader.js';
 import { changeAccess } from './change-access.js';
 import { LEASE, MemberLeases } from './forward-leases.js';
 import {
@@ -290,13 +290,7 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
           listHeldLocks(consensus, request, caller),
         );
       case 'keepAlive':
-        if (this.#components.isLeaderBusy() && !request.forwarded) {
-          return renewAtBusyLeader(this.#consensus(), request, caller);
-        }
-        if (request.ifBusy) throw unavailable('the leader is not busy; ask it');
-        return this.#coordinate(request, caller, (consensus) =>
-          this.#keepAlive(consensus, request, caller),
-        );
+        return this.#routeKeepAlive(request, caller);
       case 'time':
         return this.#coordinate(request, caller, (consensus) => {
           caller.authorize(consensus.replica.state, request);
@@ -426,6 +420,17 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
       else later.answer(putResult({ index: index - count + 1 }));
     });
     return later;
+  }
+
+  #routeKeepAlive(request: KeepAliveRequest, caller: Caller): DeferredAnswer | Promise<Answer> {
+    const consensus = this.#consensus();
+    const renew = (): Promise<Answer> => renewAtBusyLeader(consensus, request, caller);
+    if (this.#components.isLeaderBusy() && !request.forwarded) return renew();
+    if (request.ifBusy) throw unavailable('the leader is not busy; ask it');
+    requireCoordination(consensus);
+    if (isLeader(consensus)) return this.#keepAlive(consensus, request, caller);
+    const forwarded = this.#forwardedRequests.forward(consensus, request, caller);
+    return unlessLeaderIsBusy(this.#components, forwarded, renew);
   }
 
   #keepAlive(

@@ -61,6 +61,8 @@ export class Sessions {
   #isLoaded = false;
   /** The number of stored sessions when `load` began, and 0 after it. */
   #unread = 0;
+  /** The time from which the sessions that `load` has yet to read count their times to live. */
+  #unreadSince = 0;
   /** Whether the sessions owned no keys when `load` began, so that all their keys are counted. */
   #beganWithoutKeys = false;
   #hasLoadFailed = false;
@@ -93,9 +95,12 @@ export class Sessions {
   async load(signal: AbortSignal, delayMs: number = 0): Promise<void> {
     this.#hasLoadFailed = false;
     this.#advancedAt = this.#clock.now();
-    const beganAt = this.#now;
+    this.#unreadSince = this.#now;
     this.#beganWithoutKeys = this.#counts.ownedKeys === 0;
-    this.#unread = this.#counts.sessions;
+    this.#unread = this.#counts.sessions.size;
+    // The first write of this leader may be a long step.
+    for (const id of this.#counts.sessions)
+      if (!this.#endedWhileLoading.has(id)) this.#mirror.add(id);
     const canWait = this.#beganWithoutKeys && this.#unread < MAX_SESSIONS / 2;
     // The counts are reset, because an earlier call may have failed halfway.
     for (const session of this.#live.values()) Object.assign(session, NO_USAGE);
@@ -107,7 +112,7 @@ export class Sessions {
     try {
       if (canWait && delayMs > 0) await sleep(this.#clock, delayMs, signal);
       for await (const { key, value } of sessions) {
-        this.opened(sessionIn(key), decodeNumber(value), beganAt);
+        this.opened(sessionIn(key), decodeNumber(value), this.#unreadSince);
       }
       for await (const key of owned) {
         const { session, owned: name } = ownershipIn(key);
@@ -233,8 +238,8 @@ export class Sessions {
   #takeRenewals(): void {
     for (const text of this.#mirror.takeRenewed()) {
       const session = this.#live.get(text);
-      if (session?.endsAt === UNKNOWN_END || session === undefined) continue;
-      this.opened(session.id, session.ttlMs);
+      if (session?.endsAt === UNKNOWN_END || session === undefined) this.#unreadSince = this.#time;
+      else this.opened(session.id, session.ttlMs);
     }
   }
 

@@ -31,6 +31,8 @@ export class Tally implements KeyCounter {
   all = 0;
   /** The number of records of each kind, indexed by `kindOf(key)`. */
   readonly kinds: Float64Array = new Float64Array(256);
+  /** The ids of the sessions as Latin-1 text. A new leader needs them before any ordered read. */
+  readonly sessions: Set<string> = new Set();
   deadlines = 0;
   /** By Redis database: the numbers of deadlines, and the sums of their times. */
   readonly expiring: Record<'deadlines' | 'dues', Record<ClockName, number>>[] = Array.from(
@@ -42,12 +44,14 @@ export class Tally implements KeyCounter {
     Object.assign(this, new Tally());
   }
 
-  /** Counts the key from `start` to `end`. A start counts millions, so this makes no object. */
+  /** Counts the key from `start` to `end`. A start counts millions, so most make no object. */
   add(bytes: Uint8Array, start: number, end: number, by: 1 | -1): void {
     if (!isSystemKey(bytes, start) || end - start < SYSTEM_KEYS.gte.length) return;
     this.all += by;
     const kind = end - start < TAG_BYTES ? 0 : kindOf(bytes, start);
     this.kinds[kind]! += by;
+    if (kind === KINDS.session)
+      toggle(this.sessions, latin1(bytes.subarray(start + TAG_BYTES, end)));
     const clock = clockOfKind(kind);
     const keyStart = start + TAG_BYTES + 8;
     if (clock === undefined || end < keyStart) return;
@@ -58,6 +62,11 @@ export class Tally implements KeyCounter {
     deadlines[clock] += by;
     dues[clock] += by * due;
   }
+}
+
+/** Unlike an add and a delete, two calls cancel each other in either order, as the counts do. */
+function toggle(texts: Set<string>, text: string): void {
+  if (!texts.delete(text)) texts.add(text);
 }
 
 /**
@@ -102,8 +111,9 @@ export class KeyCounts {
     return database === 0 ? this.keys : this.#tally.kinds[database]!;
   }
 
-  get sessions(): number {
-    return this.#tally.kinds[KINDS.session]!;
+  /** See `Tally.sessions`. */
+  get sessions(): ReadonlySet<string> {
+    return this.#tally.sessions;
   }
 
   /** Number of keys that belong to sessions. */

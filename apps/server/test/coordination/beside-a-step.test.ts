@@ -80,6 +80,43 @@ describe.each(CLIENTS)('a client with %s', (_, size, ids) => {
   });
 });
 
+describe.each(['kill', 'hang', 'partition', 'stop', 'transfer'] as const)(
+  'after a %s of the leader',
+  (fault) => {
+    it.each(['locks', 'sessions'])(
+      'the first step of the next one costs no %s',
+      LONG,
+      async (kind) => {
+        const cluster = await start();
+        const signals: AbortSignal[] = [];
+        // The keep-alives of these clients are due at all moments of the change.
+        for (; signals.length < 16; await world.sleep(70)) {
+          const client = clientOf(cluster, [[1, 2, 3], [2], [1, 2, 3], [3]][signals.length % 4]!);
+          onTestFinished(() => client.close());
+          const session = await client.session({ ttlMs: TTL_MS });
+          const held =
+            kind === 'locks' ? await client.lock(`${signals.length}`, { session }) : session;
+          signals.push(held.signal);
+        }
+        if (fault === 'kill') cluster.killNode(1);
+        else if (fault === 'hang') cluster.processOf(1).pause(2 * STEP_MS);
+        else if (fault === 'partition') cluster.partition(1);
+        else if (fault === 'stop') void cluster.stopNode(1);
+        else cluster.node(1).internals.consensus!.raft.transfer(2, () => {});
+        await world.until('the step', () => {
+          const next = [2, 3].find(
+            (id) => cluster.node(id).internals.consensus!.coordinator.isLeading,
+          );
+          if (next !== undefined) void cluster.step(next, STEP_MS);
+          return next;
+        });
+        await world.sleep(STEP_MS + 2 * TTL_MS);
+        expect(signals.filter(({ aborted }) => aborted)).toHaveLength(0);
+      },
+    );
+  },
+);
+
 it('a write waits for a follower that is busy', LONG, async () => {
   const cluster = await start();
   // It never learns the address of the leader.

@@ -1,7 +1,7 @@
 import { MAX_CALL_KEYS, SESSION_ID_BYTES } from '@dle/protocol';
 import { LogStore } from '@dle/storage';
 import { onVirtualTime, world } from '@dle/virtual/testing';
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { Sessions } from '../../src/sessions/sessions.js';
 import { encodeNumber, sessionKey } from '../../src/state/system-keys.js';
 import { virtualDisk } from '../support/virtual-cluster.js';
@@ -11,8 +11,9 @@ onVirtualTime();
 it('a new leader opens sessions up to the limit before it has read the others, and ends them', async () => {
   await using store = await LogStore.open('/data', {}, virtualDisk(1));
   const mirror = Object.assign(new Set<string>(), { takeRenewed: () => [] });
+  const stored = new Set(Array.from({ length: 10_000 - 32 }, (_, at) => `session ${at}`));
   const sessions = new Sessions(
-    { clock: world.clock, store, mirror, counts: { sessions: 10_000 - 32, ownedKeys: 0 } },
+    { clock: world.clock, store, mirror, counts: { sessions: stored, ownedKeys: 0 } },
     0,
   );
   for (let term = 0; term < 2; term++) {
@@ -35,7 +36,7 @@ async function loadLate(store: LogStore, ownedKeys: number) {
   const id = new Uint8Array(SESSION_ID_BYTES).fill(1);
   await store.put(sessionKey(id), encodeNumber(1_000));
   const mirror = Object.assign(new Set<string>(), { takeRenewed: () => [] });
-  const counts = { sessions: 1, ownedKeys };
+  const counts = { sessions: new Set([String.fromCharCode(...id)]), ownedKeys };
   const sessions = new Sessions({ clock: world.clock, store, mirror, counts }, 0);
   void sessions.load(new AbortController().signal, 500);
   const reserve = () => sessions.reserveKey(id, Uint8Array.of(1), { keys: 0, bytes: 0 });
@@ -45,12 +46,14 @@ async function loadLate(store: LogStore, ownedKeys: number) {
 it('sessions without keys are read late, but can get keys at once, and end on time', async () => {
   await using store = await LogStore.open('/data', {}, virtualDisk(1));
   const { id, sessions, mirror, reserve } = await loadLate(store, 0);
+  const read = vi.spyOn(sessions, 'opened');
   for (let count = 0; count < MAX_CALL_KEYS; count++) {
     reserve();
     sessions.keyAdded(id, Uint8Array.of(1));
   }
   await world.sleep(400);
-  expect(mirror.size).toBe(0);
+  expect(read).not.toHaveBeenCalled();
+  expect(mirror.size).toBe(1);
   await world.sleep(500);
   expect(reserve).toThrow('a session can own at most');
   expect(sessions.advance()).toEqual([]);

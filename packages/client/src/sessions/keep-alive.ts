@@ -36,12 +36,16 @@ export function sendKeepAlive(
   const { clock, pool } = connections;
   let sentAt = 0;
   let witness: NodeConnection | undefined;
+  const asked = new Set<NodeConnection>();
   const pick = (now: number): NodeConnection | undefined => {
     const usual = pool.leaderRoute.pick(now);
-    // A witness accepts a keep-alive only while the leader is busy, so attempts alternate between a
-    // witness and the usual route to the leader.
-    const isUsual = usual !== undefined && (usual.isHealthy(now) || witness !== undefined);
-    witness = isUsual ? undefined : pool.witnesses.find();
+    // A witness accepts a keep-alive only while the leader is busy, so the usual route to the
+    // leader gets another attempt when all witnesses have refused.
+    witness = usual?.isHealthy(now) === true ? undefined : pool.witnesses.find(asked);
+    if (witness === undefined) {
+      asked.clear();
+      if (usual === undefined) witness = pool.witnesses.find();
+    } else asked.add(witness);
     return witness ?? usual;
   };
   return perform(connections, {

@@ -104,8 +104,9 @@ export interface CallComponents {
 
 /**
  * Timeout of the first attempt of an idempotent call, in milliseconds. It doubles with each
- * attempt. An attempt that is receiving its answer continues, so a large value arrives over a slow
- * connection. Calls that are not idempotent have one attempt, which lasts until the deadline.
+ * attempt that times out. An attempt that is receiving its answer continues, so a large value
+ * arrives over a slow connection. Calls that are not idempotent have one attempt, which lasts until
+ * the deadline.
  */
 const FIRST_ATTEMPT_MS = 2_000;
 
@@ -157,6 +158,7 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
   /** Until this time, the node may delay its answer to the current attempt, as in a long poll. */
   #waitsUntil = 0;
   #failedAttempts = 0;
+  #timeouts = 0;
   #connection: NodeConnection | undefined;
   /** Whether an attempt without an answer may have taken effect. */
   #mayHaveEffect: boolean;
@@ -305,7 +307,7 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
     const isMarkedRetry = this.#mayHaveEffect && retryEnvelope !== undefined;
     const remainingMs = this.#remainingMs(now);
     const patienceMs = idempotent
-      ? waitMs + Math.min(firstAttemptMs, FIRST_ATTEMPT_MS) * 2 ** this.#failedAttempts
+      ? waitMs + Math.min(firstAttemptMs, FIRST_ATTEMPT_MS) * 2 ** this.#timeouts
       : remainingMs;
     this.#connection = connection;
     this.#waitsUntil = now + waitMs;
@@ -375,6 +377,7 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
     this.#failures ??= new Map();
     const isRepeated = this.#failures.has(connection);
     const isTimeout = hasCode(error, 'DLE_TIMEOUT');
+    if (isTimeout) this.#timeouts++;
     // Keep an earlier error of the node: it says more than a timeout.
     if (!isTimeout || !isRepeated) this.#failures.set(connection, error);
     // The pool tries the nodes in turn, so a second failure of one node means that all usable nodes

@@ -27,10 +27,10 @@ export type ConnectionState =
 const MAX_DISCOVERED = 16;
 
 /**
- * If the first endpoint does not respond within this time, in milliseconds, the client connects to
+ * If no endpoint responds within this time, in milliseconds, the client connects to
  * the next one as well.
  */
-const SECOND_ENDPOINT_MS = 500;
+const NEXT_ENDPOINT_MS = 500;
 
 /**
  * Bounds of the random delay before the client connects to all endpoints, in milliseconds. This
@@ -234,10 +234,19 @@ export class ConnectionPool {
     if (this.#isStarted || this.#closed) return;
     this.#isStarted = true;
     this.#endpoints[this.#first]!.start();
-    this.#afterDelay(SECOND_ENDPOINT_MS, () => {
-      const next = (this.#first + 1) % this.#endpoints.length;
-      if (!this.#isResponsive()) this.#endpoints[next]!.start();
+    this.#connectNext(1);
+  }
+
+  #connectNext(offset: number): void {
+    const { length } = this.#endpoints;
+    this.#afterDelay(NEXT_ENDPOINT_MS, () => {
+      const isSilent = !this.#isResponsive();
+      if (isSilent) this.#endpoints[(this.#first + offset) % length]!.start();
       if (this.#endpoints[this.#first]!.isConnecting) this.#callWitnesses();
+      if (isSilent && offset + 1 < length) {
+        this.#connectNext(offset + 1);
+        return;
+      }
       const jitterMs = randomBelow(this.#components.random, MAX_CONNECT_ALL_MS);
       this.#afterDelay(MIN_CONNECT_ALL_MS + jitterMs, () => {
         this.#connectAll();

@@ -19,6 +19,7 @@ export interface WitnessesComponents extends ConnectionComponents {
 export class Witnesses {
   readonly #components: WitnessesComponents;
   readonly #connections = new Map<string, NodeConnection>();
+  #turn = 0;
 
   constructor(components: WitnessesComponents) {
     this.#components = components;
@@ -35,10 +36,13 @@ export class Witnesses {
     }
   }
 
-  /** Returns a witness that responds. */
-  find(): NodeConnection | undefined {
+  /** Returns a witness that responds. They take turns, because one may be cut off from the rest. */
+  find(except?: ReadonlySet<NodeConnection>): NodeConnection | undefined {
     const now = this.#components.clock.now();
-    return [...this.#connections.values()].find((connection) => connection.isHealthy(now));
+    const usable = [...this.#connections.values()].filter(
+      (one) => one.isHealthy(now) && !except?.has(one),
+    );
+    return usable[this.#turn++ % usable.length];
   }
 
   /** Closes the connections that have not been used for `ms` milliseconds. */
