@@ -23,7 +23,7 @@ export {
 export { copyBytes } from './copy-bytes.js';
 export type { Keyspace } from './keyspace.js';
 export { isNativeKey } from './native-keys.js';
-export { CLIENT_LEFT, isDropped, STALE_MS, TWO_LEADERS } from './port/dropped.js';
+export { CLIENT_LEFT, drops, isDropped, STALE_MS, TWO_LEADERS } from './port/dropped.js';
 export { nodeInNumbers } from './port/node-numbers.js';
 export type { PeerRequestName } from './port/peer-request-words.js';
 export { SubscriberCounts } from './port/pubsub/subscriber-counts.js';

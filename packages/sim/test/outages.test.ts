@@ -1,6 +1,7 @@
 import { rounds } from '@dle/common/testing';
 import { expect, it } from 'vitest';
 import { runExpiry } from '../src/workloads/expiry-run.js';
+import { runPoison } from '../src/workloads/poison-run.js';
 import { runRecovery } from '../src/workloads/recovery-run.js';
 
 const LONG = { tags: 'long', timeout: 1_800_000 };
@@ -25,4 +26,8 @@ it('a recovery keeps the acknowledged writes of all survivors', LONG, async () =
   expect(runs.every(({ kept }) => kept > 0)).toBe(true);
   expect(runs.some(({ hadLongerLog }) => hadLongerLog)).toBe(true);
   expect(runs.some(({ wasJoint }) => wasJoint)).toBe(true);
+});
+
+it('a pipeline has no gap behind a script during which two leaders are lost', LONG, async () => {
+  expect(await runAll(rounds(6), runPoison)).toContain(1);
 });

@@ -1,6 +1,6 @@
 import { assert, type DleError } from '@dle/common';
 import { errorReply, type Protocol, type ReplyRest, type RunOptions, type Step } from '@dle/redis';
-import { hasBlocked } from '@dle/redis/internal';
+import { hasBlocked, isDropped } from '@dle/redis/internal';
 import type { Caller } from '../access/access.js';
 import type { StepsCall, StepsResult } from '../redis-steps/steps-write.js';
 import { thresholds } from '../shared/thresholds.js';
@@ -167,27 +167,30 @@ export class Call implements RedisWrite {
     this.found = found;
   }
 
-  /** Answers the first steps. The port gets the others back, and may send them again. */
-  done(replies: readonly Uint8Array[], rest?: ReplyRest): void {
-    const { steps } = this;
-    this.isWhole =
-      replies.length === steps.length && rest === undefined && !hasBlocked(steps, replies);
-    this.#answer(replies, rest);
-  }
-
-  /** Answers all steps behind `replies` with the error. No later call of the connection starts. */
-  drop(error: DleError, replies: readonly Uint8Array[] = []): void {
+  /**
+   * Answers the step behind `replies` with the error. If a fault has held up the call, the later
+   * steps get that error too. Otherwise it may concern only one step, and the port gets the others
+   * back.
+   */
+  fail(error: DleError, replies: readonly Uint8Array[] = []): void {
     const isKnown = this.state === 'queued' || replies === this.found;
     assert(isKnown || error.effect === 'unknown', 'the error of a call in doubt says so');
     const reply = errorReply(error);
-    this.#answer(this.steps.map((_, at) => replies[at] ?? reply));
+    const length = mayRetry(error) ? this.steps.length : replies.length + 1;
+    this.done(Array.from({ length }, (_, at) => replies[at] ?? reply));
   }
 
-  #answer(replies: readonly Uint8Array[], rest?: ReplyRest): void {
-    const { state, next } = this;
+  /**
+   * Answers the first steps. The port gets the others back, and may send them again. Every call
+   * ends here, and its replies alone decide whether the next call may run.
+   */
+  done(replies: readonly Uint8Array[], rest?: ReplyRest): void {
+    const { state, next, steps } = this;
     assert(state !== 'answered', 'a call is answered once');
     assert(state !== 'starting' && state !== 'fencing', 'nothing is pending for an answered call');
     assert(this.previous === undefined, 'the calls of a connection are answered in their order');
+    const isComplete = replies.length === steps.length && rest === undefined;
+    this.isWhole = isComplete && !hasBlocked(steps, replies) && !isDropped(replies.at(-1)!);
     this.state = 'answered';
     this.attempt = undefined;
     this.#done(replies, rest);

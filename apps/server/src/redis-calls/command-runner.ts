@@ -1,17 +1,9 @@
 import { assert, DleError, isDleError, type Random } from '@dle/common';
 import type { EarlierCall, SessionCall } from '@dle/protocol';
-import { errorReply, type QueuedCall, type RunOptions, type Step } from '@dle/redis';
-import {
-  CLIENT_LEFT,
-  isBasic,
-  isDropped,
-  isListing,
-  STALE_MS,
-  TWO_LEADERS,
-} from '@dle/redis/internal';
-import { NOT_IN_MEMORY } from '@dle/storage/internal';
+import type { QueuedCall, RunOptions, Step } from '@dle/redis';
+import { CLIENT_LEFT, drops, isBasic, isListing, STALE_MS, TWO_LEADERS } from '@dle/redis/internal';
 import type { Consensus } from '../consensus/raft-runner.js';
-import { OUT_OF_ORDER } from '../redis-steps/call-chains.js';
+import { isRoutine } from '../redis-steps/refusals.js';
 import type { SettleSteps, StepsCall, StepsResult } from '../redis-steps/steps-write.js';
 import { unavailable, upgradeNotFinished } from '../shared/errors.js';
 import { LEVELS, levelOf } from '../shared/level.js';
@@ -134,8 +126,8 @@ export class CommandRunner {
   /** Begins an attempt of the oldest call of a connection. */
   #start(call: Call, how: 'merged' | 'alone' | 'withoutSlot'): void {
     const lostTerm = this.#suspects.termOf(call.steps);
-    if (call.isAbandoned(this.leaderTerm())) this.#drop(call, CLIENT_LEFT);
-    else if (lostTerm === FATAL) call.done([errorReply(TWO_LEADERS)]);
+    if (call.isAbandoned(this.leaderTerm())) this.#giveUp(call, CLIENT_LEFT);
+    else if (lostTerm === FATAL) this.#giveUp(call, TWO_LEADERS);
     else {
       call.start();
       if (call.isRead || how === 'withoutSlot') this.#send(call, [call], undefined);
@@ -282,7 +274,7 @@ export class CommandRunner {
     }
     const hasEnded = slot !== undefined && error.code === 'DLE_SESSION_ENDED';
     this.#release(attempt, hasEnded);
-    if (isUnknown && !calls[0]!.isRead) for (const call of calls) call.drop(error);
+    if (isUnknown && !calls[0]!.isRead) for (const call of calls) call.fail(error);
     else if (slot !== undefined && lacksRoom(error) && calls.length === 1 && after === undefined)
       this.#startAgain(calls, 'withoutSlot');
     else if (hasEnded || (after !== undefined && !isFault(error)))
@@ -314,7 +306,7 @@ export class CommandRunner {
         call.refusedAt = undefined;
         if (call.state === 'fenced') this.#answerFenced(call);
         else if (patientClock.now() - call.failedAt! > waits.unknownOutcomeMs)
-          this.#drop(call, unavailable('no leader has committed the command in time; try again'));
+          this.#giveUp(call, unavailable('no leader has committed the command in time; try again'));
         else this.#start(call, 'merged');
       }
     });
@@ -322,8 +314,8 @@ export class CommandRunner {
 
   #answerFenced(call: Call): void {
     const found = call.found!;
-    if (found instanceof DleError) call.drop(found);
-    else if (found.length < call.steps.length && call.isGone?.()) call.drop(CLIENT_LEFT, found);
+    if (found instanceof DleError) call.fail(found);
+    else if (found.length < call.steps.length && call.isGone?.()) call.fail(CLIENT_LEFT, found);
     else call.done(found);
   }
 
@@ -344,7 +336,7 @@ export class CommandRunner {
       call.failedAt ??= now;
       call.refusedAt ??= now;
       if (isMerged || !mayRetry(error) || now - call.refusedAt >= waits.leaderMs)
-        this.#drop(call, error);
+        this.#giveUp(call, error);
       else clock.setTimer(() => this.#start(call, 'alone'), RETRY_MS);
     }
   }
@@ -356,15 +348,10 @@ export class CommandRunner {
     }
   }
 
-  /**
-   * Answers a queued call with an error. A permanent error may concern only the first step, so the
-   * port then gets the other steps back.
-   */
-  #drop(call: Call, error: DleError): void {
-    const reply = errorReply(error);
-    if (!mayRetry(error) && !isDropped(reply)) call.done([reply]);
+  /** Answers a queued call with an error. */
+  #giveUp(call: Call, error: DleError): void {
     // An unfinished flush has deleted some keys already.
-    else call.drop(call.from === undefined ? error : IN_DOUBT);
+    call.fail(call.from !== undefined && (mayRetry(error) || drops(error)) ? IN_DOUBT : error);
   }
 
   /** Frees the slot. `hasEnded`: the cluster does not know the session of the slot any more. */
@@ -380,8 +367,7 @@ function delay(first: Call): void {
 
 /** Whether a refusal is a fault of the cluster. A healthy cluster refuses some attempts too. */
 function isFault(error: DleError): boolean {
-  const isUsual = ({ message }: DleError): boolean => error.message.includes(message);
-  return mayRetry(error) && ![NOT_IN_MEMORY, OUT_OF_ORDER, CLIENT_LEFT].some(isUsual);
+  return mayRetry(error) && error !== CLIENT_LEFT && !isRoutine(error);
 }
 
 /** Whether an earlier unanswered call of the connection may change something. */

@@ -18,7 +18,7 @@ import {
   isReadOnly,
   type RedisPort,
 } from '@dle/redis';
-import { isListing, listingOf } from '@dle/redis/internal';
+import { drops, isListing, listingOf } from '@dle/redis/internal';
 import type { Caller } from '../access/access.js';
 import type { Permissions } from '../access/permissions.js';
 import type { ApiParts, MemberCommands } from '../api/client-api.js';
@@ -525,10 +525,10 @@ function replyLost(cause: unknown): never {
   throw new DleError('DLE_OUTCOME_UNKNOWN', message, { effect: 'unknown', cause });
 }
 
-/** Settles a failed read. A permanent error becomes the reply of the step; others fail the call. */
+/** Settles a failed read. The step's own error becomes its reply, and others fail the call. */
 function settleFailedRead(settle: SettleSteps, thrown: unknown): void {
   const error = DleError.from(thrown);
-  if (error.retryable || isUnreadable(error)) settle(error);
+  if (error.retryable || drops(error)) settle(error);
   else settle(undefined, { replies: [errorReply(error)] });
 }
 

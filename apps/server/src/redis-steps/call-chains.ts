@@ -1,14 +1,10 @@
-import { type Clock, type DleError, equalBytes } from '@dle/common';
+import { type Clock, equalBytes } from '@dle/common';
 import { type EarlierCall, MAX_SLOTS, type SessionCall } from '@dle/protocol';
-import { unavailable } from '../shared/errors.js';
 import { thresholds } from '../shared/thresholds.js';
+import { OUT_OF_ORDER } from './refusals.js';
 
 /** A link is forgotten after one to two times this many milliseconds. */
 const KEPT_MS = 1_000;
-
-export const OUT_OF_ORDER: DleError = unavailable(
-  'the commands in front of these have not all run; try again',
-);
 
 /**
  * The leader's record of a call with a slot, which the next call of the connection is chained to.

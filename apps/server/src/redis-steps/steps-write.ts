@@ -12,6 +12,7 @@ import {
 } from '@dle/redis';
 import {
   checkReplyFits,
+  drops,
   hasBlocked,
   hasScript,
   isFlush,
@@ -35,11 +36,12 @@ import { unavailable } from '../shared/errors.js';
 import { thresholds } from '../shared/thresholds.js';
 import { type Batch, EntryDraft, type Write } from '../state/batch.js';
 import { LargeDraft, needsUpgrade } from '../state/large-draft.js';
-import { isUnreadable, type LatestState } from '../state/latest-state.js';
+import type { LatestState } from '../state/latest-state.js';
 import { FLUSH_KEY } from '../state/system-keys.js';
 import type { ChainLink } from './call-chains.js';
 import { joinReplies, readReplies } from './encoding.js';
 import { type LeaderParts, RedisKeyspace } from './redis-keyspace.js';
+import { COLD_GROUP } from './refusals.js';
 import { StepsRehearsal } from './rehearse-steps.js';
 import { watchedBy } from './watched-keys.js';
 
@@ -119,7 +121,7 @@ export interface EvaluatedSteps extends StepsResult {
  * returns a fresh keyspace. In the mode `fitted`, these steps have just fitted into one turn, so
  * all of them run again. In the mode `waits`, a cold record of any step ends the whole attempt.
  *
- * @throws DleError if the first step should be retried, here or at another node
+ * @throws DleError if the first step is dropped, or should be retried here or at another node
  */
 export function runSteps(
   call: Pick<StepsCall, 'steps' | 'protocol' | 'slot' | 'from' | 'readsWhole' | 'memberScale'>,
@@ -168,17 +170,17 @@ export function runSteps(
       if (thrown === LARGE_READ)
         return { replies, isLargeRead: true, keyspace: undefined, changing };
       const error = DleError.from(thrown);
-      const isTransient = error.retryable || isUnreadable(error);
+      const endsCall = error.retryable || drops(error);
       const isChanged = keys.version !== version || keyspace.clearsFrom !== undefined;
-      if ((isTransient || isChanged) && at > 0) {
+      if ((endsCall || isChanged) && at > 0) {
         // The changes of the failed step cannot be separated from those of the earlier steps, so
         // these run again on a fresh keyspace. They have taken little time.
         const before = runSteps({ ...call, steps: steps.slice(0, at) }, begin, state, 'fitted');
-        const isFinal = !isTransient && keyspace.clearsFrom === undefined;
+        const isFinal = !endsCall && keyspace.clearsFrom === undefined;
         if (!isFinal || before.replies.length < at) return before;
         return { ...before, replies: [...before.replies, errorReply(error)] };
       }
-      if (isTransient) throw error;
+      if (endsCall) throw error;
       if (isChanged) return refused(error);
       reply = errorReply(error);
     } finally {
@@ -251,7 +253,7 @@ class StepsWrite implements Write {
       this.#hasWaited = !isRefused;
       if (!isRefused) throw thrown;
       this.#call.evaluated?.();
-      throw thrown === NOT_IN_MEMORY ? unavailable(NOT_IN_MEMORY.message) : thrown;
+      throw thrown === NOT_IN_MEMORY ? COLD_GROUP : thrown;
     }
     this.#call.evaluated?.();
     const done = this.#result?.replies.length ?? 0;

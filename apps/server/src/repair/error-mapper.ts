@@ -63,7 +63,9 @@ export class ErrorMapper {
     if (raft === undefined || raft.stopped !== undefined || raft.core.leader !== 0) return error;
     const unreachable = this.#others().flatMap((id) => transport?.peer(id)?.absence ?? []);
     if (unreachable.length === 0) return error;
-    return unavailable(`${error.message}. This node cannot reach ${unreachable.join('; ')}`, error);
+    const message = `${error.message}. This node cannot reach ${unreachable.join('; ')}`;
+    const { code, details } = error;
+    return new DleError(code, message, { retryable: true, cause: error, details });
   }
 
   #askAnother(error: DleError, what: string): DleError {

@@ -1,7 +1,9 @@
 /** What has run of a connection is a beginning of what it has sent, and nothing runs late. */
 import { DleError } from '@dle/common';
 import { onVirtualTime, world } from '@dle/virtual/testing';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { RedisKeyspace } from '../../src/redis-steps/redis-keyspace.js';
+import { isRoutine, OUT_OF_ORDER } from '../../src/redis-steps/refusals.js';
 import { fill, KEY_NAMES, READ_MS, startColdCluster, VALUE } from '../replica/cold-cluster.js';
 import { RawConnection, type Value } from './raw-connection.js';
 import { interceptSteps, startRedisCluster } from './redis-cluster.js';
@@ -58,17 +60,37 @@ describe('behind a dropped command', () => {
     expect(heard).toEqual(first.includes('PUBLISH c early') ? ['early'] : []);
   });
 
-  it.each(['DLE_MEMBER_REMOVED', 'DLE_IO', 'DLE_CORRUPT', 'DLE_STORAGE_POISONED'] as const)(
-    'nothing takes effect either if no retry can end the fault: %s',
-    async (code) => {
-      const { redis } = await startRedisCluster(1);
-      const subscriber = await RawConnection.open(1, 'SUBSCRIBE c');
-      const connection = await openAt(1);
-      refuseJob(new DleError(code, 'the node has failed'));
-      connection.pipeline(['HSET job a 1', 'PUBLISH c late', 'RPUSH queue 1']);
+  it.each([
+    'DLE_MEMBER_REMOVED',
+    'DLE_IO',
+    'DLE_CORRUPT',
+    'DLE_STORAGE_POISONED',
+    'DLE_INTERNAL',
+    'DLE_BAD_FRAME',
+    'DLE_FORMAT',
+  ] as const)('nothing takes effect either if no retry can end the fault: %s', async (code) => {
+    const { redis } = await startRedisCluster(1);
+    const subscriber = await RawConnection.open(1, 'SUBSCRIBE c');
+    const connection = await openAt(1);
+    refuseJob(new DleError(code, 'the node has failed'));
+    connection.pipeline(['HSET job a 1', 'PUBLISH c late', 'RPUSH queue 1']);
+    await world.until('all replies', () => connection.heard.length === 3);
+    expect(connection.heard[0]).toContain(code);
+    expect([await redis.exists('queue'), subscriber.pushes]).toEqual([0, []]);
+  });
+
+  it.each([1, 2])(
+    'nothing takes effect if the leader fails within a step of node %d',
+    async (id) => {
+      const { redis } = await startRedisCluster(3);
+      const connection = await openAt(id);
+      const spy = vi.spyOn(RedisKeyspace.prototype, 'create').mockImplementation(() => {
+        throw new RangeError('Array buffer allocation failed');
+      });
+      onTestFinished(() => spy.mockRestore());
+      connection.pipeline(['SET before 1', 'HSET job a 1', 'SET behind 1']);
       await world.until('all replies', () => connection.heard.length === 3);
-      expect(connection.heard[0]).toContain(code);
-      expect([await redis.exists('queue'), subscriber.pushes]).toEqual([0, []]);
+      expect(await redis.mget('before', 'behind')).toEqual(['1', null]);
     },
   );
 
@@ -118,6 +140,13 @@ describe('behind a dropped command', () => {
     await world.until('the end', () => connection.isClosed);
     expect([connection.heard[1], subscriber.pushes]).toEqual([expect.stringMatching(/^-LOAD/), []]);
   });
+});
+
+it('a routine refusal is known by its reason, and by its text only if it has none', () => {
+  const { code, message, details } = OUT_OF_ORDER;
+  expect(isRoutine(new DleError(code, 'another text', { details }))).toBe(true);
+  expect(isRoutine(new DleError(code, message))).toBe(true);
+  expect(isRoutine(new DleError(code, message, { details: { reason: 'other' } }))).toBe(false);
 });
 
 it('an error of a command itself stops no pipeline', async () => {

@@ -1,5 +1,5 @@
-import { DleError, isDleError } from '@dle/common';
-import { errorReply, failureOf, isRetryableReply } from '../protocol/errors.js';
+import { DleError, type DleErrorCode } from '@dle/common';
+import { errorReply, failureOf } from '../protocol/errors.js';
 
 /*
  * What has run of a connection is a beginning of what it has sent. A command is **dropped** if it
@@ -30,11 +30,31 @@ export const BEHIND_DROPPED: Uint8Array = errorReply(
   ),
 );
 
+/**
+ * The errors that a command owes to itself, to its caller or to a lack of space. Every other error
+ * drops it, so a new error is safe until someone lists it here.
+ */
+const OWN_CODES = new Set<DleErrorCode>([
+  'DLE_ABORTED',
+  'DLE_FORBIDDEN',
+  'DLE_INVALID_ARGUMENT',
+  'DLE_KEY_TOO_LARGE',
+  'DLE_LIMIT',
+  'DLE_READ_ONLY',
+  'DLE_UNAUTHENTICATED',
+  'DLE_UNSUPPORTED',
+  'DLE_VALUE_TOO_LARGE',
+]);
+
+/** Whether this error drops its command. The port, its node and the leader all decide by this. */
+export function drops(error: DleError): boolean {
+  const { code, effect, retryable } = error;
+  if (effect === 'unknown' || error === TWO_LEADERS) return true;
+  return code !== 'DLE_DISK_FULL' && (retryable || !OWN_CODES.has(code));
+}
+
 /** Whether this is the reply of a dropped command. */
 export function isDropped(reply: Uint8Array): boolean {
   const error = failureOf(reply);
-  if (error === undefined) return false;
-  if (error.effect === 'unknown' || isRetryableReply(reply) || error === TWO_LEADERS) return true;
-  // No retry at this node ends these faults, but they are not the command's own either.
-  return isDleError(error, 'DLE_MEMBER_REMOVED', 'DLE_IO', 'DLE_CORRUPT', 'DLE_STORAGE_POISONED');
+  return error !== undefined && drops(error);
 }

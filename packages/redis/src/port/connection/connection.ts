@@ -482,6 +482,7 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
   /** Runs the next piece of a command that the port answers itself. */
   #continue(work: PortWork, now: number): void {
     let reply: Uint8Array;
+    let isOwn = false;
     try {
       const { done, value } = work.next();
       this.client.work.runMs += this.host.now() - now;
@@ -492,6 +493,8 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
       reply = value;
     } catch (error) {
       reply = failure(error);
+      // The faults of a cluster are all `DleError`s.
+      isOwn = !(error instanceof DleError);
     }
     if (work === this.#blocked) {
       this.#blocked = undefined;
@@ -503,8 +506,7 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
     }
     assert(this.#pipeline.length === 0, 'the reply of work of the port is the next one');
     // A `WATCH` whose keys do not fit into memory aborts only its transaction.
-    const isOwn =
-      this.client.lastCommand === 'watch' && failureOf(reply)?.code === 'DLE_OVERLOADED';
+    isOwn ||= this.client.lastCommand === 'watch' && failureOf(reply)?.code === 'DLE_OVERLOADED';
     this.#pipeline.isBroken ||= !isOwn && isDropped(reply);
     this.#reader.endWork();
     this.#tally.answered([reply], false, this.#reader.workBeganAt);
