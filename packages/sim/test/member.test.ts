@@ -284,10 +284,52 @@ describe('the recovery of a RaftMember', () => {
       await recover(leader);
       await leader.start();
       await expect(recover(old)).rejects.toThrow(leader.address);
+      old.isLeftBehind = true;
       await old.start();
       await expect(leader.member!.addMember(old.address)).rejects.toThrow('an empty directory');
       await leader.propose();
       expect(cluster.warnings.join()).toContain('belongs to cluster');
+    }),
+  );
+
+  it(
+    'stops an old majority for good, also at a later member and after a second recovery',
+    on(5, async (cluster, survivor, later, ...old) => {
+      for (const host of cluster.hosts) host.stop();
+      await recover(survivor);
+      later.wipe();
+      await Promise.all([survivor.start(), later.start()]);
+      await survivor.member!.addMember(later.address);
+      await later.propose();
+      survivor.stop();
+      await recover(later);
+      await later.start();
+      for (const host of old) host.isLeftBehind = true;
+      await Promise.all(old.map((host) => host.start()));
+      for (const host of old) {
+        await expect(host.propose()).rejects.toMatchObject({ code: 'DLE_MEMBER_REMOVED' });
+      }
+      await later.propose();
+      for (const host of cluster.hosts) host.stop('crash');
+      await Promise.all(old.map((host) => host.start()));
+      expect(old.map(({ member, dismissals }) => member ?? dismissals)).toEqual([2, 2, 2]);
+    }),
+  );
+
+  it(
+    'is named once a majority has started empty, and not while a disk may come back',
+    on(3, async (cluster, survivor, wiped, absent) => {
+      const warnings = () => cluster.warnings.filter((line) => line.includes('quorum is lost'));
+      absent.stop();
+      wiped.wipe();
+      await wiped.start();
+      await cluster.world.sleep(15_000);
+      expect(warnings()).toEqual([]);
+      absent.wipe();
+      await absent.start();
+      await expect(survivor.propose()).rejects.toThrow(/quorum is lost.*RaftMember.recover/);
+      await expect(wiped.read()).rejects.toThrow('RaftMember.recover');
+      expect([...new Set(warnings())]).toEqual([expect.stringContaining(absent.address)]);
     }),
   );
 

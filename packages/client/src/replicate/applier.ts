@@ -93,6 +93,10 @@ export class Applier<Command> {
     return this.#place;
   }
 
+  get hasTransactions(): boolean {
+    return this.#components.machine.transaction !== undefined;
+  }
+
   /** Whether the caller runs inside `apply`. */
   get isApplying(): boolean {
     return this.#isApplying;

@@ -198,8 +198,10 @@ export class CommandFeed {
   async #apply(groups: readonly LoggedGroup[]): Promise<void> {
     const { applier, runtime, signal } = this.#components;
     const { clock } = runtime;
+    // A transaction names its end before it begins, so it cannot end by time.
+    const most = applier.hasTransactions ? TRANSACTION_COMMANDS : 1;
     for (let from = 0, to = 0; from < groups.length; from = to) {
-      for (let commands = 0; to < groups.length && commands < TRANSACTION_COMMANDS; to++) {
+      for (let commands = 0; to < groups.length && commands < most; to++) {
         commands += groups[to]!.commands.length;
       }
       while (applier.pause !== undefined) await applier.pause;

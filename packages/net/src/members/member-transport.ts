@@ -2,6 +2,7 @@ import {
   type Clock,
   checkOptions,
   DleError,
+  isDleError,
   type Logger,
   type OptionNames,
   type Random,
@@ -38,6 +39,8 @@ export interface MemberTransportOptions {
    * requests with all nodes, and messages only with other nodes without a name.
    */
   readonly cluster?: string | undefined;
+  /** The clusters that this one has replaced. Their nodes are refused with `DLE_MEMBER_REMOVED`. */
+  readonly replaced?: readonly string[] | undefined;
   /** `cert`, `key` and `ca`. Each side must then show a certificate that `ca` has signed. */
   readonly tls?: TlsMaterial | undefined;
   /** The timeout for connecting, in milliseconds. Default 2,000. */
@@ -62,6 +65,7 @@ const OPTIONS: OptionNames<MemberTransportOptions> = {
   id: true,
   address: true,
   cluster: true,
+  replaced: true,
   tls: true,
   connectTimeoutMs: true,
 };
@@ -151,6 +155,12 @@ export class MemberTransport {
   contactAt(address: string): Contact | undefined {
     const rpc = this.#peers.get(address)?.get('control')?.rpc;
     return rpc && this.#contactOf(rpc);
+  }
+
+  /** Returns the error with which the node at an address of `setPeers` refuses to connect, if any. */
+  refusalAt(address: string): DleError | undefined {
+    const error = this.#peers.get(address)?.get('control')?.lastError;
+    return error?.code === 'DLE_HELLO_REFUSED' && isDleError(error.cause) ? error.cause : undefined;
   }
 
   /** The nodes that have opened a connection to this node. */
@@ -243,7 +253,7 @@ export class MemberTransport {
   }
 
   #welcome(hello: Hello, peerTls: PeerTls | undefined): Welcome {
-    const { id, address, cluster, tls } = this.#options;
+    const { id, address, cluster, replaced, tls } = this.#options;
     if (
       tls !== undefined &&
       (peerTls?.certificate === undefined || peerTls.problem !== undefined)
@@ -253,6 +263,10 @@ export class MemberTransport {
     }
     if (hello.role !== 'member' || hello.node === undefined) {
       throw new DleError('DLE_HELLO_REFUSED', `${address} is a port for members, not for clients`);
+    }
+    if (hello.cluster !== undefined && replaced?.includes(hello.cluster)) {
+      const message = `${address} belongs to cluster ${cluster}, which has replaced ${hello.cluster} in a recovery`;
+      throw new DleError('DLE_MEMBER_REMOVED', message);
     }
     if (cluster !== undefined && (hello.cluster ?? cluster) !== cluster) {
       const message = `${address} belongs to cluster ${cluster}, not ${hello.cluster}: check the addresses`;

@@ -1,9 +1,12 @@
 import { type Clock, DleError } from '@dle/common';
+import { quickNow } from '@dle/common/internal';
 import type { RaftCore } from '../core/raft-core.js';
 import type { StateMachine } from './ports.js';
 
-/** Number of entries that are applied in one event-loop turn. They take a few milliseconds. */
-export const MAX_ENTRIES_PER_TURN = 4_096;
+/** The most entries of one call of `apply`. A store needs a few milliseconds for them. */
+const MAX_ENTRIES_PER_CALL = 4_096;
+/** The state machine gets this many milliseconds before the event loop runs again. */
+export const SLICE_MS = 10;
 
 export interface ApplierComponents {
   readonly stateMachine: StateMachine;
@@ -21,6 +24,9 @@ export class Applier {
   readonly #applied: (index: number) => void;
   readonly #failed: (error: DleError) => void;
   #commit = 0;
+  /** What is left of the slice. A leader can commit many times in one turn. */
+  #leftMs = SLICE_MS;
+  #pausesAt = 0;
   #isDeferred = false;
   /** Whether the last attempt has left committed entries unapplied. */
   #isBehind = false;
@@ -68,19 +74,35 @@ export class Applier {
   }
 
   #apply(): void {
-    const { stateMachine, core } = this.#components;
+    const { stateMachine, clock } = this.#components;
     if (stateMachine.appliedIndex >= this.#commit) return;
-    const last = Math.min(this.#commit, stateMachine.appliedIndex + MAX_ENTRIES_PER_TURN);
+    if (this.#leftMs > 0) {
+      this.#pausesAt = quickNow(clock) + this.#leftMs;
+      this.#applySome();
+      this.#leftMs = this.#pausesAt - quickNow(clock);
+    }
+    if (!this.#isDeferred && stateMachine.appliedIndex < this.#commit) this.#defer();
+  }
+
+  #applySome(): void {
+    const { stateMachine, core } = this.#components;
+    const last = Math.min(this.#commit, stateMachine.appliedIndex + MAX_ENTRIES_PER_CALL);
     const wanted = core.groups.endAtOrAfter(last);
     const ready = stateMachine.readyUpTo?.(wanted, this.#applyDeferred) ?? wanted;
     this.#isDeferred = ready < wanted;
     const index = this.#isDeferred ? core.groups.endAtOrBefore(ready) : wanted;
     this.#isBehind = index < this.#commit;
     if (index <= stateMachine.appliedIndex) return;
-    stateMachine.apply(index);
+    if (stateMachine.canPause) stateMachine.apply(index, this.#shouldPause);
+    else stateMachine.apply(index);
+    this.#isBehind = stateMachine.appliedIndex < this.#commit;
     this.#applied(stateMachine.appliedIndex);
-    if (ready === wanted && stateMachine.appliedIndex < this.#commit) this.#defer();
   }
+
+  readonly #shouldPause = (index: number): boolean => {
+    const { clock, core } = this.#components;
+    return quickNow(clock) >= this.#pausesAt && core.groups.endAtOrAfter(index) === index;
+  };
 
   #defer(): void {
     this.#isDeferred = true;
@@ -89,6 +111,7 @@ export class Applier {
 
   readonly #applyDeferred = (): void => {
     this.#isDeferred = false;
+    this.#leftMs = SLICE_MS;
     if (this.#isStopped) return;
     try {
       this.#apply();

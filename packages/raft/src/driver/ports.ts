@@ -244,13 +244,19 @@ export interface StateMachine {
    */
   readyUpTo?(index: number, retry: () => void): number;
 
+  /** Whether `apply` takes `shouldPause`. Set it if 4,096 entries can take long to apply. */
+  readonly canPause?: boolean | undefined;
+
   /**
    * Applies the committed entries from `appliedIndex + 1` to `index`, in order and synchronously.
    * It must be deterministic: all nodes that have applied the same index have the same state,
    * however the entries were divided into calls. An entry that cannot take effect must have no
    * effect on any node, and must not throw. If `apply` throws, the node stops.
+   *
+   * @param shouldPause gets the index of an entry that has just been applied. If it returns true,
+   *   `apply` may return with that `appliedIndex`, and the driver continues in a later turn.
    */
-  apply(index: number): void;
+  apply(index: number, shouldPause?: (appliedIndex: number) => boolean): void;
 }
 
 /**

@@ -2,7 +2,7 @@
 
 import { bytesOf, DleError, equalBytes, MAX_VALUE_BYTES, toBytes } from '@dle/common';
 import type { LogStore } from '@dle/storage';
-import { RecordKind, recordBytes } from '@dle/storage/internal';
+import { RecordKind, type RecordView, recordBytes } from '@dle/storage/internal';
 import type { StateMachine } from '../driver/ports.js';
 import type { LogProposal } from './log-proposal.js';
 
@@ -40,6 +40,7 @@ export interface CommandMachineOptions {
 
 /** The state machine for the entries of `commandProposal`. `store` is that of the `RaftLog`. */
 export class CommandMachine implements StateMachine {
+  readonly canPause: boolean = true;
   readonly #store: LogStore;
   readonly #apply: CommandMachineOptions['apply'];
   /** The commands up to this index are skipped. */
@@ -96,19 +97,24 @@ export class CommandMachine implements StateMachine {
     this.#savedIndex = Math.max(this.#savedIndex, index);
   }
 
-  apply(index: number): void {
+  apply(index: number, shouldPause?: (appliedIndex: number) => boolean): void {
     const store = this.#store;
-    const from = Math.max(this.#appliedIndex, this.#storedIndex) + 1;
-    if (from <= index) {
-      store.log.entries.visit(from, index, (batch, first, last) => {
-        batch.slice(first, last).forEachRecord(({ kind, key, value, index: at }) => {
-          if (kind === RecordKind.put && equalBytes(key, KEY))
-            this.#apply(new Uint8Array(value), at);
-        });
-      });
+    let current = Math.max(this.#appliedIndex, this.#storedIndex) + 1;
+    let end = index;
+    const applyRecord = ({ kind, key, value, index: at }: RecordView): void => {
+      if (at > current && at <= end && shouldPause?.(at - 1)) end = at - 1;
+      if (at > end) return;
+      current = at;
+      if (kind === RecordKind.put && equalBytes(key, KEY)) this.#apply(new Uint8Array(value), at);
+    };
+    // The spans double, so that a pause wastes the reading of no more entries than were applied.
+    for (let from = current, span = 2; from <= end; from += span, span *= 2) {
+      store.log.entries.visit(from, Math.min(end, from + span - 1), (batch, first, last) =>
+        batch.slice(first, last).forEachRecord(applyRecord),
+      );
     }
     // The store can purge only entries that it has applied.
-    if (index > store.appliedIndex) store.apply(index);
-    this.#appliedIndex = index;
+    if (end > store.appliedIndex) store.apply(end);
+    this.#appliedIndex = end;
   }
 }

@@ -1,13 +1,15 @@
 import { randomId } from '@dle/common';
 import { sleep } from '@dle/common/internal';
 import type { Contact, MemberTransport } from '@dle/net';
-import type { Seat } from './membership.js';
+import { type Seat, secondName } from './membership.js';
 import type { Runtime } from './options.js';
 
 export interface Cluster {
   readonly id: string;
   /** The members of the first configuration. */
   readonly founders: readonly Seat[];
+  /** The ids that the cluster had before its recoveries. */
+  readonly replaced?: readonly string[] | undefined;
 }
 
 /** The answer to the request `identify`. */
@@ -51,7 +53,10 @@ export async function findCluster(
       self.peers.map((peer) => (peer === self.address ? self : ask(transport.contactAt(peer)))),
     );
     const caller = transport.callers.find(({ cluster }) => cluster !== undefined);
-    const found = answers.find((answer) => answer?.cluster) ?? (await ask(caller));
+    const replaced = answers.flatMap((answer) => answer?.cluster?.replaced ?? []);
+    const found =
+      answers.find((answer) => answer?.cluster && !replaced.includes(answer.cluster.id)) ??
+      (await ask(caller));
     if (found?.cluster !== undefined) return found.cluster;
     const obstacle = obstacleOf(self, answers);
     if (obstacle !== undefined) waits(obstacle);
@@ -69,7 +74,7 @@ function obstacleOf(
   for (const [at, peer] of peers.entries()) {
     const answer = answers[at];
     if (answer === undefined) return `${peer} does not answer, and a new cluster needs all peers`;
-    if (answer.address !== peer) return `${peer} calls itself ${answer.address}: use one name`;
+    if (answer.address !== peer) return secondName(peer, answer.address);
     if (String(answer.peers) !== String(peers)) {
       return `${peer} has the peers ${answer.peers}: give all members the same list`;
     }

@@ -14,6 +14,8 @@ const DRAFTS = ['snapshot.saving', 'snapshot.receiving'] as const;
 interface Identity {
   readonly address: string;
   readonly cluster: Cluster;
+  /** What a member of the cluster that has replaced this one has said. */
+  readonly dismissal?: string;
 }
 
 /**
@@ -77,9 +79,21 @@ export class MemberData {
   }
 
   /** Binds the directory to a cluster. Only a recovery changes it. */
-  async enter(cluster: Cluster): Promise<void> {
+  enter(cluster: Cluster): Promise<void> {
+    return this.#setIdentity({ address: this.address, cluster });
+  }
+
+  /** Why this directory must not run again. Undefined until `dismiss` has been called on it. */
+  get dismissal(): string | undefined {
+    return identityIn(this.#store)?.dismissal;
+  }
+
+  async dismiss(dismissal: string): Promise<void> {
+    await this.#setIdentity({ ...identityIn(this.#store)!, dismissal });
+  }
+
+  async #setIdentity(identity: Identity): Promise<void> {
     const { log } = this.#store;
-    const identity: Identity = { address: this.address, cluster };
     await log.whenFlushed(log.setLocalState(IDENTITY, toBytes(JSON.stringify(identity))));
   }
 

@@ -1,11 +1,12 @@
 import { DleError, untilAborted } from '@dle/common';
 import {
   endOfTurn,
+  quickNow,
   type Resolvers,
   SNAPSHOT_PATIENCE_MS,
   withResolvers,
 } from '@dle/common/internal';
-import { MAX_ENTRIES_PER_TURN } from '../driver/applier.js';
+import { SLICE_MS } from '../driver/applier.js';
 import type { StateMachine } from '../driver/ports.js';
 import { CommandMachine } from '../log/commands.js';
 import type { MemberData } from './member-data.js';
@@ -36,6 +37,7 @@ interface Pause {
  * pause for a snapshot, because it slows down all members for a machine that is behind.
  */
 export class MemberMachine<Result> implements StateMachine {
+  readonly canPause = true;
   readonly #components: MemberMachineComponents<Result>;
   readonly #data: MemberData;
   readonly #state: ReplicatedState<Result>;
@@ -118,8 +120,8 @@ export class MemberMachine<Result> implements StateMachine {
     return this.appliedIndex;
   }
 
-  apply(index: number): void {
-    if (this.#pause === undefined) this.#applyUpTo(index);
+  apply(index: number, shouldPause?: (appliedIndex: number) => boolean): void {
+    if (this.#pause === undefined) this.#applyUpTo(index, shouldPause);
     else this.#pause.index = index;
   }
 
@@ -128,8 +130,10 @@ export class MemberMachine<Result> implements StateMachine {
     do {
       await endOfTurn(clock);
       signal.throwIfAborted();
-      const index = Math.min(pause.index, this.stateIndex + MAX_ENTRIES_PER_TURN);
-      if (index > this.stateIndex) this.#applyUpTo(index);
+      const pausesAt = quickNow(clock) + SLICE_MS;
+      if (pause.index > this.stateIndex) {
+        this.#applyUpTo(pause.index, () => quickNow(clock) >= pausesAt);
+      }
     } while (this.stateIndex < pause.index);
     this.#pause = undefined;
     pause.retry?.();
@@ -155,9 +159,9 @@ export class MemberMachine<Result> implements StateMachine {
     }
   }
 
-  #applyUpTo(index: number): void {
-    this.#commands.apply(index);
-    this.#proposals.reached(this.#data.store.log.termAt(index));
+  #applyUpTo(index: number, shouldPause?: (appliedIndex: number) => boolean): void {
+    this.#commands.apply(index, shouldPause);
+    this.#proposals.reached(this.#data.store.log.termAt(this.stateIndex));
   }
 
   #applyCommand(tagged: Buffer, index: number): void {

@@ -1,3 +1,4 @@
+import type { DleError } from '@dle/common';
 import type { MemberTransport } from '@dle/net';
 import { membersOf } from '../core/configuration.js';
 import { majority } from '../core/quorum.js';
@@ -34,6 +35,7 @@ export interface Health {
 
 /** How long the leader keeps connecting to an address after it was last asked to add it. */
 const INVITATION_MS = 10_000;
+const IDENTIFY_MS = 2_000;
 
 /** Maps addresses to nodes. On the leader, it also adds, promotes, replaces and removes members. */
 export class Membership {
@@ -43,6 +45,8 @@ export class Membership {
   readonly #self: Seat & { readonly cluster: string };
   /** The addresses that are about to be added, each with the end of its invitation. */
   readonly #invited = new Map<string, number>();
+  /** The address by which the node at an address calls itself. It is undefined while it is asked. */
+  readonly #names = new Map<string, { readonly node: number; name?: string }>();
 
   constructor(
     runtime: Runtime,
@@ -60,6 +64,30 @@ export class Membership {
   get connected(): number[] {
     const seats = this.#seats().filter(({ node, address }) => this.#presentAt(address) === node);
     return seats.map(({ node }) => node);
+  }
+
+  /** The refusal of a member that has been recovered without this one. */
+  get dismissal(): DleError | undefined {
+    const refusals = this.#seats().map(({ address }) => this.#transport.refusalAt(address));
+    return refusals.find((refusal) => refusal?.code === 'DLE_MEMBER_REMOVED');
+  }
+
+  /**
+   * The addresses of the voters that have started empty, if the others are too few for an election.
+   * A wiped member cannot tell, because it knows only the first configuration.
+   */
+  get lostQuorum(): string[] | undefined {
+    const { leader, configuration } = this.#raft.core;
+    if (leader !== 0 || this.addressOf(this.#self.node) === undefined) return undefined;
+    const { voters, outgoing = voters } = configuration!.configuration;
+    const wiped = this.#seats().filter(
+      ({ node, address }) => (this.#presentAt(address) ?? node) !== node,
+    );
+    for (const set of [voters, outgoing]) {
+      const lost = wiped.filter(({ node }) => set.includes(node));
+      if (set.length - lost.length < majority(set.length)) return addressesOf(lost);
+    }
+    return undefined;
   }
 
   /** Only a leader knows this. */
@@ -114,6 +142,9 @@ export class Membership {
     for (const [address, end] of this.#invited) if (end < now) this.#invited.delete(address);
     const addresses = [...this.#seats().map(({ address }) => address), ...this.#invited.keys()];
     this.#transport.setPeers(addresses.filter((address) => address !== this.#self.address));
+    for (const [address, { node }] of this.#names) {
+      if (this.#presentAt(address) !== node) this.#names.delete(address);
+    }
     if (!this.#raft.isLeader) return;
     for (const { address } of this.#seats()) {
       const change = this.#dueAt(address);
@@ -128,7 +159,13 @@ export class Membership {
     if (this.#nodesAt(address).length > 0) return;
     this.#invited.set(address, this.#runtime.clock.now() + INVITATION_MS);
     const node = this.#presentAt(address);
-    if (node === undefined) {
+    const isSelf = this.#transport.refusalAt(address)?.code === 'DLE_DUPLICATE_ID';
+    const name = isSelf ? this.#self.address : node && this.#nameAt(address, node);
+    if (name && name !== address) {
+      this.#invited.delete(address);
+      throw changeRefused({ reason: 'invalid', message: secondName(address, name) });
+    }
+    if (node === undefined || name === undefined) {
       const message = `no new member answers at ${address}: start it, with an empty directory`;
       throw changeRefused({ reason: 'notReady', message });
     }
@@ -160,6 +197,7 @@ export class Membership {
     const known = this.addressOf(node);
     // One change does both, because an address without a node would no longer be a member.
     if (known === undefined) {
+      if (this.#nameAt(address, node) !== address) return undefined;
       return { add: [node], remove: gone, members: [...this.#seats(), { node, address }] };
     }
     if (gone.length > 0) return { remove: gone };
@@ -170,6 +208,22 @@ export class Membership {
   async #change(address: string, change: MembershipChange): Promise<void> {
     await settled((settle) => this.#raft.changeMembers(change, settle));
     this.#runtime.logger.info({ address, ...change }, `the member at ${address} has changed`);
+  }
+
+  /** Returns the address by which `node` calls itself. The first call only asks for it. */
+  #nameAt(address: string, node: number): string | undefined {
+    const known = this.#names.get(address);
+    if (known?.node === node) return known.name;
+    this.#names.set(address, { node });
+    this.#transport.request(node, { op: 'identify' }, undefined, { timeoutMs: IDENTIFY_MS }).then(
+      ({ control }) => {
+        const name = String(control.address);
+        this.#names.set(address, { node, name });
+        if (name !== address) this.#runtime.logger.warn({ address }, secondName(address, name));
+      },
+      () => this.#names.delete(address),
+    );
+    return undefined;
   }
 
   #presentAt(address: string): number | undefined {
@@ -190,6 +244,10 @@ export class Membership {
   #seats(): Seat[] {
     return seatsOf(this.#raft.core.configuration!.configuration);
   }
+}
+
+export function secondName(address: string, name: string): string {
+  return `${address} calls itself ${name}: use one name`;
 }
 
 export function seatsOf(configuration: Configuration): Seat[] {

@@ -39,6 +39,9 @@ import { Snapshots } from './snapshots.js';
 const REVIEW_MS = 50;
 /** A member warns if it has found no cluster after this many milliseconds. */
 const FORMING_MS = 3_000;
+/** A member with an outdated configuration hears from a leader within so many election timeouts. */
+const LOST_QUORUM_TIMEOUTS = 5;
+const IF_LOST = 'If a majority is lost for good, use RaftMember.recover';
 
 /** What one member knows at the moment. */
 export interface MemberStatus {
@@ -93,7 +96,8 @@ export class RaftMember<Result = unknown> implements AsyncDisposable {
   /**
    * Opens the directory, restores the snapshot, and listens. It does not wait for other members.
    * Rejects with `DLE_INVALID_ARGUMENT`, `DLE_ADDRESS_IN_USE`, `DLE_COPY_STOPPED` (`apply` or
-   * `restore` has thrown), and the errors of `LogStore.open`, such as `DLE_LOCKED` and `DLE_CORRUPT`.
+   * `restore` has thrown), `DLE_MEMBER_REMOVED` (the cluster was recovered without this member), and
+   * the errors of `LogStore.open`, such as `DLE_LOCKED` and `DLE_CORRUPT`.
    */
   static async start<Result>(options: RaftMemberOptions<Result>): Promise<RaftMember<Result>> {
     const config = configOf(options);
@@ -239,11 +243,14 @@ export class RaftMember<Result = unknown> implements AsyncDisposable {
   /** Recovers, listens under the name of the cluster, and starts Raft if there is a cluster. */
   async #open(): Promise<void> {
     const { address, listen = address, tls } = this.#options;
+    const { dismissal } = this.#data;
+    if (dismissal !== undefined) throw dismissed(dismissal);
     await this.#machine.restore(await this.#data.recover());
     await this.#transport?.close();
     this.#cluster = this.#data.cluster;
     const connectTimeoutMs = Math.max(2_000, 2 * this.#config.electionTimeoutMs);
-    const self = { id: this.#data.node, address: listen, cluster: this.#cluster?.id };
+    const { id: cluster, replaced } = this.#cluster ?? {};
+    const self = { id: this.#data.node, address: listen, cluster, replaced };
     const transport = new MemberTransport({ ...self, tls, connectTimeoutMs }, this.#runtime);
     this.#transport = transport;
     transport.onMessage((message, raw) => this.#running?.raft.receive(parseMessage(message), raw));
@@ -285,13 +292,37 @@ export class RaftMember<Result = unknown> implements AsyncDisposable {
   async #review(): Promise<void> {
     const { signal } = this.#life;
     const joining = this.#cluster ?? this.#join().catch((thrown: unknown) => this.#fail(thrown));
+    const lastingMs = LOST_QUORUM_TIMEOUTS * this.#config.electionTimeoutMs;
+    const faults = new FaultLog(this.#runtime, { lastingMs });
     while (!signal.aborted) {
+      const { dismissal, lostQuorum } = this.#running?.membership ?? {};
+      if (dismissal !== undefined) await this.#leave(dismissal.message);
+      if (lostQuorum === undefined) faults.end('quorum');
+      else faults.report('quorum', this.#obstacle());
       this.#proposals.review(() => this.#unavailable());
       this.#running?.membership.review();
       this.#running?.reports.review().catch((thrown: unknown) => this.#fail(thrown));
       await sleep(this.#runtime.clock, REVIEW_MS, signal);
     }
+    faults.clear();
     await joining;
+  }
+
+  /** Stops for good, because the old members would otherwise continue as a second cluster. */
+  async #leave(dismissal: string): Promise<void> {
+    const error = dismissed(dismissal);
+    this.#pauseRaft(error.message);
+    await this.#data.dismiss(dismissal).catch((err: unknown) => {
+      this.#runtime.logger.warn({ err }, 'this member could not record that it was replaced');
+    });
+    this.#fail(error);
+  }
+
+  #pauseRaft(reason: string): void {
+    const { raft } = this.#require();
+    this.#running = undefined;
+    this.#pause = reason;
+    raft.stop(this.#unavailable());
   }
 
   async #join(): Promise<void> {
@@ -307,10 +338,7 @@ export class RaftMember<Result = unknown> implements AsyncDisposable {
   }
 
   async #install(draft: VfsFile, snapshot: Snapshot): Promise<void> {
-    const { raft } = this.#require();
-    this.#running = undefined;
-    this.#pause = 'this member is installing a snapshot';
-    raft.stop(this.#unavailable());
+    this.#pauseRaft('this member is installing a snapshot');
     try {
       await this.#data.publish(draft, snapshot.floor.index);
       await this.#machine.restore(await this.#data.recover(snapshot));
@@ -403,11 +431,15 @@ export class RaftMember<Result = unknown> implements AsyncDisposable {
   #obstacle(): string {
     if (this.#running === undefined) return this.#pause;
     if (!this.#isMember()) {
-      return `${this.#options.address} is not a member now: a wiped member waits for a leader, and a new or removed one for addMember`;
+      return `${this.#options.address} is not a member now: a wiped member waits for a leader, and a new or removed one for addMember. ${IF_LOST}`;
+    }
+    const wiped = this.#running.membership.lostQuorum;
+    if (wiped !== undefined) {
+      return `the quorum is lost, because the data of ${wiped.join(' and ')} is gone: start a majority with their data, or stop all members and call RaftMember.recover for one survivor`;
     }
     return this.#machine.isPaused
       ? 'this member is taking a snapshot: ask another member, or let snapshot call resume'
-      : 'no leader has answered in time: check that a majority of the members runs';
+      : `no leader has answered in time: check that a majority of the members runs. ${IF_LOST}`;
   }
 
   #fail(thrown: unknown): void {
@@ -436,6 +468,11 @@ export class RaftMember<Result = unknown> implements AsyncDisposable {
     await Promise.all([this.#reviewing, this.#snapshots.close()]);
     await Promise.all([this.#transport?.close(), this.#data.store.close()]);
   }
+}
+
+function dismissed(dismissal: string): DleError {
+  const advice = 'move the directory of this member away, start it empty, and call addMember';
+  return new DleError('DLE_MEMBER_REMOVED', `${dismissal}: ${advice}`);
 }
 
 function systemRuntime(logger: Logger): Runtime {

@@ -29,8 +29,9 @@ export function recoverMember(runtime: Runtime, directory: string): Promise<void
     }
     const others = members.filter((other) => other !== address);
     await refuseIfAnyRuns(runtime, others);
+    const { id, founders, replaced = [] } = data.cluster!;
     // The new id is durable first, so that the new configuration can never reach an old member.
-    await data.enter({ ...data.cluster!, id: randomId(runtime.random) });
+    await data.enter({ id: randomId(runtime.random), founders, replaced: [...replaced, id] });
     const log = new RaftLog(store);
     const { term } = await log.recover();
     const alone = { voters: [node], members: [{ node, address }] };

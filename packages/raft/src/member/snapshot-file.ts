@@ -20,14 +20,15 @@ export interface Snapshot {
 }
 
 /**
- * Writes a snapshot into an empty file, and does not flush it. It awaits `pause` after each chunk,
- * and calls `onProgress` after each part of `data` and at their end. If either throws, it ends.
+ * Writes a snapshot into an empty file, and does not flush it. It awaits `pause` after each chunk
+ * and each part of `data`, and calls `onProgress` after each part and at their end. If either
+ * throws, it ends.
  */
 export async function writeSnapshot(
   file: VfsFile,
   floor: Floor,
   data: SnapshotData,
-  pause: () => Promise<void>,
+  pause: () => Promise<void> | undefined,
   onProgress: () => void = () => {},
 ): Promise<void> {
   let position = 0;
@@ -69,6 +70,7 @@ export async function writeSnapshot(
     }
     chunk.set(rest, filled);
     filled += rest.length;
+    await pause();
   }
   onProgress();
   if (half !== '') {

@@ -2,6 +2,7 @@ import { DleError, isDleError, randomId, untilAborted } from '@dle/common';
 import {
   doubledDelay,
   endOfTurn,
+  quickNow,
   SnapshotPatience,
   type SnapshotWatch,
   STALLED_SNAPSHOT_DELAY_MS,
@@ -12,6 +13,7 @@ import type { Floor } from '@dle/storage';
 import type { VfsFile } from '@dle/storage/internal';
 import type { RaftCore } from '../core/raft-core.js';
 import type { LogBase, NodeId } from '../core/types.js';
+import { SLICE_MS } from '../driver/applier.js';
 import type { SnapshotTransfer } from '../driver/ports.js';
 import { encodeBaseState } from '../log/configuration-codec.js';
 import type { MemberData } from './member-data.js';
@@ -172,7 +174,12 @@ export class Snapshots implements SnapshotTransfer {
 
   #write(draft: VfsFile, floor: Floor, { signal, onChunk, excuse }: SnapshotWatch): Promise<void> {
     const { machine, clock } = this.#components;
-    const pause = (): Promise<void> => excuse(() => untilAborted(signal, endOfTurn(clock)));
+    let pausesAt = quickNow(clock) + SLICE_MS;
+    const nextSlice = async (): Promise<void> => {
+      await untilAborted(signal, endOfTurn(clock));
+      pausesAt = quickNow(clock) + SLICE_MS;
+    };
+    const pause = () => (quickNow(clock) < pausesAt ? undefined : excuse(nextSlice));
     const onProgress = (): void => {
       onChunk();
       signal.throwIfAborted();

@@ -306,3 +306,82 @@ it('apply may transfer the memory of its command', async () => {
   const member = await start(0, {}, { apply });
   expect(await Promise.all([member.propose('a'), member.propose('b')])).toEqual(['a', 'b']);
 });
+
+/** Work of the application that takes at least a millisecond, and its largest count in one turn. */
+function slowWork() {
+  const cell = new Int32Array(new SharedArrayBuffer(4));
+  let inTurn = 0;
+  const work = {
+    mostInTurn: 0,
+    run(): void {
+      if (inTurn++ === 0) void setImmediate().then(() => (inTurn = 0));
+      work.mostInTurn = Math.max(work.mostInTurn, inTurn);
+      Atomics.wait(cell, 0, 0, 1);
+    },
+  };
+  return work;
+}
+
+it.each(['a burst', 'a restart', 'a snapshot'])(
+  'slow commands let the event loop run after %s',
+  async (cause) => {
+    const { start, fill, items } = await cluster(1);
+    const work = slowWork();
+    const noSnapshot = { logRetentionBytes: 2 ** 20 };
+    let endSnapshot: ((state: string) => void) | undefined;
+    const slow = {
+      apply(this: List, command: Buffer) {
+        work.run();
+        return this.items.push(command.toString());
+      },
+      snapshot: () => (endSnapshot ? '' : new Promise((resolve) => (endSnapshot = resolve))),
+    };
+    await start(0, cause === 'a snapshot' ? {} : noSnapshot, cause === 'a restart' ? {} : slow);
+    await fill(0, 1, 2_000);
+    if (cause === 'a snapshot') {
+      await until(() => endSnapshot);
+      setTimeout(endSnapshot!, 200, '');
+    }
+    await fill(0, 300);
+    if (cause === 'a restart') await start(0, noSnapshot, slow);
+    expect((await items(0)).slice(1)).toEqual(Array.from({ length: 300 }, (_, n) => `${n}`));
+    expect(work.mostInTurn).toBeLessThan(50);
+  },
+);
+
+it('a snapshot of many slow, small parts lets the event loop run', async () => {
+  const { start, fill } = await cluster(1);
+  const work = slowWork();
+  function* snapshot(): Generator<string> {
+    for (let count = 0; count < 300; count++) yield `${work.run()}\n`;
+  }
+  const member = await start(0, {}, { snapshot });
+  await fill(0, 1, 2_000);
+  await until(() => member.status().snapshotIndex);
+  expect(work.mostInTurn).toBeLessThan(50);
+});
+
+it('a member gets no second name, whether it is new, a voter, the leader or wiped', async () => {
+  const { startAll, start, wipe, members, peers, logged } = await cluster(3);
+  const alias = (address: string) => address.replace('127.0.0.1', 'localhost');
+  await startAll();
+  await members[0]!.removeMember(peers[2]!);
+  await wipe(2);
+  await start(2);
+  for (const address of peers) {
+    await expect(members[0]!.addMember(alias(address))).rejects.toMatchObject({
+      code: 'DLE_CHANGE_REFUSED',
+      message: expect.stringContaining(`calls itself ${address}`),
+    });
+  }
+  await members[0]!.addMember(peers[2]!);
+  await until(() => members[2]!.status().spareVoters);
+  await wipe(2);
+  const address = alias(peers[2]!);
+  await start(2, { ...IMPATIENT, address, listen: peers[2]!, peers: peers.with(2, address) });
+  await until(() => logged.join().includes(`calls itself ${address}`));
+  expect(await codeOf(members[2]!.propose('x'))).toBe('DLE_UNAVAILABLE');
+  await wipe(2);
+  await start(2);
+  await until(() => members[2]!.status().spareVoters);
+});

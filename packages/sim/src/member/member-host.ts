@@ -44,6 +44,9 @@ export class MemberHost {
   items: string[] = [];
   /** Whether the state machine holds up the commands for a snapshot. */
   isPaused = false;
+  /** Whether the cluster was recovered without this disk. Only then may its member be dismissed. */
+  isLeftBehind = false;
+  dismissals = 0;
   readonly #cluster: Surroundings;
   #member: RaftMember<number> | undefined;
   #calls = 0;
@@ -98,8 +101,9 @@ export class MemberHost {
     const cluster = this.#cluster;
     const runtime = this.boot();
     const { life, address } = this;
-    const onFailure = ({ message }: DleError): undefined => {
-      if (!life.gone) cluster.fail(`${address} has failed: ${message}`);
+    const onFailure = ({ code, message }: DleError): undefined => {
+      if (code === 'DLE_MEMBER_REMOVED' && this.isLeftBehind) this.dismissals++;
+      else if (!life.gone) cluster.fail(`${address} has failed: ${message}`);
     };
     cluster.say(this, 'starts');
     const peers = cluster.hosts.map((host) => host.address);
@@ -121,6 +125,7 @@ export class MemberHost {
   wipe(how: 'kill' | 'crash' = 'kill'): void {
     this.stop(how);
     this.#cluster.say(this, 'gets an empty disk');
+    this.isLeftBehind = false;
     this.vfs = this.#newDisk();
   }
 
@@ -157,7 +162,8 @@ export class MemberHost {
     return {
       apply: (bytes, index) => {
         const command = bytes.toString('latin1', 0, 20).trimEnd();
-        cluster.ledger.applied(command, this.items.length, index);
+        // The ledger has forgotten the commands that the recovery has lost.
+        if (!this.isLeftBehind) cluster.ledger.applied(command, this.items.length, index);
         this.isPaused = false;
         return this.items.push(command);
       },
@@ -175,6 +181,7 @@ export class MemberHost {
       restore: async (bytes) => {
         await wait(habits.restoreMs);
         this.items = JSON.parse(bytes.toString());
+        if (this.isLeftBehind) return;
         for (const [at, command] of this.items.entries()) cluster.ledger.applied(command, at);
       },
     };

@@ -149,12 +149,30 @@ class MemberRun {
     chosen.stop('crash');
     await chosen.start();
     await chosen.read();
-    for (const host of hosts.filter((other) => other !== chosen)) {
+    const others = hosts.filter((other) => other !== chosen);
+    if (dice.chance(0.5)) await this.#startLeftBehind(others, chosen);
+    for (const host of others) {
       host.wipe();
       await host.start();
       await chosen.member!.addMember(host.address);
     }
     await cluster.healthy();
+  }
+
+  /** Old members come back. Those that still count the survivor as a member reach it, and stop. */
+  async #startLeftBehind(hosts: readonly MemberHost[], survivor: MemberHost): Promise<void> {
+    const returning: MemberHost[] = [];
+    for (const host of hosts) {
+      const { members } = await inspectMember(host.boot(), DIRECTORY);
+      if (members.includes(survivor.address)) returning.push(host);
+    }
+    for (const host of returning) {
+      host.isLeftBehind = true;
+      void host.start();
+    }
+    await this.#cluster.until('the end of the old members', () =>
+      returning.every(({ dismissals }) => dismissals > 0),
+    );
   }
 
   async #interruptRecovery(host: MemberHost): Promise<void> {
