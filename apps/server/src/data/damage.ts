@@ -54,6 +54,11 @@ export function isDiskFailure(error: DleError): boolean {
   return isDleError(error, 'DLE_IO', 'DLE_DISK_FULL', 'DLE_STORAGE_POISONED') && !isDamage(error);
 }
 
+/** Whether a full disk is the error, or the reason why a write or flush has failed. */
+export function isOutOfSpace(error: DleError): boolean {
+  return error.code === 'DLE_DISK_FULL' || isDleError(error.cause, 'DLE_DISK_FULL');
+}
+
 /** Whether a log has failed because its files were deleted or replaced. */
 export function hasLostFiles(failure: DleError | undefined): boolean {
   return failure?.cause instanceof DleError && failure.cause.details?.operation === 'identify';

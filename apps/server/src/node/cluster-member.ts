@@ -214,6 +214,7 @@ export class ClusterMember {
       ...parts,
       open: () => this.#reopen(),
       hasFailed: options.hasFailed,
+      freeBytes: () => components.vfs.freeBytes(options.directory),
     });
     this.receiver = new SnapshotReceiver(
       {

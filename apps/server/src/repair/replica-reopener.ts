@@ -1,6 +1,6 @@
 import type { Clock, DleError, Logger } from '@dle/common';
 import { sleep } from '@dle/common/internal';
-import { isDamage, isDiskFailure } from '../data/damage.js';
+import { isDamage, isDiskFailure, isOutOfSpace } from '../data/damage.js';
 import type { ReplacementComponents } from './install-snapshot.js';
 
 /**
@@ -9,10 +9,16 @@ import type { ReplacementComponents } from './install-snapshot.js';
  * keep a failing disk busy, but a disk that works again must be used without help from an operator.
  */
 const BACKOFF_MS: readonly [number, number] = [60_000, 3_600_000];
+/** After a full disk, the free space is measured this often, in milliseconds. */
+const MEASURE_MS = 1_000;
+/** The backoff ends when the disk has this many more free bytes than at the failure. */
+const FREED_BYTES = 1024 * 1024;
 
 export interface ReplicaReopenerComponents extends Omit<ReplacementComponents, 'identity'> {
   readonly clock: Clock;
   readonly logger: Logger;
+  /** @throws DleError `DLE_IO` */
+  readonly freeBytes: () => number;
   /** Whether Raft has stopped because of a failure, and no repair has started it again. */
   readonly hasFailed: () => boolean;
 }
@@ -70,9 +76,28 @@ export class ReplicaReopener {
     const { signal } = this.#closing;
     this.#dueAt = now + afterMs;
     logger.error({ code: error.code }, `this node has failed: ${error.message}; ${this.retryTime}`);
-    await sleep(clock, afterMs, signal);
+    if (isOutOfSpace(error)) await this.#untilFreed(now + afterMs);
+    else await sleep(clock, afterMs, signal);
     this.#dueAt = undefined;
     if (!signal.aborted && this.#components.hasFailed()) this.#reopen(error);
+  }
+
+  /** Measuring costs nearly nothing, so a freed disk need not wait for the backoff. */
+  async #untilFreed(dueAt: number): Promise<void> {
+    const { clock } = this.#components;
+    const { signal } = this.#closing;
+    const wanted = this.#freeBytes() + FREED_BYTES;
+    do await sleep(clock, MEASURE_MS, signal);
+    while (!signal.aborted && clock.now() < dueAt && this.#freeBytes() < wanted);
+  }
+
+  #freeBytes(): number {
+    try {
+      return this.#components.freeBytes();
+    } catch {
+      // The next attempt to open the data reports what is wrong with the disk.
+      return 0;
+    }
   }
 
   #reopen(error: DleError): void {

@@ -38,6 +38,7 @@ function setUp(failing: DleError | undefined) {
     clock,
     logger: silentLogger,
     raftRunner,
+    freeBytes: () => 0,
     hasFailed: () => isOut,
     open: async () => {
       opened.push(now);
