@@ -4,7 +4,7 @@ import { bytes, type CommandContext, json, type StateMachine } from '@dle/client
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, expectTypeOf, it } from 'vitest';
 import { VirtualCluster } from '../support/virtual-cluster.js';
-import { cutOff, keysOf, List, NEVER, start, stopped } from './support.js';
+import { cutOff, keysOf, List, NEVER, start, stopped, submitMany } from './support.js';
 
 onVirtualTime();
 
@@ -296,4 +296,21 @@ it('a copy with another codec stops, and skips no command', async () => {
   await (await start(cluster, new List(), NEVER)).copy.submit('a');
   const other = start(cluster, new List(), { codec: json() });
   await expect(other).rejects.toMatchObject(stopped('decode'));
+});
+
+it('a copy that catches up with slow commands lets the event loop run', async () => {
+  const cluster = await VirtualCluster.start(1);
+  await submitMany((await start(cluster, new List(), NEVER)).copy, 100);
+  const process = world.process();
+  const { clock } = process.components;
+  let [spentMs, inTurn, most] = [0, 0, 0];
+  const now = clock.now.bind(clock);
+  clock.now = () => now() + spentMs;
+  const apply = (): void => {
+    spentMs += 5;
+    if (inTurn++ === 0) clock.defer(() => (inTurn = 0));
+    most = Math.max(most, inTurn);
+  };
+  await cluster.newClient({}, process).replicate('list', { ...STATELESS, apply }, NEVER);
+  expect([spentMs, most]).toEqual([500, 2]);
 });
