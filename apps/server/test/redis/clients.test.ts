@@ -16,7 +16,7 @@ import { createClient, createSentinel } from 'redis';
 import { createClient as createClient4 } from 'redis-4';
 import { createClient as createClient5 } from 'redis-5';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { ProcessCluster } from '../../src/testing/index.js';
+import { freePorts, ProcessCluster } from '../../src/testing/index.js';
 import { Network } from '../cluster/network.js';
 import { eventually, PATIENCE_MS } from '../support/eventually.js';
 
@@ -127,7 +127,7 @@ beforeAll(async () => {
 afterAll(() => cluster?.destroy());
 
 /** Returns the Redis port that the sentinels name. */
-async function masterPortOf({ redisPorts }: ProcessCluster): Promise<number> {
+async function masterPortOf({ redisPorts }: Pick<ProcessCluster, 'redisPorts'>): Promise<number> {
   const asked = new Redis({ port: redisPorts[0]! }).on('error', () => {});
   onTestFinished(() => asked.disconnect());
   const [, port] = await eventually('a master', async () => {
@@ -328,12 +328,24 @@ it('clients and subscribers leave a node that is cut off from the others', async
 });
 
 it('a frozen follower delays no command, and its clients and subscribers move', async () => {
-  const leader = await cluster.leader(PATIENCE_MS);
-  const frozen = cluster.server((leader % 3) + 1);
-  const first = cluster.redisPorts[leader % 3]!;
-  const ports = [first, ...cluster.redisPorts.filter((port) => port !== first)];
+  // The master is a follower for good only if the chosen leader has no Redis port.
+  const own = await ProcessCluster.create();
+  onTestFinished(() => own.destroy());
+  const redisPorts = await freePorts(2);
+  for (const [at, server] of own.servers.entries()) {
+    vi.stubEnv('DLE_REDIS_PORT', redisPorts[at]?.toString());
+    server.start();
+  }
+  vi.unstubAllEnvs();
+  await own.leader(PATIENCE_MS);
+  await using admin = own.client();
+  await eventually('the chosen leader', () => admin.transferLeadership(3).catch(() => undefined));
+  const master = await masterPortOf({ redisPorts });
+  const frozen = own.server(redisPorts.indexOf(master) + 1);
+  const other = redisPorts.find((port) => port !== master)!;
+  const ports = [master, other];
   const options = () => ({ ...ioredisOptions(ports), ...HANGS, name: 'mine' });
-  const healthy = new Redis({ port: cluster.redisPorts[leader - 1]! });
+  const healthy = new Redis({ port: other });
   const [writer, writer5, subscriber] = [
     new Redis(options()),
     new Redis5(options()),
@@ -359,9 +371,11 @@ it('a frozen follower delays no command, and its clients and subscribers move', 
   const [cursor] = await writer.scan(0, 'MATCH', 'frozen:*', 'COUNT', 1);
   await eventually('the subscribers of the sentinels', async () => {
     const [, count] = await healthy.pubsub('NUMSUB', '+switch-master');
-    return Number(count) >= 9;
+    return Number(count) >= 6;
   });
 
+  const usedPorts = () => [writer, writer5, subscriber].map(({ stream }) => stream.remotePort);
+  expect(usedPorts()).toEqual([master, master, master]);
   frozen.pause();
   onTestFinished(() => frozen.resume());
   const commands = [
@@ -389,6 +403,7 @@ it('a frozen follower delays no command, and its clients and subscribers move', 
       return heard > 0;
     }),
   ]);
+  expect(usedPorts()).toEqual([other, other, other]);
 });
 
 it('connect-redis stores the sessions of express', async () => {
