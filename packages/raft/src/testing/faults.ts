@@ -150,7 +150,7 @@ export class Faults {
       [leader.id],
       others.map(({ id }) => id),
     );
-    if (leader.id === this.#plan.slowDisk) this.#replaceUnflushed(leader);
+    if (leader.id === this.#plan.slowDisk || this.#dice.chance(0.2)) this.#replaceUnflushed(leader);
     // Only one node campaigns, because several candidates would split the votes.
     const [candidate] = others
       .filter(({ isUp }) => isUp)

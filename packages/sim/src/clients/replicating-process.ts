@@ -63,6 +63,9 @@ class StoredList extends List {
   }
 
   transaction(applied: string, run: () => void): void {
+    // A restore of an older snapshot would hide that commands are applied again.
+    const stored = this.#disk.applied ?? '';
+    if (applied < stored) throw new Error(`a copy on disk goes back from ${stored} to ${applied}`);
     run();
     Object.assign(this.#disk, { items: [...this.items], applied });
   }

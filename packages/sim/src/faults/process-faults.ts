@@ -52,7 +52,9 @@ function longStep({ cluster, machine, running, dice }: FaultContext): boolean {
     ({ node, isClosing, isPaused }) => node !== undefined && !isClosing && !isPaused,
   );
   for (const one of machines) {
-    const stepMs = SHORTEST_STEP_MS + dice.between(0, cluster.timeouts(dice.pick([2, 2, 6, 16])));
+    // Busy heartbeats end ten election timeouts after the limit of a step.
+    const [least, most] = dice.chance(0.2) ? [12, 16] : [0, dice.pick([2, 2, 6, 12])];
+    const stepMs = SHORTEST_STEP_MS + dice.between(cluster.timeouts(least), cluster.timeouts(most));
     one.step(stepMs, dice.chance(0.25) ? dice.between(1, cluster.timeouts(3)) : 0);
   }
   return machines.length > 0;
