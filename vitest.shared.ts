@@ -10,6 +10,7 @@ const WORKERS = Math.min(16, Math.max(3, availableParallelism() - 1));
 
 /** The timeout leaves room for a busy machine. A timeout in the test itself takes precedence. */
 const LONG = { name: 'long', description: 'Only test.sh --all runs it.', timeout: 600_000 };
+const RELEASE = { ...LONG, name: 'release', description: 'Only test.sh --release runs it.' };
 
 const BEFORE_EACH_FILE = fileURLToPath(new URL('scripts/testing/before-file.mjs', import.meta.url));
 
@@ -25,7 +26,7 @@ export function packageTests(overrides: ViteUserConfig['test'] = {}): ViteUserCo
   return defineConfig({
     test: {
       include: ['test/**/*.test.ts'],
-      tags: [LONG],
+      tags: [LONG, RELEASE],
       // Node loads the builds of other packages itself, which is much faster than through Vite.
       server: { deps: { external: [/\/dist\/.*\.js$/] } },
       // On a busy machine, a test can take ten times its usual time.

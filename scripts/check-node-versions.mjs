@@ -72,7 +72,8 @@ function check(major) {
     passes(`Node ${major}: the ${name}`, [node, `${name}.mjs`, data], { node });
     rmSync(data, { recursive: true, maxRetries: 3 });
   }
-  if (values.tarball !== undefined) return;
+  // The ordinary test run has these tests on the present version.
+  if (values.tarball !== undefined || process.versions.node === NODE_VERSIONS[major]) return;
   const vitest = [node, 'node_modules/vitest/vitest.mjs', 'run', ...TESTS_OF_INTERNALS];
   passes(`Node ${major}: the tests of its internals`, vitest, { cwd: REPOSITORY, node });
 }

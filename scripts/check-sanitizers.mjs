@@ -6,7 +6,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { isAbsolute, join } from 'node:path';
 import { toolEnvironment } from './setup.mjs';
-import { isLong } from './testing/run-tier.mjs';
+import { tagOf } from './testing/run-tier.mjs';
 import { REPOSITORY } from './workspace.mjs';
 
 const PACKAGE = join(REPOSITORY, 'packages/storage');
@@ -53,7 +53,7 @@ if (process.platform === 'linux' && isAbsolute(library)) {
     .map((name) => `test/${name}`)
     .filter((file) => file.endsWith('.test.ts') && !LEFT_OUT.includes(file));
   const ofAddon = files.filter((file) => file.startsWith('test/native/'));
-  const others = files.filter((file) => !ofAddon.includes(file) && !isLong(join(COPY, file)));
+  const others = files.filter((file) => !ofAddon.includes(file) && !tagOf(join(COPY, file)));
   runTests(library, ofAddon);
   runTests(library, ['--tags-filter=!long', ...others]);
   for (const name of readdirSync(REPORTS)) {

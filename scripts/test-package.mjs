@@ -2,8 +2,7 @@
  * The script `test` of each package, which `turbo run test` calls. It runs the quick tests of the
  * working directory. Usage: `node test-package.mjs [--all] [part of a file name]…`.
  */
-import { writeFileSync } from 'node:fs';
-import { basename, dirname, join } from 'node:path';
+import { basename, dirname } from 'node:path';
 import { install } from './setup.mjs';
 import { exitWith, printSum } from './testing/results.mjs';
 import { runTier, useBundle } from './testing/run-tier.mjs';
@@ -20,11 +19,4 @@ if (basename(dirname(root)) === 'apps') {
   install();
   useBundle();
 }
-const report = await runTier(root, words.includes('--all') ? 'all' : 'quick', { filters });
-// run-tests.mjs names this folder, and prints one sum for all packages.
-const folder = process.env.DLE_TEST_REPORTS;
-if (folder === undefined) exitWith(printSum(report, root));
-else {
-  writeFileSync(join(folder, `${basename(root)}.json`), JSON.stringify(report));
-  exitWith(0);
-}
+exitWith(printSum(await runTier(root, words.includes('--all') ? 'all' : 'quick', filters), root));

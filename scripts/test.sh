@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Installs, builds, checks and tests, and ends with the sum: "N passed, N failed".
-# Without --all, it leaves out the long tests and the checks of the packed packages.
+# --all adds what CI runs, and --release what only a change of packaging or formats can break.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit 1
 # Steps in the background ignore the interrupt of the terminal, and end by themselves.
@@ -9,8 +9,9 @@ trap 'exit 130' INT
 case "$*" in
   '') tier=quick ;;
   --all) tier=all ;;
+  --release) tier=release ;;
   *)
-    echo 'usage: scripts/test.sh [--all]   (CONTRIBUTING.md tells how to run one test)' >&2
+    echo 'usage: scripts/test.sh [--all | --release]   (CONTRIBUTING.md tells how to run one test)' >&2
     exit 2
     ;;
 esac
@@ -23,19 +24,19 @@ stop() {
 
 scratch=$(mktemp -d) || stop 'test.sh: there is no folder for temporary files.'
 trap 'rm -rf "$scratch"' EXIT
-failed_steps=$scratch/failed
-: >"$failed_steps"
 # Prints one line for a step, and its warnings. If the step fails, prints all of its output.
 step() {
-  local name=$1 start=$SECONDS output
+  local name=$1 start=$SECONDS output status
   shift
-  if output=$("$@" 2>&1); then
+  output=$("$@" 2>&1)
+  status=$?
+  echo "$status $((SECONDS - start)) $name" >>"$scratch/steps"
+  if [ $status = 0 ]; then
     printf 'ok    %-58s %4d s\n' "$name" $((SECONDS - start))
     grep -iE 'warning|not tried|tried without' <<<"$output" | sed 's/^/        /'
     return 0
   fi
   printf 'FAIL  %s\n%s\n\n' "$name" "$output"
-  echo "$name" >>"$failed_steps"
   return 1
 }
 
@@ -47,33 +48,36 @@ export TURBO_TELEMETRY_DISABLED=1 DO_NOT_TRACK=1
 [ -d node_modules ] || echo 'Installing and building …'
 step 'install and build' node scripts/setup.mjs || stop 'test.sh: nothing was tested.'
 
-# These use one core each, so they run beside the others.
+# Most steps use one core, so they run beside each other.
 step 'tidy' node scripts/tidy.mjs &
-step 'dead files, exports and dependencies' knip &
-step 'public names' node scripts/api/check.mjs &
 step 'lint' biome check --error-on-warnings .
-step 'types of the tests' pnpm --silent typecheck
-step 'types of the scripts' tsc -p scripts
-wait
-if [ $tier = all ]; then
-  # It works in a clone of its own.
-  step 'installation from git' node scripts/check-git-install.mjs &
-  # Three of the next steps install this tarball.
+if [ $tier != quick ]; then
+  step 'dead files, exports and dependencies' knip &
+  step 'public names' node scripts/api/check.mjs &
+  step 'types of the tests' pnpm --silent typecheck
+  step 'types of the scripts' tsc -p scripts
+  wait
+  # The next steps install this tarball.
   step 'packing' npm pack --silent --pack-destination "$scratch"
   DLE_TEST_TARBALL=$(echo "$scratch"/dle-*.tgz)
   export DLE_TEST_TARBALL
-  step 'packages as their users get them' node scripts/check-packages.mjs
-  step 'Windows' node scripts/check-windows.mjs
+  if [ $tier = release ]; then
+    # It works in a clone of its own.
+    step 'installation from git' node scripts/check-git-install.mjs &
+    step 'packages as their users get them' node scripts/check-packages.mjs
+    step 'Windows' node scripts/check-windows.mjs
+    wait
+    step 'the package on Node 20 and 22' node scripts/check-node-versions.mjs 20 22
+  fi
+  step 'the addon with sanitizers' node scripts/check-sanitizers.mjs &
+  step 'the installed package on Node 24 and 26' node scripts/check-node-versions.mjs 24 26
   wait
-  step 'the addon with sanitizers' node scripts/check-sanitizers.mjs
-  step 'the package on each version of Node' node scripts/check-node-versions.mjs
   # Packing has rebuilt the pages. A test that builds would restore them while others read.
   step 'build' node scripts/setup.mjs
 fi
+wait
 
-names=()
-while read -r name; do names+=("$name"); done <"$failed_steps"
-node scripts/run-tests.mjs $tier ${names[@]+"${names[@]}"}
+node scripts/run-tests.mjs $tier "$scratch/steps"
 status=$?
 [ $status -le 1 ] || stop "test.sh: the test run has ended with status $status."
 exit $status

@@ -12,7 +12,7 @@ permissions:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 240
     # .ci/run installs Debian packages as root.
     container:
       image: node:24-bookworm
@@ -30,7 +30,9 @@ jobs:
         uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
-      - run: .ci/run
+      - run: .ci/run --release
         env:
           # Five times the seeds, kills and faults.
           DLE_TEST_EFFORT: 5
+          # Each night has other seeds, also without a new commit.
+          DLE_TEST_ROTATION: ${{ github.run_number }}

@@ -1,3 +1,4 @@
 import { packageTests } from '../../vitest.shared.ts';
 
-export default packageTests({ env: { DLE_NATIVE: '0' } });
+// seeds.test.ts must be the first in its process to load the server.
+export default packageTests({ isolate: true, env: { DLE_NATIVE: '0' } });

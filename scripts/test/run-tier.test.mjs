@@ -1,4 +1,4 @@
-/** Runs the real turbo and Vitest on small packages, and looks at what a run prints. */
+/** Runs the real Vitest on small packages, and looks at what a run prints. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { symlinkSync } from 'node:fs';
@@ -8,22 +8,22 @@ import { expect, test } from 'vitest';
 import { REPOSITORY } from '../workspace.mjs';
 import { makeFolder } from './trees.mjs';
 
-const RUNNER = new URL('../testing/run-workspace.mjs', import.meta.url).href;
+const RUNNER = join(REPOSITORY, 'scripts/run-tests.mjs');
 
 /**
  * A Vitest configuration in which the package `a` runs in two modes, as the storage package does.
  */
 const CONFIG = `
 const project = (name) => ({
-  test: { name, root: 'a', globals: true, isolate: false, tags: [{ name: 'long' }], env: { MODE_NAME: name } },
+  test: { name, root: 'a', globals: true, isolate: false, tags: [{ name: 'long' }, { name: 'release' }], env: { MODE_NAME: name } },
 });
-export default { test: { tags: [{ name: 'long' }], projects: [project('one'), project('two')] } };`;
+export default { test: { tags: [{ name: 'long' }, { name: 'release' }], projects: [project('one'), project('two')] } };`;
 
 /** The tag is written in two parts, or Vitest would apply it to this file. */
 const LONG = `// @module${'-tag'} long\n`;
 
 /**
- * @param {'quick' | 'all'} tier
+ * @param {'quick' | 'all' | 'release'} tier
  * @param {Record<string, string>} tests the content of each test file, by name
  * @param {string[]} failedSteps
  * @param {Record<string, string>} others further files, by path
@@ -33,25 +33,14 @@ async function run(tier, tests, failedSteps = [], others = {}) {
   const root = makeFolder({
     'vitest.config.mjs': CONFIG,
     'a/x': '',
-    'package.json': JSON.stringify({
-      name: 'top',
-      scripts: { test: `node "${join(REPOSITORY, 'scripts/test-package.mjs')}"` },
-    }),
-    'pnpm-lock.yaml': "lockfileVersion: '9.0'\nimporters:\n  .: {}\n",
-    'turbo.json': JSON.stringify({
-      dangerouslyDisablePackageManagerCheck: true,
-      noUpdateNotifier: true,
-      tasks: { test: { cache: false, passThroughEnv: ['*'] }, 'test:scripts': {} },
-    }),
+    steps: ['0 999 build', ...failedSteps.map((name) => `1 0 ${name}`)].join('\n'),
     ...Object.fromEntries(files),
     ...others,
   });
   symlinkSync(join(REPOSITORY, 'node_modules'), join(root, 'node_modules'));
-  const code = `const { runWorkspace } = await import('${RUNNER}');
-    process.exitCode = await runWorkspace(...${JSON.stringify([root, tier, failedSteps])});`;
-  const child = spawn(process.execPath, ['--input-type=module', '--eval', code], {
+  const child = spawn(process.execPath, [RUNNER, tier, 'steps'], {
     cwd: root,
-    env: { PATH: process.env.PATH, NO_COLOR: '1' },
+    env: { PATH: process.env.PATH, NO_COLOR: '1', DLE_TEST_ROTATION: '77' },
   });
   const [out, error, [failed]] = await Promise.all([
     text(child.stdout),
@@ -65,6 +54,7 @@ const MIXED = {
   quick: `
     test('talks', () => console.log('chatter'));
     test('slow', { tags: 'long' }, () => {});
+    test('rare', { tags: 'release' }, () => {});
     test.runIf(process.env.MODE_NAME === 'two')('in one mode', () => {});
     describe.skip('a page (needs chromium)', () => test('opens', () => {}));
     test('mounts', ({ skip }) => skip('needs root'));
@@ -75,6 +65,13 @@ test('a quick run imports no long file, prints sums, and says what it has left o
   const { lines, error, failed } = await run('quick', { ...MIXED, long: `${LONG}throw 1;` });
   expect(lines).toEqual([
     expect.stringMatching(/^ok +a: 2 passed +\d+ s$/),
+    '',
+    'The slowest steps:',
+    '  999 s  build',
+    expect.stringMatching(/^ +\d+ s {2}the tests$/),
+    '',
+    'The slowest files:',
+    expect.stringMatching(/^ +\d+ s {2}a\/quick.test.mjs$/),
     '',
     '1 skipped: needs chromium',
     '1 skipped: needs root',
@@ -92,6 +89,8 @@ test('a run of all tests includes the long ones, and runs none twice', {
   const { lines } = await run('all', { ...MIXED, long: `${LONG}test('a', () => {});` });
   expect(lines.at(-1)).toBe('7 passed, 0 failed');
   expect(lines.join()).not.toContain('--all');
+  expect(lines).toContain('Left for --release: the release tests of 1 files');
+  expect((await run('release', MIXED)).lines.at(-1)).toBe('7 passed, 0 failed');
 });
 
 test('each kind of failure is counted, and shown in full', async () => {
@@ -107,24 +106,35 @@ test('each kind of failure is counted, and shown in full', async () => {
   expect(lines.filter((line) => line.startsWith('failed: ')).sort()).toEqual(
     [...twice, ...twice, 'lint'].map((name) => `failed: ${name}`).sort(),
   );
-  expect([lines.at(-1), failed]).toEqual(['4 passed, 9 failed', 9]);
+  expect([lines.at(-1), failed]).toEqual(['4 passed, 9 failed', 1]);
+  expect(lines.filter((line) => line.startsWith('repeat: ')).sort()).toEqual(
+    ['broken', 'hook', 'wrong'].map((name) =>
+      expect.stringContaining(`DLE_TEST_ROTATION='77' npx vitest run a/${name}.test.mjs`),
+    ),
+  );
   for (const part of ['its log', 'expected 2 to be 3', 'no import', 'no cleanup', 'stray']) {
     expect(lines.join() + error).toContain(part);
   }
 });
 
-test.for(/** @type {const} */ (['quick', 'all']))(
-  'a promise without a quick test is a failure of the run "%s"',
+test.for(/** @type {const} */ (['all', 'release']))(
+  'a promise without a test of CI is a failure of the run "%s"',
   async (tier) => {
     const cite = (/** @type {string} */ file, /** @type {string} */ title) =>
       `| \`GET\` holds. | \`packages/${file}.test.ts\`: "${title}" |`;
-    const held = [cite('p', 'store > keeps'), cite('p', 'opens')];
-    const broken = [cite('p', 'slow'), cite('p', 'renamed'), cite('long', 'a'), '| It holds. | |'];
+    const held = [
+      cite('p', 'store > keeps'),
+      cite('p', 'opens'),
+      cite('p', 'slow'),
+      cite('long', 'a'),
+    ];
+    const broken = [cite('p', 'rare'), cite('p', 'renamed'), '| It holds. | |'];
     const { lines } = await run(tier, {}, [], {
-      'vitest.config.mjs': `export default { test: { globals: true, tags: [{ name: 'long' }] } };`,
+      'vitest.config.mjs': `export default { test: { globals: true, tags: [{ name: 'long' }, { name: 'release' }] } };`,
       'packages/p.test.ts': `
         describe('a store', () => test('keeps its data', () => {}));
         test.skip('opens (needs chromium)', () => {});
+        test('rare', { tags: 'release' }, () => {});
         test('slow', { tags: 'long' }, () => {});`,
       'packages/long.test.ts': `${LONG}test('a', () => {});`,
       'docs/guarantees.md': ['| promise | test |', '| - | - |', ...held, ...broken, ''].join('\n'),

@@ -4,11 +4,9 @@ import fc from 'fast-check';
 import { expect } from 'vitest';
 
 // Property tests have the same cases in each run with the same rotation, which `.ci/run` takes from
-// the commit. A run with more effort has new cases.
-const { DLE_TEST_SEED, DLE_TEST_ROTATION = '1', DLE_TEST_EFFORT = '1' } = process.env;
-if (DLE_TEST_SEED !== undefined || DLE_TEST_EFFORT === '1') {
-  fc.configureGlobal({ seed: Number(DLE_TEST_SEED ?? DLE_TEST_ROTATION) });
-}
+// the commit.
+const { DLE_TEST_SEED, DLE_TEST_ROTATION = '1' } = process.env;
+fc.configureGlobal({ seed: Number(DLE_TEST_SEED ?? DLE_TEST_ROTATION) });
 
 // A test has the same working directory in a run of its package and in a run of all packages.
 const file = /** @type {string} */ (expect.getState().testPath).replaceAll(sep, '/');

@@ -1,4 +1,4 @@
-/** Checks that the quick tests hold each promise of docs/guarantees.md. */
+/** Checks that the tests of each CI run hold each promise of docs/guarantees.md. */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
@@ -6,11 +6,11 @@ const TABLE = /^\| promise \| test \|\n.*\n((?:\|.*\n)+)/gm;
 const CITATION = /\| `([^`]+\.test\.ts)`: "(.+)" \|$/;
 
 /**
- * Returns a failure for each promise that cites no test without the tag `long`.
- * @param {readonly import('./results.mjs').FileResult[]} files the files of a quick run
+ * Returns a failure for each promise that cites no test without the tag `release`.
+ * @param {readonly import('./results.mjs').FileResult[]} files the files of a run with the long tests
  * @param {string} root
  */
-export function promisesWithoutQuickTest(files, root) {
+export function promisesWithoutTest(files, root) {
   const page = join(root, 'docs/guarantees.md');
   const tables = existsSync(page) ? [...readFileSync(page, 'utf8').matchAll(TABLE)] : [];
   /** @param {string} row */
@@ -19,11 +19,13 @@ export function promisesWithoutQuickTest(files, root) {
     if (file === undefined || title === undefined) return false;
     const path = join(root, file.startsWith('packages/') ? '' : 'apps/server/test', file);
     return files.some(
-      (one) => join(one.path) === path && one.tests.some(({ name }) => name.includes(title)),
+      (one) =>
+        join(one.path) === path &&
+        one.tests.some(({ name, tags }) => name.includes(title) && !tags.includes('release')),
     );
   };
   return tables
     .flatMap(([, rows = '']) => rows.trimEnd().split('\n'))
     .filter((row) => !isHeld(row))
-    .map((row) => `no quick test holds this promise of docs/guarantees.md: ${row}`);
+    .map((row) => `no test of CI holds this promise of docs/guarantees.md: ${row}`);
 }

@@ -3,15 +3,19 @@ import { relative } from 'node:path';
 
 /** A test that needs a tool says so in its name or in that of its suite: "(needs strace)". */
 const NEED = /\((needs [^)]+)\)/;
+/** The variables that decide which cases a test has. */
+const SETTING = /^DLE_(?:TEST_(?:ROTATION|EFFORT|REDIS)|\w*SEEDS?)$/;
+const SLOWEST = 20;
 
 /**
- * Results are plain data, because each package is tested in a process of its own.
- * @typedef {{ name: string, state: string, note: string | undefined, isLong: boolean }} TestResult
- * @typedef {{ path: string, state: string, tests: TestResult[] }} FileResult
+ * @typedef {{ name: string, state: string, note: string | undefined, tags: string[] }} TestResult
+ * @typedef {{ path: string, state: string, seconds: number, tests: TestResult[] }} FileResult
  * @typedef {object} Report
  * @property {FileResult[]} files
  * @property {string[]} failures those that belong to no file
- * @property {string[]} left the files with long tests that were left out
+ * @property {string} [left] what the next tier adds
+ * @typedef {{ name: string, seconds: number }} Timed
+ * @typedef {Timed & { isOk: boolean }} Step a step of test.sh
  */
 
 /**
@@ -22,18 +26,11 @@ export function resultOf(module) {
   const tests = [...module.children.allTests()].map((test) => {
     const result = test.result();
     const note = result.state === 'skipped' ? result.note : undefined;
-    return { name: test.fullName, state: result.state, note, isLong: test.tags.includes('long') };
+    return { name: test.fullName, state: result.state, note, tags: test.tags };
   });
-  return { path: module.moduleId, state: module.state(), tests };
-}
-
-/** @param {readonly Report[]} reports */
-export function merge(reports) {
-  return {
-    files: reports.flatMap(({ files }) => files),
-    failures: reports.flatMap(({ failures }) => failures),
-    left: reports.flatMap(({ left }) => left),
-  };
+  const { collectDuration, duration } = module.diagnostic();
+  const seconds = (collectDuration + duration) / 1000;
+  return { path: module.moduleId, state: module.state(), seconds, tests };
 }
 
 /**
@@ -57,7 +54,7 @@ export function count(files, root) {
     if (!hasEnded && !hasFailedTest) failures.push(relative(root, path));
   }
 
-  // A file can run in several projects and tiers. A test is skipped only if it has run in none.
+  // A file can run in several projects. A test is skipped only if it has run in none.
   const counted = new Set([...inState('passed'), ...inState('failed')].map(({ title }) => title));
   const skipped = new Map();
   for (const { title, name, note, file } of inState('skipped')) {
@@ -73,19 +70,47 @@ export function count(files, root) {
  * Prints the sum, whose last line is "N passed, N failed". Returns the number of failures.
  * @param {Report} report
  * @param {string} root
+ * @param {readonly Step[]} steps
  */
-export function printSum(report, root) {
+export function printSum(report, root, steps = []) {
   const { passed, failures, skipped } = count(report.files, root);
   if (passed + failures.length === 0) failures.push('no test was run');
-  failures.push(...report.failures);
+  failures.push(...report.failures, ...steps.filter(({ isOk }) => !isOk).map(({ name }) => name));
+  const files = report.files.map((file) => ({ ...file, name: relative(root, file.path) }));
+  printSlowest('steps', steps);
+  printSlowest('files', files);
   console.log();
   for (const [reason, tests] of skipped) console.log(`${tests} skipped: ${reason}`);
-  if (report.left.length > 0) {
-    console.log(`Left for --all: the long tests of ${report.left.length} files`);
-  }
+  if (report.left !== undefined) console.log(`Left for ${report.left}`);
   for (const failure of failures) console.log(`failed: ${failure}`);
+  const failed = files.filter((file) => count([file], root).failures.length > 0);
+  for (const name of new Set(failed.map(({ name }) => name))) {
+    console.log(`repeat: ${commandFor(name, root)}`);
+  }
   console.log(`${passed} passed, ${failures.length} failed`);
   return failures.length;
+}
+
+/**
+ * @param {string} kind
+ * @param {readonly Timed[]} all
+ */
+function printSlowest(kind, all) {
+  const slowest = all.toSorted((one, other) => other.seconds - one.seconds).slice(0, SLOWEST);
+  if (slowest.length > 0) console.log(`\nThe slowest ${kind}:`);
+  for (const { name, seconds } of slowest)
+    console.log(`${seconds.toFixed(0).padStart(5)} s  ${name}`);
+}
+
+/**
+ * Returns the command that runs a file again with the same seeds.
+ * @param {string} file
+ * @param {string} root
+ */
+function commandFor(file, root) {
+  const settings = Object.entries(process.env).filter(([name]) => SETTING.test(name));
+  const words = settings.map(([name, value]) => `${name}='${value}'`);
+  return [`cd '${root}' &&`, ...words, 'npx vitest run', file].join(' ');
 }
 
 /**

@@ -1,4 +1,4 @@
-/** Runs the quick tests or all tests in one run of Vitest. */
+/** Runs the tests of a tier in one run of Vitest, whose workers all packages share. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createVitest } from 'vitest/node';
@@ -6,13 +6,16 @@ import { REPOSITORY } from '../workspace.mjs';
 import { PackageReporter } from './package-reporter.mjs';
 import { resultOf } from './results.mjs';
 
-/** @typedef {import('./results.mjs').Report} Report */
-
 /**
- * Finds the tag `long` of a whole file. Quick runs leave such files out, because Vitest would
- * import them only to skip their tests.
+ * @typedef {import('./results.mjs').Report} Report
+ * @typedef {keyof typeof LEFT_OUT} Tier
  */
-const LONG_FILE = /^(?:\/\/| \*) @module-tag long$/m;
+
+/** The tags that each tier leaves out. */
+const LEFT_OUT = { quick: ['long', 'release'], all: ['release'], release: [] };
+
+/** Finds the tag of a whole file. Vitest would import such a file only to skip its tests. */
+const MODULE_TAG = /^(?:\/\/| \*) @module-tag (\w+)$/m;
 
 /** Lets test clusters start from the bundle, which takes a quarter of the time of the modules. */
 export function useBundle() {
@@ -21,86 +24,77 @@ export function useBundle() {
 
 /**
  * @param {string} root the folder of the Vitest configuration
- * @param {'quick' | 'all'} tier
- * @param {{ filters?: string[], done?: Report }} options `filters` are parts of file names. `done`
- *   is a quick run, whose tests are left out.
+ * @param {Tier} tier
+ * @param {string[]} filters parts of file names
  * @returns {Promise<Report>}
  */
-export function runTier(root, tier, { filters = [], done }) {
-  return runTests(root, tier, filters, done).catch((error) => {
+export function runTier(root, tier, filters = []) {
+  return runTests(root, tier, filters).catch((error) => {
     console.error(error);
-    return { files: [], failures: ['the test run itself'], left: [] };
+    return { files: [], failures: ['the test run itself'] };
   });
 }
 
 /**
  * @param {string} root
- * @param {'quick' | 'all'} tier
+ * @param {Tier} tier
  * @param {string[]} filters
- * @param {Report | undefined} done
  */
-async function runTests(root, tier, filters, done) {
+async function runTests(root, tier, filters) {
   // The command `vitest` sets this too.
   process.env.NODE_ENV ??= 'test';
-  const isQuick = tier === 'quick';
+  /** @type {string[]} */
+  const tags = LEFT_OUT[tier];
   const vitest = await createVitest('test', {
     root,
     watch: false,
     // A forgotten `.only` would hide the other tests of its file.
     allowOnly: false,
     reporters: [new PackageReporter()],
-    ...(isQuick && { tagsFilter: ['!long'] }),
+    ...(tags.length > 0 && { tagsFilter: tags.map((tag) => `!${tag}`) }),
   });
   try {
     await vitest.standalone();
     const all = await vitest.globTestSpecifications(filters);
-    const chosen = isQuick ? quickFiles(all) : done ? remainingFiles(all, done) : all;
+    const paths = all.map(({ moduleId }) => moduleId);
+    const left = new Set(paths.filter((path) => tags.includes(tagOf(path))));
+    const chosen = (tier === 'quick' ? onceEach(all) : all).filter(
+      ({ moduleId }) => !left.has(moduleId),
+    );
     const { testModules, unhandledErrors } = await vitest.runTestSpecifications(chosen, true);
     const failures = unhandledErrors.map((error) => `outside of a test: ${messageOf(error)}`);
     const files = testModules.map(resultOf);
-    if (!isQuick) return { files, failures, left: [] };
-    const left = new Set(all.map(({ moduleId }) => moduleId).filter(isLong));
     for (const file of files) {
-      if (file.tests.some((test) => test.isLong)) left.add(file.path);
-      file.tests = file.tests.filter((test) => !test.isLong);
+      const { length } = file.tests;
+      file.tests = file.tests.filter((test) => !test.tags.some((tag) => tags.includes(tag)));
+      if (file.tests.length < length) left.add(file.path);
     }
-    return { files, failures, left: [...left] };
+    const next = tier === 'quick' ? '--all: the long' : '--release: the release';
+    return {
+      files,
+      failures,
+      ...(left.size > 0 && { left: `${next} tests of ${left.size} files` }),
+    };
   } finally {
     await vitest.close();
   }
 }
 
 /**
- * Returns the files without the tag `long`. A file that runs in several projects runs only in the
- * last.
+ * Keeps a file that runs in several projects only in the last.
  * @param {readonly import('vitest/node').TestSpecification[]} files
  */
-function quickFiles(files) {
+function onceEach(files) {
   const position = (/** @type {(typeof files)[number]} */ { project }) =>
     project.vitest.projects.indexOf(project);
   const sorted = files.toSorted((one, other) => position(one) - position(other));
   const byPath = new Map(sorted.map((file) => [file.moduleId, file]));
-  return [...byPath.values()].filter(({ moduleId }) => !isLong(moduleId));
+  return [...byPath.values()];
 }
 
-/**
- * Returns what the quick run `done` has left: whole files, and the long tests of its own files.
- * @param {readonly import('vitest/node').TestSpecification[]} files
- * @param {Report} done
- */
-function remainingFiles(files, done) {
-  const paths = new Set(done.files.map(({ path }) => path));
-  const begun = new Set(quickFiles(files).filter(({ moduleId }) => paths.has(moduleId)));
-  return files.flatMap((file) => {
-    if (!begun.has(file)) return file;
-    if (!done.left.includes(file.moduleId)) return [];
-    return file.project.createSpecification(file.moduleId, { testTagsFilter: ['long'] });
-  });
-}
-
-/** @param {string} file */
-export function isLong(file) {
-  return LONG_FILE.test(readFileSync(file, 'utf8'));
+/** Returns the tag of a whole file, or an empty string. @param {string} file */
+export function tagOf(file) {
+  return MODULE_TAG.exec(readFileSync(file, 'utf8'))?.[1] ?? '';
 }
 
 /** @param {any} error as a worker has sent it: not an instance of `Error` */

@@ -1,5 +1,5 @@
 import { type DleError, SeededRandom } from '@dle/common';
-import { rounds } from '@dle/common/testing';
+import { rounds, testSeeds } from '@dle/common/testing';
 import type { Answer } from '@dle/net';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it } from 'vitest';
@@ -42,7 +42,7 @@ function unreliable(
   };
 }
 
-it.each(Array.from({ length: rounds(4) }, (_, at) => at + 1))(
+it.each(testSeeds(rounds(4)))(
   'calls take effect at most once despite aborts, losses, delays and retries (seed %i)',
   async (seed) => {
     const random = new SeededRandom(seed);
@@ -76,7 +76,7 @@ it.each(Array.from({ length: rounds(4) }, (_, at) => at + 1))(
   },
 );
 
-it.each(Array.from({ length: rounds(4) }, (_, at) => at + 1))(
+it.each(testSeeds(rounds(4)))(
   'locks have one holder despite aborts, losses, delays and retries (seed %i)',
   async (seed) => {
     const random = new SeededRandom(seed);

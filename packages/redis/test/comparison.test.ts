@@ -1,4 +1,4 @@
-import { rounds } from '@dle/common/testing';
+import { rounds, testSeeds } from '@dle/common/testing';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Endpoint } from '../src/index.js';
 import {
@@ -18,8 +18,7 @@ import {
 
 /** `DLE_REDIS_SEED` repeats one seed. `DLE_TEST_EFFORT` multiplies their number. */
 const seed = process.env.DLE_REDIS_SEED;
-const seeds =
-  seed === undefined ? Array.from({ length: rounds(20) }, (_, at) => at) : [Number(seed)];
+const seeds = seed === undefined ? testSeeds(rounds(20), 0) : [Number(seed)];
 const COMMANDS = 250;
 
 describe.skipIf(!hasRedis())('the same commands as at redis-server (needs redis-server)', () => {

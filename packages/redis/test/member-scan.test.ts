@@ -1,4 +1,4 @@
-import { Dice, rounds } from '@dle/common/testing';
+import { Dice, rounds, testSeeds } from '@dle/common/testing';
 import { expect, test } from 'vitest';
 import { cursorAtLeaf, positionIn } from '../src/commands/member-cursors.js';
 import { Store } from './command-store.js';
@@ -48,7 +48,7 @@ function scan(store: Store, name: string, count: number, between: () => void): s
   }
 }
 
-const SEEDS = Array.from({ length: rounds(24) }, (_, seed) => seed);
+const SEEDS = testSeeds(rounds(24), 0);
 
 test.each(SEEDS)('a scan ends, with every member that stays (seed %i)', (seed) => {
   const dice = new Dice(seed);

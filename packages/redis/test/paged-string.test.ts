@@ -1,4 +1,4 @@
-import { Dice, rounds } from '@dle/common/testing';
+import { Dice, rounds, testSeeds } from '@dle/common/testing';
 import { expect, test } from 'vitest';
 import type { StringHead } from '../src/strings/head.js';
 import { Page } from '../src/strings/page.js';
@@ -44,7 +44,7 @@ function whole(page: Page | undefined, size: number): number[] | undefined {
 }
 
 test.for([1, 3, 16])('a string with pages of %i bytes behaves as one buffer', (size) => {
-  for (let seed = 0; seed < rounds(4); seed++) {
+  for (const seed of testSeeds(rounds(4), 0)) {
     const dice = new Dice(seed, size);
     let model = someBytes(dice, dice.pick([0, 50, 700]));
     const stored = new Stored(size, Buffer.from(model));

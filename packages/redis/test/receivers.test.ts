@@ -1,5 +1,5 @@
 import { latin1 } from '@dle/common/internal';
-import { rounds } from '@dle/common/testing';
+import { rounds, testSeeds } from '@dle/common/testing';
 import { LuaTable, toNumber, type Value } from '@dle/lua';
 import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
@@ -118,7 +118,7 @@ test('both receivers keep any items, however they are given', () => {
       expect(latin1(writer.take()) === encoded(item)).toBe(true);
       expect(plainOf(receiver.value)).toEqual(converted(encoded(item)));
     }),
-    { seed: 1, numRuns: rounds(300) },
+    { numRuns: rounds(300) },
   );
 });
 
@@ -127,7 +127,7 @@ function run({ keyspace }: Store, words: Command, protocol: Protocol): string {
 }
 
 test.each(Object.entries(COMMANDS_BY_TYPE))('a script gets what a client gets: %s', (_, table) => {
-  for (let seed = 0; seed < rounds(4); seed++) {
+  for (const seed of testSeeds(rounds(4), 0)) {
     const protocol = (2 + (seed % 2)) as Protocol;
     const [ofClient, ofScript] = [new Store(), new Store()];
     for (const words of randomScenario(seed, 400, table).batches.flatMap((one) => one.commands)) {

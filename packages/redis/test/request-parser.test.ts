@@ -49,7 +49,7 @@ test('commands that arrive in pieces are the same commands', () => {
       expect(parse([bytes])).toEqual(expected);
       expect(parse(cut(bytes, places))).toEqual(expected);
     }),
-    { seed: 1, numRuns: rounds(300) },
+    { numRuns: rounds(300) },
   );
 });
 
@@ -74,7 +74,7 @@ test('damaged commands in pieces give the same commands and the same error', () 
       const bytes = Buffer.from(pieces.join(''));
       expect(parse(cut(bytes, places))).toEqual(parse([bytes]));
     }),
-    { seed: 1, numRuns: rounds(1_000) },
+    { numRuns: rounds(1_000) },
   );
 });
 

@@ -1,6 +1,6 @@
 // @module-tag long
 
-import { Dice, rounds } from '@dle/common/testing';
+import { Dice, rounds, testSeeds } from '@dle/common/testing';
 import { expect, onTestFinished, test } from 'vitest';
 import {
   compareServers,
@@ -13,8 +13,7 @@ import { randomTableProgram } from './random-lua-tables.js';
 
 /** `DLE_REDIS_SEED` repeats one seed. `DLE_TEST_EFFORT` multiplies their number. */
 const seed = process.env.DLE_REDIS_SEED;
-const seeds =
-  seed === undefined ? Array.from({ length: rounds(6) }, (_, at) => at) : [Number(seed)];
+const seeds = seed === undefined ? testSeeds(rounds(6), 0) : [Number(seed)];
 
 test.skipIf(!hasRedis())('random scripts get the same replies (needs redis-server)', async () => {
   const redis = await startRedis();

@@ -1,6 +1,6 @@
 // @module-tag long
 
-import { Dice, rounds } from '@dle/common/testing';
+import { Dice, rounds, testSeeds } from '@dle/common/testing';
 import { expect, onTestFinished, test } from 'vitest';
 import { is70 } from '../src/testing/comparison.js';
 import { compareServers, hasRedis, startMemoryServer, startRedis } from '../src/testing/index.js';
@@ -91,7 +91,7 @@ test.skipIf(!hasRedis())('the order is that of redis-server (needs redis-server)
   const memory = await startMemoryServer({ pageBytes: 64 });
   onTestFinished(memory.close);
   const lines = (await is70(redis)) ? LINES : [...LINES, ...LINES_OF_72];
-  for (let seed = 0; seed < rounds(4); seed++) {
+  for (const seed of testSeeds(rounds(4), 0)) {
     const dice = new Dice(seed);
     const wordFor = (sign: string): string => {
       if (sign === '#') return `${dice.below(4)}`;

@@ -1,6 +1,6 @@
 // @module-tag long
 
-import { Dice, rounds } from '@dle/common/testing';
+import { Dice, rounds, testSeeds } from '@dle/common/testing';
 import { assert, expect, test } from 'vitest';
 import { Collection, type CollectionType } from '../src/collections/collection.js';
 import type { Subtree } from '../src/collections/pages.js';
@@ -93,7 +93,7 @@ function randomValue(dice: Dice): string {
   return `${dice.below(1_000)}\xff`.repeat(dice.chance(0.05) ? 40 : 1);
 }
 
-const SEEDS = Array.from({ length: rounds(12) }, (_, seed) => seed);
+const SEEDS = testSeeds(rounds(12), 0);
 
 test.each(SEEDS)('a tree with keys behaves like a sorted array (seed %i)', (seed) => {
   const dice = new Dice(seed);

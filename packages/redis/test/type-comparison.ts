@@ -1,4 +1,4 @@
-import { rounds } from '@dle/common/testing';
+import { rounds, testSeeds } from '@dle/common/testing';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import {
   compareServers,
@@ -45,5 +45,5 @@ export function compareWithRedis(type: string, commands: RandomCommands): void {
 function seedsFrom(first: number): number[] {
   const seed = process.env.DLE_REDIS_SEED;
   if (seed !== undefined) return [Number(seed)];
-  return Array.from({ length: rounds(4) }, (_, at) => first + at);
+  return testSeeds(rounds(4), first);
 }

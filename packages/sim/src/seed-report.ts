@@ -55,13 +55,3 @@ function reportOf(
   const failure = failed && { seed, what: failed.what, message: failed.message, events, faults };
   return { ...result, counts: coverage.counts, failure };
 }
-
-/** Runs `count` seeds from `first` on in this thread. Calls `done` for each result. */
-export async function runSeeds(
-  first: number,
-  count: number,
-  options: SimulationOptions,
-  done: (report: SeedReport) => void = () => {},
-): Promise<void> {
-  for (let seed = first; seed < first + count; seed++) done(await runSeed(seed, options));
-}

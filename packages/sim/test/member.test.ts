@@ -1,4 +1,4 @@
-import { Dice, rounds } from '@dle/common/testing';
+import { Dice, rounds, testSeeds } from '@dle/common/testing';
 import { inspectMember, recoverMember } from '@dle/raft/internal';
 import { World } from '@dle/virtual';
 import { describe, expect, it } from 'vitest';
@@ -39,13 +39,13 @@ async function purge(cluster: MemberCluster): Promise<void> {
 }
 
 it('RaftMember survives faults, new disks and a lost quorum', { tags: 'long' }, async () => {
-  for (let seed = SEED; seed < SEED + rounds(2); seed++) {
+  for (const [at, seed] of testSeeds(rounds(2), SEED).entries()) {
     const result = await runMember(seed).catch((cause: unknown) => {
       throw new Error(`seed ${seed}: ${cause}`, { cause });
     });
     expect(result.acknowledged).toBeGreaterThan(20);
     expect(result.installs).toBeGreaterThan(0);
-    if (seed === SEED) expect(await runMember(seed)).toEqual(result);
+    if (at === 0) expect(await runMember(seed)).toEqual(result);
   }
 });
 

@@ -1,4 +1,4 @@
-import { rounds } from '@dle/common/testing';
+import { coveringSeeds, rounds } from '@dle/common/testing';
 import { expect, it } from 'vitest';
 import { runExpiry } from '../src/workloads/expiry-run.js';
 import { runPoison } from '../src/workloads/poison-run.js';
@@ -6,26 +6,31 @@ import { runRecovery } from '../src/workloads/recovery-run.js';
 
 const LONG = { tags: 'long', timeout: 1_800_000 };
 
-async function runAll<Result>(count: number, run: (seed: number) => Promise<Result>) {
+/** Each condition in `wanted` must hold for the result of some seed. */
+async function runAll<Result>(
+  count: number,
+  run: (seed: number) => Promise<Result>,
+  wanted: ((result: Result) => boolean)[],
+) {
   const results: Result[] = [];
-  for (let seed = 1; seed <= count; seed++) {
+  const missing = () => wanted.filter((isMet) => !results.some(isMet));
+  for (const seed of coveringSeeds(rounds(count), count, () => missing().length === 0)) {
     const result = await run(seed).catch((cause: unknown) => {
       throw new Error(`seed ${seed}: ${cause}`, { cause });
     });
     results.push(result);
   }
+  expect(missing().map(String)).toEqual([]);
   return results;
 }
 
 it('Redis keys expire neither early nor late through outages', LONG, async () => {
-  expect(Math.max(...(await runAll(rounds(6), runExpiry)))).toBeGreaterThan(0);
+  await runAll(6, runExpiry, [(result) => result > 0]);
 });
 
 it('a recovery keeps the acknowledged writes of all survivors', LONG, async () => {
-  const runs = await runAll(rounds(18), runRecovery);
+  const runs = await runAll(18, runRecovery, [(run) => run.hadLongerLog, (run) => run.wasJoint]);
   expect(runs.every(({ kept }) => kept > 0)).toBe(true);
-  expect(runs.some(({ hadLongerLog }) => hadLongerLog)).toBe(true);
-  expect(runs.some(({ wasJoint }) => wasJoint)).toBe(true);
 });
 
 it('a pipeline has no gap behind a script during which two leaders are lost', LONG, async () => {

@@ -1,4 +1,4 @@
-import { rounds } from '@dle/common/testing';
+import { coveringSeeds, rounds } from '@dle/common/testing';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { runQueue } from '../src/workloads/queue-run.js';
 
@@ -6,8 +6,7 @@ it('each job is counted once while workers are killed, paused and cut off, and l
   const warn = vi.spyOn(process, 'emitWarning');
   onTestFinished(() => warn.mockRestore());
   let repeats = 0;
-  const first = Number(process.env.DLE_TEST_SEED ?? 1);
-  for (let seed = first; seed < first + rounds(3); seed++) {
+  for (const seed of coveringSeeds(rounds(3), 3, () => repeats > 0)) {
     const met = await runQueue(seed).catch((cause: unknown) => {
       throw new Error(`seed ${seed}: ${cause}`, { cause });
     });

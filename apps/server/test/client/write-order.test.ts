@@ -1,6 +1,6 @@
 import type { Client } from '@dle/client';
 import { DleError, isDleError } from '@dle/common';
-import { Dice, rounds } from '@dle/common/testing';
+import { Dice, rounds, testSeeds } from '@dle/common/testing';
 import { newPut, type OrderMark, orderStateIn, putRequest, withOrder } from '@dle/protocol';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -169,7 +169,7 @@ async function disturb(dice: Dice, host: number): Promise<void> {
   if (cluster.nodes[leader - 1] === undefined) await cluster.startNode(leader);
 }
 
-it.each(Array.from({ length: rounds(2) }, (_, at) => at + 1))(
+it.each(testSeeds(rounds(2)))(
   'random writes take effect in the order of their calls while leaders change (seed %i)',
   async (seed) => {
     const dice = new Dice(seed, 0);

@@ -1,11 +1,11 @@
 // @module-tag long
 
-import { rounds } from '@dle/common/testing';
+import { rounds, testSeeds } from '@dle/common/testing';
 import { describe, expect, it } from 'vitest';
 import { faultRun } from './fault-run.js';
 import { describeFault, scheduleOf } from './nemesis.js';
 
-const SEEDS = Array.from({ length: rounds(0.6) }, (_, at) => at + 1);
+const SEEDS = testSeeds(rounds(0.6));
 const DURATION_MS = 12_000;
 /** Timeout on a busy machine. Each wait in a run has a shorter timeout with a better message. */
 const LIMIT_MS = 180_000;

@@ -1,6 +1,6 @@
 // @module-tag long
 
-import { rounds } from '@dle/common/testing';
+import { rounds, testSeeds } from '@dle/common/testing';
 import { expect, it } from 'vitest';
 import { damageRun } from './damage-run.js';
 
@@ -15,7 +15,7 @@ const MOST_IN_ONE_RUN = 10;
 
 it('a cluster of processes repairs damaged files and loses nothing', async () => {
   let repaired = 0;
-  for (let seed = 3, left = DAMAGE_KINDS; left > 0; seed++) {
+  for (let seed = testSeeds(1, 3)[0]!, left = DAMAGE_KINDS; left > 0; seed++) {
     const count = Math.min(left, MOST_IN_ONE_RUN);
     const { problems, cases, repairs } = await damageRun({ seed, count });
     expect(problems, `seed ${seed}:\n${[...cases, ...problems].join('\n')}`).toEqual([]);

@@ -62,7 +62,7 @@ it('finds the first key of a range while keys come and go', () => {
       }
     },
   );
-  fc.assert(property, { seed: 1, numRuns: rounds(100) });
+  fc.assert(property, { numRuns: rounds(100) });
 });
 
 /** Queues that each have the keys from their head up to `length`. */

@@ -264,7 +264,7 @@ it('the counts of keys equal a scan, whatever has written them', async () => {
     expect(node.counts.keyCount(0)).toBe(keys.length);
     expect(node.counts.expiring(node.coordinator.clock.now()).keys).toBe(expiring);
   });
-  await fc.assert(property, { seed: 43, numRuns: 60 });
+  await fc.assert(property, { numRuns: 60 });
   // A start has the same counts as soon as its store is open.
   await node.redis(['SET d 1 EX 100', 'SET e 1']);
   const now = node.coordinator.clock.now();

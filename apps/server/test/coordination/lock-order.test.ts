@@ -216,5 +216,5 @@ it('grants each lock to one client at a time, and finally to every waiting clien
       await run.node.close();
     }
   });
-  await fc.assert(property, { seed: 1, numRuns: rounds(60) });
+  await fc.assert(property, { numRuns: rounds(60) });
 });

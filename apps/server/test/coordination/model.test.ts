@@ -422,5 +422,5 @@ it('matches the model while requests are refused, repeated and lost', async () =
       }
     },
   );
-  await fc.assert(property, { seed: 1, numRuns: rounds(60), endOnFailure: false });
+  await fc.assert(property, { numRuns: rounds(60), endOnFailure: false });
 });

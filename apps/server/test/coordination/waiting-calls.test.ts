@@ -1,7 +1,7 @@
 // @module-tag long
 
 import { prefixEnd, toBytes } from '@dle/common';
-import { Dice, rounds } from '@dle/common/testing';
+import { Dice, rounds, testSeeds } from '@dle/common/testing';
 import type { Condition } from '@dle/protocol';
 import { onVirtualTime } from '@dle/virtual/testing';
 import { afterEach, beforeEach, expect, it, type MockInstance, vi } from 'vitest';
@@ -45,7 +45,7 @@ async function settle(): Promise<void> {
 }
 
 it('counts each waiting transaction once, whatever ends it', async () => {
-  for (let seed = 1; seed <= rounds(10); seed++) {
+  for (const seed of testSeeds(rounds(10))) {
     const dice = new Dice(seed);
     const waiting = new Map<Reply, number>();
     let session = await node.openSession(600_000);

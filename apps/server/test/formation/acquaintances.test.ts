@@ -1,7 +1,7 @@
 // @module-tag long
 
 import { randomBelow, SeededRandom } from '@dle/common';
-import { rounds } from '@dle/common/testing';
+import { rounds, testSeeds } from '@dle/common/testing';
 import { NEWEST_LEVEL } from '@dle/protocol';
 import { expect, it } from 'vitest';
 import { Acquaintances } from '../../src/formation/acquaintances.js';
@@ -88,7 +88,7 @@ function form(seed: number, size: number, nodes: number | undefined): readonly s
 }
 
 it('nodes behind one name never form two clusters, wherever the name leads', () => {
-  for (let seed = 0; seed < 100 * rounds(1); seed++) {
+  for (const seed of testSeeds(100 * rounds(1), 0)) {
     const size = 3 + (seed % 6);
     const formed = form(seed, size, undefined);
     expect(formed.length, `seed ${seed}`).toBe(1);

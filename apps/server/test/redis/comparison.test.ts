@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Client } from '@dle/client';
-import { rounds } from '@dle/common/testing';
+import { rounds, testSeeds } from '@dle/common/testing';
 import type { Endpoint } from '@dle/redis';
 import {
   COMMANDS_BY_TYPE,
@@ -29,8 +29,7 @@ import { PATIENCE_MS, STEADY_ELECTION_MS } from '../support/eventually.js';
 
 /** `DLE_REDIS_SEED` reruns one seed. `DLE_TEST_EFFORT` multiplies their number. */
 const seed = process.env.DLE_REDIS_SEED;
-const seeds =
-  seed === undefined ? Array.from({ length: rounds(4) }, (_, at) => 1_000 + at) : [Number(seed)];
+const seeds = seed === undefined ? testSeeds(rounds(4), 1_000) : [Number(seed)];
 const COMMANDS = 250;
 const CLIENTS = 50;
 

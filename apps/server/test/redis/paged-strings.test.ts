@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import type { Client } from '@dle/client';
 import { MAX_VALUE_BYTES } from '@dle/common';
-import { Dice, rounds } from '@dle/common/testing';
+import { Dice, rounds, testSeeds } from '@dle/common/testing';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import type { Redis } from 'ioredis';
 import { describe, expect, it, vi } from 'vitest';
@@ -127,7 +127,7 @@ async function changeOnce(
   return kind === 20 ? [key] : kind === 21 ? [other] : [other, key];
 }
 
-describe.for(Array.from({ length: rounds(1) }, (_, seed) => seed))('seed %i', (seed) => {
+describe.for(testSeeds(rounds(1), 0))('seed %i', (seed) => {
   it('native reads and watches see each revision, at each node and after a failover', async () => {
     const { cluster, connect } = await startRedisCluster(3);
     const { client } = cluster;

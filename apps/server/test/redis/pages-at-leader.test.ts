@@ -1,6 +1,6 @@
 // @module-tag long
 
-import { Dice, rounds } from '@dle/common/testing';
+import { Dice, rounds, testSeeds } from '@dle/common/testing';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import type { Redis } from 'ioredis';
 import { expect, it, onTestFinished } from 'vitest';
@@ -43,7 +43,7 @@ async function membersAtLeader(redis: Redis): Promise<unknown> {
   return (await redis.multi().incr('writes').zrange('z', 0, '-1').exec())![1]![1];
 }
 
-it.each(Array.from({ length: rounds(2) }, (_, seed) => seed))(
+it.each(testSeeds(rounds(2), 0))(
   'the pages that a leader sees are those of its log, whatever happens to their key (seed %i)',
   async (seed) => {
     const dice = new Dice(seed);

@@ -7,7 +7,7 @@ import * as stepsWrite from '../../src/redis-steps/steps-write.js';
 import type { ClusterOptions } from '../support/virtual-cluster.js';
 import { VirtualCluster } from '../support/virtual-cluster.js';
 
-const REDIS_PORT = 6_379;
+export const REDIS_PORT = 6_379;
 
 export interface RedisCluster {
   readonly cluster: VirtualCluster;
@@ -77,7 +77,7 @@ export function interceptSteps(
   return spy;
 }
 
-function connect(id: number, password?: string): Redis {
+export function connect(id: number, password?: string): Redis {
   const options = {
     Connector: connectorTo(id),
     // These features would use real timers.

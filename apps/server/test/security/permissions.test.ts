@@ -7,7 +7,7 @@ import { describe, expect, it } from 'vitest';
 import { authorize, authorizeTransaction, Permissions } from '../../src/access/permissions.js';
 
 const EFFORT = Number(process.env.DLE_TEST_EFFORT ?? 1);
-const SETTINGS = { seed: 23, numRuns: 2_000 * EFFORT };
+const SETTINGS = { numRuns: 2_000 * EFFORT };
 
 /** Few letters, so that keys and prefixes often match. The last one has several bytes. */
 const LETTERS = ['a', 'b', '\0', '\u{10ffff}'];

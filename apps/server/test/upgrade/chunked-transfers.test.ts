@@ -1,4 +1,4 @@
-// @module-tag long
+// @module-tag release
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';

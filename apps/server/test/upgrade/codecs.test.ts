@@ -1,4 +1,4 @@
-// @module-tag long
+// @module-tag release
 
 /** Holds `json()` and `msgpack()` against those of 0.3.0, in the packages and in their bundle. */
 import { EventEmitter } from 'node:events';

@@ -5,7 +5,7 @@ import { LogStore } from '@dle/storage';
 import { expect, it, onTestFinished } from 'vitest';
 import { ProcessCluster } from '../../src/testing/index.js';
 import { START_TIMEOUT_MS } from './mixed-cluster.js';
-import { FIRST_RELEASE, loadRelease, RELEASES, type ReleaseName } from './releases.js';
+import { FIRST_RELEASE, loadRelease, RELEASES, type ReleaseName, tagFor } from './releases.js';
 import { untilKnown } from './unknown-outcome.js';
 
 type Entries = AsyncIterable<{ key: Uint8Array; value: Uint8Array }>;
@@ -13,7 +13,10 @@ type Entries = AsyncIterable<{ key: Uint8Array; value: Uint8Array }>;
 const OPTIONS = { timeout: 5 * START_TIMEOUT_MS };
 const WRITE = { timeoutMs: START_TIMEOUT_MS };
 
-it('the store opens the data of the first release without loss', OPTIONS, async () => {
+it('the store opens the data of the first release without loss', {
+  ...OPTIONS,
+  tags: 'release',
+}, async () => {
   const { cluster, expected } = await writtenBy(FIRST_RELEASE);
   for (const { options } of cluster.servers) {
     const directory = join(options.dataDir, `node-${options.id}`);
@@ -22,16 +25,21 @@ it('the store opens the data of the first release without loss', OPTIONS, async 
   }
 });
 
-it.each(RELEASES)('each node serves the data that release %s has left', OPTIONS, async (name) => {
-  const { cluster, expected } = await writtenBy(name);
-  cluster.startAll();
-  await cluster.leader(START_TIMEOUT_MS);
-  await cluster.converged(START_TIMEOUT_MS);
-  await using client = cluster.client();
-  for (const endpoint of cluster.endpoints) {
-    expect(await textOf(client.dump({ endpoint, level: 'stale' }))).toEqual(expected);
-  }
-});
+for (const name of RELEASES) {
+  it(`each node serves the data that release ${name} has left`, {
+    ...OPTIONS,
+    tags: tagFor(name),
+  }, async () => {
+    const { cluster, expected } = await writtenBy(name);
+    cluster.startAll();
+    await cluster.leader(START_TIMEOUT_MS);
+    await cluster.converged(START_TIMEOUT_MS);
+    await using client = cluster.client();
+    for (const endpoint of cluster.endpoints) {
+      expect(await textOf(client.dump({ endpoint, level: 'stale' }))).toEqual(expected);
+    }
+  });
+}
 
 /** Writes, replaces and deletes keys with a release. Kills one node and stops the others. */
 async function writtenBy(name: ReleaseName) {

@@ -1,4 +1,4 @@
-// @module-tag long
+// @module-tag release
 
 import { Client } from '@dle/client';
 import { expect, it, onTestFinished } from 'vitest';

@@ -1,4 +1,4 @@
-// @module-tag long
+// @module-tag release
 
 import { Client, json, type Queue } from '@dle/client';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';

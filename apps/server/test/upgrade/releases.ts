@@ -13,6 +13,7 @@ export const RELEASES = [
   '2027ef1',
   '6e94230',
   'c970f60',
+  'cbb4cdc',
 ] as const;
 export const FIRST_RELEASE = '2d7d81b';
 /** The oldest release beside which the current one runs. */
@@ -28,6 +29,7 @@ const COMMITS: Readonly<Record<ReleaseName, string>> = {
   '2027ef1': '2027ef18878454633920e7f6efc0cfee5feeb0f0',
   '6e94230': '6e94230be44b8f7aee13430b55e2f5169b224495',
   c970f60: 'c970f607faf1001aaa55b889f91ce6f19849458c',
+  cbb4cdc: 'cbb4cdce82fcc6b3950003709304e5fd280068b7',
 };
 
 export interface Release {
@@ -37,6 +39,11 @@ export interface Release {
   readonly Client: typeof Client;
   /** The first release has none. */
   readonly codecs: Readonly<Record<'json' | 'msgpack', () => Codec<unknown>>>;
+}
+
+/** CI builds the releases from 0.4.0 on. samples.test.ts opens the data of the older ones. */
+export function tagFor(name: ReleaseName): string {
+  return RELEASES.indexOf(name) < RELEASES.indexOf('c970f60') ? 'release' : 'long';
 }
 
 /** Returns a release. The first call in a clone builds it, in a few seconds. */

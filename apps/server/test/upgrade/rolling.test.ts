@@ -1,4 +1,4 @@
-// @module-tag long
+// @module-tag release
 
 import { comparedWatch } from '@dle/client/testing';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';

@@ -7,19 +7,26 @@ import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { OLDEST_PEER } from '../../src/shared/level.js';
 import { Applications } from './applications.js';
 import { MixedCluster, START_TIMEOUT_MS } from './mixed-cluster.js';
-import { OLDEST_PEER_RELEASE } from './releases.js';
+import { OLDEST_PEER_RELEASE, type ReleaseName, tagFor } from './releases.js';
 import { isUnknownOutcome } from './unknown-outcome.js';
 
 const TIMEOUT_MS = 5 * START_TIMEOUT_MS;
-const OPTIONS = { timeout: TIMEOUT_MS };
 const ALL = /./;
 const PEERS = [
   [OLDEST_PEER.release, OLDEST_PEER.level, OLDEST_PEER_RELEASE],
   ['0.4.0', 6, 'c970f60'],
+  ['0.5.0', 6, 'cbb4cdc'],
 ] as const;
 
+for (const [version, level, release] of PEERS) {
+  const options = { timeout: TIMEOUT_MS, tags: tagFor(release) };
+  describe(`a cluster of ${version} with applications`, options, () =>
+    steps(version, level, release),
+  );
+}
+
 /** The steps of one upgrade. Each test continues where the previous one has ended. */
-describe.each(PEERS)('a cluster of %s with applications', OPTIONS, (version, level, release) => {
+function steps(version: string, level: number, release: ReleaseName): void {
   let mixed: MixedCluster;
   let applications: Applications;
 
@@ -96,4 +103,4 @@ describe.each(PEERS)('a cluster of %s with applications', OPTIONS, (version, lev
     };
     await vi.waitFor(expectEqual, { timeout: START_TIMEOUT_MS, interval: 1_000 });
   });
-});
+}

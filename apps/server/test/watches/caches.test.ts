@@ -2,7 +2,7 @@
 
 import { type Client, type KeyRange, utf8, type WatchEvent } from '@dle/client';
 import { isDleError, type Random, SeededRandom } from '@dle/common';
-import { rounds } from '@dle/common/testing';
+import { rounds, testSeeds } from '@dle/common/testing';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it } from 'vitest';
 import { VirtualCluster } from '../support/virtual-cluster.js';
@@ -137,6 +137,6 @@ async function run(seed: number): Promise<void> {
   }
 }
 
-const SEEDS = Array.from({ length: rounds(2) }, (_, at) => at + 1);
+const SEEDS = testSeeds(rounds(2));
 
 it.each(SEEDS)('a cache that follows a watch equals the state of the cluster, seed %i', run);

@@ -1,6 +1,6 @@
 import type { KeyRange } from '@dle/client';
 import { SeededRandom } from '@dle/common';
-import { rounds } from '@dle/common/testing';
+import { rounds, testSeeds } from '@dle/common/testing';
 import { onVirtualTime } from '@dle/virtual/testing';
 import { expect, it, onTestFinished } from 'vitest';
 import { comparedWatch } from '../support/compared-watch.js';
@@ -24,7 +24,7 @@ function isIn(range: KeyRange, key: string): boolean {
   return key >= `${gte}` && (lt === undefined || key < `${lt}`);
 }
 
-const SEEDS = Array.from({ length: rounds(1) }, (_, at) => at + 1);
+const SEEDS = testSeeds(rounds(1));
 
 it.each(SEEDS)(
   'a watch returns the same changes as a scan of the whole history, seed %i',

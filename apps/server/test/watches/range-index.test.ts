@@ -1,5 +1,5 @@
 import { compareBytes, SeededRandom } from '@dle/common';
-import { rounds } from '@dle/common/testing';
+import { rounds, testSeeds } from '@dle/common/testing';
 import { expect, it } from 'vitest';
 import { RangeIndex, type RangeNode } from '../../src/feed/range-index.js';
 
@@ -10,7 +10,7 @@ function randomKey(random: SeededRandom): Uint8Array {
 }
 
 it('finds the same ranges as a linear search', () => {
-  for (let seed = 1; seed <= rounds(20); seed++) {
+  for (const seed of testSeeds(rounds(20))) {
     const random = new SeededRandom(seed);
     const index = new RangeIndex<number>({ random });
     const places = new Map<number, RangeNode<number>>();

@@ -1,4 +1,4 @@
-import { Dice, rounds } from '@dle/common/testing';
+import { Dice, rounds, testSeeds } from '@dle/common/testing';
 import { expect, it } from 'vitest';
 import { json } from '../../src/index.js';
 import { createClient, startNode } from '../support/cluster.js';
@@ -69,7 +69,4 @@ async function run(seed: number): Promise<void> {
   }
 }
 
-it.each(Array.from({ length: rounds(5) }, (_, at) => at + 1))(
-  'a live map equals a simple model, seed %i',
-  run,
-);
+it.each(testSeeds(rounds(5)))('a live map equals a simple model, seed %i', run);

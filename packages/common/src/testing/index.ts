@@ -18,6 +18,31 @@ export function rounds(quick: number): number {
 }
 
 /**
+ * Returns `count` consecutive seeds. They are the same in each run with the same
+ * `DLE_TEST_ROTATION`, which CI takes from the commit. Without it, they begin at `first`.
+ */
+export function testSeeds(count: number, first: number = 1): number[] {
+  const offset = (Number(process.env.DLE_TEST_ROTATION ?? 0) % 100_000) * 10_000;
+  return Array.from({ length: count }, (_, at) => offset + first + at);
+}
+
+/**
+ * Yields `testSeeds(count)`, and then the seeds from 1 to `mostFixed` until `isCovered`. A test can
+ * thus demand rare events, which new seeds may miss.
+ */
+export function* coveringSeeds(
+  count: number,
+  mostFixed: number,
+  isCovered: () => boolean,
+): Generator<number> {
+  const fresh = testSeeds(count);
+  yield* fresh;
+  for (let seed = 1; seed <= mostFixed && !isCovered(); seed++) {
+    if (!fresh.includes(seed)) yield seed;
+  }
+}
+
+/**
  * Returns a `host:port` of this machine that refuses connections. The port is the local port of an
  * open outgoing connection, so no other process can listen on it.
  */

@@ -1,5 +1,5 @@
 import { DleError } from '@dle/common';
-import { Dice, rounds } from '@dle/common/testing';
+import { Dice, rounds, testSeeds } from '@dle/common/testing';
 import { expect, test } from 'vitest';
 import { DeferredAnswer, type Rpc } from '../../src/index.js';
 import { makeClient, startServer, until } from '../support/world.js';
@@ -48,7 +48,7 @@ test('requests that wait for others do not keep these from being read', async ()
 });
 
 test('memory is counted once for each request, until the handler has answered', async () => {
-  for (let seed = 1; seed <= rounds(5); seed++) {
+  for (const seed of testSeeds(rounds(5))) {
     const dice = new Dice(seed);
     const { address, server, unanswered, settle, begun } = await startSilent();
     const clients = Array.from({ length: 4 }, () => makeClient([address]));

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { DleError, SeededRandom } from '@dle/common';
-import { ManualClock } from '@dle/common/testing';
+import { ManualClock, testSeeds } from '@dle/common/testing';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { Hello } from '../../src/index.js';
 import { FrameKind } from '../../src/wire/frame.js';
@@ -22,7 +22,7 @@ import {
 setFlagsFromString('--expose-gc');
 const collect = runInNewContext('gc') as () => void;
 
-const SEED = 20_260_802;
+const SEED = testSeeds(1, 20_260_802)[0]!;
 
 function randomBytes(random: SeededRandom, length: number): Uint8Array {
   return Uint8Array.from({ length }, () => random.nextUint32());

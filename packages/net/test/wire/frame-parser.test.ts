@@ -1,6 +1,7 @@
 // @module-tag long
 
 import { concatBytes, DleError, SeededRandom } from '@dle/common';
+import { testSeeds } from '@dle/common/testing';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { encodeControl } from '../../src/wire/control.js';
@@ -199,7 +200,7 @@ test('a flipped bit in any position of a header is detected', () => {
 });
 
 test('random bytes are never accepted as a frame', () => {
-  const seed = 20_260_801;
+  const seed = testSeeds(1, 20_260_801)[0]!;
   const random = new SeededRandom(seed);
   for (let round = 0; round < 5_000; round++) {
     const bytes = new Uint8Array(32 + (random.nextUint32() % 96));

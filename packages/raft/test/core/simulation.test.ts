@@ -1,30 +1,29 @@
+import { coveringSeeds, rounds, testSeeds } from '@dle/common/testing';
 import { describe, expect, it } from 'vitest';
 import { Coverage, simulate } from '../../src/testing/index.js';
 
-/**
- * Other seeds each time would find more, and could not be repeated; `pnpm --filter @dle/raft sim`
- * runs those.
- */
-const SEEDS = 400;
+const SEEDS = rounds(400);
+/** The seeds from 1 to this one meet every rare event. */
+const COVERING_SEEDS = 400;
 const LONG = { tags: 'long' };
 
 describe('simulation', () => {
   it('finds no violation with the next 40 seeds', () => {
-    const results = Array.from({ length: 40 }, (_, at) => simulate(SEEDS + 1 + at));
+    const results = testSeeds(40, SEEDS + 1).map((seed) => simulate(seed));
     expect(results.reduce((sum, { committed }) => sum + committed, 0)).toBeGreaterThan(40 * 20);
   });
 
   it(`finds no violation with ${SEEDS} seeds, and covers every rare event`, LONG, () => {
     const coverage = new Coverage();
     let committed = 0;
-    for (let seed = 1; seed <= SEEDS; seed++) {
+    const unseen = () => [...coverage.counts].filter(([, count]) => count === 0);
+    for (const seed of coveringSeeds(SEEDS, COVERING_SEEDS, () => unseen().length === 0)) {
       const result = simulate(seed);
       coverage.add(result.coverage);
       committed += result.committed;
     }
     expect(committed).toBeGreaterThan(SEEDS * 20);
-    const unseen = [...coverage.counts].filter(([, count]) => count === 0);
-    expect(unseen).toEqual([]);
+    expect(unseen()).toEqual([]);
   });
 
   it('repeats a run with the same seed', () => {

@@ -128,5 +128,5 @@ it('EntryGroups agrees with a list of marks', () => {
       }
     }
   };
-  fc.assert(fc.property(fc.array(change, { maxLength: 30 }), agrees), { seed: 1 });
+  fc.assert(fc.property(fc.array(change, { maxLength: 30 }), agrees));
 });

@@ -385,3 +385,18 @@ it('a member gets no second name, whether it is new, a voter, the leader or wipe
   await start(2);
   await until(() => members[2]!.status().spareVoters);
 });
+
+it('opens the stored directory of a counter of release 0.4.0', async () => {
+  const { start, folder, peers } = await cluster(1);
+  execFileSync('tar', ['xzf', join(import.meta.dirname, 'counter-sample.tar.gz'), '-C', folder]);
+  let total = 0;
+  const machine = {
+    apply: (command: Buffer) => (total += Number(`${command}`)),
+    snapshot: () => `${total}`,
+    restore: (state: Buffer) => (total = Number(`${state}`)),
+  };
+  const address = '127.0.0.1:23021';
+  const place = { address, peers: [address], listen: peers[0]!, directory: join(folder, 'member') };
+  const member = await start(0, { ...place, machine });
+  expect(await member.propose('1')).toBe(500_501);
+});

@@ -1,6 +1,6 @@
 // @module-tag long
 
-import { rounds } from '@dle/common/testing';
+import { rounds, testSeeds } from '@dle/common/testing';
 import { describe, expect, it } from 'vitest';
 import { LogStore } from '../../src/index.js';
 import { History } from '../support/damaged.js';
@@ -295,7 +295,7 @@ describe('the marker of an operation that was killed before the flush', () => {
   }
 
   it('survives a crash during the next backup or restore', async () => {
-    for (let seed = 1; seed <= SEEDS; seed++) {
+    for (const seed of testSeeds(SEEDS)) {
       const machine = new Machine(seed);
       const backUp = async (): Promise<void> => {
         const store = await LogStore.open(DIRECTORY, QUIET, machine);
@@ -311,7 +311,7 @@ describe('the marker of an operation that was killed before the flush', () => {
   });
 
   it('survives a crash during the next repair', async () => {
-    for (let seed = 1; seed <= SEEDS; seed++) {
+    for (const seed of testSeeds(SEEDS)) {
       const machine = new Machine(seed);
       await makeStore(machine, new History());
       await machine.vfs.unlink((await machine.segments())[0]!);

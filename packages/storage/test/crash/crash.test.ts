@@ -1,4 +1,4 @@
-import { rounds } from '@dle/common/testing';
+import { coveringSeeds, rounds, testSeeds } from '@dle/common/testing';
 import { expect, it } from 'vitest';
 import { Coverage, type CrashEvent } from './coverage.js';
 import { runCrashes } from './crash-run.js';
@@ -6,10 +6,12 @@ import { runSeeds } from './run-seeds.js';
 
 const IS_NATIVE = process.env.DLE_NATIVE === 'require';
 /** The seeds from 1 on have to meet all `EVENTS`, which takes 200. */
-const FIRST_MODE_SEEDS = Math.max(200, rounds(40));
+const COVERING_SEEDS = 200;
+const FIRST_MODE_SEEDS = rounds(120);
 const SEEDS = IS_NATIVE ? rounds(40) : FIRST_MODE_SEEDS;
 /** Each mode has its own seeds. `DLE_SEED` is the first one. */
-const FIRST_SEED = Number(process.env.DLE_SEED ?? 1) + (IS_NATIVE ? FIRST_MODE_SEEDS : 0);
+const FIRST_SEED =
+  Number(process.env.DLE_SEED ?? testSeeds(1)[0]) + (IS_NATIVE ? FIRST_MODE_SEEDS : 0);
 
 /** Seeds outside of that range that have found a defect. */
 const KNOWN_SEEDS = [1_651, 2_006_119, 25_001_935, 90_002_870];
@@ -47,9 +49,12 @@ it(`a crashed store has all acknowledged writes and a prefix of the others (seed
 }, async () => {
   const coverage = new Coverage();
   await runSeeds(FIRST_SEED, SEEDS, {}, (result) => coverage.add(result.coverage));
-  // Some events are so rare that another range of seeds may miss them.
-  if (FIRST_SEED > 1) return;
+  if (IS_NATIVE) return;
   coverage.add((await runCrashes(SEED_WITH_LOST_KEYS)).coverage);
+  const isCovered = () => EVENTS.every((event) => coverage.timesOf(event) > 0);
+  for (const seed of coveringSeeds(0, COVERING_SEEDS, isCovered)) {
+    await runSeeds(seed, 1, {}, (result) => coverage.add(result.coverage));
+  }
   for (const event of EVENTS) expect([event, coverage.timesOf(event)]).not.toContain(0);
 });
 

@@ -1,12 +1,12 @@
 import { isDleError, randomBelow, SeededRandom, toBytes } from '@dle/common';
-import { ManualClock, rounds } from '@dle/common/testing';
+import { ManualClock, rounds, testSeeds } from '@dle/common/testing';
 import { expect, it } from 'vitest';
 import { type EntryBatch, EntryBatchBuilder, Log, Namespace } from '../../src/internal.js';
 import { MemVfs } from '../../src/testing/index.js';
 import { stride } from '../support/stride.js';
 
 const SEEDS = Number(process.env.DLE_SEEDS ?? rounds(40));
-const FIRST_SEED = Number(process.env.DLE_SEED ?? 1);
+const FIRST_SEED = Number(process.env.DLE_SEED ?? testSeeds(1)[0]);
 const LIVES = 4;
 /** Distance between the operations in which the machine crashes. */
 const STRIDE = stride(5);

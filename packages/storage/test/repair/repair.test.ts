@@ -3,7 +3,7 @@
 import { appendFile, cp, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { rounds } from '@dle/common/testing';
+import { coveringSeeds, rounds } from '@dle/common/testing';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { LogStore, type RepairReport, type TaskProgress } from '../../src/index.js';
 import { OPTIONS } from '../support/compacting.js';
@@ -77,7 +77,8 @@ describe('a repair', () => {
     const history = new History();
     await fill(place('whole'), history);
     const outcomes = { alone: 0, named: 0, unknown: 0, unharmed: 0 };
-    for (let seed = 1; seed <= SEEDS; seed++) {
+    const isCovered = () => Object.values(outcomes).every((times) => times > 0);
+    for (const seed of coveringSeeds(SEEDS, SEEDS, isCovered)) {
       const directory = place(`store ${seed}`);
       await cp(place('whole'), directory, { recursive: true });
       const what = await damageOf(directory, seed);

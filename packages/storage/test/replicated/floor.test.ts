@@ -1,6 +1,6 @@
 import { toBytes } from '@dle/common';
 import { withResolvers } from '@dle/common/internal';
-import { turns } from '@dle/common/testing';
+import { coveringSeeds, turns } from '@dle/common/testing';
 import { describe, expect, it } from 'vitest';
 import { LogStore } from '../../src/index.js';
 import { EntryBatchBuilder } from '../../src/internal.js';
@@ -214,7 +214,7 @@ describe('a floor', () => {
 describe('a key file', () => {
   it('does not leave out replaced entries before their replacement is flushed', async () => {
     let lost = 0;
-    for (let seed = 1; seed <= 12; seed++) {
+    for (const seed of coveringSeeds(12, 12, () => lost > 0)) {
       const member = new Member(seed);
       await member.open();
       const { log } = member.store;

@@ -1,6 +1,6 @@
 // @module-tag long
 
-import { rounds } from '@dle/common/testing';
+import { rounds, testSeeds } from '@dle/common/testing';
 import { afterEach, expect, it } from 'vitest';
 import { LogStore } from '../../src/index.js';
 import { LEAST_LISTED } from '../../src/store/entry-files.js';
@@ -9,7 +9,7 @@ import { stride } from '../support/stride.js';
 import { Member, newTally } from './member.js';
 
 const SEEDS = Number(process.env.DLE_SEEDS ?? rounds(10));
-const FIRST_SEED = Number(process.env.DLE_SEED ?? 1);
+const FIRST_SEED = Number(process.env.DLE_SEED ?? testSeeds(1)[0]);
 const LIVES = 4;
 /** Every how many operations a crash is tested, at first. */
 const STRIDE = stride(5);

@@ -1,6 +1,6 @@
 // @module-tag long
 import { SeededRandom } from '@dle/common';
-import { rounds } from '@dle/common/testing';
+import { rounds, testSeeds } from '@dle/common/testing';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import type { IteratorOptions, KeyRange, LogStore, Snapshot } from '../../src/index.js';
 import { EmptySpans } from '../../src/scan/empty-spans.js';
@@ -270,7 +270,7 @@ class Run {
 }
 
 it('skips no key through writes, snapshots, clears, compactions and restarts', async () => {
-  for (let seed = 1; seed <= rounds(2); seed++) {
+  for (const seed of testSeeds(rounds(2))) {
     const run = new Run(seed);
     await run.open();
     for (let step = 0; step < 200; step++) {

@@ -1,6 +1,6 @@
 // @module-tag long
 
-import { rounds, turns } from '@dle/common/testing';
+import { rounds, testSeeds, turns } from '@dle/common/testing';
 import { describe, expect, it } from 'vitest';
 import { type ClearOptions, LogStore } from '../../src/index.js';
 import { MANY_CLEARS, MAX_ENTRY_RECORDS } from '../../src/shared/limits.js';
@@ -168,7 +168,7 @@ it.each([
     },
   ],
 ])('%s after a crash that tears a clear and keeps the segments after it', async (_, first) => {
-  for (let seed = 1; seed <= rounds(80); seed++) {
+  for (const seed of testSeeds(rounds(80))) {
     const machine = new Machine(seed);
     const store = await openStore(machine, { compaction: COMPACTION });
     await fill(store);

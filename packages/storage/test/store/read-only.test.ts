@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { crc32 } from '@dle/common';
+import { testSeeds } from '@dle/common/testing';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { LogStore } from '../../src/index.js';
 import { Child } from '../support/child.js';
@@ -117,7 +118,7 @@ describe('a read-only store', () => {
   });
 
   it('can be opened after its process was killed, also during a compaction', async () => {
-    for (let seed = 1; seed <= 40; seed++) {
+    for (const seed of testSeeds(40)) {
       const machine = new Machine(seed);
       const store = await openStore(machine);
       const acknowledged = new Map<string, string>();

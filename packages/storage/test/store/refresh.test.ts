@@ -1,7 +1,7 @@
 // @module-tag long
 
 import { SeededRandom } from '@dle/common';
-import { Dice, rounds, turns } from '@dle/common/testing';
+import { coveringSeeds, Dice, rounds, turns } from '@dle/common/testing';
 import { describe, expect, it } from 'vitest';
 import { LogStore, type Snapshot } from '../../src/index.js';
 import type { Vfs, VfsFile } from '../../src/internal.js';
@@ -305,7 +305,8 @@ function isSame(one: Content, other: Content): boolean {
 
 it('a reader beside a random writer always shows a state since its last call', async () => {
   const seen = { followed: 0, reopened: 0 };
-  for (let seed = 1; seed <= rounds(3); seed++) {
+  const isCovered = () => seen.reopened > 0 && seen.followed > 5 * seen.reopened;
+  for (const seed of coveringSeeds(rounds(3), 10, isCovered)) {
     const machine = new Machine(seed);
     const dice = new Dice(seed, 1);
     const writer = new RandomWriter(machine, new Dice(seed, 2));

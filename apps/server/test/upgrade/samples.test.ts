@@ -1,0 +1,119 @@
+// @module-tag long
+
+import { execFileSync } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { gunzipSync } from 'node:zlib';
+import { parseAddress, type Sockets } from '@dle/net';
+import { onVirtualTime, world } from '@dle/virtual/testing';
+import type { Redis } from 'ioredis';
+import { expect, it, onTestFinished } from 'vitest';
+import { connect, REDIS_PORT } from '../redis/redis-cluster.js';
+import { endpointOf, VirtualCluster } from '../support/virtual-cluster.js';
+
+/**
+ * Has a folder for each release with a new format: the directories of three nodes, of which one was
+ * killed, and what the clients of that release have read. These files must never change.
+ */
+const SAMPLES = join(import.meta.dirname, 'samples');
+/** The nodes of a sample know each other at the next three ports of 127.0.0.1. */
+const BASE_PORT = 23_000;
+const IDS = [1, 2, 3];
+
+interface RedisKey {
+  readonly type: string;
+  readonly expires: boolean;
+  readonly value: unknown;
+}
+
+onVirtualTime();
+
+it.each(readdirSync(SAMPLES))('each node serves the stored sample of %s', async (release) => {
+  const path = (name: string): string => join(SAMPLES, release, name);
+  const unzip = (name: string): string => `${gunzipSync(readFileSync(path(name)))}`.trim();
+  const token = existsSync(path('token')) ? readFileSync(path('token'), 'utf8').trim() : undefined;
+  const cluster = await startFrom(path('cluster.tar.gz'));
+  const client = cluster.newClient({ token });
+  const expected = unzip('cluster.jsonl.gz')
+    .split('\n')
+    .map((line) => JSON.parse(line))
+    .map(({ key, value }) => [
+      key,
+      sha1(value.base64 ? Buffer.from(value.base64, 'base64') : value),
+    ]);
+  for (const endpoint of cluster.addresses) {
+    const found: string[][] = [];
+    for await (const { key, value } of client.dump({ endpoint, level: 'stale' })) {
+      found.push([`${key}`, sha1(value)]);
+    }
+    expect(found.sort()).toEqual(expected.sort());
+  }
+  if (!existsSync(path('redis.json.gz'))) return;
+  const { script, counter: _, ...keys } = JSON.parse(unzip('redis.json.gz'));
+  const redis = connect(3, token);
+  expect(await redis.evalsha((await redis.get('sample:sha'))!, 1, 'hash:large')).toBe(script);
+  for (const [name, { type, expires, value }] of Object.entries<RedisKey>(keys)) {
+    const [database, key] = name.split(' ') as [string, string];
+    await redis.select(database);
+    expect(await redis.type(key), name).toBe(type);
+    expect((await redis.ttl(key)) > 0, name).toBe(expires);
+    expect(await contentOf(redis, key, type), name).toEqual(value);
+  }
+});
+
+async function startFrom(archive: string): Promise<VirtualCluster> {
+  const root = mkdtempSync(join(tmpdir(), 'dle-sample-'));
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  execFileSync('tar', ['xzf', archive, '-C', root]);
+  const cluster = new VirtualCluster(3, { redisPort: REDIS_PORT });
+  onTestFinished(() => cluster.close());
+  const start = async (id: number): Promise<void> => {
+    const { vfs } = cluster.disks[id - 1]!;
+    const directory = `/data/node-${id}`;
+    await vfs.makeDirectory(directory);
+    for (const name of readdirSync(join(root, directory))) {
+      if (name.startsWith('lock')) continue;
+      const file = vfs.createSync(`${directory}/${name}`);
+      file.writeSync([readFileSync(join(root, directory, name))], 0);
+      await file.close();
+    }
+    const own = (): Sockets => cluster.processOf(id).components.sockets;
+    const sockets: Sockets = {
+      listen: (address, arrivals) => own().listen(address, arrivals),
+      connect: ({ port }) => own().connect(parseAddress(endpointOf(port - BASE_PORT))),
+    };
+    await cluster.startNode(
+      id,
+      { advertise: `127.0.0.1:${BASE_PORT + id}`, peers: [] },
+      { sockets },
+    );
+  };
+  await Promise.all(IDS.map(start));
+  await cluster.leader();
+  await world.sleep(1_000);
+  await cluster.converged();
+  return cluster;
+}
+
+/** Returns a value in the form of `redis.json.gz`. */
+async function contentOf(redis: Redis, key: string, type: string): Promise<unknown> {
+  if (key === 'hash:ordered') return redis.hkeys(key);
+  if (type === 'hash') return Object.entries(await redis.hgetall(key)).sort();
+  if (type === 'list') return redis.lrange(key, 0, -1);
+  if (type === 'set') return (await redis.smembers(key)).sort();
+  if (type === 'zset') return (await redis.zrange(key, '0', '-1', 'WITHSCORES')).flat().map(String);
+  if (type === 'stream') {
+    const [[, group]] = (await redis.xinfo('GROUPS', key)) as [[string, string]];
+    const pending = (await redis.xpending(key, group, '-', '+', 100)) as unknown[][];
+    const entries = await redis.xrange(key, '-', '+');
+    return { entries, pending: pending.map((one) => one.slice(0, 2)) };
+  }
+  const bytes = (await redis.getBuffer(key))!;
+  return bytes.length > 1_000 ? sha1(bytes) : `${bytes}`;
+}
+
+function sha1(bytes: Uint8Array | string): string {
+  return createHash('sha1').update(bytes).digest('hex');
+}

@@ -1,0 +1,113 @@
+// @module-tag long
+
+import { coveringSeeds, rounds, testSeeds } from '@dle/common/testing';
+import { describe, expect, it } from 'vitest';
+import type { SimEvent } from '../src/checks/coverage.js';
+import { reasonFor } from '../src/reach/reasons.js';
+import { SourceFiles } from '../src/reach/source-files.js';
+import type { SeedReport } from '../src/seed-report.js';
+
+// V8 lists only the functions of modules that are loaded after this.
+const files = new SourceFiles();
+await files.begin();
+const { Coverage } = await import('../src/checks/coverage.js');
+const { Reach } = await import('../src/reach/reach.js');
+const { planOf } = await import('../src/seed-plan.js');
+const reach = new Reach(files);
+
+/** The limit for further seeds in search of one fault. */
+const MAX_FURTHER_SEEDS = 60;
+
+/**
+ * Returns further seeds whose plans have `event`, if it is a fault. Whether a run completes it
+ * changes with each change of the product, so a fixed seed would not do.
+ */
+function seedsWith(event: SimEvent): number[] {
+  const isPlanned = (seed: number): boolean =>
+    !event.startsWith('fault: ') || planOf(seed).faults.some((one) => `fault: ${one}` === event);
+  const further = Array.from({ length: 2_000 }, (_, at) => 1 + at);
+  return further.filter(isPlanned).slice(0, MAX_FURTHER_SEEDS);
+}
+
+/** Whether any selection of so few seeds should meet the event. */
+function isCommon(event: SimEvent): boolean {
+  return (event.startsWith('fault: ') && event !== RARE) || COMMON.includes(event);
+}
+
+/** Only one of 25 seeds completes all steps of this scenario. */
+const RARE: SimEvent = 'fault: overwriteEntries';
+
+const COMMON: readonly SimEvent[] = [
+  'crashed in an operation',
+  'killed in an operation',
+  'leadership transferred',
+  'member added',
+  'leader replaced',
+  'several leaders at once',
+  'states compared',
+  'put acknowledged',
+  'put of unknown outcome',
+  'del acknowledged',
+  'get answered',
+  'dump compared',
+  'call done',
+  'call refused',
+  'session opened',
+  'lock granted',
+  'watch event',
+  'live map read',
+  'redis: command answered',
+  'redis: command of unknown outcome',
+  'redis: collection compared',
+  'redis: element delivered',
+];
+
+describe('a simulated cluster', { timeout: 3_600_000 }, () => {
+  it('violates no invariant under faults, and settles without them', async () => {
+    const coverage = new Coverage();
+    const failures: string[] = [];
+    const note = ({ counts, failure }: SeedReport): void => {
+      coverage.add(counts);
+      if (failure !== undefined) failures.push(failure.message);
+    };
+    for (const seed of testSeeds(rounds(60))) note(await reach.run(seed, {}));
+    const wanted = [...coverage.counts.keys()].filter(isCommon);
+    const isMissing = (event: SimEvent): boolean => coverage.counts.get(event) === 0;
+    for (const event of wanted.filter(isMissing)) {
+      for (const seed of seedsWith(event)) {
+        if (!isMissing(event)) break;
+        note(await reach.run(seed, {}));
+      }
+    }
+    expect(failures).toEqual([]);
+    expect(wanted.filter(isMissing)).toEqual([]);
+  });
+
+  it('leaves no gap and runs nothing late for clients that give up', async () => {
+    const coverage = new Coverage();
+    const missing = (): SimEvent[] =>
+      [...coverage.counts].flatMap(([event, times]) =>
+        event.includes('patient: ') && times === 0 ? [event] : [],
+      );
+    for (const seed of coveringSeeds(rounds(10), MAX_FURTHER_SEEDS, () => missing().length === 0)) {
+      const { failure, counts } = await reach.run(seed, { redis: 'impatient' });
+      expect(failure?.message).toBeUndefined();
+      coverage.add(counts);
+    }
+    expect(missing()).toEqual([]);
+  });
+
+  it('moves nothing in healthy but uneven clusters', async () => {
+    for (const seed of testSeeds(rounds(12))) {
+      expect((await reach.run(seed, { redis: 'calm' })).failure?.message).toBeUndefined();
+    }
+  });
+});
+
+// The seeds above have run most of them.
+it('each kind of message and each file of the server is run by a seed, or has a reason', {
+  timeout: 1_800_000,
+}, async () => {
+  const left = await reach.search(1, 300, console.log);
+  expect(left.filter((name) => reasonFor(name) === undefined)).toEqual([]);
+});
