@@ -1,6 +1,6 @@
 export { Coverage, type SimEvent } from './checks/coverage.js';
 export type { FailureReport, SeedReport } from './seed-report.js';
-export { runSeeds } from './seed-report.js';
+export { runSeed } from './seed-report.js';
 export {
   SimulationFailure,
   type SimulationOptions,
