@@ -176,7 +176,7 @@ export class Coordinator {
       canProlong: () => this.#level >= LEVELS.prolonging,
       deadlineSet: (deadline) => this.#expiry.deadlineSet(deadline),
     });
-    this.#expiry = new Expiry({ store, disk, clock: this.clock, lifetimes, push });
+    this.#expiry = new Expiry({ ...components, disk, clock: this.clock, lifetimes, push });
     this.#requestKeysParts = { ...components, lifetimes, level: () => this.#level };
     const time = (): KnownTime => this.#timeNow(false);
     const requestKeysOf: RequestKeysOf = (state) =>

@@ -5,6 +5,7 @@ import type { Subtree } from '@dle/redis/internal';
 import type { LogStore } from '@dle/storage';
 import type { DiskWaits } from '../shared/disk-waits.js';
 import { thresholds } from '../shared/thresholds.js';
+import { UpkeepPace } from '../shared/upkeep-pace.js';
 import { type Batch, EntryDraft, evaluated, type Write } from '../state/batch.js';
 import type { KeyCounts } from '../state/key-counts.js';
 import { successor } from '../state/latest-state.js';
@@ -36,7 +37,7 @@ export interface PageSweeperComponents {
   readonly raft: Pick<RaftNode<LogProposal>, 'refusal' | 'core'>;
   readonly store: LogStore;
   readonly disk: DiskWaits;
-  readonly counts: Pick<KeyCounts, 'dropped' | 'endedStrings'>;
+  readonly counts: Pick<KeyCounts, 'dropped' | 'endedStrings' | 'pages'>;
   readonly push: (write: Write) => void;
 }
 
@@ -49,11 +50,13 @@ export class PageSweeper {
   readonly #components: PageSweeperComponents;
   #isSweeping = false;
   #stringsAt = 0;
+  readonly #pace: UpkeepPace;
   /** The revisions below `old` are older than `HISTORY_MS`. Those below `next` will be so at `at`. */
   #ages = { old: 0, next: 0, at: 0 };
 
   constructor(components: PageSweeperComponents) {
     this.#components = components;
+    this.#pace = new UpkeepPace(() => components.counts.pages);
   }
 
   /** Sweeps whatever is due. After a failure, the next call tries again. */
@@ -62,6 +65,7 @@ export class PageSweeper {
     const hasStrings = counts.endedStrings > 0 && clock.now() >= this.#stringsAt;
     if (this.#isSweeping || (counts.dropped <= 0 && !hasStrings)) return;
     this.#isSweeping = true;
+    this.#pace.begin(thresholds.sweptRecords);
     try {
       const keys: Uint8Array[] = [];
       if (counts.dropped > 0) await this.#sweepAll(DROPPED, pagesOfDropped, keys, signal);
@@ -116,27 +120,29 @@ export class PageSweeper {
     const { store } = this.#components;
     const range = { ...all, signal };
     for (let isDone = false; !isDone; ) {
-      const limit = thresholds.sweptRecords - keys.length;
+      const limit = Math.max(1, this.#pace.size - keys.length);
       const pages = await store.keys({ ...range, limit }).all();
       keys.push(...pages);
       isDone = pages.length < limit;
       if (isDone) keys.push(record);
       else range.gte = successor(pages.at(-1)!);
-      if (keys.length === thresholds.sweptRecords) await this.#delete(keys.splice(0), signal);
+      if (keys.length >= this.#pace.size) await this.#delete(keys.splice(0), signal);
     }
   }
 
   async #sweepSubtrees(record: Uint8Array, signal: AbortSignal): Promise<void> {
     const id = idInAbandoned(record);
     let left: readonly Subtree[] = [];
+    let deleted = 0;
     do {
       const next = left.slice(-LOADED_PAGES);
       const keys = next.flatMap(({ number }) => [pageKey(id, number), pageKey(id, -number)]);
       await this.#load(keys, true);
       signal.throwIfAborted();
       await evaluated(this.#components.push, (batch: Batch) => {
-        left = deleteSomeSubtrees(batch, record);
+        [left, deleted] = deleteSomeSubtrees(batch, record, this.#pace.size);
       });
+      this.#pace.deleted(deleted);
     } while (left.length > 0);
   }
 
@@ -158,17 +164,22 @@ export class PageSweeper {
       for (const key of keys) draft.delete(key);
       batch.add(draft);
     });
+    this.#pace.deleted(keys.length);
   }
 }
 
-/** Adds an entry that deletes pages, and stops at a cold page. Returns the remaining subtrees. */
-function deleteSomeSubtrees(batch: Batch, record: Uint8Array): Subtree[] {
+/**
+ * Adds an entry that deletes pages, and stops at a cold page. Returns the remaining subtrees, and
+ * about how many records it deletes.
+ */
+function deleteSomeSubtrees(batch: Batch, record: Uint8Array, most: number): [Subtree[], number] {
   const value = batch.state.view(record);
-  if (value === undefined) return [];
+  if (value === undefined) return [[], 0];
   const id = idInAbandoned(record);
   const left = decodeSubtrees(value);
   const draft = new EntryDraft();
-  for (let pages = 1; pages + 1 < thresholds.sweptRecords && left.length > 0; pages++) {
+  let pages = 1;
+  for (; pages + 1 < most && left.length > 0; pages++) {
     const { number, height } = left.at(-1)!;
     const [key, patchKey] = [pageKey(id, number), pageKey(id, -number)];
     if (pages > 1 && (batch.state.isCold(key) || batch.state.isCold(patchKey))) break;
@@ -185,5 +196,5 @@ function deleteSomeSubtrees(batch: Batch, record: Uint8Array): Subtree[] {
   if (left.length === 0) draft.delete(record);
   else draft.putFreeing(record, encodeSubtrees(left));
   batch.add(draft);
-  return left;
+  return [left, pages];
 }

@@ -71,7 +71,7 @@ export class Thresholds {
   fewPages = 32;
   /** An entry with this many records leaves the deletion of further pages to `PageSweeper`. */
   manyRecords = 10_000;
-  /** One entry of `PageSweeper` deletes at most this many records. */
+  /** One entry of `PageSweeper` deletes this many records, or more while clients add more. */
   sweptRecords = 1_000;
 
   // All writes

@@ -111,6 +111,14 @@ export class KeyCounts {
     return database === 0 ? this.keys : this.#tally.kinds[database]!;
   }
 
+  get deadlines(): number {
+    return this.#tally.deadlines;
+  }
+
+  get pages(): number {
+    return this.#tally.kinds[KINDS.page]!;
+  }
+
   /** See `Tally.sessions`. */
   get sessions(): ReadonlySet<string> {
     return this.#tally.sessions;

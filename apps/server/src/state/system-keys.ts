@@ -121,11 +121,15 @@ export function kindOf(key: Uint8Array, start: number = 0): number {
 }
 
 export const KINDS: Readonly<
-  Record<'lifetime' | 'script' | 'dropped' | 'paged' | 'ended' | 'session' | 'owned', number>
+  Record<
+    'lifetime' | 'script' | 'dropped' | 'page' | 'paged' | 'ended' | 'session' | 'owned',
+    number
+  >
 > = {
   lifetime: kindOf(LIFETIME),
   script: kindOf(SCRIPT),
   dropped: kindOf(DROPPED_COLLECTION),
+  page: kindOf(PAGE),
   paged: kindOf(PAGED_STRING),
   ended: kindOf(ENDED_STRING),
   session: kindOf(SESSION),

@@ -5,7 +5,9 @@ import { dropPages } from '../redis-values/collections.js';
 import { endString } from '../redis-values/strings.js';
 import type { DiskWaits } from '../shared/disk-waits.js';
 import { thresholds } from '../shared/thresholds.js';
+import { UpkeepPace } from '../shared/upkeep-pace.js';
 import { type Batch, EntryDraft, evaluated, type Write } from '../state/batch.js';
+import type { KeyCounts } from '../state/key-counts.js';
 import { addEvents, type KeyEvent } from '../state/key-events.js';
 import { collectionIn, decodeLifetime, isDue, keyIndexOf } from '../state/lifetime-records.js';
 import {
@@ -34,6 +36,7 @@ export interface ExpiryComponents {
   readonly disk: DiskWaits;
   readonly clock: ClusterClock;
   readonly lifetimes: Lifetimes;
+  readonly counts: Pick<KeyCounts, 'deadlines'>;
   readonly push: (write: Write) => void;
 }
 
@@ -55,9 +58,14 @@ export class Expiry {
   /** The due deadlines that the last round has left out, because too many records were cold. */
   #unloaded: Uint8Array[] = [];
   #isReviewing = false;
+  readonly #pace: UpkeepPace;
+  /** The number of keys that the running round has deleted. */
+  #expired = 0;
+  #hasBacklog = false;
 
   constructor(components: ExpiryComponents) {
     this.#components = components;
+    this.#pace = new UpkeepPace(() => components.counts.deadlines);
   }
 
   startLeading(): void {
@@ -99,7 +107,7 @@ export class Expiry {
 
   /**
    * Resolves with a time, no earlier than this call, up to which keys have expired for good. It
-   * waits for one entry of deletes at most. If more keys have expired, a stamp keeps any later
+   * waits for one round of deletes at most. If more keys have expired, a stamp keeps any later
    * leader from going back before that time.
    */
   async settle(signal: AbortSignal): Promise<SettledTime> {
@@ -120,6 +128,9 @@ export class Expiry {
   async #runRound(signal: AbortSignal): Promise<SettledTime> {
     const time = this.#components.clock.now();
     const isBehind = (clock: ClockName): boolean => this.#nextDue[clock] <= time[clock];
+    if (!this.#hasBacklog) this.#pace.begin(thresholds.expiredKeys);
+    this.#hasBacklog = false;
+    this.#expired = 0;
     for (const clock of CLOCK_NAMES) {
       if (isBehind(clock)) await this.#deleteSome(clock, time, signal);
     }
@@ -127,6 +138,8 @@ export class Expiry {
     const hasBacklog = CLOCK_NAMES.some(isBehind);
     // A full disk refuses the stamp, but the deletes must continue.
     if (hasBacklog) await this.#stamp().catch(ignoreFullDisk);
+    this.#pace.deleted(this.#expired);
+    this.#hasBacklog = hasBacklog;
     return { time, hasBacklog };
   }
 
@@ -137,17 +150,11 @@ export class Expiry {
       // After this empty write, all earlier deadlines are applied and found by `keys`.
       // `deadlineSet` reports later ones.
       await this.#write(() => {});
-      const listed = await this.#list(clock, now[clock], signal);
-      const due = listed
-        .slice(0, thresholds.expiredKeys)
-        .filter((key) => dueIn(key, 0) <= now[clock]);
+      const most = this.#pace.size;
+      const listed = await this.#list(clock, now[clock], most + 1, signal);
+      const due = listed.slice(0, most).filter((key) => dueIn(key, 0) <= now[clock]);
       await this.#load(due, MAX_COLD_RECORDS);
-      let done = 0;
-      if (due.length > 0) {
-        await this.#write((batch) => {
-          done = this.#expire(batch, due, now);
-        });
-      }
+      const done = await this.#expireAll(due, now);
       if (signal.aborted) return;
       if (done > 0) this.#deletedUpTo[clock] = deadlineIn(due[done - 1]!).due;
       const next = listed[done];
@@ -158,10 +165,33 @@ export class Expiry {
     }
   }
 
-  /** Returns the deadlines for one entry that are due at `time`, and the next one after them. */
-  async #list(clock: ClockName, time: number, signal: AbortSignal): Promise<Uint8Array[]> {
+  /**
+   * Queues all entries at once, so that later writes of clients wait for them. Returns how many of
+   * the first deadlines are handled.
+   */
+  async #expireAll(due: readonly Uint8Array[], now: Moment): Promise<number> {
+    let done = due.length;
+    const writes: Promise<void>[] = [];
+    for (let from = 0; from < due.length; from += thresholds.expiredKeys) {
+      const part = due.slice(from, from + thresholds.expiredKeys);
+      const evaluate = (batch: Batch): void => {
+        const count = this.#expire(batch, part, now);
+        if (count < part.length) done = Math.min(done, from + count);
+      };
+      writes.push(this.#write(evaluate));
+    }
+    await Promise.all(writes);
+    return done;
+  }
+
+  /** Returns the first deadlines that are due at `time`, and the next one after them. */
+  async #list(
+    clock: ClockName,
+    time: number,
+    limit: number,
+    signal: AbortSignal,
+  ): Promise<Uint8Array[]> {
     const { gte, lt } = deadlinesFrom({ clock, due: this.#deletedUpTo[clock] });
-    const limit = thresholds.expiredKeys + 1;
     const listed: Uint8Array[] = [];
     for await (const key of this.#components.store.keys({ gte, lt: lt!, limit, signal })) {
       listed.push(key);
@@ -230,6 +260,7 @@ export class Expiry {
     }
     deleteExpired(lifetimes, batch, draft, keys);
     if (!draft.isEmpty) batch.add(draft);
+    this.#expired += keys.length;
     return done;
   }
 
