@@ -106,7 +106,9 @@ describe.runIf(existsSync('/proc/self/schedstat'))(
       expect(batches.bytes.value).toBeGreaterThan(1.3);
     });
 
-    it('measures the cluster of an old commit, and skips the commands that it lacks', async () => {
+    it('measures the cluster of an old commit, and skips the commands that it lacks', {
+      tags: 'release',
+    }, async () => {
       const node = await nodeForReleases();
       const started = startOn(node, 'compare', 'c5d1cfb', '--only', 'put,SET,HSET', ...SHORT);
       const { exitCode, stdout, stderr } = await finish(started);
