@@ -7,7 +7,7 @@ const CITATION = /\| `([^`]+\.test\.ts)`: "(.+)" \|$/;
 
 /**
  * Returns a failure for each promise that cites no test without the tag `release`.
- * @param {readonly import('./results.mjs').FileResult[]} files the files of a run with the long tests
+ * @param {readonly import('./results.mjs').FileResult[]} files of a run with the long tests
  * @param {string} root
  */
 export function promisesWithoutTest(files, root) {
