@@ -34,5 +34,5 @@ it('a recovery keeps the acknowledged writes of all survivors', LONG, async () =
 });
 
 it('a pipeline has no gap behind a script during which two leaders are lost', LONG, async () => {
-  expect(await runAll(rounds(6), runPoison)).toContain(1);
+  await runAll(6, runPoison, [(result) => result === 1]);
 });

@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { coveringSeeds, rounds } from '@dle/common/testing';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { runQueue } from '../src/workloads/queue-run.js';

@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { coveringSeeds, rounds } from '@dle/common/testing';
 import { expect, it } from 'vitest';
 import { runReplicate } from '../src/workloads/replicate-run.js';
