@@ -7,7 +7,7 @@ import {
   type LogStoreComponents,
   type LogStoreOptions,
 } from '@dle/storage';
-import { longReadsOf } from '@dle/storage/internal';
+import { backlogOf, longReadsOf } from '@dle/storage/internal';
 import type { ReadableState } from '../access/access.js';
 import type { ChangeFeed } from '../feed/change-feed.js';
 import type { Busy } from '../shared/busy.js';
@@ -15,6 +15,9 @@ import { KeyCounts, Tally } from '../state/key-counts.js';
 import { BackupExports } from './backup-exports.js';
 import { LogRetention } from './log-retention.js';
 import { RangeCursors } from './range-cursors.js';
+
+/** Shorter waits for compaction are not worth a line in the log. */
+const LOGGED_WAIT_MS = 1_000;
 
 export interface ReplicaComponents {
   readonly clock: Clock;
@@ -215,6 +218,10 @@ export class Replica {
     this.ranges = new RangeCursors({ ...components, store });
     this.backups = new BackupExports({ ...components, store });
     longReadsOf(store).onEnded = ({ code, message }) => components.logger?.warn({ code }, message);
+    backlogOf(store).onWaited = (ms) => {
+      const message = 'writes have waited for compaction: give this node more CPU or a faster disk';
+      if (ms >= LOGGED_WAIT_MS) components.logger?.warn({ ms: Math.round(ms) }, message);
+    };
     // A read that still blocks this thread on the disk counts as a long step.
     store.cold.onWait = () => components.busy.renew();
     store.log.onSubmitted(() => options.appended?.(store.log.lastIndex));

@@ -1,3 +1,6 @@
+import type { Clock } from '@dle/common';
+import { withResolvers } from '@dle/common/internal';
+
 /** Compaction aims at 1.6 at most. At this multiple of the live data, it has fallen behind. */
 const MAX_SPACE = 2.5;
 /** Files that deletes have left too large may still grow by this factor while they are compacted. */
@@ -5,6 +8,11 @@ const MAX_GROWTH = 1.25;
 /** The room for segments that are being filled, indexed or removed. */
 const SPARE_SEGMENTS = 4;
 const MIN_SPARE_BYTES: number = 16 * 1024 * 1024;
+/**
+ * A job of a large store takes long, so writes go on when it has examined this many times their
+ * bytes. At `MAX_SPACE`, more than half of those are garbage, and the files still shrink.
+ */
+const EXAMINED_PER_WRITTEN = 3;
 
 export interface BacklogSizes {
   /** All segments, without the outputs of a running job. */
@@ -17,6 +25,7 @@ export interface BacklogSizes {
 }
 
 export interface BacklogComponents {
+  readonly clock: Clock;
   sizes(): BacklogSizes;
   /** Waits for the next piece of upkeep. Resolves with false if there is none, and never rejects. */
   advance(): Promise<boolean>;
@@ -32,8 +41,14 @@ export interface BacklogComponents {
 export class Backlog {
   /** Set while writes have to wait. It never rejects. */
   cleared: Promise<void> | undefined;
+  /** Gets the duration of each wait, in milliseconds. */
+  onWaited: ((ms: number) => void) | undefined;
   readonly #components: BacklogComponents;
   #maxBytes = Number.POSITIVE_INFINITY;
+  /** The size of the files at the last check, or at the end of the last wait. */
+  #checkedBytes = 0;
+  #isCatchingUp = false;
+  #wait: { readonly since: number; readonly end: () => void; owedBytes: number } | undefined;
 
   constructor(components: BacklogComponents) {
     this.#components = components;
@@ -41,16 +56,45 @@ export class Backlog {
 
   /** Call it at the start, and when the log has begun a segment. */
   check(): void {
-    if (this.cleared === undefined && this.#isBehind()) this.cleared = this.#catchUp();
+    const { files, segment } = this.#components.sizes();
+    const writtenBytes = Math.max(segment, files - this.#checkedBytes);
+    this.#checkedBytes = files;
+    if (this.#wait === undefined) {
+      if (!this.#isBehind()) return;
+      const { promise, resolve } = withResolvers<void>();
+      this.cleared = promise;
+      this.#wait = { since: this.#components.clock.now(), end: resolve, owedBytes: 0 };
+    }
+    this.#wait.owedBytes += writtenBytes * EXAMINED_PER_WRITTEN;
+    if (!this.#isCatchingUp) void this.#catchUp();
+  }
+
+  /** Call it when a job has examined more records. */
+  examined(bytes: number): void {
+    if (this.#wait === undefined) return;
+    this.#wait.owedBytes -= bytes;
+    if (this.#wait.owedBytes <= 0) this.#endWait();
+  }
+
+  #endWait(): void {
+    if (this.#wait === undefined) return;
+    const { since, end } = this.#wait;
+    this.#wait = undefined;
+    this.cleared = undefined;
+    this.#checkedBytes = this.#components.sizes().files;
+    end();
+    this.onWaited?.(this.#components.clock.now() - since);
   }
 
   async #catchUp(): Promise<void> {
+    this.#isCatchingUp = true;
     do {
       const hasAdvanced = await this.#components.advance();
       // Waiting cannot help, for example because a file is damaged.
       if (!hasAdvanced && this.#isBehind()) this.#maxBytes = Number.POSITIVE_INFINITY;
     } while (this.#isBehind());
-    this.cleared = undefined;
+    this.#isCatchingUp = false;
+    this.#endWait();
   }
 
   #isBehind(): boolean {

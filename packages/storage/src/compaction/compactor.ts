@@ -57,6 +57,8 @@ export interface CompactorComponents extends FileStatisticsComponents {
   readonly clock: Clock;
   readonly background: Background;
   readonly fileRemover: FileRemover;
+  /** Called with the size of the records that a job has examined since the last call. */
+  readonly onExamined: (bytes: number) => void;
   /** Called with errors that a job met in its input files. */
   readonly onDamage: (thrown: unknown) => void;
 }
@@ -413,7 +415,10 @@ export class Compactor {
       const total = rewritten.reduce((sum, { recordBytes }) => sum + recordBytes, 0);
       const failures: unknown[] = [];
       let running: RunningCompaction | undefined;
+      let examined = 0;
       const host = relocation.host(order.run, (doneBytes) => {
+        this.#components.onExamined(doneBytes - examined);
+        examined = doneBytes;
         try {
           options.onProgress?.({ doneBytes, totalBytes: Math.max(total, doneBytes) });
         } catch (thrown) {

@@ -24,6 +24,6 @@ export function longReadsOf(store: object): LongReads {
   return partsOfStores.get(store)!().compactor.longReads;
 }
 
-export function backlogOf(store: object): Pick<Backlog, 'cleared'> {
+export function backlogOf(store: object): Pick<Backlog, 'cleared' | 'onWaited'> {
   return partsOfStores.get(store)!().backlog;
 }

@@ -244,10 +244,12 @@ async function connectParts(
         retention: floor ?? WHOLE_STORE,
         fileRemover,
         onDamage,
+        onExamined: (bytes) => backlog.examined(bytes),
       },
       { directory, segmentBytes, ...backgroundOptions('compaction', options) },
     );
-    const backlog = new Backlog({
+    const backlog: Backlog = new Backlog({
+      clock,
       sizes: () => ({
         files: log.counters.bytes - relocation.outputBytes,
         live: live.total,

@@ -2,6 +2,7 @@
 
 import { turns } from '@dle/common/testing';
 import { expect, it, vi } from 'vitest';
+import { Backlog } from '../../src/compaction/backlog.js';
 import type { LogStore, LogStoreOptions } from '../../src/index.js';
 import { backlogOf } from '../../src/internal.js';
 import { fairPause } from '../../src/shared/fair-pause.js';
@@ -64,6 +65,18 @@ it('writes that wait succeed when the store is closed', async () => {
   while (backlogOf(store).cleared === undefined) await turns(1);
   await store.close();
   await Promise.all(writes);
+});
+
+it('writes go on in step with a long job, and do not wait for its end', () => {
+  const { clock } = new Machine();
+  const sizes = { files: 0, live: 100 * MIB, retained: 0, segment: 4 * MIB };
+  const backlog = new Backlog({ clock, sizes: () => sizes, advance: () => new Promise(() => {}) });
+  const waits: number[] = [];
+  backlog.onWaited = (ms) => waits.push(ms);
+  for (; waits.length < 3; sizes.files += sizes.segment) {
+    for (backlog.check(); backlog.cleared !== undefined; backlog.examined(MIB)) clock.pass(1);
+  }
+  expect(waits).toEqual([12, 12, 12]);
 });
 
 it.each([
