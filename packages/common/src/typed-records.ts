@@ -1,4 +1,4 @@
-import { bytesOf, toText } from './bytes.js';
+import { checkWellFormed, toText } from './bytes.js';
 import type { Codec } from './codecs.js';
 import { DleError } from './errors.js';
 
@@ -6,7 +6,6 @@ import { DleError } from './errors.js';
 export class TypedRecords<Value> {
   readonly prefix: string;
   readonly codec: Codec<Value>;
-  readonly #prefixBytes: number;
 
   /** `call` names the call in errors. @throws DleError `DLE_INVALID_ARGUMENT` */
   constructor(prefix: string, codec: Codec<Value>, call: string = 'space') {
@@ -17,7 +16,7 @@ export class TypedRecords<Value> {
     if (typeof prefix !== 'string') {
       throw new DleError('DLE_INVALID_ARGUMENT', 'space: the prefix must be a string');
     }
-    this.#prefixBytes = bytesOf(prefix, 'prefix').length;
+    checkWellFormed(prefix, 'prefix');
     this.prefix = prefix;
     this.codec = codec;
   }
@@ -30,8 +29,8 @@ export class TypedRecords<Value> {
 
   /** Returns the key without the prefix. @throws DleError `DLE_FORMAT`: it is not UTF-8 */
   relative(key: Uint8Array): string {
-    const text = toText(key.subarray(this.#prefixBytes));
-    if (text !== undefined) return text;
+    const text = toText(key);
+    if (text !== undefined) return text.slice(this.prefix.length);
     const message = `the space "${this.prefix}" has a key that is not UTF-8: ${Buffer.from(key).toString('hex')}`;
     throw new DleError('DLE_FORMAT', message);
   }
@@ -50,12 +49,13 @@ export class TypedRecords<Value> {
     }
   }
 
-  /** @throws DleError `DLE_FORMAT`, naming the key */
-  decode(key: string, value: Uint8Array | undefined): Value | undefined {
+  /** Bytes as `key` are the whole key. @throws DleError `DLE_FORMAT`, naming the key */
+  decode(key: string | Uint8Array, value: Uint8Array | undefined): Value | undefined {
     try {
       return value === undefined ? undefined : this.codec.decode(value);
     } catch (cause) {
-      throw this.#unfit('DLE_FORMAT', `the value of "${key}" cannot be decoded`, key, cause);
+      const name = typeof key === 'string' ? key : this.relative(key);
+      throw this.#unfit('DLE_FORMAT', `the value of "${name}" cannot be decoded`, name, cause);
     }
   }
 

@@ -21,6 +21,15 @@ static inline uint32_t read32(const uint8_t *at) {
   return (uint32_t)at[0] | (uint32_t)at[1] << 8 | (uint32_t)at[2] << 16 | (uint32_t)at[3] << 24;
 }
 
+static inline uint64_t read64(const uint8_t *at) {
+  return read32(at) | (uint64_t)read32(at + 4) << 32;
+}
+
+static inline void write16(uint8_t *at, uint16_t value) {
+  at[0] = (uint8_t)value;
+  at[1] = (uint8_t)(value >> 8);
+}
+
 static inline void write32(uint8_t *at, uint32_t value) {
   for (int byte = 0; byte < 4; byte++) at[byte] = (uint8_t)(value >> (8 * byte));
 }

@@ -11,14 +11,13 @@ void dle_key_merge_begin(dle_key_merge *merge, void *memory, uint32_t sources, u
   merge->reverse = reverse != 0;
   merge->common = UINT32_MAX;
   merge->fills = 0;
-  merge->last = NULL;
+  merge->last.rest = NULL;
 }
 
 static int precedes_with_equal_head(const dle_key_merge *merge, uint32_t a, uint32_t b) {
   const dle_key_cursor *one = &merge->cursors[a];
   const dle_key_cursor *other = &merge->cursors[b];
-  int order = compare_keys(one->entry + ENTRY, key_length(one->entry), other->entry + ENTRY,
-                           key_length(other->entry));
+  int order = compare_parts(cursor_key(one), cursor_key(other));
   if (order != 0) return (uint32_t)(order > 0) == merge->reverse;
   uint64_t index = cursor_index(one), other_index = cursor_index(other);
   return index == other_index ? a < b : index > other_index;
@@ -43,50 +42,50 @@ static void sink(dle_key_merge *merge) {
   heap[parent] = source;
 }
 
-/*
- * Returns the head of a key: its first eight bytes after the common prefix, as a number. If two
- * heads differ, they have the same order as their keys.
- */
-static uint64_t head_of(const dle_key_merge *merge, const uint8_t *entry) {
-  const uint8_t *rest = entry + ENTRY + merge->common;
-  size_t length = key_length(entry) - merge->common;
-  if (length >= 8) {
-    return (uint64_t)rest[0] << 56 | (uint64_t)rest[1] << 48 | (uint64_t)rest[2] << 40 |
-           (uint64_t)rest[3] << 32 | (uint64_t)rest[4] << 24 | (uint64_t)rest[5] << 16 |
-           (uint64_t)rest[6] << 8 | rest[7];
+/* The common prefix of the merge is never longer than that of a stripped block. */
+static inline uint64_t head_of(const dle_key_merge *merge, const dle_key_cursor *cursor) {
+  const uint8_t *key = cursor->entry + ENTRY;
+  size_t length = key_length(cursor->entry);
+  if (cursor->stripped == 0) return head_at(key + merge->common, length - merge->common);
+  uint32_t led = cursor->stripped - merge->common;
+  return led >= 8 ? cursor->lead : cursor->lead | head_at(key, length) >> 8 * led;
+}
+
+static void renew_head(const dle_key_merge *merge, dle_key_cursor *cursor) {
+  if (cursor->stripped > 0) {
+    const uint8_t *prefix = cursor->block + BLOCK_HEADER;
+    cursor->lead = head_at(prefix + merge->common, cursor->stripped - merge->common);
   }
-  uint64_t head = 0;
-  for (size_t at = 0; at < 8; at++) head = head << 8 | (at < length ? rest[at] : 0);
-  return head;
+  cursor->head = head_of(merge, cursor);
 }
 
 static void move_to(const dle_key_merge *merge, dle_key_cursor *cursor, uint32_t place) {
   cursor->place = place;
   cursor->entry = dle_entry_at(cursor, place);
-  cursor->head = head_of(merge, cursor->entry);
+  cursor->head = head_of(merge, cursor);
   /* The hardware prefetcher cannot follow so many sources at once. */
   __builtin_prefetch(merge->reverse ? cursor->entry - 128 : cursor->entry + 128);
 }
 
-/* Shortens the common prefix to the part that the key of `entry` shares. */
-static void share(dle_key_merge *merge, const uint8_t *entry) {
-  size_t length = key_length(entry);
+/* Shortens the common prefix to the part that `key` shares. */
+static void share(dle_key_merge *merge, const uint8_t *key, size_t length) {
   if (merge->common == UINT32_MAX) {
     merge->common = length < MAX_COMMON ? (uint32_t)length : MAX_COMMON;
-    memcpy(merge->common_bytes, entry + ENTRY, merge->common);
+    memcpy(merge->common_bytes, key, merge->common);
   }
-  uint32_t common = 0;
-  while (common < merge->common && common < length &&
-         entry[ENTRY + common] == merge->common_bytes[common]) {
-    common++;
-  }
-  merge->common = common;
+  if (length > merge->common) length = merge->common;
+  merge->common = common_length(key, merge->common_bytes, length);
 }
 
 /* The keys of a block are sorted, so it is enough to look at the first and the last. */
 static void share_block(dle_key_merge *merge, const dle_key_cursor *cursor) {
-  share(merge, dle_entry_at(cursor, 0));
-  share(merge, dle_entry_at(cursor, cursor->count - 1));
+  if (cursor->stripped > 0) {
+    share(merge, cursor->block + BLOCK_HEADER, cursor->stripped);
+    return;
+  }
+  const uint8_t *first = dle_entry_at(cursor, 0), *last = dle_entry_at(cursor, cursor->count - 1);
+  share(merge, first + ENTRY, key_length(first));
+  share(merge, last + ENTRY, key_length(last));
 }
 
 /*
@@ -105,15 +104,15 @@ static void renew_prefix(dle_key_merge *merge, const dle_key_cursor *cursor) {
   share_block(merge, cursor);
   if (merge->common == before) return;
   for (uint32_t at = 0; at < merge->heap_size; at++) {
-    dle_key_cursor *other = &merge->cursors[merge->heap[at]];
-    other->head = head_of(merge, other->entry);
+    renew_head(merge, &merge->cursors[merge->heap[at]]);
   }
 }
 
 void dle_key_merge_fill(dle_key_merge *merge, uint32_t source, dle_key_cursor cursor) {
   uint32_t *heap = merge->heap;
   renew_prefix(merge, &cursor);
-  move_to(merge, &cursor, cursor.place);
+  cursor.entry = dle_entry_at(&cursor, cursor.place);
+  renew_head(merge, &cursor);
   merge->cursors[source] = cursor;
   uint32_t child = merge->heap_size++;
   for (; child > 0; child = (child - 1) / 2) {
@@ -136,22 +135,18 @@ int dle_key_merge_advance(dle_key_merge *merge) {
 
 int dle_key_merge_repeats(dle_key_merge *merge) {
   const dle_key_cursor *cursor = dle_key_merge_top(merge);
-  const uint8_t *key = cursor->entry + ENTRY;
-  size_t length = key_length(cursor->entry);
   int differs = merge->last_common == merge->common && merge->last_head != cursor->head;
-  if (merge->last != NULL && !differs && merge->last_length == length &&
-      memcmp(merge->last, key, length) == 0) {
+  if (merge->last.rest != NULL && !differs && compare_parts(merge->last, cursor_key(cursor)) == 0) {
     return 1;
   }
-  merge->last = key;
-  merge->last_length = length;
+  merge->last = cursor_key(cursor);
   merge->last_head = cursor->head;
   merge->last_common = merge->common;
   return 0;
 }
 
 void dle_key_merge_keep_last(dle_key_merge *merge) {
-  if (merge->last == NULL || merge->last == merge->last_key) return;
-  memcpy(merge->last_key, merge->last, merge->last_length);
-  merge->last = merge->last_key;
+  if (merge->last.rest == NULL || merge->last.rest == merge->last_key) return;
+  copy_key(merge->last_key, merge->last);
+  merge->last = whole_key(merge->last_key, length_of(merge->last));
 }

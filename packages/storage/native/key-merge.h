@@ -12,12 +12,16 @@ typedef struct {
   uint64_t first_index;
   /* The head of the key: its first eight bytes after the common prefix. */
   uint64_t head;
+  /* The part of the head that comes from the prefix of a stripped block. */
+  uint64_t lead;
   uint32_t place;
   uint32_t count;
   uint32_t slot;
+  /* The length of the prefix that the entries leave out. It follows the header of the block. */
+  uint32_t stripped;
 } dle_key_cursor;
 
-enum { MAX_COMMON = 64 };
+enum { MAX_COMMON = 512 };
 
 /*
  * Merges sorted sources of keys, in ascending or descending order, as src/key-files/key-merge.ts
@@ -38,10 +42,9 @@ typedef struct {
   uint8_t common_bytes[MAX_COMMON];
   /* Number of blocks since the prefix was found anew. */
   uint32_t fills;
-  /* The last key, or NULL. It is copied to `last_key` before its block is released. */
-  const uint8_t *last;
+  /* The last key, if `rest` is set. It is copied to `last_key` before its block is released. */
+  dle_key last;
   uint8_t last_key[MAX_KEY];
-  size_t last_length;
   uint64_t last_head;
   uint32_t last_common;
 } dle_key_merge;
@@ -83,6 +86,11 @@ int dle_key_merge_repeats(dle_key_merge *merge);
 
 /* Copies the last key out of its block. Call it before any block is released. */
 void dle_key_merge_keep_last(dle_key_merge *merge);
+
+static inline dle_key cursor_key(const dle_key_cursor *cursor) {
+  const uint8_t *entry = cursor->entry, *prefix = cursor->block + BLOCK_HEADER;
+  return (dle_key){prefix, entry + ENTRY, cursor->stripped, key_length(entry)};
+}
 
 static inline uint64_t cursor_index(const dle_key_cursor *cursor) {
   return cursor->first_index + relative_index(cursor->entry);

@@ -28,4 +28,7 @@ typedef struct {
 int dle_cursor_of(napi_env env, const napi_value *arguments, uint32_t sources, uint32_t *source,
                   dle_key_cursor *cursor);
 
+/* Does the same for the arguments from `block` on. */
+int dle_block_of(napi_env env, const napi_value *arguments, dle_key_cursor *cursor);
+
 #endif

@@ -13,8 +13,6 @@ typedef struct {
   uint64_t memory[];
 } merged_runs;
 
-static uint64_t read64(const uint8_t *at) { return read32(at) | (uint64_t)read32(at + 4) << 32; }
-
 static const uint8_t **ends_of(merged_runs *self) { return (const uint8_t **)self->memory; }
 
 static size_t merge_size(uint32_t sources) {
@@ -23,14 +21,8 @@ static size_t merge_size(uint32_t sources) {
 
 /* Continues `source` with the block at `block`. Returns 0 if the block is invalid. */
 static int fill(merged_runs *self, uint32_t source, const uint8_t *block) {
-  size_t rest = (size_t)(ends_of(self)[source] - block);
-  size_t size = rest < BLOCK ? rest : BLOCK;
-  if (size < BLOCK_HEADER) return 0;
-  dle_key_cursor cursor = {.block = block, .count = read32(block + BLOCK_COUNT)};
-  size_t places = PLACE * (size_t)cursor.count;
-  if (cursor.count == 0 || BLOCK_HEADER + read32(block + BLOCK_LENGTH) + places > size) return 0;
-  cursor.places = block + size - places;
-  cursor.first_index = read64(block + RUN_FIRST_INDEX);
+  dle_key_cursor cursor;
+  if (!dle_run_block(block, (size_t)(ends_of(self)[source] - block), 0, &cursor)) return 0;
   dle_key_merge_fill(&self->merge, source, cursor);
   return 1;
 }

@@ -5,11 +5,6 @@ static void write64(uint8_t *at, uint64_t value) {
   write32(at + 4, (uint32_t)(value >> 32));
 }
 
-static void write16(uint8_t *at, uint32_t value) {
-  at[0] = (uint8_t)value;
-  at[1] = (uint8_t)(value >> 8);
-}
-
 void dle_run_begin(dle_run_writer *writer, uint8_t *target, size_t size, uint64_t first_index) {
   writer->target = target;
   writer->size = size;
@@ -64,4 +59,18 @@ int dle_run_add(dle_run_writer *writer, const dle_run_entry *entry) {
 size_t dle_run_end(dle_run_writer *writer) {
   if (!seal_block(writer, writer->used)) return 0;
   return writer->block + writer->used + PLACE * (size_t)writer->count;
+}
+
+int dle_run_block(const uint8_t *run, size_t length, size_t at, dle_key_cursor *cursor) {
+  if (at + BLOCK_HEADER > length) return 0;
+  const uint8_t *block = run + at;
+  size_t size = length - at < BLOCK ? length - at : BLOCK, count = read32(block + BLOCK_COUNT);
+  if (count == 0 || BLOCK_HEADER + read32(block + BLOCK_LENGTH) + PLACE * count > size) return 0;
+  *cursor = (dle_key_cursor){
+      .block = block,
+      .places = block + size - PLACE * count,
+      .first_index = read64(block + RUN_FIRST_INDEX),
+      .count = count,
+  };
+  return 1;
 }

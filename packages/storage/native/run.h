@@ -1,7 +1,7 @@
 #ifndef DLE_RUN_H
 #define DLE_RUN_H
 
-#include "entry.h"
+#include "key-merge.h"
 
 /*
  * A run of sorted keys in memory, as described in src/scan/memory-run.ts. Its blocks have the
@@ -37,5 +37,8 @@ void dle_run_begin(dle_run_writer *writer, uint8_t *target, size_t size, uint64_
 int dle_run_add(dle_run_writer *writer, const dle_run_entry *entry);
 /* Returns the size of the run, or 0 if the target is full. */
 size_t dle_run_end(dle_run_writer *writer);
+
+/* Sets `cursor` to the block at the offset `at` of a run. Returns 0 if there is none. */
+int dle_run_block(const uint8_t *run, size_t length, size_t at, dle_key_cursor *cursor);
 
 #endif

@@ -25,15 +25,10 @@ napi_value dle_scan_bytes(napi_env env, napi_callback_info info) {
   return dle_integer(env, (int32_t)dle_scan_size(sources));
 }
 
-/* Reads an optional bound of a range. Throws an error and returns 0 if it has another type. */
-static int bound_of(napi_env env, napi_value value, const uint8_t **bytes, size_t *length) {
-  napi_valuetype type;
-  uint8_t *start = NULL;
-  *length = 0;
-  if (napi_typeof(env, value, &type) != napi_ok) return 0;
-  if (type != napi_undefined && !dle_bytes_of(env, value, &start, length)) return 0;
-  *bytes = start;
-  return 1;
+/* Reads a bound of a range, if it has one. Throws an error and returns 0 if it has another type. */
+static int bound_of(napi_env env, napi_value value, int exists, int inclusive, dle_bound *bound) {
+  *bound = (dle_bound){NULL, 0, inclusive != 0};
+  return !exists || dle_column_of(env, value, &bound->key, &bound->length);
 }
 
 /* beginScan(memory, sources, flags, start, end) */
@@ -50,44 +45,72 @@ napi_value dle_begin_scan(napi_env env, napi_callback_info info) {
     return NULL;
   }
   dle_scan_begin(scan, sources, flags);
-  if (!bound_of(env, arguments[3], &scan->start, &scan->start_length)) return NULL;
-  bound_of(env, arguments[4], &scan->end, &scan->end_length);
+  dle_range *range = &scan->range;
+  range->reverse = flags & DLE_SCAN_REVERSE;
+  int has_start = flags & DLE_SCAN_FROM_START, has_end = flags & DLE_SCAN_TO_END;
+  if (bound_of(env, arguments[3], has_start, flags & DLE_SCAN_START_INCLUSIVE, &range->start)) {
+    bound_of(env, arguments[4], has_end, flags & DLE_SCAN_END_INCLUSIVE, &range->end);
+  }
   return NULL;
 }
 
-/* fillScan(memory, source, block, count, slot, firstIndex, place) */
+/* seekScan(memory, list, from, to, found) */
+napi_value dle_seek_scan(napi_env env, napi_callback_info info) {
+  napi_value arguments[5];
+  size_t memory, list_bytes, room;
+  uint32_t from, to, *found, words = 0;
+  void *list;
+  if (dle_begin(env, info, 5, arguments) == NULL) return NULL;
+  dle_scan *scan = scan_of(env, arguments[0], &memory);
+  if (scan == NULL || !dle_number_of(env, arguments[2], &from)) return NULL;
+  if (!dle_number_of(env, arguments[3], &to)) return NULL;
+  if (!dle_column_of(env, arguments[4], &found, &room)) return NULL;
+  if (napi_get_arraybuffer_info(env, arguments[1], &list, &list_bytes) != napi_ok ||
+      list_bytes != scan->sources * sizeof(dle_table *) || to > scan->sources ||
+      scan->merge.heap_size > from || to - from > room / 2) {
+    napi_throw_range_error(env, NULL, "the sources do not fit the scan");
+    return NULL;
+  }
+  for (; from < to; from += DLE_SEEK_GROUP) {
+    dle_start starts[DLE_SEEK_GROUP];
+    uint32_t count = to - from < DLE_SEEK_GROUP ? to - from : DLE_SEEK_GROUP;
+    count = dle_seek((const dle_table **)list + from, count, &scan->range, starts);
+    for (const dle_start *start = starts; start < starts + count; start++) {
+      uint32_t source = from + start->source;
+      found[words++] = source;
+      found[words++] = start->number;
+      if (start->guide == NULL) continue;
+      dle_key_merge_fill(&scan->merge, source, dle_guided_cursor(start->guide, start->place));
+    }
+  }
+  return dle_integer(env, (int32_t)words);
+}
+
+/* fillScan(memory, source, block, count, slot, firstIndex, place, stripped) */
 napi_value dle_fill_scan(napi_env env, napi_callback_info info) {
-  napi_value arguments[7];
+  napi_value arguments[8];
   size_t memory;
   uint32_t source;
   dle_key_cursor cursor;
-  if (dle_begin(env, info, 7, arguments) == NULL) return NULL;
+  if (dle_begin(env, info, 8, arguments) == NULL) return NULL;
   dle_scan *scan = scan_of(env, arguments[0], &memory);
   if (scan == NULL || !dle_cursor_of(env, arguments + 1, scan->sources, &source, &cursor)) {
     return NULL;
   }
   if (!dle_number_of(env, arguments[6], &cursor.place)) return NULL;
-  uint32_t filled = scan->merge.heap_size + scan->seeking_count;
-  int is_ready = scan->pending_count == 0 && filled < scan->sources;
-  int is_seeking = cursor.place == UINT32_MAX && scan->flags & DLE_SCAN_FROM_START;
-  if (!is_ready || (cursor.place >= cursor.count && cursor.place != UINT32_MAX)) {
+  if (!dle_number_of(env, arguments[7], &cursor.stripped)) return NULL;
+  int is_ready = scan->pending_count == 0 && scan->merge.heap_size < scan->sources;
+  if (!is_ready || cursor.place >= cursor.count) {
     napi_throw_range_error(env, NULL, "the scan needs no block, or the entry does not exist");
     return NULL;
-  }
-  if (is_seeking) {
-    scan->merge.cursors[source] = cursor;
-    scan->seeking[scan->seeking_count++] = source;
-    return NULL;
-  }
-  if (cursor.place == UINT32_MAX) {
-    cursor.place = scan->flags & DLE_SCAN_REVERSE ? cursor.count - 1 : 0;
   }
   dle_key_merge_fill(&scan->merge, source, cursor);
   return NULL;
 }
 
 /* Positions in the page of runScan (SCAN_PAGE). */
-enum { PAGE_ENTRIES, PAGE_STOP, PAGE_SLOT, PAGE_OFFSET, PAGE_INDEX, PAGE_COLD = 6, PAGE_LENGTHS };
+enum { PAGE_ENTRIES, PAGE_STOP, PAGE_SLOT, PAGE_OFFSET, PAGE_INDEX, PAGE_COLD = 6 };
+enum { PAGE_BYTES = 7, PAGE_LENGTHS };
 
 /* Reports a record that TypeScript has to read, and returns its key. */
 static napi_value ask(napi_env env, const dle_scan_entry *entry, uint32_t *page) {
@@ -98,22 +121,22 @@ static napi_value ask(napi_env env, const dle_scan_entry *entry, uint32_t *page)
   page[PAGE_OFFSET] = read32(entry->entry);
   page[PAGE_INDEX] = (uint32_t)entry->index;
   page[PAGE_INDEX + 1] = (uint32_t)(entry->index >> 32);
-  size_t length = key_length(entry->entry);
+  size_t length = length_of(entry->key);
   if (!dle_new_buffer(env, length, &key, &buffer)) return NULL;
-  memcpy(key, entry->entry + ENTRY, length);
+  copy_key(key, entry->key);
   return buffer;
 }
 
 /* Flags for what TypeScript has done since the last call of runScan (SCAN_RESUME). */
 enum { RESUME_SKIP = 1, RESUME_LOADED = 2 };
 
-/* runScan(memory, most, page, resume) */
+/* runScan(memory, most, page, resume, pool, at) */
 napi_value dle_run_scan(napi_env env, napi_callback_info info) {
-  napi_value arguments[4], buffer;
-  dle_lookup *self = dle_begin(env, info, 4, arguments);
-  size_t memory, page_words;
-  uint32_t most, resume;
-  uint8_t *page_start;
+  napi_value arguments[6], buffer = NULL;
+  dle_lookup *self = dle_begin(env, info, 6, arguments);
+  size_t memory, page_words, pool_bytes;
+  uint32_t most, resume, at;
+  uint8_t *page_start, *pool;
   void *target;
   if (self == NULL) return NULL;
   dle_scan *scan = scan_of(env, arguments[0], &memory);
@@ -143,7 +166,11 @@ napi_value dle_run_scan(napi_env env, napi_callback_info info) {
     page[PAGE_COLD] = dle_scan_find_cold(scan, index, scan->pending_count, cold);
     return NULL;
   }
-  if (!dle_new_buffer(env, next.bytes, &target, &buffer)) return NULL;
+  if (!dle_bytes_of(env, arguments[4], &pool, &pool_bytes)) return NULL;
+  if (!dle_number_of(env, arguments[5], &at)) return NULL;
+  if (at + next.bytes < pool_bytes) target = pool + at;
+  else if (!dle_new_buffer(env, next.bytes, &target, &buffer)) return NULL;
+  page[PAGE_BYTES] = (uint32_t)next.bytes;
   uint32_t shown = dle_scan_copy(scan, index, next, target, page + PAGE_LENGTHS);
   if (shown == 0) return ask(env, &scan->pending[0], page);
   dle_scan_drop(scan, shown);

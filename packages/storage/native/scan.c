@@ -13,75 +13,16 @@ enum { TOUCHED_GROUP = 32, TOUCHED_BYTES = 384, CACHE_LINE = 64 };
 enum { MAX_STEPS = 4 * DLE_SCAN_ENTRIES };
 
 size_t dle_scan_size(uint32_t sources) {
-  return sizeof(dle_scan) + dle_key_merge_size(sources) + sources * sizeof(uint32_t);
+  return sizeof(dle_scan) + dle_key_merge_size(sources);
 }
 
 void dle_scan_begin(dle_scan *scan, uint32_t sources, uint32_t flags) {
   scan->flags = flags;
   scan->sources = sources;
   dle_key_merge_begin(&scan->merge, scan->memory, sources, flags & DLE_SCAN_REVERSE);
-  scan->seeking = (uint32_t *)((uint8_t *)scan->memory + dle_key_merge_size(sources));
-  scan->seeking_count = 0;
-  scan->unfilled_count = 0;
   scan->pending_count = 0;
   scan->stop = DLE_SCAN_MORE;
   scan->taken = 0;
-}
-
-/* Number of blocks that are searched side by side. */
-enum { SEEK_GROUP = 16 };
-
-/*
- * Finds the first entry of each block that is at or above the start of the range. With `above`, an
- * entry at the start does not count. All blocks are searched in one interleaved loop, so that their
- * cache misses overlap.
- */
-static void seek_together(const dle_scan *scan, const uint32_t *sources, uint32_t count,
-                          int above, uint32_t *places) {
-  const dle_key_cursor *cursors = scan->merge.cursors;
-  uint32_t high[SEEK_GROUP], longest = 0;
-  const uint8_t *entries[SEEK_GROUP];
-  for (uint32_t at = 0; at < count; at++) {
-    places[at] = 0;
-    high[at] = cursors[sources[at]].count;
-    if (high[at] > longest) longest = high[at];
-  }
-  for (; longest > 0; longest /= 2) {
-    for (uint32_t at = 0; at < count; at++) {
-      const dle_key_cursor *cursor = &cursors[sources[at]];
-      uint32_t middle = (places[at] + high[at]) / 2;
-      if (middle == cursor->count) middle--;
-      entries[at] = dle_entry_at(cursor, middle);
-      (void)*(const volatile uint8_t *)(entries[at] + ENTRY_KEY_LENGTH);
-    }
-    for (uint32_t at = 0; at < count; at++) {
-      if (places[at] == high[at]) continue;
-      uint32_t middle = (places[at] + high[at]) / 2;
-      int order = compare_keys(entries[at] + ENTRY, key_length(entries[at]), scan->start,
-                               scan->start_length);
-      if (order < 0 || (above && order == 0)) places[at] = middle + 1;
-      else high[at] = middle;
-    }
-  }
-}
-
-/* Moves new sources to the start of the range. */
-static void seek(dle_scan *scan) {
-  int reverse = scan->flags & DLE_SCAN_REVERSE;
-  int above = !(scan->flags & DLE_SCAN_START_INCLUSIVE) == !reverse;
-  for (uint32_t from = 0; from < scan->seeking_count; from += SEEK_GROUP) {
-    uint32_t places[SEEK_GROUP], count = scan->seeking_count - from;
-    if (count > SEEK_GROUP) count = SEEK_GROUP;
-    seek_together(scan, scan->seeking + from, count, above, places);
-    for (uint32_t at = 0; at < count; at++) {
-      uint32_t source = scan->seeking[from + at];
-      dle_key_cursor cursor = scan->merge.cursors[source];
-      cursor.place = places[at] - (reverse ? 1 : 0);
-      if (cursor.place < cursor.count) dle_key_merge_fill(&scan->merge, source, cursor);
-      else scan->seeking[scan->unfilled_count++] = source;
-    }
-  }
-  scan->seeking_count = 0;
 }
 
 /*
@@ -95,11 +36,11 @@ static int advance(dle_scan *scan) {
   return 0;
 }
 
-static int is_beyond_end(const dle_scan *scan, const uint8_t *key, size_t length) {
+static int is_beyond_end(const dle_scan *scan, dle_key key) {
   if (!(scan->flags & DLE_SCAN_TO_END)) return 0;
-  int order = compare_keys(key, length, scan->end, scan->end_length);
+  int order = compare_with_longer(whole_key(scan->range.end.key, scan->range.end.length), key);
   if (order == 0) return !(scan->flags & DLE_SCAN_END_INCLUSIVE);
-  return (order > 0) != (scan->flags & DLE_SCAN_REVERSE);
+  return (order < 0) != (scan->flags & DLE_SCAN_REVERSE);
 }
 
 /*
@@ -120,8 +61,8 @@ static const uint8_t *record_of(const dle_index *index, const dle_scan_entry *en
 }
 
 /* Returns the bytes that an entry takes in a page of results. */
-static size_t shown_bytes(const dle_scan *scan, const uint8_t *entry) {
-  size_t key = key_length(entry), value = value_length(entry);
+static size_t shown_bytes(const dle_scan *scan, const dle_scan_entry *entry) {
+  size_t key = length_of(entry->key), value = value_length(entry->entry);
   if (scan->flags & DLE_SCAN_PACKED) key += PACKED_HEADER;
   if (scan->flags & DLE_SCAN_KEYS) return key;
   return scan->flags & DLE_SCAN_VALUES ? value : key + value;
@@ -145,8 +86,7 @@ static void touch(const dle_index *index, const dle_scan_entry *entries, uint32_
   for (uint32_t at = 0; at < count; at++) {
     size_t available;
     const volatile uint8_t *record = record_of(index, &entries[at], &available);
-    const uint8_t *entry = entries[at].entry;
-    size_t bytes = record_bytes(key_length(entry), value_length(entry));
+    size_t bytes = record_bytes(length_of(entries[at].key), value_length(entries[at].entry));
     if (record == NULL || bytes > available) continue;
     const dle_map *map = index->maps[entries[at].slot];
     if (bytes <= REQUESTED_VALUE) read_ahead(map, map->size - available, bytes, reverse);
@@ -163,11 +103,12 @@ static int take(dle_scan *scan) {
   const dle_key_cursor *cursor = dle_key_merge_top(&scan->merge);
   scan->taken = 1;
   if (dle_key_merge_repeats(&scan->merge)) return 1;
-  if (is_beyond_end(scan, cursor->entry + ENTRY, key_length(cursor->entry))) return 0;
+  if (is_beyond_end(scan, cursor_key(cursor))) return 0;
   /* A deleted key. */
   if (cursor->entry[ENTRY_KIND] != RECORD_PUT) return 1;
   dle_scan_entry *entry = &scan->pending[scan->pending_count++];
   entry->entry = cursor->entry;
+  entry->key = cursor_key(cursor);
   entry->index = cursor_index(cursor);
   entry->slot = cursor->slot;
   return 1;
@@ -175,25 +116,21 @@ static int take(dle_scan *scan) {
 
 dle_scan_page dle_scan_next(dle_scan *scan, uint32_t most, size_t most_bytes) {
   dle_scan_page page = {0, 0};
-  if (scan->seeking_count > 0) seek(scan);
-  if (scan->unfilled_count > 0 && scan->stop == DLE_SCAN_MORE) {
-    scan->stop = (int32_t)scan->seeking[--scan->unfilled_count];
-  }
   if (most > DLE_SCAN_ENTRIES) most = DLE_SCAN_ENTRIES;
   size_t bytes = 0;
   for (uint32_t at = 0; at < scan->pending_count; at++) {
-    bytes += shown_bytes(scan, scan->pending[at].entry);
+    bytes += shown_bytes(scan, &scan->pending[at]);
   }
   for (int steps = 0; steps < MAX_STEPS && scan->stop == DLE_SCAN_MORE; steps++) {
     if (scan->pending_count >= most || bytes > most_bytes) break;
     if (scan->taken && !advance(scan)) break;
     uint32_t before = scan->pending_count;
     if (scan->merge.heap_size == 0 || !take(scan)) scan->stop = DLE_SCAN_DONE;
-    if (scan->pending_count > before) bytes += shown_bytes(scan, scan->pending[before].entry);
+    if (scan->pending_count > before) bytes += shown_bytes(scan, &scan->pending[before]);
   }
   dle_key_merge_keep_last(&scan->merge);
   while (page.entries < scan->pending_count && page.entries < most) {
-    size_t more = shown_bytes(scan, scan->pending[page.entries].entry);
+    size_t more = shown_bytes(scan, &scan->pending[page.entries]);
     if (page.entries > 0 && page.bytes + more > DLE_SCAN_BYTES) break;
     page.entries++;
     page.bytes += more;
@@ -209,7 +146,7 @@ uint32_t dle_scan_find_cold(const dle_scan *scan, const dle_index *index, uint32
   for (const dle_scan_entry *one = scan->pending; one < scan->pending + count; one++) {
     dle_map *map = dle_map_at(index, one->slot);
     size_t offset = (size_t)read32(one->entry) * OFFSET_STEP;
-    size_t bytes = RECORD_HEADER + key_length(one->entry) + value_length(one->entry);
+    size_t bytes = RECORD_HEADER + length_of(one->key) + value_length(one->entry);
     if (map == NULL || dle_has_bytes(map, offset, bytes, look)) continue;
     positions[2 * found] = one->slot;
     positions[2 * found++ + 1] = read32(one->entry);
@@ -224,13 +161,12 @@ static int read_entry(const dle_index *index, const dle_scan_entry *entry, dle_r
   if (at == NULL || !dle_read_mapped(index->maps[entry->slot], at, record)) return 0;
   return record_index(at) == entry->index &&
          record->value_length == value_length(entry->entry) &&
-         record->key_length == key_length(entry->entry) &&
-         memcmp(record->key, entry->entry + ENTRY, record->key_length) == 0;
+         compare_with_longer(whole_key(record->key, record->key_length), entry->key) == 0;
 }
 
 /* Writes the header of a packed entry. Returns the position of its key. */
 static uint8_t *pack_header(uint8_t *target, const dle_scan_entry *entry, uint32_t value) {
-  size_t key = key_length(entry->entry);
+  size_t key = length_of(entry->key);
   write32(target, (uint32_t)entry->index);
   write32(target + 4, (uint32_t)(entry->index >> 32));
   target[8] = (uint8_t)key;
@@ -249,10 +185,10 @@ uint32_t dle_scan_copy(dle_scan *scan, const dle_index *index, dle_scan_page pag
       touch(index, &scan->pending[at], page.entries - at, scan->flags & DLE_SCAN_REVERSE);
     }
     const dle_scan_entry *entry = &scan->pending[at];
-    size_t key = key_length(entry->entry), value = 0;
+    size_t key = length_of(entry->key), value = 0;
     if (scan->flags & DLE_SCAN_KEYS) {
       if (packs) target = pack_header(target, entry, NO_VALUE);
-      memcpy(target, entry->entry + ENTRY, key);
+      copy_key(target, entry->key);
     } else {
       dle_record record;
       if (!read_entry(index, entry, &record)) return at;

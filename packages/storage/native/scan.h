@@ -2,7 +2,7 @@
 #define DLE_SCAN_H
 
 #include "index.h"
-#include "key-merge.h"
+#include "seek.h"
 
 enum {
   /* All sources are at their end. */
@@ -39,6 +39,7 @@ enum {
 /* A put that the next page will contain. */
 typedef struct {
   const uint8_t *entry;
+  dle_key key;
   uint64_t index;
   uint32_t slot;
 } dle_scan_entry;
@@ -48,10 +49,7 @@ typedef struct {
  * in a typed array of JavaScript, which also keeps the blocks and the bounds.
  */
 typedef struct {
-  const uint8_t *start;
-  size_t start_length;
-  const uint8_t *end;
-  size_t end_length;
+  dle_range range;
   uint32_t flags;
   uint32_t sources;
   uint32_t pending_count;
@@ -64,12 +62,7 @@ typedef struct {
   int32_t taken;
   dle_scan_entry pending[DLE_SCAN_ENTRIES];
   dle_key_merge merge;
-  /* Sources that still have to find the start of the range in their blocks. */
-  uint32_t *seeking;
-  uint32_t seeking_count;
-  /* Number of these sources that need another block. */
-  uint32_t unfilled_count;
-  /* Memory of `merge` and, after it, of `seeking`. */
+  /* Memory of `merge`. */
   uint64_t memory[];
 } dle_scan;
 

@@ -34,7 +34,7 @@ static void sort_keys(const dle_sort *sort, dle_sortable *items, dle_sortable *s
 }
 
 /* Returns the length of the prefix that all keys share. */
-static uint32_t common_length(const dle_sort *sort) {
+static uint32_t common_prefix(const dle_sort *sort) {
   const dle_sortable *items = sort->items;
   uint32_t common = items[0].length;
   const uint8_t *first = key_of(sort, &items[0]);
@@ -47,7 +47,7 @@ static uint32_t common_length(const dle_sort *sort) {
 }
 
 static void take_heads(dle_sort *sort) {
-  uint32_t common = common_length(sort);
+  uint32_t common = common_prefix(sort);
   for (uint32_t item = 0; item < sort->count; item++) {
     const uint8_t *key = key_of(sort, &sort->items[item]);
     uint64_t head = 0;

@@ -36,6 +36,8 @@ interface Retired {
 export interface CatalogComponents {
   /** Returns the highest file id in use. */
   readonly lastId: () => number;
+  /** Asks for the release of holds that are kept only for later reads. */
+  readonly releaseIdle: () => void;
   /** Called when nothing uses the file any more and it can be deleted. */
   readonly free: (file: SealedFile) => void;
 }
@@ -89,12 +91,14 @@ export class Catalog {
 
   /** Calls `listener` as soon as nothing holds files any more. */
   whenUnheld(listener: () => void): void {
+    this.#components.releaseIdle();
     this.#onUnheld = listener;
     if (this.#holders.size === 0) listener();
   }
 
   /** Adds and removes files in one step. */
   change(added: readonly SealedFile[], retired: ReadonlySet<SealedFile> = new Set()): void {
+    this.#components.releaseIdle();
     this.#changes++;
     const files =
       retired.size === 0 ? this.#files : this.#files.filter((file) => !retired.has(file));

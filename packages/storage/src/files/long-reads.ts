@@ -31,9 +31,14 @@ export class LongReads {
     return Array.from(this.#open.keys(), ({ kind }) => kind);
   }
 
-  /** To be called when the read takes its snapshot. Returns the function to call when it closes. */
-  add(read: LongRead): () => void {
-    this.#open.set(read, this.#catalog.watchPins());
+  /** Returns a function that tells whether a snapshot of this moment keeps a replaced file. */
+  watchPins(): () => boolean {
+    return this.#catalog.watchPins();
+  }
+
+  /** `pinsFiles` is from when the read took its snapshot. Returns what to call when it closes. */
+  add(read: LongRead, pinsFiles: () => boolean = this.watchPins()): () => void {
+    this.#open.set(read, pinsFiles);
     return () => this.#open.delete(read);
   }
 

@@ -1,4 +1,4 @@
-import { EMPTY_BYTES } from '@dle/common';
+import { concatBytes, EMPTY_BYTES } from '@dle/common';
 import { RecordKind } from '../log/record.js';
 
 /*
@@ -10,6 +10,9 @@ import { RecordKind } from '../log/record.js';
  *   entry ├ offset / 8 ┼ index ┼ keyLength ┼ valueLength ┼ kind ┼ key ┼ zeros to 4 ┤
  *         0            4       10          12            15     16
  *   place ├ offset of an entry in the block, / 4 ┤ 2
+ *
+ * The scans of the addon use stripped blocks. There the common prefix of all keys and a guide for
+ * searches (`native/seek.h`) follow the header, and the entries have only the rest of their keys.
  */
 export const BLOCK_HEADER_BYTES = 40;
 export const ENTRY_BYTES = 16;
@@ -30,6 +33,8 @@ export interface Block {
   readonly count: number;
   /** Offset after the last entry. */
   readonly end: number;
+  /** The length of the prefix that the entries leave out. `KeyEntryView` does not add it. */
+  readonly stripped?: number;
 }
 
 /** A block whose entries belong to a known segment. */
@@ -41,8 +46,10 @@ export class KeyBlock implements Block {
   readonly slot: number;
   /** Entries store their log indexes relative to this index. */
   readonly firstIndex: number;
+  readonly stripped: number;
 
-  constructor({ bytes, count, end }: Block, slot: number, firstIndex: number) {
+  constructor({ bytes, count, end }: Block, slot: number, firstIndex: number, stripped = 0) {
+    this.stripped = stripped;
     this.bytes = bytes;
     this.count = count;
     this.end = end;
@@ -146,25 +153,34 @@ export function entryAt({ bytes, count }: Block, place: number): number {
   return (bytes[at]! | (bytes[at + 1]! << 8)) * PLACE_STEP;
 }
 
-/** Returns the lowest key, as a part of the block. */
+/** Returns the lowest key. */
 export function firstKeyOf(block: Block): Uint8Array {
   return keyAt(block, 0);
 }
 
-/** Returns the key of the entry number `place`, as a part of the block. */
+/** Returns the key of the entry number `place`. It may be a part of the block. */
 export function keyAt(block: Block, place: number): Uint8Array {
   const { bytes } = block;
   const at = entryAt(block, place);
   const length = bytes[at + 10]! | (bytes[at + 11]! << 8);
-  return bytes.subarray(at + ENTRY_BYTES, at + ENTRY_BYTES + length);
+  const rest = bytes.subarray(at + ENTRY_BYTES, at + ENTRY_BYTES + length);
+  return !block.stripped ? rest : concatBytes([prefixOf(block), rest]);
 }
 
-/** Compares the key of the entry number `place` with `key`. Negative if the entry comes first. */
+/** Returns the bytes that the entries of a block leave out. */
+export function prefixOf({ bytes, stripped = 0 }: Block): Uint8Array {
+  return bytes.subarray(BLOCK_HEADER_BYTES, BLOCK_HEADER_BYTES + stripped);
+}
+
+/**
+ * Compares the key of the entry number `place` with `key`, which must begin with the prefix of the
+ * block. Negative if the entry comes first.
+ */
 export function compareEntry(block: Block, place: number, key: Uint8Array): number {
-  const { bytes } = block;
+  const { bytes, stripped = 0 } = block;
   const entry = entryAt(block, place);
   const length = bytes[entry + 10]! | (bytes[entry + 11]! << 8);
-  return compareRanges(bytes, entry + ENTRY_BYTES, length, key, 0, key.length);
+  return compareRanges(bytes, entry + ENTRY_BYTES, length, key, stripped, key.length - stripped);
 }
 
 /** Compares two ranges of bytes without creating subarrays. */
@@ -189,7 +205,11 @@ export function compareRanges(
  * higher. Returns `count` if there is none.
  */
 export function firstFrom(block: Block, key: Uint8Array, above: boolean): number {
-  let [low, high] = [0, block.count];
+  const { bytes, stripped = 0, count } = block;
+  const shared = Math.min(stripped, key.length);
+  const side = compareRanges(bytes, BLOCK_HEADER_BYTES, stripped, key, 0, shared);
+  if (side !== 0) return side > 0 ? 0 : count;
+  let [low, high] = [0, count];
   while (low < high) {
     const middle = (low + high) >>> 1;
     const order = compareEntry(block, middle, key);

@@ -45,6 +45,11 @@ export class KeyMerge {
     return this.#heap[0]!.block;
   }
 
+  /** The number of `entry` in its block. */
+  get place(): number {
+    return this.#heap[0]!.place;
+  }
+
   /** The log index of `entry`. */
   get index(): number {
     const { block, entry } = this.#heap[0]!;

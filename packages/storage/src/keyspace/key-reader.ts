@@ -56,6 +56,11 @@ export class KeyReader {
     return this.#clears.isPending ? undefined : this.#native;
   }
 
+  /** Whether it is certain that a read of `key` does not wait for the disk. */
+  isCached(key: Uint8Array): boolean {
+    return this.#native?.lookup.isKeyCached(key, true) === 1;
+  }
+
   has(key: Uint8Array): boolean {
     const native = this.usableNative();
     if (native !== undefined) {

@@ -24,6 +24,9 @@ const MAX_KEPT_BYTES = 1024 * 1024;
 /** `getMany` checks for every 32nd record whether the page cache has it. */
 const SAMPLE_STEP = 32;
 
+/** `getMany` reads up to this many cached records in the main thread. */
+const MAX_READ_AT_ONCE = 256;
+
 type Entries = (StoredValue<StoredBytes> | undefined)[];
 type Values = (StoredBytes | undefined)[];
 
@@ -71,7 +74,19 @@ export class ManyReader {
 
   /** As `LogStore.getManySync`. */
   getSync(keys: readonly BytesLike[]): Values {
+    return this.#valuesOf(this.#tableOf(keys));
+  }
+
+  /** As `getSync`, if the keys are few and their records are certainly in the page cache. */
+  getCached(keys: readonly BytesLike[]): Values | undefined {
+    if (this.#native === undefined || keys.length > MAX_READ_AT_ONCE) return undefined;
     const table = this.#tableOf(keys);
+    for (let at = 0; at < table.count; at++)
+      if (!this.#reader.isCached(table.keyAt(at))) return undefined;
+    return this.#valuesOf(table);
+  }
+
+  #valuesOf(table: KeyTable): Values {
     const pool = this.#pool;
     const values: Values = new Array(table.count).fill(undefined);
     this.#verifySync(table, (at, record) => {
@@ -203,9 +218,7 @@ export class ManyReader {
       for (const at of candidates) native.maps.cover(table.positionAt(at));
       await native.lookup.verifyCandidatesInPool(table.bytes, table.rows, table.count);
       this.#reader.checkOpen();
-      for (let at = 0; at < table.count; at++) {
-        if (table.lengthAt(at) >= 0) values[at] = this.#ownValue(table, at);
-      }
+      this.#copyMapped(table, values);
     }
     const { rest, positions } = candidatesOf(table);
     await this.#segments.readAll(positions, (place, record) => {

@@ -21,15 +21,20 @@ export class ValuePool {
   bytes: Uint8Array = poolMemory();
   at = 0;
   /** Kept in a field, because reading `bytes.buffer` is a slow call into V8's runtime. */
-  #buffer = this.bytes.buffer;
+  buffer: ArrayBufferLike = this.bytes.buffer;
 
   /** Returns the `length` bytes that the caller has written at `at`. */
   take(length: number): StoredBytes {
     if (length === 0) return new StoredBytes(0);
-    const value = new StoredBytes(this.#buffer, this.at, length);
+    const value = new StoredBytes(this.buffer, this.at, length);
+    this.skip(length);
+    return value;
+  }
+
+  /** Leaves the `length` bytes at `at` to the caller. */
+  skip(length: number): void {
     this.at += (length + 7) & ~7;
     if (this.at + MAX_POOLED_BYTES > POOL_BYTES) this.#renew();
-    return value;
   }
 
   /** Returns a copy of `value`. */
@@ -50,7 +55,7 @@ export class ValuePool {
 
   #renew(): void {
     this.bytes = poolMemory();
-    this.#buffer = this.bytes.buffer;
+    this.buffer = this.bytes.buffer;
     this.at = 0;
   }
 }

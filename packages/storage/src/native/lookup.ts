@@ -42,9 +42,20 @@ export const SCAN_PAGE: {
   readonly offset: number;
   readonly index: number;
   readonly cold: number;
+  readonly bytes: number;
   readonly lengths: number;
   readonly words: number;
-} = { entries: 0, stop: 1, slot: 2, offset: 3, index: 4, cold: 6, lengths: 7, words: 7 + 2 * 256 };
+} = {
+  entries: 0,
+  stop: 1,
+  slot: 2,
+  offset: 3,
+  index: 4,
+  cold: 6,
+  bytes: 7,
+  lengths: 8,
+  words: 8 + 2 * 256,
+};
 
 /** The scan has stopped at a record that TypeScript has to read. */
 export const SCAN_ASK = -3;
@@ -239,6 +250,28 @@ export interface Lookup extends PageListener {
    * full. Sets `results[0]` to the number of added keys.
    */
   runMerge(): number;
+  /**
+   * Returns a verified block as a stripped one that begins with its guide (`native/seek.h`).
+   * Undefined if its keys are not in order.
+   */
+  guideBlock(
+    block: Uint8Array,
+    count: number,
+    slot: number,
+    firstIndex: number,
+  ): ArrayBuffer | undefined;
+  /**
+   * Returns the table for the `Fences` of a key file, without blocks. Tables and lists point to
+   * what they were made from, so the caller must keep that as long as it uses them.
+   */
+  tableOfFile(keys: Uint8Array, offsets: Uint32Array): ArrayBuffer;
+  /** Enters a result of `guideBlock` into the table of its file. Empty bytes remove it. */
+  setBlock(table: ArrayBuffer, number: number, block: Uint8Array): void;
+  /** Returns the table of a sorted run, from the list of the tables of its files. */
+  tableOfFiles(list: ArrayBuffer): ArrayBuffer;
+  /** Returns the table for the bytes of a `MemoryRun`, with all its blocks. */
+  tableOfRun(run: Uint8Array, slot: number): ArrayBuffer;
+  listTables(tables: readonly ArrayBuffer[]): ArrayBuffer;
   /** Returns the size of the memory that a scan needs. */
   scanBytes(sources: number): number;
   /**
@@ -253,8 +286,20 @@ export interface Lookup extends PageListener {
     end: Uint8Array | undefined,
   ): void;
   /**
-   * Continues `source` at the entry number `place` of a verified block, or at the start of the
-   * range if `place` is -1. The caller must keep the block until the next one.
+   * Moves the sources number `from` to `to` (exclusive) of a list to the start of the range. For
+   * each one that may have keys there, `found` gets its number and that of its block. The caller
+   * must keep that block, or else load it and call `fillScan`. Returns the used length of `found`.
+   */
+  seekScan(
+    memory: Uint8Array,
+    list: ArrayBuffer,
+    from: number,
+    to: number,
+    found: Uint32Array,
+  ): number;
+  /**
+   * Continues `source` at the entry number `place` of a verified block. The caller must keep the
+   * block until the next one.
    */
   fillScan(
     memory: Uint8Array,
@@ -264,17 +309,21 @@ export interface Lookup extends PageListener {
     slot: number,
     firstIndex: number,
     place: number,
+    stripped: number,
   ): void;
   /**
    * Returns a buffer with up to `most` keys and values, one after the other. `page` describes the
    * content and the reason for stopping (`SCAN_PAGE`). After `SCAN_ASK`, the buffer holds the key
-   * of the record that TypeScript has to read. `resume` is a value of `SCAN_RESUME`.
+   * of the record that TypeScript has to read. `resume` is a value of `SCAN_RESUME`. Content that
+   * fits is copied to the offset `at` of `pool`, and then there is no buffer.
    */
   runScan(
     memory: Uint8Array,
     most: number,
     page: Uint32Array,
     resume: number,
+    pool: Uint8Array,
+    at: number,
   ): ArrayBuffer | undefined;
   /** Releases all memory. All later lookups return `ASK`. */
   release(): void;

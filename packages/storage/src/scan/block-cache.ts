@@ -5,13 +5,18 @@ const BLOCKS_PER_FILE = 2 ** 21;
 
 interface Held {
   readonly block: KeyBlock;
-  /** Whether the block was used since the last search for blocks to evict. */
-  isUsed: boolean;
+  readonly onRemoved: (() => void) | undefined;
 }
 
 /**
+ * This byte of a block says whether it was used since the last search for blocks to evict. The
+ * addon sets it too.
+ */
+export const USED = 0;
+
+/**
  * A cache of key file blocks with the clock algorithm: a used block gets a second chance before it
- * is evicted. Each read looks at several blocks of each source, so recording a use must be cheap.
+ * is evicted. Each read looks at a block of each source, so recording a use must be cheap.
  */
 export class BlockCache {
   readonly #maxBytes: number;
@@ -30,24 +35,25 @@ export class BlockCache {
   get(file: number, number: number): KeyBlock | undefined {
     const held = this.#blocks.get(file * BLOCKS_PER_FILE + number);
     if (held === undefined) return undefined;
-    held.isUsed = true;
+    held.block.bytes[USED] = 1;
     return held.block;
   }
 
   /** Adds a block and evicts others if necessary. */
-  add(file: number, number: number, block: KeyBlock): void {
+  add(file: number, number: number, block: KeyBlock, onRemoved?: () => void): void {
     const name = file * BLOCKS_PER_FILE + number;
     if (this.#blocks.has(name)) return;
     this.#bytes += block.bytes.length;
     for (const [oldest, held] of this.#blocks) {
       if (this.#bytes <= this.#maxBytes) break;
       this.#blocks.delete(oldest);
-      if (held.isUsed) {
-        held.isUsed = false;
+      if (held.block.bytes[USED] === 1) {
+        held.block.bytes[USED] = 0;
         this.#blocks.set(oldest, held);
-      } else this.#bytes -= held.block.bytes.length;
+      } else this.#removed(held);
     }
-    this.#blocks.set(name, { block, isUsed: true });
+    block.bytes[USED] = 1;
+    this.#blocks.set(name, { block, onRemoved });
   }
 
   /** Whether the cache can take the block without evicting another one. */
@@ -62,12 +68,18 @@ export class BlockCache {
       const held = this.#blocks.get(name);
       if (held === undefined) continue;
       this.#blocks.delete(name);
-      this.#bytes -= held.block.bytes.length;
+      this.#removed(held);
     }
   }
 
   clear(): void {
+    const all = [...this.#blocks.values()];
     this.#blocks.clear();
-    this.#bytes = 0;
+    for (const held of all) this.#removed(held);
+  }
+
+  #removed({ block, onRemoved }: Held): void {
+    this.#bytes -= block.bytes.length;
+    onRemoved?.();
   }
 }

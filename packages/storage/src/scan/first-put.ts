@@ -1,8 +1,8 @@
-import { compareEntry, type KeyBlock } from '../key-files/key-block.js';
-import type { KeySource } from './key-source.js';
+import type { KeyBlock } from '../key-files/key-block.js';
+import type { SourceList } from './key-source.js';
 import type { Bound } from './range.js';
-import { DONE, MORE, placeOf, type Scan, type ScanOptions } from './scan.js';
-import { startScan } from './start-scan.js';
+import { DONE, MORE, type Scan, type ScanOptions } from './scan.js';
+import { placeOf } from './source-cursor.js';
 import type { ScanTask, TimeSlices } from './task.js';
 
 export interface ScanHost {
@@ -21,40 +21,34 @@ export interface FirstPut {
 }
 
 /**
- * Finds the first key whose newest record in `sources` is a put. Calls `check`, which may throw,
+ * Finds the first key whose newest record in `list` is a put. Calls `check`, which may throw,
  * after each wait.
  */
 export function* findFirstPut(
   host: ScanHost,
-  sources: readonly KeySource[],
+  list: SourceList,
   { start, end, reverse }: Pick<ScanOptions, 'start' | 'end' | 'reverse'>,
   check: () => void,
 ): ScanTask<FirstPut> {
   let passed = 0;
-  if (sources.length === 0) return { key: undefined, passed };
+  if (list.sources.length === 0) return { key: undefined, passed };
   const { slices } = host;
-  const options: ScanOptions = { shape: 'keys', reverse, sources: sources.length, start, end };
+  const options: ScanOptions = { shape: 'keys', reverse, list, start, end };
   const scan = host.scan(options);
   try {
-    let since = slices.now();
-    const cursors = yield* startScan(scan, sources, options, slices.pause, check);
+    yield* scan.start(slices.pause, check);
     const found: Uint8Array[] = [];
     for (;;) {
       const stop = scan.run(found, 1);
       if (stop === DONE || found.length > 0) return { key: found[0], passed };
       if (stop !== MORE) {
-        const cursor = cursors[stop]!;
-        passed += countFrom(cursor.block, start, reverse);
-        const block = yield* cursor.next();
-        check();
-        if (block !== undefined) scan.fill(stop, block, cursor.firstPlace(block));
+        passed += countFrom(scan.blockOf(stop), start, reverse);
+        yield* scan.advance(stop, check);
       }
-      const now = slices.now();
-      if (slices.isUsedUp(since, now)) {
-        yield slices.pause;
+      if (slices.isUsedUp()) {
+        yield slices.nextTurn;
         check();
-        since = slices.now();
-      } else since = now;
+      }
     }
   } finally {
     scan.close();
@@ -63,10 +57,7 @@ export function* findFirstPut(
 
 /** Returns the number of entries of a block from `start` on, in reading direction. */
 export function countFrom(block: KeyBlock, start: Bound | undefined, reverse: boolean): number {
-  if (start === undefined) return block.count;
-  // Most often, the whole block is before the start.
-  const order = compareEntry(block, reverse ? 0 : block.count - 1, start.key);
-  if (reverse ? order > 0 : order < 0) return 0;
-  const place = placeOf(block, { start, reverse });
+  const place = placeOf(block, start, reverse);
+  if (place < 0) return 0;
   return reverse ? place + 1 : block.count - place;
 }

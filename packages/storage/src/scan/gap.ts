@@ -16,7 +16,7 @@ import type { Bound, Range } from './range.js';
 import { DONE, type ScanOptions } from './scan.js';
 import { type EmptySpan, entranceOf, exitOf } from './span-list.js';
 import type { ScanTask } from './task.js';
-import type { View } from './view.js';
+import type { ViewSources } from './view.js';
 
 /**
  * A gap of this many records is worth an empty span: passing them takes longer than starting
@@ -59,7 +59,7 @@ export interface GapHost extends ScanHost {
  */
 export class Gap {
   readonly #host: GapHost;
-  readonly #view: View;
+  readonly #view: ViewSources;
   readonly #range: Range;
   /** Throws if the iterator is closed or aborted. */
   readonly #check: () => void;
@@ -79,7 +79,7 @@ export class Gap {
   /** Whether `skip` has already searched for the end of this gap. */
   #wasWalked = false;
 
-  constructor(host: GapHost, view: View, range: Range, check: () => void) {
+  constructor(host: GapHost, view: ViewSources, range: Range, check: () => void) {
     this.#host = host;
     this.#view = view;
     this.#range = range;
@@ -144,12 +144,12 @@ export class Gap {
   }
 
   /** Call it when a scan of all sources begins. */
-  scanBegins({ start, sources }: ScanOptions): void {
+  scanBegins({ start, list }: ScanOptions): void {
     // Open the gap here. The first blocks of the scan may end before `start`, and a gap must not
     // begin there.
     if (!this.#isOpen) this.#openAt(start, false);
     this.#entered = start;
-    this.#long = LONG_GAP + sources * LONG_GAP_PER_SOURCE;
+    this.#long = LONG_GAP + list.sources.length * LONG_GAP_PER_SOURCE;
   }
 
   /**
@@ -183,10 +183,9 @@ export class Gap {
 
   /** Returns the cut before the first key from `start` on that may exist, or else `end`. */
   *#walk(start: Cut, end: Cut, reverse: boolean): ScanTask<Cut> {
-    const { sources } = this.#view;
+    const sources = this.#view;
     const { slices } = this.#host;
     for (let cut = start; cut !== end; ) {
-      const began = slices.now();
       const from = boundOf(cut, reverse);
       const { clearedAt, next } = partFrom(sources.clears, from, reverse);
       let until = next === undefined ? end : nearer(cutOf(next, reverse), end, reverse);
@@ -209,8 +208,8 @@ export class Gap {
       // searching further.
       if (since > clearedAt && cut !== end && this.#host.mayHave(keyBehind(cut, reverse)))
         return cut;
-      if (slices.isUsedUp(began, slices.now())) {
-        yield slices.pause;
+      if (slices.isUsedUp()) {
+        yield slices.nextTurn;
         this.#check();
       }
     }

@@ -4,6 +4,8 @@ import { BlockCache } from './block-cache.js';
 /** Holds the current block of each source for a few passes that continue in a later read. */
 const PASSING_BYTES = 4 * 1024 * 1024;
 
+type Show = (number: number, block: KeyBlock | undefined) => void;
+
 export interface KeyCacheOptions {
   /** Memory for blocks of key files. */
   readonly keyCacheBytes: number;
@@ -34,26 +36,27 @@ export class KeyCache {
     return this.#kept.bytes + (this.#passing?.bytes ?? 0);
   }
 
-  get(file: number, number: number): KeyBlock | undefined {
-    return this.#kept.get(file, number) ?? this.#passing?.get(file, number);
-  }
-
-  /** Adds a block of fences, which every search needs. */
-  addFences(file: number, number: number, block: KeyBlock): void {
-    this.#kept.add(file, number, block);
-  }
-
-  /** Adds the blocks from `first` on, which a read of the block `wanted` has brought. */
-  add(file: number, first: number, blocks: readonly KeyBlock[], wanted: number): void {
+  /**
+   * Adds the blocks from `first` on, which a read of the block `wanted` has brought. `show` gets
+   * each block that is cached, and undefined when it is evicted.
+   */
+  add(file: number, first: number, blocks: readonly KeyBlock[], wanted: number, show: Show): void {
     const [kept, passing] = [this.#kept, this.#passing];
     const neighbour = passing?.get(file, wanted - 1) ?? passing?.get(file, wanted + 1);
     const isPass = passing !== undefined && (blocks.length > 1 || neighbour !== undefined);
     for (const [place, block] of blocks.entries()) {
       const number = first + place;
-      passing?.add(file, number, block);
+      const update = this.#updater(file, number, show);
+      passing?.add(file, number, block, update);
       // Blocks that are read ahead must not evict other blocks.
-      if (!isPass && (number === wanted || kept.canAdd(block))) kept.add(file, number, block);
+      if (!isPass && (number === wanted || kept.canAdd(block)))
+        kept.add(file, number, block, update);
+      update();
     }
+  }
+
+  #updater(file: number, number: number, show: Show): () => void {
+    return () => show(number, this.#kept.get(file, number) ?? this.#passing?.get(file, number));
   }
 
   /** Removes the first `to` blocks of a deleted file. */

@@ -1,24 +1,34 @@
-import { isDleError } from '@dle/common';
+import { EMPTY_BYTES, isDleError } from '@dle/common';
 import type { SealedFile } from '../files/catalog.js';
-import { compareEntry, entryAt, firstFrom, firstKeyOf, KeyBlock } from '../key-files/key-block.js';
+import { firstKeyOf, KeyBlock, keyAt, PLACE_BYTES } from '../key-files/key-block.js';
 import { blockOffset } from '../key-files/key-file-format.js';
-import { PACKED_BLOCK_BYTES, readPackedBlock } from '../key-files/packed-block.js';
+import {
+  MAX_UNPACKED_BYTES,
+  PACKED_BLOCK_BYTES,
+  readPackedBlock,
+} from '../key-files/packed-block.js';
 import type { SegmentSlots } from '../key-index/position.js';
 import type { SegmentFiles } from '../log/segment-files.js';
-import { allocate, copyOf } from '../shared/bytes.js';
+import type { Lookup } from '../native/lookup.js';
+import { allocate } from '../shared/bytes.js';
+import { corrupt } from '../shared/errors.js';
 import type { VfsFile } from '../vfs/vfs.js';
+import { USED } from './block-cache.js';
+import { Fences } from './fences.js';
 import type { KeyCache } from './key-cache.js';
-import { KeyExtent } from './key-extent.js';
-import type { KeySource, SealedSource } from './key-source.js';
+import { KeySource } from './key-source.js';
 import type { ReadFrom, ScanTask } from './task.js';
 
-/** Largest number of blocks in one read. */
-const MAX_AHEAD = 16;
+/** Holds an unpacked block until the addon has stripped it. */
+const UNPACKED = allocate(MAX_UNPACKED_BYTES);
+const reusedMemory = (bytes: number): Uint8Array => UNPACKED.subarray(0, bytes);
 
 export interface KeyFileSourceComponents {
   readonly keyFiles: SegmentFiles;
   readonly slots: SegmentSlots;
   readonly cache: KeyCache;
+  /** Set if the addon scans the blocks. */
+  readonly lookup: Lookup | undefined;
   /** Whether the key index refers to a record of the file. */
   readonly hasLiveRecords: (file: SealedFile) => boolean;
   /**
@@ -28,149 +38,138 @@ export interface KeyFileSourceComponents {
   readonly readCached: (file: VfsFile, length: number, position: number) => Uint8Array | undefined;
   readonly readFrom: ReadFrom;
   /** Reads the keys of a segment from its records, because its key file is damaged. */
-  readonly rebuild: (file: SealedFile, damage: Error) => ScanTask<KeySource>;
+  readonly rebuild: (file: SealedFile, damage: Error) => ScanTask<readonly KeyBlock[]>;
 }
 
 /**
  * The keys of a sealed file, read from its key file. If a block is damaged or cannot be read, the
  * keys are read from the segment instead.
  */
-export class KeyFileSource implements SealedSource {
+export class KeyFileSource extends KeySource {
   readonly file: SealedFile;
-  readonly extent: KeyExtent = new KeyExtent();
+  readonly count: number;
+  readonly lastIndex: number;
+  /** Undefined until the source is prepared. */
+  fences: Fences | undefined;
+  /** All blocks, if they were made from the segment. */
+  rebuilt: readonly KeyBlock[] | undefined;
   readonly #components: KeyFileSourceComponents;
-  #rebuilt: KeySource | undefined;
-  #firstKey: Uint8Array | undefined;
+  /** The blocks that are in the cache. The table points to them. */
+  readonly #blocks: (KeyBlock | undefined)[];
+  #table: ArrayBuffer | undefined;
 
   constructor(components: KeyFileSourceComponents, file: SealedFile) {
+    super();
     this.#components = components;
     this.file = file;
+    this.count = file.header.blocks;
+    this.lastIndex = file.header.lastIndex;
+    this.#blocks = new Array(this.count);
   }
 
-  get count(): number {
-    return this.file.header.blocks;
-  }
-
-  get lastIndex(): number {
-    return this.file.header.lastIndex;
-  }
-
-  get isSpent(): boolean {
+  override get isSpent(): boolean {
     const { file } = this;
     // A new sorted segment has no live records until the key index is updated.
     if (file.kind !== 'log' || file.header.tombstones > 0) return false;
     return !this.#components.hasLiveRecords(file);
   }
 
+  override preparations(): ScanTask<void>[] {
+    return this.fences === undefined ? [this.#prepare()] : [];
+  }
+
   *load(number: number, last: number): ScanTask<readonly KeyBlock[]> {
-    if (this.#rebuilt !== undefined) return yield* this.#rebuilt.load(number, last);
-    const cached = this.#components.cache.get(this.file.id, number);
-    if (cached !== undefined) return [cached];
-    try {
-      return yield* this.#read(number, last);
-    } catch (thrown) {
-      return yield* (yield* this.#rebuild(thrown)).load(number, last);
+    const cached = this.cached(number);
+    if (cached !== undefined) {
+      cached.bytes[USED] = 1;
+      return [cached];
     }
-  }
-
-  cached(number: number): KeyBlock | undefined {
-    if (this.#rebuilt !== undefined) return this.#rebuilt.cached(number);
-    return this.#components.cache.get(this.file.id, number);
-  }
-
-  findCached(key: Uint8Array): number {
-    const { blocks, fences } = this.file.header;
-    if (fences === 0) return 0;
-    if (this.#rebuilt !== undefined) return this.#rebuilt.findCached(key);
-    const { cache } = this.#components;
-    let [low, high] = [blocks, blocks + fences];
-    while (high - low > 1) {
-      const middle = (low + high) >>> 1;
-      const fence = cache.get(this.file.id, middle);
-      if (fence === undefined) return -1;
-      if (compareEntry(fence, 0, key) <= 0) low = middle;
-      else high = middle;
-    }
-    const fence = cache.get(this.file.id, low);
-    return fence === undefined ? -1 : blockBehind(fence, key);
-  }
-
-  *find(key: Uint8Array): ScanTask<number> {
-    const { blocks, fences } = this.file.header;
-    if (fences === 0) return 0;
-    if (this.#rebuilt !== undefined) return yield* this.#rebuilt.find(key);
-    try {
-      let [low, high] = [blocks, blocks + fences];
-      while (high - low > 1) {
-        const middle = (low + high) >>> 1;
-        if (compareEntry(yield* this.#loadOne(middle), 0, key) <= 0) low = middle;
-        else high = middle;
-      }
-      return blockBehind(yield* this.#loadOne(low), key);
-    } catch (thrown) {
-      return yield* (yield* this.#rebuild(thrown)).find(key);
-    }
-  }
-
-  /** Returns the lowest key. */
-  *firstKey(): ScanTask<Uint8Array> {
-    if (this.#firstKey === undefined) {
-      const [block] = yield* this.load(0, 0);
-      this.#firstKey = copyOf(firstKeyOf(block!));
-    }
-    return this.#firstKey;
-  }
-
-  /** The lowest key, if `firstKey` has read it before. */
-  get cachedFirstKey(): Uint8Array | undefined {
-    return this.#firstKey;
-  }
-
-  *#loadOne(number: number): ScanTask<KeyBlock> {
-    const cached = this.#components.cache.get(this.file.id, number);
-    return cached ?? (yield* this.#read(number, number))[0]!;
-  }
-
-  /** Reads the block `number` and some of the blocks up to `last`. */
-  *#read(number: number, last: number): ScanTask<readonly KeyBlock[]> {
-    const { cache, keyFiles, readCached: readNow, readFrom, slots } = this.#components;
-    const { id, header } = this.file;
-    const count = Math.min(Math.abs(last - number) + 1, MAX_AHEAD);
-    const first = last < number ? number - count + 1 : number;
-    let found = count * PACKED_BLOCK_BYTES;
-    const offset = blockOffset(first);
-    let bytes = readNow(keyFiles.get(id), found, offset);
-    if (bytes === undefined) {
-      bytes = allocate(found);
-      found = yield* readFrom(() => keyFiles.get(id), bytes, offset);
-    }
-    const slot = slots.slotOf(id);
-    const blocks: KeyBlock[] = [];
-    for (let place = 0; place < count; place++) {
-      const start = place * PACKED_BLOCK_BYTES;
-      const end = Math.max(start, Math.min(start + PACKED_BLOCK_BYTES, found));
-      const origin = { name: keyFiles.pathOf(id), offset: offset + start };
-      const whole = readPackedBlock(bytes.subarray(start, end), id, first + place, origin);
-      blocks.push(new KeyBlock(whole, slot, header.firstIndex));
-    }
-    if (number >= header.blocks) cache.addFences(id, number, blocks[0]!);
-    else cache.add(id, first, blocks, number);
+    const { cache, lookup } = this.#components;
+    const [first, end] = [Math.min(number, last), Math.max(number, last) + 1];
+    const blocks =
+      (yield* this.#read(first, end, lookup)) ??
+      this.rebuilt!.slice(first, end).map((block) => this.#strip(block, lookup));
+    cache.add(this.file.id, first, blocks, number, this.#show);
     return number === first ? blocks : blocks.reverse();
   }
 
-  *#rebuild(thrown: unknown): ScanTask<KeySource> {
-    if (!isDleError(thrown, 'DLE_CORRUPT', 'DLE_FORMAT', 'DLE_IO')) throw thrown;
-    this.#rebuilt ??= yield* this.#components.rebuild(this.file, thrown);
-    return this.#rebuilt;
+  cached(number: number): KeyBlock | undefined {
+    return this.#blocks[number];
+  }
+
+  findCached(key: Uint8Array, reverse: boolean): number {
+    const number = this.fences!.find(key, reverse);
+    const block = this.cached(number);
+    if (block !== undefined) block.bytes[USED] = 1;
+    return number;
+  }
+
+  table(): ArrayBuffer {
+    return this.#table!;
+  }
+
+  readonly #show = (number: number, block: KeyBlock | undefined): void => {
+    this.#components.lookup?.setBlock(this.table(), number, block?.bytes ?? EMPTY_BYTES);
+    this.#blocks[number] = block;
+  };
+
+  *#prepare(): ScanTask<void> {
+    if (this.fences !== undefined) return;
+    const { blocks, fences } = this.file.header;
+    // A key file with a single block has no fences.
+    const read = yield* fences === 0 ? this.#read(0, 1) : this.#read(blocks, blocks + fences);
+    if (this.fences !== undefined) return;
+    const hasFences = read !== undefined && fences > 0;
+    this.fences = new Fences(
+      hasFences ? read.flatMap(keysOf) : (read ?? this.rebuilt!).map(firstKeyOf),
+    );
+    this.#table = this.#components.lookup?.tableOfFile(this.fences.keys, this.fences.offsets);
+  }
+
+  /** Reads the blocks from `first` to `end`. Returns undefined if `rebuilt` replaces the file. */
+  *#read(first: number, end: number, lookup?: Lookup): ScanTask<KeyBlock[] | undefined> {
+    if (this.rebuilt !== undefined) return undefined;
+    const { keyFiles, readCached, readFrom, slots, rebuild } = this.#components;
+    const { id, header } = this.file;
+    const [offset, length] = [blockOffset(first), (end - first) * PACKED_BLOCK_BYTES];
+    try {
+      let bytes = readCached(keyFiles.get(id), length, offset);
+      if (bytes === undefined) {
+        bytes = allocate(length);
+        bytes = bytes.subarray(0, yield* readFrom(() => keyFiles.get(id), bytes, offset));
+      }
+      const { path: name } = keyFiles.get(id);
+      const blocks: KeyBlock[] = [];
+      for (let at = 0; at < length; at += PACKED_BLOCK_BYTES) {
+        const packed = bytes.subarray(at, at + PACKED_BLOCK_BYTES);
+        const origin = { name, offset: offset + at };
+        const number = first + blocks.length;
+        const whole = readPackedBlock(packed, id, number, origin, lookup && reusedMemory);
+        blocks.push(this.#strip(new KeyBlock(whole, slots.slotOf(id), header.firstIndex), lookup));
+      }
+      return blocks;
+    } catch (thrown) {
+      if (!isDleError(thrown, 'DLE_CORRUPT', 'DLE_FORMAT', 'DLE_IO')) throw thrown;
+      this.rebuilt ??= yield* rebuild(this.file, thrown);
+      return undefined;
+    }
+  }
+
+  #strip(block: KeyBlock, lookup: Lookup | undefined): KeyBlock {
+    if (lookup === undefined) return block;
+    const { count, slot, firstIndex } = block;
+    const buffer = lookup.guideBlock(block.bytes, count, slot, firstIndex);
+    if (buffer === undefined) {
+      const name = this.#components.keyFiles.pathOf(this.file.id);
+      throw corrupt({ name, offset: 0 }, 0, 'the keys of a block are not in order');
+    }
+    const bytes = new Uint8Array(buffer);
+    const end = bytes.length - count * PLACE_BYTES;
+    // The third and the fourth byte are the field `common` of the guide.
+    return new KeyBlock({ bytes, count, end }, slot, firstIndex, bytes[2]! | (bytes[3]! << 8));
   }
 }
 
-/**
- * Returns the number of the last block that begins with `key` or a lower key. `fence` is the block
- * of fences that has the entry for that block.
- */
-function blockBehind(fence: KeyBlock, key: Uint8Array): number {
-  const at = entryAt(fence, Math.max(0, firstFrom(fence, key, true) - 1));
-  const { bytes } = fence;
-  return bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24);
+function keysOf(block: KeyBlock): Uint8Array[] {
+  return Array.from({ length: block.count }, (_, place) => keyAt(block, place));
 }

@@ -1,83 +1,54 @@
-import {
-  compareEntry,
-  entryAt,
-  firstFrom,
-  type KeyBlock,
-  KeyEntryView,
-} from '../key-files/key-block.js';
-import { type Position, positionOf } from '../key-index/position.js';
-import type { RecordKind } from '../log/record.js';
-import type { KeyExtent } from './key-extent.js';
-import { runAll, type ScanTask, type ScanWait } from './task.js';
+import type { KeyBlock } from '../key-files/key-block.js';
+import type { Lookup } from '../native/lookup.js';
+import type { ScanTask } from './task.js';
 
-/** Sorted keys in numbered blocks. A scan merges several sources. */
-export interface KeySource {
+/**
+ * Sorted keys in numbered blocks. A scan merges several sources. Tasks throw `DLE_CORRUPT`,
+ * `DLE_FORMAT`, `DLE_IO`, `DLE_CLOSED`.
+ */
+export abstract class KeySource {
   /** Number of blocks. No block is empty. */
-  readonly count: number;
-  readonly extent: KeyExtent;
-  /**
-   * Loads the block `number`, and some of the blocks up to `last` if that costs little. `last` may
-   * be lower than `number`. Throws `DLE_CORRUPT`, `DLE_FORMAT`, `DLE_IO`, `DLE_CLOSED`.
-   */
-  load(number: number, last: number): ScanTask<readonly KeyBlock[]>;
-  /** Returns the block `number` if it is in memory. */
-  cached(number: number): KeyBlock | undefined;
-  /** Returns the number of the last block whose first key is `key` or lower; 0 if there is none. */
-  find(key: Uint8Array): ScanTask<number>;
-  /** As `find`, but returns -1 instead of reading a file. */
-  findCached(key: Uint8Array): number;
-}
+  abstract readonly count: number;
+  /** No record has a higher log index. */
+  abstract readonly lastIndex: number;
 
-/** The keys of sealed files. */
-export interface SealedSource extends KeySource {
-  /** The highest log index of all records. */
-  readonly lastIndex: number;
   /**
    * Whether the current state needs none of the records, because all are puts that were overwritten
    * or deleted.
    */
-  readonly isSpent: boolean;
-}
-
-/** The newest record of a key, as a key source describes it. */
-export interface FoundEntry {
-  readonly key: Uint8Array;
-  readonly position: Position;
-  readonly index: number;
-  readonly kind: RecordKind;
-}
-
-/** Number of sources that are searched without a pause, which takes one or two milliseconds. */
-const ASKED_AT_ONCE = 256;
-
-/** Finds the newest record of `key` in all sources. */
-export function* lookUp(
-  sources: readonly KeySource[],
-  key: Uint8Array,
-  pause: ScanWait,
-): ScanTask<FoundEntry | undefined> {
-  let newest: FoundEntry | undefined;
-  for (let from = 0; from < sources.length; from += ASKED_AT_ONCE) {
-    if (from > 0) yield pause;
-    const some = sources.slice(from, from + ASKED_AT_ONCE);
-    for (const found of yield* runAll(some.map((source) => lookIn(source, key)))) {
-      if (found !== undefined && found.index > (newest?.index ?? 0)) newest = found;
-    }
+  get isSpent(): boolean {
+    return false;
   }
-  return newest;
+
+  /** Returns the reads that `findCached` and `table` still need. They can run side by side. */
+  preparations(): ScanTask<void>[] {
+    return [];
+  }
+
+  /**
+   * Loads the block `number`, and some of the blocks up to `last` if that costs little. `last` may
+   * be lower than `number`.
+   */
+  abstract load(number: number, last: number): ScanTask<readonly KeyBlock[]>;
+
+  /** Returns the block `number` if it is in memory. */
+  abstract cached(number: number): KeyBlock | undefined;
+
+  /** Returns the block at which a read from `key` on begins. Its first key may be in a later one. */
+  abstract findCached(key: Uint8Array, reverse: boolean): number;
+
+  /** Returns what the addon searches. It leads to exactly the blocks that `cached` returns. */
+  abstract table(lookup: Lookup): ArrayBuffer;
+
+  /** As `findCached` in ascending order, for a source that may not be prepared. */
+  *find(key: Uint8Array): ScanTask<number> {
+    for (const preparation of this.preparations()) yield* preparation;
+    return this.findCached(key, false);
+  }
 }
 
-function* lookIn(source: KeySource, key: Uint8Array): ScanTask<FoundEntry | undefined> {
-  const number = yield* source.find(key);
-  const [block] = yield* source.load(number, number);
-  const place = firstFrom(block!, key, false);
-  if (place === block!.count || compareEntry(block!, place, key) !== 0) return undefined;
-  const entry = new KeyEntryView(block!.bytes);
-  entry.moveTo(entryAt(block!, place));
-  return {
-    key,
-    position: positionOf(block!.slot, entry.recordOffset),
-    index: block!.firstIndex + entry.relativeIndex,
-    kind: entry.kind,
-  };
+/** Prepared sources. The addon's list of their tables is made for the first scan. */
+export interface SourceList {
+  readonly sources: readonly KeySource[];
+  tables: ArrayBuffer | undefined;
 }

@@ -1,6 +1,7 @@
 import { concatBytes, readUint64, writeUint64 } from '@dle/common';
 import {
   BLOCK_HEADER_BYTES,
+  compareEntry,
   ENTRY_BYTES,
   entryBytes,
   KeyBlock,
@@ -8,10 +9,10 @@ import {
   PLACE_BYTES,
   PLACE_STEP,
 } from '../key-files/key-block.js';
+import type { Lookup } from '../native/lookup.js';
 import { copyRange } from '../shared/bytes.js';
-import { FirstKeys } from './first-keys.js';
-import { KeyExtent } from './key-extent.js';
-import type { KeySource } from './key-source.js';
+import { lastWhere } from './fences.js';
+import { KeySource } from './key-source.js';
 import type { ScanTask } from './task.js';
 
 /** Size of all blocks of a run but the last. */
@@ -22,47 +23,14 @@ const FIRST_INDEX_OFFSET = 8;
 const COUNT_OFFSET = 20;
 const LENGTH_OFFSET = 24;
 
-/** A source whose blocks are all in memory. */
-export class MemoryBlocks implements KeySource {
-  readonly extent: KeyExtent = new KeyExtent();
-  readonly #blocks: readonly KeyBlock[];
-  #firstKeys: FirstKeys | undefined;
-
-  constructor(blocks: readonly KeyBlock[]) {
-    this.#blocks = blocks;
-  }
-
-  get count(): number {
-    return this.#blocks.length;
-  }
-
-  // biome-ignore lint/correctness/useYield: the interface requires a generator
-  *load(number: number): ScanTask<readonly KeyBlock[]> {
-    return [this.#blocks[number]!];
-  }
-
-  cached(number: number): KeyBlock | undefined {
-    return this.#blocks[number];
-  }
-
-  // biome-ignore lint/correctness/useYield: the interface requires a generator
-  *find(key: Uint8Array): ScanTask<number> {
-    return this.findCached(key);
-  }
-
-  findCached(key: Uint8Array): number {
-    this.#firstKeys ??= new FirstKeys(this.#blocks);
-    return this.#firstKeys.find(key);
-  }
-}
-
 /**
  * Sorted keys of one segment in memory, each with its newest record. Runs never change.
  * `native/run.h` describes the same bytes.
  *
  *   ├─ block, 16384 ─┼─ block, 16384 ─┼─ … ─┼─ shorter block ─┤
  */
-export class MemoryRun extends MemoryBlocks {
+export class MemoryRun extends KeySource {
+  readonly count: number;
   readonly bytes: Uint8Array;
   readonly keys: number;
   /**
@@ -70,10 +38,13 @@ export class MemoryRun extends MemoryBlocks {
    * more.
    */
   lastIndex: number = Number.POSITIVE_INFINITY;
+  readonly #blocks: KeyBlock[] = [];
+  #table: ArrayBuffer | undefined;
 
   /** `slot` is the slot of the segment. */
   constructor(bytes: Uint8Array, slot: number) {
-    const blocks: KeyBlock[] = [];
+    super();
+    const blocks = this.#blocks;
     for (let at = 0; at < bytes.length; at += RUN_BLOCK_BYTES) {
       const block = bytes.subarray(at, at + RUN_BLOCK_BYTES);
       const view = new DataView(block.buffer, block.byteOffset, block.byteLength);
@@ -82,9 +53,27 @@ export class MemoryRun extends MemoryBlocks {
       const firstIndex = readUint64(view, FIRST_INDEX_OFFSET);
       blocks.push(new KeyBlock({ bytes: block, count, end }, slot, firstIndex));
     }
-    super(blocks);
+    this.count = blocks.length;
     this.bytes = bytes;
     this.keys = blocks.reduce((sum, { count }) => sum + count, 0);
+  }
+
+  // biome-ignore lint/correctness/useYield: the base class requires a generator
+  *load(number: number): ScanTask<readonly KeyBlock[]> {
+    return [this.#blocks[number]!];
+  }
+
+  cached(number: number): KeyBlock | undefined {
+    return this.#blocks[number];
+  }
+
+  findCached(key: Uint8Array): number {
+    return lastWhere(this.count, (number) => compareEntry(this.#blocks[number]!, 0, key) <= 0);
+  }
+
+  table(lookup: Lookup): ArrayBuffer {
+    this.#table ??= lookup.tableOfRun(this.bytes, this.#blocks[0]!.slot);
+    return this.#table;
   }
 }
 

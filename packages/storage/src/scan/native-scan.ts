@@ -5,13 +5,15 @@ import type { NativeIndex } from '../files/segment-maps.js';
 import type { SegmentReader } from '../files/segment-reader.js';
 import type { KeyBlock } from '../key-files/key-block.js';
 import { type Position, positionOf } from '../key-index/position.js';
+import type { ValuePool } from '../keyspace/value-pool.js';
 import { SCAN_ASK, SCAN_COLD, SCAN_FLAGS, SCAN_PAGE, SCAN_RESUME } from '../native/lookup.js';
 import { allocate, copyOf } from '../shared/bytes.js';
-import { COLD, type Scan, type ScanOptions, type ScanOutput } from './scan.js';
+import { COLD, Scan, type ScanOptions, type ScanOutput } from './scan.js';
+import { SourceCursor } from './source-cursor.js';
 import { readEntry } from './typescript-scan.js';
 
 const { entries: ENTRIES, stop: STOP, slot: SLOT, offset: OFFSET, index: INDEX } = SCAN_PAGE;
-const { lengths: LENGTHS } = SCAN_PAGE;
+const { bytes: BYTES, lengths: LENGTHS } = SCAN_PAGE;
 
 /** An upper limit for the number of entries in a page. */
 const MAX_PAGE_ENTRIES = 65_536;
@@ -24,39 +26,52 @@ const PAGE: Uint32Array = new Uint32Array(SCAN_PAGE.words);
  * size is enough for some dozen sources.
  */
 const SPARE: Uint8Array[] = [];
-const MAX_SPARE = 4;
-const FIRST_MEMORY: number = 16 * 1024;
+const MAX_SPARE = 64;
+const FIRST_MEMORY: number = 24 * 1024;
 
 /**
  * Merges the sources and reads the records in C, through memory maps. The keys and values of a page
  * share its memory. TypeScript reads damaged records and records that are not mapped.
  */
-export class NativeScan implements Scan {
+export class NativeScan extends Scan {
   readonly #segments: SegmentReader;
   readonly #native: NativeIndex;
   /** The state of the scan in C. It contains pointers to the bounds and the blocks. */
   #memory: Uint8Array;
-  readonly #options: ScanOptions;
-  readonly #blocks: KeyBlock[] = [];
+  readonly #pool: ValuePool;
   /** `MAX_STEPS` in `native/scan.c`. */
   readonly stride: number = 1_024;
-  bytes = 0;
-  cold: Wanted | undefined;
 
-  constructor(segments: SegmentReader, native: NativeIndex, options: ScanOptions) {
-    const { sources, start, end } = options;
+  constructor(segments: SegmentReader, native: NativeIndex, pool: ValuePool, options: ScanOptions) {
+    super(options);
+    const { list, start, end } = options;
+    const { length } = list.sources;
+    const { lookup } = native;
     this.#segments = segments;
     this.#native = native;
-    const { lookup } = native;
-    this.#memory = takeMemory(lookup.scanBytes(sources));
-    this.#options = options;
-    lookup.beginScan(this.#memory, sources, flagsOf(options), start?.key, end?.key);
+    this.#pool = pool;
+    list.tables ??= lookup.listTables(list.sources.map((source) => source.table(lookup)));
+    this.#memory = takeMemory(lookup.scanBytes(length));
+    lookup.beginScan(this.#memory, length, flagsOf(options), start?.key, end?.key);
+  }
+
+  protected seek(from: number, to: number): number[] {
+    const { list, reverse } = this.options;
+    const words = this.#native.lookup.seekScan(this.#memory, list.tables!, from, to, PAGE);
+    const waiting: number[] = [];
+    for (let at = 0; at < words; at += 2) {
+      const source = PAGE[at]!;
+      const cursor = new SourceCursor(list.sources[source]!, PAGE[at + 1]!, reverse);
+      this.cursors[source] = cursor;
+      if (cursor.block === undefined) waiting.push(source);
+    }
+    return waiting;
   }
 
   fill(source: number, block: KeyBlock, place: number): void {
-    const { bytes, count, slot, firstIndex } = block;
-    this.#blocks[source] = block;
-    this.#native.lookup.fillScan(this.#memory, source, bytes, count, slot, firstIndex, place);
+    const { bytes, count, slot, firstIndex, stripped } = block;
+    const { lookup } = this.#native;
+    lookup.fillScan(this.#memory, source, bytes, count, slot, firstIndex, place, stripped);
   }
 
   run(into: ScanOutput, count: number): number {
@@ -65,8 +80,15 @@ export class NativeScan implements Scan {
     this.cold = undefined;
     for (;;) {
       const most = Math.min(count - into.length, MAX_PAGE_ENTRIES);
-      const page = lookup.runScan(this.#memory, most, PAGE, resume);
-      if (PAGE[ENTRIES]! > 0) this.#show(into, untransferable(page!));
+      const page = lookup.runScan(
+        this.#memory,
+        most,
+        PAGE,
+        resume,
+        this.#pool.bytes,
+        this.#pool.at,
+      );
+      if (PAGE[ENTRIES]! > 0) this.#show(into, page);
       const stop = PAGE[STOP]! | 0;
       if (stop === SCAN_COLD) {
         this.cold = coldRecords();
@@ -84,20 +106,25 @@ export class NativeScan implements Scan {
     this.#memory = EMPTY_BYTES;
   }
 
-  /** Adds the content of a page to `into`. */
-  #show(into: ScanOutput, page: ArrayBuffer): void {
-    this.bytes += page.byteLength;
-    const { shape } = this.#options;
-    if (shape === 'pairs') showPairs(into, page);
-    else if (shape === 'entries' || shape === 'keyEntries') showPacked(into, page);
-    else showParts(into, page);
+  /** Adds the content of a page to `into`. Without a buffer of its own, it is in the pool. */
+  #show(into: ScanOutput, own: ArrayBuffer | undefined): void {
+    const pool = this.#pool;
+    const page = own === undefined ? pool.buffer : untransferable(own);
+    const start = own === undefined ? pool.at : 0;
+    if (own === undefined) pool.skip(PAGE[BYTES]!);
+    else pool.checkPresent();
+    this.bytes += PAGE[BYTES]!;
+    const { shape } = this.options;
+    if (shape === 'pairs') showPairs(into, page, start);
+    else if (shape === 'entries' || shape === 'keyEntries') showPacked(into, page, start);
+    else showParts(into, page, start);
   }
 
   /** Reads a record that C cannot read. */
   #showOne(into: ScanOutput, key: Uint8Array, position: Position): void {
     const index = PAGE[INDEX]! + PAGE[INDEX + 1]! * 2 ** 32;
     const value = copyOf(readEntry(this.#segments, { key, position, index }).value);
-    const { shape } = this.#options;
+    const { shape } = this.options;
     if (shape === 'entries') into.push({ key, value, index });
     else into.push(shape === 'values' ? value : [key, value]);
     this.bytes += key.length + value.length;
@@ -112,9 +139,9 @@ function coldRecords(): Wanted {
   return wanted;
 }
 
-function showPairs(into: ScanOutput, page: ArrayBuffer): void {
+function showPairs(into: ScanOutput, page: ArrayBufferLike, start: number): void {
   const end = LENGTHS + 2 * PAGE[ENTRIES]!;
-  let at = 0;
+  let at = start;
   for (let length = LENGTHS; length < end; length += 2) {
     const keyEnd = at + PAGE[length]!;
     const valueLength = PAGE[length + 1]!;
@@ -125,9 +152,9 @@ function showPairs(into: ScanOutput, page: ArrayBuffer): void {
 }
 
 /** Adds keys or values. The page contains only one of them. */
-function showParts(into: ScanOutput, page: ArrayBuffer): void {
+function showParts(into: ScanOutput, page: ArrayBufferLike, start: number): void {
   const end = LENGTHS + 2 * PAGE[ENTRIES]!;
-  let at = 0;
+  let at = start;
   for (let length = LENGTHS; length < end; length += 2) {
     const bytes = PAGE[length]! + PAGE[length + 1]!;
     into.push(new StoredBytes(page, at, bytes));
@@ -135,8 +162,8 @@ function showParts(into: ScanOutput, page: ArrayBuffer): void {
   }
 }
 
-function showPacked(into: ScanOutput, page: ArrayBuffer): void {
-  const bytes = new Uint8Array(page, 0, PAGE[LENGTHS]!);
+function showPacked(into: ScanOutput, page: ArrayBufferLike, start: number): void {
+  const bytes = new Uint8Array(page, start, PAGE[LENGTHS]!);
   if (into instanceof PackedEntries) {
     into.add({ bytes, count: PAGE[ENTRIES]! });
     return;
@@ -144,9 +171,9 @@ function showPacked(into: ScanOutput, page: ArrayBuffer): void {
   const reader = new PackedReader(bytes);
   while (reader.next()) {
     const { keyStart, valueStart, end, hasValue, index } = reader;
-    const key = new StoredBytes(page, keyStart, valueStart - keyStart);
+    const key = new StoredBytes(page, start + keyStart, valueStart - keyStart);
     if (hasValue)
-      into.push({ key, value: new StoredBytes(page, valueStart, end - valueStart), index });
+      into.push({ key, value: new StoredBytes(page, start + valueStart, end - valueStart), index });
     else into.push({ key, index });
   }
 }

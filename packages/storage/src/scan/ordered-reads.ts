@@ -11,30 +11,28 @@ import type { KeyIndex } from '../key-index/key-index.js';
 import { NO_POSITION, type Position, type SegmentSlots, slotOf } from '../key-index/position.js';
 import type { ColdReads } from '../keyspace/cold-reads.js';
 import type { KeyReader } from '../keyspace/key-reader.js';
+import { ValuePool } from '../keyspace/value-pool.js';
 import type { Clear } from '../log/clears.js';
 import type { DeadExtents } from '../log/dead-extents.js';
-import { isWhole, type KeySpan } from '../log/key-span.js';
-import { RecordKind, type RecordView } from '../log/record.js';
+import { isWhole } from '../log/key-span.js';
 import type { SegmentFiles } from '../log/segment-files.js';
 import { copyOf } from '../shared/bytes.js';
-import type { StoredBytes } from '../shared/types.js';
+import type { StoredBytes, StoredKey, StoredValue } from '../shared/types.js';
 import type { Vfs } from '../vfs/vfs.js';
-import { clearedAt } from './cleared-parts.js';
 import { EmptySpans } from './empty-spans.js';
 import { fileReads } from './file-reads.js';
 import { typescriptGatherer } from './gather-keys.js';
 import type { KeyCacheOptions } from './key-cache.js';
-import { type FoundEntry, lookUp } from './key-source.js';
 import { nativeGatherer } from './native-gatherer.js';
 import { NativeScan } from './native-scan.js';
-import { type Range, rangeOf, spanOf } from './range.js';
+import { boundBytes, type Range, rangeOf, spanOf } from './range.js';
 import { type ClearedKeys, removeCleared } from './remove-cleared.js';
 import type { Scan, ScanOptions, Shape } from './scan.js';
 import { SealedSources } from './sealed-sources.js';
 import { type IteratorHost, StoreIterator } from './store-iterator.js';
-import { run, runSync, type ScanTask, type ScanWait, TimeSlices } from './task.js';
+import { run, type ScanTask, type ScanWait, TimeSlices } from './task.js';
 import type { IteratorOptions, Snapshot, SnapshotStats } from './types.js';
-import { checkEntry, readEntry, TypescriptScan } from './typescript-scan.js';
+import { TypescriptScan } from './typescript-scan.js';
 import { type AppliedLog, UnindexedFiles, type UnindexedSegment } from './unindexed-files.js';
 import { StoreSnapshot, View, type ViewFiles, ViewSources } from './view.js';
 
@@ -86,12 +84,6 @@ const METHODS: Readonly<Record<Shape, string>> = {
   keyEntries: 'keyEntries',
 };
 
-/** What to release when a snapshot or an iterator is garbage-collected without `close`. */
-interface Unclosed {
-  readonly view: View;
-  readonly snapshot: { readonly takenAt: number } | undefined;
-}
-
 /**
  * Reads in key order, and reads of snapshots. Both use views of the store: the keys of all sealed
  * files, and the keys of the segments that have no key file yet. Views never change. Taking one is
@@ -104,16 +96,22 @@ export class OrderedReads implements IteratorHost {
   readonly #components: OrderedComponents;
   readonly #sealed: SealedSources;
   readonly #unindexed: UnindexedFiles;
-  #latest: ViewSources | undefined;
-  readonly #views = new Set<View>();
+  readonly #pool = new ValuePool();
+  /** The view that the next read shares, unless the store has changed. */
+  #latest: View | undefined;
+  readonly #views = new Set<ViewSources>();
   readonly emptySpans: EmptySpans = new EmptySpans(this.#views);
   readonly #snapshots = new Set<{ readonly takenAt: number }>();
   /** Asynchronous reads in progress. `close` waits for them. */
   readonly #reading = new Set<Promise<unknown>>();
-  readonly #unclosed = new FinalizationRegistry<Unclosed>(({ view, snapshot }) => {
-    if (snapshot !== undefined) this.#snapshots.delete(snapshot);
-    view.release();
-  });
+  /** These two clean up after snapshots and iterators that are garbage-collected without `close`. */
+  readonly #unreleased = new FinalizationRegistry<ViewSources>((sources) => this.#free(sources));
+  readonly #unclosed = new FinalizationRegistry<{ view: View; taken: { takenAt: number } }>(
+    ({ view, taken }) => {
+      view.release();
+      this.#snapshots.delete(taken);
+    },
+  );
   /** The position of the last cold record for which a scan has waited. */
   #lastCold: Position = NO_POSITION;
   #closed = false;
@@ -130,6 +128,7 @@ export class OrderedReads implements IteratorHost {
       readFrom: fileReads(components),
       dead: (file: number) => dead.of(file),
       pause: this.slices.pause,
+      onMerged: () => this.dropView(),
       unpaused: { bytes: 0 },
     };
     this.#unindexed = new UnindexedFiles(unindexed, applied, options.unindexed);
@@ -137,6 +136,7 @@ export class OrderedReads implements IteratorHost {
       {
         vfs,
         damages,
+        lookup: native?.lookup,
         unindexed,
         hasLiveRecords: ({ id }) => live.liveOf(slots.slotOf(id)) !== 0,
         // Read at once if the bytes are cached: a read in the thread pool would take longer than
@@ -165,13 +165,13 @@ export class OrderedReads implements IteratorHost {
   snapshot(): Snapshot {
     this.checkOpen();
     const view = this.#takeView();
-    const taken = { takenAt: this.slices.now() };
+    const taken = { takenAt: this.#components.clock.now() };
     const snapshot = new StoreSnapshot(view, (closed) => {
       this.#snapshots.delete(taken);
       this.#unclosed.unregister(closed);
     });
     this.#snapshots.add(taken);
-    this.#unclosed.register(snapshot, { view, snapshot: taken }, snapshot);
+    this.#unclosed.register(snapshot, { view, taken }, snapshot);
     return snapshot;
   }
 
@@ -179,7 +179,7 @@ export class OrderedReads implements IteratorHost {
   snapshotWithFiles(): { readonly snapshot: Snapshot; readonly files: ViewFiles } {
     const { catalog, files } = this.#components;
     const snapshot = this.snapshot();
-    const { unindexed: parts, clears } = this.#viewOf(snapshot).sources;
+    const { unindexed: parts, clears } = this.#viewOf(snapshot).sources.state;
     const sealed = catalog.files.filter((file) => !this.#sealed.isSpent(file));
     const unindexed = parts.map(({ file: { id, kind }, prefix: { end } }) => ({ id, kind, end }));
     const ids = [...sealed, ...unindexed].map(({ id }) => id);
@@ -201,40 +201,40 @@ export class OrderedReads implements IteratorHost {
   getSync(key: Uint8Array, snapshot: Snapshot): StoredBytes | undefined {
     const view = this.#viewOf(snapshot);
     const newest = this.#newestOf(key, view);
-    if (newest !== undefined) return copyOf(newest.value);
-    const { segments } = this.#components;
-    const entry = runSync(this.#lookUp(view, key));
-    return entry && copyOf(readEntry(segments, entry).value);
+    if (newest !== undefined) return newest.value;
+    const [value] = this.#readSync(only(boundBytes(key)), 'values', snapshot);
+    return value;
   }
 
-  /** As `getSync`, in the thread pool. */
+  /** As `getSync`, without waiting for the disk in this thread. */
   async get(key: Uint8Array, snapshot: Snapshot): Promise<StoredBytes | undefined> {
-    const view = this.#viewOf(snapshot).retain();
-    const { catalog, reader, segments, loader } = this.#components;
+    const view = this.#viewOf(snapshot);
+    const { catalog, reader } = this.#components;
+    const isCached = reader.isCached(key);
+    const cached = isCached ? this.#newestOf(key, view) : undefined;
+    if (cached !== undefined) return this.slices.deliver(cached.value);
+    const own = boundBytes(key);
+    // The iterator keeps the state, even if the snapshot is closed during the read.
+    const older = this.#iterate<StoredBytes>(only(own), 'values', { snapshot });
     // Compaction may move the newest record and delete its file during the read.
     const hold = catalog.hold();
     try {
-      return await this.#track(async () => {
-        const newest = await reader.read(key).catch(ignoreDamage);
-        if (newest !== undefined && newest.index <= view.index) return copyOf(newest.value);
-        const entry = await run(this.#lookUp(view, key));
-        if (entry === undefined) return undefined;
-        const { position } = entry;
-        if (!loader.isCached(position, true)) await loader.load(new Map([[position, true]]));
-        const record = await segments.read(position);
-        checkEntry(segments, entry, record);
-        return copyOf(record.value);
-      });
+      if (!isCached) {
+        const newest = await this.#track(() => reader.read(own).catch(ignoreDamage));
+        if (newest !== undefined && newest.index <= snapshot.index) return copyOf(newest.value);
+      }
+      const [value] = await older.all();
+      return value;
     } finally {
       hold.release();
-      view.release();
+      void older.close();
     }
   }
 
   has(key: Uint8Array, snapshot: Snapshot): boolean {
-    const view = this.#viewOf(snapshot);
-    if (this.#newestOf(key, view) !== undefined) return true;
-    return runSync(this.#lookUp(view, key)) !== undefined;
+    if (this.#newestOf(key, this.#viewOf(snapshot)) !== undefined) return true;
+    const [found] = this.keysSync(only(boundBytes(key)), snapshot);
+    return found !== undefined;
   }
 
   /** As `LogStore.count`. */
@@ -248,10 +248,14 @@ export class OrderedReads implements IteratorHost {
     const isExact = options.snapshot === undefined && !applied.clears.isPending;
     options.signal?.throwIfAborted();
     if (isExact && span !== undefined && isWhole(span)) return Math.min(applied.size, range.limit);
-    const keys = this.#iterate(range, 'keys', options);
+    return await this.#count(range, options);
+  }
+
+  async #count(range: Range, options: IteratorOptions): Promise<number> {
+    const keys = this.#iterate<StoredKey>(range, 'keyEntries', options);
     try {
       for (let count = 0; ; ) {
-        const { length } = await keys.nextv(KEYS_AT_ONCE);
+        const { length } = await keys.nextPacked(KEYS_AT_ONCE, Number.POSITIVE_INFINITY);
         if (length === 0) return count;
         count += length;
       }
@@ -261,8 +265,12 @@ export class OrderedReads implements IteratorHost {
   }
 
   /** Yields the keys of a range. It blocks the thread while it reads. */
-  *keysSync(range: Range, snapshot?: Snapshot): Generator<Uint8Array> {
-    const iterator = this.#iterate<Uint8Array>(range, 'keys', { snapshot });
+  keysSync(range: Range, snapshot?: Snapshot): Generator<Uint8Array> {
+    return this.#readSync(range, 'keys', snapshot);
+  }
+
+  *#readSync(range: Range, shape: 'keys' | 'values', snapshot?: Snapshot): Generator<StoredBytes> {
+    const iterator = this.#iterate<StoredBytes>(range, shape, { snapshot });
     try {
       for (let keys = iterator.nextvSync(KEYS_AT_ONCE); keys.length > 0; ) {
         yield* keys;
@@ -272,16 +280,6 @@ export class OrderedReads implements IteratorHost {
       // No read is pending, so the iterator closes synchronously.
       void iterator.close();
     }
-  }
-
-  async #holdsMoreThan(count: number, { from, to }: KeySpan): Promise<boolean> {
-    const range = {
-      lower: { key: from, inclusive: true },
-      upper: to && { key: to, inclusive: false },
-      reverse: false,
-      limit: count + 1,
-    };
-    return (await this.#iterate(range, 'keys', {}).all()).length > count;
   }
 
   /**
@@ -296,7 +294,7 @@ export class OrderedReads implements IteratorHost {
       this.checkOpen();
       const view = this.#takeView();
       try {
-        const sources = await this.run(view.sources.before(clear.index));
+        const { sources } = await this.run(view.sources.before(clear.index));
         const found = await this.run(removeCleared(applied, clear, sources, this.slices));
         const files = Array.from(found, (slot) => slots.segmentAt(slot));
         applied.clears.settle(clear, new Set(files));
@@ -310,8 +308,8 @@ export class OrderedReads implements IteratorHost {
   async #settleAtOnce(clear: Clear): Promise<void> {
     const { applied } = this.#components;
     const { from, to } = clear;
-    if (await this.#holdsMoreThan(0, { from: EMPTY_BYTES, to: from })) return;
-    if (to !== undefined && (await this.#holdsMoreThan(0, { from: to, to: undefined }))) return;
+    if ((await this.count({ lt: from, limit: 1 })) > 0) return;
+    if (to !== undefined && (await this.count({ gte: to, limit: 1 })) > 0) return;
     // This is safe only if the clear is the last applied entry. Otherwise keys may have been
     // written since.
     const isNewest = applied.appliedIndex === clear.index;
@@ -321,6 +319,7 @@ export class OrderedReads implements IteratorHost {
   /** Call it when the catalog contains the segment `id`, which has a key file now. */
   keyFileBuilt(id: number): void {
     this.#unindexed.keyFileBuilt(id);
+    this.dropView();
   }
 
   /** Call it when a new key file replaces the damaged key file of the segment `id`. */
@@ -334,7 +333,7 @@ export class OrderedReads implements IteratorHost {
   }
 
   get stats(): SnapshotStats {
-    const now = this.slices.now();
+    const now = this.#components.clock.now();
     let oldest = now;
     for (const { takenAt } of this.#snapshots) oldest = Math.min(oldest, takenAt);
     return {
@@ -348,7 +347,8 @@ export class OrderedReads implements IteratorHost {
   async close(): Promise<void> {
     this.#closed = true;
     while (this.#reading.size > 0) await Promise.allSettled(this.#reading);
-    for (const view of [...this.#views]) view.end();
+    this.dropView();
+    for (const sources of [...this.#views]) this.#free(sources);
     this.#snapshots.clear();
     await this.#sealed.close();
   }
@@ -363,8 +363,8 @@ export class OrderedReads implements IteratorHost {
 
   scan(options: ScanOptions): Scan {
     const { segments, native, loader } = this.#components;
-    if (native !== undefined) return new NativeScan(segments, native, options);
-    return new TypescriptScan(segments, loader, options);
+    if (native !== undefined) return new NativeScan(segments, native, this.#pool, options);
+    return new TypescriptScan(segments, loader, this.#pool, options);
   }
 
   loadFor(scan: Scan): ScanWait {
@@ -381,12 +381,7 @@ export class OrderedReads implements IteratorHost {
   expectKeys(range: Range): void {
     this.#components.cold.expectKeys(async () => {
       this.checkOpen();
-      const keys = this.#iterate(range, 'keys', {});
-      try {
-        while ((await keys.nextv(KEYS_AT_ONCE)).length > 0);
-      } finally {
-        await keys.close();
-      }
+      await this.#count(range, {});
     });
   }
 
@@ -399,15 +394,26 @@ export class OrderedReads implements IteratorHost {
     return this.#components.index.firstCandidate(key) !== NO_POSITION;
   }
 
-  countRead({ sources }: View): void {
+  countRead({ state }: ViewSources): void {
     // Compaction does not merge files that only a snapshot needs.
-    if (this.#sealed.areCurrent(sources.sealed)) this.onRead.notify();
+    if (this.#sealed.areCurrent(state.sealed)) this.onRead.notify();
   }
 
-  closed(iterator: object, view: View): void {
-    this.#unclosed.unregister(iterator);
+  /** Stops sharing the latest view with new reads. Call it before the files change. */
+  dropView(): void {
+    const view = this.#latest;
+    if (view === undefined) return;
+    this.#latest = undefined;
     view.release();
+    if (this.#views.has(view.sources)) this.#unreleased.register(view, view.sources, view.sources);
   }
+
+  readonly #free = (sources: ViewSources): void => {
+    if (!this.#views.delete(sources)) return;
+    this.#unreleased.unregister(sources);
+    sources.state.hold.release();
+    for (const { file, prefix } of sources.state.unindexed) file.release(prefix);
+  };
 
   #iterate<T>(
     range: Range,
@@ -418,16 +424,14 @@ export class OrderedReads implements IteratorHost {
     const refusal = isClosed ? new DleError('DLE_CLOSED', 'the snapshot is closed') : undefined;
     const isNow = snapshot === undefined || isClosed;
     const view = isNow ? this.#takeView() : this.#viewOf(snapshot).retain();
-    const iterator = new StoreIterator<T>(this, { view, range, shape, signal, refusal });
-    this.#unclosed.register(iterator, { view, snapshot: undefined }, iterator);
-    return iterator;
+    return new StoreIterator<T>(this, { view, range, shape, signal, refusal });
   }
 
   /** Returns the newest record of `key` if `view` contains it. This is the fastest lookup. */
-  #newestOf(key: Uint8Array, view: View): RecordView | undefined {
+  #newestOf(key: Uint8Array, view: View): StoredValue<StoredBytes> | undefined {
     try {
-      const newest = this.#components.reader.find(key);
-      return newest !== undefined && newest.index <= view.index ? newest : undefined;
+      const newest = this.#components.reader.getEntry(key);
+      return newest !== undefined && newest.index <= view.sources.index ? newest : undefined;
     } catch (thrown) {
       return ignoreDamage(thrown);
     }
@@ -446,7 +450,9 @@ export class OrderedReads implements IteratorHost {
   /** Whether `snapshot` is an open snapshot of this state of the store. */
   hasTaken(snapshot: Snapshot): boolean {
     return (
-      snapshot instanceof StoreSnapshot && !snapshot.isClosed && this.#views.has(snapshot.view)
+      snapshot instanceof StoreSnapshot &&
+      !snapshot.isClosed &&
+      this.#views.has(snapshot.view.sources)
     );
   }
 
@@ -454,7 +460,7 @@ export class OrderedReads implements IteratorHost {
     this.checkOpen();
     if (snapshot instanceof StoreSnapshot) {
       const { view } = snapshot;
-      if (this.#views.has(view)) return view;
+      if (this.#views.has(view.sources)) return view;
     }
     throw new DleError(
       'DLE_INVALID_ARGUMENT',
@@ -463,29 +469,30 @@ export class OrderedReads implements IteratorHost {
   }
 
   #takeView(): View {
+    const { applied } = this.#components;
+    const latest = this.#latest?.sources;
+    if (latest?.index !== applied.appliedIndex || latest.clears !== applied.clears.all)
+      this.dropView();
+    this.#latest ??= this.#newView();
+    return this.#latest.retain();
+  }
+
+  #newView(): View {
     const { catalog, applied } = this.#components;
     const hold = catalog.hold();
     const unindexed = this.#unindexed.prefixes();
     const sealed = this.#sealed.sourcesOf(hold.files);
-    const clears = applied.clears.all;
-    // Without a write in between, the previous view has already prepared the same sources.
-    let sources = this.#latest;
-    if (!sources?.isSame(sealed, unindexed, clears)) {
-      sources = new ViewSources(sealed, unindexed, clears);
-    }
-    this.#latest = sources;
-    const view = new View(applied.appliedIndex, sources, hold, () => this.#views.delete(view));
-    this.#views.add(view);
-    return view;
+    const { appliedIndex: index, clears } = applied;
+    const state = { index, hold, sealed, unindexed, clears: clears.all };
+    const sources = new ViewSources(state, this.slices.pause);
+    this.#views.add(sources);
+    return new View(sources, this.#free);
   }
+}
 
-  /** Finds the newest record of `key` in the view. Returns `undefined` if it is a delete. */
-  *#lookUp(view: View, key: Uint8Array): ScanTask<FoundEntry | undefined> {
-    const { sources } = view;
-    const since = yield* sources.since(clearedAt(sources.clears, key));
-    const entry = yield* lookUp(since, key, this.slices.pause);
-    return entry?.kind === RecordKind.put ? entry : undefined;
-  }
+function only(key: Uint8Array): Range {
+  const bound = { key, inclusive: true };
+  return { lower: bound, upper: bound, reverse: false, limit: 1 };
 }
 
 /**

@@ -1,5 +1,7 @@
 import {
+  bytesOf,
   checkOptions,
+  checkWellFormed,
   compareBytes,
   concatBytes,
   DleError,
@@ -117,12 +119,42 @@ export function inner(
 
 /** Returns the upper bound of all keys with this prefix. Undefined if there is none. */
 function endOf(prefix: Uint8Array): Bound | undefined {
-  const key = prefixEnd(prefix);
-  return key && { key, inclusive: false };
+  let { length } = prefix;
+  while (length > 0 && prefix[length - 1] === 0xff) length--;
+  if (length === 0) return undefined;
+  const key = boundBytes(length === prefix.length ? prefix : prefix.subarray(0, length));
+  key[length - 1]!++;
+  return { key, inclusive: false };
 }
 
 function boundOf(key: BytesLike | undefined, inclusive: boolean): Bound | undefined {
-  return key === undefined ? undefined : { key: ownBytesOf(key, 'key'), inclusive };
+  return key === undefined ? undefined : { key: boundBytes(key), inclusive };
+}
+
+/**
+ * The memory that bounds share, because separate memory would take a third of the time of a short
+ * range. No user gets a part of it, so it cannot be detached while the addon reads a bound.
+ */
+const POOL_BYTES = 8 * 1024;
+const MAX_POOLED_LENGTH = 512;
+let pool = { bytes: Buffer.alloc(0), buffer: new ArrayBuffer(0), at: POOL_BYTES };
+
+/** Returns a copy of a key. Throws `DLE_INVALID_ARGUMENT`. */
+export function boundBytes(key: BytesLike): Uint8Array {
+  let { length } = typeof key === 'string' ? key : bytesOf(key, 'key');
+  if (length > MAX_POOLED_LENGTH) return ownBytesOf(key, 'key');
+  // A character takes up to three bytes.
+  if (pool.at + 3 * length >= POOL_BYTES) {
+    const bytes = Buffer.allocUnsafeSlow(POOL_BYTES);
+    pool = { bytes, buffer: bytes.buffer, at: 0 };
+  }
+  const { bytes, buffer, at } = pool;
+  if (typeof key === 'string') {
+    length = bytes.write(key, at);
+    if (length > key.length) checkWellFormed(key, 'key');
+  } else bytes.set(key, at);
+  pool.at += length;
+  return new Uint8Array(buffer, at, length);
 }
 
 function limitOf(limit: number | undefined): number {

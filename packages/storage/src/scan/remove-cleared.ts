@@ -1,10 +1,20 @@
-import { entryAt, firstFrom, type KeyBlock, KeyEntryView } from '../key-files/key-block.js';
+import { MAX_KEY_BYTES } from '@dle/common';
+import {
+  entryAt,
+  firstFrom,
+  type KeyBlock,
+  KeyEntryView,
+  prefixOf,
+} from '../key-files/key-block.js';
 import { type HashSeed, halfSipHash } from '../key-index/half-sip-hash.js';
 import { type Position, positionOf } from '../key-index/position.js';
 import type { Clear } from '../log/clears.js';
 import { RecordKind, recordBytes } from '../log/record.js';
+import { copyRange } from '../shared/bytes.js';
 import type { KeySource } from './key-source.js';
 import type { ScanTask, TimeSlices } from './task.js';
+
+const KEY = new Uint8Array(MAX_KEY_BYTES);
 
 /** The part of the keyspace from which `removeCleared` removes keys. */
 export interface ClearedKeys {
@@ -25,7 +35,6 @@ export function* removeCleared(
   slices: TimeSlices,
 ): ScanTask<Set<number>> {
   const slots = new Set<number>();
-  let since = slices.now();
   for (const source of sources) {
     let number = yield* source.find(from);
     while (number < source.count) {
@@ -36,11 +45,7 @@ export function* removeCleared(
         const end = to === undefined ? block.count : firstFrom(block, to, false);
         if (removeSome(keys, block, first, end)) slots.add(block.slot);
         if (end < block.count) number = source.count;
-        const now = slices.now();
-        if (slices.isUsedUp(since, now)) {
-          yield slices.pause;
-          since = slices.now();
-        } else since = now;
+        if (slices.isUsedUp()) yield slices.nextTurn;
       }
     }
   }
@@ -49,7 +54,8 @@ export function* removeCleared(
 
 /** Removes the entries from `first` to `end` of a block. Returns whether any of them is a put. */
 function removeSome(keys: ClearedKeys, block: KeyBlock, first: number, end: number): boolean {
-  const { bytes, slot } = block;
+  const { bytes, slot, stripped } = block;
+  KEY.set(prefixOf(block));
   const { seed } = keys;
   const entry = new KeyEntryView(bytes);
   let hasPuts = false;
@@ -58,12 +64,10 @@ function removeSome(keys: ClearedKeys, block: KeyBlock, first: number, end: numb
     if (entry.kind !== RecordKind.put) continue;
     hasPuts = true;
     const { keyStart, keyEnd, recordOffset, valueLength } = entry;
-    const hash = halfSipHash(bytes, seed, keyStart, keyEnd);
-    keys.removeAt(
-      hash,
-      positionOf(slot, recordOffset),
-      recordBytes(keyEnd - keyStart, valueLength),
-    );
+    const length = stripped + keyEnd - keyStart;
+    copyRange(bytes, keyStart, keyEnd, KEY, stripped);
+    const hash = halfSipHash(KEY, seed, 0, length);
+    keys.removeAt(hash, positionOf(slot, recordOffset), recordBytes(length, valueLength));
   }
   return hasPuts;
 }

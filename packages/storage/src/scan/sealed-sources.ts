@@ -8,8 +8,8 @@ import { SegmentFiles } from '../log/segment-files.js';
 import type { Vfs } from '../vfs/vfs.js';
 import { KeyCache, type KeyCacheOptions } from './key-cache.js';
 import { KeyFileSource, type KeyFileSourceComponents } from './key-file-source.js';
-import type { KeySource, SealedSource } from './key-source.js';
-import { MemoryBlocks, type MemoryRun } from './memory-run.js';
+import type { KeySource } from './key-source.js';
+import type { MemoryRun } from './memory-run.js';
 import { SortedRunSource } from './sorted-run-source.js';
 import type { ScanTask, ScanWait } from './task.js';
 import { UnindexedFile, type UnindexedFileComponents } from './unindexed-file.js';
@@ -23,6 +23,7 @@ export interface SealedSourcesComponents {
   /** Reads the keys of a segment whose key file is damaged. */
   readonly unindexed: UnindexedFileComponents;
   readonly readCached: KeyFileSourceComponents['readCached'];
+  readonly lookup?: KeyFileSourceComponents['lookup'];
   readonly hasLiveRecords: KeyFileSourceComponents['hasLiveRecords'];
 }
 
@@ -34,7 +35,7 @@ export class SealedSources {
   readonly #sourceComponents: KeyFileSourceComponents;
   readonly #byFile = new WeakMap<SealedFile, KeyFileSource>();
   /** The files of the last call of `sourcesOf`, and their sources. */
-  #latest: { readonly files: readonly SealedFile[]; readonly sources: readonly SealedSource[] };
+  #latest: { readonly files: readonly SealedFile[]; readonly sources: readonly KeySource[] };
 
   constructor(components: SealedSourcesComponents, directory: string, options: KeyCacheOptions) {
     const { vfs, unindexed, readCached, hasLiveRecords } = components;
@@ -47,6 +48,7 @@ export class SealedSources {
       slots: unindexed.slots,
       cache: this.#cache,
       readCached,
+      lookup: components.lookup,
       readFrom: unindexed.readFrom,
       hasLiveRecords,
       rebuild: (file, damage) => this.#rebuild(file, damage),
@@ -57,12 +59,12 @@ export class SealedSources {
     return this.#cache.bytes;
   }
 
-  sourcesOf(files: readonly SealedFile[]): readonly SealedSource[] {
+  sourcesOf(files: readonly SealedFile[]): readonly KeySource[] {
     if (this.#latest.files !== files) this.#latest = { files, sources: this.#group(files) };
     return this.#latest.sources;
   }
 
-  /** See `SealedSource.isSpent`. */
+  /** See `KeySource.isSpent`. */
   isSpent(file: SealedFile): boolean {
     return this.#sourceOf(file).isSpent;
   }
@@ -72,20 +74,16 @@ export class SealedSources {
     return sources === this.#latest.sources;
   }
 
-  /**
-   * Switches to the rebuilt key file of the segment `id`. Existing views keep the keys that were
-   * read from the segment itself.
-   */
+  /** Switches to the rebuilt key file of the segment `id`. */
   keyFileRebuilt(id: number): void {
     this.#keyFiles.forget(id).catch(() => undefined);
     const file = this.#latest.files.find((each) => each.id === id);
-    if (file !== undefined) this.#byFile.delete(file);
-    this.#latest = { files: [], sources: [] };
+    if (file !== undefined) this.#sourceOf(file).rebuilt = undefined;
   }
 
   /** Call it when the file is deleted. */
   forget({ id, header }: SealedFile): void {
-    this.#cache.forget(id, header.blocks + header.fences);
+    this.#cache.forget(id, header.blocks);
     // An error of closing a file that was only read is harmless.
     this.#keyFiles.forget(id).catch(() => undefined);
   }
@@ -95,8 +93,8 @@ export class SealedSources {
     return this.#keyFiles.close();
   }
 
-  #group(files: readonly SealedFile[]): SealedSource[] {
-    const sources: SealedSource[] = [];
+  #group(files: readonly SealedFile[]): KeySource[] {
+    const sources: KeySource[] = [];
     const runs = new Map<number, KeyFileSource[]>();
     for (const file of files) {
       if (file.header.blocks === 0) continue;
@@ -122,7 +120,7 @@ export class SealedSources {
   }
 
   /** Reads the keys of a segment from its records, and reports the damaged key file. */
-  *#rebuild({ id, kind, header }: SealedFile, damage: Error): ScanTask<KeySource> {
+  *#rebuild({ id, kind, header }: SealedFile, damage: Error): ScanTask<KeyBlock[]> {
     const { damages, unindexed } = this.#components;
     const found = damageIn('directory', this.#keyFiles.pathOf(id), damage);
     if (found !== undefined) damages.add(found);
@@ -130,7 +128,7 @@ export class SealedSources {
     const run = yield* file.allKeys(header.end);
     if (run?.keys !== header.keys) throw damage;
     const blocks = yield* encodeBlocks(run, header, unindexed.pause);
-    if (blocks.count !== header.blocks) throw damage;
+    if (blocks.length !== header.blocks) throw damage;
     return blocks;
   }
 }
@@ -143,7 +141,7 @@ function* encodeBlocks(
   run: MemoryRun,
   header: KeyFileHeader,
   pause: ScanWait,
-): ScanTask<MemoryBlocks> {
+): ScanTask<KeyBlock[]> {
   const { segment, firstIndex } = header;
   const encoder = new KeyFileEncoder(segment, firstIndex);
   const blocks: KeyBlock[] = [];
@@ -170,5 +168,5 @@ function* encodeBlocks(
     if (blocks.length === encoder.counts.blocks) break;
     add(last);
   }
-  return new MemoryBlocks(blocks);
+  return blocks;
 }

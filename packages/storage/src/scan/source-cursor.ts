@@ -1,4 +1,4 @@
-import type { KeyBlock } from '../key-files/key-block.js';
+import { firstFrom, type KeyBlock } from '../key-files/key-block.js';
 import type { KeySource } from './key-source.js';
 import type { Bound } from './range.js';
 import type { ScanTask } from './task.js';
@@ -6,70 +6,57 @@ import type { ScanTask } from './task.js';
 /** Largest number of blocks in one read. */
 const MAX_AHEAD = 16;
 
-/** Returns the blocks of a source in ascending or descending order. */
+/** Moves through the blocks of a source in ascending or descending order. */
 export class SourceCursor {
-  readonly #blocks: KeySource;
+  /** The current block. This reference keeps it in memory while the addon reads it. */
+  block: KeyBlock | undefined;
+  readonly #source: KeySource;
   readonly #step: 1 | -1;
-  /** Number of the next block to load. */
-  #next: number;
-  /** Loaded blocks. The first `#taken` of them were returned already. */
-  #ahead: readonly KeyBlock[] = [];
-  #taken = 0;
-  #reads = 0;
-  #block: KeyBlock | undefined;
+  #number: number;
+  /** Blocks that were loaded together, in reading direction, and the number of the first one. */
+  #loaded: readonly KeyBlock[] | undefined;
+  #loadedFrom = 0;
+  #ahead = 1;
 
-  constructor(blocks: KeySource, reverse: boolean) {
-    this.#blocks = blocks;
+  /** Begins at the block `number`. `block` is undefined if that is not in memory. */
+  constructor(source: KeySource, number: number, reverse: boolean) {
+    this.#source = source;
     this.#step = reverse ? -1 : 1;
-    this.#next = reverse ? blocks.count - 1 : 0;
+    this.#number = number;
+    this.block = source.cached(number);
   }
 
-  /** The block that was returned last. */
-  get block(): KeyBlock {
-    return this.#block!;
+  /** Leaves the current block. */
+  leave(): void {
+    this.#number += this.#step;
+    this.block = undefined;
   }
 
-  /** As `start`, but returns `undefined` if that needs a read. */
-  startCached(start: Bound | undefined): KeyBlock | undefined {
-    const blocks = this.#blocks;
-    const number = start === undefined ? this.#next : blocks.findCached(start.key);
-    const block = number < 0 ? undefined : blocks.cached(number);
-    if (block === undefined) return undefined;
-    this.#next = number + this.#step;
-    this.#reads = 1;
-    this.#block = block;
-    blocks.extent.note(block, number, blocks.count);
-    return block;
-  }
-
-  /** Returns the block that may contain `start`, or the first block. */
-  *start(start: Bound | undefined): ScanTask<KeyBlock> {
-    if (start !== undefined) this.#next = yield* this.#blocks.find(start.key);
-    return (yield* this.next())!;
-  }
-
-  /** Returns the next block, or `undefined` at the end. */
-  *next(): ScanTask<KeyBlock | undefined> {
-    if (this.#taken < this.#ahead.length) {
-      this.#block = this.#ahead[this.#taken++];
-      return this.#block;
+  /** Moves to the first entry from `start` on. Returns its place in `block`, or -1 at the end. */
+  *enter(start: Bound | undefined): ScanTask<number> {
+    const { count } = this.#source;
+    for (; this.#number >= 0 && this.#number < count; this.leave()) {
+      const number = this.#number;
+      this.block ??= this.#loaded?.[(number - this.#loadedFrom) * this.#step];
+      if (this.block === undefined) {
+        const last = Math.min(Math.max(number + (this.#ahead - 1) * this.#step, 0), count - 1);
+        this.#loaded = yield* this.#source.load(number, last);
+        this.#loadedFrom = number;
+        // The first reads are small, because many scans need only a few keys.
+        this.#ahead = Math.min(2 * this.#ahead, MAX_AHEAD);
+        this.block = this.#loaded[0]!;
+      }
+      const place = placeOf(this.block, start, this.#step < 0);
+      if (place >= 0) return place;
     }
-    const { count } = this.#blocks;
-    const next = this.#next;
-    if (next < 0 || next >= count) return undefined;
-    // The first reads are small, because many scans need only a few keys.
-    const ahead = Math.min(2 ** this.#reads++, MAX_AHEAD) - 1;
-    const last = Math.min(Math.max(next + ahead * this.#step, 0), count - 1);
-    const blocks = yield* this.#blocks.load(next, last);
-    this.#next = next + blocks.length * this.#step;
-    this.#ahead = blocks;
-    this.#taken = 1;
-    this.#block = blocks[0];
-    return this.#block;
+    return -1;
   }
+}
 
-  /** Returns the place of the first entry in reading direction. */
-  firstPlace(block: KeyBlock): number {
-    return this.#step > 0 ? 0 : block.count - 1;
-  }
+/** Returns the place of the first entry from `start` on, or -1 if `block` has none. */
+export function placeOf(block: KeyBlock, start: Bound | undefined, reverse: boolean): number {
+  if (start === undefined) return reverse ? block.count - 1 : 0;
+  const place = firstFrom(block, start.key, start.inclusive === reverse);
+  if (reverse) return place - 1;
+  return place === block.count ? -1 : place;
 }

@@ -1,22 +1,19 @@
 import { DleError } from '@dle/common';
 import { PackedEntries } from '@dle/common/internal';
 import { NOT_IN_MEMORY } from '../keyspace/cold-reads.js';
-import { ownBytesOf } from '../shared/bytes.js';
 import type { BytesLike, StoredKey } from '../shared/types.js';
 import { partFrom } from './cleared-parts.js';
 import { Gap, type GapHost } from './gap.js';
-import { type Bound, inner, isWithin, type Range } from './range.js';
+import { type Bound, boundBytes, inner, isWithin, type Range } from './range.js';
 import { COLD, DONE, MORE, type Scan, type ScanOutput, type Shape } from './scan.js';
-import type { SourceCursor } from './source-cursor.js';
-import { startScan } from './start-scan.js';
 import { runSync, type ScanTask, type ScanWait } from './task.js';
-import type { View } from './view.js';
+import type { View, ViewSources } from './view.js';
 
 /**
  * Number of results that `next` reads ahead. It grows from the first to the second limit, because
  * many applications need only a few results.
  */
-const FIRST_AHEAD = 8;
+const FIRST_AHEAD = 2;
 const MAX_AHEAD = 512;
 /** Approximate size of the results of one call, and of the results that `next` reads ahead. */
 const MAX_BYTES = 16 * 1024 * 1024;
@@ -36,12 +33,10 @@ export interface IteratorHost extends GapHost {
   /** Notes that a synchronous read needs the keys of `range`, which are cold. */
   expectKeys(range: Range): void;
   /** Counts an ordered read. Compaction merges files that are often read in order. */
-  countRead(view: View): void;
+  countRead(sources: ViewSources): void;
   readonly isClosed: boolean;
   /** Throws `DLE_CLOSED` if the store is closed. */
   checkOpen(): void;
-  /** Releases the view of a closed iterator. */
-  closed(iterator: object, view: View): void;
 }
 
 export interface IteratorParts {
@@ -52,6 +47,21 @@ export interface IteratorParts {
   /** If set, the iterator cannot be used, and each call fails with this error. */
   readonly refusal?: DleError | undefined;
 }
+
+/**
+ * Makes an unused iterator pass each result through `convert` when the caller takes it. An error of
+ * `convert` stops the iterator at that result.
+ */
+export let converted: <From, To>(
+  iterator: StoreIterator<From>,
+  convert: (result: From) => To,
+) => StoreIterator<To>;
+
+/** Makes an iterator pass the targets of `seek` through `keyOf`. */
+export let seeking: <T>(
+  iterator: StoreIterator<T>,
+  keyOf: (key: string) => string,
+) => StoreIterator<T>;
 
 /**
  * Returns the keys of a range in order, as they were when the iterator was created. Later writes do
@@ -68,11 +78,16 @@ export interface IteratorParts {
  */
 export class StoreIterator<T> implements AsyncIterable<T>, AsyncDisposable {
   readonly #host: IteratorHost;
-  readonly #parts: IteratorParts;
+  readonly #parts: Omit<IteratorParts, 'view'>;
+  /** Undefined once it is released. */
+  #view: View | undefined;
+  #keyOf: ((key: string) => string) | undefined;
+  #convert: ((result: never) => unknown) | undefined;
+  /** The size of all results that were read. */
+  #bytes = 0;
   #scan: Scan | undefined;
   /** The value of `scan.bytes` at which the next ordered read is counted. */
   #nextCount = 0;
-  #cursors: SourceCursor[] = [];
   /** The bound at which the scan begins. `seek` changes it. */
   #start: Bound | undefined;
   readonly #gap: Gap;
@@ -96,23 +111,37 @@ export class StoreIterator<T> implements AsyncIterable<T>, AsyncDisposable {
   /** The current call. The next call waits for it. */
   #pending: Promise<unknown> | undefined;
   #closed = false;
-  #released = false;
+
+  static {
+    seeking = (iterator, keyOf) => {
+      iterator.#keyOf = keyOf;
+      return iterator;
+    };
+    converted = (iterator, convert) => {
+      iterator.#convert = convert;
+      return iterator as StoreIterator<never>;
+    };
+  }
 
   /** @internal */
   constructor(host: IteratorHost, parts: IteratorParts) {
     this.#host = host;
-    this.#parts = parts;
-    const { range, view } = parts;
+    const { view, range, shape, signal, refusal } = parts;
+    this.#parts = { range, shape, signal, refusal };
+    this.#view = view;
     this.#start = range.reverse ? range.upper : range.lower;
-    this.#gap = new Gap(host, view, range, this.#check);
+    this.#gap = new Gap(host, view.sources, range, this.#check);
   }
 
   /** Returns the next result, or `{ done: true }` at the end. */
   next(): Promise<IteratorResult<T, undefined>> {
     const isReady = this.#pending === undefined && this.#taken < this.#ahead.length;
     if (isReady && this.#parts.signal === undefined && !this.#isStopped()) {
-      this.#given++;
-      return Promise.resolve({ done: false, value: this.#ahead[this.#taken++]! });
+      try {
+        return Promise.resolve({ done: false, value: this.#give() });
+      } catch (thrown) {
+        return Promise.reject(thrown);
+      }
     }
     return this.#inTurn(() => this.#nextOne());
   }
@@ -126,7 +155,7 @@ export class StoreIterator<T> implements AsyncIterable<T>, AsyncDisposable {
       const message = `nextv needs a positive integer, not ${String(count)}`;
       return Promise.reject(new DleError('DLE_INVALID_ARGUMENT', message));
     }
-    return this.#inTurn(() => this.#take(count));
+    return this.#inTurn(() => this.#take(count, MAX_BYTES));
   }
 
   /** As `nextv`, in the packed form that the network uses. Stops at about `maxBytes` bytes. */
@@ -146,7 +175,7 @@ export class StoreIterator<T> implements AsyncIterable<T>, AsyncDisposable {
     this.#check();
     this.#refuseOverlap('nextvSync');
     try {
-      return runSync(this.#take(count));
+      return runSync(this.#take(count, MAX_BYTES));
     } catch (thrown) {
       if (thrown !== NOT_IN_MEMORY) throw thrown;
       const { range } = this.#parts;
@@ -158,17 +187,12 @@ export class StoreIterator<T> implements AsyncIterable<T>, AsyncDisposable {
   }
 
   /** Returns all remaining results and closes the iterator. */
-  async all(): Promise<T[]> {
-    const all: T[] = [];
-    try {
-      for (;;) {
-        const some = await this.nextv(MAX_AHEAD);
-        if (some.length === 0) return all;
-        for (const one of some) all.push(one);
-      }
-    } finally {
-      await this.close();
-    }
+  all(): Promise<T[]> {
+    const all = this.#inTurn(() => this.#take(Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY));
+    if (this.#pending !== undefined) return all.finally(() => this.close());
+    this.#closed = true;
+    this.#release();
+    return all;
   }
 
   /**
@@ -181,7 +205,7 @@ export class StoreIterator<T> implements AsyncIterable<T>, AsyncDisposable {
     this.#check();
     this.#refuseOverlap('seek');
     const { range } = this.#parts;
-    const key = ownBytesOf(target, 'key');
+    const key = boundBytes(this.#keyOf?.(target as string) ?? target);
     this.#restartAt({ key, inclusive: true });
     this.#gap.close();
     this.#nextCount = 0;
@@ -260,28 +284,48 @@ export class StoreIterator<T> implements AsyncIterable<T>, AsyncDisposable {
 
   *#nextOne(): ScanTask<IteratorResult<T, undefined>> {
     if (this.#taken === this.#ahead.length) {
-      const count = Math.min(this.#aheadSize, this.#left);
-      this.#ahead = yield* this.#fetch<T[]>([], count, MAX_AHEAD_BYTES);
-      this.#taken = 0;
-      this.#aheadSize = Math.min(this.#aheadSize * 4, MAX_AHEAD);
+      yield* this.#readAhead(Math.min(this.#aheadSize, this.#left()));
+      this.#aheadSize = Math.min(this.#aheadSize * 8, MAX_AHEAD);
     }
     if (this.#taken === this.#ahead.length) return { done: true, value: undefined };
-    this.#given++;
-    return { done: false, value: this.#ahead[this.#taken++]! };
+    return { done: false, value: this.#give() };
   }
 
-  *#take(wanted: number): ScanTask<T[]> {
-    const count = Math.min(wanted, this.#left);
-    const some = this.#ahead.slice(this.#taken, this.#taken + count);
-    this.#taken += some.length;
-    if (some.length < count) yield* this.#fetch(some, count, MAX_BYTES);
-    this.#given += some.length;
+  /** With a limit of bytes, the results before an error are returned, and the next call fails. */
+  *#take(wanted: number, maxBytes: number): ScanTask<T[]> {
+    const count = Math.min(wanted, this.#left());
+    const lastBytes = this.#bytes + maxBytes;
+    const some: T[] = [];
+    try {
+      while (some.length < count) {
+        if (this.#taken < this.#ahead.length) some.push(this.#give());
+        else if (this.#ended || this.#bytes >= lastBytes) break;
+        else yield* this.#readAhead(Math.min(count - some.length, MAX_AHEAD));
+      }
+    } catch (thrown) {
+      if (some.length === 0 || !Number.isFinite(maxBytes) || this.#isStopped()) throw thrown;
+    }
     return some;
+  }
+
+  #readAhead(count: number): ScanTask<void> {
+    this.#ahead = [];
+    this.#taken = 0;
+    return this.#fetch(this.#ahead, count, MAX_AHEAD_BYTES);
+  }
+
+  /** Takes the next result that was read ahead. */
+  #give(): T {
+    const read = this.#ahead[this.#taken]!;
+    const result = this.#convert === undefined ? read : (this.#convert(read as never) as T);
+    this.#taken++;
+    this.#given++;
+    return result;
   }
 
   *#takePacked(wanted: number, maxBytes: number): ScanTask<PackedEntries> {
     const packed = new PackedEntries();
-    const count = Math.min(wanted, this.#left);
+    const count = Math.min(wanted, this.#left());
     while (packed.length < count && this.#taken < this.#ahead.length) {
       packed.push(this.#ahead[this.#taken++] as StoredKey);
     }
@@ -291,58 +335,50 @@ export class StoreIterator<T> implements AsyncIterable<T>, AsyncDisposable {
   }
 
   /** The number of results until the limit. */
-  get #left(): number {
+  #left(): number {
     return this.#parts.range.limit - this.#given;
   }
 
   /** Adds results to `into` until it holds `count` results, or about `maxBytes` more bytes. */
-  *#fetch<Into extends ScanOutput>(into: Into, count: number, maxBytes: number): ScanTask<Into> {
-    if (this.#failure !== undefined && into.length > 0) return into;
-    if (this.#failure !== undefined) throw this.#failure;
+  *#fetch(into: ScanOutput, count: number, maxBytes: number): ScanTask<void> {
+    const { slices } = this.#host;
+    const lastBytes = this.#bytes + maxBytes;
     try {
-      if (!this.#ended && into.length < count) yield* this.#scanInto(into, count, maxBytes);
+      if (this.#failure !== undefined) throw this.#failure;
+      while (into.length < count && this.#bytes < lastBytes && !this.#ended) {
+        const scan = this.#scan ?? (yield* this.#begin());
+        if (scan === undefined) return;
+        const stop = this.#run(scan, into, count);
+        if (stop >= 0) yield* scan.advance(stop, this.#check);
+        if (stop === COLD) yield this.#host.loadFor(scan);
+        else if (slices.isUsedUp()) yield slices.nextTurn;
+        this.#check();
+      }
     } catch (thrown) {
       if (this.#isStopped()) throw thrown;
       this.#failure = thrown;
       if (into.length === 0) throw thrown;
     }
-    return into;
   }
 
-  *#scanInto(into: ScanOutput, count: number, maxBytes: number): ScanTask<void> {
-    const { slices } = this.#host;
-    let since = slices.now();
-    for (let bytes = 0; into.length < count && bytes < maxBytes && !this.#ended; ) {
-      const scan = this.#scan ?? (yield* this.#begin());
-      if (scan === undefined) return;
-      const [lengthBefore, bytesBefore] = [into.length, scan.bytes];
-      const stop = scan.run(into, count);
-      bytes += scan.bytes - bytesBefore;
-      if (into.length > lengthBefore) this.#gap.close();
-      for (; scan.bytes >= this.#nextCount; this.#nextCount += BYTES_PER_READ)
-        this.#host.countRead(this.#parts.view);
-      if (stop === COLD) {
-        yield this.#host.loadFor(scan);
-        this.#check();
-        since = slices.now();
-      } else if (stop === DONE && this.#next !== undefined) this.#restartAt(this.#next);
-      else if (stop === DONE) this.#ended = true;
-      else if (stop !== MORE) {
-        const cursor = this.#cursors[stop]!;
-        const skipFrom = this.#gap.blockEnds(cursor.block);
-        if (skipFrom === undefined) {
-          const block = yield* cursor.next();
-          this.#check();
-          if (block !== undefined) scan.fill(stop, block, cursor.firstPlace(block));
-        } else this.#restartAt(skipFrom);
-      } else if (this.#gap.foundNothing(scan.stride)) this.#restartAt(this.#gap.entered);
-      const now = slices.now();
-      if (slices.isUsedUp(since, now)) {
-        yield slices.pause;
-        this.#check();
-        since = slices.now();
-      } else since = now;
-    }
+  /** Runs the scan once. Returns `COLD` or a source if it has to wait for that, or else `MORE`. */
+  #run(scan: Scan, into: ScanOutput, count: number): number {
+    const { length } = into;
+    const { bytes } = scan;
+    const stop = scan.run(into, count);
+    this.#bytes += scan.bytes - bytes;
+    if (into.length > length) this.#gap.close();
+    for (; scan.bytes >= this.#nextCount; this.#nextCount += BYTES_PER_READ)
+      this.#host.countRead(this.#view!.sources);
+    if (stop === COLD) return COLD;
+    if (stop === DONE && this.#next !== undefined) this.#restartAt(this.#next);
+    else if (stop === DONE) this.#ended = true;
+    else if (stop !== MORE) {
+      const skipFrom = this.#gap.blockEnds(scan.blockOf(stop));
+      if (skipFrom === undefined) return stop;
+      this.#restartAt(skipFrom);
+    } else if (this.#gap.foundNothing(scan.stride)) this.#restartAt(this.#gap.entered);
+    return MORE;
   }
 
   /** Ends the scan. The next one begins at `start`. */
@@ -354,27 +390,28 @@ export class StoreIterator<T> implements AsyncIterable<T>, AsyncDisposable {
 
   /** Creates the scan and moves all sources to its start. Returns nothing if no key is left. */
   *#begin(): ScanTask<Scan | undefined> {
-    const { range, shape, view } = this.#parts;
+    const { range, shape } = this.#parts;
+    const { sources } = this.#view!;
     const { reverse } = range;
     const start = this.#gap.maySkip ? yield* this.#gap.skip(this.#start) : this.#start;
     if (start === DONE) {
       this.#ended = true;
       return undefined;
     }
-    const { clearedAt, next: nextPart } = partFrom(view.sources.clears, start, reverse);
+    const { clearedAt, next: nextPart } = partFrom(sources.clears, start, reverse);
     const next = inner(nextPart, this.#gap.nextSpan(start), reverse ? 1 : -1);
-    const sources = yield* view.sources.since(clearedAt);
+    const list = (clearedAt === 0 && sources.all) || (yield* sources.since(clearedAt));
     this.#check();
-    if (this.#nextCount === 0) this.#host.countRead(view);
+    if (this.#nextCount === 0) this.#host.countRead(sources);
     this.#nextCount = BYTES_PER_READ;
     const last = reverse ? range.lower : range.upper;
     const edge = next && { ...next, inclusive: reverse };
     const end = edge === undefined ? last : inner(last, edge, reverse ? 1 : -1);
     this.#next = end === edge ? next : undefined;
-    const options = { shape, reverse, sources: sources.length, start, end };
+    const options = { shape, reverse, list, start, end };
     const scan = this.#host.scan(options);
     this.#gap.scanBegins(options);
-    this.#cursors = yield* startScan(scan, sources, options, this.#host.slices.pause, this.#check);
+    yield* scan.start(this.#host.slices.pause, this.#check);
     this.#scan = scan;
     return scan;
   }
@@ -404,11 +441,9 @@ export class StoreIterator<T> implements AsyncIterable<T>, AsyncDisposable {
   #release(): void {
     this.#scan?.close();
     this.#scan = undefined;
-    this.#cursors = [];
     this.#ahead = [];
     this.#taken = 0;
-    if (this.#released) return;
-    this.#released = true;
-    this.#host.closed(this, this.#parts.view);
+    this.#view?.release();
+    this.#view = undefined;
   }
 }

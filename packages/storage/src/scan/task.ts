@@ -1,5 +1,7 @@
 import type { Clock } from '@dle/common';
-import { endOfTurn } from '@dle/common/internal';
+import { endOfTurn, quickNow } from '@dle/common/internal';
+import { allEnded } from '../shared/all-ended.js';
+import { fairPause } from '../shared/fair-pause.js';
 import type { VfsFile } from '../vfs/vfs.js';
 
 /**
@@ -68,79 +70,67 @@ export type ReadFrom = (
 
 /** Highest number of tasks that wait at the same time. */
 const TOGETHER = 32;
+/** Number of tasks that begin without a pause. Reading a block for each takes some milliseconds. */
+const BEGUN_AT_ONCE = 64;
 
-/**
- * Runs several tasks, so that they wait at the same time. Returns their results in the same order.
- */
-export function* runAll<T>(works: readonly ScanTask<T>[]): ScanTask<T[]> {
-  const results: T[] = [];
-  let waiting: Waiting<T>[] = [];
-  for (const [place, work] of works.entries()) {
-    const step = work.next();
-    if (step.done === true) {
-      results[place] = step.value;
-      continue;
+/** Runs several tasks, so that they wait at the same time. */
+export function* runAll(works: readonly ScanTask<void>[], pause: ScanWait): ScanTask<void> {
+  for (let from = 0; from < works.length; from += TOGETHER) {
+    if (from > 0 && from % BEGUN_AT_ONCE === 0) yield pause;
+    const waiting = new Map<ScanTask<void>, ScanWait>();
+    for (const work of works.slice(from, from + TOGETHER)) {
+      const step = work.next();
+      if (step.done !== true) waiting.set(work, step.value);
     }
-    waiting.push({ work, place, wait: step.value });
-    if (waiting.length < TOGETHER) continue;
-    yield waitForAll(waiting, results);
-    waiting = [];
+    if (waiting.size === 0) continue;
+    yield {
+      runSync: () => {
+        for (const [work, wait] of waiting) runSync(work, wait);
+      },
+      run: () => allEnded(Array.from(waiting, ([work, wait]) => finish(work, wait))),
+    };
   }
-  if (waiting.length > 0) yield waitForAll(waiting, results);
-  return results;
 }
 
-interface Waiting<T> {
-  readonly work: ScanTask<T>;
-  readonly place: number;
-  readonly wait: ScanWait;
-}
-
-function waitForAll<T>(waiting: readonly Waiting<T>[], results: T[]): ScanWait {
-  return {
-    runSync: () => {
-      for (const { work, place, wait } of waiting) results[place] = runSync(work, wait);
-    },
-    run: async () => {
-      await Promise.all(
-        waiting.map(async ({ work, place, wait }) => {
-          results[place] = await finish(work, wait);
-        }),
-      );
-    },
-  };
-}
-
-/** Milliseconds of work between two pauses. */
-const SLICE_MS = 3;
+/** A slice has these two parts. The end of the turn is watched only in the second, to save time. */
+const UNWATCHED_MS = 1;
+const WATCHED_MS = 2;
 
 /**
- * Ensures that ordered reads do not block the thread. Each call may finish without waiting, so the
- * limit applies to the total time of all calls since the last pause.
+ * Ensures that asynchronous reads let the event loop turn. Each may finish without waiting, so the
+ * limit applies to all reads of a turn, together with what the program does between them.
  */
 export class TimeSlices {
-  /** Lets other work of the thread run. */
+  /** The wait between two steps of long work. */
   readonly pause: ScanWait;
+  /** The wait for which `isUsedUp` asks. */
+  readonly nextTurn: ScanWait = { runSync: () => undefined, run: () => this.#turn! };
   readonly #clock: Clock;
-  #spentMs = 0;
+  #partEndsAt: number;
+  /** Resolves at the end of this turn. Undefined in the first part of a slice. */
+  #turn: Promise<void> | undefined;
 
   constructor(clock: Clock) {
     this.#clock = clock;
-    this.pause = {
-      runSync: () => undefined,
-      run: () => endOfTurn(clock),
-    };
+    this.#partEndsAt = quickNow(clock) + UNWATCHED_MS;
+    this.pause = { runSync: () => undefined, run: fairPause(clock) };
   }
 
-  now(): number {
-    return this.#clock.now();
+  /** Returns the result of a read that did not wait, at once or in the next turn. */
+  deliver<T>(result: T): T | Promise<T> {
+    return this.isUsedUp() ? this.#turn!.then(() => result) : result;
   }
 
-  /** Adds the time between `since` and `now`. Returns whether a pause is due. */
-  isUsedUp(since: number, now: number): boolean {
-    this.#spentMs += now - since;
-    if (this.#spentMs < SLICE_MS) return false;
-    this.#spentMs = 0;
-    return true;
+  /** Whether a read has to wait for `nextTurn`. */
+  isUsedUp(): boolean {
+    const now = quickNow(this.#clock);
+    if (now < this.#partEndsAt) return false;
+    if (this.#turn !== undefined) return true;
+    this.#partEndsAt = now + WATCHED_MS;
+    this.#turn = endOfTurn(this.#clock).then(() => {
+      this.#turn = undefined;
+      this.#partEndsAt = quickNow(this.#clock) + UNWATCHED_MS;
+    });
+    return false;
   }
 }

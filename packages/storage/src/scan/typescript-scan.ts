@@ -1,22 +1,14 @@
 import { equalBytes } from '@dle/common';
-import type { RecordLoader, Wanted } from '../files/record-loader.js';
+import type { RecordLoader } from '../files/record-loader.js';
 import type { SegmentReader } from '../files/segment-reader.js';
-import { compareRanges, type KeyBlock, KeyEntryView } from '../key-files/key-block.js';
+import { compareEntry, type KeyBlock, KeyEntryView } from '../key-files/key-block.js';
 import { FOUND, KeyMerge, DONE as MERGE_DONE } from '../key-files/key-merge.js';
 import { type Position, positionOf } from '../key-index/position.js';
-import { ValuePool } from '../keyspace/value-pool.js';
+import type { ValuePool } from '../keyspace/value-pool.js';
 import { RecordKind, type RecordView } from '../log/record.js';
 import { corrupt } from '../shared/errors.js';
-import {
-  AT_START,
-  COLD,
-  DONE,
-  MORE,
-  placeOf,
-  type Scan,
-  type ScanOptions,
-  type ScanOutput,
-} from './scan.js';
+import { COLD, DONE, MORE, Scan, type ScanOptions, type ScanOutput } from './scan.js';
+import { placeOf, SourceCursor } from './source-cursor.js';
 
 /** Number of keys and size of values in one call of `run`. */
 const KEYS_AT_ONCE = 128;
@@ -28,34 +20,47 @@ const BYTES_AT_ONCE = 256 * 1024;
 const COLD_AT_ONCE = 32;
 
 /** A scan without the addon. It reads each record separately. */
-export class TypescriptScan implements Scan {
+export class TypescriptScan extends Scan {
   readonly #segments: SegmentReader;
   readonly #loader: RecordLoader;
-  readonly #options: ScanOptions;
   readonly #merge: KeyMerge;
-  readonly #pool = new ValuePool();
-  /** Sources that need another block to find the start of the range. */
-  readonly #unfilled: number[] = [];
+  readonly #pool: ValuePool;
   readonly stride: number = KEYS_AT_ONCE;
-  bytes = 0;
-  cold: Wanted | undefined;
 
-  constructor(segments: SegmentReader, loader: RecordLoader, options: ScanOptions) {
+  constructor(
+    segments: SegmentReader,
+    loader: RecordLoader,
+    pool: ValuePool,
+    options: ScanOptions,
+  ) {
+    super(options);
     this.#loader = loader;
     this.#segments = segments;
-    this.#options = options;
+    this.#pool = pool;
     this.#merge = new KeyMerge(options.reverse);
   }
 
+  protected seek(from: number, to: number): number[] {
+    const { list, start, reverse } = this.options;
+    const waiting: number[] = [];
+    for (let at = from; at < to; at++) {
+      const source = list.sources[at]!;
+      const edge = reverse ? source.count - 1 : 0;
+      const number = start === undefined ? edge : source.findCached(start.key, reverse);
+      this.cursors[at] = new SourceCursor(source, number, reverse);
+      const { block } = this.cursors[at]!;
+      const place = block === undefined ? -1 : placeOf(block, start, reverse);
+      if (place < 0) waiting.push(at);
+      else if (!this.#isBeyondEnd(block!, place)) this.fill(at, block!, place);
+    }
+    return waiting;
+  }
+
   fill(source: number, block: KeyBlock, place: number): void {
-    const first = place === AT_START ? placeOf(block, this.#options) : place;
-    if (first < 0 || first === block.count) this.#unfilled.push(source);
-    else this.#merge.fill(source, block, first);
+    this.#merge.fill(source, block, place);
   }
 
   run(into: ScanOutput, count: number): number {
-    const unfilled = this.#unfilled.pop();
-    if (unfilled !== undefined) return unfilled;
     const merge = this.#merge;
     const mostBytes = this.bytes + BYTES_AT_ONCE;
     for (let keys = 0; keys < KEYS_AT_ONCE && into.length < count; keys++) {
@@ -64,7 +69,7 @@ export class TypescriptScan implements Scan {
       const found = isLoaded ? FOUND : merge.next();
       if (found === MERGE_DONE) return DONE;
       if (found !== FOUND) return found;
-      if (this.#isBeyondEnd()) return DONE;
+      if (this.#isBeyondEnd(merge.block, merge.place)) return DONE;
       const { kind, keyStart, keyEnd, valueLength } = merge.entry;
       if (kind !== RecordKind.put) continue;
       if (!isLoaded && this.#isCold()) return COLD;
@@ -77,24 +82,23 @@ export class TypescriptScan implements Scan {
 
   close(): void {}
 
-  #isBeyondEnd(): boolean {
-    const { end, reverse } = this.#options;
+  #isBeyondEnd(block: KeyBlock, place: number): boolean {
+    const { end, reverse } = this.options;
     if (end === undefined) return false;
-    const { bytes, keyStart, keyEnd } = this.#merge.entry;
-    const order = compareRanges(bytes, keyStart, keyEnd - keyStart, end.key, 0, end.key.length);
+    const order = compareEntry(block, place, end.key);
     if (order === 0) return !end.inclusive;
     return order > 0 !== reverse;
   }
 
   #isCold(): boolean {
-    const { shape } = this.#options;
+    const { shape } = this.options;
     if (shape === 'keys' || shape === 'keyEntries') return false;
     const { block, entry } = this.#merge;
     const position = positionOf(block.slot, entry.recordOffset);
     if (this.#loader.isCached(position, true)) return false;
     const cold = new Map<Position, boolean>([[position, true]]);
     const next = new KeyEntryView(block.bytes);
-    const end = this.#options.reverse ? 0 : block.end;
+    const end = this.options.reverse ? 0 : block.end;
     for (let at = entry.end; at < end && cold.size < COLD_AT_ONCE; at = next.end) {
       next.moveTo(at);
       const ahead = positionOf(block.slot, next.recordOffset);
@@ -106,7 +110,7 @@ export class TypescriptScan implements Scan {
   }
 
   #show(): unknown {
-    const { shape } = this.#options;
+    const { shape } = this.options;
     const { key } = this.#merge.entry;
     if (shape === 'keys') return this.#pool.copy(key);
     if (shape === 'keyEntries') return { key: this.#pool.copy(key), index: this.#merge.index };
@@ -135,17 +139,7 @@ export function readEntry(
   entry: { readonly key: Uint8Array; readonly position: number; readonly index: number },
 ): RecordView {
   const record = segments.readSync(entry.position);
-  checkEntry(segments, entry, record);
-  return record;
-}
-
-/** Throws `DLE_CORRUPT` if `record` does not match its description in a key source. */
-export function checkEntry(
-  segments: SegmentReader,
-  entry: { readonly key: Uint8Array; readonly position: number; readonly index: number },
-  record: RecordView,
-): void {
   const isRight = record.kind === RecordKind.put && record.index === entry.index;
-  if (isRight && equalBytes(record.key, entry.key)) return;
+  if (isRight && equalBytes(record.key, entry.key)) return record;
   throw corrupt(segments.originOf(entry.position), 0, 'the record does not match its key file');
 }

@@ -24,6 +24,8 @@ export interface UnindexedFileComponents {
   readonly dead: (file: number) => readonly Extent[];
   /** Lets other work of the thread run. */
   readonly pause: ScanWait;
+  /** Called when runs were merged, so that a new view would have fewer sources. */
+  readonly onMerged?: () => void;
   /** Bytes that all files together have gathered since the last pause. */
   readonly unpaused: { bytes: number };
 }
@@ -103,7 +105,7 @@ export class UnindexedFile {
       const next = this.#waiting[0]!;
       if (this.#offset < next.end) {
         yield* this.#readOn(next);
-        yield* this.#mergeSome();
+        while (yield* this.#mergeSome());
       } else {
         next.runs = this.#runs;
         this.#waiting.shift();
@@ -170,16 +172,16 @@ export class UnindexedFile {
   /**
    * Merges the newest runs if there are many and they are not small compared with the run before
    * them. This way, each key is merged only a few times, and there are never more than some dozen
-   * runs.
+   * runs. Returns whether it has merged any.
    */
-  *#mergeSome(): ScanTask<void> {
+  *#mergeSome(): ScanTask<boolean> {
     const runs = this.#runs;
     let from = runs.length;
     let keys = 0;
     while (from > 0 && (from > runs.length - 2 || runs[from - 1]!.keys <= keys)) {
       keys += runs[--from]!.keys;
     }
-    if (runs.length - from < MERGED_RUNS || this.#merging) return;
+    if (runs.length - from < MERGED_RUNS || this.#merging) return false;
     this.#merging = true;
     try {
       const { gatherer, slots, pause } = this.#components;
@@ -188,6 +190,8 @@ export class UnindexedFile {
       // Other tasks may have added runs during the merge.
       this.#runs = [...runs.slice(0, from), merged, ...this.#runs.slice(runs.length)];
       this.#latest = undefined;
+      this.#components.onMerged?.();
+      return true;
     } finally {
       this.#merging = false;
     }

@@ -2,8 +2,8 @@ import { DleError } from '@dle/common';
 import type { Hold, SealedFile } from '../files/catalog.js';
 import type { Clear } from '../log/clears.js';
 import type { Extent } from '../log/dead-extents.js';
-import type { KeySource, SealedSource } from './key-source.js';
-import type { ScanTask } from './task.js';
+import type { KeySource, SourceList } from './key-source.js';
+import { runAll, type ScanTask, type ScanWait } from './task.js';
 import type { Snapshot } from './types.js';
 import type { UnindexedPart } from './unindexed-files.js';
 
@@ -18,87 +18,81 @@ export interface ViewFiles {
   readonly clears: readonly Clear[];
 }
 
-/** The key sources of a view. Views share them if there was no write in between. */
-export class ViewSources {
+/** The state of the store at one moment. */
+export interface ViewState {
+  /** Index of the last log entry in the view. */
+  readonly index: number;
+  readonly hold: Hold;
   /** Sources of the sealed files. */
-  readonly sealed: readonly SealedSource[];
+  readonly sealed: readonly KeySource[];
   /** The applied parts of the segments without a key file. */
   readonly unindexed: readonly UnindexedPart[];
   readonly clears: readonly Clear[];
+}
+
+/** The key sources of a view. Tasks throw `DLE_CORRUPT`, `DLE_FORMAT`, `DLE_IO`. */
+export class ViewSources {
+  readonly index: number;
+  readonly clears: readonly Clear[];
+  readonly state: ViewState;
+  readonly #pause: ScanWait;
   /**
    * The sealed files that were not spent at this moment. A node keeps hundreds of spent segments
    * for its peers, and each may have an old record of every key in a range.
    */
-  readonly #unspent: readonly SealedSource[];
-  #all: readonly KeySource[] | undefined;
+  readonly #unspent: readonly KeySource[];
+  /** The result of `since(0)`, once it is known. */
+  all: SourceList | undefined;
 
-  /** The arguments must be the current state of the store. */
-  constructor(
-    sealed: readonly SealedSource[],
-    unindexed: readonly UnindexedPart[],
-    clears: readonly Clear[],
-  ) {
-    this.sealed = sealed;
-    this.unindexed = unindexed;
-    this.clears = clears;
-    this.#unspent = sealed.filter(({ isSpent }) => !isSpent);
+  /** `state` must be the current one. */
+  constructor(state: ViewState, pause: ScanWait) {
+    this.index = state.index;
+    this.clears = state.clears;
+    this.state = state;
+    this.#pause = pause;
+    this.#unspent = state.sealed.filter(({ isSpent }) => !isSpent);
   }
 
-  /** Whether these sources contain the same keys. */
-  isSame(
-    sealed: readonly SealedSource[],
-    unindexed: readonly UnindexedPart[],
-    clears: readonly Clear[],
-  ): boolean {
-    if (sealed !== this.sealed || clears !== this.clears) return false;
-    if (unindexed.length !== this.unindexed.length) return false;
-    return unindexed.every(({ prefix }, place) => prefix === this.unindexed[place]!.prefix);
-  }
-
-  /**
-   * Returns the sources that may hold records from `index` on. Throws `DLE_CORRUPT`,
-   * `DLE_FORMAT`, `DLE_IO`.
-   */
-  *since(index: number): ScanTask<readonly KeySource[]> {
+  /** Returns the sources that may hold records from `index` on. */
+  *since(index: number): ScanTask<SourceList> {
     if (index > 0) return yield* this.#select(this.#unspent, (lastIndex) => lastIndex >= index);
-    this.#all ??= yield* this.#select(this.#unspent, () => true);
-    return this.#all;
+    this.all ??= yield* this.#select(this.#unspent, () => true);
+    return this.all;
   }
 
-  /** Returns the sources that hold only records from before `clearedAt`. Throws as `since` does. */
-  before(clearedAt: number): ScanTask<readonly KeySource[]> {
-    return this.#select(this.sealed, (lastIndex) => lastIndex < clearedAt);
+  /** Returns the sources that hold only records from before `clearedAt`. */
+  before(clearedAt: number): ScanTask<SourceList> {
+    return this.#select(this.state.sealed, (lastIndex) => lastIndex < clearedAt);
   }
 
   *#select(
-    sealed: readonly SealedSource[],
+    sealed: readonly KeySource[],
     isWanted: (lastIndex: number) => boolean,
-  ): ScanTask<readonly KeySource[]> {
-    const found: KeySource[] = sealed.filter(({ lastIndex }) => isWanted(lastIndex));
-    for (const { file, prefix, lastIndex } of this.unindexed) {
+  ): ScanTask<SourceList> {
+    const sources = sealed.filter(({ lastIndex }) => isWanted(lastIndex));
+    const preparations: ScanTask<void>[] = [];
+    for (const source of sources) for (const task of source.preparations()) preparations.push(task);
+    yield* runAll(preparations, this.#pause);
+    for (const { file, prefix, lastIndex } of this.state.unindexed) {
       if (!isWanted(lastIndex)) continue;
-      for (const run of yield* file.runsOf(prefix)) if (isWanted(run.lastIndex)) found.push(run);
+      for (const run of yield* file.runsOf(prefix)) if (isWanted(run.lastIndex)) sources.push(run);
     }
-    return found;
+    return { sources, tables: undefined };
   }
 }
 
 /**
- * The state of the store at one moment. It counts its users and keeps the files until the last user
- * releases it.
+ * The right to read one state of the store, which all reads between two changes share. The files
+ * stay until the last user releases it, or until it is garbage-collected. So only users may refer
+ * to it.
  */
 export class View {
-  /** Index of the last log entry in the view. */
-  readonly index: number;
   readonly sources: ViewSources;
-  readonly #hold: Hold;
-  readonly #onReleased: (view: View) => void;
+  readonly #onReleased: (sources: ViewSources) => void;
   #users = 1;
 
-  constructor(index: number, sources: ViewSources, hold: Hold, onReleased: (view: View) => void) {
-    this.index = index;
+  constructor(sources: ViewSources, onReleased: (sources: ViewSources) => void) {
     this.sources = sources;
-    this.#hold = hold;
     this.#onReleased = onReleased;
   }
 
@@ -109,21 +103,7 @@ export class View {
   }
 
   release(): void {
-    if (this.#users === 0 || --this.#users > 0) return;
-    this.#free();
-  }
-
-  /** Releases the view for all users, because the store is being closed. */
-  end(): void {
-    if (this.#users === 0) return;
-    this.#users = 0;
-    this.#free();
-  }
-
-  #free(): void {
-    this.#hold.release();
-    for (const { file, prefix } of this.sources.unindexed) file.release(prefix);
-    this.#onReleased(this);
+    if (--this.#users === 0) this.#onReleased(this.sources);
   }
 }
 
@@ -134,7 +114,7 @@ export class StoreSnapshot implements Snapshot {
   #view: View | undefined;
 
   constructor(view: View, onClose: (snapshot: StoreSnapshot) => void) {
-    this.index = view.index;
+    this.index = view.sources.index;
     this.#view = view;
     this.#onClose = onClose;
   }

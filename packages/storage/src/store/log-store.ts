@@ -274,26 +274,29 @@ export class LogStore {
   }
 
   /**
-   * Returns a copy of the value, read in the thread pool; undefined if the key does not exist.
-   * Rejects with `DLE_CORRUPT`, `DLE_IO`.
+   * Returns a copy of the value; undefined if the key does not exist. The thread does not wait for
+   * the disk. Rejects with `DLE_CORRUPT`, `DLE_IO`.
    */
   async get(key: BytesLike, options?: ReadOptions): Promise<StoredBytes | undefined> {
     const snapshot = snapshotOf(options, 'get');
     if (snapshot !== undefined) {
-      return this.#states.orderedReads(snapshot).get(ownBytesOf(key, 'key'), snapshot);
+      return this.#states.orderedReads(snapshot).get(this.#encoder.key(key), snapshot);
     }
+    const { reader } = this.#parts.keys;
+    const bytes = this.#encoder.key(key);
+    if (reader.isCached(bytes)) return this.#parts.ordered.slices.deliver(reader.getSync(bytes));
     // Compaction could otherwise move and delete the record during the read.
     const hold = this.#parts.catalog.hold();
     try {
       // The caller may reuse its bytes during the read.
-      return await this.#parts.keys.reader.get(ownBytesOf(key, 'key'));
+      return await reader.get(ownBytesOf(key, 'key'));
     } finally {
       hold.release();
     }
   }
 
   /**
-   * Does the same synchronously. This is much faster if the record is in the page cache. Otherwise
+   * Does the same synchronously. This is faster if the record is in the page cache. Otherwise
    * the thread waits for the disk. The first read from a snapshot may have to scan a segment.
    */
   getSync(key: BytesLike, options?: ReadOptions): StoredBytes | undefined {
@@ -350,6 +353,8 @@ export class LogStore {
     checkArray(keys, 'getMany takes an array of keys');
     const snapshot = snapshotOf(options, 'getMany');
     if (snapshot !== undefined) return Promise.all(keys.map((key) => this.get(key, { snapshot })));
+    const cached = this.#parts.keys.many.getCached(keys);
+    if (cached !== undefined) return this.#parts.ordered.slices.deliver(cached);
     const hold = this.#parts.catalog.hold();
     try {
       return await this.#parts.keys.many.get(keys);

@@ -1,8 +1,8 @@
 import { types } from 'node:util';
-import { type Codec, checkWriteOptions, DleError } from '@dle/common';
+import { type Codec, checkWriteOptions, DleError, isDleError } from '@dle/common';
 import { TypedRecords } from '@dle/common/internal';
 import { RANGE } from '../scan/range.js';
-import type { StoreIterator } from '../scan/store-iterator.js';
+import { converted, type StoreIterator, seeking } from '../scan/store-iterator.js';
 import type { ClearOptions, IteratorOptions, ReadOptions } from '../scan/types.js';
 import type { BytesLike, StoredBytes } from '../shared/types.js';
 import { checkArray } from './options.js';
@@ -71,8 +71,6 @@ interface SpaceStore {
   count(options: IteratorOptions): Promise<number>;
   clear(options: ClearOptions): Promise<void>;
 }
-
-const BOUNDS = ['gt', 'gte', 'lt', 'lte'] as const;
 
 /**
  * The keys of a store that begin with a prefix, with values of one type. The methods are those of
@@ -179,19 +177,19 @@ export class StoreSpace<Value> {
 
   /** Returns the pairs of a range in the order of their keys. */
   iterator(options: SpaceIteratorOptions = {}): SpaceIterator<[string, Value]> {
-    return SpaceIterator.of(this.#store.iterator(this.#rangeOf(options)), this.#pairOf);
+    return this.#typed(this.#store.iterator(this.#rangeOf(options)), this.#pairOf);
   }
 
   /** Returns the keys of a range without reading any value. */
   keys(options: SpaceIteratorOptions = {}): SpaceIterator<string> {
     const keys = this.#store.keys(this.#rangeOf(options));
-    return SpaceIterator.of(keys, (key) => this.#records.relative(key));
+    return this.#typed(keys, this.#nameOf);
   }
 
   /** Returns the values of a range. */
   values(options: SpaceIteratorOptions = {}): SpaceIterator<Value> {
     const pairs = this.#store.iterator(this.#rangeOf(options));
-    return SpaceIterator.of(pairs, (pair) => this.#pairOf(pair)[1]);
+    return this.#typed(pairs, this.#valueOf);
   }
 
   /** Returns the number of keys in a range. */
@@ -206,20 +204,33 @@ export class StoreSpace<Value> {
     return this.#store.clear(this.#rangeOf(options));
   }
 
+  #typed<From, To>(source: StoreIterator<From>, convert: (item: From) => To): SpaceIterator<To> {
+    return SpaceIterator.of(seeking(source, this.#records.keyOf), convert);
+  }
+
   readonly #pairOf = ([key, value]: readonly [Uint8Array, Uint8Array]): [string, Value] => {
     const name = this.#records.relative(key);
     return [name, this.#records.decode(name, value)!];
   };
 
+  readonly #nameOf = (key: Uint8Array): string => this.#records.relative(key);
+
+  readonly #valueOf = (pair: readonly [Uint8Array, Uint8Array]): Value =>
+    this.#records.decode(pair[0], pair[1])!;
+
   #rangeOf(options: SpaceIteratorOptions): IteratorOptions {
     // Passes invalid options on, so that the store reports them.
     if (typeof options !== 'object' || options === null) return options;
-    const range: Record<string, unknown> = { ...options };
-    for (const name of BOUNDS) {
-      const bound = options[name];
-      if (bound !== undefined) range[name] = this.#records.keyOf(bound);
-    }
-    return { ...range, prefix: this.#records.keyOf(options.prefix ?? '') };
+    const { keyOf } = this.#records;
+    const { prefix, gt, gte, lt, lte } = options;
+    // A property that is added behind a spread takes V8 several times as long.
+    const range = { prefix, ...options };
+    range.prefix = keyOf(prefix ?? '');
+    if (gt !== undefined) range.gt = keyOf(gt);
+    if (gte !== undefined) range.gte = keyOf(gte);
+    if (lt !== undefined) range.lt = keyOf(lt);
+    if (lte !== undefined) range.lte = keyOf(lte);
+    return range;
   }
 
   /**
@@ -254,36 +265,49 @@ export function namesSpace<Part>(part: Part): part is Part & { readonly space: u
   return typeof part === 'object' && part !== null && 'space' in part;
 }
 
-type Closable = Pick<StoreIterator<unknown>, 'close'>;
-
 /**
- * The results of a `StoreIterator` with their types. The end of a loop and an error close it, as
- * `all` does.
+ * A `StoreIterator` with the keys and values of a space. A value is decoded when the caller takes
+ * it. The end of a loop and an error of `next` close the iterator, as `all` does.
  */
 export class SpaceIterator<Item> implements AsyncIterable<Item>, AsyncDisposable {
-  readonly #items: AsyncGenerator<Item, undefined, undefined>;
-  readonly #source: Closable;
+  readonly #source: StoreIterator<Item>;
+  /** Whether the iterator has closed itself. `next` and `all` then find nothing, and do not fail. */
+  #isOver = false;
 
   /** @internal */
   static of<From, To>(source: StoreIterator<From>, convert: (item: From) => To): SpaceIterator<To> {
-    return new SpaceIterator(converted(source, convert), source);
+    return new SpaceIterator(converted(source, convert));
   }
 
-  private constructor(items: AsyncGenerator<Item, undefined, undefined>, source: Closable) {
-    this.#items = items;
+  private constructor(source: StoreIterator<Item>) {
     this.#source = source;
   }
 
   /** Returns the next result, or `{ done: true }` at the end. */
   next(): Promise<IteratorResult<Item, undefined>> {
-    return this.#items.next();
+    return this.#next(false);
+  }
+
+  /** Returns up to `count` results, and an empty array when nothing is left. */
+  nextv(count: number): Promise<Item[]> {
+    return this.#source.nextv(count);
+  }
+
+  /** As `nextv`, but it blocks the thread while it reads. */
+  nextvSync(count: number): Item[] {
+    return this.#source.nextvSync(count);
+  }
+
+  /** Continues at `target`, a key of the space, or at the next key in reading direction. */
+  seek(target: string): void {
+    this.#source.seek(target);
   }
 
   /** Returns all remaining results and closes the iterator. */
-  async all(): Promise<Item[]> {
-    const all: Item[] = [];
-    for await (const item of this.#items) all.push(item);
-    return all;
+  all(): Promise<Item[]> {
+    if (this.#isOver) return Promise.resolve([]);
+    this.#isOver = true;
+    return this.#source.all();
   }
 
   /** Closes the iterator. Further calls of `close` do nothing. */
@@ -296,13 +320,30 @@ export class SpaceIterator<Item> implements AsyncIterable<Item>, AsyncDisposable
   }
 
   [Symbol.asyncIterator](): AsyncIterator<Item, undefined> {
-    return this.#items;
+    const loop: AsyncIterableIterator<Item, undefined> = {
+      next: () => this.#next(true),
+      return: () => this.#end(),
+      [Symbol.asyncIterator]: () => loop,
+    };
+    return loop;
   }
-}
 
-async function* converted<From, To>(
-  source: StoreIterator<From>,
-  convert: (item: From) => To,
-): AsyncGenerator<To, undefined, undefined> {
-  for await (const item of source) yield convert(item);
+  async #next(closesAtEnd: boolean): Promise<IteratorResult<Item, undefined>> {
+    if (this.#isOver) return { done: true, value: undefined };
+    try {
+      const result = await this.#source.next();
+      return result.done === true && closesAtEnd ? await this.#end() : result;
+    } catch (thrown) {
+      // An earlier call may have closed the iterator while this one waited.
+      if (this.#isOver && isDleError(thrown, 'DLE_CLOSED')) return { done: true, value: undefined };
+      await this.#end();
+      throw thrown;
+    }
+  }
+
+  async #end(): Promise<IteratorResult<Item, undefined>> {
+    this.#isOver = true;
+    await this.close();
+    return { done: true, value: undefined };
+  }
 }

@@ -179,7 +179,9 @@ async function connectParts(
       directory,
     );
     const damages = new DamageList();
+    let reads: OrderedReads | undefined;
     const catalog = new Catalog({
+      releaseIdle: () => reads?.dropView(),
       lastId: () => log.space.lastId,
       free: (file) => {
         damages.clear(files.pathOf(file.id));
@@ -209,6 +211,7 @@ async function connectParts(
       { vfs, clock, files, catalog, dead, applied, damages, ...keys },
       { directory, unindexed: start.unindexed, keyCacheBytes, cachesPasses: !isReplicated },
     );
+    reads = ordered;
     keyFiles.onBuilt.add(({ segment }) => ordered.keyFileBuilt(segment));
     keyFiles.onRebuilt.add((id) => ordered.keyFileRebuilt(id));
     const floor = isReplicated

@@ -39,7 +39,19 @@ async function callsOf(method: 'fill' | 'run', work: () => Promise<unknown>): Pr
 }
 
 /** Returns the number of blocks of keys that scans look at during `work`. */
-const blocksOf = (work: () => Promise<unknown>): Promise<number> => callsOf('fill', work);
+async function blocksOf(work: () => Promise<unknown>): Promise<number> {
+  // The addon takes the first block of a source by itself, if that is in memory.
+  type Seeking = { cursors: { block: unknown }[]; seek(from: number, to: number): number[] };
+  const prototype = NativeScan.prototype as unknown as Seeking;
+  const { seek } = prototype;
+  let taken = 0;
+  vi.spyOn(prototype, 'seek').mockImplementation(function (this: Seeking, from, to) {
+    const waiting = seek.call(this, from, to);
+    taken += this.cursors.slice(from, to).filter(({ block }) => block !== undefined).length;
+    return waiting;
+  });
+  return (await callsOf('fill', work)) + taken;
+}
 
 afterEach(() => {
   vi.restoreAllMocks();
