@@ -1,6 +1,5 @@
-import type { Clock } from '@dle/common';
 import { DleError } from '@dle/common';
-import { endOfTurn, type RateLimit } from '@dle/common/internal';
+import type { RateLimit } from '@dle/common/internal';
 import type { Answer, Rpc } from '@dle/net';
 import type { BackupRequest, RangeRequest, ReleaseRequest } from '@dle/protocol';
 import { backupResult, emptyResult } from '@dle/protocol';
@@ -23,7 +22,6 @@ const MAX_PART_WAIT_MS = 3_000;
 type Holder = Pick<Rpc, 'closedReason'>;
 
 export interface PagedReadsComponents {
-  readonly clock: Clock;
   readonly leaderTime: LeaderTime;
   readonly replica: () => Replica;
   /** @throws DleError `DLE_UNAVAILABLE` while the cluster is being formed */
@@ -77,18 +75,8 @@ export class PagedReads {
       const { time, hasBacklog } = await leaderTime.settle(consensus, caller, atAnyMember(level));
       return read(hasBacklog ? time : undefined);
     }
-    // The leader reads the page while a majority is still confirming its role. The page is valid if
-    // it reflects the read index or a later index.
-    const confirming = waitForReadIndex(raft, level);
-    const reading = endOfTurn(this.#components.clock).then(() => read());
-    const [confirmed, page] = await Promise.allSettled([confirming, reading]);
-    if (page.status === 'rejected') throw page.reason;
-    if (confirmed.status === 'fulfilled' && confirmed.value <= page.value.index) {
-      return page.value;
-    }
-    page.value.undo();
-    if (confirmed.status === 'rejected') throw confirmed.reason;
-    return read();
+    await waitForReadIndex(raft, level);
+    return await read();
   }
 
   /** @throws DleError `DLE_CURSOR_LOST` after any error: the client has to start again */
@@ -158,7 +146,13 @@ export class PagedReads {
     const hasDeadlines = request.op === 'dump' && omitsCollections;
     const hasPagedStrings =
       query.database === undefined && range.hasSystemKeys && counts.mayHavePagedStrings;
-    const all = { ...range, ...query, omitsCollections, hasDeadlines, hasPagedStrings, authorize };
+    // Spreading these objects takes V8 much longer.
+    const all = Object.assign(range, query, {
+      omitsCollections,
+      hasDeadlines,
+      hasPagedStrings,
+      authorize,
+    });
     return ranges.first(all, request.maxBytes, rpc);
   }
 }

@@ -26,10 +26,13 @@ export interface PageFacts {
 
 export function pageAnswer(
   { op, maxBytes }: RangeRequest,
-  { entries, undo, collections, deadlines, ...page }: UndoablePage,
+  { entries, undo, collections, deadlines, cursor, index }: UndoablePage,
   { otherKeys, timesOf }: PageFacts,
 ): Answer {
-  if (op === 'range') return { ...rangeResult({ ...page, collections }, entries), undo };
+  if (op === 'range') {
+    const { control } = rangeResult({ cursor, index, collections }, entries);
+    return { control, raw: entries, undo };
+  }
   const pairs = new PairsWriter(maxBytes);
   for (const bytes of entries) {
     const reader = new PackedReader(bytes);
@@ -38,10 +41,10 @@ export function pageAnswer(
       pairs.add(key, bytes.subarray(reader.valueStart, reader.end));
     }
   }
-  const omitted = page.cursor === undefined ? { collections, otherKeys: otherKeys() } : undefined;
+  const omitted = cursor === undefined ? { collections, otherKeys: otherKeys() } : undefined;
   const { count, bytes } = pairs;
   const expiry = deadlines && timesOf(deadlines);
-  return { ...dumpResult({ ...page, count, pairs: bytes, omitted, expiry }), undo };
+  return { ...dumpResult({ cursor, index, count, pairs: bytes, omitted, expiry }), undo };
 }
 
 /**

@@ -83,17 +83,17 @@ export class RangeCursors {
    * @throws DleError `DLE_OVERLOADED` if the range has more pages and too many ranges are open
    */
   async first(range: PagedRange, maxBytes: number, owner: CursorOwner): Promise<UndoablePage> {
-    await this.#beginRead();
+    if (!this.#beginRead()) await this.#awaitRead();
     let reader: RangeReader | undefined;
     try {
       if (this.#closed) throw storeClosed();
       if (owner.closedReason !== undefined) throw owner.closedReason;
       reader = new RangeReader(this.#store, range);
-      const { hasMore, ...page } = await reader.next(maxBytes);
-      const read = { index: reader.index, ...page, collections: reader.collections };
+      const { hasMore, entries, deadlines } = await reader.next(maxBytes);
+      const { index, collections } = reader;
       if (!hasMore) {
         reader.close();
-        return { ...read, undo: () => {} };
+        return { index, entries, deadlines, collections, undo: nothing };
       }
       if (this.#closed) throw storeClosed();
       const id = this.#cursors.newId();
@@ -105,7 +105,8 @@ export class RangeCursors {
       };
       const { authorize } = range;
       this.#cursors.set(id, { reader, authorize, owner, ...times, unsent: undefined, page: 1 });
-      return { ...read, cursor: `${id}.1`, undo: () => this.#cursors.close(id) };
+      const undo = (): void => this.#cursors.close(id);
+      return { index, entries, deadlines, collections, cursor: `${id}.1`, undo };
     } catch (thrown) {
       reader?.close();
       throw this.#closed ? storeClosed() : thrown;
@@ -167,7 +168,7 @@ export class RangeCursors {
     }
     // A range is not idle while a page is being read.
     cursor.usedAt = Number.POSITIVE_INFINITY;
-    await this.#beginRead();
+    if (!this.#beginRead()) await this.#awaitRead();
     try {
       const { hasMore, ...page } = await reader.next(maxBytes);
       if (!hasMore) this.#cursors.close(id);
@@ -183,9 +184,15 @@ export class RangeCursors {
     }
   }
 
-  async #beginRead(): Promise<void> {
-    if (this.#reading < MAX_READING) this.#reading++;
-    else await new Promise<void>((resolve) => this.#waiting.push(resolve));
+  /** Returns false if too many pages are being read. */
+  #beginRead(): boolean {
+    if (this.#reading === MAX_READING) return false;
+    this.#reading++;
+    return true;
+  }
+
+  #awaitRead(): Promise<void> {
+    return new Promise((resolve) => this.#waiting.push(resolve));
   }
 
   /** Starts the next waiting read. */
@@ -195,6 +202,8 @@ export class RangeCursors {
     else next();
   }
 }
+
+function nothing(): void {}
 
 function storeClosed(): DleError {
   return new DleError('DLE_CLOSED', 'the store is closed', { retryable: true });

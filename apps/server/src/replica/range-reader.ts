@@ -51,7 +51,9 @@ export class RangeReader {
   /** Whether a page may be empty. Otherwise the reader continues until it finds a key to return. */
   readonly #mayBeEmpty: boolean;
   readonly #hasDeadlines: boolean;
-  readonly #leave: () => void;
+  readonly #store: LogStore;
+  readonly #pinsFiles: () => boolean;
+  #leave: (() => void) | undefined;
   #isReading = false;
   /** Set when a full disk has ended the range. A page that is being read is finished first. */
   #failure: DleError | undefined;
@@ -60,8 +62,8 @@ export class RangeReader {
     const { range, reverse, keysOnly, limit, hasSystemKeys, expiredAt, database = 0 } = query;
     const parts = hasSystemKeys ? databaseRanges(database, range) : [range];
     if (reverse) parts.reverse();
-    this.#parts = parts.map((part) => {
-      const options = { ...part, reverse };
+    this.#parts = parts.map(({ gte, lt }) => {
+      const options = { gte, lt, reverse };
       return keysOnly ? store.keyEntries(options) : store.entries(options);
     });
     this.index = store.appliedIndex;
@@ -70,13 +72,17 @@ export class RangeReader {
     this.#mayBeEmpty = query.omitsCollections === true;
     if (expiredAt !== undefined || this.#mayBeEmpty) this.#omitted = new OmittedKeys(store, query);
     if (query.hasPagedStrings === true) this.#strings = new RangeStrings(store);
-    this.#leave = longReadsOf(store).add({
-      kind: 'range or dump',
-      end: (error) => {
-        this.#failure = error;
-        if (!this.#isReading) this.close();
-      },
-    });
+    this.#store = store;
+    this.#pinsFiles = longReadsOf(store).watchPins();
+  }
+
+  /** Lets a full disk end the range. Only one with several pages lasts as long as a client wants. */
+  #beginLongRead(): () => void {
+    const end = (error: DleError): void => {
+      this.#failure = error;
+      if (!this.#isReading) this.close();
+    };
+    return longReadsOf(this.#store).add({ kind: 'range or dump', end }, this.#pinsFiles);
   }
 
   /** How many collections were left out so far. */
@@ -89,10 +95,11 @@ export class RangeReader {
     if (this.#failure !== undefined) throw this.#failure;
     this.#isReading = true;
     try {
-      const read = await this.#next(
+      const { entries, hasMore } = await this.#next(
         this.#hasDeadlines ? Math.min(maxBytes, MAX_DEADLINE_PAGE) : maxBytes,
       );
-      return { ...read, deadlines: this.#omitted?.takeDeadlines(read.entries) };
+      if (hasMore) this.#leave ??= this.#beginLongRead();
+      return { entries, hasMore, deadlines: this.#omitted?.takeDeadlines(entries) };
     } finally {
       this.#isReading = false;
       if (this.#failure !== undefined) this.close();
@@ -138,7 +145,7 @@ export class RangeReader {
     for (const part of this.#parts) void part.close();
     this.#omitted?.close();
     this.#strings?.close();
-    this.#leave();
+    this.#leave?.();
   }
 
   /** Reads about `maxBytes` of entries into `#read`. At the end, no part is left. */
