@@ -3,7 +3,13 @@
  * load for its group.
  */
 
-const STORE_ROWS = ['store-get', 'store-put', 'store-batch'] as const;
+const STORE_ROWS = [
+  'store-get',
+  'store-await-get',
+  'store-range',
+  'store-put',
+  'store-batch',
+] as const;
 const CLIENT_ROWS = ['put', 'get', 'put-single'] as const;
 const REDIS_ROWS = [
   'SET',

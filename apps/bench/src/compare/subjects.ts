@@ -8,6 +8,7 @@ import { type ClientRow, SETUP_VARIABLE, type Setup, type StoreRow, type Waves }
 
 const STORE_RECORDS = 100_000;
 const IN_FLIGHT = 256;
+const READERS = 32;
 const BATCH = 1_000;
 const FLUSHED = { durability: 'flush' } as const;
 
@@ -36,6 +37,10 @@ export async function storeSubject({ directory }: SubjectOptions): Promise<Subje
   return {
     'store-get': wavesOf(BATCH, () => {
       for (let at = 0; at < BATCH; at++) found(store.getSync(nextKey()));
+    }),
+    'store-await-get': together(READERS, () => store.get(nextKey()).then(found)),
+    'store-range': together(READERS, async () => {
+      found((await store.values({ gte: nextKey(), limit: 5 }).all())[0]);
     }),
     'store-put': together(IN_FLIGHT, (at) => store.put(nextKey(), records.value(at), FLUSHED)),
     'store-batch': wavesOf(BATCH, () => putAll(nextKey, BATCH)),

@@ -1,5 +1,9 @@
+/** The stores in which an application may keep its documents. */
+export type Product = 'dle' | 'lmdb' | 'level' | 'sqlite';
+
 /** The programs of the subjects. */
 export type SubjectKind =
+  | `${Product}-application`
   | 'compared-cluster'
   | 'compared-redis'
   | 'compared-store'
@@ -31,6 +35,10 @@ export type SubjectName = Exclude<SubjectKind, `compared-${string}`> | 'dle-with
  * application has only one.
  */
 export const SUBJECTS: Readonly<Record<SubjectName, SubjectPlan>> = {
+  'dle-application': { kind: 'dle-application' },
+  'lmdb-application': { kind: 'lmdb-application' },
+  'level-application': { kind: 'level-application' },
+  'sqlite-application': { kind: 'sqlite-application', env: { NODE_NO_WARNINGS: '1' } },
   dle: { kind: 'dle' },
   'dle-ordered': { kind: 'dle-ordered' },
   'dle-queues': { kind: 'dle-queues' },

@@ -14,6 +14,11 @@ async function load(kind: SubjectKind, options: SubjectOptions): Promise<Subject
       return (await import('../compare/subjects.js')).redisSubject();
     case 'compared-store':
       return (await import('../compare/subjects.js')).storeSubject(options);
+    case 'dle-application':
+    case 'lmdb-application':
+    case 'level-application':
+    case 'sqlite-application':
+      return (await import('./application-subject.js')).applicationSubject(options, kind);
     case 'dle':
       return (await import('./dle-subject.js')).dleSubject(options, 'bytes');
     case 'dle-ordered':

@@ -1,3 +1,4 @@
+import { APPLICATION } from './application-workload.js';
 import { NO_PAUSE } from './no-pause-workload.js';
 import { MEMORY, OPEN } from './opening-workloads.js';
 import { ORDERED_COMPACTED, RANGES, SCAN } from './ordered-workloads.js';
@@ -26,6 +27,7 @@ export type WorkloadName =
   | 'ordered-compacted'
   | 'ordered-batches'
   | 'queues'
+  | 'application'
   | 'batches'
   | 'single-put'
   | 'puts-in-flight'
@@ -53,6 +55,7 @@ export const WORKLOADS: Readonly<Record<WorkloadName, WorkloadPlan>> = {
   'ordered-compacted': ORDERED_COMPACTED,
   'ordered-batches': ORDERED_BATCHES,
   queues: FIRST_OF_QUEUES,
+  application: APPLICATION,
   batches: BATCHES,
   'single-put': SINGLE_PUT,
   'puts-in-flight': PUTS_IN_FLIGHT,

@@ -1,0 +1,106 @@
+import { setImmediate } from 'node:timers/promises';
+import { seededRandom } from '../workload.js';
+import { DOCUMENT_STORES, type DocumentRange } from './document-stores.js';
+import { BATCH_PUTS } from './draws.js';
+import type { RoundResult, Subject, SubjectOptions } from './subject.js';
+
+const ORDERS_OF_CUSTOMER = 5;
+const MAX_PAGE = 100;
+/** Callers return to the event loop after some calls, as the handlers of a server do. */
+const CALLERS = 32;
+const CALLS_IN_TURN = 8;
+
+/** A shop, whose customers have each placed five orders at different times. */
+export async function applicationSubject(
+  { directory, keys }: SubjectOptions,
+  kind: keyof typeof DOCUMENT_STORES,
+): Promise<Subject> {
+  const store = await DOCUMENT_STORES[kind](directory);
+  const random = seededRandom();
+  const below = (limit: number): number => random.nextUint32() % limit;
+  const customers = Math.floor(keys / ORDERS_OF_CUSTOMER);
+  const prefixOf = (id: number): string => `order/${scrambled(id % customers)}/`;
+  const keyOf = (id: number): string => prefixOf(id) + String(id).padStart(9, '0');
+  const rangeOf = (id: number, limit: number, reverse: boolean): DocumentRange => {
+    const gte = prefixOf(id);
+    return { gte, lt: `${gte}~`, limit, reverse };
+  };
+  let orders = 0;
+  let loaded: RoundResult;
+
+  type Call = (id: number) => unknown;
+  const get: Call = async (id) => check((await store.get(keyOf(id)))?.id === id);
+  const put: Call = (id) => store.put(keyOf(id), orderOf(id));
+  const insert: Call = () => put(orders++);
+  const listed =
+    (what: 'keys' | 'values'): Call =>
+    async (id) =>
+      check((await store[what](rangeOf(id, MAX_PAGE, false))).length >= ORDERS_OF_CUSTOMER);
+  const newest: Call = async (id) => {
+    const [order] = await store.values(rangeOf(id, 1, true));
+    check(order!.id >= id && order!.id % customers === id % customers);
+  };
+  const page: Call = async (id) => {
+    const range = { gte: keyOf(id), lt: '~', limit: 1 + below(MAX_PAGE), reverse: false };
+    check((await store.values(range))[0]?.id === id);
+  };
+  const roundOf =
+    (read: Call, writePercent = 0, write = insert) =>
+    (ms: number) =>
+      round(ms, () => (below(100) < writePercent ? write : read)(below(keys)));
+
+  return {
+    fill: async () => {
+      const began = performance.now();
+      while (orders < keys) {
+        const ids = Array.from({ length: Math.min(BATCH_PUTS, keys - orders) }, () => orders++);
+        await store.batch(ids.map((id) => ({ type: 'put', key: keyOf(id), value: orderOf(id) })));
+      }
+      loaded = { operations: keys, elapsedMs: performance.now() - began };
+    },
+    load: () => loaded,
+    get: roundOf(get),
+    prefix: roundOf(listed('values')),
+    newest: roundOf(newest),
+    keys: roundOf(listed('keys')),
+    pages: roundOf(page, 5),
+    'prefix-inserts': roundOf(listed('values'), 20),
+    updates: roundOf(get, 50, put),
+  };
+}
+
+async function round(ms: number, call: () => unknown): Promise<RoundResult> {
+  const began = performance.now();
+  let operations = 0;
+  const caller = async (): Promise<void> => {
+    do {
+      for (let at = 0; at < CALLS_IN_TURN; at++, operations++) await call();
+      await setImmediate();
+    } while (performance.now() - began < ms);
+  };
+  await Promise.all(Array.from({ length: CALLERS }, caller));
+  return { operations, elapsedMs: performance.now() - began };
+}
+
+/** Returns eight hexadecimal digits, which differ for each number. */
+function scrambled(number: number): string {
+  return (Math.imul(number + 1, 0x9e3779b1) >>> 0).toString(16).padStart(8, '0');
+}
+
+/** An order has about 280 bytes as JSON. */
+function orderOf(id: number) {
+  const name = scrambled(id);
+  return {
+    id,
+    status: 'shipped',
+    contact: `${name}@example.com`,
+    placedAt: 1_800_000_000_000 + id,
+    payment: `card-${name}`,
+    delivery: { street: `Market Street ${id % 200}`, town: 'Basel', country: 'CH' },
+    lines: [1, 2].map((amount) => ({ product: `p-${id % 7_000}`, amount, price: id % 10_000 })),
+  };
+}
+
+function check(isRight: boolean): void {
+  if (!isRight) throw new Error('a read has returned the wrong documents');
+}
