@@ -3,10 +3,10 @@ import { fileURLToPath } from 'node:url';
 import { defineConfig, type ViteUserConfig } from 'vitest/config';
 
 /**
- * Many tests wait for a good part of their time, so two cores have work for three files at once.
+ * Many tests wait for a good part of their time, so two cores have work for four files at once.
  * Test clusters have separate ports for 16 workers.
  */
-const WORKERS = Math.min(16, Math.max(3, availableParallelism() - 1));
+const WORKERS = Math.min(16, Math.max(4, availableParallelism() - 1));
 
 /** The timeout leaves room for a busy machine. A timeout in the test itself takes precedence. */
 const LONG = { name: 'long', description: 'Only test.sh --all runs it.', timeout: 600_000 };

@@ -1,3 +1,5 @@
+// @module-tag long
+
 /** Runs the real Vitest on small packages, and looks at what a run prints. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

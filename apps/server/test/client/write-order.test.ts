@@ -1,3 +1,5 @@
+// @module-tag long
+
 import type { Client } from '@dle/client';
 import { DleError, isDleError } from '@dle/common';
 import { Dice, rounds, testSeeds } from '@dle/common/testing';

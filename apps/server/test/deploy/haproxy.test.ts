@@ -1,3 +1,5 @@
+// @module-tag long
+
 /** Runs deploy/haproxy.cfg in front of three nodes, with a name server of the test. */
 import { spawn, spawnSync } from 'node:child_process';
 import { createSocket } from 'node:dgram';

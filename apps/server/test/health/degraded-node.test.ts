@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { DleError } from '@dle/common';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';

@@ -1,3 +1,5 @@
+// @module-tag long
+
 import type { Client } from '@dle/client';
 import { watchRequests } from '@dle/protocol';
 import { onVirtualTime, world } from '@dle/virtual/testing';

@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { type Client, json } from '@dle/client';
 import { silentLogger } from '@dle/common';
 import { addressOf } from '@dle/virtual';
@@ -418,5 +420,5 @@ it('nothing grows with a few rounds of each use', { timeout: 900_000 }, () =>
 );
 
 for (const [name, uses, atOnce] of GROUPS) {
-  it(`nothing grows with ${name}`, { tags: 'long' }, () => expectNoGrowth(uses, 'full', atOnce));
+  it(`nothing grows with ${name}`, () => expectNoGrowth(uses, 'full', atOnce));
 }

@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
@@ -97,5 +99,5 @@ async function expectNoGrowth(size: Size): Promise<void> {
 
 describe('nothing grows with real connections, TLS, wrong tokens, metrics and logins', () => {
   it('in a few rounds', { timeout: 300_000 }, () => expectNoGrowth('small'));
-  it('in many rounds', { tags: 'long' }, () => expectNoGrowth('full'));
+  it('in many rounds', () => expectNoGrowth('full'));
 });

@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { DleError } from '@dle/common';
 import { hasScript } from '@dle/redis/internal';
 import { onVirtualTime, world } from '@dle/virtual/testing';

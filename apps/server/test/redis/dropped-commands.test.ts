@@ -1,3 +1,5 @@
+// @module-tag long
+
 /** What has run of a connection is a beginning of what it has sent, and nothing runs late. */
 import { DleError } from '@dle/common';
 import { onVirtualTime, world } from '@dle/virtual/testing';

@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it } from 'vitest';
 import type { ClusterOptions, VirtualCluster } from '../support/virtual-cluster.js';

@@ -1,3 +1,5 @@
+// @module-tag long
+
 /** A connection has many commands in flight. They take effect in their order, once. */
 import { DleError } from '@dle/common';
 import { onVirtualTime, world } from '@dle/virtual/testing';

@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { describe, expect, it } from 'vitest';
 import {

@@ -1,3 +1,5 @@
+// @module-tag long
+
 import type { DleError } from '@dle/common';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { afterEach, expect, it } from 'vitest';

@@ -72,7 +72,7 @@ describe('a node whose replica has failed', () => {
   it('opens its data again at once, then after pauses that grow up to an hour', async () => {
     const { opened, fail, elapse } = setUp(new DleError('DLE_DISK_FULL', 'no room'));
     await fail(0, POISONED);
-    for (let times = 0; times < 9; times++) await elapse();
+    while (opened.length < 10) await elapse();
     const minutes = opened.map((at) => at / MINUTE);
     const rests = minutes.slice(1).map((at, index) => at - minutes[index]!);
     expect(rests).toEqual([1, 2, 4, 8, 16, 32, 60, 60, 60]);
