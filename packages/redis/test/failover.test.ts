@@ -106,5 +106,14 @@ test('a SCAN goes on after the loss of its node, also at a node that has started
     expect(await call(id, `SCAN ${cursor}`)).toBe('0 c');
   }
   old.add(2);
-  expect(await call(3, `SCAN ${cursor}`)).toMatch(/invalid cursor: it is from node 1, .* SCAN 0$/);
+  expect(await call(3, `SCAN ${cursor}`)).toBe('0 a b c');
+});
+
+test('a SCAN begins anew with a cursor of Redis, but refuses one of its own that is cut', async () => {
+  const { call } = await startCluster();
+  await call(1, 'MSET a 1 b 1 c 1');
+  for (const cursor of ['77', '3000000000', '18446744073709551615'])
+    expect(await call(1, `SCAN ${cursor}`)).toBe('0 a b c');
+  const cut = Number.parseInt(await call(1, 'SCAN 0 COUNT 2'), 10) % 2 ** 32;
+  expect(await call(1, `SCAN ${cut}`)).toMatch(cut < 2 ** 24 ? '0 a b c' : 'invalid cursor');
 });

@@ -104,7 +104,7 @@ test('SCAN returns each key once, in any number of pages', async () => {
   expect(
     await send(client, 'SCAN 123456789', 'SCAN x', 'MULTI', 'SCAN 0 COUNT 95', 'EXEC'),
   ).toEqual([
-    '-ERR invalid cursor',
+    expect.stringMatching(/^\*2 \$\d+ \d+ \*10 \$2 k0 /),
     '-ERR invalid cursor',
     '+OK',
     '+QUEUED',

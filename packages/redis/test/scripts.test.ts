@@ -181,7 +181,9 @@ test('SCAN has numbers for cursors, which the next script can use', () => {
     [cursor, seen] = [next!, seen + keys];
   } while (cursor !== '0');
   expect(seen).toBe('abcde');
-  expect(evaluate(page, '77')).toMatch(/^-ERR invalid cursor/);
+  // A cursor that the script has stored may be from another process.
+  expect(evaluate(page, '77')).toBe(evaluate(page, '0'));
+  expect(evaluate(page, '7.5')).toMatch(/^-ERR invalid cursor/);
 });
 
 test('only the keyspace says whether a script exists', () => {

@@ -25,6 +25,14 @@ import {
 const POSITION = 61;
 export const SCAN_START: Uint8Array = Buffer.from('0');
 
+/**
+ * Returns the position for a cursor that no node knows. Programs store cursors, and Redis accepts
+ * any number, so the scan begins anew. Anything else gets a position that `scan` refuses.
+ */
+export function positionOfUnknown(cursor: string): Uint8Array {
+  return /^\d{1,20}$/.test(cursor) ? SCAN_START : EMPTY_BYTES;
+}
+
 /** Commands that list keys. */
 export const LISTING_COMMANDS: readonly KeyCommand[] = [
   read('keys', 2, NO_KEYS, listKeys),

@@ -12,7 +12,7 @@ import { keysOf } from './command-keys.js';
 import { giveInfo, lastSave, sectionsIn, versionFact } from './info.js';
 import { isFlush } from './keys.js';
 import { SYSTEM_CALL_WORK } from './memory.js';
-import { SCAN_START, scan } from './scan.js';
+import { positionOfUnknown, scan } from './scan.js';
 import { giveAtOnce } from './slices.js';
 import { CommandTable } from './table.js';
 import { giveTime, TIME_COMMAND } from './time.js';
@@ -122,7 +122,7 @@ export class ScriptCalls implements ScriptHost {
    */
   #scan(words: Command, to: Receiver): Replied {
     const cursor = latin1(words[1]!);
-    const from = cursor === '0' ? SCAN_START : (positions.get(cursor) ?? new Uint8Array(0));
+    const from = positions.get(cursor) ?? positionOfUnknown(cursor);
     return scan(words.with(1, from), this.#keyspace, to, (position) => {
       const next = `${Number.parseInt(sha1(position).slice(0, CURSOR_DIGITS), 16) + 1}`;
       positions.set(next, new Uint8Array(position), 256 + position.length);

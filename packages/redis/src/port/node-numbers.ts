@@ -23,7 +23,12 @@ export class NodeNumbers {
   /** Never returns 0, which means the end of a scan, or no client. */
   next(): number {
     this.#last = (this.#last % (NUMBERS - 1)) + 1;
-    return this.#node * NUMBERS + this.#last;
+    return this.withNode(this.#last);
+  }
+
+  /** Returns the number of this node that has these lower 32 bits. */
+  withNode(low: number): number {
+    return this.#node * NUMBERS + low;
   }
 
   /** Whether this node has generated `number`. */

@@ -54,8 +54,7 @@ export class Inspector {
     for (const words of QUESTIONS) await this.#ask(words);
     // No node has given out this cursor.
     const scan = await this.#caller.insist(['SCAN', 2 ** 32 + 1]);
-    if (!errorIn(scan)?.includes('invalid cursor'))
-      this.#caller.complain(`SCAN got ${brief(scan)}`);
+    if (errorIn(scan) !== undefined) this.#caller.complain(`SCAN got ${brief(scan)}`);
     this.#caller.close();
   }
 
@@ -87,13 +86,11 @@ export class Inspector {
     return [outcome.reply].flat() as string[];
   }
 
-  /** Undefined if no node knows the cursor any more. */
   async #scan(prefix: string): Promise<readonly string[] | undefined> {
     const found: string[] = [];
     let cursor = '0';
     do {
       const reply = await this.#caller.insist(['SCAN', cursor, 'MATCH', `${prefix}*`, 'COUNT', 4]);
-      if (errorIn(reply)?.includes('invalid cursor')) return undefined;
       const [next, keys] = reply as [string, string[]];
       cursor = next;
       found.push(...keys);

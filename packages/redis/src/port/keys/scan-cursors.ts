@@ -1,6 +1,6 @@
 import type { Random } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
-import { NodeNumbers } from '../node-numbers.js';
+import { NodeNumbers, nodeOf } from '../node-numbers.js';
 
 /** How many positions a port remembers, and how many bytes they may take. */
 const MAX_POSITIONS = 65_536;
@@ -74,6 +74,11 @@ export class ScanCursors {
   /** Whether this port has returned the cursor. */
   owns(cursor: number): boolean {
     return this.#numbers.owns(cursor);
+  }
+
+  /** Whether the number is the lower half of a cursor that this port has returned. */
+  isCut(number: number): boolean {
+    return nodeOf(number) === 0 && this.#own.find(this.#numbers.withNode(number)) !== undefined;
   }
 
   find(cursor: number): Uint8Array | undefined {

@@ -1,21 +1,14 @@
-import { DleError } from '@dle/common';
+import { EMPTY_BYTES } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
 import type { Command } from '../../backend.js';
-import { SCAN_START } from '../../commands/scan.js';
+import { positionOfUnknown, SCAN_START } from '../../commands/scan.js';
 import { arrayReply, textReply } from '../../protocol/replies.js';
 import { contentOf, splitArray } from '../../protocol/split-array.js';
 import type { PortClient } from '../client.js';
 import { nodeOf } from '../node-numbers.js';
 import { numberWord, peerRequest } from '../peer-request-words.js';
 
-/** Stands in for the position of an unknown cursor. Backends answer it with an error. */
-const NO_POSITION = new Uint8Array(0);
-const CURSOR = /^[0-9]{1,20}$/;
-/**
- * A lower cursor is made up, or comes from Redis, which accepts any number. The scan then begins
- * anew, as `HSCAN` does. A cursor that a client has cut to 32 bits is nearly always higher, and
- * gets an error in place of a scan without end.
- */
+/** A lower cursor is made up, or comes from Redis. The other nodes are not asked for it. */
 const FOREIGN_CURSORS = 2 ** 24;
 
 /**
@@ -24,7 +17,7 @@ const FOREIGN_CURSORS = 2 ** 24;
  */
 export async function withPosition(words: Command, client: PortClient): Promise<Command> {
   const [name, cursor, ...options] = words;
-  return [name!, (await findPosition(latin1(cursor!), client)) ?? NO_POSITION, ...options];
+  return [name!, await findPosition(latin1(cursor!), client), ...options];
 }
 
 /** Returns the reply for the client, in which a number stands for the position. */
@@ -38,19 +31,19 @@ export function withCursor(reply: Uint8Array, { port }: PortClient): Uint8Array 
   return arrayReply([textReply(`${cursor}`), parts[1]!]);
 }
 
-async function findPosition(text: string, { port }: PortClient): Promise<Uint8Array | undefined> {
-  if (!CURSOR.test(text)) return undefined;
+async function findPosition(text: string, { port }: PortClient): Promise<Uint8Array> {
+  const otherwise = positionOfUnknown(text);
+  if (otherwise !== SCAN_START) return otherwise;
   const cursor = Number(text);
   const { backend, cursors } = port;
   if (cursor < FOREIGN_CURSORS) return (cursors.owns(cursor) && cursors.find(cursor)) || SCAN_START;
   const known = cursors.find(cursor);
   if (known !== undefined) return known;
+  // A client that cuts each cursor to 32 bits gets an error in place of a scan without end.
+  if (cursors.isCut(cursor)) return EMPTY_BYTES;
   // The cursor is unknown here, because this node has restarted or forgotten it. Others are asked.
   const request = peerRequest('position', [numberWord(cursor)]);
   const node = nodeOf(cursor);
   const [answer] = cursors.owns(cursor) ? [[]] : await backend.ask(request, node);
-  const position = answer?.[0] ?? (await backend.ask(request)).flat()[0];
-  if (position !== undefined || answer !== undefined || node === 0) return position;
-  const message = `invalid cursor: it is from node ${node}, which does not answer; begin again with SCAN 0`;
-  throw new DleError('DLE_INVALID_ARGUMENT', message);
+  return answer?.[0] ?? (await backend.ask(request)).flat()[0] ?? otherwise;
 }
