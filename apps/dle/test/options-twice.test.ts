@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
 
 const ADDING =
-  /^dle (?:(?:im|ex)port-redis --(?:match|database)|role set --(?:read|write|database))$/;
+  / --redis-(redeliver|master-names)$|^dle (?:(?:im|ex)port-redis --(?:match|database)|role set --(?:read|write|database))$/;
 
 interface Command {
   /** The words in front of the operands. */
@@ -72,7 +72,7 @@ it('dle-server refuses each second value, and warns of each switch', { timeout: 
   expect(warnedIn(twice(command!, switches).stderr)).toEqual(switches.map(({ flag }) => flag));
   const others = command!.options.filter(({ isSwitch }) => !isSwitch);
   expect(Math.min(switches.length, others.length)).toBeGreaterThan(3);
-  for (const option of others) {
+  for (const option of others.filter(({ flag }) => !ADDING.test(`dle-server ${flag}`))) {
     const { stderr, status } = twice({ ...command!, words: ['dle-server'] }, [option]);
     expect(stderr).toContain(`${option.flag} is given 2 times; see`);
     expect(status).toBe(2);

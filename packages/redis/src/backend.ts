@@ -34,8 +34,17 @@ export interface Step {
   readonly isReturn?: boolean | undefined;
   /** Set when full disks have refused such a step. It may then take the space that its pop freed. */
   readonly usesReserve?: boolean | undefined;
+  /** The receipt of a pop, or of the pop that this step undoes. See `Backend.receipts`. */
+  receipt?: Receipt | undefined;
   /** The execution time of the step in milliseconds, without waits. The backend sets it. */
   runMs?: number | undefined;
+}
+
+/** Names the record in which a backend keeps what a pop has taken, until its client has it. */
+export interface Receipt {
+  readonly id: string;
+  /** There is a record only if the key that the pop takes from has one of these prefixes. */
+  prefixes: readonly Uint8Array[];
 }
 
 /** A handle for a call of `Backend.enqueue`. Each backend defines what it contains. */
@@ -185,6 +194,17 @@ export interface Backend {
     done: (replies: readonly Uint8Array[], rest?: ReplyRest) => void,
     after: QueuedCall | undefined,
   ): QueuedCall | undefined;
+  /**
+   * Set if the backend delivers some pops at least once. The port closes each receipt once, and the
+   * backend puts back what was not delivered. A step that undoes a pop with a receipt must change
+   * nothing if the elements are back already.
+   */
+  readonly receipts:
+    | {
+        open(pop: Step): Receipt | undefined;
+        close(receipt: Receipt, isDelivered: boolean): void;
+      }
+    | undefined;
   /** Watches keys from now on. Later steps of the caller see a state that is at least as new. */
   watch(keys: readonly Uint8Array[], caller: Caller, database?: number): Promise<Watch>;
   /**
@@ -292,6 +312,8 @@ export interface Backend {
    * together.
    */
   readonly limits: { readonly clients: number; readonly clientBytes: number } | undefined;
+  /** The time after which a script is stopped, in milliseconds. Undefined if there is no limit. */
+  readonly stepTimeoutMs: number | undefined;
   /** What this node has counted, for `INFO`. */
   readonly stats:
     | {
@@ -321,6 +343,8 @@ export interface Backend {
    * with the lowest number.
    */
   findMaster(name: string): Promise<boolean>;
+  /** The names that `SENTINEL MASTERS` lists even before a client has used them. Default: none. */
+  readonly masterNames: readonly string[];
   /** Makes another node the master. @throws DleError `DLE_TRANSFER_FAILED` if none can take over */
   failOver(): Promise<void>;
   /**

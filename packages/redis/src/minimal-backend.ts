@@ -208,6 +208,18 @@ export class BackendWithDefaults implements Backend {
     return this.#own.isCutOff;
   }
 
+  get masterNames(): readonly string[] {
+    return this.#own.masterNames ?? [];
+  }
+
+  get stepTimeoutMs(): number | undefined {
+    return this.#own.stepTimeoutMs;
+  }
+
+  get receipts(): Backend['receipts'] {
+    return this.#own.receipts;
+  }
+
   get master(): Backend['master'] {
     return this.#own.master;
   }

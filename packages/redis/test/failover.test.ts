@@ -70,7 +70,11 @@ test('if the backend names no master, all ports name the first node that answers
   expect(await review(20)).toEqual([]);
   down.clear();
   down.add(1);
-  expect(await review(20)).toEqual(['dle host 1 host 2', 'mine host 1 host 2']);
+  // After a failure, the message comes late.
+  const heard: string[] = [];
+  const listen = async () => heard.push(...(await review(20)));
+  await expect.poll(listen, { timeout: 10_000 }).toBe(2);
+  expect(heard).toEqual(['dle host 1 host 2', 'mine host 1 host 2']);
   expect(await masterAt(call, 2, 3)).toBe('host 2,host 2');
   expect(await call(2, 'SENTINEL FAILOVER dle')).toMatch(/^-NOGOODSLAVE/);
 });

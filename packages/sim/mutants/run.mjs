@@ -11,7 +11,7 @@ import { runMutants } from '../../../scripts/mutants/run.mjs';
 function seedOf({ flags }) {
   if (flags.includes('replicate')) return 12;
   if (flags.includes('--impatient')) return 2;
-  return /redis|coordination|singleFault|queue|expiry/.test(flags.join()) ? 5 : 2;
+  return /redis|coordination|singleFault|queue|expiry|redelivery/.test(flags.join()) ? 5 : 2;
 }
 
 await runMutants({

@@ -24,8 +24,8 @@ const HELP = `Simulates whole clusters and their clients with faults, and checks
   --prefix N       end that phase after N events of all nodes
   --without LIST   skip the faults with these numbers, for example 1,3-7
   --no-shrink      do not search for a shorter run of a failure
-  --workload NAME  run queue, replicate, expiry, recovery, poison or member instead, in one
-                   thread, up to the first failure
+  --workload NAME  run queue, replicate, expiry, recovery, poison, redelivery or member instead, in
+                   one thread, up to the first failure
   --unreached      list the kinds of messages and the source files of the server that no seed
                    runs, and fail if one has no reason. It stops as soon as all have one
 
@@ -140,6 +140,7 @@ async function runWorkload(
     ['expiry', (await import('./workloads/expiry-run.js')).runExpiry],
     ['recovery', (await import('./workloads/recovery-run.js')).runRecovery],
     ['poison', (await import('./workloads/poison-run.js')).runPoison],
+    ['redelivery', (await import('./workloads/redelivery-run.js')).runRedelivery],
     ['member', (seed) => runMember(seed, trace)],
   ]);
   const run = workloads.get(name);

@@ -3,6 +3,7 @@ import { expect, it } from 'vitest';
 import { runExpiry } from '../src/workloads/expiry-run.js';
 import { runPoison } from '../src/workloads/poison-run.js';
 import { runRecovery } from '../src/workloads/recovery-run.js';
+import { runRedelivery } from '../src/workloads/redelivery-run.js';
 
 const LONG = { tags: 'long', timeout: 1_800_000 };
 
@@ -34,5 +35,9 @@ it('a recovery keeps the acknowledged writes of all survivors', LONG, async () =
 });
 
 it('a pipeline has no gap behind a script during which two leaders are lost', LONG, async () => {
-  await runAll(6, runPoison, [(result) => result === 1]);
+  await runAll(6, runPoison, [(refused) => refused === 1]);
+});
+
+it('redelivery loses no pop, and repeats only those in flight at a lost node', LONG, async () => {
+  await runAll(6, runRedelivery, [(repeated) => repeated > 0]);
 });

@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import { UsageError } from '@dle/cli-kit';
+import { listOption, UsageError } from '@dle/cli-kit';
 import { type FurtherCommand, withoutClusterOptions } from '@dle/client/cli';
 import type { UpOptions } from './cluster.js';
 import { DEFAULT_BASE_PORT, DEFAULT_NODES, MAX_NODES } from './layout.js';
@@ -34,6 +34,7 @@ export const upCommand: FurtherCommand = {
           requiresArg: true,
           coerce: wholeNumber('--redis-port', MAX_PORT - MAX_NODES + 1, 0),
         },
+        'redis-redeliver': listOption('Pops from Redis keys with this prefix are at least once'),
         'data-dir': {
           describe: 'Where data and logs go',
           type: 'string',
@@ -44,13 +45,13 @@ export const upCommand: FurtherCommand = {
         detach: { describe: 'Leave the nodes running and return', type: 'boolean' },
         stop: { describe: 'Stop the nodes that run on the data directory', type: 'boolean' },
       })
-      .conflicts('stop', ['nodes', 'base-port', 'redis-port', 'detach'])
+      .conflicts('stop', ['nodes', 'base-port', 'redis-port', 'redis-redeliver', 'detach'])
       .example('$0 up', 'three nodes, with their data in ./data')
       .example('$0 up --nodes 1 --detach', 'one node, in the background')
       .example('$0 up --redis-port 6379', 'also for Redis clients')
       .example('$0 up --stop', 'stop it')
       .epilogue(
-        'The next start with the same data directory uses its data, number of nodes and ports. If ' +
+        'The next start with the same data directory uses its data, nodes, ports and prefixes. If ' +
           'some nodes are already running, "dle up" starts the missing ones and returns.',
       ),
   async handler(parsed) {

@@ -14,6 +14,7 @@ export interface Member {
   readonly address: string;
   /** Its port for Redis clients, if it has one. */
   readonly redisPort: number | undefined;
+  readonly redisRedeliver: readonly string[];
   readonly logFile: string;
 }
 
@@ -22,6 +23,8 @@ export interface Layout {
   readonly basePort: number;
   /** The Redis port of the first node. Undefined or 0 for no Redis ports. */
   readonly redisPort?: number | undefined;
+  /** The values of `--redis-redeliver`. They are kept for as long as there are Redis ports. */
+  readonly redisRedeliver?: readonly string[] | undefined;
 }
 
 /**
@@ -52,7 +55,17 @@ export function resolveLayout(
     const own = `the nodes need the ports ${basePort} to ${basePort + nodes - 1} themselves`;
     throw new DleError('DLE_INVALID_ARGUMENT', `${own}: choose another --redis-port`);
   }
-  return { nodes, basePort, redisPort };
+  if (redisPort === undefined && requested.redisRedeliver !== undefined) {
+    throw new DleError('DLE_INVALID_ARGUMENT', '--redis-redeliver needs --redis-port');
+  }
+  const redisRedeliver = redisPort
+    ? (requested.redisRedeliver ?? before.redisRedeliver)
+    : undefined;
+  if (isRunning && `${redisRedeliver}` !== `${before.redisRedeliver}`) {
+    const message = '--redis-redeliver cannot change while nodes run: "dle up --stop" stops them';
+    throw new DleError('DLE_INVALID_ARGUMENT', message);
+  }
+  return { nodes, basePort, redisPort, redisRedeliver };
 }
 
 /** Whether `dle up` has used the directory before. */
@@ -64,12 +77,16 @@ export function saveLayout(dataDir: string, layout: Layout): void {
   writeFileSync(layoutFile(dataDir), `${JSON.stringify(layout)}\n`);
 }
 
-export function membersOf(dataDir: string, { nodes, basePort, redisPort }: Layout): Member[] {
+export function membersOf(
+  dataDir: string,
+  { nodes, basePort, redisPort, redisRedeliver = [] }: Layout,
+): Member[] {
   return Array.from({ length: nodes }, (_, index) => ({
     id: index + 1,
     port: basePort + index,
     address: `${HOST}:${basePort + index}`,
     redisPort: redisPort ? redisPort + index : undefined,
+    redisRedeliver,
     logFile: join(dataDir, `node-${index + 1}.log`),
   }));
 }

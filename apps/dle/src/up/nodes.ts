@@ -41,7 +41,7 @@ export function quoted(path: string): string {
 async function serverArguments(
   dataDir: string,
   members: readonly Member[],
-  { id, port, redisPort }: Member,
+  { id, port, redisPort, redisRedeliver }: Member,
 ): Promise<string[]> {
   const peers = members.filter((other) => other.id !== id).map(({ address }) => address);
   return [
@@ -50,6 +50,7 @@ async function serverArguments(
     ...['--data-dir', dataDir],
     ...['--http', String(await consolePort(port, members))],
     ...(redisPort === undefined ? [] : ['--redis-port', String(redisPort)]),
+    ...redisRedeliver.flatMap((prefix) => ['--redis-redeliver', prefix]),
   ];
 }
 

@@ -178,6 +178,7 @@ export function optionsIn({ settings }: Configuration): NodeOptions {
 function parseValue(name: SettingName, given: unknown, where: string): unknown {
   const { parse, isSwitch } = SETTINGS[name];
   if (typeof given === 'boolean') return given;
+  if (Array.isArray(given)) return given.flatMap((one) => parseValue(name, one, where));
   const text = withoutQuotes(String(given));
   if (isSwitch === true) return parseSwitch(text, where);
   try {

@@ -1,4 +1,4 @@
-import { commandLine } from '@dle/cli-kit';
+import { commandLine, listOption } from '@dle/cli-kit';
 import type { Argv, Options } from 'yargs';
 import { flagOf, hasFlag, LOG_LEVELS, SETTING_NAMES, SETTINGS } from './settings.js';
 
@@ -17,11 +17,12 @@ const OTHERS: Readonly<Record<string, Options>> = {
 export function withFlags(line: Argv): Argv {
   for (const name of SETTING_NAMES) {
     if (!hasFlag(name)) continue;
-    const { describe, byDefault, isSwitch } = SETTINGS[name];
+    const { describe, byDefault, isSwitch, isRepeated } = SETTINGS[name];
     const value = byDefault === undefined ? {} : { defaultDescription: byDefault };
     const kind = isSwitch === true ? ({ type: 'boolean' } as const) : TEXT;
+    const list = isRepeated === true ? listOption(describe) : {};
     const choices = name === 'logLevel' ? { choices: LOG_LEVELS } : {};
-    line.option(flagOf(name).slice(2), { ...kind, ...value, ...choices, describe });
+    line.option(flagOf(name).slice(2), { ...kind, ...list, ...value, ...choices, describe });
   }
   return line
     .usage('$0 [option ...]\n\nRuns one node of a dle cluster.')

@@ -24,13 +24,15 @@ interface Described {
   readonly isRare?: boolean;
   /** Whether a running node can apply a new value. */
   readonly isReloaded?: boolean;
+  /** Whether the flag may be given several times. Its lists then add up. */
+  readonly isRepeated?: boolean;
+  /** Converts the text of a flag or variable. By default, that depends on the type. */
+  readonly parse?: (text: string) => unknown;
 }
 
 export interface Setting extends Described {
   /** Default value in the help. Absent if there is none. */
   readonly byDefault?: string;
-  /** Converts the text of a flag or variable. By default, the text is the value. */
-  readonly parse?: (text: string) => unknown;
   readonly isSwitch?: boolean;
 }
 
@@ -67,6 +69,16 @@ const DESCRIBED: Readonly<Record<SettingName, Described>> = {
     describe: 'host:port at which Redis clients reach this node (default: its Redis port)',
   },
   redisVersion: { describe: 'the version of Redis that the node reports; it adds no command' },
+  redisRedeliver: {
+    describe: 'pops from keys with these prefixes are at least once; separated by commas',
+    isRepeated: true,
+    // As in roles, the empty prefix covers all keys.
+    parse: (text) => (text === '' ? [''] : parseList(text).map((prefix) => prefix.trim())),
+  },
+  redisMasterNames: {
+    describe: 'names of the master that the sentinels list besides dle, separated by commas',
+    isRepeated: true,
+  },
   tls: { describe: 'encrypt connections: off, optional or required' },
   tlsCert: { describe: 'file with the certificate of this node' },
   tlsKey: { describe: 'file with the private key of this node' },
@@ -136,7 +148,7 @@ function settingOf(name: SettingName): Setting {
   const described = DESCRIBED[name];
   const { type, default: value } = FORMS[name]!;
   if (type === 'boolean') return { ...described, isSwitch: true };
-  if (type === 'array') return { ...described, parse: parseList };
+  if (type === 'array') return { parse: parseList, ...described };
   const parse = described.isSize === true ? parseSize : numberOrText;
   const shown = described.isSize === true ? `${Number(value) / 1024 ** 2}MB` : `${value}`;
   return {

@@ -92,6 +92,8 @@ export interface RaftRunnerComponents extends IdentifyComponents {
   readonly feed: ChangeFeed;
   readonly observed: ObservedKeys;
   readonly slowLog: SlowLog;
+  readonly metrics: { returnedElements: number };
+  readonly leaderTasks: readonly (() => Promise<void>)[];
 }
 
 export interface RaftRunnerOptions {
@@ -210,6 +212,8 @@ export class RaftRunner {
         failed: failedToRead,
         observed,
         slowLog,
+        metrics: this.#components.metrics,
+        leaderTasks: this.#components.leaderTasks,
       },
       drift,
     );

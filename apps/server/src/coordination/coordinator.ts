@@ -95,6 +95,9 @@ export interface CoordinatorComponents extends WorkComponents {
   readonly failed: (error: DleError) => void;
   readonly observed: Pick<ObservedKeys, 'observe' | 'announcerOf'>;
   readonly slowLog: SlowLog;
+  readonly metrics: { returnedElements: number };
+  /** The work of other modules that a leader does at each review. */
+  readonly leaderTasks: readonly (() => Promise<void>)[];
 }
 
 /** The parts of the coordinator that writes of other modules, such as Redis steps, need. */
@@ -110,6 +113,7 @@ export interface WriteParts {
   readonly disk: Pick<DiskWaits, 'lookAhead'>;
   readonly dayClock: DayClock;
   readonly keyStats: KeyStats;
+  readonly metrics: CoordinatorComponents['metrics'];
   readonly observed: Pick<ObservedKeys, 'announcerOf'>;
   /** Queues a write, to be evaluated after the writes that are already waiting. */
   readonly push: (write: Write) => void;
@@ -193,6 +197,7 @@ export class Coordinator {
       redisVersion: components.redisVersion,
       dayClock: this.clock.day,
       keyStats,
+      metrics: components.metrics,
       observed: components.observed,
     };
     this.#sweeper = new PageSweeper({ clock, raft: components.raft, store, disk, counts, push });
@@ -501,6 +506,7 @@ export class Coordinator {
     this.#expiry.review(signal).catch(failed);
     this.#sweeper.review(signal).catch(failed);
     this.#scheduler.review(signal).catch(failed);
+    for (const task of this.#components.leaderTasks) task().catch(failed);
   }
 
   /** Ends sessions whose time to live is over. */

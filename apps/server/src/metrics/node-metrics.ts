@@ -38,6 +38,7 @@ export class NodeMetrics {
   readonly requests: RequestMetrics;
   readonly flushes: Histogram = new Histogram();
   authFailures = 0;
+  returnedElements = 0;
   readonly #clock: Clock;
   readonly #admission: Admission | undefined;
   readonly #commits = new Histogram();
@@ -122,6 +123,8 @@ export class NodeMetrics {
     text.metric('counter', 'leader_changes_total', changes, this.#leaderChanges);
     const failures = 'Requests refused because of a missing or invalid token, or its role.';
     text.metric('counter', 'auth_failures_total', failures, authFailures);
+    const returned = 'Popped elements that this node has put back as leader for --redis-redeliver.';
+    text.metric('counter', 'redis_returned_elements_total', returned, this.returnedElements);
     requests.write(text);
     if (this.#admission !== undefined) writeResources(text, this.#admission, view.store);
     const commits = 'Time between appending an entry at the leader and its commit.';

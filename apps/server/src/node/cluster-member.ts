@@ -56,6 +56,7 @@ export interface ClusterMemberComponents extends NodeComponents {
   readonly feed: ChangeFeed;
   readonly observed: ObservedKeys;
   readonly slowLog: SlowLog;
+  readonly leaderTasks: readonly (() => Promise<void>)[];
   /** See `BusyHeartbeatsComponents.tls`. */
   readonly tls: () => MemberTls | undefined;
   /** The members that this node knows. */

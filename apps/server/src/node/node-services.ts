@@ -28,6 +28,8 @@ export interface NodeServices {
   readonly patientClock: PatientClock;
   readonly waits: Waits;
   readonly slowLog: SlowLog;
+  /** See `CoordinatorComponents.leaderTasks`. */
+  readonly leaderTasks: (() => Promise<void>)[];
   readonly feed: ChangeFeed;
   readonly observed: ObservedKeys;
   readonly monitoring: Monitoring | undefined;
@@ -92,6 +94,7 @@ export async function openServices(
     patientClock,
     waits,
     slowLog: new SlowLog(options.id),
+    leaderTasks: [],
     feed,
     observed,
     monitoring,

@@ -19,6 +19,7 @@ import { startHeartbeatWorker } from '../peers/busy-heartbeats/start-worker.js';
 import type { NodeInfo } from '../peers/identify.js';
 import { CommandRunner } from '../redis-calls/command-runner.js';
 import { Commands } from '../redis-calls/commands.js';
+import { Redelivery } from '../redis-calls/redelivery.js';
 import { PeerQuestions } from '../redis-port/peer-questions.js';
 import { RedisService } from '../redis-port/redis-service.js';
 import { ErrorMapper } from '../repair/error-mapper.js';
@@ -189,6 +190,8 @@ export class DleNode {
       commands: api.commands,
       consensus: () => state.consensus,
     };
+    const redelivery = new Redelivery(runner);
+    services.leaderTasks.push(() => redelivery.review());
     const questions = new PeerQuestions(() => state.consensus?.transport, services.waits.answerMs);
     const slowCalls: MonitoredNode['slowCalls'] = (request) =>
       services.slowLog.askAll(request, (words) => questions.ask(words));

@@ -150,6 +150,13 @@ export interface NodeOptions {
    * `7.2.4`.
    */
   readonly redisVersion?: string;
+  /**
+   * Pops at this node from keys with these prefixes are at least once: if the node is lost before
+   * its reply, the elements go back. Default: none, so that all pops are at most once.
+   */
+  readonly redisRedeliver?: readonly string[];
+  /** Names of the master that `SENTINEL MASTERS` lists besides `dle`. Default: none. */
+  readonly redisMasterNames?: readonly string[];
 }
 
 export interface NodeComponents {
@@ -217,6 +224,8 @@ const MAX_PEERS = 31;
 const PEERS = "a list of addresses, such as ['localhost:9002', 'localhost:9003']";
 const HOST_NAMES = "a list of host names without scheme, port or path, such as ['dle.example.com']";
 const HOST_NAME = /^[^\s/:@*?#]+$/;
+const PREFIXES = "a list of at most 64 prefixes of up to 256 characters, such as ['queue:']";
+const MASTERS = "a list of at most 64 names in ASCII without spaces, such as ['mymaster']";
 const PATH = z.string('the path of a file').min(1, 'the path of a file').optional();
 const DIRECTORY = 'a path or a file: URL';
 const TOKEN = 'a string of at least 16 characters without spaces';
@@ -264,6 +273,20 @@ const schema = z.object({
   redisPort: integerBetween(0, 65_535).optional(),
   redisAdvertise: z.string("an address, such as 'my-host:6379'").optional(),
   redisVersion: z.string(VERSION).regex(VERSION_PATTERN, VERSION).default(REDIS_VERSION),
+  redisRedeliver: z
+    .array(z.string(PREFIXES).max(256, PREFIXES), PREFIXES)
+    .max(64, PREFIXES)
+    .default([]),
+  redisMasterNames: z
+    .array(
+      z
+        .string(MASTERS)
+        .trim()
+        .regex(/^[!-~]{1,256}$/, MASTERS),
+      MASTERS,
+    )
+    .max(64, MASTERS)
+    .default([]),
   httpNames: z
     .array(z.string(HOST_NAMES).trim().regex(HOST_NAME, HOST_NAMES), HOST_NAMES)
     .default([]),

@@ -13,6 +13,7 @@ import { CallFence, type CallFenceComponents } from './call-fence.js';
 import { GroupCommit, isWoken, type RedisWrite } from './group-commit.js';
 import { LongStrings } from './long-strings.js';
 import { NodeSession } from './node-session.js';
+import type { OwnReceipts } from './own-receipts.js';
 import { FATAL, Suspects } from './suspects.js';
 
 const IN_DOUBT = new DleError(
@@ -23,6 +24,7 @@ const IN_DOUBT = new DleError(
 
 export interface CommandRunnerComponents extends CallFenceComponents {
   readonly random: Random;
+  readonly receipts?: OwnReceipts | undefined;
 }
 
 /**
@@ -191,7 +193,7 @@ export class CommandRunner {
     slot: SessionCall | undefined,
     after?: EarlierCall,
   ): void {
-    const { commands, consensus } = this.#components;
+    const { commands, consensus, receipts } = this.#components;
     const { steps, protocol, caller } = write;
     const { from, round } = calls[0]!;
     const attempt: Attempt = {
@@ -204,6 +206,8 @@ export class CommandRunner {
       from,
       after,
       link: undefined,
+      // Only an attempt with a slot is certain to go to the leader, unless it lists keys.
+      delivered: receipts?.attach(steps, slot !== undefined && !isListing(steps[0]!)),
       isGone: () => calls.some(isWriteOfGoneClient),
       // Blocked clients that were woken together keep their order.
       isGroup: calls.length > 1 && !isWoken(write),
@@ -231,6 +235,8 @@ export class CommandRunner {
   #ended(attempt: Attempt, outcome: DleError | StepsResult): void {
     let oldest = attempt.calls[0]!;
     attempt.outcome = outcome;
+    const { delivered } = attempt;
+    if (delivered) this.#components.receipts!.reported(delivered, !(outcome instanceof DleError));
     if (oldest.state === 'answered') {
       this.#discard(attempt);
       return;

@@ -17,6 +17,7 @@ import {
   errorReply,
   isReadOnly,
   type RedisPort,
+  type Step,
 } from '@dle/redis';
 import { drops, isListing, listingOf } from '@dle/redis/internal';
 import type { Caller } from '../access/access.js';
@@ -58,6 +59,9 @@ import { RUNNING, RunningSteps } from './running-steps.js';
 import { SharedSubscribers, SUBSCRIBERS } from './shared-subscribers.js';
 import { SlicedRead } from './sliced-read.js';
 
+/** The request by which a leader asks a member which receipts it may still deliver or confirm. */
+export const HELD = 'held';
+
 /**
  * A read index that was requested in advance. The read runs when the index is confirmed and the
  * earlier calls of its connection have ended.
@@ -71,6 +75,8 @@ export interface ReadRound {
 export class Commands implements MemberCommands {
   /** Undefined if this node has no port for Redis clients. */
   port: Pick<RedisPort, 'answerInTurns'> | undefined;
+  /** Undefined if the pops of this node have no receipts. */
+  receipts: { holds(id: string): boolean } | undefined;
   readonly electionTimeoutMs: number;
   readonly running: RunningSteps;
   readonly subscribers: SharedSubscribers;
@@ -113,9 +119,26 @@ export class Commands implements MemberCommands {
     const end = whole.steps.findIndex(isListing);
     const call = end > 0 ? { ...whole, steps: whole.steps.slice(0, end) } : whole;
     if (end === 0) this.#list(call, settleMapped);
-    else if (call.slot === undefined && onlyReads(call))
+    else if (call.slot === undefined && !call.delivered && onlyReads(call))
       this.#read(consensus, call, settleMapped, round);
     else this.#writePaced(consensus, call, settleMapped);
+  }
+
+  /** Runs steps that undo pops and deletes receipts, in the name of this node. It is idempotent. */
+  settleReceipts(steps: readonly Step[], delivered: readonly string[]): Promise<StepsResult> {
+    const { countSubscribers } = this;
+    const call = { steps, delivered, caller: this.#components.access.member, countSubscribers };
+    return new Promise((resolve, reject) =>
+      this.run(
+        { ...call, protocol: 2, slot: undefined, isRetry: false, from: undefined },
+        (error, result) => (error ? reject(error) : resolve(result!)),
+      ),
+    );
+  }
+
+  /** See `HELD`. */
+  heldAmong(ids: readonly string[]): boolean[] {
+    return ids.map((id) => this.receipts?.holds(id) === true);
   }
 
   /** Requests a read index in advance, for a read that has to wait for earlier calls. */
@@ -144,10 +167,11 @@ export class Commands implements MemberCommands {
     // Only members fetch chunks, and slice large reads.
     const isClient = node === undefined;
     const later = new DeferredAnswer();
-    const steps =
+    const { steps, delivered } =
       parcel === undefined
         ? readSteps(request.raw)
         : this.#whileBusy(() => readSteps(this.#chunkedTransfers.take(rpc, parcel)));
+    if (delivered && isClient) throw new DleError('DLE_FORBIDDEN', 'only members send receipts');
     const settle: SettleSteps = (error, result) => {
       if (result === undefined || error !== undefined) {
         this.#components.responder.fail(later, error);
@@ -176,6 +200,7 @@ export class Commands implements MemberCommands {
       isGroup: request.isGroup,
       after: request.after,
       link: undefined,
+      delivered,
       isGone: () => !isClient && askIfGone(consensus, node, call),
       countSubscribers: this.countSubscribers,
     };
@@ -186,6 +211,7 @@ export class Commands implements MemberCommands {
   hear(control: Control, raw: Uint8Array, rpc: Rpc): Answer | undefined {
     if (control.op === RUNNING) return this.running.hear(control);
     if (control.op === GONE) return answerGone(this.#forwarded, control);
+    if (control.op === HELD) return { control: { held: this.heldAmong(control.ids as string[]) } };
     if (control.op === SUBSCRIBERS) return this.subscribers.hear(control, raw, rpc);
     return this.#chunkedTransfers.answer(control, raw, rpc);
   }
@@ -479,7 +505,8 @@ export class Commands implements MemberCommands {
     // so retries without a leader would otherwise hardly time out.
     const connection = leaderConnection(consensus);
     const isLarge = bytesOf(stepsCall) > thresholds.largeCallBytes;
-    const raw = isLarge ? this.#whileBusy(() => writeSteps(steps)) : writeSteps(steps);
+    const encode = (): Uint8Array => writeSteps(steps, stepsCall.delivered);
+    const raw = isLarge ? this.#whileBusy(encode) : encode();
     const isChunked = raw.length > thresholds.transferChunkBytes;
     const ask: AskHolder = (control, part) =>
       forwardedRequests.ask(consensus, connection, control, part);

@@ -44,6 +44,8 @@ export interface NodeBackendOptions {
   /** Where clients reach the Redis port of this node. */
   readonly own: Address;
   readonly redisVersion: string;
+  readonly redisMasterNames: readonly string[];
+  readonly stepTimeoutMs: number;
   /** The subscription to the feed that runs while clients have subscribed to keyspace events. */
   readonly events: Pick<Subscription, 'start' | 'stop'>;
 }
@@ -52,6 +54,9 @@ export interface NodeBackendOptions {
 export class NodeBackend implements Omit<Backend, 'provides'> {
   readonly node: number;
   readonly redisVersion: string;
+  readonly masterNames: readonly string[];
+  readonly stepTimeoutMs: number;
+  readonly receipts: Backend['receipts'];
   readonly #components: NodeBackendComponents;
   readonly #options: NodeBackendOptions;
   readonly #waitMs: number;
@@ -71,6 +76,9 @@ export class NodeBackend implements Omit<Backend, 'provides'> {
     this.#questions = new PeerQuestions(() => components.consensus()?.transport, this.#waitMs);
     this.node = options.id;
     this.redisVersion = options.redisVersion;
+    this.masterNames = options.redisMasterNames;
+    this.stepTimeoutMs = options.stepTimeoutMs;
+    this.receipts = components.receipts;
   }
 
   get anonymous(): Caller | undefined {

@@ -2,6 +2,7 @@ import type { Clock, Random } from '@dle/common';
 import { type Address, formatAddress, type Listening, parseAddress } from '@dle/net';
 import { RedisPort, type SlowLog } from '@dle/redis';
 import { isOlder } from '../consensus/leader-choice.js';
+import { OwnReceipts } from '../redis-calls/own-receipts.js';
 import type { Sentinel } from '../shared/named-master.js';
 import type { Waits } from '../shared/waits.js';
 import { keySpaceEvents } from './key-space-events.js';
@@ -18,6 +19,9 @@ export interface RedisServiceOptions {
   /** The `host:port` at which clients reach the Redis port, if it differs from the port's own. */
   readonly redisAdvertise?: string | undefined;
   readonly redisVersion: string;
+  readonly redisMasterNames: readonly string[];
+  readonly redisRedeliver: readonly string[];
+  readonly stepTimeoutMs: number;
 }
 
 type Components = NodeBackendComponents &
@@ -33,6 +37,7 @@ export class RedisService implements Sentinel {
   readonly #clock: Clock;
   readonly #backend: NodeBackend;
   readonly #waits: Waits;
+  readonly #receipts: OwnReceipts | undefined;
   #finishing: Promise<void> | undefined;
   /** Resolves when the port does not listen, and has no connections. */
   #closed: Promise<void> | undefined;
@@ -51,7 +56,7 @@ export class RedisService implements Sentinel {
 
   private constructor(components: Components, options: RedisServiceOptions, listening: Listening) {
     const { clock, commands, admission } = components;
-    const { id, advertised, redisAdvertise, redisVersion, electionTimeoutMs } = options;
+    const { advertised, redisAdvertise, redisRedeliver, electionTimeoutMs } = options;
     this.port = listening.port;
     this.#clock = clock;
     this.#waits = components.waits;
@@ -61,7 +66,10 @@ export class RedisService implements Sentinel {
         ? { host: parseAddress(advertised).host, port: listening.port }
         : parseAddress(redisAdvertise);
     const events = keySpaceEvents({ ...components, port: () => this.#port });
-    const backend = new NodeBackend(components, { id, own, events, redisVersion });
+    const receipts = redisRedeliver.length > 0 ? new OwnReceipts(components, options) : undefined;
+    this.#receipts = receipts;
+    commands.receipts = receipts;
+    const backend = new NodeBackend({ ...components, receipts }, { ...options, own, events });
     const port = new RedisPort(backend, {
       clock,
       random: components.random,
@@ -107,6 +115,7 @@ export class RedisService implements Sentinel {
     await this.finish();
     this.#cancelTimer();
     this.#backend.close();
+    this.#receipts?.stop();
     await this.#within(this.#waits.forwardMs, this.#closed!);
     this.#port.close();
     await this.#closed;
@@ -118,6 +127,7 @@ export class RedisService implements Sentinel {
     this.#closed = this.#listening.close();
     // Commands finish before the handover, because some clients disconnect when the master changes.
     await this.#within(maxBusyMs + leaderMs, port.finish());
+    const confirmed = this.#receipts?.finish();
     const backend = this.#backend;
     if (backend.master?.node === backend.node) {
       const named = backend.askForMaster({ leaving: backend.node });
@@ -129,7 +139,7 @@ export class RedisService implements Sentinel {
     }
     await this.#within(answerMs, port.handOver());
     port.hangUp();
-    await this.#within(leaderMs, port.whenReturned());
+    await this.#within(leaderMs, Promise.all([port.whenReturned(), confirmed]));
   }
 
   /** Tells the ports of 0.3.0 the master, in the words that FORMAT.md lists. */

@@ -1,7 +1,7 @@
-import { DleError } from '@dle/common';
-import { pooledBytes } from '@dle/common/internal';
+import { DleError, EMPTY_BYTES } from '@dle/common';
+import { latin1, pooledBytes } from '@dle/common/internal';
 import { ByteReader, ByteWriter, writeUint32 } from '@dle/protocol';
-import { decodeSteps, encodeSteps, type Step } from '@dle/redis';
+import { decodeSteps, decodeWords, encodeSteps, encodeWords, type Step } from '@dle/redis';
 import { copyBytes } from '@dle/redis/internal';
 import { KeyWatch, WatchedKey, watchedBy } from './watched-keys.js';
 
@@ -15,39 +15,61 @@ import { KeyWatch, WatchedKey, watchedBy } from './watched-keys.js';
  */
 const MAX_JOINED_BYTES = 256;
 
-/** Returns the steps as bytes. */
-export function writeSteps(steps: readonly Step[]): Uint8Array {
+/** Added to the number of watched keys if receipts follow them. */
+const HAS_RECEIPTS = 2 ** 31;
+
+/** Returns the steps as bytes. See `StepsCall.delivered`. */
+export function writeSteps(steps: readonly Step[], delivered?: readonly string[]): Uint8Array {
   const writer = new ByteWriter();
   const watches: { place: number; watch: WatchedKey }[] = [];
   for (let place = 0; place < steps.length; place++) {
     for (const watch of watchedBy(steps[place]!)) watches.push({ place, watch });
   }
-  writer.uint32(watches.length);
+  writer.uint32(watches.length + (delivered ? HAS_RECEIPTS : 0));
   for (const { place, watch } of watches) {
     writer.uint32(place);
     writer.uint64(watch.revision);
     writer.uint64(watch.seenAt);
     writer.key(watch.key);
   }
+  if (delivered) {
+    const ids = steps.map(({ receipt }) => receipt?.id ?? '').concat(delivered);
+    const { prefixes = [] } = steps.find(({ receipt }) => receipt)?.receipt ?? {};
+    const words = encodeWords([Buffer.from(ids.join()), ...prefixes]);
+    writer.uint32(words.length);
+    writer.bytes(words);
+  }
   writer.bytes(encodeSteps(steps));
   return writer.finish();
 }
 
 /** @throws DleError `DLE_INVALID_ARGUMENT` */
-export function readSteps(raw: Uint8Array): Step[] {
+export function readSteps(raw: Uint8Array): { steps: Step[]; delivered: string[] | undefined } {
   const reader = new ByteReader(raw, invalid);
   const watches: { place: number; watch: WatchedKey }[] = [];
-  for (let left = reader.uint32(); left > 0; left--) {
+  const head = reader.uint32();
+  for (let left = head % HAS_RECEIPTS; left > 0; left--) {
     const place = reader.uint32();
     const [revision, seenAt] = [reader.uint64(), reader.uint64()];
     watches.push({ place, watch: new WatchedKey(reader.key(), revision, seenAt) });
   }
+  const receipts = head < HAS_RECEIPTS ? undefined : reader.bytes(reader.uint32());
   const steps = decodeSteps(raw.subarray(reader.at));
-  if (watches.length === 0) return steps;
-  return steps.map((step, at) => ({
+  const delivered = receipts && attachReceipts(steps, receipts);
+  if (watches.length === 0) return { steps, delivered };
+  const watching = steps.map((step, at) => ({
     ...step,
     watches: [new KeyWatch(watches.filter(({ place }) => place === at).map(({ watch }) => watch))],
   }));
+  return { steps: watching, delivered };
+}
+
+/** Gives the steps their receipts, and returns the ids of the delivered ones. */
+function attachReceipts(steps: readonly Step[], bytes: Uint8Array): string[] {
+  const [list = EMPTY_BYTES, ...prefixes] = decodeWords(bytes);
+  const ids = latin1(list).split(',');
+  for (const [at, step] of steps.entries()) if (ids[at]) step.receipt = { id: ids[at], prefixes };
+  return ids.slice(steps.length);
 }
 
 /** Encodes replies, followed by the run time of each step in microseconds. */

@@ -40,6 +40,7 @@ import type { LatestState } from '../state/latest-state.js';
 import { FLUSH_KEY } from '../state/system-keys.js';
 import type { ChainLink } from './call-chains.js';
 import { joinReplies, readReplies } from './encoding.js';
+import { deleteReceipt, isSettled, writeReceipts } from './receipts.js';
 import { type LeaderParts, RedisKeyspace } from './redis-keyspace.js';
 import { COLD_GROUP } from './refusals.js';
 import { StepsRehearsal } from './rehearse-steps.js';
@@ -82,6 +83,8 @@ export interface StepsCall {
    * The link of this call, which the leader sets for each attempt. Undefined if none can follow.
    */
   link?: ChainLink | undefined;
+  /** The ids of receipts to delete. If this is undefined, no pop of the call gets a receipt. */
+  readonly delivered?: readonly string[] | undefined;
   readonly countSubscribers: LeaderParts['countSubscribers'];
   /** Whether a client whose write is among the steps has left. Only its own node knows that. */
   readonly isGone?: (() => boolean | Promise<boolean>) | undefined;
@@ -152,7 +155,8 @@ export function runSteps(
     if (hasScript(step)) keys.work.renew();
     let reply: Uint8Array;
     try {
-      const isAborted = state !== undefined && hasChanged(step, state, keys);
+      const isAborted =
+        state !== undefined && (hasChanged(step, state, keys) || isSettled(step, state));
       reply = isAborted ? abortedReply(protocol) : keyspace.run(step, protocol);
       if (reply.length > MAX_RUN_BYTES && call.memberScale !== undefined) {
         checkReplyFits(reply.length, call.memberScale);
@@ -235,6 +239,8 @@ class StepsWrite implements Write {
   #isGivenUp = false;
   #hasCleared = false;
   #clearsLittle = false;
+  /** The number of elements that the steps put back from receipts. */
+  #returned = 0;
 
   constructor(call: StepsCall, components: WriteParts, settle: SettleSteps) {
     this.#link = call.link;
@@ -308,9 +314,10 @@ class StepsWrite implements Write {
   settle(error: DleError | undefined): void {
     const { steps, slot } = this.#call;
     if (error !== undefined) this.#link?.break();
+    else this.#components.metrics.returnedElements += this.#returned;
     const isDiskFull = error?.code === 'DLE_DISK_FULL' && error.effect === 'none';
     // On a full disk, a call with a slot fails, and its node sends it again without a slot.
-    if (!isDiskFull || slot !== undefined) this.#settle(error, this.#result);
+    if (!isDiskFull || slot !== undefined || steps.length === 0) this.#settle(error, this.#result);
     else if (steps.length === 1 && (this.#clearsLittle || !this.#hasCleared)) {
       this.#settle(undefined, refused(error));
     } else {
@@ -347,7 +354,8 @@ class StepsWrite implements Write {
       keys?.deleteExpired(batch);
       if (hasCleared && !keys!.keepsOldFormats) draft.delete(FLUSH_KEY);
       keys?.write(batch, draft, events);
-      const { steps } = this.#call;
+      const { steps, delivered } = this.#call;
+      if (delivered) this.#returned = writeReceipts(draft, state, steps, run.replies);
       if (steps.length === 1 && steps[0]!.usesReserve) draft.weigh(state, Infinity);
       draft.requireOldRecords(state);
     } catch (thrown) {
@@ -363,12 +371,13 @@ class StepsWrite implements Write {
         new EntryDraft(),
       ];
     }
-    const { slot: call, isRetry } = this.#call;
+    const { slot: call, isRetry, delivered } = this.#call;
     // A key that was put and deleted again has no record, but `WATCH` needs an entry to see it.
     const hasChanges = !draft.isEmpty || (run.keyspace?.keys.changed ?? 0) > 0;
     // The slot is written after a change, and for a retry, so that a delayed earlier copy of the
     // call cannot run later.
     const isKept = slot !== undefined && (isRetry || hasChanges);
+    if (delivered) for (const id of delivered) deleteReceipt(draft, state, id);
     if (isKept) {
       if (this.#call.after !== undefined) this.#keepEarlierCalls(draft, state);
       const kept = keptOf(run);

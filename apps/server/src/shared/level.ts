@@ -28,6 +28,8 @@ export const LEVELS = {
   prolonging: 6,
   /** A leader that supports this version stores the master, whichever version the cluster has. */
   masterRecord: 6,
+  /** Pops can have receipts. An older leader would not delete those that are delivered. */
+  receipts: 7,
 } as const;
 
 /**

@@ -33,6 +33,8 @@ export class Tally implements KeyCounter {
   readonly kinds: Float64Array = new Float64Array(256);
   /** The ids of the sessions as Latin-1 text. A new leader needs them before any ordered read. */
   readonly sessions: Set<string> = new Set();
+  /** The ids of the receipts of pops. An ordered read would have to skip all deleted ones. */
+  readonly receipts: Set<string> = new Set();
   deadlines = 0;
   /** By Redis database: the numbers of deadlines, and the sums of their times. */
   readonly expiring: Record<'deadlines' | 'dues', Record<ClockName, number>>[] = Array.from(
@@ -52,6 +54,8 @@ export class Tally implements KeyCounter {
     this.kinds[kind]! += by;
     if (kind === KINDS.session)
       toggle(this.sessions, latin1(bytes.subarray(start + TAG_BYTES, end)));
+    else if (kind === KINDS.receipt && bytes[end - 1] === 0)
+      toggle(this.receipts, latin1(bytes.subarray(start + TAG_BYTES, end - 1)));
     const clock = clockOfKind(kind);
     const keyStart = start + TAG_BYTES + 8;
     if (clock === undefined || end < keyStart) return;
@@ -122,6 +126,11 @@ export class KeyCounts {
   /** See `Tally.sessions`. */
   get sessions(): ReadonlySet<string> {
     return this.#tally.sessions;
+  }
+
+  /** See `Tally.receipts`. */
+  get receipts(): ReadonlySet<string> {
+    return this.#tally.receipts;
   }
 
   /** Number of keys that belong to sessions. */

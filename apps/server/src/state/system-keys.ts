@@ -50,6 +50,7 @@ function tag(letter: string): Uint8Array {
 
 const SESSION: Uint8Array = tag('s');
 const SLOT: Uint8Array = tag('r');
+const RECEIPT: Uint8Array = tag('h');
 const OWNED: Uint8Array = tag('o');
 const LIFETIME: Uint8Array = tag('t');
 const DEADLINES: Readonly<Record<ClockName, Uint8Array>> = { slow: tag('d'), real: tag('x') };
@@ -122,7 +123,15 @@ export function kindOf(key: Uint8Array, start: number = 0): number {
 
 export const KINDS: Readonly<
   Record<
-    'lifetime' | 'script' | 'dropped' | 'page' | 'paged' | 'ended' | 'session' | 'owned',
+    | 'lifetime'
+    | 'script'
+    | 'dropped'
+    | 'page'
+    | 'paged'
+    | 'ended'
+    | 'session'
+    | 'owned'
+    | 'receipt',
     number
   >
 > = {
@@ -134,6 +143,7 @@ export const KINDS: Readonly<
   ended: kindOf(ENDED_STRING),
   session: kindOf(SESSION),
   owned: kindOf(OWNED),
+  receipt: kindOf(RECEIPT),
 };
 
 /**
@@ -297,6 +307,11 @@ export function slotKey(session: Uint8Array, slot: number): Uint8Array {
   key[key.length - 2] = slot >>> 8;
   key[key.length - 1] = slot;
   return key;
+}
+
+/** Key of one part of the receipt of a pop. */
+export function receiptKey(id: string, part: number): Uint8Array {
+  return joinKey(RECEIPT, Buffer.from(id + String.fromCharCode(part), 'latin1'));
 }
 
 export function slotsOf(session: Uint8Array): KeyBounds {

@@ -47,6 +47,12 @@ describe('a setting', () => {
     expect(sources).toMatchObject({ port: 'flag', host: 'variable', join: 'file', id: 'default' });
   });
 
+  it('adds up the prefixes of several flags and of commas', () => {
+    const flags = ['--redis-redeliver', 'queue:,007', '--redis-redeliver', 'celery', '--check'];
+    const shown = execFileSync(process.execPath, [PROGRAM, '--data-dir', directory, ...flags]);
+    expect(`${shown}`).toMatch(/queue:\W+007\W+celery/);
+  });
+
   it('is named after its source in an error message', async () => {
     writeFileSync(file, '{ "port": "x" }');
     expect(await refusal({ config: file }, {})).toContain(`port in ${file} must be a whole number`);

@@ -179,6 +179,10 @@ const AT_THE_REDIS_PORT: Record<string, Use> = {
       await redis.run(`XREAD BLOCK 10 STREAMS ${name} $`, 'WAIT 5 10');
     });
   },
+  'pops with receipts': (users) =>
+    users.onOpenRedis((redis, name) =>
+      redis.run(`RPUSH jobs${name} a`, `LPOP jobs${name}`, `LPOP jobs${name}`),
+    ),
   'blocked commands that are abandoned': async (users) => {
     void (await users.redis()).send('BLPOP shared 0');
     return async (n) => (await users.redis()).leave(`BLPOP shared ${users.name(n)} 0`);
@@ -381,7 +385,11 @@ async function expectNoGrowth(
   size: Size,
   atOnce?: number,
 ): Promise<void> {
-  const cluster = new VirtualCluster(3, { redisPort: REDIS_PORT, adminToken });
+  const cluster = new VirtualCluster(3, {
+    redisPort: REDIS_PORT,
+    adminToken,
+    redisRedeliver: ['jobs'],
+  });
   await Promise.all([1, 2, 3].map((id) => cluster.startNode(id, {}, { logger: silentLogger })));
   const users = [1, 2].map((id) => new Users(cluster, id));
   onTestFinished(async () => {

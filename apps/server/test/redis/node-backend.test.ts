@@ -34,6 +34,8 @@ function startBackend(electionTimeoutMs: number) {
     id: 1,
     own,
     redisVersion: '7.2.4',
+    redisMasterNames: [],
+    stepTimeoutMs: 10_000,
     events: { start: () => {}, stop: () => {} },
   };
   return { clock, raft, backend: new NodeBackend(components, options) };

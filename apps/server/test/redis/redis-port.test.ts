@@ -174,6 +174,15 @@ it('a role that may only write can set a key with an expiry', async () => {
   await expect(writer.set('in/a', 'y', 'EX', 1, 'GET')).rejects.toThrow('NOPERM');
 });
 
+it('CONFIG SET accepts a time for scripts up to the limit of the node', async () => {
+  const redis = (await start(1, { stepTimeoutMs: 12_000 })).connect(1);
+  for (const name of ['lua-time-limit', 'busy-reply-threshold']) {
+    for (const ms of [12_000, 5_000]) expect(await redis.config('SET', name, ms)).toBe('OK');
+    await expect(redis.config('SET', name, 12_001)).rejects.toThrow('--step-timeout-ms');
+    expect(await redis.config('GET', name)).toEqual([name, '12000']);
+  }
+});
+
 it('a token hears only of keys that it may read, and nothing after it is revoked', async () => {
   const { client, connect } = await start(1, { adminToken });
   await client.access.setRole('reader', { read: ['public/'] });

@@ -81,7 +81,7 @@ it.each(['stops', 'is killed', 'hangs', 'is cut off', 'is removed'])(
 );
 
 it.each(['waits', 'transfers'])(
-  'ioredis before 6.1 hears of a crash late, once and in order, if the operator %s',
+  'every client hears of a crash late, once and in order, if the operator %s',
   async (action) => {
     const started = await startRedisCluster(3);
     const { cluster } = started;
@@ -93,23 +93,22 @@ it.each(['waits', 'transfers'])(
     cluster.killNode(1);
     const [master = 0] = await mastersAt(started, 3);
     const [reconnected] = await listen('5.11.1');
-    await world.sleep(2_000);
+    await world.sleep(500);
     const all = [switched(1, master)];
-    expect(mended).toEqual([all, all, all]);
-    expect(old).toEqual([[], [], []]);
+    expect([...old, ...mended].flat()).toEqual([]);
     if (action === 'transfers') {
       const other = master === 2 ? 3 : 2;
       await cluster.client.transferLeadership(other);
       all.push(switched(master, other));
     }
-    await world.sleep(4_000);
+    await world.sleep(600);
     for (const heard of [...old, ...mended]) expect(heard).toEqual(all);
     expect(reconnected).toEqual(all.slice(1));
   },
 );
 
 it.each(['hangs', 'is cut off', 'hands over'])(
-  'ioredis before 6.1 hears at once of a master that %s, whose connections stay open',
+  'a client hears at once of a master that %s, whose connections stay open',
   async (change) => {
     const started = await startRedisCluster(3);
     const { cluster } = started;
@@ -172,3 +171,16 @@ it.each(['stopNode', 'killNode', 'partition'] as const)(
     await failAndReturn(2);
   },
 );
+
+it('SENTINEL MASTERS lists the names that are set, and those that clients have used', async () => {
+  const started = await startRedisCluster(3, { redisMasterNames: ['mymaster'] });
+  const namesAt = async (id: number) =>
+    ((await started.connect(id).call('SENTINEL', 'MASTERS')) as string[][]).map(([, name]) => name);
+  expect(await namesAt(2)).toEqual(['dle', 'mymaster']);
+  await started.redis.call('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', 'used');
+  expect(await namesAt(3)).toEqual(['dle', 'mymaster', 'used']);
+  const heard = await listenAt(started, 3);
+  await started.cluster.client.transferLeadership(2);
+  await world.sleep(1_000);
+  expect(heard).toContain(switched(1, 2).replace('dle', 'mymaster'));
+});

@@ -6,17 +6,21 @@ import { comparedWatch } from '@dle/client/testing';
 import { randomBelow, SeededRandom } from '@dle/common';
 import { rounds } from '@dle/common/testing';
 import { NEWEST_LEVEL } from '@dle/protocol';
-import { expect, it, onTestFinished } from 'vitest';
-import { createNode, type DleNode } from '../../src/index.js';
+import { Redis } from 'ioredis';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { createNode, type DleNode, type NodeOptions } from '../../src/index.js';
 import { createClusterOfLevel, freePorts } from '../../src/testing/index.js';
 
 /** Starts a single node in a cluster of this level. */
-async function startAt(level: number): Promise<{ node: DleNode; client: Client }> {
+async function startAt(
+  level: number,
+  options: NodeOptions = {},
+): Promise<{ node: DleNode; client: Client }> {
   const dataDir = mkdtempSync(join(tmpdir(), 'dle-level-'));
   onTestFinished(() => rmSync(dataDir, { recursive: true }));
   const [port] = (await freePorts(1)) as [number];
   await createClusterOfLevel(level, dataDir, port);
-  const node = await createNode({ id: 1, port, dataDir });
+  const node = await createNode({ id: 1, port, dataDir, ...options });
   const client = new Client(node.address);
   onTestFinished(async () => {
     await client.close();
@@ -119,4 +123,16 @@ it('a node does not start if its cluster needs a newer release', async () => {
     code: 'DLE_FORMAT',
     message: expect.stringContaining('start the node with a newer release'),
   });
+});
+
+it('pops get receipts only when the upgrade is finished', async () => {
+  const [redisPort] = (await freePorts(1)) as [number];
+  const { node, client } = await startAt(6, { redisPort, redisRedeliver: [''] });
+  const redis = new Redis(redisPort, '127.0.0.1');
+  onTestFinished(() => redis.disconnect());
+  await redis.rpush('jobs', 'a', 'b');
+  const added = vi.spyOn(node.internals.consensus!.replica.counts.receipts as Set<string>, 'add');
+  expect([await redis.lpop('jobs'), added.mock.calls.length]).toEqual(['a', 0]);
+  await client.finishUpgrade();
+  expect([await redis.lpop('jobs'), added.mock.calls.length]).toEqual(['b', 1]);
 });

@@ -1,4 +1,4 @@
-import type { Command, Step } from '../backend.js';
+import type { Command, Receipt, Step } from '../backend.js';
 import { detachMessages } from '../protocol/messages.js';
 import { stringsIn } from '../protocol/split-array.js';
 import { isWord } from '../protocol/words.js';
@@ -73,19 +73,37 @@ export function isPop({ commands, isTransaction }: Step): boolean {
   return !isTransaction && POPS.find(commands[0]![0]!) !== undefined;
 }
 
+/** How to undo a pop. */
+export interface Undo {
+  readonly words: Command;
+  /** The number of elements that the pop has taken. */
+  readonly elements: number;
+  /** The receipt of the pop, if that covers its key. */
+  readonly receipt: Receipt | undefined;
+}
+
+export function hasPrefix(key: Uint8Array, prefixes: readonly Uint8Array[]): boolean {
+  return prefixes.some((prefix) => prefix.every((byte, at) => key[at] === byte));
+}
+
 /**
- * Returns the command that puts back what a step has popped, or undefined if it has popped nothing.
- * `reply` may still have the notes of the backend attached.
+ * Returns how to put back what a step has popped, or undefined if it has popped nothing. `reply`
+ * may still have the notes of the backend attached.
  */
-export function giveBackOf(step: Step, reply: Uint8Array): Command | undefined {
+export function giveBackOf(step: Step, reply: Uint8Array): Undo | undefined {
   if (!isPop(step)) return undefined;
   const words = step.commands[0]!;
   const { namesKey, undo } = POPS.find(words[0]!)!;
   const detached = detachMessages(reply);
   const items = stringsIn(detached?.reply ?? reply);
   if (items.length === 0) return undefined;
-  const push = namesKey ? undo(items[0]!, items.slice(1), words) : undo(words[1]!, items, words);
+  const key = namesKey ? items.shift()! : words[1]!;
+  const push = undo(key, items, words);
   const expiresAt = detached?.notes.find(({ kind }) => kind === 'expiry')?.word ?? step.expiresAt;
-  if (expiresAt === undefined) return push;
-  return [...WITH_EXPIRY, push[1]!, expiresAt, push[0]!, ...push.slice(2)];
+  const { receipt } = step;
+  return {
+    words: expiresAt ? [...WITH_EXPIRY, key, expiresAt, push[0]!, ...push.slice(2)] : push,
+    elements: undo === addScored ? items.length / 2 : items.length,
+    receipt: receipt && hasPrefix(key, receipt.prefixes) ? receipt : undefined,
+  };
 }

@@ -26,6 +26,7 @@ import type { Pause } from './admin/pause.js';
 import type { CallSource, SlowLog } from './admin/slow-log.js';
 import type { CommandStats, Totals } from './admin/totals.js';
 import type { CommandKind, ConnectionMemory, PortHost } from './host.js';
+import { Deliveries } from './keys/deliveries.js';
 import type { FailedPops, Popper, Returns } from './keys/returns.js';
 import type { ScanCursors } from './keys/scan-cursors.js';
 import type { TransactionQueue } from './keys/transaction-queue.js';
@@ -198,6 +199,8 @@ export class PortClient implements Subscriber, Popper {
   readonly work: { runMs: number } = { runMs: 0 };
   /** Set by `CLIENT TRACKING ON`. */
   tracker: Tracker | undefined;
+  /** Set by the first pop that has a receipt. */
+  deliveries: Deliveries | undefined;
   /** The memory of the commands that are running, without the received bytes. */
   runningBytes = 0;
   /** The memory reserved for subscriptions, including those that the running command will add. */
@@ -350,7 +353,10 @@ export class PortClient implements Subscriber, Popper {
     steps: readonly Step[],
     caller: Caller,
     outcome: FailedPops['outcome'],
-  ): Promise<void> => this.port.returns.add(this, { steps, caller, outcome });
+  ): Promise<void> => {
+    if (!(outcome instanceof Promise)) this.deliveries?.abandon(outcome);
+    return this.port.returns.add(this, { steps, caller, outcome });
+  };
 
   whenAnswered(): Promise<void> | undefined {
     return this.link.whenAnswered();
@@ -391,11 +397,12 @@ export class PortClient implements Subscriber, Popper {
   ): QueuedCall | undefined {
     const { protocol, caller, tracker } = this;
     const { monitors, backend, pause } = this.port;
+    this.deliveries?.confirm();
     // The steps are inspected now, because they have left the CPU cache when the replies arrive.
     let isPlain = tracker === undefined;
     for (const step of steps) {
       const pops = isPop(step);
-      if (pops) step.popNumber = ++this.#pops;
+      if (pops) this.#beginPop(step);
       // The flags in `reports` are set only if the leader is new enough to know them.
       if (pops && backend.supportsLevel5) step.reports = REPORTS_EXPIRY;
       else if (monitors.isOn && backend.supportsLevel5 && hasScript(step))
@@ -411,6 +418,7 @@ export class PortClient implements Subscriber, Popper {
       }
       listener.ran?.(call, replies, rest);
       listener.passed?.(call, replies.length);
+      this.deliveries?.answered(steps, replies);
       listener.done(call, replies);
     };
     const refusal = this.link.refusal();
@@ -418,6 +426,15 @@ export class PortClient implements Subscriber, Popper {
     assert(after === undefined, 'a call is refused only when the earlier calls are answered');
     answered(steps.map(() => refusal));
     return undefined;
+  }
+
+  #beginPop(step: Step): void {
+    const { backend, clock } = this.port;
+    const { receipts } = backend;
+    step.popNumber = ++this.#pops;
+    if (receipts === undefined) return;
+    step.receipt = receipts.open(step);
+    if (step.receipt !== undefined) this.deliveries ??= new Deliveries(receipts, clock);
   }
 
   /** Ends a call with watches, flushes, messages, notes or slices. */
@@ -436,6 +453,7 @@ export class PortClient implements Subscriber, Popper {
     listener.ran?.(call, replies, rest);
     const notes: StepNote[] = [];
     const pass = (bare: readonly Uint8Array[]): void => {
+      this.deliveries?.answered(steps, bare);
       // The slices are joined if the client has turned replies off: only a whole reply can be
       // skipped.
       if (rest === undefined || this.replyMode === 'on') listener.done(call, bare, rest);

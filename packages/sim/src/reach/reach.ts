@@ -2,6 +2,7 @@ import { matchingSeeds, type SeedFilter } from '../seed-filter.js';
 import { runSeed, type SeedReport } from '../seed-report.js';
 import type { SimulationOptions } from '../simulation.js';
 import { runQueue } from '../workloads/queue-run.js';
+import { runRedelivery } from '../workloads/redelivery-run.js';
 import { MESSAGE_KINDS, noteKinds } from './message-kinds.js';
 import { reasonFor } from './reasons.js';
 import type { SourceFiles } from './source-files.js';
@@ -36,6 +37,8 @@ export class Reach {
    */
   async search(first: number, count: number, print: (line: string) => void): Promise<string[]> {
     await runQueue(first);
+    // This seed restarts all nodes, so the leader asks the others for their receipts.
+    await runRedelivery(3, (socket) => noteKinds(socket, this.#kinds));
     for (let done = 0, seed = first; ; done++, seed++) {
       const kinds = MESSAGE_KINDS.filter((kind) => !this.#kinds.has(kind));
       const left = [...kinds, ...(await this.#files.unreached())];

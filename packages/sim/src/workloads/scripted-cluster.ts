@@ -2,6 +2,7 @@ import { Client } from '@dle/client';
 import { silentLogger } from '@dle/common';
 import { sleep } from '@dle/common/internal';
 import { Dice } from '@dle/common/testing';
+import type { NodeOptions } from '@dle/server';
 import { isolated, type Life } from '@dle/virtual';
 import { Coverage } from '../checks/coverage.js';
 import { RunHistory } from '../checks/run-history.js';
@@ -20,9 +21,18 @@ export class ScriptedCluster extends SimCluster {
   /** The process of the script. */
   readonly life: Life = this.makeLife();
 
-  constructor(seed: number, changes: Partial<Plan>) {
+  constructor(
+    seed: number,
+    changes: Partial<Plan>,
+    settings: Pick<NodeOptions, 'redisRedeliver'> = {},
+  ) {
     const plan = planOf(seed, true);
-    const options = { ...plan.options, electionTimeoutMs: 1_000, heartbeatIntervalMs: 200 };
+    const options = {
+      ...plan.options,
+      ...settings,
+      electionTimeoutMs: 1_000,
+      heartbeatIntervalMs: 200,
+    };
     const tuning = { ...plan.tuning, core: { ...plan.tuning.core, diskTimeoutMs: 10_000 } };
     const parts = { runHistory: new RunHistory(undefined), coverage: new Coverage() };
     super(

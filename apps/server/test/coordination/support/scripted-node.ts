@@ -397,6 +397,8 @@ export class ScriptedNode {
       stepLimits: DEFAULT_STEP_LIMITS,
       failed,
       slowLog: new SlowLog(1),
+      metrics: { returnedElements: 0 },
+      leaderTasks: [],
       observed: new ObservedKeys({
         clock,
         turns,

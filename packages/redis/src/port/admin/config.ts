@@ -24,6 +24,8 @@ const LOWEST: Readonly<Record<string, number>> = {
   [SLOW_CALLS]: 0,
   [TRACKED_KEYS]: 0,
 };
+/** In Redis, this time stops no script. So a value up to the node's limit needs no change. */
+const SCRIPT_TIMES = ['busy-reply-threshold', 'lua-time-limit'];
 const NO_FILE = errorMessage('ERR The server is running without a config file');
 const NO_INTEGER = "argument couldn't be parsed into an integer";
 const UNKNOWN_FLAG = "Invalid event class character. Use 'Ag$lshzxeKEtmdn'.";
@@ -67,7 +69,8 @@ function settingsOf({
   slowLog,
   tracking,
 }: PortState): Readonly<Record<string, string>> {
-  const { eventFlags, limits } = backend;
+  const { eventFlags, limits, stepTimeoutMs } = backend;
+  const ofScripts = stepTimeoutMs === undefined ? [] : SCRIPT_TIMES;
   const ofEncodings = Object.entries(ENCODINGS).flatMap(([name, first]) =>
     [name, name.replace(/^(hash|list|zset)-max-listpack/, '$1-max-ziplist')].map((alias) => [
       alias,
@@ -76,6 +79,7 @@ function settingsOf({
   );
   return {
     ...Object.fromEntries(ofEncodings),
+    ...Object.fromEntries(ofScripts.map((name) => [name, `${stepTimeoutMs}`])),
     appendfsync: 'always',
     appendonly: 'yes',
     'cluster-enabled': 'no',
@@ -144,6 +148,15 @@ function changeSettings(words: Command, client: PortClient): Answer {
       if (Number.isNaN(number)) return failed(name, NO_INTEGER);
       if (number < LOWEST[name]!) return failed(name, `argument must be at least ${LOWEST[name]}`);
       numbers.set(name, number);
+    } else if (SCRIPT_TIMES.includes(name)) {
+      const ms = parseInteger(words[at + 1]!);
+      if (Number.isNaN(ms)) return failed(name, NO_INTEGER);
+      if (ms < 0 || ms > backend.stepTimeoutMs!) {
+        return failed(
+          name,
+          `argument must be between 0 and ${settings[name]} inclusive. For more, raise --step-timeout-ms`,
+        );
+      }
     } else if (name === EVENTS) {
       const normalized = normalizeFlags(value);
       if (normalized === undefined) return failed(name, UNKNOWN_FLAG);

@@ -244,6 +244,7 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
   finish(): Promise<void> {
     return this.#end.begin(() => {
       this.client.isLeaving = true;
+      this.client.deliveries?.confirm();
       this.client.waiter?.interrupt(EMPTY_BYTES);
       if (!this.#isBusy && (!this.#isRunning() || !this.#socket.writable)) this.#end.complete();
     });
@@ -402,6 +403,7 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
       return;
     }
     this.#pipeline.close();
+    this.client.deliveries?.abandon();
     this.client.reset();
     this.memory.close();
   }

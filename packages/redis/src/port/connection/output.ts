@@ -24,7 +24,7 @@ export class Output {
   delay: Promise<void> | undefined;
   readonly #socket: PortSocket;
   readonly #totals: Totals;
-  readonly #taken: () => void;
+  readonly #taken: (error?: unknown) => void;
   readonly #grown: () => void;
   #writes = 0;
   /** The unsent bytes of shared messages that are charged to other connections. */
@@ -32,6 +32,9 @@ export class Output {
   /** The writes that the last call of `delayUntil` holds back. */
   #delayed: Uint8Array[] | undefined;
   #delayedBytes = 0;
+  /** The bytes of all calls of `socket.write`, and the callbacks of `whenSent` with their ends. */
+  #writtenBytes = 0;
+  #awaiting: { readonly end: number; readonly sent: () => void }[] | undefined;
 
   /**
    * `taken` is called whenever the operating system has accepted bytes, and `grown` when `bytes`
@@ -41,7 +44,8 @@ export class Output {
     this.#totals = totals;
     this.#grown = grown;
     this.#socket = socket;
-    this.#taken = () => {
+    this.#taken = (error) => {
+      if (this.#awaiting !== undefined && !error && !socket.destroyed) this.#reportSent();
       if (this.#writes > 0) this.#writes--;
       taken();
     };
@@ -87,7 +91,22 @@ export class Output {
     return this.#socket.writableLength === 0 ? 0 : this.#writes;
   }
 
+  /** Calls `sent` when the operating system has accepted all writes so far. It may never do so. */
+  whenSent(sent: () => void): void {
+    if (!this.#socket.writable) return;
+    this.#awaiting ??= [];
+    this.#awaiting.push({ end: this.#writtenBytes + this.#delayedBytes, sent });
+    this.#reportSent();
+  }
+
+  #reportSent(): void {
+    const awaiting = this.#awaiting!;
+    const sentBytes = this.#writtenBytes - this.#socket.writableLength;
+    while (awaiting.length > 0 && awaiting[0]!.end <= sentBytes) awaiting.shift()!.sent();
+  }
+
   write(bytes: Uint8Array): void {
+    this.#writtenBytes += bytes.length;
     this.#writes++;
     this.#socket.write(bytes, this.#taken);
   }
@@ -113,13 +132,14 @@ export class Output {
     else this.#sharedBytes += message.length;
     senders.add(this);
     this.#writes++;
-    this.#socket.write(message, () => {
+    this.#writtenBytes += message.length;
+    this.#socket.write(message, (error?: unknown) => {
       const [first, second] = senders;
       senders.delete(this);
       const changed = first === this ? second : this;
       if (changed !== undefined) changed.#sharedBytes -= message.length;
       if (changed !== undefined && changed !== this) changed.#grown();
-      this.#taken();
+      this.#taken(error);
     });
   }
 

@@ -47,7 +47,16 @@ export class ReplyWriter {
     if (held !== undefined && client.tracker !== undefined) {
       this.#output.writeAll([...unsent, ...held.messages.splice(0)]);
     } else this.#output.writeAll(unsent);
+    if (client.deliveries?.isAwaiting) this.#follow(replies);
     if (held !== undefined) this.releaseMessages();
+  }
+
+  #follow(replies: readonly Uint8Array[]): void {
+    const client = this.#client;
+    this.#output.whenSent(() => {
+      client.deliveries!.sent(replies);
+      if (client.isLeaving) client.deliveries!.confirm();
+    });
   }
 
   /** To be called before the `write` whose last reply goes on with `rest`. */

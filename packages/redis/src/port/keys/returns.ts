@@ -1,7 +1,7 @@
 import type { Clock } from '@dle/common';
 import { latin1, sleep } from '@dle/common/internal';
 import type { Backend, Caller, RunOptions, Step } from '../../backend.js';
-import { giveBackOf } from '../../commands/give-back.js';
+import { giveBackOf, isPop } from '../../commands/give-back.js';
 import { isRetryableReply } from '../../protocol/errors.js';
 import { isError } from '../../protocol/replies.js';
 
@@ -81,7 +81,7 @@ export class Returns {
     const pops: Pop[] = [];
     for (const { steps, caller, outcome } of all) {
       const replies = await outcome;
-      if (replies === undefined)
+      if (replies === undefined && steps.some((one) => isPop(one) && !one.receipt?.prefixes.length))
         client.logLoss('no leader has told in time whether the pop has run');
       for (const [at, reply] of replies?.entries() ?? []) {
         pops.push({ step: steps[at]!, caller, reply });
@@ -102,10 +102,18 @@ export class Returns {
   }
 
   async #giveBack(client: Popper, { step: pop, caller, reply: taken }: Pop): Promise<void> {
-    const words = giveBackOf(pop, taken);
-    if (words === undefined) return;
+    const undo = giveBackOf(pop, taken);
+    if (undo === undefined) return;
+    const { words, receipt } = undo;
     const { database } = pop;
-    const step = { commands: [words], isTransaction: false, watches: [], database, isReturn: true };
+    const step = {
+      commands: [words],
+      isTransaction: false,
+      watches: [],
+      database,
+      isReturn: true,
+      receipt,
+    };
     let reply = await this.#run(step, caller);
     // If the client has lost its permission, the node puts the element back in its own name.
     const { ownCaller } = this.#backend;
@@ -113,7 +121,8 @@ export class Returns {
     if (isFull(reply)) {
       reply = await this.#run({ ...step, usesReserve: true }, ownCaller ?? caller);
     }
-    if (isError(reply)) client.logLoss(latin1(reply.subarray(1, -2)));
+    // The backend itself takes care of a receipt that is left.
+    if (isError(reply) && receipt === undefined) client.logLoss(latin1(reply.subarray(1, -2)));
   }
 
   async #run(step: Step, caller: Caller): Promise<Uint8Array> {

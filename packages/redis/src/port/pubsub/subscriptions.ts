@@ -33,16 +33,10 @@ const KEYEVENT = Array.from({ length: DATABASES }, (_, at) => Buffer.from(`__key
 /** A receiver of messages. */
 export interface Subscriber {
   readonly protocol: Protocol;
-  /** What the client has said about itself with `CLIENT SETINFO`. */
-  readonly libraryName?: string;
-  readonly libraryVersion?: string;
   readonly push: (message: Uint8Array) => void;
   /** Whether it may still get messages, and hear of `key`. */
   mayRead(key?: Uint8Array, database?: number): boolean;
 }
-
-/** Chooses the subscribers that get a message. */
-export type Audience = (subscriber: Subscriber) => boolean;
 
 interface Topic {
   readonly bytes: Uint8Array;
@@ -87,7 +81,6 @@ interface Delivery {
   readonly last: number;
   /** The change of a key, if the message is a keyspace event. */
   readonly change: KeyChange | undefined;
-  readonly audience?: Audience | undefined;
 }
 
 /** All subscriptions at a port, and the delivery of messages to them within the time budget. */
@@ -119,6 +112,11 @@ export class Subscriptions {
     return this.channels.count === 0 && this.patterns.count === 0 && this.shardChannels.count === 0;
   }
 
+  /** The number of the newest subscription. See `Delivery.last`. */
+  get lastNumber(): number {
+    return this.#lastNumber;
+  }
+
   add(kind: Kind, name: string, subscriber: Subscriber): void {
     this[kind].add(name, subscriber, ++this.#lastNumber);
   }
@@ -138,10 +136,10 @@ export class Subscriptions {
     channel: Uint8Array,
     message: Uint8Array,
     isSharded: boolean,
-    audience?: Audience,
+    last: number = this.#lastNumber,
   ): number | Promise<number> {
     if (this.isEmpty) return 0;
-    const delivery = { channel, message, last: this.#lastNumber, change: undefined, audience };
+    const delivery = { channel, message, last, change: undefined };
     return this.#messages.run(isSharded ? this.#deliverSharded(delivery) : this.#deliver(delivery));
   }
 
@@ -216,7 +214,7 @@ export class Subscriptions {
   }
 
   *#send({ since }: Topic, head: readonly Uint8Array[], delivery: Delivery): Sliced<number> {
-    const { channel, message, last, change, audience } = delivery;
+    const { channel, message, last, change } = delivery;
     const items = [...head, bulkReply(channel), bulkReply(message)];
     const encoded: Partial<Record<Protocol, Uint8Array>> = {};
     let count = 0;
@@ -224,8 +222,7 @@ export class Subscriptions {
     for (const [subscriber, number] of since) {
       if (number > last) break;
       const isOld = change !== undefined && change.revision <= this.eventsAfter.get(subscriber)!;
-      const isMeant = !isOld && (audience === undefined || audience(subscriber));
-      if (isMeant && subscriber.mayRead(change?.key, change && (change.database ?? 0))) {
+      if (!isOld && subscriber.mayRead(change?.key, change && (change.database ?? 0))) {
         const { protocol, push } = subscriber;
         count++;
         encoded[protocol] ??= pushReply(items, protocol);

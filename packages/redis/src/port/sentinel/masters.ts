@@ -27,6 +27,11 @@ export class Masters {
     return this.#announced;
   }
 
+  /** Returns the names that are set for the master, and those under which clients have asked. */
+  namesOf(master: Master): ReadonlySet<string> {
+    return new Set([...this.#backend.masterNames, ...master.names, ...this.#names]);
+  }
+
   /** Returns the master for a client that calls it `name`. A node that is cut off knows none. */
   async find(name: string): Promise<Master | undefined> {
     if (this.isStopping || this.#backend.isCutOff) return undefined;
@@ -56,7 +61,7 @@ export class Masters {
     const { own, others, silent } = backend.endpoints();
     const serving = [own, ...others].filter(({ isFailing }) => !isFailing).map(addressOf);
     const sent: unknown[] = [];
-    const names = new Set([...master.names, ...this.#names]);
+    const names = this.namesOf(master);
     const publish = (event: string, textOf: (name: string) => string): void => {
       for (const name of names) sent.push(this.#events.publish(event, textOf(name)));
     };

@@ -1,6 +1,6 @@
 import { isDleError } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
-import type { Endpoint, Protocol } from '../../backend.js';
+import type { Endpoint, Master, Protocol } from '../../backend.js';
 import { CommandTable } from '../../commands/table.js';
 import { SYNTAX_ERROR } from '../../protocol/errors.js';
 import {
@@ -27,14 +27,17 @@ export const SENTINEL_COMMAND: PortCommand = {
       if (master === undefined) return abortedReply(client.protocol);
       return arrayReply([textReply(master.host), textReply(`${master.port}`)]);
     }),
-    portCommand(
-      'master',
-      3,
-      (words, client) => async () => (await describeMaster(latin1(words[2]!), client)) ?? NO_MASTER,
-    ),
+    portCommand('master', 3, (words, client) => async () => {
+      const name = latin1(words[2]!);
+      const master = await client.port.masters.find(name);
+      return master === undefined ? NO_MASTER : describeMaster(master, name, client);
+    }),
     portCommand('masters', 2, (_words, client) => async () => {
-      const master = await describeMaster(DEFAULT_NAME, client);
-      return master === undefined ? EMPTY_ARRAY : arrayReply([master]);
+      const { masters } = client.port;
+      const master = await masters.find(DEFAULT_NAME);
+      if (master === undefined) return EMPTY_ARRAY;
+      const names = new Set([DEFAULT_NAME, ...masters.namesOf(master)]);
+      return arrayReply([...names].map((name) => describeMaster(master, name, client)));
     }),
     portCommand('sentinels', 3, (_words, { port, protocol }) => {
       const { others } = port.backend.endpoints();
@@ -56,9 +59,7 @@ export const SENTINEL_COMMAND: PortCommand = {
   ]),
 };
 
-async function describeMaster(name: string, client: PortClient): Promise<Uint8Array | undefined> {
-  const master = await client.port.masters.find(name);
-  if (master === undefined) return undefined;
+function describeMaster(master: Master, name: string, client: PortClient): Uint8Array {
   const { others } = client.port.backend.endpoints();
   const facts = {
     flags: 'master',

@@ -1,0 +1,16 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, it, onTestFinished } from 'vitest';
+import { membersOf, resolveLayout, saveLayout } from '../src/up/layout.js';
+
+it('dle up keeps the prefixes of --redis-redeliver for as long as it has Redis ports', () => {
+  const folder = mkdtempSync(join(tmpdir(), 'dle-layout-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const redisRedeliver = ['queue:'];
+  expect(() => resolveLayout(folder, { redisRedeliver }, false)).toThrow('needs --redis-port');
+  saveLayout(folder, resolveLayout(folder, { redisPort: 6_379, redisRedeliver }, false));
+  expect(membersOf(folder, resolveLayout(folder, {}, true))[2]).toMatchObject({ redisRedeliver });
+  expect(() => resolveLayout(folder, { redisRedeliver: ['x'] }, true)).toThrow('cannot change');
+  expect(resolveLayout(folder, { redisPort: 0 }, false).redisRedeliver).toBeUndefined();
+});

@@ -1,0 +1,123 @@
+import type { Clock, Logger } from '@dle/common';
+import { latin1, type TimeBudget, whenTime } from '@dle/common/internal';
+import type { Step } from '@dle/redis';
+import { failureOf, isError } from '@dle/redis/internal';
+import { askMember } from '../consensus/operator-choice.js';
+import type { Consensus } from '../consensus/raft-runner.js';
+import { readReceipt } from '../redis-steps/receipts.js';
+import { type Commands, HELD } from './commands.js';
+import { originOf } from './own-receipts.js';
+
+/**
+ * A node counts as lost if it has not answered for its receipts in so many reviews, which take five
+ * seconds. Unlike a clock, their number leaves out the time in which the leader was blocked.
+ */
+const LOST_REVIEWS = 10;
+/** In place of a number of reviews: the node has said that it does not hold the receipt. */
+const DISOWNED = Number.POSITIVE_INFINITY;
+/** So many receipts are asked for or put back together. */
+const AT_ONCE = 256;
+
+export interface RedeliveryComponents {
+  readonly clock: Clock;
+  readonly turns: TimeBudget;
+  readonly logger: Logger;
+  readonly commands: Pick<Commands, 'settleReceipts' | 'heldAmong'>;
+  readonly consensus: () => Consensus | undefined;
+}
+
+/**
+ * Lets the leader put back the elements of the receipts that no node holds. It asks a node only for
+ * those that two reviews have seen, and a healthy node confirms a receipt sooner.
+ */
+export class Redelivery {
+  readonly #components: RedeliveryComponents;
+  /** For each receipt, the number of reviews since it was first seen, or last said to be held. */
+  #reviews = new Map<string, number>();
+  #term = 0;
+  #isReturning = false;
+
+  constructor(components: RedeliveryComponents) {
+    this.#components = components;
+  }
+
+  /** To be called at each review of a leader. Rejects if the store cannot be read. */
+  async review(): Promise<void> {
+    const consensus = this.#components.consensus();
+    if (consensus === undefined) return;
+    const { raft, replica, transport } = consensus;
+    const before = raft.core.term === this.#term ? this.#reviews : undefined;
+    this.#term = raft.core.term;
+    this.#reviews = new Map();
+    const byNode = new Map<number, string[]>();
+    for (const id of replica.counts.receipts) {
+      const { node } = originOf(id);
+      this.#reviews.set(id, transport.peer(node)?.isBusy ? 0 : (before?.get(id) ?? -1) + 1);
+      if (!byNode.has(node)) byNode.set(node, []);
+      byNode.get(node)!.push(id);
+    }
+    const lost = [...byNode].flatMap(([node, ids]) => this.#lostAmong(consensus, node, ids));
+    if (lost.length === 0 || this.#isReturning) return;
+    this.#isReturning = true;
+    try {
+      // After a failure, the next review or the next leader finds the receipts that are left.
+      await this.#putBack(await this.#read(consensus, lost)).catch(() => {});
+    } finally {
+      this.#isReturning = false;
+    }
+  }
+
+  /** Returns the receipts of a node whose elements go back now, and asks it about the others. */
+  #lostAmong(consensus: Consensus, node: number, ids: readonly string[]): readonly string[] {
+    const reviewsOf = (id: string): number => this.#reviews.get(id)!;
+    const disowned = ids.filter((id) => reviewsOf(id) === DISOWNED);
+    const doubted = ids.filter((id) => reviewsOf(id) > 0 && reviewsOf(id) !== DISOWNED);
+    const isLost = doubted.some((id) => reviewsOf(id) >= LOST_REVIEWS);
+    for (let at = 0; at < doubted.length; at += AT_ONCE)
+      void this.#ask(consensus, node, doubted.slice(at, at + AT_ONCE));
+    // All pops of a lost node go back together, which keeps their order.
+    return isLost ? disowned.concat(doubted) : disowned;
+  }
+
+  async #ask(consensus: Consensus, node: number, ids: readonly string[]): Promise<void> {
+    const { raft, transport } = consensus;
+    const ask = (): Promise<unknown> =>
+      askMember(consensus, transport.peer(node), { op: HELD, ids }).then(
+        ({ held }) => held,
+        () => undefined,
+      );
+    const held = node === raft.core.id ? this.#components.commands.heldAmong(ids) : await ask();
+    if (!Array.isArray(held)) return;
+    for (const [at, id] of ids.entries()) this.#reviews.set(id, held[at] ? 0 : DISOWNED);
+  }
+
+  /** Returns the steps that undo the pops, the last pop first, so that a list regains its order. */
+  async #read({ replica, coordinator }: Consensus, ids: readonly string[]): Promise<Step[]> {
+    const pops = [];
+    for (const id of ids) {
+      await new Promise<void>((resolve) => whenTime(this.#components, resolve));
+      const pop = await coordinator.read(
+        () => {},
+        (disk) => disk.attempt(() => readReceipt(replica.state, id)),
+      );
+      if (pop !== undefined) pops.push({ ...pop, ...originOf(id) });
+    }
+    pops.sort((one, other) => other.index - one.index || other.place - one.place);
+    return pops.map(({ step }) => step);
+  }
+
+  async #putBack(steps: Step[]): Promise<void> {
+    const { commands, logger, consensus } = this.#components;
+    while (steps.length > 0 && consensus()?.raft.isLeader) {
+      const { replies } = await commands.settleReceipts(steps.slice(0, AT_ONCE), []);
+      for (const [at, { receipt }] of steps.splice(0, replies.length).entries()) {
+        const reply = replies[at]!;
+        if (failureOf(reply)?.code === 'DLE_DISK_FULL') return;
+        if (!isError(reply)) continue;
+        await commands.settleReceipts([], [receipt!.id]);
+        const why = latin1(reply.subarray(1, -2));
+        logger.warn({}, `the elements of an undelivered pop could not be put back: ${why}`);
+      }
+    }
+  }
+}

@@ -1,0 +1,88 @@
+import { concatBytes } from '@dle/common';
+import { decodeSteps, encodeSteps, type Step } from '@dle/redis';
+import { giveBackOf, isError, isPop } from '@dle/redis/internal';
+import type { StoredValue } from '@dle/storage';
+import type { EntryDraft } from '../state/batch.js';
+import type { LatestState } from '../state/latest-state.js';
+import { decodeNumber, encodeNumber, receiptKey } from '../state/system-keys.js';
+
+/*
+ * A **receipt** holds the step that undoes a pop. The entry of the pop writes it. It is deleted
+ * when the client has the reply, or by the entry that runs that step, which can so run only once.
+ */
+
+/** A receipt has records of this size, and then a shorter one. */
+const PART_BYTES = 6 * 1024 * 1024;
+const COUNT_BYTES = 8;
+
+/** Whether the step would put back elements that are delivered, or are back already. */
+export function isSettled(step: Step, state: LatestState): boolean {
+  return step.receipt !== undefined && !isPop(step) && !state.has(receiptKey(step.receipt.id, 0));
+}
+
+/**
+ * Writes the receipts of the pops among the steps that have run, and deletes those of the steps
+ * that undo one. Returns how many elements these have put back.
+ *
+ * @throws DleError `DLE_LIMIT`
+ */
+export function writeReceipts(
+  draft: EntryDraft,
+  state: LatestState,
+  steps: readonly Step[],
+  replies: readonly Uint8Array[],
+): number {
+  let returned = 0;
+  for (const [at, reply] of replies.entries()) {
+    const step = steps[at]!;
+    if (step.receipt === undefined || isError(reply)) continue;
+    if (isPop(step)) putReceipt(draft, step, reply);
+    else returned += deleteReceipt(draft, state, step.receipt.id);
+  }
+  return returned;
+}
+
+function putReceipt(draft: EntryDraft, pop: Step, reply: Uint8Array): void {
+  const undo = giveBackOf(pop, reply);
+  if (undo?.receipt === undefined) return;
+  const step = {
+    commands: [undo.words],
+    isTransaction: false,
+    watches: [],
+    database: pop.database,
+  };
+  const bytes = concatBytes([encodeNumber(undo.elements), encodeSteps([step])]);
+  for (let part = 0; part * PART_BYTES <= bytes.length; part++) {
+    const value = bytes.subarray(part * PART_BYTES, (part + 1) * PART_BYTES);
+    // A full disk accepts the receipt, because workers free space by their pops.
+    draft.putFreeing(receiptKey(undo.receipt.id, part), value);
+  }
+}
+
+/** Deletes a receipt if it exists. Returns the number of its elements. */
+export function deleteReceipt(draft: EntryDraft, state: LatestState, id: string): number {
+  const parts = partsOf(state, id);
+  for (const part of parts.keys()) draft.delete(receiptKey(id, part));
+  return parts.length === 0 ? 0 : decodeNumber(parts[0]!.value);
+}
+
+/** Returns the step that undoes the pop, and the index of the pop. */
+export function readReceipt(
+  state: Pick<LatestState, 'read'>,
+  id: string,
+): { readonly step: Step; readonly index: number } | undefined {
+  const parts = partsOf(state, id);
+  if (parts.length === 0) return undefined;
+  const [step] = decodeSteps(concatBytes(parts.map(({ value }) => value)).subarray(COUNT_BYTES));
+  const receipt = { id, prefixes: [] };
+  return { step: { ...step!, usesReserve: true, receipt }, index: parts[0]!.index };
+}
+
+function partsOf(state: Pick<LatestState, 'read'>, id: string): StoredValue[] {
+  const parts: StoredValue[] = [];
+  for (;;) {
+    const part = state.read(receiptKey(id, parts.length));
+    if (part !== undefined) parts.push(part);
+    if (part?.value.length !== PART_BYTES) return parts;
+  }
+}

@@ -1,0 +1,207 @@
+/** The simulator checks both bounds under load. These tests aim at single moments. */
+import { onVirtualTime, world } from '@dle/virtual/testing';
+import { describe, expect, it } from 'vitest';
+import type { ClusterOptions, VirtualCluster } from '../support/virtual-cluster.js';
+import { RawConnection } from './raw-connection.js';
+import { interceptSteps, type RedisCluster, startRedisCluster } from './redis-cluster.js';
+
+onVirtualTime();
+
+const LONG = { tags: 'long' };
+const JOBS = ['a', 'b', 'c', 'd'];
+
+async function start(options: ClusterOptions = {}, size = 3): Promise<RedisCluster> {
+  const started = await startRedisCluster(size, { redisRedeliver: ['other', 'jobs'], ...options });
+  await started.redis.rpush('jobs', ...JOBS);
+  return started;
+}
+
+const consensusOf = (cluster: VirtualCluster, id: number) => cluster.node(id).internals.consensus!;
+const receiptsAt = (cluster: VirtualCluster, id: number): number =>
+  consensusOf(cluster, id).replica.counts.receipts.size;
+const returnedIn = ({ nodes }: VirtualCluster): number =>
+  nodes.reduce(
+    (sum, node) =>
+      sum + (node?.internals.consensus?.coordinator.writeParts.metrics.returnedElements ?? 0),
+    0,
+  );
+
+/** Sends commands, and causes the fault between their commit and their replies. */
+async function loseReplies(
+  worker: RawConnection,
+  commands: string[],
+  fault: () => void,
+): Promise<void> {
+  await new Promise<void>((resolve, reject) => {
+    const spy = interceptSteps((call, settle, run) =>
+      run(call, (...outcome) => {
+        if (outcome[0] !== undefined) return settle(...outcome);
+        spy.mockRestore();
+        fault();
+        void world.sleep(2_000).then(() => settle(...outcome));
+        resolve();
+      }),
+    );
+    worker.pipeline(commands);
+    world.clock.setTimer(() => reject(new Error(`no commit: ${worker.heard}`)), 10_000);
+  });
+}
+
+it('the pops of a master that crashes before their replies go back in their order', async () => {
+  const { cluster, connect } = await start();
+  const worker = await RawConnection.open(1, 'RPUSH plain x', 'EXPIRE jobs 1000');
+  const pops = ['LPOP jobs', 'BLPOP plain jobs 0', 'BRPOP none jobs 0', 'LPOP jobs 2'];
+  await loseReplies(worker, pops, () => cluster.killNode(1));
+  const redis = connect(await cluster.leader());
+  expect(await redis.exists('jobs')).toBe(0);
+  await world.sleep(6_000);
+  expect(await redis.lrange('jobs', 0, -1)).toEqual(JOBS);
+  expect(await redis.ttl('jobs')).toBeGreaterThan(900);
+  expect([await redis.exists('plain'), returnedIn(cluster)]).toEqual([0, 4]);
+});
+
+describe('with --redis-redeliver', LONG, () => {
+  it('a leader without a Redis port returns members, scores and databases', async () => {
+    const {
+      cluster,
+      connect,
+      redis: first,
+    } = await startRedisCluster(3, {}, (all, id) =>
+      all.startNode(id, id === 1 ? {} : { redisRedeliver: ['jobs'] }),
+    );
+    await first.ping();
+    await cluster.stopNode(1);
+    await cluster.startNode(1, { redisPort: undefined });
+    await world.sleep(2_000);
+    await cluster.client.transferLeadership(1);
+    const setup = ['HELLO 3', 'SELECT 3', 'ZADD jobs 0.1 a inf b', 'SADD jobs2 c'];
+    const worker = await RawConnection.open(2, ...setup);
+    await loseReplies(worker, ['ZPOPMAX jobs 2', 'SPOP jobs2 1'], () => cluster.killNode(2));
+    await world.sleep(6_000);
+    const redis = connect(3);
+    await redis.select(3);
+    expect(await redis.zmscore('jobs', 'a', 'b')).toEqual(['0.1', 'inf']);
+    expect([await redis.smembers('jobs2'), returnedIn(cluster)]).toEqual([['c'], 3]);
+  });
+
+  it.each([4_500, 8_000])('a cut of %d ms returns an element once', async (ms) => {
+    const { cluster, redis } = await start();
+    const worker = await RawConnection.open(2, 'INCR warm');
+    await loseReplies(worker, ['RPOP jobs'], () => cluster.partition(2));
+    await world.sleep(ms);
+    cluster.heal();
+    await world.sleep(10_000);
+    expect(worker.heard).toEqual([expect.stringContaining('DLE_OUTCOME_UNKNOWN')]);
+    expect([await redis.lrange('jobs', 0, -1), returnedIn(cluster)]).toEqual([JOBS, 1]);
+  });
+
+  it.each(['RPOP jobs', 'BRPOP jobs 0'])(
+    '%s of a client that gives up goes back once',
+    async (pop) => {
+      const { cluster, redis } = await start();
+      const worker = await RawConnection.open(2, 'INCR warm');
+      await loseReplies(worker, [pop], () => worker.close());
+      await world.sleep(2_200);
+      expect([await redis.lrange('jobs', 0, -1), receiptsAt(cluster, 1)]).toEqual([JOBS, 0]);
+    },
+  );
+
+  it('a pop that is larger than a record goes back, also with tokens', async () => {
+    const adminToken = 'the-token-of-the-administrator';
+    const { cluster, redis, connect } = await start({ adminToken }, 1);
+    for (const job of JOBS) await redis.rpush('jobs', job.repeat(2_500_000));
+    const worker = await RawConnection.open(1, `AUTH ${adminToken}`);
+    await loseReplies(worker, ['RPOP jobs 6'], () => cluster.killNode(1));
+    await cluster.startNode(1);
+    await world.sleep(3_000);
+    expect([await connect(1, adminToken).llen('jobs'), returnedIn(cluster)]).toEqual([8, 6]);
+  });
+
+  it('full disks accept pops, their confirmations and their return', async () => {
+    const { cluster, redis } = await start({ segmentSize: 2 ** 20 });
+    const [job, value] = ['j'.repeat(500), 'v'.repeat(100_000)];
+    await redis.rpush('jobs', job, job);
+    // Only a store of several segments has a reserve.
+    for (let at = 0; at < 40; at++) await redis.set(`value${at}`, value);
+    for (const { vfs } of cluster.disks) vfs.capacityBytes = vfs.usedBytes;
+    // The leadership moves on until all nodes have found their disks full.
+    for (let at = 0; at < 15; at++, await world.sleep(500))
+      await (await RawConnection.open(1)).send(`SET filler${at} ${value}`);
+    const [leader, [follower]] = [await cluster.leader(), await cluster.followers()];
+    const [reader, worker] = [await RawConnection.open(leader), await RawConnection.open(follower)];
+    expect(await reader.send(`SET filler ${value}`)).toMatch(/^-OOM/);
+    expect(await reader.send('RPOP jobs')).toBe(job);
+    await loseReplies(worker, ['RPOP jobs'], () => cluster.killNode(follower));
+    expect(await reader.send('LRANGE jobs 0 -1')).toEqual(JOBS);
+    await world.sleep(8_000);
+    expect(await reader.send('LRANGE jobs 0 -1')).toEqual([...JOBS, job]);
+    expect(receiptsAt(cluster, leader)).toBe(0);
+  });
+
+  it('a snapshot carries the receipts, and clients do not see them', async () => {
+    const { cluster, redis } = await start(
+      { maxLogBytes: 20_000, logRetentionBytes: 0, segmentSize: 16_384 },
+      5,
+    );
+    cluster.killNode(3);
+    await loseReplies(await RawConnection.open(2), ['RPOP jobs'], () => cluster.killNode(2));
+    const dumped: string[] = [];
+    for await (const { key } of cluster.client.dump()) dumped.push(`${Buffer.from(key)}`);
+    // A dump leaves out collections.
+    expect([dumped, await redis.keys('*'), await redis.dbsize()]).toEqual([[], ['jobs'], 1]);
+    for (let left = 40; left > 0; left--) await redis.set('filler', 'x'.repeat(5_000));
+    await world.sleep(1_000);
+    await cluster.startNode(3);
+    await world.sleep(2_000);
+    expect(cluster.logOf(3).some(({ message }) => message.includes('snapshot'))).toBe(true);
+    expect(receiptsAt(cluster, 3)).toBe(1);
+  });
+
+  it('a key of another type stays, and the leader logs the loss', async () => {
+    const { cluster, redis } = await start();
+    await loseReplies(await RawConnection.open(2), ['RPOP jobs'], () => cluster.killNode(2));
+    await redis.set('jobs', 'text');
+    await world.sleep(7_000);
+    expect([await redis.get('jobs'), receiptsAt(cluster, 1)]).toEqual(['text', 0]);
+    expect(cluster.logOf(1).filter(({ message }) => message.includes('WRONGTYPE'))).toHaveLength(1);
+  });
+
+  it('a task goes back that its worker could not store, although others kept writing', async () => {
+    const { cluster, redis, connect } = await start();
+    expect(await connect(1).brpop('jobs', 0)).toEqual(['jobs', 'd']);
+    await redis.incr('results');
+    cluster.killNode(1);
+    await world.sleep(8_000);
+    expect(await connect(2).lrange('jobs', 0, -1)).toEqual(JOBS);
+  });
+
+  it.each([1, 2])('a busy worker at node %d causes one entry for each pop', async (id) => {
+    const { cluster, redis } = await start();
+    await redis.rpush('jobs', ...Array<string>(100).fill('job'));
+    const worker = await RawConnection.open(id, 'INCR warm');
+    const { core } = consensusOf(cluster, 1).raft;
+    const before = core.lastIndex;
+    for (let left = 100; left > 0; left--, await world.sleep(20)) await worker.send('BRPOP jobs 0');
+    expect(core.lastIndex - before).toBe(100);
+    await world.sleep(10_000);
+    expect([core.lastIndex - before, receiptsAt(cluster, 1), returnedIn(cluster)]).toEqual([
+      101, 0, 0,
+    ]);
+  });
+
+  it('a stop of all nodes just after a pop repeats nothing', async () => {
+    const { cluster, redis, connect } = await start();
+    await redis.rpop('jobs');
+    await Promise.all([1, 2, 3].map((id) => cluster.stopNode(id)));
+    await Promise.all([1, 2, 3].map((id) => cluster.startNode(id)));
+    await world.sleep(8_000);
+    expect(await connect(2).llen('jobs')).toBe(3);
+  });
+});
+
+it('without the setting, a pop is at most once', LONG, async () => {
+  const { cluster, connect } = await start({ redisRedeliver: [] });
+  await loseReplies(await RawConnection.open(1), ['RPOP jobs'], () => cluster.killNode(1));
+  await world.sleep(12_000);
+  expect(await connect(2).llen('jobs')).toBe(3);
+});

@@ -1,0 +1,76 @@
+import type { Clock } from '@dle/common';
+import type { Backend, Receipt, Step } from '../../backend.js';
+import { isError, isNull } from '../../protocol/replies.js';
+
+/** A client that sends no further step has its reply after this time, in milliseconds. */
+const ARRIVAL_MS = 100;
+
+type Receipts = NonNullable<Backend['receipts']>;
+
+/**
+ * Follows the pops of one connection that have receipts, from their replies to the client.
+ *
+ * A reply counts as delivered when the operating system has accepted it, and the client has then
+ * sent its next step or had a moment for that. The first alone is too early: Celery stores a task
+ * under another key when it has got it, and drops the task if that write fails.
+ */
+export class Deliveries {
+  readonly #receipts: Receipts;
+  readonly #clock: Clock;
+  /** The receipts of the replies that the operating system has not accepted. */
+  readonly #unsent = new Map<Uint8Array, Receipt>();
+  readonly #sent: Receipt[] = [];
+  #cancelTimer: (() => void) | undefined;
+
+  constructor(receipts: Receipts, clock: Clock) {
+    this.#receipts = receipts;
+    this.#clock = clock;
+  }
+
+  /** To be called when a call has ended, with the very replies that will be written. */
+  answered(steps: readonly Step[], replies: readonly Uint8Array[]): void {
+    for (const [at, { receipt }] of steps.entries()) {
+      if (receipt === undefined) continue;
+      const reply = replies[at];
+      // Only replies without elements are shared, so a second receipt for one is not needed.
+      const isEmpty = !reply || isNull(reply) || isError(reply) || this.#unsent.has(reply);
+      if (isEmpty) this.#receipts.close(receipt, false);
+      else this.#unsent.set(reply, receipt);
+    }
+  }
+
+  get isAwaiting(): boolean {
+    return this.#unsent.size > 0;
+  }
+
+  /** To be called when the operating system has accepted these replies. */
+  sent(replies: readonly Uint8Array[]): void {
+    for (const reply of replies) {
+      const receipt = this.#take(reply);
+      if (receipt === undefined) continue;
+      this.#sent.push(receipt);
+      this.#cancelTimer ??= this.#clock.setTimer(() => this.confirm(), ARRIVAL_MS);
+    }
+  }
+
+  /** Counts all replies that are sent as delivered. */
+  confirm(): void {
+    this.#cancelTimer?.();
+    this.#cancelTimer = undefined;
+    for (const receipt of this.#sent.splice(0)) this.#receipts.close(receipt, true);
+  }
+
+  /** Gives up replies that will not be sent. Default: all. */
+  abandon(replies: Iterable<Uint8Array> = this.#unsent.keys()): void {
+    for (const reply of replies) {
+      const receipt = this.#take(reply);
+      if (receipt !== undefined) this.#receipts.close(receipt, false);
+    }
+  }
+
+  #take(reply: Uint8Array): Receipt | undefined {
+    const receipt = this.#unsent.get(reply);
+    this.#unsent.delete(reply);
+    return receipt;
+  }
+}

@@ -1,0 +1,32 @@
+import { once } from 'node:events';
+import { connect } from 'node:net';
+import { expect, it, onTestFinished } from 'vitest';
+import { send, startPort } from './support.js';
+
+/** This is more than the buffers of two sockets hold. */
+const [ELEMENTS, ELEMENT_BYTES] = [8, 2_000_000];
+
+it.each([true, false])(
+  'a reply that waits in the node is delivered only if its client reads: %s',
+  async (reads) => {
+    const closed: boolean[] = [];
+    const port = await startPort({
+      receipts: {
+        open: () => ({ id: 'pop', prefixes: [] }),
+        close: (_receipt, isDelivered) => void closed.push(isDelivered),
+      },
+    });
+    const pusher = await port.connect();
+    await send(pusher, ...Array<string>(ELEMENTS).fill(`RPUSH jobs ${'x'.repeat(ELEMENT_BYTES)}`));
+    const worker = connect(port.backend.own);
+    onTestFinished(() => void worker.destroy());
+    worker.write(`LPOP jobs ${ELEMENTS}\r\n`);
+    await once(worker, 'readable');
+    // A port that stops confirms at once what it has sent.
+    await port.port.finish();
+    expect(closed).toEqual([]);
+    if (reads) worker.resume();
+    else worker.destroy();
+    await expect.poll(() => closed, { timeout: 10_000 }).toEqual([reads]);
+  },
+);

@@ -1,0 +1,208 @@
+import type { VirtualSocket } from '@dle/virtual';
+import { OF_REDIS } from '../checks/system-records.js';
+import { leaderOf } from '../cluster/at-rest.js';
+import type { Machine } from '../cluster/machine.js';
+import { Connection, errorIn, type Reply, type Words } from '../redis/connection.js';
+import { ScriptedCluster } from './scripted-cluster.js';
+
+const HOST = 401;
+const PREFIX = `${OF_REDIS}jobs/`;
+const [LIST, SET, SORTED] = [`${PREFIX}list`, `${PREFIX}set`, `${PREFIX}sorted`];
+/** The prefix does not cover this list, so its pops are at most once. */
+const PLAIN = `${OF_REDIS}plain`;
+const POPS: readonly Words[] = [
+  ['LPOP', LIST],
+  ['RPOP', LIST, 2],
+  ['BRPOP', `${PREFIX}empty`, LIST, 0.05],
+  ['BLMPOP', 0.05, 1, LIST, 'LEFT', 'COUNT', 2],
+  ['BLPOP', PLAIN, LIST, 0.05],
+  ['SPOP', SET],
+  ['SPOP', SET, 3],
+  ['ZPOPMIN', SORTED],
+  ['BZPOPMAX', SORTED, 0.05],
+  ['ZMPOP', 1, SORTED, 'MIN', 'COUNT', 2],
+];
+const ELEMENTS = 120;
+const HARMLESS = ['transfer', 'roll', 'election', 'step', 'idle'] as const;
+const LOSSES = ['kill', 'crash', 'restart', 'all', 'isolate', 'pause'] as const;
+type Fault = (typeof HARMLESS | typeof LOSSES)[number];
+/** The elements are back within this time of a leader. */
+const RETURN_MS = 10_000;
+/** A pop counts as in flight for this time after its reply. */
+const FLIGHT_MS = 250;
+
+interface Delivery {
+  readonly machine: Machine;
+  readonly at: number;
+}
+
+/** Checks both bounds of `redisRedeliver`, with one fault at a time under busy workers. */
+class RedeliveryRun {
+  readonly cluster: ScriptedCluster;
+  readonly #deliveries = new Map<string, Delivery[]>();
+  #rounds = 0;
+  #isWorking = false;
+
+  constructor(seed: number) {
+    const nodes = seed % 7 === 0 ? 5 : 3;
+    this.cluster = new ScriptedCluster(seed, { nodes, spares: 0 }, { redisRedeliver: [PREFIX] });
+  }
+
+  /** Returns how many elements were delivered twice. */
+  async round(fault: Fault): Promise<number> {
+    const { cluster } = this;
+    const { dice, machines, time } = cluster;
+    const leader = await cluster.serving();
+    await this.#fill(leader);
+    const victim = dice.pick([leader, dice.pick(machines)]);
+    const isLoss = LOSSES.some((one) => one === fault);
+    const lost = fault === 'all' ? machines : isLoss ? [victim] : [];
+    this.#isWorking = true;
+    for (const machine of [victim, victim, victim, ...machines]) void this.#work(machine, 15);
+    // These pops are confirmed before the fault, and the next ones are in flight.
+    await cluster.sleep(2 * FLIGHT_MS);
+    for (const machine of [victim, victim, victim, ...machines]) void this.#work(machine, 25);
+    await cluster.sleep(dice.within(5, 30));
+    const since = time.now - FLIGHT_MS;
+    await this.#cause(fault, victim, leader);
+    const others = machines.filter(
+      (one) => !lost.includes(one) || fault === 'all' || fault === 'restart',
+    );
+    await this.#leaderAmong(others);
+    await cluster.sleep(isLoss ? RETURN_MS : 2_000);
+    this.#isWorking = false;
+    await this.#drain(await this.#leaderAmong(others));
+    for (const [element, { length }] of this.#deliveries) {
+      if (length === 0 && !element.includes(PLAIN)) throw new Error(`${element} is lost: ${fault}`);
+    }
+    cluster.calmDown();
+    await cluster.serving();
+    await cluster.sleep(2_000);
+    await this.#drain(await cluster.serving());
+    const isExcused = ({ machine, at }: Delivery): boolean => lost.includes(machine) && at >= since;
+    for (const [element, all] of this.#deliveries) {
+      const most = !element.includes(PLAIN) && all.some(isExcused) ? 2 : 1;
+      if (all.length > most) throw new Error(`${element} came ${all.length} times: ${fault}`);
+    }
+    await cluster.sleep(2 * FLIGHT_MS);
+    const { receipts } = (await cluster.serving()).node!.internals.consensus!.replica.counts;
+    if (receipts.size > 0) throw new Error(`the receipts ${[...receipts]} are left: ${fault}`);
+    return [...this.#deliveries.values()].filter(({ length }) => length > 1).length;
+  }
+
+  async #cause(fault: Fault, victim: Machine, leader: Machine): Promise<void> {
+    const { cluster } = this;
+    const followers = cluster.machines.filter((one) => one !== leader);
+    switch (fault) {
+      case 'transfer':
+        leader.node!.internals.consensus!.raft.transfer(cluster.dice.pick(followers).id, () => {});
+        return;
+      case 'roll':
+        for (const machine of new Set([victim, ...cluster.machines])) {
+          await new Promise<void>((closed) => machine.close(closed));
+          cluster.start(machine);
+          await cluster.serving();
+        }
+        return;
+      case 'election':
+        cluster.isolate(leader);
+        await this.#leaderAmong(followers);
+        cluster.network.links.heal();
+        return cluster.sleep(RETURN_MS / 2);
+      case 'step':
+        victim.step(8_000, 0);
+        return cluster.sleep(8_000);
+      case 'idle':
+        await cluster.sleep(3_000);
+        return this.#restart([victim]);
+      case 'restart':
+        return this.#restart([victim]);
+      case 'all':
+        return this.#restart(cluster.machines);
+      case 'isolate':
+        return cluster.isolate(victim);
+      default:
+        victim[fault](2 * RETURN_MS);
+    }
+  }
+
+  async #restart(machines: readonly Machine[]): Promise<void> {
+    for (const machine of machines) machine.crash();
+    await this.cluster.sleep(100);
+    for (const machine of machines) this.cluster.start(machine);
+  }
+
+  async #leaderAmong(machines: readonly Machine[]): Promise<Machine> {
+    while (leaderOf(machines) === undefined) await this.cluster.sleep(20);
+    return leaderOf(machines)!;
+  }
+
+  async #fill(leader: Machine): Promise<void> {
+    const round = ++this.#rounds;
+    this.#deliveries.clear();
+    const elementsOf = (key: string, length = ELEMENTS): string[] => {
+      const elements = Array.from({ length }, (_, at) => `<${key} ${round}.${at}>`);
+      for (const element of elements) this.#deliveries.set(element, []);
+      return elements;
+    };
+    await this.#transact(leader, [
+      ['RPUSH', LIST, ...elementsOf(LIST, 2 * ELEMENTS)],
+      ['RPUSH', PLAIN, ...elementsOf(PLAIN)],
+      ['SADD', SET, ...elementsOf(SET)],
+      ['ZADD', SORTED, ...elementsOf(SORTED).flatMap((element, at) => [at, element])],
+      ['EXPIRE', this.cluster.dice.pick([LIST, SET, SORTED, PLAIN]), 3_600],
+    ]);
+  }
+
+  #drain(machine: Machine): Promise<void> {
+    return this.#transact(machine, [
+      ['LRANGE', LIST, 0, -1],
+      ['LRANGE', PLAIN, 0, -1],
+      ['SMEMBERS', SET],
+      ['ZRANGE', SORTED, 0, -1],
+      ['DEL', LIST, PLAIN, SET, SORTED],
+    ]);
+  }
+
+  async #transact(machine: Machine, commands: readonly Words[]): Promise<void> {
+    const connection = new Connection(this.cluster, this.cluster.life, HOST, machine);
+    const reply = await connection.send([['MULTI'], ...commands, ['EXEC']], RETURN_MS);
+    connection.close();
+    if (!Array.isArray(reply)) throw new Error(`a transaction fails: ${reply && errorIn(reply)}`);
+    this.#note(reply, { machine, at: Number.NEGATIVE_INFINITY });
+  }
+
+  async #work(machine: Machine, pops: number): Promise<void> {
+    const { dice, life, time } = this.cluster;
+    const connection = new Connection(this.cluster, life, HOST, machine);
+    for (let left = pops; left > 0 && this.#isWorking && !connection.isClosed; ) {
+      const commands = Array.from({ length: dice.pick([1, 1, 3]) }, () => dice.pick(POPS));
+      left -= commands.length;
+      await connection.send(commands, Number.POSITIVE_INFINITY);
+      this.#note(connection.replies, { machine, at: time.now });
+      await this.cluster.sleep(dice.pick([0, 0, 10]));
+    }
+    connection.close();
+  }
+
+  #note(reply: Reply, delivery: Delivery): void {
+    if (Array.isArray(reply)) for (const item of reply) this.#note(item, delivery);
+    else if (typeof reply === 'string') this.#deliveries.get(reply)?.push(delivery);
+  }
+}
+
+/**
+ * The workload `redelivery`. Any six seeds in a row have all faults. Throws at a violation, and
+ * returns how many elements were delivered twice.
+ */
+export function runRedelivery(
+  seed: number,
+  onConnect?: (socket: VirtualSocket) => void,
+): Promise<number> {
+  const run = new RedeliveryRun(seed);
+  if (onConnect !== undefined) run.cluster.network.onConnect = onConnect;
+  return run.cluster.run(async () => {
+    await run.round(HARMLESS[seed % HARMLESS.length]!);
+    return run.round(LOSSES[seed % LOSSES.length]!);
+  });
+}
