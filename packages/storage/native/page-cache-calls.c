@@ -38,11 +38,13 @@ napi_value dle_is_key_cached(napi_env env, napi_callback_info info) {
   uint32_t hash = dle_hash(index, key, length);
   dle_look look = dle_look_now(index);
   if (!is_whole) return dle_integer(env, dle_has_heads(index, hash, length, look));
+  int32_t bytes = 0;
   dle_search search = dle_search_begin(index, hash);
   for (const uint32_t *entry; (entry = dle_search_next(&search)) != NULL;) {
     dle_map *map = dle_map_at(index, dle_entry_slot(entry));
-    if (map != NULL && dle_has_record(map, dle_entry_offset(entry), 1, look)) continue;
-    return dle_integer(env, 0);
+    size_t offset = dle_entry_offset(entry);
+    if (map == NULL || !dle_has_record(map, offset, 1, look)) return dle_integer(env, 0);
+    bytes += read32(map->base + offset + 8) & 0xffffff;
   }
-  return dle_integer(env, 1);
+  return dle_integer(env, 1 + bytes);
 }

@@ -14,7 +14,7 @@ const MIN_SPARE_BYTES: number = 16 * 1024 * 1024;
  */
 const EXAMINED_PER_WRITTEN = 3;
 
-export interface BacklogSizes {
+interface BacklogSizes {
   /** All segments, without the outputs of a running job. */
   readonly files: number;
   readonly live: number;

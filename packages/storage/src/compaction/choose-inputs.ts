@@ -268,13 +268,16 @@ const MAX_SPACE = 1.6;
 
 /** Counts the ordered reads from each file. Every such read accesses all files. */
 export class ScanCounter {
+  #reads = 0;
+  /** The costs of all reads together. */
   #count = 0;
   /** For each file, the count when it was first seen. */
   readonly #before = new WeakMap<object, number>();
 
-  /** Counts one read and returns the total. */
-  count(): number {
-    return ++this.#count;
+  /** Counts one read and returns their number. */
+  count(cost: number = 1): number {
+    this.#count += cost;
+    return ++this.#reads;
   }
 
   countOf(file: object): number {

@@ -144,9 +144,9 @@ export class Compactor {
     if (this.#options.automatic || this.diskSpace.isFull) this.#watch(delayMs);
   }
 
-  /** Counts an ordered read that has accessed all files. */
-  countScan(): void {
-    if (this.#scans.count() % SCANS_PER_CHECK === 0) this.touch();
+  /** Counts an ordered read that has accessed all files. A cheap one has a `cost` below 1. */
+  countScan(cost: number): void {
+    if (this.#scans.count(cost) % SCANS_PER_CHECK === 0) this.touch();
   }
 
   /** Schedules a check in `delayMs` milliseconds, unless one is due earlier. */
@@ -427,9 +427,11 @@ export class Compactor {
           running?.stop();
         }
       });
-      running = background.compact(order, host);
-      this.#running = running;
-      const outcome = await this.#outcomeOf(running, options.signal);
+      const outcome = await this.#components.catalog.whileCopying(rewritten, () => {
+        running = background.compact(order, host);
+        this.#running = running;
+        return this.#outcomeOf(running, options.signal);
+      });
       this.counters.bytesRead += outcome.bytesRead;
       this.counters.bytesWritten += outcome.bytesWritten;
       const gone = outcome.complete ? inputs : spent;

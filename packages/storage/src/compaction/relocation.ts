@@ -114,7 +114,7 @@ export class Relocation {
     log.space.adjust(0, header.segmentBytes);
     this.outputBytes += header.segmentBytes;
     this.live.addTombstone(this.slotOf(id), tombstoneBytes);
-    catalog.change([{ id, kind: 'sorted', run, header }]);
+    catalog.addCopy({ id, kind: 'sorted', run, header });
     // If prefaulting fails, the first reads are only slower.
     await native?.maps.prefault(this.slotOf(id)).catch(() => undefined);
     await kept.drain(this.slotOf(id), (moves) => {

@@ -53,6 +53,9 @@ export class Catalog {
   readonly #holders = new Set<Holder>();
   #files: readonly SealedFile[] = [];
   #retired: readonly Retired[] = [];
+  /** The ids of the inputs and the outputs of the running compaction. */
+  #copying: { readonly inputs: ReadonlySet<number>; readonly outputs: Set<number> } | undefined;
+  #originals: readonly SealedFile[] | undefined;
   #changes = 0;
   #onUnheld: (() => void) | undefined;
 
@@ -63,6 +66,37 @@ export class Catalog {
   /** The files in use, ordered by id. Each change creates a new array. */
   get files(): readonly SealedFile[] {
     return this.#files;
+  }
+
+  /**
+   * The files without the outputs of the running compaction, whose inputs have the same records.
+   * Ordered reads would otherwise search and cache these keys twice.
+   */
+  get originals(): readonly SealedFile[] {
+    this.#originals ??= this.#files.filter(({ id }) => this.#copying?.outputs.has(id) !== true);
+    return this.#originals;
+  }
+
+  /** Whether the file is needed in `originals`, even if the key index has left it. */
+  isCopied(id: number): boolean {
+    return this.#copying?.inputs.has(id) === true;
+  }
+
+  /** Runs a compaction that adds its outputs with `addCopy`. It must not remove its inputs. */
+  async whileCopying<T>(inputs: readonly { id: number }[], copy: () => Promise<T>): Promise<T> {
+    this.#copying = { inputs: new Set(inputs.map(({ id }) => id)), outputs: new Set() };
+    try {
+      return await copy();
+    } finally {
+      this.#copying = undefined;
+      this.#originals = undefined;
+      this.#components.releaseIdle();
+    }
+  }
+
+  addCopy(file: SealedFile): void {
+    this.#copying?.outputs.add(file.id);
+    this.change([file]);
   }
 
   /** Size of the replaced files that are still held. */
@@ -99,6 +133,7 @@ export class Catalog {
   /** Adds and removes files in one step. */
   change(added: readonly SealedFile[], retired: ReadonlySet<SealedFile> = new Set()): void {
     this.#components.releaseIdle();
+    this.#originals = undefined;
     this.#changes++;
     const files =
       retired.size === 0 ? this.#files : this.#files.filter((file) => !retired.has(file));

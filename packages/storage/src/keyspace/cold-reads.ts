@@ -292,7 +292,7 @@ export class ColdReads {
 
   #find(key: Uint8Array, isWhole: boolean, missing: Map<unknown, boolean> | undefined): boolean {
     const { index, loader, native } = this.#components;
-    if (native?.lookup.isKeyCached(key, isWhole) === 1) return false;
+    if (native !== undefined && native.lookup.isKeyCached(key, isWhole) > 0) return false;
     let isCold = false;
     for (let at = index.firstCandidate(key); at !== NO_POSITION; at = index.nextCandidate()) {
       if (loader.isCached(at, isWhole)) continue;

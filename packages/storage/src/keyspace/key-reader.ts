@@ -58,7 +58,7 @@ export class KeyReader {
 
   /** Whether it is certain that a read of `key` does not wait for the disk. */
   isCached(key: Uint8Array): boolean {
-    return this.#native?.lookup.isKeyCached(key, true) === 1;
+    return this.#native !== undefined && this.#native.lookup.isKeyCached(key, true) > 0;
   }
 
   has(key: Uint8Array): boolean {

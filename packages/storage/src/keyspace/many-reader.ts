@@ -16,7 +16,7 @@ import type { ColdReads } from './cold-reads.js';
 import type { KeyReader } from './key-reader.js';
 import { CANDIDATE, KeyTable, MAX_KEYS, READ } from './key-table.js';
 import { type LocatedValue, MappedValue } from './mapped-value.js';
-import { MAX_POOLED_BYTES, ValuePool } from './value-pool.js';
+import { MAX_POOLED_BYTES, unpooled, ValuePool } from './value-pool.js';
 
 /** A larger table is not kept for the next call. */
 const MAX_KEPT_BYTES = 1024 * 1024;
@@ -24,8 +24,9 @@ const MAX_KEPT_BYTES = 1024 * 1024;
 /** `getMany` checks for every 32nd record whether the page cache has it. */
 const SAMPLE_STEP = 32;
 
-/** `getMany` reads up to this many cached records in the main thread. */
+/** `getMany` reads up to this many cached records, of this size together, in the main thread. */
 const MAX_READ_AT_ONCE = 256;
+const MAX_BYTES_AT_ONCE = 1024 * 1024;
 
 type Entries = (StoredValue<StoredBytes> | undefined)[];
 type Values = (StoredBytes | undefined)[];
@@ -77,13 +78,16 @@ export class ManyReader {
     return this.#valuesOf(this.#tableOf(keys));
   }
 
-  /** As `getSync`, if the keys are few and their records are certainly in the page cache. */
+  /** As `get`, at once, if the keys are few and their records are certainly in the page cache. */
   getCached(keys: readonly BytesLike[]): Values | undefined {
     if (this.#native === undefined || keys.length > MAX_READ_AT_ONCE) return undefined;
     const table = this.#tableOf(keys);
-    for (let at = 0; at < table.count; at++)
-      if (!this.#reader.isCached(table.keyAt(at))) return undefined;
-    return this.#valuesOf(table);
+    for (let at = 0, bytes = 0; at < table.count; at++) {
+      const cached = this.#native.lookup.isKeyCached(table.keyAt(at), true);
+      bytes += cached;
+      if (cached === 0 || bytes > MAX_BYTES_AT_ONCE) return undefined;
+    }
+    return this.#valuesOf(table).map(unpooled);
   }
 
   #valuesOf(table: KeyTable): Values {
@@ -218,7 +222,9 @@ export class ManyReader {
       for (const at of candidates) native.maps.cover(table.positionAt(at));
       await native.lookup.verifyCandidatesInPool(table.bytes, table.rows, table.count);
       this.#reader.checkOpen();
-      this.#copyMapped(table, values);
+      for (let at = 0; at < table.count; at++) {
+        if (table.lengthAt(at) >= 0) values[at] = this.#ownValue(table, at);
+      }
     }
     const { rest, positions } = candidatesOf(table);
     await this.#segments.readAll(positions, (place, record) => {

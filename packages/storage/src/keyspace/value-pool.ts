@@ -59,3 +59,8 @@ export class ValuePool {
     this.at = 0;
   }
 }
+
+/** Returns a value in memory of its own, which the caller may transfer. */
+export function unpooled(value: StoredBytes | undefined): StoredBytes | undefined {
+  return value === undefined || value.length > POOL_BYTES ? value : new StoredBytes(value);
+}

@@ -217,8 +217,8 @@ export interface Lookup extends PageListener {
    */
   isCached(slot: number, offset: number, part: number): number;
   /**
-   * Returns 1 if the page cache has all candidates of `key`. Returns 0 if not, or if one of them is
-   * not mapped.
+   * Returns 1 if the page cache has all candidates of `key`, with `isWhole` plus the length of
+   * their values. Returns 0 if not, or if one of them is not mapped.
    */
   isKeyCached(key: Uint8Array, isWhole: boolean): number;
   /**

@@ -29,7 +29,7 @@ export interface KeyFileSourceComponents {
   readonly cache: KeyCache;
   /** Set if the addon scans the blocks. */
   readonly lookup: Lookup | undefined;
-  /** Whether the key index refers to a record of the file. */
+  /** Whether the key index refers to a record of the file, or to a copy in progress. */
   readonly hasLiveRecords: (file: SealedFile) => boolean;
   /**
    * Reads `length` bytes at `position` if they are in memory. The result is valid until the next

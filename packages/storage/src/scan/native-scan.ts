@@ -18,6 +18,9 @@ const { bytes: BYTES, lengths: LENGTHS } = SCAN_PAGE;
 /** An upper limit for the number of entries in a page. */
 const MAX_PAGE_ENTRIES = 65_536;
 
+/** The search of a cached source takes 0.2 µs, as long as compaction needs for 32 bytes. */
+const CACHED_START_COST = 1 / 512;
+
 /** Shared by all scans, because `run` is synchronous. */
 const PAGE: Uint32Array = new Uint32Array(SCAN_PAGE.words);
 
@@ -41,6 +44,7 @@ export class NativeScan extends Scan {
   readonly #pool: ValuePool;
   /** `MAX_STEPS` in `native/scan.c`. */
   readonly stride: number = 1_024;
+  startCost: number = CACHED_START_COST;
 
   constructor(segments: SegmentReader, native: NativeIndex, pool: ValuePool, options: ScanOptions) {
     super(options);
@@ -65,6 +69,7 @@ export class NativeScan extends Scan {
       this.cursors[source] = cursor;
       if (cursor.block === undefined) waiting.push(source);
     }
+    this.startCost += waiting.length / list.sources.length;
     return waiting;
   }
 
@@ -139,6 +144,9 @@ function coldRecords(): Wanted {
   return wanted;
 }
 
+/** V8 puts all arrays of a literal among its old objects once the first ones have waited a turn. */
+const pairOf = (...pair: [StoredBytes, StoredBytes]): StoredBytes[] => pair;
+
 function showPairs(into: ScanOutput, page: ArrayBufferLike, start: number): void {
   const end = LENGTHS + 2 * PAGE[ENTRIES]!;
   let at = start;
@@ -146,7 +154,7 @@ function showPairs(into: ScanOutput, page: ArrayBufferLike, start: number): void
     const keyEnd = at + PAGE[length]!;
     const valueLength = PAGE[length + 1]!;
     const key = new StoredBytes(page, at, keyEnd - at);
-    into.push([key, new StoredBytes(page, keyEnd, valueLength)]);
+    into.push(pairOf(key, new StoredBytes(page, keyEnd, valueLength)));
     at = keyEnd + valueLength;
   }
 }

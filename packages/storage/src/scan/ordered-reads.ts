@@ -1,5 +1,5 @@
 import { type Clock, DleError, EMPTY_BYTES, isDleError } from '@dle/common';
-import { Listeners } from '@dle/common/internal';
+import { Listeners, type Resolvers, withResolvers } from '@dle/common/internal';
 import type { Catalog, SealedFile } from '../files/catalog.js';
 import type { ClearList } from '../files/clear-list.js';
 import type { DamageList } from '../files/damage.js';
@@ -11,7 +11,7 @@ import type { KeyIndex } from '../key-index/key-index.js';
 import { NO_POSITION, type Position, type SegmentSlots, slotOf } from '../key-index/position.js';
 import type { ColdReads } from '../keyspace/cold-reads.js';
 import type { KeyReader } from '../keyspace/key-reader.js';
-import { ValuePool } from '../keyspace/value-pool.js';
+import { unpooled, ValuePool } from '../keyspace/value-pool.js';
 import type { Clear } from '../log/clears.js';
 import type { DeadExtents } from '../log/dead-extents.js';
 import { isWhole } from '../log/key-span.js';
@@ -91,8 +91,8 @@ const METHODS: Readonly<Record<Shape, string>> = {
  */
 export class OrderedReads implements IteratorHost {
   readonly slices: TimeSlices;
-  /** Called for each ordered read of current files. Merging the files makes such reads faster. */
-  readonly onRead: Listeners<void> = new Listeners();
+  /** Gets the cost of each ordered read of current files, which merging them would lower. */
+  readonly onRead: Listeners<number> = new Listeners();
   readonly #components: OrderedComponents;
   readonly #sealed: SealedSources;
   readonly #unindexed: UnindexedFiles;
@@ -102,8 +102,12 @@ export class OrderedReads implements IteratorHost {
   readonly #views = new Set<ViewSources>();
   readonly emptySpans: EmptySpans = new EmptySpans(this.#views);
   readonly #snapshots = new Set<{ readonly takenAt: number }>();
-  /** Asynchronous reads in progress. `close` waits for them. */
-  readonly #reading = new Set<Promise<unknown>>();
+  /**
+   * The number of asynchronous reads, for which `close` waits. With a set of their promises, V8
+   * would keep all results until a full garbage collection.
+   */
+  #reading = 0;
+  #idle: Resolvers<void> | undefined;
   /** These two clean up after snapshots and iterators that are garbage-collected without `close`. */
   readonly #unreleased = new FinalizationRegistry<ViewSources>((sources) => this.#free(sources));
   readonly #unclosed = new FinalizationRegistry<{ view: View; taken: { takenAt: number } }>(
@@ -138,7 +142,8 @@ export class OrderedReads implements IteratorHost {
         damages,
         lookup: native?.lookup,
         unindexed,
-        hasLiveRecords: ({ id }) => live.liveOf(slots.slotOf(id)) !== 0,
+        hasLiveRecords: ({ id }) =>
+          live.liveOf(slots.slotOf(id)) !== 0 || components.catalog.isCopied(id),
         // Read at once if the bytes are cached: a read in the thread pool would take longer than
         // the rest of a short range.
         readCached: (file, length, position) => {
@@ -201,9 +206,9 @@ export class OrderedReads implements IteratorHost {
   getSync(key: Uint8Array, snapshot: Snapshot): StoredBytes | undefined {
     const view = this.#viewOf(snapshot);
     const newest = this.#newestOf(key, view);
-    if (newest !== undefined) return newest.value;
+    if (newest !== undefined) return unpooled(newest.value);
     const [value] = this.#readSync(only(boundBytes(key)), 'values', snapshot);
-    return value;
+    return value && copyOf(value);
   }
 
   /** As `getSync`, without waiting for the disk in this thread. */
@@ -212,7 +217,7 @@ export class OrderedReads implements IteratorHost {
     const { catalog, reader } = this.#components;
     const isCached = reader.isCached(key);
     const cached = isCached ? this.#newestOf(key, view) : undefined;
-    if (cached !== undefined) return this.slices.deliver(cached.value);
+    if (cached !== undefined) return this.slices.deliver(unpooled(cached.value));
     const own = boundBytes(key);
     // The iterator keeps the state, even if the snapshot is closed during the read.
     const older = this.#iterate<StoredBytes>(only(own), 'values', { snapshot });
@@ -224,7 +229,7 @@ export class OrderedReads implements IteratorHost {
         if (newest !== undefined && newest.index <= snapshot.index) return copyOf(newest.value);
       }
       const [value] = await older.all();
-      return value;
+      return value && copyOf(value);
     } finally {
       hold.release();
       void older.close();
@@ -346,7 +351,10 @@ export class OrderedReads implements IteratorHost {
   /** Snapshots and iterators reject with `DLE_CLOSED` from now on. */
   async close(): Promise<void> {
     this.#closed = true;
-    while (this.#reading.size > 0) await Promise.allSettled(this.#reading);
+    while (this.#reading > 0) {
+      this.#idle ??= withResolvers();
+      await this.#idle.promise;
+    }
     this.dropView();
     for (const sources of [...this.#views]) this.#free(sources);
     this.#snapshots.clear();
@@ -394,9 +402,9 @@ export class OrderedReads implements IteratorHost {
     return this.#components.index.firstCandidate(key) !== NO_POSITION;
   }
 
-  countRead({ state }: ViewSources): void {
+  countRead({ state }: ViewSources, cost: number): void {
     // Compaction does not merge files that only a snapshot needs.
-    if (this.#sealed.areCurrent(state.sealed)) this.onRead.notify();
+    if (this.#sealed.areCurrent(state.sealed)) this.onRead.notify(cost);
   }
 
   /** Stops sharing the latest view with new reads. Call it before the files change. */
@@ -439,13 +447,16 @@ export class OrderedReads implements IteratorHost {
 
   #track<T>(read: () => Promise<T>): Promise<T> {
     const promise = read();
-    const done = (): void => {
-      this.#reading.delete(promise);
-    };
-    this.#reading.add(promise);
-    promise.then(done, done);
+    this.#reading++;
+    promise.then(this.#readEnded, this.#readEnded);
     return promise;
   }
+
+  readonly #readEnded = (): void => {
+    if (--this.#reading > 0) return;
+    this.#idle?.resolve();
+    this.#idle = undefined;
+  };
 
   /** Whether `snapshot` is an open snapshot of this state of the store. */
   hasTaken(snapshot: Snapshot): boolean {
@@ -481,7 +492,7 @@ export class OrderedReads implements IteratorHost {
     const { catalog, applied } = this.#components;
     const hold = catalog.hold();
     const unindexed = this.#unindexed.prefixes();
-    const sealed = this.#sealed.sourcesOf(hold.files);
+    const sealed = this.#sealed.sourcesOf(catalog.originals);
     const { appliedIndex: index, clears } = applied;
     const state = { index, hold, sealed, unindexed, clears: clears.all };
     const sources = new ViewSources(state, this.slices.pause);

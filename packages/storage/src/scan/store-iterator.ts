@@ -33,7 +33,7 @@ export interface IteratorHost extends GapHost {
   /** Notes that a synchronous read needs the keys of `range`, which are cold. */
   expectKeys(range: Range): void;
   /** Counts an ordered read. Compaction merges files that are often read in order. */
-  countRead(sources: ViewSources): void;
+  countRead(sources: ViewSources, cost: number): void;
   readonly isClosed: boolean;
   /** Throws `DLE_CLOSED` if the store is closed. */
   checkOpen(): void;
@@ -99,7 +99,7 @@ export class StoreIterator<T> implements AsyncIterable<T>, AsyncDisposable {
   /** Whether the iterator is at the end of its range. */
   #ended = false;
   /** Results that were read ahead. The first `#taken` of them were returned already. */
-  #ahead: T[] = [];
+  readonly #ahead: T[] = [];
   #taken = 0;
   #aheadSize = FIRST_AHEAD;
   #given = 0;
@@ -209,8 +209,7 @@ export class StoreIterator<T> implements AsyncIterable<T>, AsyncDisposable {
     this.#restartAt({ key, inclusive: true });
     this.#gap.close();
     this.#nextCount = 0;
-    this.#ahead = [];
-    this.#taken = 0;
+    this.#dropAhead();
     this.#aheadSize = FIRST_AHEAD;
     this.#ended = !isWithin(range, key);
     this.#failure = undefined;
@@ -309,9 +308,14 @@ export class StoreIterator<T> implements AsyncIterable<T>, AsyncDisposable {
   }
 
   #readAhead(count: number): ScanTask<void> {
-    this.#ahead = [];
-    this.#taken = 0;
+    this.#dropAhead();
     return this.#fetch(this.#ahead, count, MAX_AHEAD_BYTES);
+  }
+
+  /** Empties the array: if V8 has put it among old objects, it would keep its results for long. */
+  #dropAhead(): void {
+    if (this.#ahead.length > 0) this.#ahead.length = 0;
+    this.#taken = 0;
   }
 
   /** Takes the next result that was read ahead. */
@@ -369,7 +373,7 @@ export class StoreIterator<T> implements AsyncIterable<T>, AsyncDisposable {
     this.#bytes += scan.bytes - bytes;
     if (into.length > length) this.#gap.close();
     for (; scan.bytes >= this.#nextCount; this.#nextCount += BYTES_PER_READ)
-      this.#host.countRead(this.#view!.sources);
+      this.#host.countRead(this.#view!.sources, 1);
     if (stop === COLD) return COLD;
     if (stop === DONE && this.#next !== undefined) this.#restartAt(this.#next);
     else if (stop === DONE) this.#ended = true;
@@ -402,8 +406,6 @@ export class StoreIterator<T> implements AsyncIterable<T>, AsyncDisposable {
     const next = inner(nextPart, this.#gap.nextSpan(start), reverse ? 1 : -1);
     const list = (clearedAt === 0 && sources.all) || (yield* sources.since(clearedAt));
     this.#check();
-    if (this.#nextCount === 0) this.#host.countRead(sources);
-    this.#nextCount = BYTES_PER_READ;
     const last = reverse ? range.lower : range.upper;
     const edge = next && { ...next, inclusive: reverse };
     const end = edge === undefined ? last : inner(last, edge, reverse ? 1 : -1);
@@ -412,6 +414,8 @@ export class StoreIterator<T> implements AsyncIterable<T>, AsyncDisposable {
     const scan = this.#host.scan(options);
     this.#gap.scanBegins(options);
     yield* scan.start(this.#host.slices.pause, this.#check);
+    if (this.#nextCount === 0) this.#host.countRead(sources, scan.startCost);
+    this.#nextCount = BYTES_PER_READ;
     this.#scan = scan;
     return scan;
   }
@@ -441,8 +445,7 @@ export class StoreIterator<T> implements AsyncIterable<T>, AsyncDisposable {
   #release(): void {
     this.#scan?.close();
     this.#scan = undefined;
-    this.#ahead = [];
-    this.#taken = 0;
+    this.#dropAhead();
     this.#view?.release();
     this.#view = undefined;
   }

@@ -8,6 +8,7 @@ import { takeSpace, withReserve } from '../files/disk-reserve.js';
 import type { Floor } from '../files/log-floor.js';
 import type { ColdReads } from '../keyspace/cold-reads.js';
 import type { OnCounted, OnFound } from '../keyspace/key-applier.js';
+import { unpooled } from '../keyspace/value-pool.js';
 import type { Log } from '../log/log.js';
 import { repair } from '../repair/repair.js';
 import type { RepairReport } from '../repair/report.js';
@@ -284,7 +285,8 @@ export class LogStore {
     }
     const { reader } = this.#parts.keys;
     const bytes = this.#encoder.key(key);
-    if (reader.isCached(bytes)) return this.#parts.ordered.slices.deliver(reader.getSync(bytes));
+    if (reader.isCached(bytes))
+      return this.#parts.ordered.slices.deliver(unpooled(reader.getSync(bytes)));
     // Compaction could otherwise move and delete the record during the read.
     const hold = this.#parts.catalog.hold();
     try {

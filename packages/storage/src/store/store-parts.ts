@@ -272,7 +272,7 @@ async function connectParts(
       });
     }
     log.freeSpace = () => compactor.diskSpace.releaseForDeletes();
-    ordered.onRead.add(() => compactor.countScan());
+    ordered.onRead.add((cost) => compactor.countScan(cost));
     let replicated: ReplicatedParts | undefined;
     const withoutKeyFile = () => {
       const waiting = readOnly ? log.withoutCheckpoint : (replicated?.sealed.waiting ?? []);

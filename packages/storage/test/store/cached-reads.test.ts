@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { type LogStore, nativeStatus, type Snapshot } from '../../src/index.js';
+import { readersOf } from '../../src/internal.js';
 import { Desk } from '../support/compacting.js';
 
 const desk = new Desk();
@@ -41,4 +42,21 @@ describe.each(Object.entries(READS))('a loop that awaits %s', (_, read) => {
     clearImmediate(next);
     expect(atOnce).toBeGreaterThan(20);
   });
+});
+
+it.runIf(nativeStatus().loaded)('getMany leaves megabytes to the thread pool', async () => {
+  const store = await desk.open();
+  await store.put('key', new Uint8Array(600_000));
+  await store.get('key');
+  const { many } = readersOf(store);
+  expect(many.getCached(['key'])).toHaveLength(1);
+  expect(many.getCached(['key', 'key'])).toBeUndefined();
+});
+
+it.each([100, 5_000, 20_000])('get returns %i bytes that can be transferred', async (length) => {
+  const store = await desk.open();
+  await store.put('key', new Uint8Array(length));
+  await store.get('key');
+  const { buffer } = (await store.get('key'))!;
+  expect(structuredClone(buffer, { transfer: [buffer] }).byteLength).toBe(length);
 });
