@@ -77,6 +77,11 @@ export class Catalog {
     return this.#originals;
   }
 
+  /** A hold of this moment keeps the files up to this id. */
+  get lastId(): number {
+    return this.#components.lastId();
+  }
+
   /** Whether the file is needed in `originals`, even if the key index has left it. */
   isCopied(id: number): boolean {
     return this.#copying?.inputs.has(id) === true;

@@ -480,10 +480,10 @@ export class OrderedReads implements IteratorHost {
   }
 
   #takeView(): View {
-    const { applied } = this.#components;
-    const latest = this.#latest?.sources;
-    if (latest?.index !== applied.appliedIndex || latest.clears !== applied.clears.all)
-      this.dropView();
+    const { applied, catalog } = this.#components;
+    const state = this.#latest?.sources.state;
+    const isSame = state?.index === applied.appliedIndex && state.clears === applied.clears.all;
+    if (!isSame || state.lastId !== catalog.lastId) this.dropView();
     this.#latest ??= this.#newView();
     return this.#latest.retain();
   }
@@ -494,7 +494,7 @@ export class OrderedReads implements IteratorHost {
     const unindexed = this.#unindexed.prefixes();
     const sealed = this.#sealed.sourcesOf(catalog.originals);
     const { appliedIndex: index, clears } = applied;
-    const state = { index, hold, sealed, unindexed, clears: clears.all };
+    const state = { index, hold, lastId: catalog.lastId, sealed, unindexed, clears: clears.all };
     const sources = new ViewSources(state, this.slices.pause);
     this.#views.add(sources);
     return new View(sources, this.#free);

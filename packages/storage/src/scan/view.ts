@@ -23,6 +23,8 @@ export interface ViewState {
   /** Index of the last log entry in the view. */
   readonly index: number;
   readonly hold: Hold;
+  /** The id of the last file that `hold` keeps. */
+  readonly lastId: number;
   /** Sources of the sealed files. */
   readonly sealed: readonly KeySource[];
   /** The applied parts of the segments without a key file. */

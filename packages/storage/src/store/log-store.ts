@@ -44,6 +44,7 @@ import {
   checkArray,
   componentsOf,
   conditionsOf,
+  DECODED_AT_ONCE,
   given,
   givenToOpen,
   IMPORT_OPTIONS,
@@ -279,14 +280,17 @@ export class LogStore {
    * the disk. Rejects with `DLE_CORRUPT`, `DLE_IO`.
    */
   async get(key: BytesLike, options?: ReadOptions): Promise<StoredBytes | undefined> {
-    const snapshot = snapshotOf(options, 'get');
+    const mayShare = options === DECODED_AT_ONCE;
+    const snapshot = mayShare ? undefined : snapshotOf(options, 'get');
     if (snapshot !== undefined) {
       return this.#states.orderedReads(snapshot).get(this.#encoder.key(key), snapshot);
     }
     const { reader } = this.#parts.keys;
     const bytes = this.#encoder.key(key);
-    if (reader.isCached(bytes))
-      return this.#parts.ordered.slices.deliver(unpooled(reader.getSync(bytes)));
+    if (reader.isCached(bytes)) {
+      const value = reader.getSync(bytes);
+      return this.#parts.ordered.slices.deliver(mayShare ? value : unpooled(value));
+    }
     // Compaction could otherwise move and delete the record during the read.
     const hold = this.#parts.catalog.hold();
     try {

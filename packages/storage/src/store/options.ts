@@ -141,3 +141,6 @@ export function componentsOf({
 export function checkArray(value: unknown, message: string): void {
   if (!Array.isArray(value)) throw new DleError('DLE_INVALID_ARGUMENT', message);
 }
+
+/** The options of a `get` whose bytes reach no user, so that they need no memory of their own. */
+export const DECODED_AT_ONCE: ReadOptions = {};

@@ -1,11 +1,11 @@
 import { types } from 'node:util';
-import { type Codec, checkWriteOptions, DleError, isDleError } from '@dle/common';
+import { type Codec, checkWriteOptions, DleError, isDleError, json, utf8 } from '@dle/common';
 import { TypedRecords } from '@dle/common/internal';
 import { RANGE } from '../scan/range.js';
 import { converted, type StoreIterator, seeking } from '../scan/store-iterator.js';
 import type { ClearOptions, IteratorOptions, ReadOptions } from '../scan/types.js';
 import type { BytesLike, StoredBytes } from '../shared/types.js';
-import { checkArray } from './options.js';
+import { checkArray, DECODED_AT_ONCE } from './options.js';
 import type {
   BatchOperation,
   Change,
@@ -102,7 +102,9 @@ export class StoreSpace<Value> {
   }
 
   async get(key: string, options?: ReadOptions): Promise<Value | undefined> {
-    const value = await this.#store.get(this.#records.keyOf(key), options);
+    const codec: unknown = this.#records.codec;
+    const byDefault = codec === utf8 || codec === json() ? DECODED_AT_ONCE : undefined;
+    const value = await this.#store.get(this.#records.keyOf(key), options ?? byDefault);
     return this.#records.decode(key, value);
   }
 
