@@ -19,7 +19,7 @@ it.runIf(nativeStatus().loaded && process.platform === 'linux')(
     const flags = ['-Inative', `-I${headers}`, '-ffunction-sections', '-Wl,--gc-sections'];
     const replaced = '-Wl,--wrap=munmap,--wrap=napi_create_external_arraybuffer';
     const options = { cwd: join(import.meta.dirname, '../..'), env: { PATH: process.env.PATH } };
-    execFileSync('cc', [...flags, replaced, ...sources, '-o', program], options);
+    execFileSync(process.env.CC || 'cc', [...flags, replaced, ...sources, '-o', program], options);
     expect(String(execFileSync(program, options))).toBe('1 1');
   },
 );
