@@ -55,6 +55,8 @@ export interface AppendRequest extends MessageBase {
   readonly commit: number;
   /** The newest heartbeat round of the leader. The response repeats it. */
   readonly round: number;
+  /** Set by the driver if disks are full, and all entries free space. The core ignores it. */
+  readonly givesBack?: boolean;
 }
 
 export interface AppendResponse extends MessageBase {

@@ -1,5 +1,6 @@
 import type { Clock } from '@dle/common';
 import type { RaftCore } from '../core/raft-core.js';
+import type { AppendRequest } from '../core/types.js';
 import type { CoreRunner } from './core-runner.js';
 import type { FullLogPolicy } from './full-log-policy.js';
 import type { LogSpace } from './log-space.js';
@@ -20,6 +21,8 @@ interface BatchSubmitterComponents<P extends Proposal> {
 export class BatchSubmitter<P extends Proposal> {
   readonly #components: BatchSubmitterComponents<P>;
   #isScheduled = false;
+  /** Disks are full, and all proposals of this term after this index free space. */
+  #freeing: { readonly term: number; readonly index: number } | undefined;
 
   constructor(components: BatchSubmitterComponents<P>) {
     this.#components = components;
@@ -45,6 +48,16 @@ export class BatchSubmitter<P extends Proposal> {
     this.#components.transport.flush?.();
   }
 
+  /**
+   * Marks a request whose entries free space. Followers cannot tell that from entries with puts, and
+   * would refuse what this leader has accepted, so that no later delete could be committed either.
+   */
+  mark(request: AppendRequest): AppendRequest {
+    const freeing = this.#freeing;
+    const givesBack = freeing?.term === request.term && request.previousIndex >= freeing.index;
+    return givesBack ? { ...request, givesBack } : request;
+  }
+
   #submitReads(): void {
     const { calls, clock, runner } = this.#components;
     if (calls.reads.size === 0) return;
@@ -58,11 +71,16 @@ export class BatchSubmitter<P extends Proposal> {
     const { core, runner, calls, space, fullLog, clock } = this.#components;
     while (calls.proposals.queued > 0 && !runner.isStopped) {
       const { isClusterFull } = core;
-      const batch = calls.proposals.take(isClusterFull || space.refusal !== undefined);
+      const isFull = isClusterFull || space.refusal !== undefined;
+      const batch = calls.proposals.take(isFull);
       // Space is reserved first: the core promises the entries to the followers in the same step.
       const error = space.reserveProposals(batch, isClusterFull);
       if (error === undefined) {
-        const { isGroup } = batch.proposals[0]!;
+        const { isGroup, givesBack } = batch.proposals[0]!;
+        if (!isFull || !givesBack) this.#freeing = undefined;
+        else if (this.#freeing?.term !== core.term) {
+          this.#freeing = { term: core.term, index: core.lastIndex };
+        }
         runner.step({ type: 'propose', now: clock.now(), sizes: batch.sizes, isGroup });
       } else {
         calls.proposals.refused(error);

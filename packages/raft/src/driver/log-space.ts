@@ -49,7 +49,7 @@ export class LogSpace<P extends Proposal> {
   reserve(
     bytes: number,
     entries?: EntryBatch | readonly P[],
-    isCommitted?: boolean,
+    isVital?: boolean,
   ): DleError | undefined {
     const { clock, logger } = this.#components;
     // Reserves at least the size that was refused before, because the success of a smaller
@@ -69,7 +69,7 @@ export class LogSpace<P extends Proposal> {
     this.#refusedBytes ||= bytes;
     // Tries again with only these entries. They may be smaller, or may be allowed to use the
     // reserve.
-    const refusal = this.#tryReserve(bytes, entries, isCommitted);
+    const refusal = this.#tryReserve(bytes, entries, isVital);
     if (refusal !== undefined) this.#refusedBytes = Math.min(bytes, this.#refusedBytes);
     return refusal;
   }
@@ -100,8 +100,10 @@ export class LogSpace<P extends Proposal> {
     const { log, logger } = this.#components;
     try {
       const entries = log.decode(bytes);
-      const isCommitted = message.type === 'appendRequest' && message.lastIndex <= message.commit;
-      const refusal = this.reserve(bytes.length, entries, isCommitted);
+      const isVital =
+        message.type === 'appendRequest' &&
+        (message.lastIndex <= message.commit || message.givesBack === true);
+      const refusal = this.reserve(bytes.length, entries, isVital);
       return refusal === undefined ? entries : undefined;
     } catch (thrown) {
       const error = DleError.from(thrown);
@@ -134,10 +136,10 @@ export class LogSpace<P extends Proposal> {
   #tryReserve(
     bytes: number,
     entries?: EntryBatch | readonly P[],
-    isCommitted?: boolean,
+    isVital?: boolean,
   ): DleError | undefined {
     try {
-      this.#components.log.reserve(bytes, entries, isCommitted);
+      this.#components.log.reserve(bytes, entries, isVital);
       return undefined;
     } catch (thrown) {
       return DleError.from(thrown);

@@ -76,7 +76,8 @@ export interface LogPort<P extends Proposal> {
    *
    * @param entries the entries, if they are known. On a full disk, the log may keep reserved space
    *   for entries that free space and for entries from a leader.
-   * @param isCommitted whether the entries are committed. They may use all reserved space.
+   * @param isCommitted whether the entries are committed, or the leader says that they free space.
+   *   They may then use all reserved space.
    * @throws DleError `DLE_DISK_FULL` (retryable, effect none): the log is unchanged, and reads and
    *   later writes continue. If this lasts for `diskTimeoutMs`, a leader transfers leadership.
    *   `DLE_STORAGE_POISONED` or another error: if this lasts for `diskTimeoutMs`, the node fails.

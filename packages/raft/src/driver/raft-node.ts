@@ -114,7 +114,10 @@ export class RaftNode<P extends Proposal> {
     );
     this.#calls = new PendingCalls(config);
     const isCurrent = (message: AppendRequest): boolean => this.#isCurrent(message);
-    const sender = new AppendSender(components, isCurrent);
+    const appends = new AppendSender(components, isCurrent);
+    const sender = {
+      send: (request: AppendRequest) => appends.send(this.#submitter.mark(request)),
+    };
     this.#spares = new SpareFollowers(core);
     this.#rotation = new FollowerRotation(core);
     this.#gatherer = new Gatherer(

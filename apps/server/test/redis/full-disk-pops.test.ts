@@ -1,0 +1,43 @@
+// @module-tag long
+
+import { onVirtualTime, world } from '@dle/virtual/testing';
+import { expect, it } from 'vitest';
+import { RawConnection } from './raw-connection.js';
+import { startRedisCluster } from './redis-cluster.js';
+
+onVirtualTime();
+
+it.for([
+  { count: 600, bytes: 500, redisRedeliver: [], least: 600 },
+  // These receipts use up the reserve before compaction can free a segment.
+  { count: 600, bytes: 500, redisRedeliver: ['jobs'], least: 400 },
+  { count: 10, bytes: 100_000, redisRedeliver: ['jobs'], least: 10 },
+])(
+  'pops of $bytes bytes stall no cluster with full disks, redelivering $redisRedeliver',
+  async (given) => {
+    const { count, bytes, redisRedeliver, least } = given;
+    const { cluster, redis } = await startRedisCluster(3, { segmentSize: 2 ** 20, redisRedeliver });
+    const [job, value] = ['j'.repeat(bytes), 'v'.repeat(100_000)];
+    await redis.rpush('jobs', ...Array<string>(count).fill(job));
+    // Only a store of several segments has a reserve.
+    for (let at = 0; at < 40; at++) await redis.set(`value${at}`, value);
+    for (const { vfs } of cluster.disks) vfs.capacityBytes = vfs.usedBytes;
+    // The leadership moves on until all nodes have found their disks full.
+    for (let at = 0; at < 15; at++, await world.sleep(500))
+      await (await RawConnection.open(1)).send(`SET filler${at} ${value}`);
+    const worker = await RawConnection.open(await cluster.leader());
+    expect(await worker.send(`SET filler ${value}`)).toMatch(/^-OOM/);
+    let taken = 0;
+    for (let refusals = 0; taken < count && refusals < 20; ) {
+      const reply = await worker.send('RPOP jobs');
+      if (reply === job) taken++;
+      else {
+        expect(reply).toMatch(/^-OOM/);
+        refusals++;
+        await world.sleep(1_000);
+      }
+    }
+    expect(taken).toBeGreaterThanOrEqual(least);
+    expect(await worker.send('DEL value0')).toBe(1);
+  },
+);
