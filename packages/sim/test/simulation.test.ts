@@ -15,6 +15,11 @@ describe('a simulated cluster', () => {
     expect((await runSeed(seed, {})).failure?.message).toBeUndefined();
   });
 
+  it('accepts a map without an expired key, and the rest of a partial call', LONG, async () => {
+    expect((await runSeed(41_770_025, {})).failure?.message).toBeUndefined();
+    expect((await runSeed(41_770_001, { redis: 'impatient' })).failure?.message).toBeUndefined();
+  });
+
   it('has the same history for the same seed, and a different one for another', LONG, async () => {
     const options = { events: 700 };
     for (const seed of [3, 4, 5, 6]) {

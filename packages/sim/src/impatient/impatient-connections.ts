@@ -30,7 +30,7 @@ export class ImpatientConnections {
   readonly #subscribers = new Map<Machine, Connection>();
   /** The marks of the messages that were delivered, and of the writes that were forwarded. */
   readonly #heard = new Set<string>();
-  readonly #forwarded = new Set<string>();
+  readonly #forwarded = new Map<string, unknown>();
 
   constructor(run: RedisRun) {
     this.#run = run;
@@ -137,9 +137,11 @@ export class ImpatientConnections {
     if (!packet.includes(FORWARDED_CALL)) return 0;
     for (const [mark] of packet.toString('latin1').matchAll(MARKS)) {
       const departure = this.#departed.get(mark.slice(1, mark.indexOf('.')));
-      if (departure?.sockets.has(from) === false && this.#forwarded.has(mark))
+      // On the same connection, the steps behind a partial answer are sent again without any fault.
+      const isRetry = (this.#forwarded.get(mark) ?? from) !== from;
+      if (departure?.sockets.has(from) === false && isRetry)
         this.#client.complain(`node ${from.host} sends ${mark} again after its client has gone`);
-      this.#forwarded.add(mark);
+      this.#forwarded.set(mark, from);
       this.#run.cluster.coverage.count('impatient: write forwarded');
     }
     return 0;
