@@ -28,7 +28,7 @@ const MAX_GROWTH_KEYS = 200_000_000;
 const DEFAULT_MINUTES = 40;
 const GROWN = { keys: 2_000_000, seconds: 20 };
 const SOAK_SECONDS = 7_200;
-/** `bench compare` takes ten minutes for all rows. */
+/** `bench compare` takes eleven minutes for all rows. */
 const SECONDS_PER_ROW = 35;
 /** With fewer starts of each build, the confidence intervals are too wide. */
 const MIN_STARTS = 4;

@@ -49,8 +49,8 @@ export class BatchSubmitter<P extends Proposal> {
   }
 
   /**
-   * Marks a request whose entries free space. Followers cannot tell that from entries with puts, and
-   * would refuse what this leader has accepted, so that no later delete could be committed either.
+   * Marks a request whose entries free space. Followers cannot tell that from entries with puts.
+   * They would refuse what this leader has accepted, and no later delete could be committed.
    */
   mark(request: AppendRequest): AppendRequest {
     const freeing = this.#freeing;

@@ -122,7 +122,7 @@ describe('a read-only store', () => {
       const machine = new Machine(seed);
       const store = await openStore(machine);
       const acknowledged = new Map<string, string>();
-      machine.vfs.plan({ killAtOperation: 150 + seed * 40 });
+      machine.vfs.plan({ killAtOperation: 150 + (1 + (seed % 40)) * 40 });
       try {
         for (let i = 0; ; i++) {
           await store.put(`k${i % 20}`, `${i}`.padEnd(300));

@@ -12,7 +12,8 @@ describe('a segment', () => {
   it('is a small part of an overwritten store, and so is the reserve', async () => {
     const machine = new Machine();
     const options = { idleFlushMs: 60_000, segmentSize: 16 * MIB };
-    const store = await openStore(machine, options);
+    // The garbage must stay during the writes: a store without any counts as growing.
+    let store = await openStore(machine, { ...options, ...QUIET });
     const sizes = async () =>
       (await machine.segments()).map((path) => machine.vfs.contentOf(path).length).slice(0, -1);
     const reserved = () => machine.vfs.contentOf(`${DIRECTORY}/reserve`).length;
@@ -31,6 +32,8 @@ describe('a segment', () => {
     await write();
     await write();
     expect(Math.max(...(await sizes()).slice(-6))).toBeLessThanOrEqual(2.5 * MIB);
+    await store.close();
+    store = await openStore(machine, options);
     // The last sealed segment and the active one may still have the old, larger size.
     for (let turn = 0; Math.max(...(await sizes())) > 2.5 * MIB || reserved() > 11 * MIB; turn++) {
       if (turn % 10 === 9) await write();

@@ -13,6 +13,8 @@ await store.put('key', 'first');
 const before = threads();
 const counts = [];
 for (const value of ['second', 'third']) {
+  // A smaller store is compacted in the main thread.
+  for (const key of ['a', 'b', 'c']) await store.put(key, new Uint8Array(6 * 1024 * 1024));
   await store.put('key', value);
   await store.compact();
   counts.push(threads() - before);
