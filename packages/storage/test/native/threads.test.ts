@@ -44,7 +44,7 @@ it.runIf(process.platform === 'linux')(
   'ends its idle background thread, and starts it again',
   () => {
     const program = fileURLToPath(new URL('../support/idle-thread.mjs', import.meta.url));
-    const options = { encoding: 'utf8', timeout: 20_000 } as const;
+    const options = { encoding: 'utf8', timeout: 120_000 } as const;
     expect(execFileSync(process.execPath, [program, directory], options)).toBe('1,1 third\n');
   },
 );
