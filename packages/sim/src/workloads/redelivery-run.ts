@@ -40,6 +40,8 @@ interface Delivery {
 class RedeliveryRun {
   readonly cluster: ScriptedCluster;
   readonly #deliveries = new Map<string, Delivery[]>();
+  /** The workers that wait for the rest of a pipeline, for example at a paused node. */
+  readonly #waiting = new Set<Connection>();
   #rounds = 0;
   #isWorking = false;
 
@@ -72,7 +74,9 @@ class RedeliveryRun {
     await cluster.sleep(isLoss ? RETURN_MS : 2_000);
     this.#isWorking = false;
     await this.#drain(await this.#leaderAmong(others));
+    const received = [...this.#waiting].map(({ replies }) => replies).join();
     for (const [element, { length }] of this.#deliveries) {
+      if (received.includes(element)) continue;
       if (length === 0 && !element.includes(PLAIN)) throw new Error(`${element} is lost: ${fault}`);
     }
     cluster.calmDown();
@@ -178,7 +182,9 @@ class RedeliveryRun {
     for (let left = pops; left > 0 && this.#isWorking && !connection.isClosed; ) {
       const commands = Array.from({ length: dice.pick([1, 1, 3]) }, () => dice.pick(POPS));
       left -= commands.length;
+      this.#waiting.add(connection);
       await connection.send(commands, Number.POSITIVE_INFINITY);
+      this.#waiting.delete(connection);
       this.#note(connection.replies, { machine, at: time.now });
       await this.cluster.sleep(dice.pick([0, 0, 10]));
     }
