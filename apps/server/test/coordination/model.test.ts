@@ -334,8 +334,18 @@ class Run {
     await this.#quiet();
     node.isQuick = true;
     await node.live(ms);
-    node.isQuick = false;
     const { keys } = this.#model.state;
+    // The model knows no key that has expired and is still stored, so it waits for their deletes.
+    const mayHaveExpired = (): boolean =>
+      [...keys].some(([name, { life }]) => {
+        const isOver = life && 'since' in life && node.clock.now() - life.since >= life.ttlMs;
+        return isOver && node.text(name) !== undefined;
+      });
+    const { refusal } = node;
+    node.refusal = undefined;
+    for (let round = 0; round < 40 && mayHaveExpired(); round++) await node.live(500);
+    node.refusal = refusal;
+    node.isQuick = false;
     const gone = [...keys].filter(([name]) => node.text(name) === undefined);
     for (const [, { life }] of gone) {
       if (life === undefined || !('since' in life))
