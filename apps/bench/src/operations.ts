@@ -1,8 +1,8 @@
-import { mkdirSync, readFileSync } from 'node:fs';
+import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from '@dle/client';
-import { Certificates, ProcessCluster } from '@dle/server/testing';
+import { ProcessCluster } from '@dle/server/testing';
 import { shareOf } from './comparer.js';
 import { DURABILITY } from './dle-cluster.js';
 import { drive, type Operate, type Round } from './drive.js';
@@ -11,6 +11,7 @@ import { breathe } from './interruption.js';
 import { describeMachine } from './machine.js';
 import type { Report } from './report.js';
 import { ofLimit, type Row, rowBars, rowTable } from './rows.js';
+import { type Credentials, securedOptions } from './secured-cluster.js';
 import { FAULTS } from './slow-node/faults.js';
 import {
   measureSlowNode,
@@ -31,7 +32,6 @@ const ROUNDS = 5;
 const ROUND_MS = 1_500;
 /** Same duration as in `bench cluster`: until the runtime has compiled the hot code. */
 const WARM_UP_TIME_MS = 12_000;
-const TOKEN = 'token-of-the-benchmark';
 
 const RESTARTS = 20;
 /** Concurrent writes while nodes restart. */
@@ -58,14 +58,7 @@ export async function measureOperations(
   components: BenchComponents,
   { operations, directory }: { readonly operations: number; readonly directory: string },
 ): Promise<Report> {
-  const files = new Certificates(directory);
-  files.authority();
-  files.make('node');
-  const flags = ['--tls=required', `--tls-ca=${files.path('ca.crt')}`];
-  flags.push(`--tls-cert=${files.path('node.crt')}`, `--tls-key=${files.path('node.key')}`);
-  const tokenFile = files.path('token');
-  files.write('token', TOKEN);
-  const credentials = { token: TOKEN, tls: { ca: readFileSync(files.path('ca.crt')) } };
+  const { flags, credentials } = securedOptions(directory);
   const open = async (name: string, more = {}): Promise<ProcessCluster> => {
     const dataDir = join(directory, name);
     mkdirSync(dataDir);
@@ -75,10 +68,7 @@ export async function measureOperations(
     return cluster;
   };
   const plain = await open('plain');
-  const secured = await open('secured', {
-    flags: [...flags, `--admin-token-file=${tokenFile}`],
-    credentials,
-  });
+  const secured = await open('secured', { flags, credentials });
   try {
     const bench = new OperationsBench(components, operations);
     const machine = describeMachine(directory);
@@ -259,10 +249,7 @@ class OperationsBench {
     return target('time of the event loop for /metrics', undefined, below(5, 'ms'), ms);
   }
 
-  async herd(
-    cluster: ProcessCluster,
-    credentials: { readonly token: string; readonly tls: { readonly ca: Uint8Array } },
-  ): Promise<Target[]> {
+  async herd(cluster: ProcessCluster, credentials: Credentials): Promise<Target[]> {
     const { progress, signal } = this.#components;
     const size = this.herdSize;
     progress(`connecting ${size} clients`);

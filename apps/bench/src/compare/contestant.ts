@@ -1,6 +1,7 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { ProcessCluster } from '@dle/server/testing';
+import { applicationToken, type Credentials, securedOptions } from '../secured-cluster.js';
 import { Child } from '../storage/child.js';
 import { bytesWrittenBy, cpuMicrosecondsOf, NODE_FLAGS } from './counters.js';
 import { groupOf, type RowName, SETUP_VARIABLE, type Setup } from './rows.js';
@@ -21,15 +22,21 @@ export interface Costs {
   readonly bytes: number;
 }
 
+interface Nodes {
+  readonly cluster: ProcessCluster;
+  credentials: Credentials | undefined;
+  leader: number;
+  term?: number | undefined;
+}
+
 /** One start of one build: new processes with new data. */
 export class Contestant {
   readonly #build: string;
   readonly #directory: string;
   readonly #subjects = new Map<string, Child>();
   readonly #stopped = new AbortController();
-  #cluster: ProcessCluster | undefined;
-  #leader = 0;
-  #term: number | undefined;
+  /** The clusters, by whether they require TLS and tokens. */
+  readonly #nodes = new Map<boolean, Nodes>();
 
   constructor(build: string, directory: string) {
     this.#build = build;
@@ -39,42 +46,54 @@ export class Contestant {
   /** Finds ports for the nodes that the rows need. */
   async prepare(rows: readonly RowName[]): Promise<void> {
     mkdirSync(this.#directory, { recursive: true });
-    const groups = rows.map(groupOf);
-    if (groups.every((group) => group === 'store')) return;
-    const redis = groups.includes('redis');
-    this.#cluster = await ProcessCluster.create({ dataDir: this.#directory, redis });
+    const groups = rows.map(groupOf).filter((group) => group !== 'store');
+    for (const isSecured of new Set(groups.map((group) => group === 'secured'))) {
+      const dataDir = join(this.#directory, isSecured ? 'secured' : 'plain');
+      mkdirSync(dataDir);
+      const secured = isSecured ? securedOptions(dataDir) : undefined;
+      const redis = !isSecured && groups.includes('redis');
+      const cluster = await ProcessCluster.create({ dataDir, redis, ...secured });
+      this.#nodes.set(isSecured, { cluster, credentials: secured?.credentials, leader: 0 });
+    }
   }
 
   /** Starts the processes, and returns the rows that the build can run. */
   async start(rows: readonly RowName[]): Promise<RowName[]> {
+    for (const nodes of this.#nodes.values()) await this.#startNodes(nodes);
     this.#stopped.signal.throwIfAborted();
-    const cluster = this.#cluster;
-    if (cluster !== undefined) {
-      const program = join(this.#build, 'apps/server/bin/dle-server.js');
-      for (const server of cluster.servers) server.start(program, NODE_FLAGS);
-      // The wait includes the start of the processes, of which both builds start three at once.
-      this.#leader = await cluster.leader(120_000);
-      await cluster.converged();
-      this.#term = (await cluster.status(this.#leader))?.term;
-    }
-    this.#stopped.signal.throwIfAborted();
-    const setup: Setup = {
-      build: this.#build,
-      endpoints: cluster?.endpoints ?? [],
-      redisPort: cluster?.redisPorts[this.#leader - 1],
-    };
-    const env = { [SETUP_VARIABLE]: JSON.stringify(setup) };
-    const options = { directory: join(this.#directory, 'store'), keys: 0, env, flags: NODE_FLAGS };
+    const directory = join(this.#directory, 'store');
     for (const group of new Set(rows.map(groupOf))) {
-      this.#subjects.set(group, new Child(`compared-${group}`, options));
+      const { cluster, credentials, leader = 0 } = this.#nodes.get(group === 'secured') ?? {};
+      const setup: Setup = {
+        build: this.#build,
+        endpoints: cluster?.endpoints ?? [],
+        credentials,
+        redisPort: cluster?.redisPorts[leader - 1],
+      };
+      const env = { [SETUP_VARIABLE]: JSON.stringify(setup) };
+      const kind = `compared-${group === 'secured' ? 'cluster' : group}` as const;
+      this.#subjects.set(group, new Child(kind, { directory, keys: 0, env, flags: NODE_FLAGS }));
     }
     const known: RowName[] = [];
     for (const row of rows) if ((await this.run(row, 1)) !== undefined) known.push(row);
     return known;
   }
 
+  async #startNodes(nodes: Nodes): Promise<void> {
+    this.#stopped.signal.throwIfAborted();
+    const { cluster } = nodes;
+    const program = join(this.#build, 'apps/server/bin/dle-server.js');
+    for (const server of cluster.servers) server.start(program, NODE_FLAGS);
+    // The wait includes the start of the processes, of which both builds start three at once.
+    nodes.leader = await cluster.leader(120_000);
+    await cluster.converged();
+    nodes.term = (await cluster.status(nodes.leader))?.term;
+    nodes.credentials &&= { ...nodes.credentials, token: await applicationToken(cluster) };
+  }
+
   get pids(): number[] {
-    return [...this.#subjects.values(), ...(this.#cluster?.servers ?? [])].map(({ pid }) => pid!);
+    const servers = [...this.#nodes.values()].flatMap(({ cluster }) => cluster.servers);
+    return [...this.#subjects.values(), ...servers].map(({ pid }) => pid!);
   }
 
   /** See `Waves`. */
@@ -97,9 +116,10 @@ export class Contestant {
         bytes: bytesWrittenBy(subject),
       };
     }
-    const pids = this.#cluster!.servers.map(({ pid }) => pid!);
+    const { cluster, leader: id } = this.#nodes.get(group === 'secured')!;
+    const pids = cluster.servers.map(({ pid }) => pid!);
     const times = pids.map(cpuMicrosecondsOf);
-    const leader = times[this.#leader - 1]!.foreground;
+    const leader = times[id - 1]!.foreground;
     const nodes = sum(times.map((time) => time.foreground));
     return {
       client,
@@ -115,13 +135,16 @@ export class Contestant {
    * Whether the leader is still the same. After an election, `costs` would measure the wrong node.
    */
   async hasKeptLeader(): Promise<boolean> {
-    return (await this.#cluster?.status(this.#leader))?.term === this.#term;
+    for (const { cluster, leader, term } of this.#nodes.values()) {
+      if ((await cluster.status(leader))?.term !== term) return false;
+    }
+    return true;
   }
 
   async stop(): Promise<void> {
     this.#stopped.abort();
     await Promise.all([...this.#subjects.values()].map((subject) => subject.kill()));
-    await this.#cluster?.destroy();
+    for (const { cluster } of this.#nodes.values()) await cluster.destroy();
   }
 }
 

@@ -7,6 +7,8 @@ import type { RedisRow, Waves } from './rows.js';
 const PIPELINE = 16;
 /** Sets reach this size, and then stay at it. */
 const MEMBERS = 100_000;
+/** So few that nearly each write finds a stored hash. */
+const USERS = 20;
 const VALUE = 'v'.repeat(VALUE_BYTES);
 
 /** Returns the actions of the rows. */
@@ -18,17 +20,18 @@ export async function redisWaves(port: number): Promise<Record<RedisRow, Waves>>
   const key = () => keyText(randomBelow(random, CLUSTER_RECORDS));
   const number = () => `${randomBelow(random, MEMBERS)}`;
   const row =
-    (words: () => readonly string[], pipeline = 1): Waves =>
+    (words: () => readonly string[], pipeline = 1, used = connections): Waves =>
     async (waves) => {
       const commands = () => Array.from({ length: pipeline }, words);
       for (let done = 0; done < waves; done++) {
-        const errors = await Promise.all(connections.map((one) => one.send(commands())));
+        const errors = await Promise.all(used.map((one) => one.send(commands())));
         const error = errors.find((one) => one !== undefined);
         if (error?.startsWith('ERR unknown command')) return undefined;
         if (error !== undefined) throw new Error(error);
       }
-      return waves * CONNECTIONS * pipeline;
+      return waves * used.length * pipeline;
     };
+  const single = (words: () => readonly string[]) => row(words, 1, connections.slice(0, 1));
   const set = () => ['SET', `string:${key()}`, VALUE];
   const get = () => ['GET', `string:${key()}`];
   const fill = Array.from({ length: CLUSTER_RECORDS }, (_, at) => [
@@ -50,5 +53,7 @@ export async function redisWaves(port: number): Promise<Record<RedisRow, Waves>>
     ZADD: row(() => ['ZADD', 'sorted', number(), `member:${number()}`]),
     XADD: row(() => ['XADD', 'stream', '*', 'field', MEMBER]),
     EVAL: row(() => ['EVAL', TEN_CALLS, '1', `counts:${key()}`]),
+    'SET-EX-single': single(() => ['SET', `session:${number()}`, VALUE, 'EX', '3600']),
+    'HSET-single': single(() => ['HSET', `user:${randomBelow(random, USERS)}`, 'seen', number()]),
   };
 }

@@ -2,6 +2,7 @@
  * The rows of `bench compare`. Each is an action of the process (the subject) that generates the
  * load for its group.
  */
+import type { Credentials } from '../secured-cluster.js';
 
 const STORE_ROWS = [
   'store-get',
@@ -10,7 +11,7 @@ const STORE_ROWS = [
   'store-put',
   'store-batch',
 ] as const;
-const CLIENT_ROWS = ['put', 'get', 'put-single'] as const;
+const CLIENT_ROWS = ['put', 'get', 'put-single', 'put-secured'] as const;
 const REDIS_ROWS = [
   'SET',
   'GET',
@@ -23,6 +24,8 @@ const REDIS_ROWS = [
   'ZADD',
   'XADD',
   'EVAL',
+  'SET-EX-single',
+  'HSET-single',
 ] as const;
 
 export const COMPARED_ROWS: readonly RowName[] = [...STORE_ROWS, ...CLIENT_ROWS, ...REDIS_ROWS];
@@ -32,7 +35,8 @@ export type ClientRow = (typeof CLIENT_ROWS)[number];
 export type RedisRow = (typeof REDIS_ROWS)[number];
 export type RowName = StoreRow | ClientRow | RedisRow;
 
-export function groupOf(row: RowName): 'store' | 'cluster' | 'redis' {
+export function groupOf(row: RowName): 'store' | 'cluster' | 'secured' | 'redis' {
+  if (row === 'put-secured') return 'secured';
   if (STORE_ROWS.includes(row as StoreRow)) return 'store';
   return CLIENT_ROWS.includes(row as ClientRow) ? 'cluster' : 'redis';
 }
@@ -48,6 +52,7 @@ export interface Setup {
   /** The folder of the build. */
   readonly build: string;
   readonly endpoints?: readonly string[];
+  readonly credentials?: Credentials | undefined;
   /** The port of the leader for Redis clients. */
   readonly redisPort?: number | undefined;
 }

@@ -49,7 +49,7 @@ export async function storeSubject({ directory }: SubjectOptions): Promise<Subje
 
 export async function clientSubject(): Promise<Subject> {
   const { Client }: typeof import('@dle/client') = await load('client');
-  const client = new Client({}, { endpoints: setup.endpoints! });
+  const client = new Client({}, { endpoints: setup.endpoints!, ...setup.credentials });
   const { records, nextKey } = draw(CLUSTER_RECORDS);
   for (let first = 0; first < CLUSTER_RECORDS; first += BATCH) {
     await together(BATCH, (at) => client.put(records.key(first + at), records.value(at)))(1);
@@ -59,6 +59,7 @@ export async function clientSubject(): Promise<Subject> {
     put: together(IN_FLIGHT, put),
     get: together(IN_FLIGHT, () => client.get(nextKey()).then(found)),
     'put-single': together(1, put),
+    'put-secured': together(IN_FLIGHT, put),
   } satisfies Record<ClientRow, Waves>;
 }
 
