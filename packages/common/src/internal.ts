@@ -31,6 +31,7 @@ export { pooledBytes, pooledCopy } from './stored-bytes.js';
 export { TaskQueue } from './task-queue.js';
 export { threadPool } from './thread-pool.js';
 export { MAX_TRANSFER_WINDOW, TransferWindow } from './transfer-window.js';
+export { TurnTask } from './turn-task.js';
 export * from './turns.js';
 export { TypedRecords } from './typed-records.js';
 export { BUILD_VERSION, compareVersions, VERSION } from './version.js';

@@ -1,4 +1,5 @@
 import { type Clock, equalBytes } from '@dle/common';
+import { TurnTask } from '@dle/common/internal';
 import { isReadOnly, type Protocol, REPORTS_KEYS, type ReplyRest, type Step } from '@dle/redis';
 import { isOnMembers, visitKeys } from '@dle/redis/internal';
 import type { Caller } from '../access/access.js';
@@ -50,6 +51,7 @@ export class GroupCommit {
   readonly #clock: Clock;
   readonly #send: (write: RedisWrite, parts?: readonly RedisWrite[]) => void;
   readonly #isOnLongString: ((step: Step) => boolean) | undefined;
+  readonly #turnEnd: TurnTask;
   #parts: RedisWrite[] = [];
   #steps = 0;
   #bytes = 0;
@@ -62,7 +64,6 @@ export class GroupCommit {
   /** The numbers of the newest write, and of the first write in the open batch. */
   #write = 0;
   #firstWrite = 0;
-  #isScheduled = false;
   /**
    * The number of writes in the previous batch, and in the open batch at the end of the last turn.
    */
@@ -87,6 +88,7 @@ export class GroupCommit {
     this.#isOnLongString = isOnLongString;
     this.#clock = clock;
     this.#send = send;
+    this.#turnEnd = new TurnTask(clock, () => this.#endTurn());
   }
 
   add(write: RedisWrite): void {
@@ -106,20 +108,13 @@ export class GroupCommit {
       this.#steps >= thresholds.groupCommitSteps || this.#bytes >= thresholds.groupCommitBytes;
     if (isFull || isWoken(write)) this.#endsWithTurn = true;
     if (isFull) this.flush();
-    this.#schedule();
+    this.#turnEnd.schedule();
   }
 
-  #schedule(): void {
-    if (this.#isScheduled) return;
-    this.#isScheduled = true;
-    this.#clock.defer(this.#endTurn);
-  }
-
-  readonly #endTurn = (): void => {
-    this.#isScheduled = false;
+  #endTurn(): void {
     if (this.#endsWithTurn || !this.#waitForMore()) this.flush();
     this.#endsWithTurn = false;
-  };
+  }
 
   /** Returns whether the open batch waits for more writes. If not, it should be sent now. */
   #waitForMore(): boolean {
@@ -137,7 +132,7 @@ export class GroupCommit {
     if (length === this.#seenSize || now >= this.#waitsUntil) return false;
     this.#seenSize = length;
     this.#stopTimer();
-    this.#schedule();
+    this.#turnEnd.schedule();
     return true;
   }
 
@@ -147,7 +142,7 @@ export class GroupCommit {
     this.#expectedSize = all <= MAX_UNITED_WRITES ? all : this.#lastSize / 2;
     this.#heldUntil = this.#clock.now() + MAX_CLIENT_WAIT_MS;
     this.#stopTimer();
-    if (this.#parts.length > 0) this.#schedule();
+    if (this.#parts.length > 0) this.#turnEnd.schedule();
   }
 
   #stopTimer(): void {

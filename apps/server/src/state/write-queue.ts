@@ -1,4 +1,5 @@
 import { type Clock, DleError, isDleError } from '@dle/common';
+import { TurnTask } from '@dle/common/internal';
 import type { FairTurns } from '@dle/net';
 import type { LogProposal, RaftNode } from '@dle/raft';
 import type { Busy } from '../shared/busy.js';
@@ -62,13 +63,13 @@ interface Evaluated {
 export class WriteQueue {
   readonly #components: WriteQueueComponents;
   readonly #cold: ColdWrites;
+  readonly #turnEnd: TurnTask;
   #queue: Write[] = [];
   /** When the queue got its first write, or last made progress. */
   #queuedSince = 0;
   #readOnly: ReadOnlyWrites[] = [];
   /** The backlog of compaction after which the queue is already scheduled. */
   #awaited: Promise<void> | undefined;
-  #isScheduled = false;
   #isEvaluating = false;
   /** Until this time, `run` continues without checking the time budget of the turn. */
   #sliceEndsAt = 0;
@@ -83,6 +84,7 @@ export class WriteQueue {
 
   constructor(components: WriteQueueComponents) {
     this.#components = components;
+    this.#turnEnd = new TurnTask(components.clock, () => this.run());
     this.#cold = new ColdWrites(components.disk, (writes) => {
       if (this.isEmpty) this.#queuedSince = components.patientClock.now();
       this.#queue = writes.concat(this.#queue);
@@ -108,12 +110,7 @@ export class WriteQueue {
 
   /** Evaluates the queue at the end of this turn of the event loop. */
   schedule(): void {
-    if (this.#isScheduled || this.isEmpty) return;
-    this.#isScheduled = true;
-    this.#components.clock.defer(() => {
-      this.#isScheduled = false;
-      this.run();
-    });
+    if (!this.isEmpty) this.#turnEnd.schedule();
   }
 
   /** To be called when more entries have been applied. */

@@ -1,5 +1,5 @@
 import { type Clock, crc32, DleError, isBytes } from '@dle/common';
-import { crc32Between } from '@dle/common/internal';
+import { crc32Between, TurnTask } from '@dle/common/internal';
 import type { Socket } from '../sockets/sockets.js';
 import { type EncodedControl, encodeControl } from './control.js';
 import {
@@ -11,7 +11,6 @@ import {
   writeFrameHeader,
 } from './frame.js';
 import type { MemoryAccount } from './shared-memory.js';
-import { TurnEnd } from './turn-end.js';
 import type { Control, RawParts } from './types.js';
 
 /**
@@ -85,7 +84,7 @@ export interface OutboxOptions {
  */
 export class Outbox {
   readonly #socket: Socket;
-  readonly #turnEnd: TurnEnd;
+  readonly #turnEnd: TurnTask;
   readonly #memory: MemoryAccount;
   readonly #progress: () => void;
   readonly #options: OutboxOptions;
@@ -108,7 +107,6 @@ export class Outbox {
   #frames = 0;
   #handedOver = 0;
   #writing = false;
-  #scheduled = false;
   #ending = false;
   /**
    * Whether `writeNow` has been used before the end of this turn. Further frames then use `write`,
@@ -118,7 +116,7 @@ export class Outbox {
 
   constructor(components: OutboxComponents, options: OutboxOptions) {
     this.#socket = components.socket;
-    this.#turnEnd = TurnEnd.of(components.clock);
+    this.#turnEnd = new TurnTask(components.clock, () => this.#endTurn());
     this.#memory = components.memory;
     this.#progress = components.progress;
     this.#options = options;
@@ -164,19 +162,17 @@ export class Outbox {
     this.#memory.add(frameBytes);
     if (kind === FrameKind.response) this.#queuedAnswerBytes += frameBytes;
     this.#frames++;
-    if (this.#queuedBytes >= EARLY_BYTES && !this.#writing) this.#flush();
-    else this.#schedule();
+    if (this.#queuedBytes >= EARLY_BYTES) this.#flush();
+    else if (!this.#writing) this.#turnEnd.schedule();
     return this.#frames;
   }
 
   /** Writes the queued frames immediately, instead of at the end of the turn. */
   flush(): void {
-    if (this.#scheduled) this.#flush();
+    if (this.#turnEnd.isScheduled) this.#flush();
   }
 
-  /** Flushes at the end of the event-loop turn. Only `TurnEnd` calls it. */
-  endTurn(): void {
-    this.#scheduled = false;
+  #endTurn(): void {
     this.#hasWrittenEarly = false;
     if (this.#queuedBytes > 0) this.#flush();
   }
@@ -272,12 +268,6 @@ export class Outbox {
     this.#used = 0;
   }
 
-  #schedule(): void {
-    if (this.#scheduled || this.#writing) return;
-    this.#scheduled = true;
-    this.#turnEnd.add(this);
-  }
-
   /**
    * Writes frames that are all in one buffer without the stream. Returns whether the operating
    * system has accepted all of them.
@@ -288,7 +278,7 @@ export class Outbox {
     if (this.#hasWrittenEarly) return false;
     const bytes = this.#socket.writeNow?.(buffer.bytes, this.#used) ?? 0;
     if (bytes === 0) return false;
-    this.#hasWrittenEarly = this.#scheduled;
+    this.#hasWrittenEarly = this.#turnEnd.isScheduled;
     this.#handedOver = this.#frames;
     this.takenBytes += bytes;
     this.#queuedBytes -= bytes;

@@ -1,4 +1,5 @@
 import type { Clock } from '@dle/common';
+import { TurnTask } from '@dle/common/internal';
 import type { RaftCore } from '../core/raft-core.js';
 import type { AppendRequest } from '../core/types.js';
 import type { CoreRunner } from './core-runner.js';
@@ -20,23 +21,21 @@ interface BatchSubmitterComponents<P extends Proposal> {
 /** Passes the proposals and reads of one event-loop turn to the core together. */
 export class BatchSubmitter<P extends Proposal> {
   readonly #components: BatchSubmitterComponents<P>;
-  #isScheduled = false;
+  readonly #turnEnd: TurnTask;
   /** Disks are full, and all proposals of this term after this index free space. */
   #freeing: { readonly term: number; readonly index: number } | undefined;
 
   constructor(components: BatchSubmitterComponents<P>) {
     this.#components = components;
+    const { reads, proposals } = components.calls;
+    this.#turnEnd = new TurnTask(components.clock, () => {
+      if (reads.size > 0 || proposals.queued > 0) this.submit();
+    });
   }
 
   /** Submits all queued calls at the end of the event-loop turn. */
   schedule(): void {
-    if (this.#isScheduled) return;
-    this.#isScheduled = true;
-    this.#components.clock.defer(() => {
-      this.#isScheduled = false;
-      const { reads, proposals } = this.#components.calls;
-      if (reads.size > 0 || proposals.queued > 0) this.submit();
-    });
+    this.#turnEnd.schedule();
   }
 
   /** Submits all queued calls now. */

@@ -1,5 +1,5 @@
 import { type Clock, DleError } from '@dle/common';
-import { Listeners, quickNow } from '@dle/common/internal';
+import { Listeners, quickNow, TurnTask } from '@dle/common/internal';
 import { closeAll } from '../shared/close-all.js';
 import type { Vfs } from '../vfs/vfs.js';
 import type { FlushedEnd } from './flush-mark.js';
@@ -84,6 +84,7 @@ export class LogWriter {
   readonly #clock: Clock;
   readonly #options: LogWriterOptions;
   readonly #source: WriterSource;
+  readonly #turnEnd: TurnTask;
   readonly #waiters = new FlushWaiters();
   #accepted: number;
   #submitted: number;
@@ -125,6 +126,7 @@ export class LogWriter {
     this.#clock = components.clock;
     this.#options = options;
     this.#source = source;
+    this.#turnEnd = new TurnTask(components.clock, () => this.#endTurn());
     this.#accepted = options.sequence;
     this.#submitted = options.sequence;
     this.#flushed = options.sequence;
@@ -219,11 +221,7 @@ export class LogWriter {
     if (this.#scheduled || this.#failure !== undefined) return;
     this.#scheduled = true;
     // During a flush, the writes of several turns are collected. The end of the flush writes them.
-    if (!this.#flushing) this.#defer();
-  }
-
-  #defer(): void {
-    this.#clock.defer(() => this.#endTurn());
+    if (!this.#flushing) this.#turnEnd.schedule();
   }
 
   /** Requests a flush and resolves when the accepted frame `sequence` is on the disk. */
@@ -438,7 +436,7 @@ export class LogWriter {
     if (this.#failure !== undefined) return;
     this.#rounds++;
     this.#flushed = sequence;
-    if (this.#scheduled) this.#defer();
+    if (this.#scheduled) this.#turnEnd.schedule();
     else if (this.#wanted > this.#flushed) this.schedule();
     this.onFlushed.notify(sequence);
     this.#waiters.flushed(sequence);
