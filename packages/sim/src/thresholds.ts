@@ -41,7 +41,6 @@ const OF_SERVER: TinyValues<server.Thresholds> = {
   orderedWriters: [3],
   batchEntries: [1, 3],
   batchBytes: [1, 500],
-  notedLogBytes: [0, 500],
   listedKeys: [1, 2],
   expiredKeys: [1, 2],
   movedJobs: [1, 2],

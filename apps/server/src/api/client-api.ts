@@ -5,15 +5,12 @@ import {
   type ClientRequest,
   type CommandsRequest,
   changeResult,
-  type DelRequest,
   emptyResult,
   type KeepAliveRequest,
   type LeaderRequest,
   NEWEST_LEVEL,
   type OrderMark,
-  type PutRequest,
   parseRequest,
-  putResult,
   type QuestionRequest,
   readLock,
   readTransactions,
@@ -35,7 +32,6 @@ import type { Busy } from '../shared/busy.js';
 import type { DiskRead } from '../shared/disk-waits.js';
 import { unavailable } from '../shared/errors.js';
 import { LEVELS, levelOf } from '../shared/level.js';
-import { PutEntries } from '../state/put-entries.js';
 import { sessionKey } from '../state/system-keys.js';
 import { LargeWrites } from '../waiting/large-writes.js';
 import { renewAtBusyLeader, STATUS_DELAY_MS, unlessLeaderIsBusy } from './busy-leader.js';
@@ -254,9 +250,14 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
       case 'put':
       case 'del': {
         const consensus = this.#consensus();
-        return isLeader(consensus)
-          ? this.#write(consensus, request, this.#inOrder(consensus, request.order, caller))
-          : this.#forwardedRequests.forward(consensus, request, caller);
+        if (!isLeader(consensus))
+          return this.#forwardedRequests.forward(consensus, request, caller);
+        const { coordinator } = consensus;
+        const writer = this.#inOrder(consensus, request.order, caller);
+        return this.#responder.defer((settle) => {
+          if (request.op === 'put') coordinator.put(request, writer, settle);
+          else coordinator.delete(request, writer, settle);
+        });
       }
       case 'get':
       case 'read':
@@ -390,36 +391,6 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
   #inOrder(consensus: Consensus, order: OrderMark | undefined, caller: Caller): Caller {
     if (order === undefined || !checksOrder(consensus)) return caller;
     return caller.withOrderGuard(this.#orders.guardOf(order));
-  }
-
-  /**
-   * Proposes puts directly. They take the slower way through the coordinator if they have to be
-   * authorized, if they end a lifetime, or if other writes are waiting that they must not overtake.
-   */
-  #write(
-    { raft, coordinator }: Consensus,
-    request: PutRequest | DelRequest,
-    caller: Caller,
-  ): DeferredAnswer {
-    if (request.op === 'del') {
-      return this.#responder.defer((settle) => coordinator.delete(request, caller, settle));
-    }
-    coordinator.checkKeys(request.puts);
-    // A forwarded write whose lease looks expired is queued too: after a long step, the renewal of
-    // the lease may still be unread in a socket.
-    if (caller.isChecked || !caller.isWaiting || !coordinator.arePlain(request.puts)) {
-      return this.#responder.defer((settle) => coordinator.put(request, caller, settle));
-    }
-    caller.orderGuard?.begin();
-    const later = new DeferredAnswer();
-    // The callback captures only the count, so that the keys and values can be freed early.
-    const { count } = request.puts;
-    raft.propose(new PutEntries(request.puts), (error, index) => {
-      if (error !== undefined) caller.orderGuard?.failed(error);
-      if (error !== undefined) this.#responder.fail(later, error);
-      else later.answer(putResult({ index: index - count + 1 }));
-    });
-    return later;
   }
 
   #routeKeepAlive(request: KeepAliveRequest, caller: Caller): DeferredAnswer | Promise<Answer> {

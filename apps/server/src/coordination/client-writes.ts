@@ -1,8 +1,6 @@
 import { DleError, isDleError, toBytes } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
-import type { Answer } from '@dle/net';
 import {
-  type ClientRequest,
   changeResult,
   type DelRequest,
   delResult,
@@ -17,14 +15,12 @@ import {
   type Transaction,
   transactionsResult,
 } from '@dle/protocol';
-import type { ColdReads } from '@dle/storage/internal';
 import type { Caller } from '../access/access.js';
 import type { RehearseOnKeys } from '../keyspace/rehearsal.js';
 import type { RequestKeysOf } from '../keyspace/request-keys.js';
 import { unavailable } from '../shared/errors.js';
 import { type Batch, EntryDraft, type Settle, type Write } from '../state/batch.js';
 import type { LatestState } from '../state/latest-state.js';
-import { PutEntries } from '../state/put-entries.js';
 import { BACKUP_KEY, EVENT_FLAGS_KEY, NOOP_KEY } from '../state/system-keys.js';
 import { lifetimeRecord } from '../time/lifetimes.js';
 import type { Evaluator } from './evaluator.js';
@@ -162,52 +158,55 @@ function refusedOutcome(refusal: DleError): EncodedOutcome {
   return { revision: 0, outcome: encodeOutcome({ refusal }) };
 }
 
-/**
- * Returns the write for plain puts that cannot be proposed directly: they must be authorized,
- * arrived while other writes were waiting, end a lifetime, or replace cold records.
- */
-export function putsWrite(
-  request: PutRequest,
-  caller: Caller,
-  { requestKeysOf, rehearse }: PlainWriteParts,
-  settle: Settle,
-): Write {
-  const { puts } = request;
-  const add = (batch: Batch): number => {
-    if (batch.state.looksAhead) batch.state.requireOldRecords(puts);
-    const isPlain = requestKeysOf === undefined || !endsLifetime(batch.state, puts);
-    const drafts = isPlain ? undefined : draftsOf(puts, batch, requestKeysOf);
-    if (drafts === undefined) return batch.addPrepared(new PutEntries(puts));
-    if (batch.state.looksAhead) batch.state.requireOldRecords(drafts.flatMap(({ open }) => open));
-    const first = batch.index;
-    for (const draft of drafts) batch.add(draft);
-    return first;
-  };
-  return {
-    ...indexedWrite(request, caller, settle, add, putResult),
-    lane: laneOf(caller),
-    rehearse: (round) =>
-      rehearse(round, (keys) => {
-        for (const { key } of puts) {
-          keys.expect(key, false);
-          keys.isExpired(key);
-        }
-      }),
-  };
-}
+/** The plain puts of one request. Each becomes an entry. */
+export class PutsWrite implements Write {
+  readonly lane: Write['lane'];
+  readonly #request: PutRequest;
+  readonly #caller: Caller;
+  readonly #parts: PlainWriteParts;
+  readonly #settle: Settle;
+  #index = 0;
 
-/** Whether one of the puts replaces a cold record. */
-export function isAnyCold(cold: ColdReads, puts: Puts): boolean {
-  for (let place = 0; place < puts.count; place++) {
-    const start = puts.payloadAt(place);
-    const key = puts.bytes.subarray(start, start + puts.keyLengthAt(place));
-    if (cold.isCold(key, false)) return true;
+  constructor(request: PutRequest, caller: Caller, parts: PlainWriteParts, settle: Settle) {
+    this.lane = laneOf(caller);
+    this.#request = request;
+    this.#caller = caller;
+    this.#parts = parts;
+    this.#settle = settle;
   }
-  return false;
+
+  evaluate(batch: Batch): void {
+    const { state } = batch;
+    const { puts } = this.#request;
+    const { requestKeysOf } = this.#parts;
+    this.#caller.requireWaiting();
+    this.#caller.authorize(state, this.#request);
+    if (state.looksAhead) state.requireOldRecords(puts);
+    const isPlain = requestKeysOf === undefined || !endsLifetime(state, puts);
+    const drafts = isPlain ? undefined : draftsOf(puts, batch, requestKeysOf);
+    if (drafts && state.looksAhead) state.requireOldRecords(drafts.flatMap(({ open }) => open));
+    this.#index = batch.index;
+    if (drafts === undefined) batch.addPuts(puts);
+    else for (const draft of drafts) batch.add(draft);
+  }
+
+  rehearse(round: number): void {
+    this.#parts.rehearse(round, (keys) => {
+      for (const { key } of this.#request.puts) {
+        keys.expect(key, false);
+        keys.isExpired(key);
+      }
+    });
+  }
+
+  settle(error: DleError | undefined): void {
+    if (error !== undefined) this.#caller.orderGuard?.failed(error);
+    this.#settle(error, error === undefined ? putResult({ index: this.#index }) : undefined);
+  }
 }
 
 /** Whether one of the keys has a lifetime. */
-export function endsLifetime(state: LatestState, puts: Puts): boolean {
+function endsLifetime(state: LatestState, puts: Puts): boolean {
   if (!state.mayHaveLifetimes) return false;
   try {
     for (let place = 0; place < puts.count; place++) {
@@ -265,35 +264,17 @@ export function settingWrite(
   caller: Caller,
   settle: Settle,
 ): Write {
-  const isBackup = request.op === 'noteBackup';
-  const add = (batch: Batch): number => {
-    const draft = new EntryDraft();
-    if (isBackup) draft.put(BACKUP_KEY, toBytes(String(request.verifiedAt)));
-    else draft.put(EVENT_FLAGS_KEY, toBytes(request.flags));
-    return batch.add(draft);
-  };
-  return indexedWrite(request, caller, settle, add, changeResult);
-}
-
-/** Returns a write that is answered with the index from `add`. */
-function indexedWrite(
-  request: ClientRequest,
-  caller: Caller,
-  settle: Settle,
-  add: (batch: Batch) => number,
-  resultOf: (result: { readonly index: number }) => Answer,
-): Write {
   let index = 0;
   return {
     evaluate: (batch) => {
       caller.requireWaiting();
       caller.authorize(batch.state, request);
-      index = add(batch);
+      const draft = new EntryDraft();
+      if (request.op === 'noteBackup') draft.put(BACKUP_KEY, toBytes(String(request.verifiedAt)));
+      else draft.put(EVENT_FLAGS_KEY, toBytes(request.flags));
+      index = batch.add(draft);
     },
-    settle: (error) => {
-      if (error !== undefined) caller.orderGuard?.failed(error);
-      settle(error, error === undefined ? resultOf({ index }) : undefined);
-    },
+    settle: (error) => settle(error, error === undefined ? changeResult({ index }) : undefined),
   };
 }
 

@@ -9,13 +9,12 @@ import {
   type NoteBackupRequest,
   type Operation,
   type PutRequest,
-  type Puts,
   type Transaction,
 } from '@dle/protocol';
 import type { LogProposal, RaftNode, Role } from '@dle/raft';
 import type { SlowLog } from '@dle/redis';
 import type { LogStore } from '@dle/storage';
-import { backlogOf, NOT_IN_MEMORY } from '@dle/storage/internal';
+import { backlogOf } from '@dle/storage/internal';
 import type { Caller } from '../access/access.js';
 import { AccessWrite, type AccessWriteOptions } from '../access/access-write.js';
 import type { ObservedKeys } from '../feed/observed-keys.js';
@@ -41,6 +40,7 @@ import { AppliedState } from '../state/applied-state.js';
 import { type Batch, EntryDraft, type Settle, type Write } from '../state/batch.js';
 import type { KeyCounts } from '../state/key-counts.js';
 import { LatestState } from '../state/latest-state.js';
+import { systemKeyAmong } from '../state/put-entries.js';
 import {
   clientKeysIn,
   decodeNumber,
@@ -60,10 +60,8 @@ import type { LeaderMoment } from '../time/read-index-time.js';
 import type { LongPolls } from '../waiting/long-polls.js';
 import {
   DeleteWrite,
-  endsLifetime,
-  isAnyCold,
   type PlainWriteParts,
-  putsWrite,
+  PutsWrite,
   settingWrite,
   TransactionsRequest,
 } from './client-writes.js';
@@ -221,16 +219,6 @@ export class Coordinator {
     return this.#level >= LEVELS.coordination;
   }
 
-  /** @throws DleError `DLE_INVALID_ARGUMENT` if a key belongs to the cluster itself */
-  checkKeys(puts: Puts): void {
-    for (let place = 0; place < puts.count; place++) {
-      const start = puts.payloadAt(place);
-      // This runs for every put. The first byte rules out nearly all keys.
-      if (puts.bytes[start] !== SYSTEM_KEYS.gte[0] || !this.isEnabled) continue;
-      refuseSystemKey(puts.bytes.subarray(start, start + puts.keyLengthAt(place)));
-    }
-  }
-
   /** Reads the keys in slices, so that `findReservedKey` then finds them in the cache. */
   prefetchReservedKeys(): Promise<void> {
     return this.#prefetch([SYSTEM_KEYS]);
@@ -244,7 +232,6 @@ export class Coordinator {
    */
   findReservedKey(): Uint8Array | undefined {
     // Appends all waiting writes to the log, so that their keys are found too.
-    this.#components.raft.submit();
     this.#writes.run();
     if (!this.#writes.isIdle) {
       throw unavailable('the leader is not ready yet; try again');
@@ -253,25 +240,11 @@ export class Coordinator {
     return this.#state.keysIn(SYSTEM_KEYS, 1)[0];
   }
 
-  /**
-   * Whether the puts can go directly to the log: they overtake no write, end no lifetime, and
-   * replace no cold record.
-   */
-  arePlain(puts: Puts): boolean {
-    if (!this.#writes.isIdle) return false;
-    const { cold } = this.disk;
-    if (cold.isLikely && isAnyCold(cold, puts)) return false;
-    try {
-      return !this.#state.mayHaveLifetimes || !this.#endsLifetime(puts);
-    } catch (thrown) {
-      if (thrown !== NOT_IN_MEMORY) throw thrown;
-      cold.loadMissing();
-      return false;
-    }
-  }
-
+  /** @throws DleError `DLE_INVALID_ARGUMENT` if a key belongs to the cluster itself */
   put(request: PutRequest, caller: Caller, settle: Settle): void {
-    this.#writes.push(putsWrite(request, caller, this.#plainParts(), settle));
+    const reserved = systemKeyAmong(request.puts);
+    if (reserved !== undefined && this.isEnabled) refuseSystemKey(reserved);
+    this.#writes.push(new PutsWrite(request, caller, this.#plainParts(), settle));
   }
 
   /** @throws DleError `DLE_INVALID_ARGUMENT` if the key belongs to the cluster itself */
@@ -558,10 +531,6 @@ export class Coordinator {
   #plainParts(): PlainWriteParts {
     const { requestKeysOf, rehearse } = this.writeParts;
     return { requestKeysOf: this.isEnabled ? requestKeysOf : undefined, rehearse };
-  }
-
-  #endsLifetime(puts: Puts): boolean {
-    return this.disk.attempt(() => endsLifetime(this.#state, puts), undefined);
   }
 
   #rehearse(state: KeyState, round: number, request: (keys: RequestKeys) => void): void {

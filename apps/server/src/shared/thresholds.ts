@@ -88,11 +88,6 @@ export class Thresholds {
   batchEntries = 2_048;
   /** A batch of this size accepts no further write. */
   batchBytes: number = 1024 * 1024;
-  /**
-   * Above this many bytes of new log entries, `FirstKeys` is cleared and read from the store again,
-   * which is faster than scanning the entries for new keys.
-   */
-  notedLogBytes: number = 4 * 1024 * 1024;
   /** The leader lists this many keys of the store at a time. */
   listedKeys = 1_024;
   /** One entry deletes at most this many expired keys. Millions may expire in the same second. */

@@ -1,9 +1,10 @@
 import { DleError, MAX_VALUE_BYTES } from '@dle/common';
 import type { Answer } from '@dle/net';
-import { MAX_CALL_BYTES, MAX_CALL_KEYS } from '@dle/protocol';
+import { MAX_CALL_BYTES, MAX_CALL_KEYS, type Puts } from '@dle/protocol';
 import type { GroupProposal, LogProposal } from '@dle/raft';
 import { type EntryBatchBuilder, MAX_ENTRY_RECORDS, recordBytes } from '@dle/storage/internal';
 import type { LatestState } from './latest-state.js';
+import { writePuts } from './put-entries.js';
 import { type ClockName, type Deadline, isSystemKey } from './system-keys.js';
 
 const NONE: readonly never[] = [];
@@ -17,7 +18,7 @@ export interface Settle {
   wait?(): void;
 }
 
-/** A write whose entries depend on the state. */
+/** A write at the leader. */
 export interface Write {
   /**
    * Adds the entries of the write to the batch, as its last step. `batch.state` contains all
@@ -55,12 +56,6 @@ export function evaluated(
   return new Promise((resolve, reject) => {
     push({ evaluate, settle: (error) => (error === undefined ? resolve() : reject(error)) });
   });
-}
-
-/** Entries that do not depend on the state. */
-export interface PreparedEntries extends LogProposal {
-  /** Adds the entries to `state`. The first one has the index `firstIndex`. */
-  addTo(state: LatestState, firstIndex: number): void;
 }
 
 export interface DraftRecord {
@@ -265,7 +260,7 @@ export class Batch implements LogProposal {
   /** Called for each added single entry, as soon as later writes can see it. */
   onAdded: ((draft: EntryDraft) => void) | undefined;
   readonly #firstIndex: number;
-  readonly #parts: Pick<LogProposal, 'write'>[] = [];
+  readonly #parts: (EntryDraft | Puts)[] = [];
   readonly #sizes: number[] = [];
   readonly #accepted: (() => void)[] = [];
   readonly #next: Write[] = [];
@@ -319,15 +314,16 @@ export class Batch implements LogProposal {
     return index;
   }
 
-  /** Adds entries and returns the index of the first one. */
-  addPrepared(entries: PreparedEntries): number {
-    const { index } = this;
-    entries.addTo(this.state, index);
-    this.#parts.push(entries);
-    for (const size of entries.sizes ?? [entries.bytes]) this.#sizes.push(size);
-    this.#bytes += entries.bytes;
-    this.#givesBack &&= entries.givesBack === true;
-    return index;
+  /** Adds an entry for each put. None of the keys may have a lifetime. */
+  addPuts(puts: Puts): void {
+    this.state.addPuts(puts, this.index);
+    this.#parts.push(puts);
+    for (let place = 0; place < puts.count; place++) {
+      const size = recordBytes(puts.keyLengthAt(place), puts.valueLengthAt(place));
+      this.#sizes.push(size);
+      this.#bytes += size;
+    }
+    this.#givesBack = false;
   }
 
   /** Evaluates `write` next, before all writes in the queue. */
@@ -347,7 +343,8 @@ export class Batch implements LogProposal {
   write(builder: EntryBatchBuilder): void {
     for (const [place, part] of this.#parts.entries()) {
       if (place > 0) builder.endEntry();
-      part.write(builder);
+      if (part instanceof EntryDraft) part.write(builder);
+      else writePuts(builder, part);
     }
   }
 }

@@ -1,5 +1,5 @@
 import { compareBytes, type DleError, isDleError } from '@dle/common';
-import type { KeyBounds } from '@dle/protocol';
+import type { KeyBounds, Puts } from '@dle/protocol';
 import type { LogStore, StoredValue } from '@dle/storage';
 import { NOT_IN_MEMORY, RecordKind } from '@dle/storage/internal';
 import { unavailable } from '../shared/errors.js';
@@ -22,8 +22,7 @@ export interface AppliedCounts {
 
 /**
  * The state after the last entry of the leader's log. It combines the applied state with the
- * entries that are not applied yet. Plain puts bypass this class, so it reads the end of the log
- * before a write is evaluated.
+ * entries that are not applied yet.
  */
 export class LatestState {
   readonly #store: LogStore;
@@ -52,7 +51,8 @@ export class LatestState {
   }
 
   /**
-   * Reads the entries that were appended to the log since the last call.
+   * Reads the entries of the log that were not added here: those of Raft itself, and all
+   * unapplied ones after `reset`.
    *
    * @throws DleError `DLE_UNAVAILABLE` if too many entries are not applied yet
    */
@@ -60,7 +60,7 @@ export class LatestState {
     this.applied();
     const { log, appliedIndex } = this.#store;
     const to = log.lastIndex;
-    this.#noteApplied(appliedIndex);
+    if (appliedIndex > this.#index) this.#firstKeys.clear();
     this.#deletesAfter ??= appliedIndex;
     const from = Math.max(appliedIndex, this.#index) + 1;
     if (from <= to) {
@@ -84,6 +84,13 @@ export class LatestState {
     if (isSystemKey(key) && isLifetimeKey(key)) this.#lifetimeIndex = index;
     if (value === undefined) this.noteDelete(key, index);
     else this.#firstKeys.added(key);
+  }
+
+  /** Adds an entry for each put, from `firstIndex` on. */
+  addPuts(puts: Puts, firstIndex: number): void {
+    this.#pending.addPuts(puts, firstIndex);
+    this.#index = firstIndex + puts.count - 1;
+    if (!this.#firstKeys.isEmpty) for (const { key } of puts) this.#firstKeys.added(key);
   }
 
   /**
@@ -243,22 +250,6 @@ export class LatestState {
       if (value !== undefined && isWithin(range, key)) found.push(key);
     }
     return found.slice(0, limit + 1);
-  }
-
-  /** Passes to `#firstKeys` the puts that were applied before this state read them from the log. */
-  #noteApplied(appliedIndex: number): void {
-    if (this.#firstKeys.isEmpty || appliedIndex <= this.#index) return;
-    const { log } = this.#store;
-    const from = this.#index + 1;
-    if (from < log.firstIndex || log.bytesFrom(from) > thresholds.notedLogBytes) {
-      this.#firstKeys.clear();
-      return;
-    }
-    log.entries.visit(from, appliedIndex, (batch, first, last) => {
-      batch.slice(first, last).forEachRecord(({ kind, key }) => {
-        if (kind === RecordKind.put) this.#firstKeys.added(key);
-      });
-    });
   }
 
   /** Returns the first `limit` keys of a range. It may contain keys that are being deleted. */

@@ -1,4 +1,7 @@
 import { systemRandom } from '@dle/common';
+import type { Puts } from '@dle/protocol';
+import { systemKeyAmong } from './put-entries.js';
+import { isSystemKey } from './system-keys.js';
 
 /** A record that is in the log, or is about to be appended, and may not be applied yet. */
 export interface PendingWrite {
@@ -31,13 +34,20 @@ export class PendingWrites {
   #first = 0;
   #buckets: (Link | undefined)[] = emptyBuckets(FIRST_BUCKETS);
   #size = 0;
+  /**
+   * The plain puts behind `#writes`, none of which has a key of the cluster. They enter the table
+   * only when another write needs it, so that a load of puts allocates nothing for each key.
+   */
+  readonly #puts: { readonly puts: Puts; readonly firstIndex: number }[] = [];
 
   get(key: Uint8Array): PendingWrite | undefined {
+    if (this.#puts.length > 0 && !isSystemKey(key)) this.#enterPuts();
     return this.#size === 0 ? undefined : this.#find(key, hashOf(key));
   }
 
   /** To be called in log order. */
   add(key: Uint8Array, value: Uint8Array | undefined, index: number): void {
+    if (this.#puts.length > 0) this.#enterPuts();
     const hash = hashOf(key);
     const earlier = this.#find(key, hash);
     if (earlier !== undefined) {
@@ -50,8 +60,20 @@ export class PendingWrites {
     this.#link(write);
   }
 
-  /** Forgets the writes of the entries up to `index`. */
+  /** Does the same as `add` for each put, with the indexes from `firstIndex` on. */
+  addPuts(puts: Puts, firstIndex: number): void {
+    this.#puts.push({ puts, firstIndex });
+    if (systemKeyAmong(puts) !== undefined) this.#enterPuts();
+  }
+
+  /** Forgets the entries up to `index`. The puts of a request may stay until its last one goes. */
   removeUpTo(index: number): void {
+    let applied = 0;
+    for (const { puts, firstIndex } of this.#puts) {
+      if (firstIndex + puts.count - 1 > index) break;
+      applied++;
+    }
+    if (applied > 0) this.#puts.splice(0, applied);
     const writes = this.#writes;
     for (; this.#first < writes.length; this.#first++) {
       const write = writes[this.#first]!;
@@ -70,7 +92,15 @@ export class PendingWrites {
 
   /** Returns the writes in log order. */
   values(): readonly PendingWrite[] {
+    this.#enterPuts();
     return this.#newest();
+  }
+
+  #enterPuts(): void {
+    for (const { puts, firstIndex } of this.#puts.splice(0)) {
+      let index = firstIndex;
+      for (const { key, value } of puts) this.add(key, value, index++);
+    }
   }
 
   #newest(): Link[] {

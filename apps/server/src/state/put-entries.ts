@@ -1,43 +1,29 @@
 import type { Puts } from '@dle/protocol';
-import { type EntryBatchBuilder, recordBytes } from '@dle/storage/internal';
-import type { PreparedEntries } from './batch.js';
-import type { LatestState } from './latest-state.js';
+import type { EntryBatchBuilder } from '@dle/storage/internal';
+import { isSystemKey } from './system-keys.js';
 
-/** One entry for each put of a client, with the checksum that the client has sent. */
-export class PutEntries implements PreparedEntries {
-  readonly bytes: number;
-  readonly sizes: readonly number[];
-  readonly #puts: Puts;
-
-  constructor(puts: Puts) {
-    const sizes: number[] = [];
-    let bytes = 0;
-    for (let place = 0; place < puts.count; place++) {
-      const size = recordBytes(puts.keyLengthAt(place), puts.valueLengthAt(place));
-      sizes.push(size);
-      bytes += size;
-    }
-    this.bytes = bytes;
-    this.sizes = sizes;
-    this.#puts = puts;
+/** Writes one entry for each put of a client, with the checksum that the client has sent. */
+export function writePuts(builder: EntryBatchBuilder, puts: Puts): void {
+  for (let place = 0; place < puts.count; place++) {
+    if (place > 0) builder.endEntry();
+    builder.putChecked(
+      puts.bytes,
+      puts.payloadAt(place),
+      puts.keyLengthAt(place),
+      puts.valueLengthAt(place),
+      puts.checksumAt(place),
+    );
   }
+}
 
-  write(builder: EntryBatchBuilder): void {
-    const puts = this.#puts;
-    for (let place = 0; place < puts.count; place++) {
-      if (place > 0) builder.endEntry();
-      builder.putChecked(
-        puts.bytes,
-        puts.payloadAt(place),
-        puts.keyLengthAt(place),
-        puts.valueLengthAt(place),
-        puts.checksumAt(place),
-      );
-    }
+/** Returns the first key of the puts that has the prefix of the cluster's own keys. */
+export function systemKeyAmong(puts: Puts): Uint8Array | undefined {
+  for (let place = 0; place < puts.count; place++) {
+    const start = puts.payloadAt(place);
+    if (!isSystemKey(puts.bytes, start)) continue;
+    // The rest of the prefix may have been in the value of a short key.
+    const key = puts.bytes.subarray(start, start + puts.keyLengthAt(place));
+    if (isSystemKey(key)) return key;
   }
-
-  addTo(state: LatestState, firstIndex: number): void {
-    let index = firstIndex;
-    for (const { key, value } of this.#puts) state.addPending(key, value, index++);
-  }
+  return undefined;
 }

@@ -166,9 +166,6 @@ export class WriteQueue {
     this.#sliceEndsAt = clock.now() + MIN_SLICE_MS;
     try {
       while (!this.isEmpty) {
-        // Plain puts that were proposed earlier are appended first, so that the state includes
-        // them.
-        raft.submit();
         const end = this.#closed ?? raft.stopped ?? (raft.isLeader ? undefined : leaderChanged());
         if (end !== undefined) {
           this.fail(end);

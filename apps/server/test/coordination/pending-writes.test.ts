@@ -1,7 +1,9 @@
 import { toBytes } from '@dle/common';
-import { Dice } from '@dle/common/testing';
+import { Dice, testSeeds } from '@dle/common/testing';
+import { newPut, type PutRequest, parseRequest, putRequest } from '@dle/protocol';
 import { expect, it } from 'vitest';
 import { type PendingWrite, PendingWrites } from '../../src/state/pending-writes.js';
+import { NOOP_KEY } from '../../src/state/system-keys.js';
 
 it.each([10, 5_000])('pending writes of %i keys equal those in a Map', (keys) => {
   const dice = new Dice(keys);
@@ -30,4 +32,37 @@ it.each([10, 5_000])('pending writes of %i keys equal those in a Map', (keys) =>
     );
     expect(writes.values().map(plain)).toEqual([...model.values()].map(plain));
   }
+});
+
+it.each(testSeeds(5))('the newest write wins among puts and other records, seed %i', (seed) => {
+  const dice = new Dice(seed);
+  // Below the cluster version of coordination, clients may put the keys of the cluster.
+  const keys = [
+    NOOP_KEY,
+    NOOP_KEY.subarray(0, 2),
+    ...Array.from('abcdefgh', (key) => toBytes(key)),
+  ];
+  const writes = new PendingWrites();
+  const newest = new Map<Uint8Array, number>();
+  let [index, applied] = [0, 0];
+  const next = (): Uint8Array => {
+    const key = dice.pick(keys);
+    newest.set(key, ++index);
+    return key;
+  };
+  for (let round = 0; round < 1_000; round++) {
+    if (dice.chance(0.2)) writes.add(next(), undefined, index);
+    const length = dice.between(1, 4);
+    const some = Array.from({ length }, () => newPut(next(), NOOP_KEY.subarray(2)));
+    const { control, raw } = putRequest(some);
+    const { puts } = parseRequest(control, Buffer.concat(raw)) as PutRequest;
+    writes.addPuts(puts, index - length + 1);
+    if (dice.chance(0.3)) applied = dice.between(applied, index);
+    writes.removeUpTo(applied);
+    const key = dice.chance(0.6) ? NOOP_KEY : dice.pick(keys);
+    const expected = newest.get(key) ?? 0;
+    expect(writes.get(key)?.index ?? Math.min(expected, applied)).toBe(expected);
+  }
+  writes.removeUpTo(index);
+  expect(writes.values()).toEqual([]);
 });

@@ -7,18 +7,24 @@ import { recordBytes } from '@dle/storage/internal';
 import { MemVfs } from '@dle/storage/testing';
 import { describe, it } from 'vitest';
 import { StoreMachine } from '../../src/replica/replica.js';
-import { PutEntries } from '../../src/state/put-entries.js';
+import { writePuts } from '../../src/state/put-entries.js';
 
 const TERM = 2;
 const KEYS = ['a', 'b', 'c'];
 const OPTIONS = { replicated: true, segmentSize: 4 * 1024, tailCacheBytes: 1_024 };
 
 /** Encodes and parses the puts, as in a request of a client. */
-const puts = (...pairs: readonly (readonly [string, string])[]) => {
+const puts = (...pairs: readonly (readonly [string, string])[]): LogProposal => {
   const { control, raw } = putRequest(
     pairs.map(([key, value]) => newPut(toBytes(key), toBytes(value))),
   );
-  return new PutEntries((parseRequest(control, Buffer.concat(raw)) as PutRequest).puts);
+  const { puts } = parseRequest(control, Buffer.concat(raw)) as PutRequest;
+  const sizes = Array.from(puts, ({ key, value }) => recordBytes(key.length, value.length));
+  return {
+    sizes,
+    bytes: sizes.reduce((sum, size) => sum + size),
+    write: (builder) => writePuts(builder, puts),
+  };
 };
 
 const del = (key: string): LogProposal => ({

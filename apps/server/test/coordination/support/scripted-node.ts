@@ -20,7 +20,6 @@ import {
   parseTransactionsResult,
   payloadChecksum,
   putRequest,
-  putResult,
   type SessionCall,
   type Transaction,
   type TransactionsResult,
@@ -43,7 +42,6 @@ import {
 import { BusySections } from '../../../src/shared/busy.js';
 import { DEFAULT_STEP_LIMITS } from '../../../src/shared/step-limits.js';
 import { KeyCounts, Tally } from '../../../src/state/key-counts.js';
-import { PutEntries } from '../../../src/state/put-entries.js';
 import { isSystemKey } from '../../../src/state/system-keys.js';
 import { LongPolls } from '../../../src/waiting/long-polls.js';
 import { ANONYMOUS } from '../../support/anonymous-caller.js';
@@ -261,20 +259,12 @@ export class ScriptedNode {
     return reply;
   }
 
-  /** Sends a put without conditions, in the same way as `ClientApi`. */
+  /** Sends a put without conditions. */
   put(key: string, value: string): Reply {
     const reply = new Reply();
     const { control, raw } = putRequest([newPut(toBytes(key), toBytes(value))]);
     const request = parseRequest(control, Buffer.concat(raw)) as PutRequest;
-    if (!this.coordinator.arePlain(request.puts))
-      this.coordinator.put(request, ANONYMOUS, reply.settle);
-    else {
-      const settle: Settle = (error, index) => {
-        reply.settle(error, error === undefined ? putResult({ index }) : undefined);
-      };
-      this.#queued.push({ proposal: new PutEntries(request.puts), settle });
-      this.clock.defer(() => this.#submit());
-    }
+    this.coordinator.put(request, ANONYMOUS, reply.settle);
     return reply;
   }
 
