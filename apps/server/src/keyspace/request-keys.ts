@@ -147,7 +147,7 @@ export class RequestKeys extends StoredKeys {
       if (change.parked !== undefined) return this.#unpark(change as Put);
       return change.value === undefined ? undefined : change;
     }
-    return this.find(key);
+    return this.stored(key);
   }
 
   /** Returns the first `limit` keys of sorted ranges. Use `exists` to check each listed key. */

@@ -25,14 +25,18 @@ import { databaseOf, isSystemKey, lifetimeLookupKey } from '../state/system-keys
 import { type Lifetimes, lifetimeOf, lifetimeRecord } from '../time/lifetimes.js';
 import type { KeyEntry, KeyState, KnownTime } from './key-state.js';
 
-/** Longer values are not cached in `#found`, because each value is a copy. */
+/** Values between this size and `largeValueBytes` are not cached, because each is a copy. */
 const MAX_FOUND_BYTES = 1_024;
+/** Few large values are cached, because without the native addon each is a copy too. */
+const LARGE_VALUES = 4;
 export const ABSENT: FoundEntry = { value: undefined, revision: 0, ttlMs: undefined };
 
-/** What a request has found under a key without pages. */
+/** What a request has found under a key. */
 interface Found {
   readonly entry: KeyEntry | undefined;
   readonly record: StoredValue | undefined;
+  /** The value whose size counts as work at each lookup. Pages count when they are read. */
+  readonly metered: Located['value'] | undefined;
 }
 
 /** A key with a large value, of which many requests need only the revision or the lifetime. */
@@ -70,7 +74,7 @@ export interface StoredKeysComponents extends WorkComponents {
  * - The time is read at most once, so a key does not expire in the middle of a request.
  * - While the time is not settled, each key that was taken as expired is in `expired`. Only a Redis
  *   step may meet more than that holds, which `leftToExpiry` then shows.
- * - `#large`, `#opened` and `#found` are bounded caches of the state. They never hold a change.
+ * - `#found` is a bounded cache of the state. It never holds a change, or an expired key.
  */
 export abstract class StoredKeys {
   readonly work: WorkMeter;
@@ -97,15 +101,13 @@ export abstract class StoredKeys {
   readonly #components: StoredKeysComponents;
   #time: KnownTime | (() => KnownTime);
   /**
-   * The last large values that were read. All maps are keyed by `textOf`, and created on demand.
-   */
-  #large: Map<string, Located> | undefined;
-  /** The stored collections and paged strings that were read, with their lifetime records. */
-  #opened: Map<string, KeyEntry & { readonly record: StoredValue }> | undefined;
-  /**
-   * The other keys that were read, also absent ones. Undefined unless `rememberKeys` was called.
+   * The collections, paged strings and large values that were read, by `textOf`. After
+   * `rememberKeys`, it also holds small values and absent keys.
    */
   #found: Map<string, Found> | undefined;
+  /** How full `#found` is, from 0 to 1. */
+  #fullness = 0;
+  #remembersAll = false;
   #lastKey: Uint8Array | undefined;
   #lastText = '';
 
@@ -150,7 +152,7 @@ export abstract class StoredKeys {
    * written. The state must not change from now until `deleteExpired`.
    */
   rememberKeys(): void {
-    this.#found ??= new Map();
+    this.#remembersAll = true;
   }
 
   /** In a rehearsal, announces that the request will read `key` (`isWhole`) or replace it. */
@@ -161,7 +163,7 @@ export abstract class StoredKeys {
 
   /** Reads a key as it was before the changes of this request. */
   stored(key: Uint8Array): KeyEntry | undefined {
-    return this.isHidden(key) ? undefined : this.#stored(key, this.recordOf(key));
+    return this.isHidden(key) ? undefined : this.#stored(key);
   }
 
   /** Whether the stored key has expired. Reads its value only if its deadline is over. */
@@ -225,39 +227,17 @@ export abstract class StoredKeys {
     }
   }
 
-  /** Like `stored`, but caches what it finds. */
-  protected find(key: Uint8Array): KeyEntry | undefined {
-    if (this.isHidden(key)) return undefined;
-    const opened = this.#opened?.get(this.textOf(key));
-    if (opened !== undefined) return opened;
-    const all = this.#found;
-    if (all === undefined) return this.#stored(key, this.recordOf(key));
-    const found = all.get(this.textOf(key));
-    if (found !== undefined) {
-      this.work.spendOnValue(found.entry?.value);
-      return found.entry;
-    }
-    const record = this.recordOf(key);
-    const entry = this.#stored(key, record);
-    // An absent key with a record may have expired, which `deleteExpired` must notice.
-    if (entry === undefined ? record === undefined : isSmallAndPlain(entry)) {
-      if (all.size === thresholds.foundKeys) all.clear();
-      all.set(this.textOf(key), { entry, record });
-    }
-    return entry;
-  }
-
-  /** Returns what `find` has cached for a key. */
+  /** Returns what is cached for a key. */
   protected remembered(text: string): { readonly record: StoredValue | undefined } | undefined {
-    return this.#opened?.get(text) ?? this.#found?.get(text);
+    return this.#found?.get(text);
   }
 
-  /** Empties `expired`, whose keys are about to be deleted, and forgets the cached values. */
+  /** Empties `expired`, whose keys are about to be deleted, and the cache. */
   protected takeExpired(): Uint8Array[] {
     const keys = [...this.expired!.values()];
     this.expired = undefined;
-    this.#large = undefined;
-    this.#found = undefined;
+    this.#forget();
+    this.#remembersAll = false;
     return keys;
   }
 
@@ -308,17 +288,26 @@ export abstract class StoredKeys {
     return this.state.mayHaveLifetimes ? lifetimeRecord(this.state, key) : undefined;
   }
 
-  #stored(key: Uint8Array, record: StoredValue | undefined): KeyEntry | undefined {
-    const found = this.#large?.get(this.textOf(key)) ?? this.state.locate(key);
-    this.work.spendOnValue(found?.value);
-    if (found === undefined) return undefined;
-    if (found.value.length > thresholds.largeValueBytes) {
-      this.#large ??= new Map();
-      // Without the native addon, each value is a copy.
-      if (this.#large.size === 4) this.#large.clear();
-      this.#large.set(this.textOf(key), found);
+  #stored(key: Uint8Array, knownRecord?: StoredValue): KeyEntry | undefined {
+    const cached = this.#found?.get(this.textOf(key));
+    if (cached !== undefined) {
+      this.work.spendOnValue(cached.metered);
+      return cached.entry;
     }
-    return this.#live(key, found, record);
+    const record = knownRecord ?? this.recordOf(key);
+    const found = this.state.locate(key);
+    const metered = found?.value;
+    this.work.spendOnValue(metered);
+    const entry = found && this.#live(key, found, record);
+    // An absent key with a record may have expired, which `deleteExpired` must notice.
+    if (entry === undefined ? record : (entry.collection ?? entry.paged)) return entry;
+    const bytes = metered?.length ?? 0;
+    const isLarge = bytes > thresholds.largeValueBytes;
+    if (isLarge || (this.#remembersAll && bytes <= MAX_FOUND_BYTES)) {
+      const all = this.#makeRoom(isLarge ? LARGE_VALUES : thresholds.foundKeys);
+      all.set(this.textOf(key), { entry, record, metered });
+    }
+    return entry;
   }
 
   #live(key: Uint8Array, found: Located, record?: StoredValue): KeyEntry | undefined {
@@ -331,21 +320,35 @@ export abstract class StoredKeys {
     const head = record && keyIndexOf(record) === index ? record.value : undefined;
     const stored = head && collectionIn(head);
     const string = head && stringIn(head);
-    if (head !== undefined && this.#opened?.size === thresholds.openCollections) {
-      this.#opened.clear();
-      this.collections?.forget();
-    }
-    const collection = stored && this.openCollections().open(stored);
-    if (collection === undefined && string === undefined) {
+    if (stored === undefined && string === undefined) {
       if (!isCopied(value)) return new LargeEntry(value, index, lifetime);
-      return { value, index, lifetime, collection };
+      return { value, index, lifetime, collection: undefined };
     }
+    const all = this.#makeRoom(thresholds.openCollections);
     const entry = string
       ? new PagedEntry(this.openStrings().open(key, value, string), lifetime, record!)
-      : { value: wholeOf(value), index, lifetime, collection, record: record! };
-    this.#opened ??= new Map();
-    this.#opened.set(this.textOf(key), entry);
+      : {
+          value: wholeOf(value),
+          index,
+          lifetime,
+          collection: this.openCollections().open(stored!),
+        };
+    all.set(this.textOf(key), { entry, record, metered: undefined });
     return entry;
+  }
+
+  /** Returns `#found` with room for a key of a kind of which `most` fill it. */
+  #makeRoom(most: number): Map<string, Found> {
+    if (this.#fullness >= 1) this.#forget();
+    this.#fullness += 1 / most;
+    this.#found ??= new Map();
+    return this.#found;
+  }
+
+  #forget(): void {
+    this.#found = undefined;
+    this.#fullness = 0;
+    this.collections?.forget();
   }
 
   #noteExpired(key: Uint8Array): void {
@@ -354,13 +357,6 @@ export abstract class StoredKeys {
     else if (this.isStep()) this.leftToExpiry ??= [];
     else throw stillExpiring();
   }
-}
-
-function isSmallAndPlain(entry: KeyEntry): boolean {
-  return (
-    (entry.collection ?? entry.paged ?? entry.unread) === undefined &&
-    entry.value.length <= MAX_FOUND_BYTES
-  );
 }
 
 export function stillExpiring(): DleError {

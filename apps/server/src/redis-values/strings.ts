@@ -37,13 +37,11 @@ export class PagedEntry {
   readonly collection = undefined;
   readonly paged: PagedString;
   readonly lifetime: StoredLifetime | undefined;
-  readonly record: StoredValue;
   readonly index: number;
 
   constructor(paged: PagedString, lifetime: StoredLifetime | undefined, record: StoredValue) {
     this.paged = paged;
     this.lifetime = lifetime;
-    this.record = record;
     this.index = record.index;
   }
 
