@@ -1,8 +1,9 @@
-import { DleError, MAX_VALUE_BYTES } from '@dle/common';
+import { assert, DleError, MAX_VALUE_BYTES } from '@dle/common';
 import type { Answer } from '@dle/net';
 import { MAX_CALL_BYTES, MAX_CALL_KEYS, type Puts } from '@dle/protocol';
 import type { GroupProposal, LogProposal } from '@dle/raft';
 import { type EntryBatchBuilder, MAX_ENTRY_RECORDS, recordBytes } from '@dle/storage/internal';
+import { unavailable } from '../shared/errors.js';
 import type { LatestState } from './latest-state.js';
 import { writePuts } from './put-entries.js';
 import { type ClockName, type Deadline, isSystemKey } from './system-keys.js';
@@ -256,16 +257,23 @@ export class Batch implements LogProposal {
   readonly isDiskFull: boolean;
   readonly term: number;
   /** The atomic entry group of a large step. It ends the batch, and is proposed after the rest. */
-  group: { readonly proposal: GroupProposal; readonly draft: EntryDraft } | undefined;
+  group:
+    | { readonly proposal: GroupProposal; readonly draft: EntryDraft; write?: Write }
+    | undefined;
+  /** The evaluated writes in log order, without that of `group`. */
+  readonly writes: Write[] = [];
   /** Called for each added single entry, as soon as later writes can see it. */
   onAdded: ((draft: EntryDraft) => void) | undefined;
   readonly #firstIndex: number;
   readonly #parts: (EntryDraft | Puts)[] = [];
   readonly #sizes: number[] = [];
+  /** For each of `writes`, whether it has added entries. */
+  readonly #changing: boolean[] = [];
   readonly #accepted: (() => void)[] = [];
   readonly #next: Write[] = [];
   #bytes = 0;
   #givesBack = true;
+  #isSettled = false;
 
   constructor(state: LatestState, firstIndex: number, term: number, isDiskFull: boolean) {
     this.state = state;
@@ -297,6 +305,7 @@ export class Batch implements LogProposal {
 
   /** Adds an entry and returns its index. */
   add(draft: EntryDraft): number {
+    assert(this.group === undefined, 'an atomic entry group ends its batch');
     const { index } = this;
     const proposal = draft.finishGroup();
     if (proposal !== undefined) {
@@ -335,6 +344,25 @@ export class Batch implements LogProposal {
     return this.#next.length === 0 ? NONE : this.#next.splice(0);
   }
 
+  /** Notes that `write` was evaluated. `index` is what `Batch.index` was before. */
+  noteWrite(write: Write, index: number): void {
+    if (this.group !== undefined) this.group.write = write;
+    else {
+      this.writes.push(write);
+      this.#changing.push(this.index > index);
+    }
+  }
+
+  /** Passes the outcome of the entries on to `writes`. */
+  settle(error: DleError | undefined): void {
+    assert(!this.#isSettled, 'a batch has one outcome');
+    this.#isSettled = true;
+    for (let place = 0; place < this.writes.length; place++) {
+      const isOwn = error === undefined || this.#changing[place] || error.effect === 'none';
+      this.writes[place]!.settle(isOwn ? error : leaderChanged(error));
+    }
+  }
+
   /** To be called when the entries are in the log. */
   accepted(): void {
     for (const callback of this.#accepted) callback();
@@ -352,4 +380,12 @@ export class Batch implements LogProposal {
 export function tooManyChanges(maxKeys: number): DleError {
   const message = `one call can change at most ${maxKeys} keys and ${MAX_CALL_BYTES} bytes`;
   return new DleError('DLE_LIMIT', message);
+}
+
+/**
+ * Returns the retryable error for a write that has changed nothing, even if other writes of its
+ * batch may have taken effect.
+ */
+export function leaderChanged(cause?: DleError): DleError {
+  return unavailable('the leader has changed; try again', cause);
 }

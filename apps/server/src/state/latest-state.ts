@@ -1,4 +1,4 @@
-import { compareBytes, type DleError, isDleError } from '@dle/common';
+import { assert, compareBytes, type DleError, isDleError } from '@dle/common';
 import type { KeyBounds, Puts } from '@dle/protocol';
 import type { LogStore, StoredValue } from '@dle/storage';
 import { NOT_IN_MEMORY, RecordKind } from '@dle/storage/internal';
@@ -46,6 +46,11 @@ export class LatestState {
     });
   }
 
+  /** The index of the last entry that the state contains. */
+  get lastIndex(): number {
+    return this.#index;
+  }
+
   get appliedIndex(): number {
     return this.#store.appliedIndex;
   }
@@ -79,6 +84,7 @@ export class LatestState {
 
   /** Adds a put, or a delete if `value` is undefined. To be called in log order. */
   addPending(key: Uint8Array, value: Uint8Array | undefined, index: number): void {
+    assert(index >= this.#index, 'records become pending in log order');
     this.#pending.add(key, value, index);
     this.#index = index;
     if (isSystemKey(key) && isLifetimeKey(key)) this.#lifetimeIndex = index;
@@ -88,6 +94,7 @@ export class LatestState {
 
   /** Adds an entry for each put, from `firstIndex` on. */
   addPuts(puts: Puts, firstIndex: number): void {
+    assert(firstIndex > this.#index, 'puts become pending in log order');
     this.#pending.addPuts(puts, firstIndex);
     this.#index = firstIndex + puts.count - 1;
     if (!this.#firstKeys.isEmpty) for (const { key } of puts) this.#firstKeys.added(key);

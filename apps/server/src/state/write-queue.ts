@@ -1,4 +1,4 @@
-import { type Clock, DleError, isDleError } from '@dle/common';
+import { assert, type Clock, DleError, isDleError } from '@dle/common';
 import { TurnTask } from '@dle/common/internal';
 import type { FairTurns } from '@dle/net';
 import type { LogProposal, RaftNode } from '@dle/raft';
@@ -6,7 +6,7 @@ import type { Busy } from '../shared/busy.js';
 import type { DiskWaits } from '../shared/disk-waits.js';
 import { unavailable } from '../shared/errors.js';
 import { thresholds } from '../shared/thresholds.js';
-import { Batch, type Write } from './batch.js';
+import { Batch, leaderChanged, type Write } from './batch.js';
 import { ColdWrites } from './cold-writes.js';
 import type { LatestState } from './latest-state.js';
 
@@ -48,17 +48,16 @@ interface ReadOnlyWrites {
   readonly since: number;
 }
 
-interface Evaluated {
-  readonly batch: Batch;
-  /** The writes that did not fail, in log order. */
-  readonly writes: readonly Write[];
-  /** For each of `writes`, whether it has added entries. */
-  readonly changing: readonly boolean[];
-}
-
 /**
  * Evaluates writes at the leader, once, in order of arrival, unless they wait for the disk. Each
  * write sees the state after all earlier writes. The log gets plain puts and deletes.
+ *
+ * Invariants:
+ *
+ * - Nothing else proposes entries, so a batch gets the indexes with which it was evaluated.
+ * - When a batch begins, `LatestState` ends where the log ends. A refused batch resets it.
+ * - No write is evaluated while an atomic entry group is unapplied, because the state lacks it.
+ * - Each write is in the queue, parked, or in one batch, and each batch gets one outcome.
  */
 export class WriteQueue {
   readonly #components: WriteQueueComponents;
@@ -178,8 +177,8 @@ export class WriteQueue {
           this.fail(DleError.from(thrown));
           return;
         }
-        const evaluated = this.#nextBatch();
-        this.#propose(evaluated, clock.now() - this.#sliceEndsAt > LONG_BATCH_MS);
+        const batch = this.#nextBatch();
+        this.#propose(batch, clock.now() - this.#sliceEndsAt > LONG_BATCH_MS);
         if (this.#isTurnOver()) {
           this.#queuedSince = this.#components.patientClock.now();
           this.schedule();
@@ -205,24 +204,20 @@ export class WriteQueue {
     return now >= this.#sliceEndsAt && !turns.hasTime(now);
   }
 
-  #nextBatch(): Evaluated {
+  #nextBatch(): Batch {
     const { raft, state } = this.#components;
+    assert(state.lastIndex === raft.core.lastIndex, 'a batch builds on the whole log');
     // On a full disk, each write gets its own batch. Deletes are then accepted while puts are
     // refused.
     const isAlone = raft.refusal !== undefined || raft.core.isClusterFull;
     const batch = new Batch(state, raft.core.lastIndex + 1, raft.core.term, isAlone);
     batch.onAdded = this.#components.added;
-    const writes: Write[] = [];
-    const changing: boolean[] = [];
     let taken = 0;
     while (taken < this.#queue.length) {
       const write = this.#queue[taken++]!;
       const { index } = batch;
       try {
-        if (this.#cold.evaluate(write, batch)) {
-          writes.push(write);
-          changing.push(batch.index > index);
-        }
+        if (this.#cold.evaluate(write, batch)) batch.noteWrite(write, index);
       } catch (thrown) {
         write.settle(DleError.from(thrown));
       }
@@ -234,25 +229,19 @@ export class WriteQueue {
     }
     this.#queue.splice(0, taken);
     this.#cold.load();
-    return { batch, writes, changing };
+    return batch;
   }
 
-  #propose({ batch, writes, changing }: Evaluated, isLong: boolean): void {
+  #propose(batch: Batch, isLong: boolean): void {
     const { raft, state } = this.#components;
     const { group } = batch;
-    const others = group === undefined ? writes : writes.slice(0, -1);
-    const settle = (error: DleError | undefined): void => {
-      for (let place = 0; place < others.length; place++) {
-        const isOwn = error === undefined || changing[place] || error.effect === 'none';
-        others[place]!.settle(isOwn ? error : leaderChanged(error));
-      }
-    };
     if (batch.isEmpty) {
-      if (others.length > 0) this.#confirm(others, isLong && group === undefined);
+      if (batch.writes.length > 0) this.#confirm(batch.writes, isLong && group === undefined);
     } else {
-      const refusal = this.#submit(batch, settle);
+      const refusal = this.#submit(batch, batch);
       if (refusal !== undefined) {
         state.reset();
+        const writes = batch.writes.concat(group?.write ?? []);
         const goesAlone = isDleError(refusal, 'DLE_DISK_FULL') && writes.length > 1;
         // The writes are retried one by one. Parked writes are queued again behind them, because a
         // parked write may have to follow one of them.
@@ -260,10 +249,11 @@ export class WriteQueue {
         else for (const write of writes) write.settle(refusal);
         return;
       }
+      assert(batch.index === raft.core.lastIndex + 1, 'a batch has the indexes that it expected');
       batch.accepted();
       if (isLong) this.#holdUntil(raft.core.lastIndex);
     }
-    if (group !== undefined) this.#proposeGroup(group, writes.at(-1)!);
+    if (group !== undefined) this.#proposeGroup(group, group.write!);
   }
 
   /**
@@ -281,7 +271,7 @@ export class WriteQueue {
     busy.renew();
     const isNext = proposal.firstIndex === raft.core.lastIndex + 1;
     const refusal = isNext
-      ? (this.#lackOfRoom(proposal) ?? this.#submit(proposal, settle))
+      ? (this.#lackOfRoom(proposal) ?? this.#submit(proposal, { settle }))
       : leaderChanged();
     if (refusal !== undefined) {
       settle(refusal);
@@ -306,19 +296,16 @@ export class WriteQueue {
   }
 
   /**
-   * Proposes the entries, and returns the error if the log refuses them at once. Otherwise `settle`
-   * is called later.
+   * Proposes the entries, and returns the error if the log refuses them at once. Otherwise `owner`
+   * is settled later.
    */
-  #submit(
-    proposal: LogProposal,
-    settle: (error: DleError | undefined) => void,
-  ): DleError | undefined {
+  #submit(proposal: LogProposal, owner: Pick<Write, 'settle'>): DleError | undefined {
     const { raft } = this.#components;
     let refusal: DleError | undefined;
     let isProposing = true;
     raft.propose(proposal, (error) => {
       if (isProposing) refusal = error;
-      else settle(error);
+      else owner.settle(error);
     });
     raft.submit();
     isProposing = false;
@@ -352,12 +339,4 @@ export class WriteQueue {
       this.applied();
     }, level);
   }
-}
-
-/**
- * Returns the retryable error for a write that has changed nothing, even if other writes of its
- * batch may have taken effect.
- */
-function leaderChanged(cause?: DleError): DleError {
-  return unavailable('the leader has changed; try again', cause);
 }
