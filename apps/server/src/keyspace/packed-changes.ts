@@ -1,6 +1,6 @@
 import { StoredBytes } from '@dle/common';
 import { copyBytes } from '@dle/redis/internal';
-import { hashOf } from '../state/pending-writes.js';
+import { hashOf } from '../shared/key-hash.js';
 import type { Deadline } from '../state/system-keys.js';
 
 /** A put, or a delete without a value. */

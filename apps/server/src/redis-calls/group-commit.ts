@@ -3,8 +3,8 @@ import { TurnTask } from '@dle/common/internal';
 import { isReadOnly, type Protocol, REPORTS_KEYS, type ReplyRest, type Step } from '@dle/redis';
 import { isOnMembers, visitKeys } from '@dle/redis/internal';
 import type { Caller } from '../access/access.js';
+import { hashOf } from '../shared/key-hash.js';
 import { thresholds } from '../shared/thresholds.js';
-import { hashOf } from './key-hash.js';
 
 /** A batch waits for more writes for at most this many milliseconds. */
 const MAX_WAIT_MS = 2;
@@ -21,6 +21,7 @@ const MAX_CLIENT_WAIT_MS = 1;
 const MAX_UNITED_WRITES = 24;
 /** The size of the hash table of keys, a power of two. A collision only keeps two writes apart. */
 const PLACES = 32_768;
+const HASH_SEED = 1;
 
 /**
  * Steps that may change keys. `done` gets the replies of the steps that have run, possibly none.
@@ -167,7 +168,7 @@ export class GroupCommit {
   }
 
   readonly #claim = (key: Uint8Array): boolean => {
-    const place = 2 * (hashOf(key, 0, key.length) & (PLACES - 1));
+    const place = 2 * (hashOf(key, HASH_SEED) & (PLACES - 1));
     const owner = this.#owners[this.#isOnMembers ? place + 1 : place]!;
     this.#owners[place] = this.#write;
     if (!this.#isOnMembers) this.#owners[place + 1] = this.#write;

@@ -16,10 +16,10 @@ export interface Busy {
   /** Ends a section. It must be called once for each `begin`, also after an error. */
   end(): void;
   /**
-   * Declares that the current section is long, or, if `isCertain` is false, that it may be. Each
-   * call restarts the time limit, so each step or phase gets the full limit.
+   * Declares that the current section is long. Each call restarts the time limit, so each step or
+   * phase gets the full limit.
    */
-  renew(isCertain?: boolean): void;
+  renew(): void;
   /** Lets the heartbeat thread kill the running script. Returns whether it has been killed. */
   offerScript(): boolean;
   /** Ends a script for which `offerScript` was called. Returns whether the script was killed. */
@@ -108,9 +108,9 @@ export class BusySections implements Busy {
     Atomics.add(this.counters.mark, 0, 1);
   }
 
-  renew(isCertain: boolean = true): void {
+  renew(): void {
     if (this.#depth === 0) return;
-    if (isCertain) this.#long.notify();
+    this.#long.notify();
     const { mark, asleep } = this.counters;
     Atomics.add(mark, 0, this.#isLong ? 2 : 1);
     if (this.#isLong) return;

@@ -1,5 +1,5 @@
-import { systemRandom } from '@dle/common';
 import type { Puts } from '@dle/protocol';
+import { hashOf } from '../shared/key-hash.js';
 import { systemKeyAmong } from './put-entries.js';
 import { isSystemKey } from './system-keys.js';
 
@@ -20,9 +20,6 @@ interface Link extends PendingWrite {
 
 /** A power of two. */
 const FIRST_BUCKETS = 1_024;
-
-/** A random seed keeps clients from choosing keys with equal hashes. No result depends on it. */
-const SEED: number = systemRandom.nextUint32() | 0;
 
 /**
  * The newest write of each key among those that are not applied yet. It is a hash table of bytes,
@@ -143,15 +140,6 @@ export class PendingWrites {
 
 function emptyBuckets(count: number): undefined[] {
   return new Array(count).fill(undefined);
-}
-
-export function hashOf(key: Uint8Array, seed: number = SEED): number {
-  let hash = seed;
-  for (let at = 0; at < key.length; at++) {
-    hash = Math.imul(hash ^ key[at]!, 0x5bd1_e995);
-    hash ^= hash >>> 15;
-  }
-  return hash;
 }
 
 /** For short keys, a loop is faster than the native comparison. */

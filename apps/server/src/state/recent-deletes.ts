@@ -1,4 +1,4 @@
-import { hashOf } from './pending-writes.js';
+import { hashOf } from '../shared/key-hash.js';
 
 /** The number of deletes that the ring remembers. Each takes 16 bytes. */
 export const RECENT_DELETES = 250_000;
