@@ -41,8 +41,8 @@ const PLANS: Readonly<Record<BenchName, PartPlan>> = {
   },
   growth: { seconds: 235, settings: { sizes: [1_000_000, 30_000_000] } },
   redis: {
-    seconds: 250,
-    settings: { rounds: 3, roundMs: 350, redisWorkloads: ['commands', 'valkey'] },
+    seconds: 400,
+    settings: { rounds: 3, roundMs: 350, redisWorkloads: ['commands', 'valkey', 'secured'] },
   },
   operations: { seconds: 160, settings: { operations: 20_000 } },
   zones: { seconds: 100 },

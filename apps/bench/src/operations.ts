@@ -1,7 +1,7 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Client } from '@dle/client';
+import { Client, type ClientOptions } from '@dle/client';
 import { ProcessCluster } from '@dle/server/testing';
 import { shareOf } from './comparer.js';
 import { DURABILITY } from './dle-cluster.js';
@@ -11,7 +11,7 @@ import { breathe } from './interruption.js';
 import { describeMachine } from './machine.js';
 import type { Report } from './report.js';
 import { ofLimit, type Row, rowBars, rowTable } from './rows.js';
-import { type Credentials, securedOptions } from './secured-cluster.js';
+import { applicationToken, type Credentials, securedOptions } from './secured-cluster.js';
 import { FAULTS } from './slow-node/faults.js';
 import {
   measureSlowNode,
@@ -29,9 +29,15 @@ const NODES = 3;
 const RECORDS = 10_000;
 const IN_FLIGHT = 256;
 const ROUNDS = 5;
-const ROUND_MS = 1_500;
-/** Same duration as in `bench cluster`: until the runtime has compiled the hot code. */
-const WARM_UP_TIME_MS = 12_000;
+const ROUND_MS = 1_000;
+/** The first warm-up is that of `bench cluster`: until the runtime has compiled the hot code. */
+const SECURED_LOADS = [
+  { kind: 'put', inFlight: IN_FLIGHT, connections: 1, warmUpMs: 12_000 },
+  { kind: 'get', inFlight: IN_FLIGHT, connections: 1, warmUpMs: 2_000 },
+  { kind: 'put', inFlight: 1, connections: 1, warmUpMs: 2_000 },
+  { kind: 'put', inFlight: 50, connections: 50, warmUpMs: 3_000 },
+  { kind: 'get', inFlight: 50, connections: 50, warmUpMs: 2_000 },
+] as const;
 
 const RESTARTS = 20;
 /** Concurrent writes while nodes restart. */
@@ -84,10 +90,17 @@ export async function measureOperations(
       notes: notes(bench.herdSize),
     }));
     await steps.run('TLS', async () => {
-      const row = await bench.tls(secured, plain);
-      rows.push(row);
-      const what = 'put with TLS and a token, relative to one without';
-      targets.push(target(what, undefined, atLeast(0.7, '×'), ofLimit(row)));
+      const application = { ...credentials, token: await applicationToken(secured) };
+      for (const load of SECURED_LOADS) {
+        const row = await bench.tls(load, [
+          { endpoints: secured.endpoints, ...application },
+          { endpoints: plain.endpoints },
+        ]);
+        rows.push(row);
+        if (load !== SECURED_LOADS[0]) continue;
+        const what = 'put with TLS and a token, relative to one without';
+        targets.push(target(what, undefined, atLeast(0.7, '×'), ofLimit(row)));
+      }
     });
     await steps.run('restarts', async () => targets.push(...(await bench.restarts(plain))));
     await steps.run('metrics', async () => targets.push(await bench.metrics(plain)));
@@ -164,28 +177,38 @@ class OperationsBench {
     return Math.max(10, Math.round(HERD * this.#share));
   }
 
-  async tls(secured: ProcessCluster, plain: ProcessCluster): Promise<Row> {
+  /** Measures a load with the options for the secured cluster, and with those for the other. */
+  async tls(
+    { kind, inFlight, connections, warmUpMs }: (typeof SECURED_LOADS)[number],
+    both: readonly ClientOptions[],
+  ): Promise<Row> {
     const { signal } = this.#components;
-    const clients = [secured.client(), plain.client()] as const;
-    const [subject, limit] = clients.map((client) => {
-      const put: Operate = (at) =>
-        client.put(this.#records.key(at % RECORDS), this.#records.value(at));
+    const records = this.#records;
+    const clients = both.map((options) =>
+      Array.from({ length: connections }, () => new Client(options)),
+    );
+    const [subject, limit] = clients.map((some) => {
+      const operate: Operate = (at, caller = 0) => {
+        const [client, key] = [some[caller % connections]!, records.key(at % RECORDS)];
+        return kind === 'put' ? client.put(key, records.value(at)) : client.get(key);
+      };
       return (maxMs: number): Promise<Round> =>
-        drive(put, { inFlight: IN_FLIGHT, count: this.#count, maxMs, signal });
-    }) as [(maxMs: number) => Promise<Round>, (maxMs: number) => Promise<Round>];
+        drive(operate, { inFlight, count: this.#count, maxMs, signal });
+    });
+    const operation = `${kind} with TLS and a token${connections > 1 ? ', separate clients' : ''}`;
     const outcome = await inTurns(this.#components, {
-      name: 'put with TLS',
-      subject,
-      limit,
-      warmUp: WARM_UP_TIME_MS * this.#share,
+      name: operation,
+      subject: subject!,
+      limit: limit!,
+      warmUp: warmUpMs * this.#share,
       round: ROUND_MS,
       rounds: ROUNDS,
     });
-    await Promise.all(clients.map((client) => client.close()));
+    await Promise.all(clients.flat().map((client) => client.close()));
     return {
-      operation: 'put with TLS and a token',
-      inFlight: IN_FLIGHT,
-      durability: DURABILITY.put,
+      operation,
+      inFlight,
+      durability: DURABILITY[kind],
       ...summarizeOutcome(outcome),
     };
   }

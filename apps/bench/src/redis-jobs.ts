@@ -1,6 +1,12 @@
 import { Queue, Worker } from 'bullmq';
 import { Redis } from 'ioredis';
 import type { Figures } from './redis-benchmark.js';
+import type { Credentials } from './secured-cluster.js';
+
+/** Returns the options with which ioredis logs in. */
+export function optionsOf(credentials?: Credentials): { password?: string; tls?: { ca: string } } {
+  return credentials ? { password: credentials.token, tls: credentials.tls } : {};
+}
 
 /** Adds jobs of BullMQ that do nothing for `ms`, and runs them. `inFlight` are unfinished at a time. */
 export async function runJobs(
@@ -8,8 +14,10 @@ export async function runJobs(
   ms: number,
   inFlight: number,
   Client: typeof Redis = Redis,
+  credentials?: Credentials,
 ): Promise<Figures & { readonly count: number }> {
-  const connect = () => new Client(port, '127.0.0.1', { maxRetriesPerRequest: null });
+  const connect = () =>
+    new Client(port, '127.0.0.1', { maxRetriesPerRequest: null, ...optionsOf(credentials) });
   const connections = [connect(), connect()] as const;
   const queue = new Queue<{ addedAt: number }>('jobs', { connection: connections[0] });
   const worker = new Worker<{ addedAt: number }>('jobs', async () => {}, {

@@ -172,10 +172,17 @@ const NOTES = [
   'The writes alone take a third of the time of a node. On two cores, followers and redis-benchmark need the other core.',
 ];
 
-export type RedisWorkloadName = 'commands' | 'valkey' | 'log-bytes' | 'import' | LargeStepName;
+export type RedisWorkloadName =
+  | 'commands'
+  | 'valkey'
+  | 'secured'
+  | 'log-bytes'
+  | 'import'
+  | LargeStepName;
 export const REDIS_WORKLOAD_NAMES: readonly RedisWorkloadName[] = [
   'commands',
   'valkey',
+  'secured',
   'log-bytes',
   'import',
   ...LARGE_STEP_NAMES,
@@ -207,9 +214,11 @@ export async function measureRedis(
       await measureCommands(components, options, steps, rows);
       continue;
     }
-    if (name === 'valkey') {
+    if (name === 'valkey' || name === 'secured') {
+      const isSecured = name === 'secured';
       if (!ValkeyTrio.isInstalled) results.notes.push(NO_VALKEY);
-      else await steps.run(name, () => measureValkey({ signal, steps }, options, valkey));
+      else
+        await steps.run(name, () => measureValkey({ signal, steps }, options, valkey, isSecured));
       continue;
     }
     if (name === 'log-bytes') {

@@ -167,13 +167,13 @@ describe('the benchmark programs', () => {
   it.skipIf(!hasRedis() || !ValkeyTrio.isInstalled)(
     'bench redis compares with a replicated Valkey, and counts bytes (needs valkey-server)',
     async () => {
-      const words = ['--ops', '100', '--only', 'valkey,log-bytes', '--json', 'out.json'];
+      const words = ['--ops', '100', '--only', 'valkey,secured,log-bytes', '--json', 'out.json'];
       const { exitCode, stderr } = await finish(start('redis', ...words));
       expect({ exitCode, stderr }).toEqual({ exitCode: 0, stderr: '' });
       const { valkey, logBytes } = json();
       const rate = { operationsPerSecond: POSITIVE };
       const row = { redis: rate, valkey: rate, atLeader: rate, atFollower: rate };
-      expect(valkey).toMatchObject(Array(6).fill(row));
+      expect(valkey).toMatchObject(Array(12).fill(row));
       expect(logBytes).toMatchObject(Array(8).fill({ logBytes: POSITIVE, writtenBytes: POSITIVE }));
       expect(readdirSync(directory)).toEqual(['out.json']);
     },

@@ -1,9 +1,9 @@
-import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { atRate } from '../at-rate.js';
+import { diskMbOf } from '../disk-space.js';
 import type { BenchComponents } from '../in-turns.js';
 import { describeMachine } from '../machine.js';
 import { usageOf } from '../process-usage.js';
@@ -180,11 +180,4 @@ class Load {
       return reply;
     });
   }
-}
-
-function diskMbOf(folder: string): Promise<number> {
-  // `du` fails if a file vanishes meanwhile, and still prints the sum.
-  return new Promise((resolve) =>
-    execFile('du', ['-sk', folder], (_, out) => resolve((Number.parseInt(out, 10) * 1_024) / 1e6)),
-  );
 }

@@ -1,4 +1,5 @@
 import { setImmediate } from 'node:timers/promises';
+import { diskMbOf } from '../disk-space.js';
 import { seededRandom } from '../workload.js';
 import { DOCUMENT_STORES, type DocumentRange } from './document-stores.js';
 import { BATCH_PUTS } from './draws.js';
@@ -58,6 +59,7 @@ export async function applicationSubject(
       }
       loaded = { operations: keys, elapsedMs: performance.now() - began };
     },
+    'disk-space': () => diskMbOf(directory),
     load: () => loaded,
     get: roundOf(get),
     prefix: roundOf(listed('values')),

@@ -1,7 +1,7 @@
 import { isBuiltin } from 'node:module';
 import { atLeast, type Target, target } from '../targets.js';
 import { throughputs } from './comparison.js';
-import type { Figure } from './figures.js';
+import { type Figure, figure } from './figures.js';
 import { timesTheFastest } from './ratios.js';
 import type { Product } from './subject-names.js';
 import type { WorkloadPlan } from './workload-plan.js';
@@ -29,6 +29,13 @@ export const APPLICATION: WorkloadPlan = {
   measure: async (context) => {
     const figures: Figure[] = [];
     const targets: Target[] = [];
+    for (const product of PRODUCTS) {
+      const megabytes = await context.stage.ask<number>(`${product}-application`, 'disk-space');
+      const subject = `${TITLES[product]} disk space after loading`;
+      figures.push(
+        figure({ workload: 'application', keys: context.keys, subject }, 'MB', [megabytes]),
+      );
+    }
     for (const [action, what, times] of ROWS) {
       const competitors = PRODUCTS.map((product) => ({
         subject: `${product}-application` as const,

@@ -25,7 +25,7 @@ const NOTES = [
 export function storageReport({ figures, ...results }: StorageResults): Report {
   const comparisons = groupsOf(figures, ({ workload }) => workload)
     .filter((group) => group.some(({ subject }) => ownerOf(subject) !== 'dle'))
-    .flatMap((group) => groupsOf(group, ({ keys }) => `${keys}`));
+    .flatMap((group) => groupsOf(group, ({ keys, unit }) => `${keys} ${unit}`));
   const tables = [figureTable(figures)];
   return { ...results, tables, plots: comparisons.map(plotOf), notes: NOTES };
 }

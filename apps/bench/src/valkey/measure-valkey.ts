@@ -7,6 +7,7 @@ import { usageOf } from '../process-usage.js';
 import { runBenchmark } from '../redis-benchmark.js';
 import { runJobs } from '../redis-jobs.js';
 import { CONNECTIONS, DURABLE, isTrial, JOBS, MEMBER } from '../redis-workloads.js';
+import { applicationToken, type Secured, securedOptions } from '../secured-cluster.js';
 import type { Steps } from '../steps.js';
 import { median } from '../summary.js';
 import { clusterAt, type DistanceOptions, launcherAt } from '../zones/distance.js';
@@ -34,6 +35,7 @@ interface Subject {
   /** The leader or primary comes first. */
   readonly pids: readonly (number | undefined)[];
   readonly waits?: boolean;
+  readonly secured?: Secured | undefined;
 }
 
 export interface ValkeyOptions extends DistanceOptions {
@@ -48,20 +50,32 @@ export async function measureValkey(
   { signal, steps }: { readonly signal: AbortSignal; readonly steps: Steps },
   options: ValkeyOptions,
   rows: ValkeyRow[],
+  isSecured: boolean,
 ): Promise<void> {
   const { directory, distance } = options;
-  const dataDir = join(directory, 'beside-valkey');
+  const dataDir = join(directory, isSecured ? 'secured' : 'beside-valkey');
   mkdirSync(dataDir);
+  const secured = isSecured ? securedOptions(dataDir) : undefined;
   const stops: (() => Promise<void>)[] = [];
   try {
     const redis = await startRedis(DURABLE, dataDir, launcherAt(distance));
     stops.push(redis.stop);
-    const valkey = await ValkeyTrio.spawn(dataDir, distance);
+    const valkey = await ValkeyTrio.spawn(dataDir, distance, secured);
     stops.push(() => valkey.stop());
-    const cluster = await ProcessCluster.create({ dataDir, redis: true, ...clusterAt(distance) });
+    const cluster = await ProcessCluster.create({
+      dataDir,
+      redis: true,
+      ...clusterAt(distance),
+      ...secured,
+    });
     stops.push(() => cluster.destroy());
     cluster.startAll();
     await valkey.ready(signal);
+    await cluster.leader();
+    const withRole = secured && {
+      ...secured,
+      credentials: { ...secured.credentials, token: await applicationToken(cluster, '') },
+    };
     for (const write of Object.keys(GOALS) as WriteName[]) {
       await steps.run(`${write} beside Valkey`, async () => {
         const leader = (await cluster.leader()) - 1;
@@ -69,11 +83,11 @@ export async function measureValkey(
         const pids = nodes.map((at) => cluster.servers[at]!.pid);
         const subjects = {
           redis: { port: redis.port, pids: [] },
-          valkey: { port: valkey.port, pids: valkey.pids, waits: true },
-          atLeader: { port: cluster.redisPorts[leader]!, pids },
-          atFollower: { port: cluster.redisPorts[nodes[1]!]!, pids },
+          valkey: { port: valkey.port, pids: valkey.pids, waits: true, secured },
+          atLeader: { port: cluster.redisPorts[leader]!, pids, secured: withRole },
+          atFollower: { port: cluster.redisPorts[nodes[1]!]!, pids, secured: withRole },
         };
-        const warmUps = rows.length === 0 || write === JOBS ? FIRST_WARM_UPS : WARM_UPS;
+        const warmUps = write === 'SET' || write === JOBS ? FIRST_WARM_UPS : WARM_UPS;
         rows.push(await measureRow(write, subjects, { ...options, warmUps }, signal));
       });
     }
@@ -103,12 +117,19 @@ async function measureRow(
     leaderUs: median(costs.map((cost) => cost.leaderUs)),
     followerUs: median(costs.map((cost) => cost.followerUs)),
   })) as [Cost, Cost, Cost, Cost];
-  return { write, redis, valkey, atLeader, atFollower };
+  return {
+    write,
+    isSecured: subjects.valkey.secured !== undefined,
+    redis,
+    valkey,
+    atLeader,
+    atFollower,
+  };
 }
 
 async function measureRound(
   write: WriteName,
-  { port, pids, waits = false }: Subject,
+  { port, pids, waits = false, secured }: Subject,
   { operations, roundMs }: ValkeyOptions,
   signal: AbortSignal,
 ): Promise<Cost> {
@@ -120,7 +141,13 @@ async function measureRound(
   let rate: number;
   if (write === JOBS) {
     const ms = isShort ? 0 : 1_500 * seconds;
-    const jobs = runJobs(port, ms, CONNECTIONS, waits ? WaitingRedis : undefined);
+    const jobs = runJobs(
+      port,
+      ms,
+      CONNECTIONS,
+      waits ? WaitingRedis : undefined,
+      secured?.credentials,
+    );
     ({ count, operationsPerSecond: rate } = await untilAborted(signal, jobs));
   } else {
     const commands = waits ? 2 : 1;
@@ -128,6 +155,7 @@ async function measureRound(
     // Each round gets a new seed. The default seed would repeat the members, and a repeated `ZADD`
     // changes nothing.
     const flags = [...length, '--seed', randomBelow(systemRandom, 2 ** 30)];
+    if (secured) flags.push('--tls', '--cacert', secured.paths.ca, '-a', secured.credentials.token);
     const words = [...flags, '--', ...WRITES[write], ...(waits ? [';', ...WAIT] : [])];
     const figures = await runBenchmark('valkey-benchmark', port, words, signal);
     rate = figures.operationsPerSecond / commands;

@@ -28,6 +28,7 @@ export interface Cost {
 
 export interface ValkeyRow {
   readonly write: WriteName;
+  readonly isSecured: boolean;
   readonly redis: Cost;
   readonly valkey: Cost;
   readonly atLeader: Cost;
@@ -37,6 +38,7 @@ export interface ValkeyRow {
 export const VALKEY_NOTES: readonly string[] = [
   `valkey: a primary and two replicas with appendfsync always. valkey-benchmark sends WAITAOF 1 1 0 with each write, on ${CONNECTIONS} connections.`,
   'With BullMQ, the scripts of a connection share one WAITAOF. Unlike dle, Valkey can still lose such writes in a failover.',
+  'secured: dle and Valkey require a password, and use TLS for clients and replicas. The one Redis does neither.',
   'µs: the CPU time of a write at the leader, and the mean of the followers, with the clients at the leader.',
 ];
 
@@ -48,6 +50,10 @@ const NODES = [
   ['at a follower', 'atFollower'],
 ] as const;
 
+function titleOf({ write, isSecured }: ValkeyRow): string {
+  return isSecured ? `${write}, secured` : write;
+}
+
 function ratioOf(row: ValkeyRow, node: 'atLeader' | 'atFollower'): number {
   return row[node].operationsPerSecond / row.valkey.operationsPerSecond;
 }
@@ -57,7 +63,7 @@ function microseconds({ leaderUs, followerUs }: Cost): string {
 }
 
 const COLUMNS: readonly Column<ValkeyRow>[] = [
-  { heading: 'write', cell: ({ write }) => write, isText: true },
+  { heading: 'write', cell: titleOf, isText: true },
   { heading: 'one redis ops/s', cell: ({ redis }) => count(redis.operationsPerSecond) },
   { heading: 'valkey ops/s', cell: ({ valkey }) => count(valkey.operationsPerSecond) },
   ...NODES.flatMap(([heading, node]): Column<ValkeyRow>[] => [
@@ -76,10 +82,10 @@ export function valkeyTargets(row: ValkeyRow): Target[] {
   const { write, atLeader } = row;
   const goal = atLeast(GOALS[write], '×');
   const share = atLeader.followerUs / atLeader.leaderUs || undefined;
-  const what = `${write}, CPU time of a follower relative to the leader`;
+  const what = `${titleOf(row)}, CPU time of a follower relative to the leader`;
   return [
     ...NODES.map(([name, node]) =>
-      target(`${write} ${name}, relative to valkey`, undefined, goal, ratioOf(row, node)),
+      target(`${titleOf(row)} ${name}, relative to valkey`, undefined, goal, ratioOf(row, node)),
     ),
     target(what, undefined, atMost(FOLLOWER_SHARE, '×'), share),
   ];
@@ -87,7 +93,7 @@ export function valkeyTargets(row: ValkeyRow): Target[] {
 
 export function valkeyPlot(row: ValkeyRow): Plot {
   return {
-    title: `${row.write} with two replicas`,
+    title: `${titleOf(row)} with two replicas`,
     about: `${CONNECTIONS} connections. Two of three have flushed each write before its reply.`,
     unit: 'ops/s',
     better: 'higher',

@@ -5,7 +5,9 @@ import { setTimeout } from 'node:timers/promises';
 import { freePorts } from '@dle/server/testing';
 import { type Command, Redis } from 'ioredis';
 import { isInstalled, kill } from '../programs.js';
+import { optionsOf } from '../redis-jobs.js';
 import { DURABLE } from '../redis-workloads.js';
+import type { Secured } from '../secured-cluster.js';
 import { commandAt, type Distance, portAt } from '../zones/distance.js';
 
 /** Waits until the primary and one replica have flushed the earlier writes of the connection. */
@@ -18,6 +20,7 @@ const START_MS = 20_000;
 export class ValkeyTrio {
   /** The port of the primary. */
   readonly port: number;
+  readonly #secured: Secured | undefined;
   readonly #processes: readonly ChildProcess[];
 
   static get isInstalled(): boolean {
@@ -25,9 +28,13 @@ export class ValkeyTrio {
   }
 
   /** The caller has to `stop` it. */
-  static async spawn(directory: string, distance?: Distance): Promise<ValkeyTrio> {
+  static async spawn(
+    directory: string,
+    distance?: Distance,
+    secured?: Secured,
+  ): Promise<ValkeyTrio> {
     const ports = await freePorts(3);
-    return new ValkeyTrio(directory, ports, await portAt(distance, ports[0]!), distance);
+    return new ValkeyTrio(directory, ports, await portAt(distance, ports[0]!), distance, secured);
   }
 
   /** The replicas reach the primary at `farPort`. */
@@ -36,12 +43,22 @@ export class ValkeyTrio {
     ports: readonly number[],
     farPort: number,
     distance: Distance | undefined,
+    secured: Secured | undefined,
   ) {
+    this.#secured = secured;
     this.port = ports[0]!;
     this.#processes = ports.map((port) => {
       const folder = join(directory, `valkey-${port}`);
       mkdirSync(folder);
-      const own = ['--port', `${port}`, '--bind', '127.0.0.1', '--dir', folder, '--save', ''];
+      const own = [
+        ...listening(port, secured),
+        '--bind',
+        '127.0.0.1',
+        '--dir',
+        folder,
+        '--save',
+        '',
+      ];
       const role =
         port === this.port
           ? ['--repl-diskless-sync-delay', '0']
@@ -58,7 +75,10 @@ export class ValkeyTrio {
 
   /** Resolves when both replicas flush what the primary writes. */
   async ready(signal: AbortSignal): Promise<void> {
-    const client = new Redis(this.port, '127.0.0.1', { commandTimeout: START_MS });
+    const client = new Redis(this.port, '127.0.0.1', {
+      commandTimeout: START_MS,
+      ...optionsOf(this.#secured?.credentials),
+    });
     client.on('error', () => {});
     try {
       for (const end = performance.now() + START_MS; performance.now() < end; ) {
@@ -76,6 +96,17 @@ export class ValkeyTrio {
   async stop(): Promise<void> {
     await Promise.all(this.#processes.map(kill));
   }
+}
+
+function listening(port: number, secured: Secured | undefined): string[] {
+  if (secured === undefined) return ['--port', `${port}`];
+  const { ca, cert, key } = secured.paths;
+  const { token } = secured.credentials;
+  return [
+    ...['--port', '0', '--tls-port', `${port}`, '--tls-replication', 'yes'],
+    ...['--tls-ca-cert-file', ca, '--tls-cert-file', cert, '--tls-key-file', key],
+    ...['--tls-auth-clients', 'no', '--requirepass', token, '--masterauth', token],
+  ];
 }
 
 /**
