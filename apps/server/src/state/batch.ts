@@ -255,6 +255,7 @@ export class Batch implements LogProposal {
   readonly state: LatestState;
   /** Whether the log is known to take only entries that delete. */
   readonly isDiskFull: boolean;
+  readonly firstIndex: number;
   readonly term: number;
   /** The atomic entry group of a large step. It ends the batch, and is proposed after the rest. */
   group:
@@ -264,7 +265,6 @@ export class Batch implements LogProposal {
   readonly writes: Write[] = [];
   /** Called for each added single entry, as soon as later writes can see it. */
   onAdded: ((draft: EntryDraft) => void) | undefined;
-  readonly #firstIndex: number;
   readonly #parts: (EntryDraft | Puts)[] = [];
   readonly #sizes: number[] = [];
   /** For each of `writes`, whether it has added entries. */
@@ -279,7 +279,7 @@ export class Batch implements LogProposal {
     this.state = state;
     this.term = term;
     this.isDiskFull = isDiskFull;
-    this.#firstIndex = firstIndex;
+    this.firstIndex = firstIndex;
   }
 
   get bytes(): number {
@@ -300,7 +300,7 @@ export class Batch implements LogProposal {
 
   /** Index of the next entry. */
   get index(): number {
-    return this.#firstIndex + this.#sizes.length;
+    return this.firstIndex + this.#sizes.length;
   }
 
   /** Adds an entry and returns its index. */

@@ -113,7 +113,20 @@ export class LatestState {
     this.#pending.removeUpTo(this.#store.appliedIndex);
   }
 
-  /** Forgets all pending records, because the log did not accept them. */
+  /**
+   * Takes back the entries from `index` on, which the log has refused. The earlier ones stay: an
+   * overloaded leader has too many of them to read them again for each refusal.
+   */
+  takeBack(index: number): void {
+    this.#pending.removeFrom(index);
+    this.#firstKeys.clear();
+    this.#index = index - 1;
+    if ((this.#deletes?.lastIndex ?? 0) < index) return;
+    this.#deletes = undefined;
+    this.#deletesAfter = this.#index;
+  }
+
+  /** Forgets all pending records, which another leader may replace. */
   reset(): void {
     this.#pending.clear();
     this.#firstKeys.clear();

@@ -15,6 +15,8 @@ interface Link extends PendingWrite {
   readonly hash: number;
   /** Whether a later write has the same key. The write is then in no bucket. */
   isReplaced: boolean;
+  /** The pending write that this one has replaced. */
+  earlier: Link | undefined;
   nextInBucket: Link | undefined;
 }
 
@@ -52,7 +54,7 @@ export class PendingWrites {
       this.#unlink(earlier);
     }
     if (this.#size === this.#buckets.length) this.#grow();
-    const write = { key, value, index, hash, isReplaced: false, nextInBucket: undefined };
+    const write = { key, value, index, hash, isReplaced: false, earlier, nextInBucket: undefined };
     this.#writes.push(write);
     this.#link(write);
   }
@@ -76,11 +78,27 @@ export class PendingWrites {
       const write = writes[this.#first]!;
       if (write.index > index) break;
       writes[this.#first] = undefined;
+      write.earlier = undefined;
       if (!write.isReplaced) this.#unlink(write);
     }
     if (this.#first * 2 <= writes.length) return;
     this.#writes = writes.slice(this.#first);
     this.#first = 0;
+  }
+
+  /** Takes back the entries from `index` on. The writes that they have replaced count again. */
+  removeFrom(index: number): void {
+    while ((this.#puts.at(-1)?.firstIndex ?? 0) >= index) this.#puts.pop();
+    const writes = this.#writes;
+    while ((writes.at(-1)?.index ?? 0) >= index) {
+      const write = writes.pop()!;
+      this.#unlink(write);
+      const { earlier } = write;
+      if (earlier === undefined || earlier.index < (writes[this.#first]?.index ?? Infinity))
+        continue;
+      earlier.isReplaced = false;
+      this.#link(earlier);
+    }
   }
 
   clear(): void {

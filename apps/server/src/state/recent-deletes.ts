@@ -23,6 +23,11 @@ export class RecentDeletes {
   /** The index of the last delete that has left the ring. */
   #forgotten = 0;
 
+  /** The index of the newest delete. */
+  get lastIndex(): number {
+    return this.#indexes[this.#count % RECENT_DELETES]!;
+  }
+
   /** To be called in log order. */
   add(key: Uint8Array, index: number): void {
     const place = ++this.#count % RECENT_DELETES;

@@ -55,7 +55,7 @@ interface ReadOnlyWrites {
  * Invariants:
  *
  * - Nothing else proposes entries, so a batch gets the indexes with which it was evaluated.
- * - When a batch begins, `LatestState` ends where the log ends. A refused batch resets it.
+ * - When a batch begins, `LatestState` ends where the log ends. A refused batch is taken back.
  * - No write is evaluated while an atomic entry group is unapplied, because the state lacks it.
  * - Each write is in the queue, parked, or in one batch, and each batch gets one outcome.
  */
@@ -240,7 +240,7 @@ export class WriteQueue {
     } else {
       const refusal = this.#submit(batch, batch);
       if (refusal !== undefined) {
-        state.reset();
+        state.takeBack(batch.firstIndex);
         const writes = batch.writes.concat(group?.write ?? []);
         const goesAlone = isDleError(refusal, 'DLE_DISK_FULL') && writes.length > 1;
         // The writes are retried one by one. Parked writes are queued again behind them, because a

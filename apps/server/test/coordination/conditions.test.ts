@@ -1,6 +1,6 @@
 import { DleError, toBytes } from '@dle/common';
 import { onVirtualTime } from '@dle/virtual/testing';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { sessionKey } from '../../src/state/system-keys.js';
 import { del, put, revisionIs, ScriptedNode } from './support/scripted-node.js';
 
@@ -60,6 +60,24 @@ it('forgets proposed records when the log refuses them', async () => {
   node.refusal = undefined;
   const { failed } = await node.txn({ if: [revisionIs('k', 0)], do: [put('k', '2')] });
   expect(failed).toBeUndefined();
+});
+
+it('an overloaded leader does not decode its log again for each refused put', async () => {
+  node.isQuick = false;
+  node.put('k', 'accepted');
+  node.clock.endTurn();
+  const revision = node.lastIndex;
+  using visit = vi.spyOn(node.store.log.entries, 'visit');
+  node.refusal = new DleError('DLE_OVERLOADED', 'too much', { retryable: true });
+  const refused = [node.put('k', 'refused'), node.ask([{ do: [del('k')] }])];
+  node.clock.endTurn();
+  expect(refused.map(({ error }) => error?.code)).toEqual(['DLE_OVERLOADED', 'DLE_OVERLOADED']);
+  node.refusal = undefined;
+  node.ask([{ if: [revisionIs('k', revision)], do: [put('k', 'next')] }]);
+  node.clock.endTurn();
+  expect(visit).not.toHaveBeenCalled();
+  await node.commit();
+  expect(node.text('k')).toBe('next');
 });
 
 it('a new leader evaluates nothing before it has committed an entry of its own term', async () => {

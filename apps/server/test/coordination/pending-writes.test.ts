@@ -34,35 +34,44 @@ it.each([10, 5_000])('pending writes of %i keys equal those in a Map', (keys) =>
   }
 });
 
-it.each(testSeeds(5))('the newest write wins among puts and other records, seed %i', (seed) => {
-  const dice = new Dice(seed);
-  // Below the cluster version of coordination, clients may put the keys of the cluster.
-  const keys = [
-    NOOP_KEY,
-    NOOP_KEY.subarray(0, 2),
-    ...Array.from('abcdefgh', (key) => toBytes(key)),
-  ];
-  const writes = new PendingWrites();
-  const newest = new Map<Uint8Array, number>();
-  let [index, applied] = [0, 0];
-  const next = (): Uint8Array => {
-    const key = dice.pick(keys);
-    newest.set(key, ++index);
-    return key;
-  };
-  for (let round = 0; round < 1_000; round++) {
-    if (dice.chance(0.2)) writes.add(next(), undefined, index);
-    const length = dice.between(1, 4);
-    const some = Array.from({ length }, () => newPut(next(), NOOP_KEY.subarray(2)));
-    const { control, raw } = putRequest(some);
-    const { puts } = parseRequest(control, Buffer.concat(raw)) as PutRequest;
-    writes.addPuts(puts, index - length + 1);
-    if (dice.chance(0.3)) applied = dice.between(applied, index);
-    writes.removeUpTo(applied);
-    const key = dice.chance(0.6) ? NOOP_KEY : dice.pick(keys);
-    const expected = newest.get(key) ?? 0;
-    expect(writes.get(key)?.index ?? Math.min(expected, applied)).toBe(expected);
-  }
-  writes.removeUpTo(index);
-  expect(writes.values()).toEqual([]);
-});
+it.each(testSeeds(5))(
+  'the newest write wins among puts, other records and refusals, seed %i',
+  (seed) => {
+    const dice = new Dice(seed);
+    // Below the cluster version of coordination, clients may put the keys of the cluster.
+    const keys = [
+      NOOP_KEY,
+      NOOP_KEY.subarray(0, 2),
+      ...Array.from('abcdefgh', (key) => toBytes(key)),
+    ];
+    const writes = new PendingWrites();
+    let newest = new Map<Uint8Array, number>();
+    let [index, applied] = [0, 0];
+    const next = (): Uint8Array => {
+      const key = dice.pick(keys);
+      newest.set(key, ++index);
+      return key;
+    };
+    for (let round = 0; round < 1_000; round++) {
+      const before = [index, new Map(newest)] as const;
+      if (dice.chance(0.2)) writes.add(next(), undefined, index);
+      const length = dice.between(1, 4);
+      const some = Array.from({ length }, () => newPut(next(), NOOP_KEY.subarray(2)));
+      const { control, raw } = putRequest(some);
+      const { puts } = parseRequest(control, Buffer.concat(raw)) as PutRequest;
+      writes.addPuts(puts, index - length + 1);
+      if (dice.chance(0.2)) {
+        [index, newest] = before;
+        if (dice.chance(0.5)) writes.removeUpTo(applied);
+        writes.removeFrom(index + 1);
+      }
+      if (dice.chance(0.3)) applied = dice.between(applied, index);
+      writes.removeUpTo(applied);
+      const key = dice.chance(0.6) ? NOOP_KEY : dice.pick(keys);
+      const expected = newest.get(key) ?? 0;
+      expect(writes.get(key)?.index ?? Math.min(expected, applied)).toBe(expected);
+    }
+    writes.removeUpTo(index);
+    expect(writes.values()).toEqual([]);
+  },
+);

@@ -134,3 +134,20 @@ it('deleted pages, and a delete that has no entry, change no watched key', async
   state.addPending(key, undefined, last + 2);
   expect(state.mayBeDeletedSince(key, last + 1)).toBe(true);
 });
+
+it('refused entries change no watched key, and hide no earlier delete', async () => {
+  const { cluster } = await startRedisCluster(1);
+  const { store, counts } = cluster.node(1).internals.consensus!.replica;
+  const state = new LatestState(store, counts);
+  state.readLogTail();
+  const [key, other, last] = [toBytes(KEY), toBytes('other'), store.log.lastIndex];
+  state.addPending(key, undefined, last + 1);
+  state.addPending(other, key, last + 2);
+  state.takeBack(last + 2);
+  expect(state.mayBeDeletedSince(other, last)).toBe(false);
+  state.addPending(other, undefined, last + 2);
+  state.takeBack(last + 2);
+  state.addPending(key, key, last + 2);
+  expect(state.mayBeDeletedSince(other, last + 1)).toBe(false);
+  expect(state.mayBeDeletedSince(key, last)).toBe(true);
+});
