@@ -11,3 +11,4 @@ export { withSurvivingState } from './backup/surviving-log.js';
 export { removeUnfinished } from './backup/work-directory.js';
 export { type BackupProgress, type WrittenBackup, writeBackup } from './backup/write-backup.js';
 export { Thresholds, thresholds } from './shared/thresholds.js';
+export { Tally } from './state/key-counts.js';

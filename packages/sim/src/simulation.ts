@@ -1,9 +1,10 @@
 import { Dice } from '@dle/common/testing';
 import { InvariantViolation } from '@dle/raft/testing';
 import type { DleNode } from '@dle/server';
+import { Tally } from '@dle/server/internal';
 import { audit, History } from '@dle/server/testing';
 import { nativeStatus } from '@dle/storage';
-import type { Vfs } from '@dle/storage/internal';
+import { IndexComparison, type Vfs } from '@dle/storage/internal';
 import type { MemVfs } from '@dle/storage/testing';
 import { isolated, type VirtualSocket } from '@dle/virtual';
 import { CalmRun } from './calm/calm-run.js';
@@ -152,6 +153,7 @@ export async function simulate(
   const { stackTraceLimit } = Error;
   // Errors are frequent in a simulation, and their stack traces are expensive.
   if (options.trace === undefined) Error.stackTraceLimit = 0;
+  const undo = IndexComparison.saveAlways();
   try {
     // `INFO` and `MONITOR` label their lines with the date.
     const run = () =>
@@ -159,11 +161,14 @@ export async function simulate(
         () => simulation.run(),
         () => simulation.result.virtualMs,
       );
-    return await withThresholds(simulation.thresholds, run);
+    const result = await withThresholds(simulation.thresholds, run);
+    await simulation.compareIndexes();
+    return result;
   } catch (thrown) {
     throw new SimulationFailure(simulation.result, runHistory.lines, options, thrown);
   } finally {
     Error.stackTraceLimit = stackTraceLimit;
+    undo();
   }
 }
 
@@ -248,6 +253,13 @@ class Simulation {
     await this.#close();
     if (this.#plan.opensAgain) await this.#openAgain(known);
     return this.result;
+  }
+
+  /** Repeats each start with and without its index file. This runs outside of virtual time. */
+  async compareIndexes(): Promise<void> {
+    for (const start of this.#cluster.machines.flatMap(({ starts }) => starts)) {
+      if (await start.run(() => new Tally())) this.#coverage.count('saved index loaded');
+    }
   }
 
   async #runCalm(): Promise<SimulationResult> {

@@ -45,6 +45,7 @@ const COMMON: readonly SimEvent[] = [
   'leader replaced',
   'several leaders at once',
   'states compared',
+  'saved index loaded',
   'put acknowledged',
   'put of unknown outcome',
   'del acknowledged',

@@ -39,7 +39,7 @@ export const FIGURES: Readonly<Record<FigureName, Kind>> = {
   readMany: { workload: 'read', subject: 'getManyInto, 100 keys a call', unit: 'ops/s' },
   firstScan: { workload: 'scan', subject: 'as written, the first million', unit: 'ops/s' },
   scan: { workload: 'scan', subject: 'after compaction, all', unit: 'ops/s' },
-  open: { workload: 'open', subject: 'one store', unit: 's' },
+  open: { workload: 'open', subject: 'one store, after a clean close', unit: 's' },
   clusterStart: {
     workload: 'open',
     subject: 'cluster: first write after all were killed',
@@ -65,7 +65,10 @@ const PLOTS: Readonly<Record<string, readonly [string, string]>> = {
   write: ['writing', 'An empty store is filled, in random order of the keys.'],
   read: ['random reads', 'In a store that was just opened. Its files are in the page cache.'],
   scan: ['reading in order', 'An iterator reads the entries in the order of their keys.'],
-  open: ['time to start', 'New processes open their stores and build the index.'],
+  open: [
+    'time to start',
+    'A new process loads the index after a clean close, and rebuilds it after a kill.',
+  ],
   compact: ['time to compact', 'All files are rewritten, after a tenth of the keys has changed.'],
   memory: ['memory', 'The index, and all other memory of the process except mapped files.'],
   stall: ['longest stall', 'The longest time in which the process could do nothing else.'],

@@ -1,3 +1,5 @@
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
 import { LogStore } from '@dle/storage';
 import { dleReads } from './dle-reads.js';
 import { dleWrites } from './dle-writes.js';
@@ -50,6 +52,7 @@ export function dleSubject(
       checkPresence(opened(), draws);
       return { openMs, ...indexOf(opened()), anonymousBytes: grown };
     },
+    'drop-index-file': () => rm(join(directory, 'key-index'), { force: true }),
     index: () => indexOf(opened()),
     close: () => opened().close(),
   };

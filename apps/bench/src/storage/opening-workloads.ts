@@ -9,7 +9,7 @@ const MANY_KEYS = 10_000_000;
 /** Largest factor by which the time of opening may grow faster than the number of keys. */
 const LINEAR = 1.3;
 const INDEX = { relation: '≤', value: 18, unit: 'bytes per key' } as const;
-const CLEAN = { relation: '≤', value: 3, unit: 's' } as const;
+const CLEAN = { relation: '≤', value: 0.6, unit: 's' } as const;
 const KILLED = { relation: '≤', value: 5, unit: 's' } as const;
 const CLEAN_TITLE = 'dle open, closed before';
 
@@ -53,6 +53,8 @@ export const OPEN: WorkloadPlan = {
     for (let round = 0; round < rounds; round++) {
       await stage.close('dle');
       clean.push(await openSeconds(context));
+      // Longer writing would outdate the saved index, but a short round may not.
+      await stage.ask('dle', 'drop-index-file');
       await stage.ask('dle', 'write-on');
       await setTimeout(context.roundMs, undefined, { signal: context.signal });
       await stage.kill('dle');

@@ -26,6 +26,16 @@ export const FORGET_EVERY = 10_000;
 /** After an error of the store, counting begins again after this time, in milliseconds. */
 const RETRY_MS = 5_000;
 
+/** Raise it when `Tally` counts differently, so that a node does not load counts of the old kind. */
+const TALLY_VERSION = 1;
+
+interface SavedTally extends Pick<Tally, 'all' | 'deadlines' | 'expiring'> {
+  readonly version: number;
+  readonly kinds: readonly number[];
+  readonly sessions: readonly string[];
+  readonly receipts: readonly string[];
+}
+
 /** Counts the records that the cluster stores for itself, under system keys. */
 export class Tally implements KeyCounter {
   all = 0;
@@ -44,6 +54,20 @@ export class Tally implements KeyCounter {
 
   reset(): void {
     Object.assign(this, new Tally());
+  }
+
+  save(): SavedTally {
+    const { all, deadlines, expiring, kinds, sessions, receipts } = this;
+    const lists = { kinds: [...kinds], sessions: [...sessions], receipts: [...receipts] };
+    return { version: TALLY_VERSION, all, deadlines, expiring, ...lists };
+  }
+
+  load(saved: unknown): boolean {
+    const { version, kinds, sessions, receipts, ...sums } = (saved ?? {}) as SavedTally;
+    if (version !== TALLY_VERSION) return false;
+    this.kinds.set(kinds);
+    Object.assign(this, sums, { sessions: new Set(sessions), receipts: new Set(receipts) });
+    return true;
   }
 
   /** Counts the key from `start` to `end`. A start counts millions, so most make no object. */

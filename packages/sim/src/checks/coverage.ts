@@ -77,6 +77,7 @@ const EVENTS = [
   'leader replaced',
   'entries applied',
   'states compared',
+  'saved index loaded',
   'entries replaced',
   'several leaders at once',
   'put acknowledged',

@@ -2,8 +2,8 @@ import { type DleError, type Logger, type Random, SeededRandom } from '@dle/comm
 import { Dice } from '@dle/common/testing';
 import { createNode, type DleNode } from '@dle/server';
 import { type StartBeatThread, virtualBeatThread } from '@dle/server/testing';
-import type { LogStore } from '@dle/storage';
-import type { Vfs } from '@dle/storage/internal';
+import { LogStore } from '@dle/storage';
+import { IndexComparison, type Vfs } from '@dle/storage/internal';
 import { MemVfs } from '@dle/storage/testing';
 import type { VirtualTime } from '@dle/virtual';
 import { addressOf, Life, type VirtualNetwork } from '@dle/virtual';
@@ -48,6 +48,8 @@ export class Machine {
   readonly removal: FileRemoval;
   /** How often a process of this machine has logged that it is degraded. */
   degradations = 0;
+  /** The store as each start has found it. */
+  readonly starts: IndexComparison[] = [];
   readonly #components: MachineComponents;
   readonly #plan: Plan;
   readonly #peers: readonly string[];
@@ -122,6 +124,7 @@ export class Machine {
     const { options, redis } = this.#plan;
     const tuning = { ...this.#plan.tuning, cpuMs: () => this.#cpuMs };
     if (this.vfs.down) this.vfs.restart();
+    this.starts.push(new IndexComparison({ LogStore, MemVfs }, this.vfs, `/data/node-${this.id}`));
     network.powerOn(this.id);
     const life = this.#begin();
     this.#life = life;

@@ -57,6 +57,8 @@ export interface CompactorComponents extends FileStatisticsComponents {
   readonly clock: Clock;
   readonly background: Background;
   readonly fileRemover: FileRemover;
+  /** See `IndexFile.remove`. Each job outdates that file, and may need its space. */
+  readonly removeIndexFile: () => boolean;
   /** Called with the size of the records that a job has examined since the last call. */
   readonly onExamined: (bytes: number) => void;
   /** Called with errors that a job met in its input files. */
@@ -172,6 +174,7 @@ export class Compactor {
     const { background, keyFiles, log } = this.#components;
     const { signal } = options;
     signal?.throwIfAborted();
+    this.#components.removeIndexFile();
     // Only sealed segments with a key file can be rewritten.
     const { retention } = this.#components;
     const until = <T>(work: Promise<T>): Promise<T> => untilAborted(signal, work);
@@ -243,6 +246,7 @@ export class Compactor {
       await keyFiles.idle();
       const spent = this.#statistics.collect().filter(({ isSpent }) => isSpent);
       if (spent.length === 0) return;
+      this.#components.removeIndexFile();
       await manifestWriter.prepare();
       await this.#remove(spent);
     } catch (thrown) {
@@ -402,6 +406,7 @@ export class Compactor {
   ): Promise<boolean> {
     const { manifestWriter, relocation, background } = this.#components;
     if (this.#closed) throw closedError();
+    this.#components.removeIndexFile();
     try {
       // Files without live records are removed without reading them.
       const spent = inputs.filter(({ isSpent }) => isSpent);

@@ -15,6 +15,7 @@ export interface FullDiskComponents {
   readonly keyFiles: KeyFiles;
   readonly relocation: Relocation;
   readonly reserve: DiskReserve;
+  readonly removeIndexFile: () => boolean;
 }
 
 /** The compaction jobs that free space on a full disk. */
@@ -86,6 +87,10 @@ export class FullDisk implements DiskSpace {
     return !isPromised && reserve.needsNoSpace(log.space.hasTaken(bytes));
   }
 
+  removeIndexFile(): boolean {
+    return this.#components.removeIndexFile();
+  }
+
   releaseForDeletes(): boolean {
     const released = this.#components.reserve.release();
     this.startFreeing();
@@ -95,6 +100,7 @@ export class FullDisk implements DiskSpace {
   startFreeing(): void {
     if (this.#isFull) return;
     this.#isFull = true;
+    this.removeIndexFile();
     this.#jobs.schedule(FIRST_FULL_MS);
   }
 

@@ -279,6 +279,8 @@ function sumOf({ compaction, manifest, entries }: ReserveSizes): number {
 export interface DiskSpace {
   /** Whether the free space is reserved for operations that free more space. */
   isReserved(bytes: number, isDelete: boolean): boolean;
+  /** Deletes the saved key index to free its space. Returns whether there was one. */
+  removeIndexFile(): boolean;
   /** Releases the reserve on a full disk. Returns whether there is space for deletes now. */
   releaseForDeletes(): boolean;
   /** Starts to free space, because a put has failed on a full disk. */
@@ -298,13 +300,15 @@ export function checkSpace(space: DiskSpace, bytes: number, deletesOnly: boolean
 }
 
 /**
- * Calls `work`. If the disk is full and `work` only deletes, releases the reserve and retries.
+ * Calls `work`. If the disk is full, retries without the index file, and then without the reserve
+ * if `work` only deletes.
  */
 export function withSpace<T>(space: DiskSpace, deletesOnly: boolean, work: () => T): T {
   try {
     return work();
   } catch (thrown) {
     if (!isDleError(thrown, 'DLE_DISK_FULL')) throw thrown;
+    if (space.removeIndexFile()) return withSpace(space, deletesOnly, work);
     if (deletesOnly && space.releaseForDeletes()) return work();
     space.startFreeing();
     throw thrown;

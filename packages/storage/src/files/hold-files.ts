@@ -8,6 +8,7 @@ import { parseSegmentName } from '../log/segment-header.js';
 import { type HeldFiles, ReadOnlyFile } from '../vfs/read-only-vfs.js';
 import { isMissing } from '../vfs/system-error.js';
 import type { Vfs, VfsFile } from '../vfs/vfs.js';
+import { INDEX_FILE_NAME } from './index-file-format.js';
 import { MANIFEST_NAME } from './manifest.js';
 
 /** An attempt fails only if compaction ends a job during the few milliseconds that it takes. */
@@ -56,7 +57,7 @@ async function tryToHold(vfs: Vfs, directory: string): Promise<HeldFiles | undef
       const isData = [parseSegmentName, parseSortedName, parseKeyFileName].some(
         (parse) => parse(name) !== undefined,
       );
-      const file = isData ? open(name) : undefined;
+      const file = isData || name === INDEX_FILE_NAME ? open(name) : undefined;
       if (file !== undefined) files.set(name, file);
     }
     // A file is removed only after a new manifest no longer needs it.

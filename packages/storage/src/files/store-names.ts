@@ -9,6 +9,7 @@ import { parseSegmentName, readSegmentHeader } from '../log/segment-header.js';
 import { DRAFT_SUFFIX } from '../vfs/replace-file.js';
 import { type Vfs, withFile } from '../vfs/vfs.js';
 import { RESERVE_NAME } from './disk-reserve.js';
+import { INDEX_FILE_NAME } from './index-file-format.js';
 import { isManifestDraft, MANIFEST_NAME } from './manifest.js';
 
 /** Whether `name` is a lock file, a draft of one, or the socket of a lock. */
@@ -27,6 +28,7 @@ export function isStoreName(name: string): boolean {
     name === MANIFEST_NAME ||
     isManifestDraft(name) ||
     name === RESERVE_NAME ||
+    name === INDEX_FILE_NAME ||
     name === FLUSH_MARK_NAME ||
     name === `${FLUSH_MARK_NAME}${DRAFT_SUFFIX}` ||
     isMilestoneName(name) ||

@@ -73,17 +73,13 @@ export function sealPackedBlock(
   view.setUint32(36, headerChecksum(bytes, 0, BLOCK_HEADER_BYTES), true);
 }
 
-/**
- * Verifies and unpacks the block `number` of the key file of `segment`. The result is in memory
- * from `memoryFor`. Throws `DLE_CORRUPT`, `DLE_FORMAT`.
- */
-export function readPackedBlock(
+/** Verifies a block without unpacking it, and returns a view of it. Throws as `readPackedBlock`. */
+export function verifyPackedBlock(
   bytes: Uint8Array,
   segment: number,
   number: number,
   origin: Origin,
-  memoryFor: (bytes: number) => Uint8Array = allocate,
-): Block {
+): DataView {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   if (bytes.length < PACKED_BLOCK_BYTES)
     throw corrupt(origin, bytes.length, 'unexpected end of file');
@@ -100,6 +96,21 @@ export function readPackedBlock(
   if (crc32(bytes.subarray(BLOCK_HEADER_BYTES, PACKED_BLOCK_BYTES)) !== view.getUint32(28, true)) {
     throw corrupt(origin, 0, 'the block has a wrong checksum');
   }
+  return view;
+}
+
+/**
+ * Verifies and unpacks the block `number` of the key file of `segment`. The result is in memory
+ * from `memoryFor`. Throws `DLE_CORRUPT`, `DLE_FORMAT`.
+ */
+export function readPackedBlock(
+  bytes: Uint8Array,
+  segment: number,
+  number: number,
+  origin: Origin,
+  memoryFor: (bytes: number) => Uint8Array = allocate,
+): Block {
+  const view = verifyPackedBlock(bytes, segment, number, origin);
   const count = view.getUint32(20, true);
   const packedEnd = BLOCK_HEADER_BYTES + view.getUint32(24, true);
   const end = BLOCK_HEADER_BYTES + view.getUint32(32, true);

@@ -34,6 +34,13 @@ export interface KeyIndexComponents {
   readonly native?: PageListener | undefined;
 }
 
+/** The state of an index apart from its seed and the content of its pages. */
+export interface IndexShape {
+  readonly size: number;
+  readonly depths: readonly number[];
+  readonly pageTable: readonly number[];
+}
+
 export function drawSeed(random: Random): HashSeed {
   return { low: random.nextUint32(), high: random.nextUint32() };
 }
@@ -135,6 +142,28 @@ export class KeyIndex {
     this.#addPage(0);
     // The addon keeps a slab in memory until it gets another one.
     for (let slab = 1; slab < used; slab++) this.#native?.setSlab(slab, this.#slabs[0]!);
+    this.#native?.setPageTable(this.#pageTable, this.#depth);
+  }
+
+  get shape(): IndexShape {
+    return { size: this.#size, depths: this.#depths, pageTable: Array.from(this.#pageTable) };
+  }
+
+  /** The memory of all pages, in order. It is not a copy. */
+  get pages(): Uint8Array[] {
+    return this.#slabs.map(({ buffer, byteOffset }, slab) => {
+      const pages = Math.min(SLAB_PAGES, this.#depths.length - slab * SLAB_PAGES);
+      return new Uint8Array(buffer, byteOffset, pages * PAGE_WORDS * 4);
+    });
+  }
+
+  /** Gives a new index the shape of a saved one. The caller must fill `pages`, or call `clear`. */
+  reshape({ size, depths, pageTable }: IndexShape): void {
+    this.#depths.length = 0;
+    for (const depth of depths) this.#addPage(depth);
+    this.#size = size;
+    this.#pageTable = Uint32Array.from(pageTable);
+    this.#depth = 31 - Math.clz32(pageTable.length);
     this.#native?.setPageTable(this.#pageTable, this.#depth);
   }
 

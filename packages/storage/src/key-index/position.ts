@@ -52,6 +52,18 @@ export class SegmentSlots {
     return slot;
   }
 
+  /** Gives segments the slots that they have in a saved index. */
+  assign(segments: readonly { readonly id: number; readonly slot: number }[]): void {
+    assert(this.end === 0, 'some slots are already assigned');
+    const ids = new Map(segments.map(({ id, slot }) => [slot, id]));
+    for (let slot = 0; this.#segments.length - this.#free.length < ids.size; slot++) {
+      const id = ids.get(slot);
+      this.#segments.push(id ?? 0);
+      if (id === undefined) this.#free.push(slot);
+      else this.#slots.set(id, slot);
+    }
+  }
+
   /** Higher than all slots that were ever assigned. */
   get end(): number {
     return this.#segments.length;

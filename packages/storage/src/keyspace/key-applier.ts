@@ -43,6 +43,10 @@ export interface KeyCounter {
   reset(): void;
   /** The key in `bytes` from `start` to `end` was added or removed. */
   add(bytes: Uint8Array, start: number, end: number, by: 1 | -1): void;
+  /** Returns the counts as a JSON value. The owner must have counted all entries that it applied. */
+  save(): unknown;
+  /** Takes over the result of `save`. Returns false, without any effect, for anything else. */
+  load(saved: unknown): boolean;
 }
 
 interface ApplyContext {
@@ -79,6 +83,10 @@ const MAX_PREPARED_BYTES = 1024 * 1024;
 
 /** Applies log entries to the key index, in log order. */
 export class KeyApplier {
+  /** A key index from the index file already reflects the entries up to this one. */
+  loadedIndex = 0;
+  /** The size of the entries that were applied since the key index was loaded or rebuilt. */
+  appliedBytes = 0;
   readonly clears: ClearList;
   readonly #index: KeyIndex;
   readonly #slots: SegmentSlots;
@@ -88,6 +96,8 @@ export class KeyApplier {
   /** Offsets of the records for which the addon has added or removed a key. */
   readonly #counted = new Uint32Array(4_096);
   #appliedIndex = 0;
+  /** The calls of `apply` that have not returned, because they run or have thrown. */
+  #unfinished = 0;
   #end: AppliedEnd = { segment: 0, offset: 0, index: 0 };
   #finished: AppliedEnd[] = [];
 
@@ -102,6 +112,14 @@ export class KeyApplier {
 
   get appliedIndex(): number {
     return this.#appliedIndex;
+  }
+
+  /**
+   * Whether the key index holds just the keys of the applied entries. A key whose old record was
+   * unreadable may be there twice.
+   */
+  get isExact(): boolean {
+    return this.#unfinished === 0 && this.#segments.unreadable === 0 && !this.clears.isPending;
   }
 
   get end(): AppliedEnd {
@@ -127,6 +145,8 @@ export class KeyApplier {
   /** Applies all entries of the log up to `index`. */
   applyUpTo(entries: LogEntries, index: number, onFound?: OnFound, onCounted?: OnCounted): void {
     if (index <= this.#appliedIndex) return;
+    // No batch may have entries on both sides of `loadedIndex`.
+    if (index > this.loadedIndex) this.applyUpTo(entries, this.loadedIndex);
     entries.visit(this.#appliedIndex + 1, index, (batch, from, to) => {
       this.apply(entries, batch.slice(from, to), onFound, onCounted);
     });
@@ -144,6 +164,7 @@ export class KeyApplier {
   /** Applies `batch`, which must contain the next entries. `entries` knows their positions. */
   apply(entries: LogEntries, batch: EntryBatch, onFound?: OnFound, onCounted?: OnCounted): void {
     const { lastIndex } = batch;
+    this.#unfinished++;
     for (let index = batch.firstIndex; index <= lastIndex; ) {
       const segment = entries.segmentAt(index);
       const from = batch.offsetAt(index);
@@ -156,12 +177,16 @@ export class KeyApplier {
       else while (follows(index)) index++;
       const to = batch.offsetAt(index);
       const slot = this.#slots.slotOf(segment);
-      this.#applyRun(batch.bytes, from, to, { slot, shift, onFound, onCounted });
+      if (lastIndex > this.loadedIndex) {
+        this.#applyRun(batch.bytes, from, to, { slot, shift, onFound, onCounted });
+        this.appliedBytes += to - from;
+      }
       if (segment !== this.#end.segment && this.#end.segment !== 0) this.#finished.push(this.#end);
       this.#end = { segment, offset: to + shift, index: index - 1 };
     }
     this.#appliedIndex = lastIndex;
     entries.appliedIndex = lastIndex;
+    this.#unfinished--;
   }
 
   /** Call it at the end of recovery. Records are read through memory maps afterwards. */

@@ -4,6 +4,7 @@ import { LiveBytes } from '../files/live-bytes.js';
 import { RecordLoader } from '../files/record-loader.js';
 import { createNativeIndex, type NativeIndex, nativeMemory } from '../files/segment-maps.js';
 import { SegmentReader } from '../files/segment-reader.js';
+import type { HashSeed } from '../key-index/half-sip-hash.js';
 import { plainMemory } from '../key-index/index-page.js';
 import { drawSeed, KeyIndex } from '../key-index/key-index.js';
 import { SegmentSlots } from '../key-index/position.js';
@@ -38,12 +39,12 @@ export interface KeyStateComponents {
 export function createKeyState(
   { files, random, clock }: KeyStateComponents,
   segmentSize: number,
+  seed: HashSeed = drawSeed(random),
 ): KeyState {
   const slots = new SegmentSlots();
   const live = new LiveBytes(slots);
   const segments = new SegmentReader(files, slots);
   const clears = new ClearList();
-  const seed = drawSeed(random);
   const binding = nativeBinding();
   const native =
     binding && createNativeIndex(binding, { files, slots, live }, { seed, segmentSize });

@@ -39,7 +39,6 @@ export async function restoreKeys(
       counter?.reset();
     }
   }
-  keyFiles.restored();
 }
 
 async function merge(

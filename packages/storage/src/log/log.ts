@@ -469,9 +469,10 @@ export class Log {
   /**
    * Writes and flushes everything accepted, marks the log as closed cleanly, and unlocks the
    * directory. A log that is poisoned, or on a full disk, is closed without that mark. Idempotent.
+   * `beforeUnlock` runs when the log has ended all its writing.
    */
-  close(): Promise<void> {
-    this.#closed ??= this.#close();
+  close(beforeUnlock?: () => Promise<void>): Promise<void> {
+    this.#closed ??= this.#close(beforeUnlock);
     return this.#closed;
   }
 
@@ -517,12 +518,13 @@ export class Log {
     return this.#files.forget(segment);
   }
 
-  #close(): Promise<void> {
+  #close(beforeUnlock: (() => Promise<void>) | undefined): Promise<void> {
     this.#idle.stop();
     return closeAll(
       () => this.#markClosed(),
       () => this.#writer.close(),
       () => this.#files.close(),
+      () => beforeUnlock?.(),
       () => this.#lock.release(),
     );
   }

@@ -1,6 +1,7 @@
 import { basename, join } from 'node:path';
 import { isDleError, StoredBytes } from '@dle/common';
 import { RESERVE_NAME } from '../files/disk-reserve.js';
+import { INDEX_FILE_NAME } from '../files/index-file-format.js';
 import { type ReplacementMarker, replaceStore } from '../files/replace-store.js';
 import { readMarker, Unfinished, writeMarker } from '../files/unfinished.js';
 import type { Vfs } from '../vfs/vfs.js';
@@ -56,7 +57,8 @@ export async function finishReplacement(
   const removeOld = async (names: readonly string[]): Promise<void> => {
     await vfs.makeDirectory(keptAside);
     for (const name of names) {
-      if (name === RESERVE_NAME) await vfs.unlink(join(directory, name));
+      if (name === RESERVE_NAME || name === INDEX_FILE_NAME)
+        await vfs.unlink(join(directory, name));
       else await vfs.rename(join(directory, name), join(keptAside, name));
     }
     // When the marker is gone, only this file says what was lost. This also flushes the directory.

@@ -58,3 +58,9 @@ export function systemCode(thrown: unknown): string {
   const code = (thrown as { code?: unknown } | undefined)?.code;
   return typeof code === 'string' ? code : '';
 }
+
+/** Handles a failure of work on a file that is only a cache. */
+export function ignoreFileError(thrown: unknown): undefined {
+  if (!isDleError(thrown)) throw thrown;
+  return undefined;
+}

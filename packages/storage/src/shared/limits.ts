@@ -71,3 +71,6 @@ export const MAX_CLEARS = 16_384;
 
 /** The page cache that a compaction can count on, also in a container: a quarter of the memory. */
 export const JOB_CACHE_BYTES: number = memoryBytes() / 4;
+
+/** `close` saves no smaller key index, because rebuilding it is fast. Tests lower the limit. */
+export const LEAST_SAVED: { keys: number } = { keys: 100_000 };

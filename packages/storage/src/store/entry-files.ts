@@ -1,5 +1,4 @@
 import { join } from 'node:path';
-import { isDleError } from '@dle/common';
 import { TaskQueue } from '@dle/common/internal';
 import type { KeyFileHeader } from '../key-files/key-file-format.js';
 import type { KeyFiles } from '../key-files/key-files.js';
@@ -12,6 +11,7 @@ import {
 } from '../log/entry-file.js';
 import type { LogEntries } from '../log/log-entries.js';
 import type { SegmentEnd } from '../log/log-options.js';
+import { ignoreFileError } from '../shared/errors.js';
 import { type Vfs, withFile } from '../vfs/vfs.js';
 
 /** Only a store with a short log has smaller segments, and reading them is fast. Tests lower it. */
@@ -106,9 +106,4 @@ export class EntryFiles {
   #pathOf(segment: number): string {
     return join(this.#directory, entryFileName(segment));
   }
-}
-
-function ignoreFileError(thrown: unknown): undefined {
-  if (!isDleError(thrown)) throw thrown;
-  return undefined;
 }

@@ -16,14 +16,18 @@ export function offerParts(store: object, current: () => NodeParts): void {
   partsOfStores.set(store, current);
 }
 
+export function partsOf(store: object): NodeParts {
+  return partsOfStores.get(store)!();
+}
+
 export function readersOf(store: object): NodeParts['keys'] {
-  return partsOfStores.get(store)!().keys;
+  return partsOf(store).keys;
 }
 
 export function longReadsOf(store: object): LongReads {
-  return partsOfStores.get(store)!().compactor.longReads;
+  return partsOf(store).compactor.longReads;
 }
 
 export function backlogOf(store: object): Pick<Backlog, 'cleared' | 'onWaited'> {
-  return partsOfStores.get(store)!().backlog;
+  return partsOf(store).backlog;
 }

@@ -17,12 +17,14 @@ import type { UnindexedSegment } from '../scan/unindexed-files.js';
 import { installSnapshot } from '../snapshot/staging.js';
 import type { Vfs } from '../vfs/vfs.js';
 import type { EntryFiles } from './entry-files.js';
+import type { IndexFile } from './index-file.js';
 
 interface StartComponents {
   readonly vfs: Vfs;
   readonly files: SegmentFiles;
   readonly keyFiles: KeyFiles;
   readonly entryFiles: EntryFiles;
+  readonly indexFile: IndexFile;
   readonly keys: KeyApplier;
   readonly counter: KeyCounter | undefined;
 }
@@ -30,7 +32,7 @@ interface StartComponents {
 export interface StartOptions {
   readonly directory: string;
   readonly replicated: boolean;
-  /** Whether to use only the key files that the manifest vouches for. */
+  /** Whether to use only the key files that the manifest vouches for, and no index file. */
   readonly isCautious: boolean;
 }
 
@@ -38,9 +40,9 @@ export interface StartOptions {
 export const NEEDS_CAUTION: DleError = new DleError('DLE_INTERNAL', 'the start must be repeated');
 
 /**
- * Restores the state of a store when it is opened. The keys of sealed segments come from their key
- * files. A replicated store also needs the entries above the floor for Raft. Their positions come
- * from entry files, or else from the segments.
+ * Restores the state of a store when it is opened. The keys come from the index file, or else from
+ * the key files of the sealed segments. A replicated store also needs the entries above the floor
+ * for Raft. Their positions come from entry files, or else from the segments.
  */
 export class Start {
   manifest: Manifest | undefined;
@@ -104,11 +106,13 @@ export class Start {
 
   /**
    * Throws `NEEDS_CAUTION` if the keys are ahead of the recovered commit index. That happens after
-   * a crash just behind a new key file, whose segment may end within an atomic entry group.
+   * a crash just behind a new key file, whose segment may end within an atomic entry group. It
+   * also happens if the index file reflects entries whose commit the log has not recorded.
    */
   confirm({ commit }: LogEntries): void {
-    if (this.#afterManifest.size === 0) return;
-    if (this.#components.keys.appliedIndex > commit) throw NEEDS_CAUTION;
+    const { appliedIndex, loadedIndex } = this.#components.keys;
+    if (loadedIndex > appliedIndex) throw NEEDS_CAUTION;
+    if (this.#afterManifest.size > 0 && appliedIndex > commit) throw NEEDS_CAUTION;
   }
 
   async #readManifest(): Promise<KnownLog> {
@@ -180,7 +184,7 @@ export class Start {
   }
 
   async #restore(ends: readonly SegmentEnd[], found: readonly Clear[]): Promise<void> {
-    const { keyFiles, keys, counter } = this.#components;
+    const { keyFiles, indexFile, keys, counter } = this.#components;
     const { gaps = [], sorted = [], clears = [], storeId } = this.manifest ?? {};
     // A clear can be both in the manifest and in the log.
     for (const clear of [...clears, ...found].sort((a, b) => a.index - b.index)) {
@@ -217,12 +221,15 @@ export class Start {
     // An unfinished compaction leaves records in two files. The newest file is in use, as during
     // the job.
     const sources = [...[...runs.values()].reverse(), ...segments];
-    await restoreKeys(keys, keyFiles, sources, counter).finally(() => {
-      const intact = new Set(Array.from(keyFiles.headers, ({ segment }) => segment));
-      if (log.some(({ segment }) => this.#afterManifest.has(segment) && !intact.has(segment))) {
-        throw NEEDS_CAUTION;
-      }
-    });
+    if (this.#options.isCautious || !(await indexFile.load(this.manifest, ends))) {
+      await restoreKeys(keys, keyFiles, sources, counter).finally(() => {
+        const intact = new Set(Array.from(keyFiles.headers, ({ segment }) => segment));
+        if (log.some(({ segment }) => this.#afterManifest.has(segment) && !intact.has(segment))) {
+          throw NEEDS_CAUTION;
+        }
+      });
+    }
+    keyFiles.restored();
     for (const { lastIndex } of ends) keys.restored(lastIndex);
     for (const { segment, end, lastIndex } of log) {
       unindexed.push({ id: segment, sorted: false, end, lastIndex });

@@ -30,6 +30,7 @@ import { Clears, settleClears } from './clear.js';
 import { DependentWrites } from './dependent-writes.js';
 import { EntryFiles } from './entry-files.js';
 import { GroupWriter } from './group-writer.js';
+import { IndexFile, savedSeed } from './index-file.js';
 import { openBesideWriter } from './read-only.js';
 import { SealedQueue } from './sealed-queue.js';
 import { NEEDS_CAUTION, Start } from './start.js';
@@ -68,6 +69,8 @@ export interface StoreParts {
   readonly catalog: Catalog;
   readonly background: Background;
   readonly keyFiles: KeyFiles;
+  readonly indexFile: IndexFile;
+  readonly reserve: DiskReserve;
   readonly compactor: Compactor;
   readonly backlog: Backlog;
   readonly manifestWriter: ManifestWriter;
@@ -122,7 +125,11 @@ async function connectParts(
   const { keyCacheBytes = DEFAULT_KEY_CACHE_BYTES } = options;
   checkBytes('keyCacheBytes', keyCacheBytes);
   const files = new SegmentFiles(vfs, directory);
-  const keys = createKeyState({ files, random, clock }, segmentSize);
+  const keys = createKeyState(
+    { files, random, clock },
+    segmentSize,
+    await savedSeed(vfs, directory),
+  );
   /** The minimum segment size for the rate at which the last segment was filled. Only in a node. */
   let forSpeed = 0;
   const segmentBytes = (): number => {
@@ -138,8 +145,9 @@ async function connectParts(
   const background = new Background({ vfs, clock }, directory);
   const keyFiles = new KeyFiles({ vfs, builder: background }, directory);
   const entryFiles = new EntryFiles({ vfs, keyFiles, pause: background.pause }, directory);
+  const indexFile = new IndexFile({ vfs, files, keyFiles, keys, counter, pause: background.pause });
   const start = new Start(
-    { vfs, files, keyFiles, entryFiles, keys: keys.space, counter },
+    { vfs, files, keyFiles, entryFiles, indexFile, keys: keys.space, counter },
     { directory, replicated: isReplicated, isCautious },
   );
   let standalone: StandaloneParts | undefined;
@@ -166,6 +174,7 @@ async function connectParts(
     await keys.space.recovered();
     const names = await vfs.list(directory);
     await keyFiles.removeStale(names);
+    indexFile.removeUnused(names, readOnly);
     const { sorted = [] } = start.manifest ?? {};
     log.space.adjust(
       sorted.length,
@@ -197,6 +206,7 @@ async function connectParts(
       if (damage !== undefined) damages.add(damage);
     };
     keyFiles.onFailed.add(onDamage);
+    keyFiles.onBuilt.add(() => indexFile.remove());
     keyFiles.onBuilt.add(start.listed(catalog));
     const reserve = new DiskReserve({ vfs, pause: background.pause }, directory, () => {
       // Large enough for existing segments and for new ones.
@@ -247,6 +257,7 @@ async function connectParts(
         retention: floor ?? WHOLE_STORE,
         fileRemover,
         onDamage,
+        removeIndexFile: () => indexFile.remove(),
         onExamined: (bytes) => backlog.examined(bytes),
       },
       { directory, segmentBytes, ...backgroundOptions('compaction', options) },
@@ -311,9 +322,10 @@ async function connectParts(
       // An ordered read would sort the keys of each segment whose key file is not loaded yet.
       await keyFiles.idle();
     }
+    log.onSealed(() => indexFile.remove());
     log.onFailed(() => keyFiles.abandon());
     const place = { vfs, clock, directory };
-    const care = { damages, scrubber, fileRemover, backlog };
+    const care = { damages, scrubber, fileRemover, backlog, indexFile, reserve };
     const common = { background, keyFiles, compactor, manifestWriter, ordered, ...care };
     return { place, log, keys, files, catalog, ...common, standalone, replicated };
   } catch (thrown) {
@@ -349,7 +361,7 @@ export function closeParts({ standalone, log, keys, ...parts }: StoreParts): Pro
     () => background.close(),
     // All files must be deleted before the directory is unlocked.
     () => fileRemover.idle(),
-    () => log.close(),
+    () => log.close(() => parts.indexFile.save({ ...parts, log })),
     () => keys.many.idle(),
     async () => keys.reader.close(),
     () => files.close(),

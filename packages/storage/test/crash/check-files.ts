@@ -7,7 +7,7 @@ import { DIRECTORY, type World } from './world.js';
 
 /** The file names in FORMAT.md. */
 const KNOWN_NAME =
-  /^(?:[0-9a-f]{16}\.(?:segment|sorted|directory)|[0-9a-f-]+\.milestone|manifest|reserve|flushed|lock)$/;
+  /^(?:[0-9a-f]{16}\.(?:segment|sorted|directory)|[0-9a-f-]+\.milestone|manifest|reserve|key-index|flushed|lock)$/;
 
 /** Verifies the store, which must be undamaged even after crashes and failed writes. */
 export async function verifyStore(

@@ -34,6 +34,7 @@ const EVENTS = [
   'opened after a clean close',
   'opened after the close of a poisoned store',
   'opened after a kill',
+  'saved index loaded',
   'opened after a crash',
   'opened on a full disk',
   'open failed, disk full',

@@ -1,6 +1,8 @@
 import { Dice } from '@dle/common/testing';
+import { IndexComparison } from '../../src/testing/index-comparison.js';
 import { MemVfs } from '../../src/testing/mem-vfs.js';
 import type { Vfs } from '../../src/vfs/vfs.js';
+import { compareIndexes } from '../support/stores.js';
 import { BackupOnDisk } from './backup-on-disk.js';
 import { checkFiles } from './check-files.js';
 import { Coverage, type CrashEvent } from './coverage.js';
@@ -14,6 +16,7 @@ import { Versions } from './versions.js';
 import { slowClock, VirtualTime } from './virtual-time.js';
 import { Workload } from './workload.js';
 import type { World } from './world.js';
+import { DIRECTORY } from './world.js';
 
 const MAX_LIVES = 8;
 /**
@@ -48,11 +51,15 @@ export async function runCrashes(
   options: CrashRunOptions = {},
 ): Promise<CrashRunResult> {
   const history = new History(options.trace);
+  // With even seeds, the small store saves its key index.
+  const undo = seed % 2 === 0 ? IndexComparison.saveAlways() : undefined;
   try {
     const run = new CrashRun(makeWorld(seed, history, options));
     return await run.run();
   } catch (thrown) {
     throw new CrashFailure(seed, history.lines, thrown);
+  } finally {
+    undo?.();
   }
 }
 
@@ -102,6 +109,7 @@ class CrashRun {
     vfs.capacityBytes = Number.POSITIVE_INFINITY;
     history.add('no more faults');
     for (let left = 2; left > 0; left--) {
+      await this.#compareIndexes();
       await new Life(this.#world, { ...this.#plan, quiet: true }).live();
       this.#exists = true;
       this.#opening = 'opened after a clean close';
@@ -145,7 +153,13 @@ class CrashRun {
     }
   }
 
+  async #compareIndexes(): Promise<void> {
+    const { vfs, coverage } = this.#world;
+    if (await compareIndexes(vfs, DIRECTORY)) coverage.count('saved index loaded');
+  }
+
   async #live(plan: Partial<LifePlan>): Promise<Life> {
+    await this.#compareIndexes();
     const life = new Life(this.#world, { ...this.#plan, ...plan });
     const end = await life.live();
     this.#exists ||= life.opened;

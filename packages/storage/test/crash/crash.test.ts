@@ -26,6 +26,7 @@ const EVENTS: readonly CrashEvent[] = [
   'write refused, disk full',
   'opened after a crash',
   'opened after a kill',
+  'saved index loaded',
   'recovered without the last writes',
   'recovered a write that was not acknowledged',
   'ended while opening',

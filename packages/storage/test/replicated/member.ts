@@ -10,6 +10,7 @@ import {
 } from '../../src/internal.js';
 import { MemVfs } from '../../src/testing/index.js';
 import { DIRECTORY } from '../support/logs.js';
+import { compareIndexes } from '../support/stores.js';
 
 interface Change {
   readonly key: string;
@@ -52,6 +53,8 @@ export interface Tally {
   crashes: number;
   /** Starts that used a key file. */
   keyFilesUsed: number;
+  /** Starts that used the index file. */
+  indexesLoaded: number;
   /** Key files that were damaged or deleted. */
   keyFilesDamaged: number;
 }
@@ -63,8 +66,32 @@ export const newTally = (): Tally => ({
   freed: 0,
   crashes: 0,
   keyFilesUsed: 0,
+  indexesLoaded: 0,
   keyFilesDamaged: 0,
 });
+
+class Counter implements KeyCounter {
+  counts = new Map<string, number>();
+
+  reset(): void {
+    this.counts.clear();
+  }
+
+  add(bytes: Uint8Array, start: number, end: number, by: 1 | -1): void {
+    const key = text(bytes.subarray(start, end));
+    this.counts.set(key, (this.counts.get(key) ?? 0) + by);
+    if (this.counts.get(key) === 0) this.counts.delete(key);
+  }
+
+  save(): unknown {
+    return [...this.counts];
+  }
+
+  load(saved: unknown): boolean {
+    if (Array.isArray(saved)) this.counts = new Map(saved);
+    return Array.isArray(saved);
+  }
+}
 
 export interface MemberOptions extends LogStoreOptions {
   readonly open?: typeof LogStore.open;
@@ -86,6 +113,7 @@ export class Member {
   /** The highest commit index so far, at most the last index of the log. */
   #committed = 0;
   #term = 1;
+  #counter = new Counter();
   /** The highest floor that is certainly durable. */
   #floor = 0;
   /** The highest floor that may be durable. */
@@ -129,21 +157,16 @@ export class Member {
   /** Opens the store, and compares the recovered state with the model. */
   async open(): Promise<LogStore> {
     this.#clock = new ManualClock();
-    const counts = new Map<string, number>();
-    const counter: KeyCounter = {
-      reset: () => counts.clear(),
-      add(bytes, start, end, by) {
-        const key = text(bytes.subarray(start, end));
-        counts.set(key, (counts.get(key) ?? 0) + by);
-        if (counts.get(key) === 0) counts.delete(key);
-      },
-    };
+    if (await compareIndexes(this.vfs, DIRECTORY, () => new Counter())) this.tally.indexesLoaded++;
+    const counter = new Counter();
+    this.#counter = counter;
     const components = { vfs: this.vfs, clock: this.#clock, random: this.random, counter };
     const store = await this.#open(DIRECTORY, this.#options, components);
     this.#store = store;
     await this.#compare(store);
     const keys = [...this.contentAt(store.appliedIndex).keys()];
-    if (this.#open === LogStore.open) expect(counts).toEqual(new Map(keys.map((key) => [key, 1])));
+    if (this.#open === LogStore.open)
+      expect(counter.counts).toEqual(new Map(keys.map((key) => [key, 1])));
     store.log.onFlushed((sequence) => {
       this.#flushed = sequence;
     });
@@ -250,7 +273,11 @@ export class Member {
     }
     store.log.setCommit(index);
     this.#committed = Math.max(this.#committed, index);
-    store.apply(this.below(4) === 0 ? Math.max(store.appliedIndex, index - 2) : index);
+    store.apply(
+      this.below(4) === 0 ? Math.max(store.appliedIndex, index - 2) : index,
+      undefined,
+      ({ key }, by) => this.#counter.add(key, 0, key.length, by),
+    );
   }
 
   async raiseFloor(index: number = this.below(this.store.appliedIndex + 1)): Promise<void> {

@@ -1,9 +1,10 @@
 // @module-tag long
 
 import { rounds, testSeeds } from '@dle/common/testing';
-import { afterEach, expect, it } from 'vitest';
+import { afterEach, beforeEach, expect, it } from 'vitest';
 import { LogStore } from '../../src/index.js';
 import { LEAST_LISTED } from '../../src/store/entry-files.js';
+import { IndexComparison } from '../../src/testing/index-comparison.js';
 import { DIRECTORY } from '../support/logs.js';
 import { stride } from '../support/stride.js';
 import { Member, newTally } from './member.js';
@@ -15,6 +16,7 @@ const LIVES = 4;
 const STRIDE = stride(5);
 
 const USUAL = { ...LEAST_LISTED };
+beforeEach(() => IndexComparison.saveAlways());
 afterEach(() => void Object.assign(LEAST_LISTED, USUAL));
 
 async function named(seed: number, body: () => Promise<void>): Promise<void> {
@@ -48,6 +50,7 @@ it(`a replicated store holds what its log says after replaced entries, floors an
       await (await member.open()).close();
     });
   }
+  if (SEEDS > 1) expect(tally.indexesLoaded).toBeGreaterThan(0);
   if (SEEDS < 20) return;
   for (const [what, times] of Object.entries(tally)) {
     expect([what, times > SEEDS]).toEqual([what, true]);

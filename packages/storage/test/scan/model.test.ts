@@ -1,10 +1,11 @@
 import { rounds } from '@dle/common/testing';
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import type { KeyRange, LogStore, Snapshot } from '../../src/index.js';
-import { Machine } from '../support/logs.js';
+import { IndexComparison } from '../../src/testing/index-comparison.js';
+import { DIRECTORY, Machine } from '../support/logs.js';
 import { change, SortedModel as Model, type SortedModel, shown } from '../support/sorted-model.js';
-import { crashStore, openStore } from '../support/stores.js';
+import { compareIndexes, crashStore, openStore } from '../support/stores.js';
 
 /** The cache is smaller than the key files. */
 const OPTIONS = { keyCacheBytes: 5_000 };
@@ -150,6 +151,7 @@ class Run {
       default:
         this.held = [];
         if (step.type === 'reopen') await store.close();
+        await compareIndexes(this.machine.vfs, DIRECTORY);
         this.store = await (step.type === 'reopen' ? openStore : crashStore)(this.machine, OPTIONS);
     }
   }
@@ -229,6 +231,8 @@ async function expectGet(
 
 describe('ordered reads', () => {
   it('match a sorted list through writes, snapshots, clears, compactions and crashes', async () => {
+    onTestFinished(IndexComparison.saveAlways());
+    let loaded = 0;
     await fc.assert(
       fc.asyncProperty(fc.array(steps, { maxLength: 40 }), async (all) => {
         const run = new Run();
@@ -237,8 +241,10 @@ describe('ordered reads', () => {
         await expectRange(run.store, run.model, {}, 1_000);
         await expectRange(run.store, run.model, { reverse: true }, 7);
         await run.store.close();
+        if (await compareIndexes(run.machine.vfs, DIRECTORY)) loaded++;
       }),
       { numRuns: rounds(25) },
     );
+    expect(loaded).toBeGreaterThan(0);
   });
 });

@@ -1,4 +1,6 @@
 import { LogStore, type LogStoreOptions } from '../../src/index.js';
+import { IndexComparison, type KeyCounter } from '../../src/internal.js';
+import { MemVfs } from '../../src/testing/index.js';
 import { DIRECTORY, type Machine } from './logs.js';
 
 export function openStore(machine: Machine, options: LogStoreOptions = {}): Promise<LogStore> {
@@ -9,6 +11,15 @@ export function openStore(machine: Machine, options: LogStoreOptions = {}): Prom
 export function crashStore(machine: Machine, options: LogStoreOptions = {}): Promise<LogStore> {
   machine.vfs.restart();
   return openStore(machine, options);
+}
+
+/** See `IndexComparison.run`. */
+export function compareIndexes(
+  vfs: MemVfs,
+  directory: string,
+  newCounter?: () => KeyCounter,
+): Promise<boolean> {
+  return new IndexComparison({ LogStore, MemVfs }, vfs, directory).run(newCounter);
 }
 
 export function textOf(value: Uint8Array | undefined): string | undefined {
