@@ -167,7 +167,7 @@ function withoutImportsOfNode(code) {
  *
  * @param {string} code
  */
-export function asAscii(code) {
+function asAscii(code) {
   return code.replace(
     /[\u0080-\uffff]/g,
     (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`,

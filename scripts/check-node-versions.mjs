@@ -14,7 +14,7 @@ import { REPOSITORY, readJson } from './workspace.mjs';
 
 /** The tests of what "Versions of Node" in docs/install.md lists. */
 const TESTS_OF_INTERNALS = [
-  'apps/dle/test/code-cache.test.ts',
+  'apps/dle/test/compile-cache.test.ts',
   'apps/server/test/cli/serving-flags.test.ts',
   'apps/server/test/cli/v8-flags.test.ts',
   'apps/server/test/redis/small-heap.test.ts',

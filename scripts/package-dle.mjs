@@ -26,11 +26,8 @@ const DESTINATION = join(REPOSITORY, 'dist');
  * The folders of the native addon. Its sources are included for systems without a prebuilt binary.
  */
 const ADDON = ['native', 'prebuilds'];
-/**
- * The files to copy from `apps/dle/dist`: the bundle, its code cache, and the licences of the
- * libraries in it.
- */
-const BUNDLE = /^[^.].*\.(?:c?js|txt|cache)$/;
+/** The files to copy from `apps/dle/dist`: the bundle, and the licences of the libraries in it. */
+const BUNDLE = /^[^.].*\.(?:c?js|txt)$/;
 /** Of the `dist` of all packages, only the types are included, without those of test helpers. */
 const DECLARATIONS = /^(?!testing[\\/]).*\.d\.ts$/;
 const STALE_CHECK = /^import '\.\.\/bundle\/refuse-stale\.mjs';\n/m;

@@ -19,7 +19,6 @@ import {
   SHARED_PLUGINS,
 } from '../../../scripts/bundling.mjs';
 import { fingerprint, STAMP } from './fingerprint.mjs';
-import { buildServerScript } from './server-script.mjs';
 
 const FOLDER = fileURLToPath(new URL('..', import.meta.url));
 const DIST = join(FOLDER, 'dist');
@@ -41,7 +40,6 @@ const PROGRAMS = {
 /** What the code loads or starts by its file name. */
 const INNER_ENTRIES = {
   'embedded-server': 'dist/modules/embedded-server.js',
-  'code-cache': 'dist/modules/code-cache.js',
   lua: `${PACKAGES}/lua/dist/index.js`,
   'background-worker': `${PACKAGES}/storage/dist/compaction/background-worker.js`,
   'beat-worker': '../server/dist/peers/busy-heartbeats/beat-worker.js',
@@ -147,8 +145,6 @@ function witnessesOf(modules) {
     // vite writes the page of the console.
     `${PACKAGES}/console/dist/site.js`,
     'bundle/build.mjs',
-    'bundle/server-script.mjs',
-    'bundle/write-code-cache.mjs',
     '../../scripts/bundling.mjs',
     '../../pnpm-lock.yaml',
   ];
@@ -156,9 +152,7 @@ function witnessesOf(modules) {
 
 function isUpToDate() {
   if (!existsSync(join(FOLDER, STAMP))) return false;
-  const { paths, checksum, node } = JSON.parse(read(STAMP));
-  // The code cache belongs to one version of Node.
-  if (node !== process.version) return false;
+  const { paths, checksum } = JSON.parse(read(STAMP));
   const exists = (/** @type {string} */ path) => existsSync(join(FOLDER, path));
   return paths.every(exists) && fingerprint(FOLDER, paths) === checksum;
 }
@@ -188,12 +182,11 @@ async function bundle() {
     const code = read(source).replace(/require\('.*'\)/, `require('./${entry}.js')`);
     writeFileSync(join(DIST, file), code.replace(/^\/\/# sourceMappingURL=.*/m, ''));
   }
-  await buildServerScript(DIST, INSTALLED);
   const modules = chunks.flatMap(({ moduleIds }) => moduleIds).filter(existsSync);
   writeFileSync(join(DIST, LICENCES), licencesOf(modules));
   const paths = witnessesOf(modules);
   const checksum = fingerprint(FOLDER, paths);
-  writeFileSync(join(FOLDER, STAMP), JSON.stringify({ paths, checksum, node: process.version }));
+  writeFileSync(join(FOLDER, STAMP), JSON.stringify({ paths, checksum }));
 }
 
 /** Vitest calls this before the tests. */

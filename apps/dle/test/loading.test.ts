@@ -8,7 +8,6 @@ import {
   readFileSync,
   rmSync,
   statSync,
-  writeFileSync,
 } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
@@ -73,46 +72,6 @@ it('the thread for busy heartbeats does not load the server', () => {
   for (const file of ['beat-worker.js', 'beats.part.js']) {
     expect(readFileSync(join(PACKAGE, 'dist', file), 'utf8')).not.toContain('server.part.js');
   }
-});
-
-describe('the code cache', () => {
-  const print = async (call: string) =>
-    (await node(['--print', `require('./dist/code-cache.js').${call}`])).stdout.trim();
-
-  it('of dle-server is accepted by V8', async () => {
-    expect(readFileSync(join(PACKAGE, 'dist/dle-server.js'), 'utf8')).toContain('runWithCache');
-    expect(await print("compileWithCache('dist/server-script.cjs').cachedDataRejected")).toBe(
-      'false',
-    );
-  });
-
-  it('has the functions that the first script needs', () => {
-    // A text is in the cache only with the bytecode of its function, here one of the lexer.
-    const cache = readFileSync(join(PACKAGE, 'dist/server-script.cjs.cache'));
-    expect(cache.includes('malformed number')).toBe(true);
-  });
-
-  it('needs no import(), which fails in a script', () => {
-    expect(/\bimport\(/.test(readFileSync(join(PACKAGE, 'dist/server-script.cjs'), 'utf8'))).toBe(
-      false,
-    );
-  });
-
-  const edit = (file: string) =>
-    writeFileSync(file, readFileSync(file, 'latin1').replace('first', 'other'), 'latin1');
-
-  it.each<[string, (file: string) => void, string]>([
-    ['the source was edited', edit, 'other'],
-    ['it is damaged', (file) => edit(`${file}.cache`), 'first'],
-    ['it is empty', (file) => writeFileSync(`${file}.cache`, ''), 'first'],
-    ['it is missing', (file) => rmSync(`${file}.cache`), 'first'],
-  ])('is not used if %s', async (_, change, expected) => {
-    const file = join(newFolder(), 'script.cjs');
-    writeFileSync(file, "exports.word = 'first'");
-    await print(`writeCache(${JSON.stringify(file)})`);
-    change(file);
-    expect(await print(`runWithCache(${JSON.stringify(file)}).word`)).toBe(expected);
-  });
 });
 
 it('the help is laid out as without the bundle', async () => {

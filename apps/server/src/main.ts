@@ -1,6 +1,7 @@
+import { withCompileCache } from './cli/compile-cache.js';
 import { StopSignals } from './cli/stop-signals.js';
 
 // Handles signals before the other modules are loaded, which takes a moment.
 const signals = new StopSignals();
-const { run } = await import('./cli/program.js');
+const { run } = await withCompileCache(() => import('./cli/program.js'));
 await run(process.argv.slice(2), signals);

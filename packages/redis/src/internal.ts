@@ -39,6 +39,7 @@ export { CODES, RdbError } from './rdb/format.js';
 export { Input, type Reading } from './rdb/input.js';
 export { int64Text, lengthText, stringText } from './rdb/output.js';
 export { encodingOf, type Visitor } from './rdb/read-value.js';
+export { preloadLua } from './scripts/engine.js';
 export type { Ranges } from './strings/content.js';
 export { decodeHead, encodeHead, type StringHead } from './strings/head.js';
 export { Page as StringPage } from './strings/page.js';

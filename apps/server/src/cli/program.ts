@@ -3,6 +3,7 @@ import { isDeepStrictEqual, styleText } from 'node:util';
 import { complain, EXIT_FAILED, EXIT_USAGE, failureLine, UsageError } from '@dle/cli-kit';
 import { DleError, isDleError, silentLogger, systemClock } from '@dle/common';
 import { BUILD_VERSION } from '@dle/common/internal';
+import { preloadLua } from '@dle/redis/internal';
 import { NodeVfs } from '@dle/storage/internal';
 import { type Logger, pino } from 'pino';
 import type { DleNode } from '../node/node.js';
@@ -112,6 +113,7 @@ async function runNode(
   const starting = setInterval(() => {}, 60_000);
 
   tuneEngine();
+  await preloadLua();
   const started = (running: DleNode, id: number): void => {
     node = id;
     clearInterval(starting);

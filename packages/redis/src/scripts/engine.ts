@@ -3,10 +3,15 @@ import loadLua from '@dle/lua/internal';
 let loaded: ReturnType<typeof loadLua> | undefined;
 
 /**
- * Returns the exports of `@dle/lua`, which are loaded on first use. An embedded node without a
- * Redis port needs them only when it runs a script as the leader.
+ * Returns the exports of `@dle/lua`, which are loaded on first use. An embedded node may never run
+ * a script.
  */
 export function engine(): ReturnType<typeof loadLua> {
   loaded ??= loadLua();
   return loaded;
+}
+
+/** Loads them now. By the first script, an upgrade may have replaced the files of a server. */
+export async function preloadLua(): Promise<void> {
+  loaded ??= await import('@dle/lua');
 }

@@ -1,0 +1,36 @@
+import { lstatSync, mkdirSync } from 'node:fs';
+import Module from 'node:module';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+/** Node 20 has neither function. */
+const cache = Module as { enableCompileCache?(folder: string): void; flushCompileCache?(): void };
+
+/** Loads modules through Node's compile cache. */
+export async function withCompileCache<Loaded>(load: () => Promise<Loaded>): Promise<Loaded> {
+  if (cache.flushCompileCache === undefined || process.env.NODE_DISABLE_COMPILE_CACHE)
+    return load();
+  const folder = process.env.NODE_COMPILE_CACHE || privateFolder();
+  if (folder !== undefined) cache.enableCompileCache!(folder);
+  const loaded = await load();
+  // Node would write the cache when the process exits, which a killed server never does.
+  cache.flushCompileCache();
+  return loaded;
+}
+
+/**
+ * Returns a folder that only this user can write to, if there can be one. Node's default folder
+ * belongs to the first user of the machine who needs it, and the server would run what is in it.
+ */
+function privateFolder(): string | undefined {
+  // Windows has no user ids, but a temporary directory for each user.
+  const user = process.geteuid?.();
+  const folder = join(tmpdir(), `dle-compile-cache-${user ?? 0}`);
+  try {
+    mkdirSync(folder, { recursive: true, mode: 0o700 });
+    const { uid, mode } = lstatSync(folder);
+    return user === undefined || (uid === user && (mode & 0o022) === 0) ? folder : undefined;
+  } catch {
+    return undefined;
+  }
+}
