@@ -16,6 +16,7 @@ export interface Bound {
     | 'bytes'
     | '%'
     | 'bytes per key'
+    | 'files'
     | 'writes'
     | 'elections';
 }

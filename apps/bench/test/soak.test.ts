@@ -5,7 +5,7 @@ import { withDataDirectory } from '../src/data-directory.js';
 import type { Machine } from '../src/machine.js';
 import { measureSoak } from '../src/soak/measure-soak.js';
 import { newRow, type Scene, type SceneRow, Take } from '../src/soak/scene.js';
-import { type Memory, soakReport } from '../src/soak/soak-report.js';
+import { type Files, type Memory, soakReport } from '../src/soak/soak-report.js';
 import type { World } from '../src/soak/world.js';
 
 const MACHINE = {} as Machine;
@@ -21,7 +21,9 @@ it('plays each scene on three nodes with right results', {
   );
   expect(report.failures).toEqual([]);
   expect((report.tables[0]!.rows as SceneRow[]).filter(({ right }) => right === 0)).toEqual([]);
-  expect(lines[1]).toMatch(/^0\.\d min: node 1\*? \d+ \(\d+\), node 2.* clients .* 0 wrong$/);
+  expect(lines[1]).toMatch(
+    /^0\.\d min: node 1\*? \d+ \(\d+\) \d+ files \d+ MB, node 2.* clients .* 0 wrong$/,
+  );
 });
 
 it('runs for two hours by default', async () => {
@@ -46,10 +48,33 @@ it.each<[string, (minute: number) => Memory, string[]]>([
     minute,
     leader: 1,
     memory: [minute % 11 === 0 ? undefined : memoryAt(minute), { resident: 200, heap: 40 }],
+    files: [{ open: 70, diskMb: 60 }],
   }));
   const { targets } = soakReport(MACHINE, samples, []);
   expect(targets.filter(({ reached }) => !reached).map(({ what }) => what)).toEqual(
     missed.map((what) => `node 1, ${what}`),
+  );
+});
+
+it.each<[string, (minute: number) => Files, string[]]>([
+  ['cycles', (at) => ({ open: Math.min(30 + at, 72) + (at % 12), diskMb: 50 + (at % 16) }), []],
+  [
+    'a file that stays open each five minutes',
+    (at) => ({ open: at / 5, diskMb: 50 }),
+    ['open files'],
+  ],
+  ['a log that is never purged', (at) => ({ open: 70, diskMb: at }), ['disk space']],
+])('judges the files with %s', (_, filesAt, missed) => {
+  const memory = Array<Memory>(2).fill({ resident: 100, heap: 30 });
+  const samples = Array.from({ length: 120 }, (_, minute) => ({
+    minute,
+    leader: 1,
+    memory,
+    files: [minute % 11 === 0 ? undefined : filesAt(minute)],
+  }));
+  const { targets } = soakReport(MACHINE, samples, []);
+  expect(targets.filter(({ reached }) => !reached).map(({ what }) => what)).toEqual(
+    missed.map((what) => `node 1, growth of ${what}`),
   );
 });
 

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
-import { writeFileSync } from 'node:fs';
+import { readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { untilAborted } from '@dle/common';
@@ -27,7 +27,7 @@ const SAMPLE_MS = 5_000;
 const MIN_SAMPLES = 24;
 const SAMPLES_PER_LINE = 12;
 
-/** Plays all scenes on three nodes, and gives `print` a line about their memory each minute. */
+/** Plays all scenes on three nodes, and gives `print` a line about them each minute. */
 export async function measureSoak(
   { signal, keep }: BenchComponents,
   { seconds, pace, directory }: SoakOptions & { readonly directory: string },
@@ -42,7 +42,7 @@ export async function measureSoak(
     const options = { world, pace, signal: end.signal };
     const playing = SCENES.map((scene, at) => repeat(scene, rows[at]!, options));
     const began = performance.now();
-    print('Resident memory (heap) in MB. The leader has a star.');
+    print('Resident memory (heap) in MB, open files, and disk space. The leader has a star.');
     try {
       while (performance.now() - began < seconds * 1_000 || samples.length < MIN_SAMPLES) {
         await untilAborted(signal, sleep(Math.min(SAMPLE_MS, (seconds * 1_000) / MIN_SAMPLES)));
@@ -99,7 +99,21 @@ async function takeSample(world: World, minute: number): Promise<Sample> {
     minute,
     leader: all.findIndex((metric) => metric('is_leader') === 1) + 1 || undefined,
     memory: [...nodes, { resident: rss / 1e6, heap: heapUsed / 1e6 }],
+    files: all.map(
+      (metric, at) =>
+        nodes[at] && {
+          open: metric('open_file_descriptors'),
+          diskMb: allocatedBytes(join(world.cluster.dataDir, `node-${at + 1}`)) / 1e6,
+        },
+    ),
   };
+}
+
+/** Unlike the metric of a node, this counts the reserve, and files that the node has forgotten. */
+function allocatedBytes(directory: string): number {
+  return readdirSync(directory, { recursive: true, encoding: 'utf8' })
+    .map((name) => statSync(join(directory, name), { throwIfNoEntry: false })?.blocks ?? 0)
+    .reduce((sum, blocks) => sum + blocks * 512, 0);
 }
 
 /**

@@ -10,11 +10,26 @@ export interface Memory {
   readonly heap: number;
 }
 
+/** The open file descriptors of a node, and the allocated size of its directory. */
+export interface Files {
+  readonly open: number;
+  readonly diskMb: number;
+}
+
+interface FilesRow {
+  readonly process: string;
+  /** The peaks of the two halves of the run. */
+  readonly early: Files;
+  readonly late: Files;
+}
+
 export interface Sample {
   readonly minute: number;
   readonly leader: number | undefined;
   /** By node, and then this process with its clients. A node that did not answer has none. */
   readonly memory: readonly (Memory | undefined)[];
+  /** By node. */
+  readonly files: readonly (Files | undefined)[];
 }
 
 interface MemoryRow {
@@ -33,6 +48,9 @@ const LEVEL_MB = 120;
  */
 const GROWTH_MB = { resident: 10, heap: 2 };
 
+/** Files come and go in cycles: a merge takes five sorted runs, and a purge 16 MB of the log. */
+const FILES_GROWTH: Files = { open: 10, diskMb: 16 };
+
 const megabytes = (value: number): string => value.toFixed(1);
 
 const MEMORY_COLUMNS: readonly Column<MemoryRow>[] = [
@@ -41,6 +59,14 @@ const MEMORY_COLUMNS: readonly Column<MemoryRow>[] = [
   { heading: 'peak MB', cell: (row) => megabytes(row.peakMb) },
   { heading: 'growth MB', cell: (row) => megabytes(row.residentGrowthMb) },
   { heading: 'growth of heap MB', cell: (row) => megabytes(row.heapGrowthMb) },
+];
+
+const FILES_COLUMNS: readonly Column<FilesRow>[] = [
+  { heading: 'process', cell: (row) => row.process, isText: true },
+  { heading: 'open files, first half', cell: (row) => count(row.early.open) },
+  { heading: 'open files, second half', cell: (row) => count(row.late.open) },
+  { heading: 'disk MB, first half', cell: (row) => megabytes(row.early.diskMb) },
+  { heading: 'disk MB, second half', cell: (row) => megabytes(row.late.diskMb) },
 ];
 
 const SCENE_COLUMNS: readonly Column<SceneRow>[] = [
@@ -54,6 +80,7 @@ const SCENE_COLUMNS: readonly Column<SceneRow>[] = [
 const NOTES = [
   'Median and peak: of resident memory, with mapped files. The median is that of the last quarter.',
   'Growth: from the second quarter of the run to the last; of the median, and of the smallest heap.',
+  'Open files and disk: the peaks. They can level off only if the first half has some 350,000 calls.',
   'Right, unknown, unanswered and wrong count runs of a scene. Elections and stalls cause the middle two.',
 ];
 
@@ -65,6 +92,7 @@ export function soakReport(
   const names = samples[0]?.memory.map((_, at, all) => nameOf(at, all.length)) ?? [];
   const rows = names.map((name, at) => memoryRow(name, samples, at));
   const targets = rows.flatMap((row, at) => targetsOf(row, at < rows.length - 1));
+  const files = names.slice(0, -1).map((name, at) => filesRow(name, samples, at));
   const series = names.map((name, at) => ({
     name,
     points: samples.flatMap(({ minute, memory }) =>
@@ -75,9 +103,13 @@ export function soakReport(
   return {
     title: `Soak of three nodes for ${Math.round(samples.at(-1)?.minute ?? 0)} minutes`,
     machine,
-    tables: [tableOf('scenes', SCENE_COLUMNS, scenes), tableOf('memory', MEMORY_COLUMNS, rows)],
+    tables: [
+      tableOf('scenes', SCENE_COLUMNS, scenes),
+      tableOf('memory', MEMORY_COLUMNS, rows),
+      tableOf('files', FILES_COLUMNS, files),
+    ],
     plots: [{ title: 'Memory', about, unit: 'MB', better: 'lower', xLabel: 'minutes', series }],
-    targets,
+    targets: [...targets, ...files.flatMap(filesTargets)],
     notes: NOTES,
     failures: scenes.flatMap(({ scene, firstWrong, right, calls }) => {
       if (firstWrong !== undefined) return [`${scene}: ${firstWrong}`];
@@ -88,12 +120,13 @@ export function soakReport(
 
 /** Returns the line that is printed while the soak runs. */
 export function sampleInWords(
-  { minute, leader, memory }: Sample,
+  { minute, leader, memory, files }: Sample,
   scenes: readonly SceneRow[],
 ): string {
   const processes = memory.map((one, at) => {
     const figures = one === undefined ? '?' : `${count(one.resident)} (${count(one.heap)})`;
-    return `${nameOf(at, memory.length)}${at + 1 === leader ? '*' : ''} ${figures}`;
+    const own = files[at] ? ` ${count(files[at].open)} files ${count(files[at].diskMb)} MB` : '';
+    return `${nameOf(at, memory.length)}${at + 1 === leader ? '*' : ''} ${figures}${own}`;
   });
   const totals = (['calls', 'unknown', 'unanswered', 'wrong'] as const).map(
     (kind) => `${count(scenes.reduce((sum, row) => sum + row[kind], 0))} ${kind}`,
@@ -144,4 +177,26 @@ function targetsOf(row: MemoryRow, isNode: boolean): Target[] {
     of('growth of resident memory', GROWTH_MB.resident, row.residentGrowthMb),
     heap,
   ];
+}
+
+function filesRow(process: string, samples: readonly Sample[], at: number): FilesRow {
+  const peaksOf = (some: readonly Sample[]): Files => {
+    const all = some.flatMap(({ files }) => files[at] ?? []);
+    const peak = (name: keyof Files): number =>
+      all.length === 0 ? Number.NaN : Math.max(...all.map((one) => one[name]));
+    return { open: peak('open'), diskMb: peak('diskMb') };
+  };
+  const half = samples.length >> 1;
+  return { process, early: peaksOf(samples.slice(0, half)), late: peaksOf(samples.slice(half)) };
+}
+
+function filesTargets({ process, early, late }: FilesRow): Target[] {
+  const of = (what: string, name: keyof Files, unit: 'files' | 'MB') =>
+    target(
+      `${process}, growth of ${what}`,
+      undefined,
+      atMost(FILES_GROWTH[name], unit),
+      late[name] - early[name],
+    );
+  return [of('open files', 'open', 'files'), of('disk space', 'diskMb', 'MB')];
 }
