@@ -8,17 +8,19 @@ import { startRedisCluster } from './redis-cluster.js';
 onVirtualTime();
 
 it.for([
-  { count: 600, bytes: 500, redisRedeliver: [], least: 600 },
-  // These receipts use up the reserve before compaction can free a segment.
-  { count: 600, bytes: 500, redisRedeliver: ['jobs'], least: 400 },
-  { count: 10, bytes: 100_000, redisRedeliver: ['jobs'], least: 10 },
+  { count: 600, bytes: 500, redisRedeliver: [] },
+  { count: 600, bytes: 500, redisRedeliver: ['jobs'] },
+  // These pops free next to nothing, so the space of their own entries must be used again.
+  { count: 3_000, bytes: 20, redisRedeliver: ['jobs'] },
+  { count: 10, bytes: 100_000, redisRedeliver: ['jobs'] },
 ])(
-  'pops of $bytes bytes stall no cluster with full disks, redelivering $redisRedeliver',
+  '$count pops of $bytes bytes stall no cluster with full disks, redelivering $redisRedeliver',
   async (given) => {
-    const { count, bytes, redisRedeliver, least } = given;
+    const { count, bytes, redisRedeliver } = given;
     const { cluster, redis } = await startRedisCluster(3, { segmentSize: 2 ** 20, redisRedeliver });
     const [job, value] = ['j'.repeat(bytes), 'v'.repeat(100_000)];
-    await redis.rpush('jobs', ...Array<string>(count).fill(job));
+    for (let left = count; left > 0; left -= 600)
+      await redis.rpush('jobs', ...Array<string>(Math.min(left, 600)).fill(job));
     // Only a store of several segments has a reserve.
     for (let at = 0; at < 40; at++) await redis.set(`value${at}`, value);
     for (const { vfs } of cluster.disks) vfs.capacityBytes = vfs.usedBytes;
@@ -30,14 +32,17 @@ it.for([
     let taken = 0;
     for (let refusals = 0; taken < count && refusals < 20; ) {
       const reply = await worker.send('RPOP jobs');
-      if (reply === job) taken++;
+      if (reply === job) [taken, refusals] = [taken + 1, 0];
       else {
         expect(reply).toMatch(/^-OOM/);
         refusals++;
         await world.sleep(1_000);
       }
     }
-    expect(taken).toBeGreaterThanOrEqual(least);
+    expect(taken).toBe(count);
+    // A member that needs a snapshot would have to give up its data to make room for it.
+    const logged = [1, 2, 3].flatMap((id) => cluster.logOf(id).map(({ message }) => message));
+    expect(logged.filter((message) => message.includes('snapshot'))).toEqual([]);
     expect(await worker.send('DEL value0')).toBe(1);
   },
 );

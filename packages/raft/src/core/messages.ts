@@ -57,6 +57,8 @@ export interface AppendRequest extends MessageBase {
   readonly round: number;
   /** Set by the driver if disks are full, and all entries free space. The core ignores it. */
   readonly givesBack?: boolean;
+  /** Set with `givesBack`: all members have the log up to this index. The core ignores it. */
+  readonly heldByAll?: number;
 }
 
 export interface AppendResponse extends MessageBase {

@@ -4,6 +4,7 @@ import type { RaftCore } from '../core/raft-core.js';
 import type { AppendRequest } from '../core/types.js';
 import type { CoreRunner } from './core-runner.js';
 import type { FullLogPolicy } from './full-log-policy.js';
+import { heldByAll } from './log-purger.js';
 import type { LogSpace } from './log-space.js';
 import type { PendingCalls } from './pending-calls.js';
 import type { Proposal, Transport } from './ports.js';
@@ -54,7 +55,9 @@ export class BatchSubmitter<P extends Proposal> {
   mark(request: AppendRequest): AppendRequest {
     const freeing = this.#freeing;
     const givesBack = freeing?.term === request.term && request.previousIndex >= freeing.index;
-    return givesBack ? { ...request, givesBack } : request;
+    return givesBack
+      ? { ...request, givesBack, heldByAll: heldByAll(this.#components.core) }
+      : request;
   }
 
   #submitReads(): void {

@@ -1,5 +1,6 @@
 import type { RaftCore } from '../core/raft-core.js';
-import type { StateMachine } from './ports.js';
+import type { LogSpace } from './log-space.js';
+import type { Proposal, StateMachine } from './ports.js';
 
 /** Each purge costs a flush, so it must remove at least this fraction of `logRetentionBytes`. */
 const MIN_PURGED_PART = 1 / 8;
@@ -29,7 +30,20 @@ export class LogPurger {
   }
 
   /** Returns the index up to which to purge the log now, or undefined if it is not worth a purge. */
-  due(isDiskFull: boolean): number | undefined {
+  due(space: LogSpace<Proposal>): number | undefined {
+    const index = this.#beyondRetention(space.isDiskFull);
+    if (index !== undefined || !space.isExhausted) return index;
+    // Compaction cannot free what deletes have written or made obsolete while the log keeps it.
+    // Only entries that all members have may go, because a snapshot would not fit on their disks.
+    const core = this.#core;
+    const held = core.role === 'leader' ? heldByAll(core) : space.heldByAll;
+    const { appliedIndex, savedIndex = appliedIndex } = this.#stateMachine;
+    const most = Math.min(core.purgeableBeyond(0), held, appliedIndex, savedIndex);
+    const last = core.groups.endAtOrBefore(most);
+    return last > core.baseIndex ? last : undefined;
+  }
+
+  #beyondRetention(isDiskFull: boolean): number | undefined {
     const { usefulLogBytes = this.#retainedBytes } = this.#stateMachine;
     const wanted = Math.min(usefulLogBytes, this.#retainedBytes);
     const retained = isDiskFull ? Math.min(wanted * FULL_DISK_PART, FULL_DISK_BYTES) : wanted;
@@ -45,4 +59,10 @@ export class LogPurger {
     const purgedBytes = this.#core.bytesBetween(baseIndex + 1, index);
     return purgedBytes >= step ? index : undefined;
   }
+}
+
+/** Returns the index up to which a leader knows that all members have its log. */
+export function heldByAll(leader: RaftCore): number {
+  const members = leader.status().peers.filter(({ isRemoved }) => !isRemoved);
+  return Math.min(leader.durableIndex, ...members.map(({ match }) => match));
 }

@@ -22,6 +22,8 @@ export interface LogSpaceComponents<P extends Proposal> {
  * second.
  */
 export class LogSpace<P extends Proposal> {
+  /** The last `AppendRequest.heldByAll` that has arrived. */
+  heldByAll = 0;
   readonly #components: LogSpaceComponents<P>;
   readonly #timeoutMs: number;
   #refusal: DleError | undefined;
@@ -29,6 +31,7 @@ export class LogSpace<P extends Proposal> {
   #refusedBytes = 0;
   #overdueAt = 0;
   #nextRetry = 0;
+  #isExhausted = false;
 
   /** @param timeoutMs how long the log may refuse entries before `overdue` reports it. */
   constructor(components: LogSpaceComponents<P>, timeoutMs: number) {
@@ -45,6 +48,11 @@ export class LogSpace<P extends Proposal> {
     return this.#refusal?.code === 'DLE_DISK_FULL';
   }
 
+  /** Whether the full disk has refused the last entries that would have freed space. */
+  get isExhausted(): boolean {
+    return this.#isExhausted && this.isDiskFull;
+  }
+
   /** Reserves `bytes` bytes for `entries`. Returns the error if the log refuses them. */
   reserve(
     bytes: number,
@@ -59,6 +67,7 @@ export class LogSpace<P extends Proposal> {
       if (this.#refusal !== undefined) logger.info({}, 'the log accepts entries again');
       this.#refusal = undefined;
       this.#refusedBytes = 0;
+      this.#isExhausted = false;
       return undefined;
     }
     if (this.#refusal === undefined) {
@@ -86,6 +95,7 @@ export class LogSpace<P extends Proposal> {
     const refusal = proposals[0]!.isGroup
       ? this.#tryReserve(bytes, proposals)
       : this.reserve(bytes, proposals);
+    if (proposals[0]!.givesBack) this.#isExhausted = refusal !== undefined;
     if (refusal !== undefined) return proposalError(refusal);
     if (!isClusterFull || proposals[0]!.givesBack) return undefined;
     const message = 'the disks of a majority are full: delete data and try again';
@@ -104,6 +114,10 @@ export class LogSpace<P extends Proposal> {
         message.type === 'appendRequest' &&
         (message.lastIndex <= message.commit || message.givesBack === true);
       const refusal = this.reserve(bytes.length, entries, isVital);
+      if (isVital) {
+        this.#isExhausted = refusal !== undefined;
+        this.heldByAll = Number.isSafeInteger(message.heldByAll) ? message.heldByAll! : 0;
+      }
       return refusal === undefined ? entries : undefined;
     } catch (thrown) {
       const error = DleError.from(thrown);

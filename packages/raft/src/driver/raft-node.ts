@@ -386,7 +386,7 @@ export class RaftNode<P extends Proposal> {
     }
     this.#calls.change.stepped(this.#core);
     this.#fullLog.onStep();
-    const purgeable = this.#purger?.due(this.#space.isDiskFull);
+    const purgeable = this.#purger?.due(this.#space);
     if (purgeable !== undefined) {
       this.#runner.step({ type: 'purge', now: this.#now(), index: purgeable });
     }

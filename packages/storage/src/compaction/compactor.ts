@@ -119,6 +119,10 @@ export class Compactor {
       },
       canFreeSpace: () =>
         options.automatic && this.#chooseUrgent(this.#statistics.collect()).length > 0,
+      canRewrite: (keptBytes, takenBytes) =>
+        options.automatic &&
+        keptBytes <=
+          this.#limits(components.reserve.spaceForCompaction - takenBytes, true).maxKeptBytes,
       freeSpace: () => this.#freeSpace(),
     });
     components.keyFiles.onBuilt.add(() => {

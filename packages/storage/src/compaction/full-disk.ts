@@ -1,6 +1,8 @@
 import { type DiskReserve, type DiskSpace, FILE_OVERHEAD_BYTES } from '../files/disk-reserve.js';
+import type { CompactionScope } from '../files/log-floor.js';
 import type { KeyFiles } from '../key-files/key-files.js';
 import type { Log } from '../log/log.js';
+import { stepBytes } from '../log/segment.js';
 import type { Relocation } from './relocation.js';
 
 /** Delay between two attempts to free space on a full disk. The first one starts almost at once. */
@@ -16,6 +18,7 @@ export interface FullDiskComponents {
   readonly relocation: Relocation;
   readonly reserve: DiskReserve;
   readonly removeIndexFile: () => boolean;
+  readonly retention: CompactionScope;
 }
 
 /** The compaction jobs that free space on a full disk. */
@@ -26,6 +29,8 @@ export interface FullDiskJobs {
   endReads(): Promise<boolean>;
   /** Whether there are files that can be rewritten in the available space. */
   canFreeSpace(): boolean;
+  /** Whether a file that keeps `keptBytes` can be rewritten after `takenBytes` more are in use. */
+  canRewrite(keptBytes: number, takenBytes: number): boolean;
   /**
    * Rewrites these files. Returns whether that has freed any space. A full disk is not an error.
    */
@@ -174,12 +179,31 @@ export class FullDisk implements DiskSpace {
     }
     // Segments without a key file could not be chosen. Write these key files now.
     const missing = keyFiles.missingCount;
-    if (missing === 0) return false;
+    if (missing === 0) return this.#sealGarbage();
     reserve.release();
     // Start with the segments that have the fewest live bytes, since they free the most space.
     keyFiles.buildMissing((id) => relocation.live.liveOf(relocation.slotOf(id)));
     await keyFiles.idle();
     return keyFiles.missingCount < missing;
+  }
+
+  /**
+   * Seals the active segment if deletes have used up their space, and its rewrite frees more than
+   * the next segment takes. Returns whether it has.
+   */
+  async #sealGarbage(): Promise<boolean> {
+    const { log, keyFiles, relocation, reserve, retention } = this.#components;
+    const { activeBytes } = log.space;
+    if (activeBytes === 0 || !reserve.lacksSpaceForDeletes(0) || !retention.coversAll())
+      return false;
+    const slot = relocation.slotOf(log.lastSegment);
+    const kept = relocation.live.liveOf(slot) + relocation.live.tombstonesOf(slot);
+    const cost = stepBytes(this.#segmentBytes()) + FILE_OVERHEAD_BYTES;
+    if (activeBytes - kept <= cost || !this.#jobs.canRewrite(kept, cost)) return false;
+    if (!reserve.hasSpaceForKeyFile(true, cost)) return false;
+    await log.rollOver();
+    await keyFiles.idle();
+    return true;
   }
 
   /**

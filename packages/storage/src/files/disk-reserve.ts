@@ -153,13 +153,13 @@ export class DiskReserve {
 
   /**
    * Whether a key file may be written. It must leave the whole reserve free, or if it is needed for
-   * compaction, most of the part for compaction.
+   * compaction, most of the part for compaction, after `takenBytes` more are in use.
    */
-  hasSpaceForKeyFile(isNeeded: boolean): boolean {
+  hasSpaceForKeyFile(isNeeded: boolean, takenBytes: number = 0): boolean {
     if (this.#state !== 'released') return true;
     const { compaction, manifest } = this.#sizes;
     if (!isNeeded) return this.hasSpaceFor(0, false);
-    return this.freeBytes >= manifest + compaction * KEPT_OF_COMPACTION;
+    return this.freeBytes - takenBytes >= manifest + compaction * KEPT_OF_COMPACTION;
   }
 
   /** Whether less than `bytes` bytes are free beside the reserve. False if there never was one. */
