@@ -1,5 +1,6 @@
+import { lookup } from 'node:dns/promises';
 import type { DleError } from '@dle/common';
-import type { MemberTransport } from '@dle/net';
+import { type MemberTransport, parseAddress } from '@dle/net';
 import { membersOf } from '../core/configuration.js';
 import { majority } from '../core/quorum.js';
 import type { Configuration, MembershipChange } from '../core/types.js';
@@ -36,6 +37,7 @@ export interface Health {
 /** How long the leader keeps connecting to an address after it was last asked to add it. */
 const INVITATION_MS = 10_000;
 const IDENTIFY_MS = 2_000;
+const LOOKUP_MS = 500;
 
 /** Maps addresses to nodes. On the leader, it also adds, promotes, replaces and removes members. */
 export class Membership {
@@ -175,7 +177,31 @@ export class Membership {
   async remove(address: string): Promise<void> {
     await this.#confirm();
     const remove = this.#nodesAt(address);
-    if (remove.length > 0) await this.#change(address, { remove });
+    if (remove.length > 0) return this.#change(address, { remove });
+    const members = addressesOf(this.#seats());
+    const [given, ...known] = await Promise.all(
+      [address, ...members].map((one) => this.#resolve(one)),
+    );
+    const name = members.find((_, at) => known[at]!.some((one) => given!.includes(one)));
+    if (name !== undefined)
+      throw changeRefused({ reason: 'invalid', message: secondName(address, name) });
+    const message = `nothing was removed: ${address} is none of the members ${members.join(', ')}`;
+    this.#runtime.logger.warn({ address }, message);
+  }
+
+  /** Returns the numeric forms of an address. A member cannot be asked, because it may be down. */
+  async #resolve(address: string): Promise<string[]> {
+    const { clock, sockets } = this.#runtime;
+    // The names of another network mean nothing to this machine.
+    if (sockets !== undefined) return [];
+    const { host, port } = parseAddress(address);
+    return new Promise((resolve) => {
+      const cancel = clock.setTimer(() => resolve([]), LOOKUP_MS);
+      void lookup(host, { all: true })
+        .catch(() => [])
+        .then((found) => resolve(found.map((one) => `${one.address}:${port}`)))
+        .finally(cancel);
+    });
   }
 
   /** Rejects unless this node leads, and its configuration is committed. */

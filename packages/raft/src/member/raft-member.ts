@@ -226,7 +226,10 @@ export class RaftMember<Result = unknown> implements AsyncDisposable {
     return this.#changeMembers('add', address);
   }
 
-  /** Removes the member at `address`, if there is one. Rejects as `addMember` does. */
+  /**
+   * Removes the member at `address`, if there is one. Rejects as `addMember` does, also for another
+   * name of a member's address.
+   */
   removeMember(address: string): Promise<void> {
     return this.#changeMembers('remove', address);
   }

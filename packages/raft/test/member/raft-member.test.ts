@@ -386,6 +386,22 @@ it('a member gets no second name, whether it is new, a voter, the leader or wipe
   await until(() => members[2]!.status().spareVoters);
 });
 
+it('removeMember refuses a second name of a member, also of one that is down', async () => {
+  const { startAll, members, peers, logged } = await cluster(3);
+  await startAll();
+  await members[2]!.close();
+  for (const address of peers) {
+    const alias = address.replace('127.0.0.1', 'localhost');
+    await expect(members[0]!.removeMember(alias)).rejects.toMatchObject({
+      code: 'DLE_CHANGE_REFUSED',
+      message: expect.stringContaining(`calls itself ${address}`),
+    });
+  }
+  await members[0]!.removeMember(peers[2]!);
+  await members[0]!.removeMember(peers[2]!);
+  expect(logged.join()).toContain(`nothing was removed: ${peers[2]}`);
+});
+
 it('opens the stored directory of a counter of release 0.4.0', async () => {
   const { start, folder, peers } = await cluster(1);
   execFileSync('tar', ['xzf', join(import.meta.dirname, 'counter-sample.tar.gz'), '-C', folder]);
