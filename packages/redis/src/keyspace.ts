@@ -138,6 +138,8 @@ export interface Keyspace {
   publish(channel: Uint8Array, message: Uint8Array, isSharded: boolean): number;
   /** Returns the number of subscribers of a channel, without those of patterns. */
   subscribersOf(channel: Uint8Array, isSharded: boolean): number;
+  /** In a cluster, abandons a step that runs at another node, so that the leader runs it. */
+  requireLeader(): void;
   /** Tells the port of the client that a script has run `flushdb` or `flushall`. */
   reportFlush(command: string): void;
   /** Tells the port of each command that a script calls, if the step has `REPORTS_CALLS`. */

@@ -214,6 +214,10 @@ class KeyspaceWithDefaults implements Keyspace {
     return count ?? refuse('counts of subscribers in scripts');
   }
 
+  requireLeader(): void {
+    this.#own.requireLeader?.();
+  }
+
   reportFlush(command: string): void {
     this.#own.reportFlush?.(command);
   }

@@ -333,6 +333,10 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
     return this.#leaderParts().countSubscribers(channel, isSharded);
   }
 
+  requireLeader(): void {
+    this.#leaderParts();
+  }
+
   reportFlush(command: string): void {
     this.#notes().addFlush(command);
   }

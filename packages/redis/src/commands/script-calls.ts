@@ -118,9 +118,10 @@ export class ScriptCalls implements ScriptHost {
 
   /**
    * Runs `SCAN`, and translates between the numeric cursors of the script and the positions of
-   * `scan`.
+   * `scan`. Only the leader does that, so the scripts of one scan can be sent to any nodes.
    */
   #scan(words: Command, to: Receiver): Replied {
+    this.#keyspace.requireLeader();
     const cursor = latin1(words[1]!);
     const from = positions.get(cursor) ?? positionOfUnknown(cursor);
     return scan(words.with(1, from), this.#keyspace, to, (position) => {
