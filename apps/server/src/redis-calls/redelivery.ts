@@ -1,4 +1,4 @@
-import type { Clock, Logger } from '@dle/common';
+import { type Clock, DleError, type Logger } from '@dle/common';
 import { latin1, type TimeBudget, whenTime } from '@dle/common/internal';
 import type { Step } from '@dle/redis';
 import { failureOf, isError } from '@dle/redis/internal';
@@ -36,6 +36,8 @@ export class Redelivery {
   #reviews = new Map<string, number>();
   #term = 0;
   #isReturning = false;
+  /** The code with which the last return has failed. */
+  #failedWith: string | undefined;
 
   constructor(components: RedeliveryComponents) {
     this.#components = components;
@@ -57,14 +59,24 @@ export class Redelivery {
       byNode.get(node)!.push(id);
     }
     const lost = [...byNode].flatMap(([node, ids]) => this.#lostAmong(consensus, node, ids));
+    if (lost.length === 0) this.#failedWith = undefined;
     if (lost.length === 0 || this.#isReturning) return;
     this.#isReturning = true;
     try {
       // After a failure, the next review or the next leader finds the receipts that are left.
-      await this.#putBack(await this.#read(consensus, lost)).catch(() => {});
+      await this.#putBack(await this.#read(consensus, lost)).catch((thrown: unknown) =>
+        this.#logFailure(DleError.from(thrown)),
+      );
     } finally {
       this.#isReturning = false;
     }
+  }
+
+  #logFailure({ code, message }: DleError): void {
+    if (code === this.#failedWith) return;
+    this.#failedWith = code;
+    const what = 'the elements of undelivered pops are not back yet, and the leader tries again';
+    this.#components.logger.warn({ code }, `${what}: ${message}`);
   }
 
   /** Returns the receipts of a node whose elements go back now, and asks it about the others. */
@@ -112,7 +124,8 @@ export class Redelivery {
       const { replies } = await commands.settleReceipts(steps.slice(0, AT_ONCE), []);
       for (const [at, { receipt }] of steps.splice(0, replies.length).entries()) {
         const reply = replies[at]!;
-        if (failureOf(reply)?.code === 'DLE_DISK_FULL') return;
+        const failure = failureOf(reply);
+        if (failure?.code === 'DLE_DISK_FULL') throw failure;
         if (!isError(reply)) continue;
         await commands.settleReceipts([], [receipt!.id]);
         const why = latin1(reply.subarray(1, -2));

@@ -1,6 +1,8 @@
 /** The simulator checks both bounds under load. These tests aim at single moments. */
+import { DleError } from '@dle/common';
 import { onVirtualTime, world } from '@dle/virtual/testing';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
+import { Commands } from '../../src/redis-calls/commands.js';
 import type { ClusterOptions, VirtualCluster } from '../support/virtual-cluster.js';
 import { RawConnection } from './raw-connection.js';
 import { interceptSteps, type RedisCluster, startRedisCluster } from './redis-cluster.js';
@@ -164,6 +166,27 @@ describe('with --redis-redeliver', LONG, () => {
     await world.sleep(7_000);
     expect([await redis.get('jobs'), receiptsAt(cluster, 1)]).toEqual(['text', 0]);
     expect(cluster.logOf(1).filter(({ message }) => message.includes('WRONGTYPE'))).toHaveLength(1);
+  });
+
+  it.each(['DEL jobs', 'FLUSHDB', 'FLUSHALL'])('an element goes back after %s', async (command) => {
+    const { cluster, redis } = await start();
+    await loseReplies(await RawConnection.open(2), ['RPOP jobs'], () => cluster.killNode(2));
+    await RawConnection.open(1, command);
+    expect(await redis.dbsize()).toBe(0);
+    await world.sleep(7_000);
+    expect([await redis.lrange('jobs', 0, -1), receiptsAt(cluster, 1)]).toEqual([['d'], 0]);
+  });
+
+  it('a return that keeps failing is logged once, and succeeds later', async () => {
+    const { cluster, redis } = await start();
+    await loseReplies(await RawConnection.open(2), ['RPOP jobs'], () => cluster.killNode(2));
+    const failure = new DleError('DLE_OVERLOADED', 'no room for the return');
+    const spy = vi.spyOn(Commands.prototype, 'settleReceipts').mockRejectedValue(failure);
+    await world.sleep(10_000);
+    spy.mockRestore();
+    expect(cluster.logOf(1).filter(({ message }) => message.includes('no room'))).toHaveLength(1);
+    await world.sleep(1_000);
+    expect(await redis.lrange('jobs', 0, -1)).toEqual(JOBS);
   });
 
   it('a task goes back that its worker could not store, although others kept writing', async () => {

@@ -63,6 +63,18 @@ it.each(readdirSync(SAMPLES))('each node serves the stored sample of %s', async 
   }
 });
 
+it('the stored receipts of cluster version 7 put their elements back', async () => {
+  await startFrom(join(SAMPLES, 'level-7/cluster.tar.gz'));
+  await world.sleep(6_000);
+  // The killed node had popped all but `b`, and had delivered only `e`.
+  const redis = connect(3);
+  expect(await redis.lrange('jobs', 0, -1)).toEqual(['a', 'b', 'c', 'd']);
+  expect(await redis.ttl('jobs')).toBeGreaterThan(0);
+  await redis.select(3);
+  expect(await redis.zmscore('jobs:sorted', 'x', 'y')).toEqual(['0.5', 'inf']);
+  expect(await redis.smembers('jobs:set')).toEqual(['z']);
+});
+
 async function startFrom(archive: string): Promise<VirtualCluster> {
   const root = mkdtempSync(join(tmpdir(), 'dle-sample-'));
   onTestFinished(() => rmSync(root, { recursive: true }));
