@@ -1,11 +1,14 @@
 /**
  * Compares the build of each published package with its `api-report.txt` and `api-signatures.txt`.
  * With `--update`, it adds what is new, unless that is internal. With `--compatible` as well, it
- * takes changed signatures. It never takes a name out, because programs may use it.
+ * takes changed signatures. It never takes a name out, and never accepts a break. `--since COMMIT`
+ * looks for the breaks since that commit, such as the last release.
  */
+import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { REPOSITORY, workspacePackages } from '../workspace.mjs';
+import { breaksBetween } from './breaks.mjs';
 import { entriesOf, programOf, WHOLE } from './declarations.mjs';
 import { namesGone, reportOf } from './report.mjs';
 import { compareSignatures, signaturesOf } from './signatures.mjs';
@@ -32,10 +35,14 @@ function checkNames(folder) {
 /** @param {string} folder */
 function checkSignatures(folder) {
   const path = `${folder}/api-signatures.txt`;
-  const after = signatures
-    .filter(({ file }) => join(file).startsWith(join(REPOSITORY, folder, '/')))
-    .map(({ line }) => line)
-    .sort();
+  const own = signatures.filter(({ file }) => join(file).startsWith(join(REPOSITORY, folder, '/')));
+  const after = own.map(({ line }) => line).sort();
+  const usable = own.filter(({ isUsable }) => isUsable).map(({ line }) => line);
+  const breaks = breaksBetween(readEarlier(path).match(/.+/g) ?? [], usable.sort());
+  if (breaks.length > 0) {
+    const advice = `make the change optional, or edit ${path} if no release has the old form`;
+    return [`${folder} breaks programs: ${advice}`, ...breaks];
+  }
   const { changed, added, leaked } = compareSignatures(read(path).match(/.+/g) ?? [], after);
   if (leaked.length > 0) {
     return [`${folder} shows new internals: make them private, or use "/internal"`, ...leaked];
@@ -49,6 +56,14 @@ function checkSignatures(folder) {
     ];
   }
   return update(path, after.map((line) => `${line}\n`).join(''));
+}
+
+/** @param {string} path */
+function readEarlier(path) {
+  const at = process.argv.indexOf('--since');
+  if (at < 0) return read(path);
+  const words = ['show', `${process.argv[at + 1]}:${path}`];
+  return execFileSync('git', words, { cwd: REPOSITORY, encoding: 'utf8' });
 }
 
 /** @param {string} path */

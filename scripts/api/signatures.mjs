@@ -10,11 +10,12 @@ const printer = ts.createPrinter({ removeComments: true });
 
 /**
  * Returns each line with the file that declares it. The types that an `@internal` member mentions
- * are listed too, but not the types that those mention, which are most of dle.
+ * are listed too, but not the types that those mention, which are most of dle. `isUsable`
+ * says whether a program can call or build the declaration as it stands.
  *
  * @param {ts.Program} program
  * @param {readonly import('./declarations.mjs').Entry[]} entries
- * @returns {{ file: string, line: string }[]}
+ * @returns {{ file: string, line: string, isUsable: boolean }[]}
  */
 export function signaturesOf(program, entries) {
   const checker = program.getTypeChecker();
@@ -23,6 +24,7 @@ export function signaturesOf(program, entries) {
       .flatMap((entry) => checker.getExportsOfModule(moduleOf(program, entry)))
       .flatMap((symbol) => declarationsOf(checker, symbol)),
   );
+  const usable = usableFrom(checker, reached);
   /** @type {Set<ts.Declaration>} */
   const behindInternals = new Set();
   /** @type {(node: ts.Node, found: Set<ts.Declaration>) => void} */
@@ -37,8 +39,31 @@ export function signaturesOf(program, entries) {
   for (const declaration of reached) follow(declaration, reached);
   return [...new Set([...reached, ...behindInternals])].flatMap((declaration) => {
     const file = declaration.getSourceFile().fileName;
-    return linesOf(declaration).map((line) => ({ file, line }));
+    return linesOf(declaration).map((line) => ({ file, line, isUsable: usable.has(declaration) }));
   });
+}
+
+/**
+ * Returns the exports, and the types that they mention as a whole. It leaves out the classes that
+ * are not exported, which no program can construct.
+ *
+ * @param {ts.TypeChecker} checker
+ * @param {ReadonlySet<ts.Declaration>} exported
+ */
+function usableFrom(checker, exported) {
+  const usable = new Set(exported);
+  /** @type {(node: ts.Node) => void} */
+  const follow = (node) => {
+    if (isInternal(node) || ts.isIndexedAccessTypeNode(node)) return;
+    if (ts.isTypeNode(node) && /^(?:Partial|Pick)<.*>$/s.test(node.getText())) return;
+    const symbol = ts.isIdentifier(node) ? checker.getSymbolAtLocation(node) : undefined;
+    for (const each of declarationsOf(checker, symbol)) {
+      if (!ts.isClassDeclaration(each) || ts.isHeritageClause(node.parent.parent)) usable.add(each);
+    }
+    ts.forEachChild(node, follow);
+  };
+  for (const declaration of usable) follow(declaration);
+  return usable;
 }
 
 /**

@@ -4,6 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
+import { breaksBetween } from '../api/breaks.mjs';
 import { programOf } from '../api/declarations.mjs';
 import { namesGone, reportOf } from '../api/report.mjs';
 import { compareSignatures, signaturesOf } from '../api/signatures.mjs';
@@ -86,6 +87,56 @@ it('the signatures show a changed parameter, result or hidden type, and a new in
     'Store { get(key: string): Value; }',
   ]);
   expect(leaked).toEqual(['Store { hurry(): void; } // internal']);
+});
+
+/** @param {string} source has `«before|after»` at each change */
+function breaksIn(source) {
+  const files = ['$1', '$2'].map(
+    (side) => `${source.replace(/«(.*?)\|(.*?)»/g, side)}; export {};`,
+  );
+  const root = makeFolder({ 'before.d.ts': files[0], 'after.d.ts': files[1] });
+  const entries = ['before', 'after'].map((name) => ({ name, file: join(root, `${name}.d.ts`) }));
+  const program = programOf(entries);
+  const [before, after] = entries.map((entry) =>
+    signaturesOf(program, [entry]).flatMap(({ line, isUsable }) => (isUsable ? [line] : [])),
+  );
+  return breaksBetween(before, after).sort();
+}
+
+it('a newly required option or argument is a break', () => {
+  const breaks = breaksIn(`interface Hidden { ttl«?|»: number; «|size: number» }
+    interface Base { id: number }
+    export interface Options «|extends Base» { tls?: { ca: string; «|key: string» } | undefined }
+    export type Change = { type: 'put'; «|value: string» } | { type: 'del' };
+    export function open(options: Hidden«|, name: string»): void;
+    export const close: (force«?|»: boolean) => void;
+    export class Store { «|constructor(path: string);» get(options: { «|level: number» }): void }`);
+  const paths =
+    "Change<'put'>.value Hidden.size Hidden.ttl Options.id Options.tls.key Store(1) " +
+    'Store.get(1).level close(1) open(2)';
+  expect(breaks).toEqual(paths.split(' ').map((path) => `${path} is now required`));
+});
+
+it('both changes of RaftMember in 0.5.0 are breaks', () => {
+  const breaks =
+    breaksIn(`export interface ReplicatedState { snapshot(«|context?: object»): string }
+    export interface MemberStatus { readonly leader: string; «|readonly spareVoters: number» }`);
+  expect(breaks).toEqual([
+    'MemberStatus.spareVoters is now required',
+    'ReplicatedState.snapshot(1) is a new argument for a function of a program',
+  ]);
+});
+
+it('an addition that a program can ignore is no break', () => {
+  const breaks = breaksIn(`interface Whole { run(): void; «|stop(): void» }
+    export interface Backend extends Pick<Whole, 'run'>, Partial<Omit<Whole, 'run'>> {}
+    export interface Options { ttl«|?»: number; «|tls?: { ca: string }; done?(code: number): void» }
+    «|export interface Fresh { id: number }»
+    export type Change = «|{ type: 'move'; to: string } |» { type: 'put' } | { type: 'del' };
+    «|export function open(path: string, mode: number): void;»
+    export function open(path: string): void;
+    export class Store { get(«|options?: { level: number }»): void; «|has(key: string): void» }`);
+  expect(breaks).toEqual([]);
 });
 
 it('the reference leads with the names for applications, and has no internals', () => {

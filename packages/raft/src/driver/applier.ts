@@ -93,7 +93,10 @@ export class Applier {
     const index = this.#isDeferred ? core.groups.endAtOrBefore(ready) : wanted;
     this.#isBehind = index < this.#commit;
     if (index <= stateMachine.appliedIndex) return;
-    if (stateMachine.canPause) stateMachine.apply(index, this.#shouldPause);
+    // `StateMachine` hides this argument: other machines may have a second one of their own.
+    const pausing: { apply(index: number, shouldPause: (at: number) => boolean): void } =
+      stateMachine;
+    if (stateMachine.canPause) pausing.apply(index, this.#shouldPause);
     else stateMachine.apply(index);
     this.#isBehind = stateMachine.appliedIndex < this.#commit;
     this.#applied(stateMachine.appliedIndex);

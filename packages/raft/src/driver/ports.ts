@@ -245,7 +245,11 @@ export interface StateMachine {
    */
   readyUpTo?(index: number, retry: () => void): number;
 
-  /** Whether `apply` takes `shouldPause`. Set it if 4,096 entries can take long to apply. */
+  /**
+   * Set it if 4,096 entries can take long to apply. `apply` then gets a second argument,
+   * `shouldPause(index)`, to call with an entry that it has just applied. If that returns true,
+   * `apply` may return with that `appliedIndex`, and the driver continues in a later turn.
+   */
   readonly canPause?: boolean | undefined;
 
   /**
@@ -253,11 +257,8 @@ export interface StateMachine {
    * It must be deterministic: all nodes that have applied the same index have the same state,
    * however the entries were divided into calls. An entry that cannot take effect must have no
    * effect on any node, and must not throw. If `apply` throws, the node stops.
-   *
-   * @param shouldPause gets the index of an entry that has just been applied. If it returns true,
-   *   `apply` may return with that `appliedIndex`, and the driver continues in a later turn.
    */
-  apply(index: number, shouldPause?: (appliedIndex: number) => boolean): void;
+  apply(index: number): void;
 }
 
 /**

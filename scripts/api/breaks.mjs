@@ -1,0 +1,116 @@
+/** Finds the changes of signatures that demand more of a program than before. */
+import ts from 'typescript';
+
+/**
+ * Something that a program gives or gets: a field, such as `Options.ttl`, or an argument, such as
+ * `open(1)`. `isPassed`: dle passes it to a function that a program may have written.
+ *
+ * @typedef {{ parent: string, isRequired: boolean, isPassed?: boolean }} Slot
+ */
+
+/**
+ * Returns a sentence for each break between two lists of signatures.
+ *
+ * @param {readonly string[]} before
+ * @param {readonly string[]} after
+ */
+export function breaksBetween(before, after) {
+  const known = slotsOf(before);
+  return [...slotsOf(after)].flatMap(([path, { parent, isRequired, isPassed }]) => {
+    if (!known.has(parent)) return [];
+    if (isPassed && !known.has(path))
+      return [`${path} is a new argument for a function of a program`];
+    return isRequired && !known.get(path)?.isRequired ? [`${path} is now required`] : [];
+  });
+}
+
+/** @param {readonly string[]} lines */
+function slotsOf(lines) {
+  const statements = parse(lines);
+  /** @type {Map<string, Slot>} */
+  const slots = new Map();
+  /** @type {Map<string, number>} The fewest arguments that an overload of a function needs. */
+  const fewest = new Map();
+
+  /** @type {(node: ts.SignatureDeclaration, path: string, isPassed: boolean) => void} */
+  const addCall = ({ parameters, type }, path, isPassed) => {
+    const needed = parameters.filter((one) => !one.questionToken && !one.dotDotDotToken).length;
+    const least = Math.min(needed, fewest.get(path) ?? needed);
+    fewest.set(path, least);
+    for (let at = 0; at < parameters.length || slots.has(`${path}(${at + 1})`); at++) {
+      slots.set(`${path}(${at + 1})`, { parent: path, isRequired: at < least, isPassed });
+      addType(parameters[at]?.type, `${path}(${at + 1})`);
+    }
+    if (isPassed) addType(type, path);
+  };
+
+  /** @type {(node: ts.Node, parent: string, isOurs: boolean) => void} */
+  const addMember = (node, parent, isOurs) => {
+    const { name, questionToken, type } = /** @type {ts.PropertySignature} */ (node);
+    const path = [parent, name?.getText()].filter(Boolean).join('.');
+    if (name) slots.set(path, { parent, isRequired: !isOurs && !questionToken });
+    const call = type && !ts.isFunctionLike(node) ? type : node;
+    if (ts.isFunctionLike(call)) addCall(call, path, !isOurs);
+    else if (!isOurs) addType(type, path);
+  };
+
+  /** @type {(node: ts.Node | undefined, path: string) => void} */
+  const addType = (node, path) => {
+    if (node === undefined) return;
+    if (ts.isFunctionTypeNode(node)) addCall(node, path, true);
+    else if (ts.isTypeElement(node)) addMember(node, path, false);
+    else if (ts.isExpressionWithTypeArguments(node)) {
+      const bases = statements.filter(ts.isInterfaceDeclaration);
+      addType(
+        bases.find(({ name }) => name.text === node.expression.getText()),
+        path,
+      );
+    } else if (ts.isUnionTypeNode(node) && node.types.filter(hasFields).length > 1) {
+      // A program need not use a new variant. A variant is known by its tag, or by its place.
+      for (const [at, variant] of node.types.entries()) {
+        const own = `${path}<${/'.*?'/.exec(variant.getText()) ?? at + 1}>`;
+        slots.set(own, { parent: path, isRequired: false });
+        addType(variant, own);
+      }
+    } else ts.forEachChild(node, (child) => addType(child, path));
+  };
+
+  for (const node of statements) {
+    if (ts.isInterfaceDeclaration(node) || ts.isTypeAliasDeclaration(node)) {
+      slots.set(node.name.text, { parent: '', isRequired: false });
+      addType(node, node.name.text);
+    } else {
+      addMember(
+        ts.isVariableStatement(node) ? node.declarationList.declarations[0] : node,
+        '',
+        true,
+      );
+      if (!ts.isClassDeclaration(node)) continue;
+      for (const member of node.members) addMember(member, `${node.name?.text}`, true);
+    }
+  }
+  return slots;
+}
+
+/** @param {ts.Node} node */
+function hasFields(node) {
+  return node.getText().includes('{');
+}
+
+/**
+ * Turns the lines of `signaturesOf` back into declarations.
+ *
+ * @param {readonly string[]} lines
+ */
+function parse(lines) {
+  const shown = lines.filter((line) => !/ \/\/ internal$|^\w+ \{ private /.test(line));
+  const declarations = shown.map((line) => {
+    const [, name, kind, rest] = /^(\w+) (class|interface|type|function)\b(.*)/.exec(line) ?? [];
+    if (kind === undefined) return /^\w+:/.test(line) ? `const ${line};` : '';
+    if (kind === 'type' || kind === 'function') return `${kind} ${name}${rest}`;
+    const members = shown.filter((other) => other.startsWith(`${name} { `));
+    return `${kind} ${name}${rest} {${members.map((one) => one.slice(name.length + 2, -1)).join('')}}`;
+  });
+  return ts.createSourceFile('api.d.ts', declarations.join('\n'), ts.ScriptTarget.Latest, true)
+    .statements;
+}
