@@ -698,7 +698,8 @@ export class Client implements AsyncDisposable {
    *
    * With `timeoutMs`, workers take no more jobs, and the client waits up to that long until no
    * job runs, no call is pending and no lock is held. It accepts calls meanwhile, so that work of
-   * several steps can end. A further call of `close` can shorten the time.
+   * several steps can end. A further call of `close` can shorten the time. Release or abort a
+   * `campaign` first, or the client waits for the whole time.
    */
   close(options?: CloseOptions): Promise<void>;
   /** This form lets `close` be a listener, whatever the arguments of its event are. */

@@ -197,6 +197,16 @@ it('close lets a running job end, and starts no other', async () => {
   ]);
 });
 
+it('close waits for no watch, live map, idle worker or replicated machine', async () => {
+  const watched = all(client.watch({ prefix: 'idle/' }));
+  await client.live('idle/', utf8);
+  await client.queue('idle', json()).work(async () => {});
+  const copy = await client.replicate('idle', { apply: () => 0, snapshot: () => '', restore() {} });
+  await copy.submit(1);
+  await client.close({ timeoutMs: Number.POSITIVE_INFINITY });
+  expect(await watched).toEqual([]);
+});
+
 it.each([0, 20])('a further close shortens the wait to %d ms', async (timeoutMs) => {
   await client.lock('held');
   const waiting = client.lock('held');

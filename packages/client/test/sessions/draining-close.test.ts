@@ -67,3 +67,15 @@ it('close waits neither for an open session nor for the lock of a closed one', a
   await session.close();
   expect(await secondsToClose(client)).toBe(0);
 });
+
+it('close does not wait for a candidate that gives up, or for a leader that resigns', async () => {
+  const { client } = await startCoordinating();
+  const stopping = new AbortController();
+  const lead = await client.campaign('a', 'first');
+  const candidate = client.campaign('a', 'second', { signal: stopping.signal });
+  await world.sleep(1_000);
+  stopping.abort();
+  await expect(candidate).rejects.toMatchObject({ code: 'DLE_ABORTED' });
+  void lead.release();
+  expect(await secondsToClose(client)).toBe(0);
+});
