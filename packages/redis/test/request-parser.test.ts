@@ -91,3 +91,40 @@ test('a command that is too large is dropped, and the next one is found', () => 
   expect(parser.next()).toHaveProperty('isOversized', true);
   expect(parser.next()?.map(String)).toEqual(['PING']);
 });
+
+test('long words stay whole although the socket reuses each chunk that the parser copies', () => {
+  const lengths = fc.array(fc.oneof(fc.nat(20), fc.nat(300_000)), { minLength: 1, maxLength: 3 });
+  const commands = fc.array(lengths, { maxLength: 3 });
+  fc.assert(
+    fc.property(commands, fc.integer({ min: 1_000, max: 70_000 }), (shapes, size) => {
+      const sent = Buffer.concat(
+        shapes.map((shape) => encode(shape.map((length) => Buffer.alloc(length, `${length},`)))),
+      );
+      const parser = new RequestParser();
+      parser.isTrusted = true;
+      const found: Command[] = [];
+      for (let at = 0; at < sent.length; at += size) {
+        const [chunk, isLent] = [Buffer.from(sent.subarray(at, at + size)), parser.copiesChunk];
+        parser.push(chunk);
+        if (isLent) chunk.fill(0);
+        for (let words = parser.next(); words; words = parser.next()) found.push(words);
+      }
+      expect(Buffer.concat(found.map(encode)).equals(sent)).toBe(true);
+      expect([parser.position, parser.bytes]).toEqual([sent.length, 0]);
+    }),
+  );
+});
+
+test('a long word gets its memory only after a part has arrived, and can still be dropped', () => {
+  const sent = Buffer.concat([encode([Buffer.alloc(200_000)]), encode([Buffer.from('next')])]);
+  const parser = new RequestParser();
+  parser.isTrusted = true;
+  const [first, second, rest] = cut(sent, [1_000, 20_000]);
+  parser.push(first!);
+  expect([parser.next(), parser.copiesChunk]).toEqual([undefined, false]);
+  parser.push(second!);
+  expect([parser.next(), parser.copiesChunk]).toEqual([undefined, true]);
+  expect([parser.drop(), parser.copiesChunk, parser.bytes]).toEqual([true, false, 0]);
+  parser.push(rest!);
+  expect([parser.next()?.length, `${parser.next()}`]).toEqual([0, 'next']);
+});

@@ -207,6 +207,8 @@ export class Replica {
   ) {
     this.store = store;
     this.state = { read: (key) => store.getEntry(key) };
+    // Raft passes what it reads straight to the `Outbox` of a connection, which holds it.
+    store.log.entries.reuseMemory();
     this.log = new ReportingLog(store, (error) => options.damaged(error, 'log'));
     this.counts = new KeyCounts({ ...components, store, tally });
     const catchUp = new LogRetention({ ...components, store });

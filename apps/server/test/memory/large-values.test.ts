@@ -61,6 +61,14 @@ describe.runIf(nativeStatus().loaded && existsSync('/proc/self/maps'))('with the
     expect(maps()).toEqual([]);
   });
 
+  it('GET copies a large value straight into its reply', async () => {
+    const { redis } = await startNode();
+    const copies = vi.spyOn(MappedValue.prototype, 'subarray');
+    onTestFinished(() => copies.mockRestore());
+    expect(VALUE.equals((await redis.getBuffer('plain'))!)).toBe(true);
+    expect(copies).not.toHaveBeenCalled();
+  });
+
   it('a command copies only the part of a large value that it needs', async () => {
     const { redis } = await startNode();
     const copies = vi.spyOn(MappedValue.prototype, 'subarray');

@@ -1,4 +1,5 @@
 import { EMPTY_BYTES } from '@dle/common';
+import { takeLarge } from '@dle/common/internal';
 import type { MemoryAccount } from './shared-memory.js';
 
 /** The least size of the buffer for an incomplete body. */
@@ -14,11 +15,14 @@ const GROWTH = 32;
 export class BodyAssembler {
   readonly #length: number;
   readonly #memory: MemoryAccount | undefined;
+  readonly #isReusable: boolean;
   #bytes: Uint8Array = EMPTY_BYTES;
   #filled = 0;
   #isDropped = false;
 
-  constructor(length: number, memory: MemoryAccount | undefined) {
+  /** `isReusable`: the body may be in memory of `takeLarge`. */
+  constructor(length: number, memory: MemoryAccount | undefined, isReusable: boolean) {
+    this.#isReusable = isReusable;
     this.#length = length;
     this.#memory = memory;
   }
@@ -43,10 +47,7 @@ export class BodyAssembler {
     return this.#filled === this.#length;
   }
 
-  /**
-   * Returns the complete body in a buffer of exactly its size. Returns undefined if the body was
-   * dropped. The caller owns the buffer.
-   */
+  /** Returns the complete body, or undefined if it was dropped. The caller owns its buffer. */
   finish(): Uint8Array | undefined {
     const body = this.#isDropped ? undefined : this.#bytes;
     this.drop();
@@ -64,7 +65,8 @@ export class BodyAssembler {
   #makeRoom(needed: number): void {
     if (needed <= this.#bytes.length) return;
     const room = Math.max(LEAST_BYTES, needed * GROWTH);
-    const larger = allocate(Math.min(room, this.#length));
+    const reused = this.#isReusable && room >= this.#length ? takeLarge(this.#length) : undefined;
+    const larger = reused ?? allocate(Math.min(room, this.#length));
     larger.set(this.#bytes.subarray(0, this.#filled));
     this.#bytes = larger;
   }

@@ -125,7 +125,12 @@ export class FrameParser {
         this.#checkBody(bodyLength);
         return true;
       }
-      this.#assembler = new BodyAssembler(bodyLength, this.#memory);
+      // Log entries arrive in messages.
+      this.#assembler = new BodyAssembler(
+        bodyLength,
+        this.#memory,
+        this.kind === FrameKind.message,
+      );
     }
     this.#position += this.#assembler.take(this.#unread(), 0);
     if (!this.#assembler.isWhole) return this.#releaseChunk();

@@ -1,5 +1,5 @@
 import { type Clock, crc32, DleError, isBytes } from '@dle/common';
-import { crc32Between, TurnTask } from '@dle/common/internal';
+import { crc32Between, holdLarge, releaseLarge, TurnTask } from '@dle/common/internal';
 import type { Socket } from '../sockets/sockets.js';
 import { type EncodedControl, encodeControl } from './control.js';
 import {
@@ -230,6 +230,7 @@ export class Outbox {
       this.#used += part.length;
     } else {
       this.#takeWritten();
+      holdLarge(part);
       this.#parts.push(part);
     }
   }
@@ -322,6 +323,7 @@ export class Outbox {
       done: () => {
         this.#writing = false;
         for (const buffer of buffers) releaseBuffer(buffer);
+        for (const part of parts) releaseLarge(part);
         this.#flush();
       },
     });

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import { concatBytes, silentLogger } from '@dle/common';
-import { FaultLog } from '@dle/common/internal';
+import { FaultLog, releaseLarge, takeLarge } from '@dle/common/internal';
 import { ManualClock } from '@dle/common/testing';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
@@ -293,4 +293,25 @@ test('the socket is ended after all queued frames were sent', async () => {
   expect(socket.ended).toBe(false);
   expect(await drain()).toEqual(['a', 'b']);
   expect(socket.ended).toBe(true);
+});
+
+test('a large buffer is reused only when the slowest socket has taken it', async () => {
+  const [quick, slow] = [world(), world()];
+  const bytes = takeLarge(200_000)!.fill(65);
+  for (const { outbox } of [quick, slow, slow]) outbox.put(FrameKind.message, 0, undefined, bytes);
+  releaseLarge(bytes);
+  await quick.drain();
+  slow.socket.take();
+  takeLarge(200_000)!.fill(66);
+  expect((await slow.drain()).map((body) => /^A+$/.test(body))).toEqual([true, true]);
+  expect(takeLarge(200_000)!.buffer === bytes.buffer).toBe(true);
+});
+
+test('a large buffer is not reused if its connection ends during the write', () => {
+  const { outbox } = world();
+  const bytes = takeLarge(200_000)!;
+  outbox.put(FrameKind.message, 0, undefined, bytes);
+  outbox.discard();
+  releaseLarge(bytes);
+  expect(takeLarge(200_000)!.buffer === bytes.buffer).toBe(false);
 });

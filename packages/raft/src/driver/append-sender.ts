@@ -1,4 +1,5 @@
 import { DleError, type Logger } from '@dle/common';
+import { keepLarge } from '@dle/common/internal';
 import type { AppendRequest, NodeId } from '../core/types.js';
 import type { LogPort, Proposal, Transport } from './ports.js';
 
@@ -37,7 +38,12 @@ export class AppendSender {
     if (previous !== undefined) {
       this.#sendLater(
         message,
-        previous.then(() => this.#read(message)),
+        previous.then(() => {
+          const entries = this.#read(message);
+          // The log could reuse their memory before the next callback sends them.
+          if (entries !== undefined && !(entries instanceof Promise)) keepLarge(entries);
+          return entries;
+        }),
       );
       return;
     }

@@ -1,4 +1,5 @@
 import { assert, DleError, EMPTY_BYTES, isDleError, toBytes } from '@dle/common';
+import { takeLarge } from '@dle/common/internal';
 import type { Floor, WriteNeed } from '@dle/storage';
 import { EntryBatch, EntryBatchBuilder, type Log, Namespace } from '@dle/storage/internal';
 import { isJoint, isValidConfiguration } from '../core/configuration.js';
@@ -156,7 +157,7 @@ export class RaftLog implements LogPort<LogProposal> {
   appendProposed(proposals: readonly LogProposal[], firstIndex: number, term: number): number {
     if (proposals[0] instanceof GroupProposal) return this.#appendGroup(proposals[0], term);
     const bytes = proposals.reduce((sum, proposal) => sum + proposal.bytes, 0);
-    const builder = new EntryBatchBuilder(firstIndex, term, bytes);
+    const builder = new EntryBatchBuilder(firstIndex, term, takeLarge(bytes) ?? bytes);
     for (const proposal of proposals) {
       proposal.write(builder);
       builder.endEntry();

@@ -1,4 +1,5 @@
 import { silentLogger } from '@dle/common';
+import { releaseLarge, takeLarge } from '@dle/common/internal';
 import { describe, expect, it } from 'vitest';
 import type { AppendRequest } from '../../src/core/types.js';
 import { AppendSender } from '../../src/driver/append-sender.js';
@@ -50,7 +51,7 @@ describe('AppendSender', () => {
     const depose = () => {
       current = false;
     };
-    return { sender, fetches, failures, errors, sent, depose };
+    return { sender, log, fetches, failures, errors, sent, depose };
   }
 
   const settle = () => new Promise((resolve) => setImmediate(resolve));
@@ -63,6 +64,23 @@ describe('AppendSender', () => {
       [20, 21],
       [21, undefined],
     ]);
+  });
+
+  it('keeps the memory of a delayed request from being reused before it is sent', async () => {
+    const { sender, log, sent, fetches } = setUp();
+    sender.send(request(5, 6));
+    sender.send(request(20, 21));
+    log.read = (from) => {
+      const bytes = takeLarge(100_000)!.fill(from);
+      queueMicrotask(() => {
+        releaseLarge(bytes);
+        takeLarge(100_000)!.fill(0);
+      });
+      return bytes;
+    };
+    fetches[0]!();
+    await settle();
+    expect(sent.at(-1)).toEqual([20, 21]);
   });
 
   it('keeps the order while entries are read from disk', async () => {

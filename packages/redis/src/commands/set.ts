@@ -1,8 +1,10 @@
 import type { Command } from '../backend.js';
 import type { Keyspace, StoredString } from '../keyspace.js';
 import { BAD_SYNTAX } from '../protocol/errors.js';
-import type { Receiver, Replied } from '../protocol/receiver.js';
+import { REPLIED, type Receiver, type Replied } from '../protocol/receiver.js';
+import { RespWriter } from '../protocol/resp-writer.js';
 import { isWord } from '../protocol/words.js';
+import { UnreadString } from '../strings/unread-string.js';
 import { findString } from './access.js';
 import { findUnit, positiveExpiryOf, putUntil, type TimeUnit } from './expiry.js';
 import { bytesOf, hasValue } from './string-content.js';
@@ -54,7 +56,11 @@ export function set(words: Command, keyspace: Keyspace, to: Receiver): Replied {
 
 /** Replies with the value of a key, or with null. */
 export function giveValue(to: Receiver, stored: StoredString | undefined): Replied {
-  return stored === undefined ? to.null() : to.bytes(bytesOf(stored));
+  if (stored === undefined) return to.null();
+  if (!(stored instanceof UnreadString && to instanceof RespWriter))
+    return to.bytes(bytesOf(stored));
+  stored.copyTo(to.roomForBytes(stored.length));
+  return REPLIED;
 }
 
 function isAllowed(

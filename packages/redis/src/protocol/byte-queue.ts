@@ -4,6 +4,11 @@ import { StoredBytes } from '@dle/common';
 const CHUNK_OVERHEAD = 256;
 /** Small chunks are joined up to this size. */
 const MIN_JOINED = 64 * 1024;
+/**
+ * A long word gets its memory when this share of it has arrived. A client that announces much and
+ * sends little then uses little memory.
+ */
+const ARRIVED_SHARE = 1 / 16;
 const EMPTY = Buffer.alloc(0);
 const NO_MEMORY = EMPTY.buffer;
 
@@ -24,6 +29,13 @@ export class ByteQueue {
   #chunks: Buffer[] = [];
   /** The total length of `#chunks`. */
   #later = 0;
+  /** The memory for a long word that is still arriving. `buffer` is its filled part. */
+  #word: Buffer | undefined;
+
+  /** Whether `push` copies the next chunk, so that the caller may reuse its memory. */
+  get copiesChunk(): boolean {
+    return this.#word !== undefined;
+  }
 
   get length(): number {
     return this.buffer.length - this.at + this.#later;
@@ -48,7 +60,9 @@ export class ByteQueue {
   }
 
   push(chunk: Buffer): void {
-    if (this.at === this.buffer.length && this.#later === 0) {
+    if (this.#word !== undefined) {
+      this.#fill(this.#word, chunk);
+    } else if (this.at === this.buffer.length && this.#later === 0) {
       this.#use(chunk);
     } else {
       this.#chunks.push(chunk);
@@ -57,9 +71,21 @@ export class ByteQueue {
   }
 
   /**
-   * Whether the next `count` bytes have arrived. If so, they are in `buffer`. Chunks are copied only
-   * then, so a long word that arrives in many chunks is copied once.
+   * Announces that the next `count` bytes, which have not all arrived, will be taken together. If
+   * they are many, further chunks go straight to their final place.
    */
+  expect(count: number): void {
+    if (this.#word !== undefined || count < MIN_JOINED) return;
+    if (this.length < count * ARRIVED_SHARE) return;
+    const word = Buffer.allocUnsafeSlow(count);
+    let filled = this.buffer.copy(word, 0, this.at);
+    for (const chunk of this.#chunks.splice(0)) filled += chunk.copy(word, filled);
+    this.#later = 0;
+    this.#use(word.subarray(0, filled));
+    this.#word = word;
+  }
+
+  /** Whether the next `count` bytes have arrived. If so, they are in `buffer`. */
   has(count: number): boolean {
     if (this.buffer.length - this.at >= count) return true;
     if (this.length < count) return false;
@@ -78,6 +104,7 @@ export class ByteQueue {
 
   /** Drops the next `count` bytes. Returns how many of them have not arrived yet. */
   drop(count: number): number {
+    this.#word = undefined;
     let rest = count;
     for (;;) {
       const dropped = Math.min(rest, this.buffer.length - this.at);
@@ -95,6 +122,16 @@ export class ByteQueue {
     const view = new StoredBytes(this.#memory, this.#start + this.at, count);
     this.at += count;
     return view;
+  }
+
+  #fill(word: Buffer, chunk: Buffer): void {
+    const taken = chunk.copy(word, this.buffer.length);
+    this.buffer = word.subarray(0, this.buffer.length + taken);
+    if (this.buffer.length === word.length) this.#word = undefined;
+    if (taken === chunk.length) return;
+    const rest = Buffer.allocUnsafeSlow(chunk.length - taken);
+    chunk.copy(rest, 0, taken);
+    this.push(rest);
   }
 
   /** Switches to `buffer`, which begins with the next unread byte. */

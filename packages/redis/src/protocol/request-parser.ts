@@ -113,6 +113,11 @@ export class RequestParser {
     return true;
   }
 
+  /** See `ByteQueue.copiesChunk`. */
+  get copiesChunk(): boolean {
+    return this.#input.copiesChunk;
+  }
+
   push(chunk: Buffer): void {
     this.#input.push(chunk);
   }
@@ -182,7 +187,10 @@ export class RequestParser {
       this.#unwanted = input.drop(this.#unwanted);
       if (this.#unwanted > 0) return false;
     } else {
-      if (!input.has(length + 2)) return false;
+      if (!input.has(length + 2)) {
+        input.expect(length + 2);
+        return false;
+      }
       this.#words.push(input.take(length));
       input.at += 2;
     }

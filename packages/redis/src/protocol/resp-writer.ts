@@ -149,6 +149,18 @@ export class RespWriter implements Receiver {
     return REPLIED;
   }
 
+  /** Writes a string that the caller copies straight into the returned part of the reply. */
+  roomForBytes(length: number): Uint8Array {
+    const size = digitsOf(length) + length + 5;
+    if (!this.#isSliced) checkReplyLength(this.length + size);
+    this.#countItem();
+    this.#makeRoom(size);
+    const at = writeLine(this.#buffer, this.#end, DOLLAR, length);
+    this.#end = at + length;
+    this.#endLine();
+    return this.#buffer.subarray(at, at + length);
+  }
+
   verbatim(text: string, format: string): Replied {
     if (this.protocol === 2) return this.text(text);
     return this.#line(`=${text.length + 4}\r\n${format}:`, text);

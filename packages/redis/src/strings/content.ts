@@ -3,6 +3,8 @@ export const MAX_STRING_BYTES: number = 512 * 1024 * 1024;
 
 /** A `Uint8Array`, or stored bytes of which `subarray` fetches only the range that is asked for. */
 export interface Ranges {
+  /** Fills `target` with the bytes from `start` on, where `subarray` would make a copy. */
+  copyTo?(target: Uint8Array, start: number): void;
   readonly length: number;
   subarray(start: number, end: number): Uint8Array;
 }

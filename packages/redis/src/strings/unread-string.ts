@@ -22,6 +22,12 @@ export class UnreadString implements Content {
     return this.#value;
   }
 
+  /** Copies the string into `target`, which has its length. */
+  copyTo(target: Uint8Array): void {
+    if (this.#value === undefined && this.#ranges.copyTo) this.#ranges.copyTo(target, 0);
+    else target.set(this.value);
+  }
+
   byteAt(offset: number): number {
     return this.read(offset, offset + 1)[0] ?? 0;
   }

@@ -268,7 +268,7 @@ export class ColdReads {
     let wanted: Map<Position, boolean> | undefined;
     let firstCold = 0;
     let last = to;
-    entries.visit(from, to, (batch, first, final) => {
+    entries.lend(from, to, (batch, first, final) => {
       if (first > last) return;
       const { bytes } = batch;
       const end = batch.offsetAt(final + 1);

@@ -34,7 +34,10 @@ import { SPLIT } from '../native/lookup.js';
  */
 export type OnFound = (index: number, isCertain: boolean) => void;
 
-/** Called for each record that adds or removes a key. It must neither throw nor use the store. */
+/**
+ * Called for each record that adds or removes a key. It must not throw, use the store, or keep the
+ * bytes of the record.
+ */
 export type OnCounted = (record: RecordView, by: 1 | -1) => void;
 
 /** Counts the keys of a replicated store while it opens, which saves a pass over them. */
@@ -147,7 +150,7 @@ export class KeyApplier {
     if (index <= this.#appliedIndex) return;
     // No batch may have entries on both sides of `loadedIndex`.
     if (index > this.loadedIndex) this.applyUpTo(entries, this.loadedIndex);
-    entries.visit(this.#appliedIndex + 1, index, (batch, from, to) => {
+    entries.lend(this.#appliedIndex + 1, index, (batch, from, to) => {
       this.apply(entries, batch.slice(from, to), onFound, onCounted);
     });
   }

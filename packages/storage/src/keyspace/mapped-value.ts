@@ -33,11 +33,17 @@ export class MappedValue {
 
   /** Returns a copy of a range. As with a `Uint8Array`, the range ends with the value. */
   subarray(start: number = 0, end: number = this.length): StoredBytes {
-    assert(this.isMapped, 'a value is read after its memory map was removed');
     const length = Math.min(end, this.length) - start;
     if (length <= 0) return new StoredBytes(0);
     const copy = new StoredBytes(Buffer.allocUnsafeSlow(length).buffer, 0, length);
-    this.#native.lookup.copy(this.#slot, this.#offset + start, copy);
+    this.copyTo(copy, start);
     return copy;
+  }
+
+  /** Fills `target` with the bytes from `start` on. */
+  copyTo(target: Uint8Array, start: number): void {
+    assert(this.isMapped, 'a value is read after its memory map was removed');
+    assert(start + target.length <= this.length, 'the range ends behind the value');
+    this.#native.lookup.copy(this.#slot, this.#offset + start, target);
   }
 }

@@ -1,4 +1,5 @@
 import { DleError } from '@dle/common';
+import { keepLarge } from '@dle/common/internal';
 import { DeadExtents } from './dead-extents.js';
 import { EntryBatch } from './entry-batch.js';
 import { EntryTable } from './entry-table.js';
@@ -70,6 +71,15 @@ export class LogEntries {
   /** Returns the offset of the first record of the entry at `index` in its segment. */
   offsetAt(index: number): number {
     return this.#table.offsetAt(index);
+  }
+
+  /**
+   * Makes the log the owner of appended memory from `takeLarge`, which it releases when the entries
+   * are written and leave the cache. Whoever appends must not use that memory again. A synchronous
+   * result of `read` then needs `holdLarge` or `keepLarge` to outlast the current call.
+   */
+  reuseMemory(): void {
+    this.#cache.reusesMemory = true;
   }
 
   /** Whether the entries from `index` on can be read without their files. */
@@ -162,6 +172,18 @@ export class LogEntries {
     to: number,
     visitor: (batch: EntryBatch, from: number, to: number) => void,
   ): void {
+    this.lend(from, to, (batch, first, last) => {
+      keepLarge(batch.bytes);
+      visitor(batch, first, last);
+    });
+  }
+
+  /** Does the same as `visit` for a visitor that keeps no view of the bytes after its return. */
+  lend(
+    from: number,
+    to: number,
+    visitor: (batch: EntryBatch, from: number, to: number) => void,
+  ): void {
     this.#checkRange(from, to, this.firstIndex);
     for (let index = from; index <= to; ) {
       const batch = this.#cache.batchOf(index) ?? this.#reader.readSync(index, to);
@@ -177,6 +199,7 @@ export class LogEntries {
     this.#checkRange(index, index, this.firstIndex);
     const batch = this.#cache.batchOf(index);
     if (batch === undefined) return this.#reader.readRecord(place);
+    keepLarge(batch.bytes);
     const record = new RecordView(batch.entryBytes(index));
     record.moveTo(place.offset);
     return record;
@@ -188,6 +211,7 @@ export class LogEntries {
     if (from >= cached) return this.#cache.read(from, to);
     if (to < cached) return this.#readFiles(from, to);
     const tail = this.#cache.read(cached, to);
+    keepLarge(tail.bytes);
     return this.#readFiles(from, cached - 1).then((head) => EntryBatch.join([head, tail]));
   }
 

@@ -1,3 +1,4 @@
+import { releaseLarge } from '@dle/common/internal';
 import { EntryBatch } from './entry-batch.js';
 
 /**
@@ -22,6 +23,8 @@ const UNAPPLIED_FACTOR = 8;
  * entries that are not written to the files yet.
  */
 export class TailCache {
+  /** See `LogEntries.reuseMemory`. */
+  reusesMemory = false;
   readonly #maxBytes: number;
   /**
    * The batches in order. Only those from `#first` on are valid, so that dropping the oldest rarely
@@ -61,7 +64,7 @@ export class TailCache {
     while (this.#bytes > this.#maxBytes) {
       const isApplied = this.#batches[this.#first]!.lastIndex <= appliedIndex;
       if (!isApplied && this.#bytes <= this.#maxBytes * UNAPPLIED_FACTOR) return;
-      this.#dropOldest();
+      this.#dropWritten();
     }
   }
 
@@ -78,7 +81,7 @@ export class TailCache {
     for (;;) {
       const isRecent = this.#batches.length - this.#first <= RECENT_BATCHES;
       if (isRecent || this.#batches[this.#first]!.lastIndex > index) return;
-      this.#dropOldest();
+      this.#dropWritten();
     }
   }
 
@@ -95,6 +98,13 @@ export class TailCache {
       parts.push(batch.slice(Math.max(from, batch.firstIndex), Math.min(to, batch.lastIndex)));
       if (batch.lastIndex >= to) return EntryBatch.join(parts);
     }
+  }
+
+  #dropWritten(): void {
+    const { bytes, opaqueIndexes } = this.#batches[this.#first]!;
+    // Raft may keep parts of its own records.
+    if (this.reusesMemory && opaqueIndexes.length === 0) releaseLarge(bytes);
+    this.#dropOldest();
   }
 
   #dropOldest(): void {

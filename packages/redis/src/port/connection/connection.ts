@@ -102,6 +102,10 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
     this.#end = new ConnectionEnd(socket, output, clock);
     socket.on('data', (chunk) => this.#receive(chunk as Buffer));
     socket.lend?.((bytes, length) => {
+      if (this.#reader.parser.copiesChunk) {
+        this.#receive(Buffer.from(bytes.buffer, bytes.byteOffset, length));
+        return;
+      }
       // A pooled chunk keeps its whole pool in memory, so a connection holds at most one such
       // chunk. From Node 24 on, a pool has 64 KiB.
       const isPooled = this.memory.bytes === 0 && length < NEGLIGIBLE_BYTES;
