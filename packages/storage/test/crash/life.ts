@@ -129,7 +129,7 @@ export class Life {
     const { hasClear } = before;
     const losesDirectory = this.#world.workload.compacts === 'by itself' ? 0.15 : 0.03;
     if (dice.chance(losesDirectory)) this.#loseDirectory(before);
-    const components = { vfs: disk, clock: time, random: storeRandom };
+    const components = { vfs: disk, clock: time.ofProcess, random: storeRandom };
     try {
       const opening = LogStore.open(DIRECTORY, options, components);
       const store = await this.#turns.outcomeOf(opening, 'open');

@@ -106,5 +106,5 @@ function namesOf(lost: readonly Loss[]): Set<string> {
 }
 
 function componentsOf({ disk, time, storeRandom }: World) {
-  return { vfs: disk, clock: time, random: storeRandom };
+  return { vfs: disk, clock: time.ofProcess, random: storeRandom };
 }

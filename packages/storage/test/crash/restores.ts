@@ -34,7 +34,7 @@ export class Restores {
     if (goesOn) coverage.count('restore continued');
     this.#world.restored = backup.possible;
     this.#faults.planEndInRestore(30);
-    const restoring = LogStore.restore(BACKUP, RESTORED, {}, { vfs: disk, clock: time });
+    const restoring = LogStore.restore(BACKUP, RESTORED, {}, { vfs: disk, clock: time.ofProcess });
     try {
       await this.#turns.outcomeOf(restoring, 'restore');
     } catch (thrown) {
@@ -67,7 +67,7 @@ export class Restores {
 
   async #compare(directory: string, possible: readonly Model[]): Promise<void> {
     const { disk, time, storeRandom, history } = this.#world;
-    const components = { vfs: disk, clock: time, random: storeRandom };
+    const components = { vfs: disk, clock: time.ofProcess, random: storeRandom };
     const options = { compaction: { automatic: false } };
     const opening = LogStore.open(directory, options, components);
     const store = await this.#turns.outcomeOf(opening, `open ${directory}`);

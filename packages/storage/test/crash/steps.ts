@@ -326,7 +326,7 @@ export class Steps {
   /** Opens the store again, which must fail because the directory is locked. */
   async #openAgain(): Promise<void> {
     const { disk, time, storeRandom, history, coverage } = this.#world;
-    const components = { vfs: disk, clock: time, random: storeRandom };
+    const components = { vfs: disk, clock: time.ofProcess, random: storeRandom };
     history.add('open it a second time');
     const opening = LogStore.open(DIRECTORY, {}, components).then(
       () => new Broken('the store was opened twice at once'),

@@ -11,6 +11,8 @@ interface Timer {
  * event loop, which makes thousands of crashes per second possible.
  */
 export class VirtualTime implements Clock {
+  /** Each process gets another object, because `TurnTask` keeps its waiting tasks by clock. */
+  ofProcess: Clock = this.#newClock();
   #now = 0;
   #deferred: (() => void)[] = [];
   readonly #timers = new Set<Timer>();
@@ -62,6 +64,15 @@ export class VirtualTime implements Clock {
   forget(): void {
     this.#deferred = [];
     this.#timers.clear();
+    this.ofProcess = this.#newClock();
+  }
+
+  #newClock(): Clock {
+    return {
+      now: () => this.now(),
+      setTimer: (callback, delayMs) => this.setTimer(callback, delayMs),
+      defer: (callback) => this.defer(callback),
+    };
   }
 }
 
