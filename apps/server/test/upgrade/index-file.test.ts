@@ -7,7 +7,9 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { buildCommit } from '@dle/harness';
 import { LogStore } from '@dle/storage';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { MixedCluster, START_TIMEOUT_MS } from './mixed-cluster.js';
+import { untilKnown } from './unknown-outcome.js';
 
 /** The index of so many keys has more than one slab. */
 const KEYS = 450_000;
@@ -79,4 +81,32 @@ it('0.5.0 can write, compact and check a store between two opens', {
   await run(old, ['compact']);
   await expectValues({ k2: 'old', k3: 'old' });
   expect(await header()).not.toBe(saved);
+});
+
+it('a node of 0.5.0 can write and install a snapshot beside a saved index', {
+  timeout: 2 * TIMEOUT_MS,
+}, async () => {
+  const mixed = await MixedCluster.start({ release: 'cbb4cdc', segmentSize: '1MB' });
+  onTestFinished(() => mixed.destroy());
+  const { client, cluster } = mixed;
+  const keys = Array.from({ length: 101_000 }, (_, at) => `k${at}`);
+  const putFrom = (first: number, value: string) =>
+    Promise.all(
+      keys.slice(first, first + 1_000).map((key) => untilKnown(() => client.put(key, value))),
+    );
+  for (let first = 0; first < keys.length; first += 1_000) await putFrom(first, 'first');
+  await mixed.restart(3, 'new');
+  for (const way of ['log', 'snapshot']) {
+    await mixed.restart(3, 'old', () => readFile(join(cluster.dataDir, 'node-3/key-index')));
+    if (way === 'snapshot') await mixed.replenish(3, 'old', 1);
+    await putFrom(0, way);
+    await mixed.restart(3, 'new');
+    await cluster.converged(START_TIMEOUT_MS);
+    await using local = cluster.client([cluster.server(3).address]);
+    const values = await local.getMany(keys.slice(500, 1_500), { level: 'stale' });
+    expect(values.map((entry) => `${entry?.value}`)).toEqual([
+      ...Array(500).fill(way),
+      ...Array(500).fill('first'),
+    ]);
+  }
 });

@@ -16,6 +16,7 @@ interface MixedOptions {
   readonly release?: ReleaseName;
   /** A member that misses more than this needs a snapshot. */
   readonly keptLog?: string;
+  readonly segmentSize?: string;
   readonly redis?: boolean;
 }
 
@@ -34,7 +35,12 @@ export class MixedCluster {
   static async start(options: MixedOptions = {}): Promise<MixedCluster> {
     const { release = OLDEST_PEER_RELEASE, keptLog = '64KB', redis = false } = options;
     const old = await loadRelease(release);
-    const flags = ['--segment-size', '64KB', '--log-retention-bytes', keptLog];
+    const flags = [
+      '--segment-size',
+      options.segmentSize ?? '64KB',
+      '--log-retention-bytes',
+      keptLog,
+    ];
     const cluster = await ProcessCluster.create({ flags, redis });
     const certificates = new Certificates(cluster.dataDir);
     certificates.authority();

@@ -50,6 +50,7 @@ export const SCENARIOS: Readonly<Record<ScenarioFault, Scenario>> = {
  *    before any entry of its new term arrives.
  * 4. The second one, whose last entry has a higher term, replaces them. A node that took them for
  *    committed is wrong.
+ * 5. The first one restarts just after it has replaced them too, and must replay the replacement.
  */
 function* overwriteEntries({ cluster }: FaultContext): ScenarioSteps {
   const { links } = cluster.network;
@@ -82,6 +83,13 @@ function* overwriteEntries({ cluster }: FaultContext): ScenarioSteps {
     yield pauseOf(cluster.timeouts(0.7));
     keepTogether(cluster, [second, ...majority]);
     yield until(() => leadsAfter(second, later), electionMs(cluster));
+    links.heal();
+    const newest = cluster.invariants.commit;
+    yield until(() => (logOf(first)?.entries.commit ?? 0) > newest, electionMs(cluster));
+    if (first.isRunning) {
+      first.kill();
+      cluster.startLater(first);
+    }
     return true;
   } finally {
     links.heal();
