@@ -376,6 +376,8 @@ const IGNORED = [
   ...['VirtualSocket.#writing', 'Redis.#waiting'],
   // Caches with a fixed size, which these rounds do not fill.
   ...['BoundedCache', 'RecentDeletes'],
+  // The lists of free buffers have fixed sizes too. The bursts of `settle` slowly fill them.
+  'system / Context.free',
 ];
 /** A node remembers 65,536 cursors. A round leaves two, and a copy of each. */
 const ALLOWED = { 'Positions.#cursors': 4 * 24, 'Positions.#positions': 4 * 64 };
