@@ -47,6 +47,7 @@ test.each(['pairs(t)', 'function(t, key) return next(t, key) end, t'])(
 );
 
 test.each([
+  ['local t = {n = 5} t = {1, 2, t.n} for k in t do end', '1: attempt to call a table value'],
   ['local t = {}\nreturn t.a.b', "2: attempt to index field 'a' (a nil value)"],
   ['local s return 1 + s', "1: attempt to perform arithmetic on local 's' (a nil value)"],
   ['local t = {} t:go()', "1: attempt to call method 'go' (a nil value)"],

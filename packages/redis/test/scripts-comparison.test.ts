@@ -14,13 +14,15 @@ import { randomTableProgram } from './random-lua-tables.js';
 /** `DLE_REDIS_SEED` repeats one seed. `DLE_TEST_EFFORT` multiplies their number. */
 const seed = process.env.DLE_REDIS_SEED;
 const seeds = seed === undefined ? testSeeds(rounds(6), 0) : [Number(seed)];
+/** With this seed, Redis blames the wrong variable for the iterator of a loop. */
+const WRONG_NAME_SEED = 530_501_003;
 
 test.skipIf(!hasRedis())('random scripts get the same replies (needs redis-server)', async () => {
   const redis = await startRedis();
   onTestFinished(() => redis.stop());
   const memory = await startMemoryServer();
   onTestFinished(() => memory.close());
-  for (const seed of seeds) {
+  for (const seed of [...seeds, WRONG_NAME_SEED]) {
     const scenario = randomScripts(seed, 100, hasRedis('7.0'));
     const difference = await compareServers(redis, memory.backend.own, scenario);
     expect(difference, `DLE_REDIS_SEED=${seed}`).toBeUndefined();

@@ -4,6 +4,9 @@ import { libraryCall, many, number, text } from './random-lua-calls.js';
 /**
  * The start of each program. `log` records values without what Lua leaves unspecified: addresses,
  * the order of keys, and the signs of NaN and zero. `meta` is a table with all metamethods.
+ *
+ * If a `for` loop cannot call its iterator, Lua 5.1 blames any variable that an earlier statement
+ * has left in a register. Only such loops call a userdata value, so `try` drops the name there.
  */
 const PRELUDE = `local out = {}
 local function show(v, depth)
@@ -19,7 +22,7 @@ local function show(v, depth)
   return '{' .. table.concat(parts, ',') .. '}'
 end
 local function log(...) out[#out + 1] = select('#', ...) .. show({...}, 0):sub(1, 400) end
-local function try(f) local ok, e = pcall(f) if not ok then log(e) end end
+local function try(f) local ok, e = pcall(f) if not ok then log((e:gsub("call %a+ '%S+' %((a userdata value)%)", 'call %1'))) end end
 local function all(f) local t = {} for a, b in f do t[#t + 1] = {a, b} end return t end
 local function after(f, t, ...) return t, f(t, ...) end
 local function plain(v) return (v ~= v or v == 0) and 1 or v end
@@ -108,7 +111,7 @@ class Writer {
       [
         nested,
         () =>
-          `for ${first}, ${second} in ${dice.pick(['ipairs({4, 5})', 'next, {6, 7}', 'true'])} do\n` +
+          `for ${first}, ${second} in ${dice.pick(['ipairs({4, 5})', 'next, {6, 7}', 'cjson.null'])} do\n` +
           `${this.#block([first, second], leave)} end`,
       ],
       [nested, () => `${count} while ${n} < 2 do ${n} = ${n} + 1 ${this.#block([], leave)} end`],
