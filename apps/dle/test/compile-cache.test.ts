@@ -10,6 +10,7 @@ import { freePorts } from '@dle/server/testing';
 import { beforeEach, expect, it } from 'vitest';
 
 const PROGRAM = join(import.meta.dirname, '../bin/dle-server.js');
+const UNBUNDLED = join(import.meta.dirname, '../../server/bin/dle-server.js');
 const HAS_CACHE = 'flushCompileCache' in Module;
 let place: string;
 let cache: string;
@@ -21,21 +22,26 @@ beforeEach(() => {
 });
 
 /** Kills a node as soon as it is ready. Returns whether its code came from the cache. */
-async function startAndKill(variables = {}): Promise<boolean> {
+async function startAndKill(variables = {}, program = PROGRAM): Promise<boolean> {
   const [port] = await freePorts(1);
   const flags = ['--port', `${port}`, '--data-dir', join(place, `data-${port}`)];
-  const node = spawn(process.execPath, [PROGRAM, ...flags], {
+  const node = spawn(process.execPath, [program, ...flags], {
     env: { TMPDIR: place, NODE_DEBUG_NATIVE: 'COMPILE_CACHE', ...variables },
     stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
   });
   node.on('message', () => node.kill('SIGKILL'));
   const [output, [, signal]] = await Promise.all([node.stderr!.toArray(), once(node, 'exit')]);
   expect(signal).toBe('SIGKILL');
-  return /server\.part\.js was accepted/.test(output.join(''));
+  return /(server\.part|cli.program)\.js was accepted/.test(output.join(''));
 }
 
 it('a killed node leaves a compile cache for the next start', async () => {
   expect([await startAndKill(), await startAndKill()]).toEqual([false, HAS_CACHE]);
+});
+
+it('so does the program of @dle/server', async () => {
+  await startAndKill({}, UNBUNDLED);
+  expect(await startAndKill({}, UNBUNDLED)).toBe(HAS_CACHE);
 });
 
 it('NODE_COMPILE_CACHE names the folder, and a damaged cache is written again', async () => {

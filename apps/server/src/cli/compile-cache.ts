@@ -20,7 +20,7 @@ export async function withCompileCache<Loaded>(load: () => Promise<Loaded>): Pro
 
 /**
  * Returns a folder that only this user can write to, if there can be one. Node's default folder
- * belongs to the first user of the machine who needs it, and the server would run what is in it.
+ * can belong to another user of the machine, and the server would run what is in it.
  */
 function privateFolder(): string | undefined {
   // Windows has no user ids, but a temporary directory for each user.
