@@ -32,6 +32,8 @@ export class LatestState {
   readonly #pending = new PendingWrites();
   /** All entries up to this index are applied, or in `#pending`. */
   #index = 0;
+  /** The last index of the latest atomic entry group that was skipped. */
+  #groupEnd = 0;
   readonly #firstKeys: FirstKeys;
   /** `#deletes` covers the entries after this index. Undefined until the log has been read. */
   #deletesAfter: number | undefined;
@@ -106,6 +108,12 @@ export class LatestState {
    */
   skipGroup(): void {
     this.#firstKeys.clear();
+    this.#groupEnd = this.#store.log.lastIndex;
+  }
+
+  /** Whether a group that was skipped is not applied yet. */
+  get lacksGroup(): boolean {
+    return this.#groupEnd > this.#store.appliedIndex;
   }
 
   /** To be called when more entries have been applied. The store contains their records. */
@@ -133,6 +141,7 @@ export class LatestState {
     this.#deletes = undefined;
     this.#deletesAfter = undefined;
     this.#index = 0;
+    this.#groupEnd = 0;
   }
 
   /** Returns the value of `key` and the index of its entry. @throws DleError `DLE_CORRUPT` */

@@ -207,6 +207,7 @@ export class WriteQueue {
   #nextBatch(): Batch {
     const { raft, state } = this.#components;
     assert(state.lastIndex === raft.core.lastIndex, 'a batch builds on the whole log');
+    assert(!state.lacksGroup, 'a batch waits until an atomic entry group is applied');
     // On a full disk, each write gets its own batch. Deletes are then accepted while puts are
     // refused.
     const isAlone = raft.refusal !== undefined || raft.core.isClusterFull;

@@ -75,7 +75,7 @@ export class LogEntries {
 
   /**
    * Makes the log the owner of appended memory from `takeLarge`, which it releases when the entries
-   * are written and leave the cache. Whoever appends must not use that memory again. A synchronous
+   * are written and leave the cache. The caller must not use that memory again. A synchronous
    * result of `read` then needs `holdLarge` or `keepLarge` to outlast the current call.
    */
   reuseMemory(): void {
