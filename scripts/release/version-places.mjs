@@ -6,8 +6,11 @@ export const VERSION_FILE = 'packages/common/src/version.ts';
 const PLACES = [
   { file: /(?:^|\/)package\.json$/, version: /(?<=^ {2}"version": ")[^"]+/g },
   { file: /^packages\/common\/src\/version\.ts$/, version: /(?<=VERSION(?:: string)? = ')[^'+]+/g },
-  // The name of the tarball, in the manual.
-  { file: /(?<!^CHANGELOG)\.md$/, version: /(?<=\bdle-)\d+\.\d+\.\d+(?:-[\w.]+)?(?=\.tgz)/g },
+  // The name of the tarball in the manual, and the status in the README.
+  {
+    file: /(?<!^CHANGELOG)\.md$/,
+    version: /(?<=\bdle-|^Version )\d+\.\d+\.\d+(?:-[\w.]+)?(?=\.tgz| \(\[changelog\])/g,
+  },
 ];
 
 /**

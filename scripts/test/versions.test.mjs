@@ -43,8 +43,10 @@ test('tidy finds each place with another version', () => {
     'apps/hidden/package.json': manifest('@dle/hidden', { version: '3.0.0' }),
     [VERSION_FILE]: FILES[VERSION_FILE].replace("string = '1.0.0", "string = '4.0.0+1"),
     'docs/install.md': 'npm install ./dle-5.0.0-rc.1.tgz',
+    'README.md': 'Version 6.0.0 ([changelog](CHANGELOG.md)).',
   };
   expect(findings(versionProblems, files).sort()).toEqual([
+    expect.stringContaining('README.md:1: version 6.0.0,'),
     'apps/hidden/package.json:3: version 3.0.0, not 1.0.0: all packages share one',
     expect.stringContaining('docs/install.md:1: version 5.0.0-rc.1,'),
     expect.stringContaining('package.json:3: version 2.0.0,'),

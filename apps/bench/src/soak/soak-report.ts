@@ -40,7 +40,7 @@ interface MemoryRow {
   readonly heapGrowthMb: number;
 }
 
-/** The resident memory that the manual promises for a leader with light load. */
+/** The target for the resident memory of a node with light load. */
 const LEVEL_MB = 120;
 /**
  * The growth that is allowed. Resident memory varies by some MB with garbage collections and with
