@@ -68,6 +68,9 @@ if [ $tier != quick ]; then
     step 'Windows' node scripts/check-windows.mjs
     wait
     step 'the package on Node 20 and 22' node scripts/check-node-versions.mjs 20 22
+  else
+    # A new import can break them, without any change of the packaging.
+    step 'types of the package' attw "$DLE_TEST_TARBALL" --profile node16 &
   fi
   step 'the addon with sanitizers' node scripts/check-sanitizers.mjs &
   step 'the installed package on Node 24 and 26' node scripts/check-node-versions.mjs 24 26

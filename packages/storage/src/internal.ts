@@ -33,9 +33,9 @@ export {
   MAX_ENTRY_RECORDS,
 } from './shared/limits.js';
 export { abandonSnapshot, discardImport } from './snapshot/staging.js';
+export { IndexComparison } from './store/index-comparison.js';
 export { backlogOf, longReadsOf, readersOf } from './store/node-parts.js';
 export { segmentBytesFor } from './store/store-sizes.js';
-export { IndexComparison } from './testing/index-comparison.js';
 export { absolutePath } from './vfs/absolute-path.js';
 export { isRunning } from './vfs/lock-holder.js';
 export { holderOf } from './vfs/node-lock.js';

@@ -1,12 +1,13 @@
+import type * as Lua from '@dle/lua';
 import loadLua from '@dle/lua/internal';
 
-let loaded: ReturnType<typeof loadLua> | undefined;
+let loaded: typeof Lua | undefined;
 
 /**
  * Returns the exports of `@dle/lua`, which are loaded on first use. An embedded node may never run
  * a script.
  */
-export function engine(): ReturnType<typeof loadLua> {
+export function engine(): typeof Lua {
   loaded ??= loadLua();
   return loaded;
 }

@@ -4,7 +4,7 @@ import { rounds, testSeeds } from '@dle/common/testing';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { LogStore } from '../../src/index.js';
 import { LEAST_LISTED } from '../../src/store/entry-files.js';
-import { IndexComparison } from '../../src/testing/index-comparison.js';
+import { IndexComparison } from '../../src/store/index-comparison.js';
 import { DIRECTORY } from '../support/logs.js';
 import { stride } from '../support/stride.js';
 import { Member, newTally } from './member.js';

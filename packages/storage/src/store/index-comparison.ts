@@ -1,13 +1,13 @@
 import { dirname, join } from 'node:path';
-import { type Clock, DleError, SeededRandom } from '@dle/common';
+import { type Clock, DleError, type Random, SeededRandom } from '@dle/common';
 import { INDEX_FILE_NAME } from '../files/index-file-format.js';
 import { offsetOf, slotOf } from '../key-index/position.js';
 import type { KeyCounter } from '../keyspace/key-applier.js';
 import { LEAST_SAVED } from '../shared/limits.js';
-import type { LogStore } from '../store/log-store.js';
-import { partsOf } from '../store/node-parts.js';
-import type { StoreParts } from '../store/store-parts.js';
-import type { MemVfs } from './mem-vfs.js';
+import type { Vfs } from '../vfs/vfs.js';
+import type { LogStore } from './log-store.js';
+import { partsOf } from './node-parts.js';
+import type { StoreParts } from './store-parts.js';
 
 /** This clock needs no event loop, which stands still in a test on virtual time. */
 const CLOCK: Clock = {
@@ -16,10 +16,17 @@ const CLOCK: Clock = {
   defer: (work) => queueMicrotask(work),
 };
 
+/** The package `dle` lacks the types of `testing`, so this names the part that is needed. */
+interface MemVfs {
+  readonly paths: readonly string[];
+  exists(path: string): boolean;
+  contentOf(path: string): Uint8Array;
+}
+
 /** The caller passes these, because an import would load them for every user of `internal.ts`. */
 interface Classes {
   readonly LogStore: typeof LogStore;
-  readonly MemVfs: typeof MemVfs;
+  readonly MemVfs: new (machine: { clock: Clock; random: Random }) => Vfs;
 }
 
 /** Compares the key index that a store loads from its index file with the one that it rebuilds. */
