@@ -26,6 +26,8 @@ export async function buildCommonJs(root) {
     input: Object.fromEntries(entries.map((one) => [basename(one.require, '.cjs'), one.default])),
     platform: 'node',
     external: /^(?![A-Z]:\\)[\w@]/,
+    // Lua is loaded both by `require` and by `import()`, on purpose.
+    checks: { ineffectiveDynamicImport: false },
     plugins: [keepModuleUrls(folder)],
     output: {
       dir: folder,
