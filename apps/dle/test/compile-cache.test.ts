@@ -2,7 +2,15 @@
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { chmodSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import Module from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -32,16 +40,16 @@ async function startAndKill(variables = {}, program = PROGRAM): Promise<boolean>
   node.on('message', () => node.kill('SIGKILL'));
   const [output, [, signal]] = await Promise.all([node.stderr!.toArray(), once(node, 'exit')]);
   expect(signal).toBe('SIGKILL');
-  return /(server\.part|cli.program)\.js was accepted/.test(output.join(''));
+  return /server\.part\.js was accepted/.test(output.join(''));
 }
 
 it('a killed node leaves a compile cache for the next start', async () => {
   expect([await startAndKill(), await startAndKill()]).toEqual([false, HAS_CACHE]);
 });
 
-it('so does the program of @dle/server', async () => {
+it('the unbundled server has no cache, which would use up its descriptors on a full disk', async () => {
   await startAndKill({}, UNBUNDLED);
-  expect(await startAndKill({}, UNBUNDLED)).toBe(HAS_CACHE);
+  expect(existsSync(cache)).toBe(false);
 });
 
 it('NODE_COMPILE_CACHE names the folder, and a damaged cache is written again', async () => {
