@@ -84,6 +84,10 @@ describe('a simulated cluster', { timeout: 3_600_000 }, () => {
     expect(wanted.filter(isMissing)).toEqual([]);
   });
 
+  it('stays cut off in a single fault beyond the time of its partitioned start', async () => {
+    expect((await reach.run(546_630_036, {})).failure?.message).toBeUndefined();
+  });
+
   it('leaves no gap and runs nothing late for clients that give up', async () => {
     const coverage = new Coverage();
     const missing = (): SimEvent[] =>

@@ -64,7 +64,7 @@ export class LeaderChanges {
 
   #endLater(dice: Dice): void {
     this.#cluster.schedule(dice.within(0, this.#cluster.timeouts(8)), () => {
-      this.#cluster.network.links.heal();
+      if (!this.#stopped) this.#cluster.network.links.heal();
     });
   }
 

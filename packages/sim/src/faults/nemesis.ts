@@ -108,7 +108,10 @@ export class Nemesis {
     const half = Math.floor(ids.length / 2);
     links.split(ids.slice(0, half), ids.slice(half));
     cluster.coverage.count('started in two partitions');
-    cluster.schedule(this.#plan.partitionedStartMs, () => links.heal());
+    cluster.schedule(this.#plan.partitionedStartMs, () => {
+      // After the faults, the links are healed already, and a later phase may have cut one.
+      if (!this.#stopped) links.heal();
+    });
   }
 }
 
