@@ -84,8 +84,11 @@ describe('a simulated cluster', { timeout: 3_600_000 }, () => {
     expect(wanted.filter(isMissing)).toEqual([]);
   });
 
-  it('stays cut off in a single fault beyond the time of its partitioned start', async () => {
-    expect((await reach.run(546_630_036, {})).failure?.message).toBeUndefined();
+  it.each([
+    ['a single fault at the planned end of a partitioned start', 546_630_036],
+    ['a small hash whose fields were not added in sorted order', 270_102_468],
+  ])('passes with %s', async (_, seed) => {
+    expect((await reach.run(seed, {})).failure?.message).toBeUndefined();
   });
 
   it('leaves no gap and runs nothing late for clients that give up', async () => {

@@ -51,7 +51,7 @@ class KeyModel {
       this.#states = this.#states.map((one) => ({ ...one, pending: [...one.pending, command] }));
       return undefined;
     }
-    const reply = withShortErrors(outcome.reply);
+    const reply = withShortErrors(withSortedFields(command.sent, outcome.reply));
     const states = this.#reachable().flatMap(({ keys, pending }) => {
       const [expected, after] = command.run(keys);
       return isDeepStrictEqual(expected, reply) ? [{ keys: after, pending }] : [];
@@ -250,6 +250,16 @@ async function byGet(client: Client, key: string): Promise<Reply> {
 async function byRange(client: Client, key: string): Promise<Reply> {
   for await (const { value } of client.range({ prefix: key })) return latin1(value!);
   return null;
+}
+
+/** The model sorts the fields of a hash. A small hash has them in the order of their insertion. */
+function withSortedFields(sent: Command['sent'], reply: Reply): Reply {
+  if (!Array.isArray(reply)) return reply;
+  const name = sent[0]?.[0];
+  if (name === 'MULTI') return reply.map((one, at) => withSortedFields(sent.slice(at + 1), one));
+  if (name !== 'HGETALL') return reply;
+  const pairs = reply.flatMap((_, at) => (at % 2 === 0 ? [reply.slice(at, at + 2)] : []));
+  return pairs.sort(([one], [other]) => (String(one) < String(other) ? -1 : 1)).flat();
 }
 
 /** Keeps only the first word of each error. */
