@@ -47,6 +47,26 @@ test.skipIf(!hasRedis())(
   },
 );
 
+test.skipIf(!hasRedis())(
+  'a score exactly between two decimals is rounded as by Redis (needs redis-server)',
+  async () => {
+    const redis = await startRedis();
+    onTestFinished(redis.stop);
+    if (await is70(redis)) return;
+    const client = await RawClient.connect(redis);
+    onTestFinished(() => client.close());
+    const dice = new Dice(1);
+    const scores = Array.from({ length: rounds(10_000) }, () => {
+      const places = dice.between(2, 17);
+      const whole = Math.floor(dice.between(1e8, 1e9) * 10 ** (9 - places)) + dice.below(9);
+      return whole + (2 * dice.below(2 ** (places - 1)) + 1) / 2 ** places;
+    }).filter((score) => score.toFixed(20).replace(/0+$/, '').length === `${score}`.length + 1);
+    expect(scores.length).toBeGreaterThan(1_000);
+    const replies = await client.send(scores.map((score, at) => words(`ZINCRBY z ${score} ${at}`)));
+    expect(scores.map(printDouble)).toEqual(replies.map((reply) => latin1(reply).split('\r\n')[1]));
+  },
+);
+
 /** Returns a function that runs a command, on a set `z` whose member `m7` has the score 7. */
 function withMembers(size: number, scoreOf = (at: number) => at): (line: string) => string {
   const keyspace = new MemoryKeyspace(
@@ -84,7 +104,9 @@ test('timestamps and large ids are found by the text that stored them', () => {
 
 test('scores have the fewest digits, in the notation of Redis 7.2', () => {
   const texts = `0.1 3.14 -0.001234567 0.000001 1e-7 1.234567e-4 12345.678901 1.23456789012e+4
-    4611686018427387904 1e+19 12345678901230000000 1.5e+300 inf -inf`.split(/\s+/);
+    4611686018427387904 1e+19 12345678901230000000 1.5e+300 1699999999999997.2 inf -inf`.split(
+    /\s+/,
+  );
   expect(texts.map((text) => printDouble(parseScore(Buffer.from(text))))).toEqual(texts);
 });
 

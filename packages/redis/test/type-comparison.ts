@@ -45,6 +45,6 @@ export function compareWithRedis(type: string, commands: RandomCommands): void {
 function seedsFrom(first: number): number[] {
   const seed = process.env.DLE_REDIS_SEED;
   if (seed !== undefined) return [Number(seed)];
-  // With the last seed, Redis prints a score with another 17th digit.
+  // With the last seed, a score lies exactly between two decimals of 17 digits.
   return [...testSeeds(rounds(4), first), 755_762_000];
 }

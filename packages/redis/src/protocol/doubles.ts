@@ -1,3 +1,5 @@
+import { toExponentialByGrisu } from './grisu.js';
+
 /** Redis prints all digits of an integer up to this value. */
 const MAX_PLAIN_INTEGER = 2 ** 62;
 
@@ -11,8 +13,8 @@ export function printDouble(value: number): string {
   if (value >= 1e-3 && !Number.isInteger(value)) {
     // JavaScript prints the same, unless Redis uses an exponent, or rounds a tie: see `shortest`.
     const text = `${value}`;
-    const isPlain = value < 1e4 || text.length - text.indexOf('.') <= 7;
-    if (isPlain && (text.length < 14 || !Number.isInteger(value * 2 ** 18))) return text;
+    const places = text.length - text.indexOf('.') - 1;
+    if ((value < 1e4 || places < 7) && (text.length < 17 || !isTie(value, places))) return text;
   }
   const scientific = shortest(value);
   const mark = scientific.indexOf('e');
@@ -26,10 +28,15 @@ export function printDouble(value: number): string {
 
 function shortest(value: number): string {
   const text = value.toExponential();
-  if (text.length < 18 || !Number.isInteger(value * 2 ** 18)) return text;
-  // Of two equally near decimals, JavaScript takes the even one, and Redis the greater one.
-  const roundedUp = value.toExponential(text.indexOf('e') - 2);
-  return Number(roundedUp) === value ? roundedUp : text;
+  const mark = text.indexOf('e');
+  // Grisu2 in BigInt is too slow for all scores. Outside of ties, it rarely gives other digits.
+  const places = mark - 2 - Number(text.slice(mark + 1));
+  return mark >= 17 && isTie(value, places) ? toExponentialByGrisu(value) : text;
+}
+
+/** Whether `value` lies exactly between two decimals with so many places behind the point. */
+function isTie(value: number, places: number): boolean {
+  return (value * 2 ** places) % 1 === 0.5;
 }
 
 function withPoint(digits: string, inFront: number): string {

@@ -165,13 +165,7 @@ export function areEqual(
 ): boolean {
   const name = nameOf(command);
   const areAlike = FREE_REPLIES[name] ?? (inOrder ? undefined : FREE_ORDERS[name]);
-  if (equalBytes(left, right) || areAlike?.(left, right, command) === true) return true;
-  return /^b?z/.test(name) && withParsedScores(left) === withParsedScores(right);
-}
-
-/** A score can lie halfway between two texts of 17 digits. Both parse to the same number. */
-function withParsedScores(reply: Uint8Array): string {
-  return latin1(reply).replace(/(?<=^,?-?)(?=[\d.]{18}$)\d+\.\d+$/gm, (text) => `${Number(text)}`);
+  return equalBytes(left, right) || areAlike?.(left, right, command) === true;
 }
 
 export function show(bytes: Uint8Array): string {
