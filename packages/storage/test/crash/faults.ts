@@ -199,7 +199,8 @@ export class Faults {
   }
 
   #plan(faults: MemFaults): void {
-    if (this.#quiet) return;
+    // A plan of a process that has ended would hit the next one.
+    if (this.#quiet || this.#world.vfs.down) return;
     this.#planned = faults;
     this.#world.vfs.plan(faults);
     this.#world.history.add(`planned: ${JSON.stringify(faults)}`);

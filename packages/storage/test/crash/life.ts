@@ -89,7 +89,7 @@ export class Life {
       phase = 'ended while closing';
       return await this.#close(running);
     } catch (thrown) {
-      if (!this.#world.vfs.down || thrown instanceof Broken) throw thrown;
+      if (!this.#world.vfs.down || this.#plan.quiet || thrown instanceof Broken) throw thrown;
       this.#world.coverage.count(phase);
       return 'gone';
     }
