@@ -105,6 +105,7 @@ export class ClusterMember {
   readonly #options: ClusterMemberOptions;
   /** The newest configuration is not known to be committed yet. */
   #isConfigurationPending = false;
+  #isStarting = true;
 
   constructor(components: ClusterMemberComponents, options: ClusterMemberOptions) {
     const { roster, tuning } = components;
@@ -235,7 +236,11 @@ export class ClusterMember {
     );
     const hints = node.peers.map(({ address }) => address);
     this.repairs = new Repairs(
-      { ...parts, lacksSpace: () => this.shortage !== undefined },
+      {
+        ...parts,
+        lacksSpace: () => this.shortage !== undefined,
+        isStarting: () => this.#isStarting,
+      },
       { directory, self, hints },
       opened.damage === undefined ? undefined : { foundBy: 'start', message: opened.damage },
     );
@@ -275,6 +280,8 @@ export class ClusterMember {
       if (!this.#recovers(error, 'start')) throw error;
       this.#options.entered(failedBecause(error));
     }
+    this.#isStarting = false;
+    this.#reportEarlierDamage(this.raftRunner.replica);
   }
 
   /** Adds the time of the next retry to a failure message, if the node will retry. */
@@ -374,6 +381,11 @@ export class ClusterMember {
     return this.#reopener.report(error) || isRepaired;
   }
 
+  /** A store reports each damaged place once, perhaps before this member could listen. */
+  #reportEarlierDamage(replica: Replica): void {
+    for (const error of replica.damage) this.repairs.report(error, 'start');
+  }
+
   #reopen(): Promise<Replica> {
     const { failure, flushed } = this.raftRunner.replica.store.log;
     const { identity } = this.identity;
@@ -393,6 +405,7 @@ export class ClusterMember {
       // The stored id can be wrong: the store may be new, or a snapshot may have failed after
       // `forgetSegments`.
       await this.#noteLastSegment(replica);
+      this.#reportEarlierDamage(replica);
       return replica;
     } catch (thrown) {
       await replica.abandon(logger);

@@ -33,6 +33,8 @@ export interface RepairsComponents
     ReplacementComponents {
   /** Whether the disk has no space for a snapshot that this node needs to catch up. */
   readonly lacksSpace: () => boolean;
+  /** Whether the first start of Raft still uses the replica, which must then stay open. */
+  readonly isStarting: () => boolean;
 }
 
 export interface RepairsOptions {
@@ -237,6 +239,7 @@ export class Repairs {
    */
   async #tryReset(damage: string): Promise<string | undefined> {
     if (this.#isNoLongerNeeded()) return undefined;
+    if (this.#components.isStarting()) return 'the node is starting';
     if (!(await this.#damagedLeader.stepDown())) {
       return 'this node is the leader, and no other member can take over yet';
     }

@@ -245,6 +245,11 @@ export class Replica {
     };
   }
 
+  /** The damage that the store has found so far, and cannot repair by itself. */
+  get damage(): DleError[] {
+    return this.isClosed ? [] : this.store.stats().damage.filter(needsRepair).map(errorOf);
+  }
+
   get isClosed(): boolean {
     return this.#last !== undefined;
   }

@@ -58,6 +58,7 @@ async function setUp(answers: readonly boolean[], closeTakesMs = 0, endsAfterMs 
   const raft = { isLeader: false, core };
   let opened = 0;
   const components = {
+    isStarting: () => false,
     ...common,
     identity,
     raftRunner: {
