@@ -67,9 +67,9 @@ async function begin(nodes: number, mistake: Mistake) {
   const id = await cluster.leader();
   const server = cluster.server(id);
   const [data, copy] = [join(cluster.dataDir, `node-${id}`), join(cluster.dataDir, 'copy')];
-  // The last file of a start. Until it is written, files come and go in the directory.
+  // A start ends by writing the voters to this file. Until then, files come and go.
   const identity = () => readFileSync(join(data, 'identity.copy'), 'utf8');
-  await expect.poll(identity, { timeout: 20_000 }).toMatch(/"lastSegment":1,"members"/);
+  await expect.poll(identity, { timeout: 20_000 }).toMatch(/"voters":\[1.*"lastSegment":1,/);
   await using client = cluster.client();
   const steps = {
     older: () => cpSync(data, copy, { recursive: true }),
