@@ -114,8 +114,7 @@ export class ForwardedRequests {
     // restart that adds an administrator token, the leader may already require them.
     const envelope = forwardRequest(request, caller.hash, order);
     const timeoutMs = this.#timeoutMs + waitMsOf(request);
-    const isLeading = (): boolean =>
-      raft.core.leader === leader || (TRANSFERS.has(request.op) && peer.isAnswering);
+    const isLeading = (): boolean => raft.core.leader === leader || answersLate(peer, request);
     const lease = isWrite ? this.#leaseFor(consensus, peer, rpc) : undefined;
     if (isWrite) this.#writes++;
     return this.#send(rpc, envelope, isLeading, timeoutMs, lease).then(
@@ -230,6 +229,11 @@ export class ForwardedRequests {
 export function leaderConnection(consensus: Consensus): LeaderConnection {
   const peer = leaderOf(consensus);
   return { peer, rpc: rpcTo(peer) };
+}
+
+/** Whether a former leader may still answer. On a slow network, the request may be on its way. */
+function answersLate({ isAnswering, report }: Peer, { op }: LeaderRequest): boolean {
+  return isAnswering && (TRANSFERS.has(op) || report?.health?.cause === 'network');
 }
 
 function leaderOf({ raft, transport }: Consensus): Peer {

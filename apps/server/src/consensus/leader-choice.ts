@@ -97,8 +97,11 @@ export class LeaderChoice {
     return best?.isAble ? this.#try(best.id) : undefined;
   }
 
-  /** Returns this leader, and then the other voters in turn. Empty if this node does not lead. */
-  candidates(): Candidate[] {
+  /**
+   * Returns this leader, and then the other voters in turn. Empty if this node does not lead. For a
+   * transfer that `drains` a backlog, a voter need not have the uncommitted entries.
+   */
+  candidates(drains = false): Candidate[] {
     const { raft, health, transport } = this.#components;
     const [leadership, node] = [this.#leadership, raft()];
     if (leadership === undefined || node?.isLeader !== true || node.stopped) return [];
@@ -118,7 +121,7 @@ export class LeaderChoice {
       .map(({ id, isCaughtUp }) => {
         const peer = transport.peer(id);
         const { priority = 0, isDegraded = false, isUnsteady = false } = peer?.report?.health ?? {};
-        const isAble = isCaughtUp && peer !== undefined && this.#isAble(peer);
+        const isAble = (isCaughtUp || drains) && peer !== undefined && this.#isAble(peer);
         return { ...rolesOf(id), isAble, isSlow: isDegraded || isUnsteady, priority };
       });
     const stays = leadership.hasNotHelped && this.#period - leadership.since < REMEMBERED_PERIODS;
@@ -151,8 +154,9 @@ export class LeaderChoice {
       leadership.cause ??= transport.peer(leadership.predecessor)?.report?.health?.cause;
       leadership.hasNotHelped ||= cause !== undefined && cause === leadership.cause;
     }
+    const drains = cause === 'network' && hasBacklog(raft);
     // A member that reaches fewer members than this node would leave some of them without a leader.
-    const candidates = this.candidates().filter(
+    const candidates = this.candidates(drains).filter(
       ({ id }) => (transport.peer(id)?.report?.health?.reaches ?? Infinity) >= health.reaches,
     );
     const best = bestOf(candidates);
@@ -161,7 +165,7 @@ export class LeaderChoice {
     if (best.isLeader) return;
     const isUrgent = candidates[0]!.isSlow && !best.isSlow;
     if (!isUrgent) {
-      if (now - leadership.best.since < STEADY_PERIODS) return;
+      if (drains || now - leadership.best.since < STEADY_PERIODS) return;
       // 0.3.0 puts the master before priorities, and would give the leadership back.
       if (this.#components.master() && !best.isMaster && isOlder(transport.peer(best.id))) return;
       this.offer();
@@ -170,8 +174,14 @@ export class LeaderChoice {
     const reason = isUrgent ? 'this node is degraded' : merit;
     const peer = this.#try(best.id);
     logger.info({ peer }, `transferring the leadership to node ${peer}, because ${reason}`);
-    raft.transfer(peer, () => {});
+    raft.transfer(peer, () => {}, { drains });
   }
+}
+
+/** Whether no other voter keeps up, as when the leader's network cannot carry all writes. */
+function hasBacklog({ core }: RaftNode<LogProposal>): boolean {
+  const { voters, peers } = core.status();
+  return !peers.some(({ id, isCaughtUp }) => isCaughtUp && voters.includes(id));
 }
 
 /** Whether a member runs 0.3.0, whose Redis ports choose the master among themselves. */

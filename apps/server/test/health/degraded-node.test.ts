@@ -359,3 +359,36 @@ describe('a priority', () => {
     expect(await cluster.leader()).not.toBe(3);
   });
 });
+
+describe('more writes than a slow network carries', () => {
+  /** Lets 53 clients write for twenty seconds, or until an election. Each write must succeed. */
+  async function saturate(slowNodes: readonly number[]) {
+    const { cluster, harm } = await startHarmedCluster(3);
+    await world.sleep(3_000);
+    const { term } = cluster.node(1).status();
+    Object.assign(world.network, { plan: { ...world.network.plan, windowBytes: 65_536 } });
+    for (const id of slowNodes) harm(id, 'a slow network');
+    const end = world.clock.now() + 20_000;
+    const goesOn = () => world.clock.now() < end && cluster.node(1).status().term === term;
+    const value = new Uint8Array(20_000);
+    const write = async (key: string): Promise<void> => {
+      await using client = cluster.newClient();
+      while (goesOn()) await client.put(key, value);
+    };
+    const count = async (id: number): Promise<void> => {
+      const redis = await RawConnection.open(id);
+      for (let sum = 1; goesOn(); sum++) expect(await redis.send(`INCR at-${id}`)).toBe(sum);
+    };
+    const writers = Array.from({ length: 50 }, (_, at) => write(`key ${at}`));
+    await Promise.all([...writers, ...[1, 2, 3].map(count)]);
+    return { leader: await cluster.leader(), elections: cluster.node(2).status().term - term };
+  }
+
+  it('do not keep a degraded leader from handing over', async () => {
+    expect(await saturate([1])).toEqual({ leader: 2, elections: 1 });
+  });
+
+  it('move nothing if all nodes are equally far apart', async () => {
+    expect(await saturate([1, 2, 3])).toEqual({ leader: 1, elections: 0 });
+  });
+});

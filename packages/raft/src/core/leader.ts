@@ -212,8 +212,8 @@ export class Leader {
   }
 
   /** Starts a leadership transfer. Returns the reason if it is refused. */
-  transfer(target: NodeId): TransferRefusal | undefined {
-    return this.#transfer.begin(target);
+  transfer(target: NodeId, drains: boolean): TransferRefusal | undefined {
+    return this.#transfer.begin(target, drains);
   }
 
   /** Tells the followers that this node may be silent for `pauseMs` from now on. */

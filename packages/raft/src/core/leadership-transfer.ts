@@ -10,7 +10,8 @@ import type { NodeId, TransferRefusal } from './types.js';
  * 2. When the target has all entries and all are committed, the leader sends it `timeoutNow`.
  * 3. The target wins an election, and its higher term ends this leadership.
  *
- * After an election timeout the leader gives up and accepts proposals again.
+ * After an election timeout the leader gives up and accepts proposals again. If the transfer drains
+ * a backlog, that time begins anew with each commit: proposals would wait for those entries anyway.
  */
 export class LeadershipTransfer {
   readonly #state: CoreState;
@@ -21,6 +22,8 @@ export class LeadershipTransfer {
   #deadline = Number.POSITIVE_INFINITY;
   #isTargetAsked = false;
   #askedAt = 0;
+  /** A commit index above this one renews the deadline. */
+  #drainedTo = Number.POSITIVE_INFINITY;
 
   constructor(state: CoreState, peers: Peers) {
     this.#state = state;
@@ -49,10 +52,10 @@ export class LeadershipTransfer {
 
   /**
    * Starts a transfer to `target`, or to another up-to-date voter if `target` is 0. Returns the
-   * reason if it is refused.
+   * reason if it is refused. With `drains`, the target only has to respond.
    */
-  begin(target: NodeId): TransferRefusal | undefined {
-    const { id, log, now, options } = this.#state;
+  begin(target: NodeId, drains: boolean): TransferRefusal | undefined {
+    const { id, log, now, options, commit } = this.#state;
     const chosen = target === 0 ? this.#nextVoter() : target;
     if (this.#target !== 0) {
       const message = `leadership is already being transferred to node ${this.#target}`;
@@ -62,13 +65,15 @@ export class LeadershipTransfer {
       const message = chosen === id ? 'is already the leader' : 'is not a voter';
       return { reason: 'invalid', message: `node ${chosen} ${message}` };
     }
-    if (!this.#peers.isCaughtUp(chosen)) {
+    const peer = this.#peers.get(chosen);
+    if (!(drains && peer ? this.#isResponding(peer) : this.#peers.isCaughtUp(chosen))) {
       const message =
         chosen === 0 ? 'no other voter is up to date' : `node ${chosen} is not up to date`;
       return { reason: 'notCaughtUp', message: `${message}; try again later` };
     }
     this.#target = chosen;
     this.#lastTarget = chosen;
+    this.#drainedTo = drains ? commit : Number.POSITIVE_INFINITY;
     this.#deadline = now + options.electionTimeoutMs;
     this.#isTargetAsked = false;
     this.#state.emit({ type: 'transferStarted', target: chosen });
@@ -82,6 +87,7 @@ export class LeadershipTransfer {
    */
   advance(): void {
     if (this.#target === 0 || this.#isTargetAsked) return;
+    this.#renewDeadline();
     const { log, commit } = this.#state;
     if (commit < log.lastIndex || this.#peers.get(this.#target)?.match !== log.lastIndex) return;
     this.#isTargetAsked = true;
@@ -152,6 +158,13 @@ export class LeadershipTransfer {
       most = match;
     }
     return best;
+  }
+
+  #renewDeadline(): void {
+    const { commit, now, options } = this.#state;
+    if (commit <= this.#drainedTo) return;
+    this.#drainedTo = commit;
+    this.#deadline = now + options.electionTimeoutMs;
   }
 
   #isResponding({ lastHeard }: Progress): boolean {

@@ -281,7 +281,7 @@ export class RaftCore {
         this.#leader?.resign();
         break;
       case 'transfer':
-        this.#transfer(event.target);
+        this.#transfer(event.target, event.drains === true);
         break;
       case 'campaign':
         if (!this.#election.withholdsVotes) this.#election.startPreVote();
@@ -329,8 +329,8 @@ export class RaftCore {
     if (reason !== undefined) this.#state.emit({ type: 'proposalRefused', reason });
   }
 
-  #transfer(target: NodeId): void {
-    const refusal = this.#leader === undefined ? NOT_LEADER : this.#leader.transfer(target);
+  #transfer(target: NodeId, drains: boolean): void {
+    const refusal = this.#leader === undefined ? NOT_LEADER : this.#leader.transfer(target, drains);
     if (refusal !== undefined) this.#state.emit({ type: 'transferRefused', ...refusal });
   }
 

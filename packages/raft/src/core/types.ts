@@ -151,9 +151,14 @@ export type Event =
   /**
    * Transfers leadership to the voter `target`, or to another up-to-date voter if it is 0. The same
    * step returns `transferStarted` or `transferRefused`. The transfer ends when this node no longer
-   * leads, or with `transferFailed`.
+   * leads, or with `transferFailed`. For `drains`, see `RaftNode.transfer`.
    */
-  | { readonly type: 'transfer'; readonly now: number; readonly target: NodeId }
+  | {
+      readonly type: 'transfer';
+      readonly now: number;
+      readonly target: NodeId;
+      readonly drains?: boolean;
+    }
   /**
    * The transfer that `sendSnapshot` started has ended. `index` is the last entry of the state that
    * the member now has, or 0 if the transfer failed.

@@ -302,8 +302,15 @@ export class RaftNode<P extends Proposal> {
    * Transfers leadership to `target`, or by default to another up-to-date voter. The node refuses
    * proposals meanwhile, for at most an election timeout. `settle` gets the id of the new leader.
    * Errors: `DLE_NOT_LEADER`, `DLE_UNAVAILABLE`, `DLE_TRANSFER_FAILED` (`details.reason` says why).
+   *
+   * `drains` is for a leader that sends entries more slowly than it gets them. The target need not
+   * be up to date, and the election timeout begins anew with each commit.
    */
-  transfer(target: NodeId | undefined, settle: Settle): void {
+  transfer(
+    target: NodeId | undefined,
+    settle: Settle,
+    options?: { readonly drains?: boolean },
+  ): void {
     const error = this.#leaderError() ?? this.#calls.transfer.start(settle, this.#runner.callTime);
     if (error !== undefined) {
       settle(error, 0);
@@ -316,6 +323,7 @@ export class RaftNode<P extends Proposal> {
         type: 'transfer',
         now: this.#now(),
         target: target ?? this.#successor(),
+        drains: options?.drains === true,
       }),
     );
   }

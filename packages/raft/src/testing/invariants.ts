@@ -29,6 +29,8 @@ interface NodeRecord {
   busySince: number;
   /** When the current leadership transfer started. */
   transferSince: number;
+  /** In a transfer that drains a backlog, a commit beyond this index counts as a new start. */
+  drainedTo: number;
   /** The highest term in which the node has sent a message. */
   spokenTerm: number;
   /** The votes of the node by term. */
@@ -72,6 +74,7 @@ export class Invariants {
         term: 0,
         commit: 0,
         transferSince: 0,
+        drainedTo: Infinity,
         isIdle: true,
         busySince: 0,
         spokenTerm: 0,
@@ -121,6 +124,10 @@ export class Invariants {
     checkBounds(node, effects, this.#options);
     const problem = this.#contacts.stepped(node, event, effects);
     check(problem === undefined, `${problem}`);
+    if (node.core.commit > known.drainedTo) {
+      known.drainedTo = node.core.commit;
+      known.transferSince = event.now;
+    }
     if (event.type === 'tick' && node.core.transferTarget !== 0) {
       const since = event.now - known.transferSince;
       check(
@@ -195,6 +202,7 @@ export class Invariants {
         break;
       case 'transferStarted':
         known.transferSince = event.now;
+        known.drainedTo = event.type === 'transfer' && event.drains ? node.core.commit : Infinity;
         break;
       case 'appendProposed':
         check(

@@ -189,7 +189,7 @@ export class SimCluster implements TestEnvironment {
   }
 
   transfer(node: TestNode, target: NodeId): void {
-    node.step({ type: 'transfer', now: this.#clock(node), target });
+    node.step({ type: 'transfer', now: this.#clock(node), target, drains: this.#chance(0.3) });
   }
 
   propose(node: TestNode, count: number, isGroup: boolean = false): void {

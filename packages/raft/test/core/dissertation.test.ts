@@ -15,6 +15,46 @@ describe('3.10 Leadership transfer extension', () => {
     expect(cluster.now).toBe(0);
   });
 
+  describe('with a backlog', () => {
+    /** Each entry needs a round trip of its own, which takes 40 ms. */
+    function backlogged() {
+      const cluster = new ManualCluster([1, 2, 3], { maxInflightAppends: 1 });
+      cluster.campaign(1);
+      cluster.stabilize();
+      cluster.propose(1, [...'abcdefghijklmnop'], 1_000);
+      const crawl = (ms: number): void => {
+        for (let passed = 0; passed < ms; passed += 20) {
+          cluster.advance(20);
+          cluster.deliver();
+        }
+      };
+      crawl(200);
+      return { cluster, crawl, leader: cluster.node(1).core };
+    }
+
+    it('only a transfer that drains begins, and it outlasts the election timeout', () => {
+      const { cluster, crawl, leader } = backlogged();
+      cluster.transfer(1, 3);
+      expect(leader.transferTarget).toBe(0);
+      cluster.transfer(1, 3, true);
+      crawl(300);
+      expect(leader.transferTarget).toBe(3);
+      crawl(400);
+      expect(cluster.node(3).core).toMatchObject({ role: 'leader', term: 3, commit: 19 });
+    });
+
+    it('the leader gives up on a target that has crashed, and does not try it again', () => {
+      const { cluster, crawl, leader } = backlogged();
+      cluster.transfer(1, 3, true);
+      cluster.crash(3);
+      while (leader.commit < leader.lastIndex) crawl(20);
+      expect(leader.transferTarget).toBe(3);
+      crawl(100);
+      cluster.transfer(1, 3, true);
+      expect(leader).toMatchObject({ role: 'leader', transferTarget: 0 });
+    });
+  });
+
   it.each([true, false])('a failed transfer ends the lease until a commit: %s', (isCurrent) => {
     const [electionTimeoutMs, heartbeatIntervalMs] = [100, 20];
     const options = { leaseReads: true, electionTimeoutMs, heartbeatIntervalMs };

@@ -164,8 +164,8 @@ export class ManualCluster implements TestEnvironment {
     this.#act(id, (node) => node.propose(this.#now, proposals));
   }
 
-  transfer(id: NodeId, target: NodeId): void {
-    this.#act(id, (node) => node.step({ type: 'transfer', now: this.#now, target }));
+  transfer(id: NodeId, target: NodeId, drains = false): void {
+    this.#act(id, (node) => node.step({ type: 'transfer', now: this.#now, target, drains }));
   }
 
   changeMembers(id: NodeId, change: MembershipChange): void {
