@@ -80,7 +80,7 @@ const SCENE_COLUMNS: readonly Column<SceneRow>[] = [
 const NOTES = [
   'Median and peak: of resident memory, with mapped files. The median is that of the last quarter.',
   'Growth: from the second quarter of the run to the last; of the median, and of the smallest heap.',
-  'Open files and disk: the peaks. They can level off only if the first half has some 350,000 calls.',
+  'Open files and disk: the peaks. They can level off only if the first half has some 900,000 calls.',
   'Right, unknown, unanswered and wrong count runs of a scene. Elections and stalls cause the middle two.',
 ];
 
