@@ -4,6 +4,7 @@ import { DleError, randomBelow, SeededRandom } from '@dle/common';
 import type { NodeStatus } from '@dle/protocol';
 import { ProcessCluster } from '../../src/testing/index.js';
 import { contentOf } from '../support/content.js';
+import { whilePaused } from '../support/while-paused.js';
 import { DAMAGE_KINDS, damageFile } from './file-damage.js';
 
 /** Few keys, so that each is overwritten and deleted often. */
@@ -113,7 +114,8 @@ class DamageRun {
     const how = (['stopped', 'killed', 'running'] as const)[randomBelow(this.#random, 3)]!;
     if (how !== 'running') await server.stop(how === 'stopped' ? 'SIGTERM' : 'SIGKILL');
     const before = this.#repairsOf(id);
-    const what = `${how} node ${id}, ${damageFile(kind, directory, this.#random)}`;
+    const damage = await whilePaused(server, () => damageFile(kind, directory, this.#random));
+    const what = `${how} node ${id}, ${damage}`;
     this.cases.push(what);
     await this.#write();
     if (how !== 'running') server.start();

@@ -1,6 +1,5 @@
 import {
   closeSync,
-  existsSync,
   openSync,
   readdirSync,
   readSync,
@@ -37,7 +36,7 @@ function filesOf(directory: string): string[] {
     .sort();
 }
 
-/** Damages one file of a node. Returns a description. */
+/** Damages one file of a node that is stopped or paused. Returns a description. */
 export function damageFile(kind: DamageKind, directory: string, random: Random): string {
   const files = filesOf(directory);
   const path = files[randomBelow(random, files.length)]!;
@@ -89,7 +88,6 @@ function applyDamage(kind: DamageKind, path: string, other: string, random: Rand
 
 /** Returns the size without the preallocated zeros at the end, whose content does not matter. */
 function usedBytes(path: string): number {
-  if (!existsSync(path)) return 1;
   const size = statSync(path).size;
   const bytes = read(path, 0, size);
   let end = size;

@@ -4,6 +4,7 @@ import { cpSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync } from
 import { join } from 'node:path';
 import { afterEach, expect, it } from 'vitest';
 import { ProcessCluster } from '../../src/testing/index.js';
+import { whilePaused } from '../support/while-paused.js';
 
 const KEYS = Array.from({ length: 50 }, (_, at) => `key ${at}`);
 
@@ -51,15 +52,6 @@ const MISTAKES: [string, Mistake, RegExp][] = [
   ],
 ];
 
-/** A signal takes effect later, and a thread that is renaming a file finishes that first. */
-function isStopped(pid: number): boolean {
-  if (process.platform !== 'linux') return true;
-  const threads = `/proc/${pid}/task`;
-  return readdirSync(threads).every((id) =>
-    /\) T /.test(readFileSync(join(threads, id, 'stat'), 'utf8')),
-  );
-}
-
 /** Writes each key before and after the copy, and then makes the mistake at the leader. */
 async function begin(nodes: number, mistake: Mistake) {
   cluster = await ProcessCluster.create({ nodes });
@@ -77,10 +69,7 @@ async function begin(nodes: number, mistake: Mistake) {
   };
   for (const [value, step] of Object.entries(steps)) {
     await Promise.all(KEYS.map((key) => client.put(key, value)));
-    server.pause();
-    await expect.poll(() => isStopped(server.pid!), { interval: 1, timeout: 20_000 }).toBe(true);
-    step();
-    server.resume();
+    await whilePaused(server, step);
   }
   return server;
 }
