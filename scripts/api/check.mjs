@@ -62,7 +62,14 @@ function checkSignatures(folder) {
 function readEarlier(path) {
   const at = process.argv.indexOf('--since');
   if (at < 0) return read(path);
-  const words = ['show', `${process.argv[at + 1]}:${path}`];
+  const commit = `${process.argv[at + 1]}`;
+  if (git('ls-tree', commit, '--', path) !== '') return git('show', `${commit}:${path}`);
+  console.log(`${commit} has no ${path}, so these signatures are not compared with it`);
+  return '';
+}
+
+/** @param {string[]} words */
+function git(...words) {
   return execFileSync('git', words, { cwd: REPOSITORY, encoding: 'utf8' });
 }
 
