@@ -1,4 +1,4 @@
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { isDeepStrictEqual, styleText } from 'node:util';
 import { complain, EXIT_FAILED, EXIT_USAGE, failureLine, UsageError } from '@dle/cli-kit';
 import { DleError, isDleError, silentLogger, systemClock } from '@dle/common';
@@ -6,6 +6,7 @@ import { BUILD_VERSION } from '@dle/common/internal';
 import { preloadLua } from '@dle/redis/internal';
 import { NodeVfs } from '@dle/storage/internal';
 import { type Logger, pino } from 'pino';
+import { refuseNestedNode } from '../data/nested-node.js';
 import type { DleNode } from '../node/node.js';
 import { createNode } from '../node/node.js';
 import { refuseOpenAccess } from '../node/node-services.js';
@@ -74,7 +75,9 @@ async function check(configuration: Configuration): Promise<void> {
   const options = resolveOptions(optionsIn(configuration));
   try {
     (await Credentials.load(components, options, () => {})).close();
-    await refuseOpenAccess(components, options, join(options.dataDir, `node-${options.id}`));
+    const directory = resolve(options.dataDir, `node-${options.id}`);
+    await refuseNestedNode(logger, directory);
+    await refuseOpenAccess(components, options, directory);
   } catch (thrown) {
     throw withNames(thrown, configuration);
   }

@@ -9,6 +9,7 @@ import { Availability } from '../consensus/availability.js';
 import { transferBeforeStop } from '../consensus/leadership-transfer.js';
 import type { Consensus } from '../consensus/raft-runner.js';
 import { replaceLostMember } from '../consensus/replace-lost-member.js';
+import { refuseNestedNode } from '../data/nested-node.js';
 import type { OpenedReplica } from '../data/open-replica.js';
 import { findCluster } from '../formation/find-cluster.js';
 import type { MonitoredNode } from '../http/monitoring.js';
@@ -95,6 +96,8 @@ export class DleNode {
     const { id, host, port, advertise } = options;
     // Resolved once, because the working directory of the process can change.
     const directory = resolve(options.dataDir, `node-${id}`);
+    // An injected file system has no folders that people have restored or moved.
+    if (components.vfs === undefined) await refuseNestedNode(components.logger, directory);
     await refuseOpenAccess({ ...components, vfs }, options, directory);
     const roster = new Roster();
     const services = await openServices(components, options, () => roster.wantsTokens);
