@@ -23,6 +23,9 @@ export const REASONS: Readonly<Record<string, string>> = {
   'cli/': 'It reads the flags and signals of a real process. Simulated nodes use createNode.',
   'consensus/replace-lost-member.ts':
     'Only the flag --replace-lost calls it. The simulated operator sends the same requests.',
+  'data/nested-node.ts':
+    'It checks a directory of the real disk before the start. ' +
+    'apps/server/test/data/nested-node.test.ts runs it.',
   'http/': 'The port needs the HTTP server of Node, and the console is an ordinary client.',
   'main.ts': 'It starts a real process.',
   'metrics/latency-history.ts': 'Only the HTTP port reads it.',
