@@ -123,6 +123,7 @@ export class RaftRunner {
   #consensus: Consensus | undefined;
   readonly #queue = new TaskQueue();
   #isStopped = false;
+  #keepsReplica = false;
 
   constructor(components: RaftRunnerComponents, replica: Replica, options: RaftRunnerOptions) {
     this.#components = components;
@@ -290,7 +291,7 @@ export class RaftRunner {
   ): Promise<void> {
     return this.#queue.run(async () => {
       try {
-        this.#checkOpen();
+        if (this.#isStopped || this.#keepsReplica) throw nodeIsStopping();
         const refusal = unavailable(`${REPLACEMENTS[name]}; try again, or ask another node`);
         const stopped = this.#consensus;
         this.#endConsensus(refusal);
@@ -299,7 +300,7 @@ export class RaftRunner {
         this.#components.transport.onMessage(() => {});
         this.#options.entered({ name, refusal });
         this.#replica = await make(this.#replica, stopped);
-        this.#checkOpen();
+        if (this.#isStopped) throw nodeIsStopping();
         await this.start();
       } catch (thrown) {
         const error = DleError.from(thrown);
@@ -307,6 +308,14 @@ export class RaftRunner {
         throw thrown;
       }
     });
+  }
+
+  /**
+   * Begins no further replacement, while Raft continues. A stopping node completes its requests
+   * with the Raft that it had when the stop began, and that Raft belongs to this replica.
+   */
+  keepReplica(): void {
+    this.#keepsReplica = true;
   }
 
   /** Stops Raft for good. A replacement that is in progress does not start it again. */
@@ -335,10 +344,10 @@ export class RaftRunner {
     coordinator.close();
     polls.close(raft.stopped!);
   }
+}
 
-  #checkOpen(): void {
-    if (this.#isStopped) throw new DleError('DLE_ABORTED', 'the node is stopping');
-  }
+function nodeIsStopping(): DleError {
+  return new DleError('DLE_ABORTED', 'the node is stopping');
 }
 
 /** Returns the state of a member that has no replica because of `error`. */

@@ -219,9 +219,10 @@ export class DleNode {
     const isStopping = unavailable('this node is stopping; ask another node');
     this.#closingSteps = {
       answerRedisClients: () => {
-        // Installing a snapshot would end the calls in progress. The transfer resumes after a
-        // restart.
+        // A snapshot, a repair or a reopening would end the calls in progress. The next start
+        // continues each of them.
         state.parts.member?.receiver.refuse();
+        state.parts.member?.raftRunner.keepReplica();
         return this.#redis?.finish();
       },
       handOverLeadership: () =>

@@ -103,8 +103,8 @@ export class ReplicaReopener {
   #reopen(error: DleError): void {
     const { clock, logger, raftRunner, open } = this.#components;
     this.#lastAt = clock.now();
-    logger.warn({ code: error.code }, `opening the data again after an error: ${error.message}`);
     const replaced = raftRunner.replace('reopening', async (old) => {
+      logger.warn({ code: error.code }, `opening the data again after an error: ${error.message}`);
       try {
         // The clients of failed writes already have their errors.
         await old.abandon(logger);
