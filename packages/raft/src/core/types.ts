@@ -383,7 +383,8 @@ export interface CoreOptions {
   readonly maxLogBytes: number;
   /**
    * Maximum duration of a write to the own log. A leader steps down if a write takes longer, and
-   * other nodes do not campaign. At least a heartbeat interval. Default 2,000.
+   * other nodes do not campaign. A `RaftNode` also steps down if a read of the log holds up all
+   * commits for this long. At least a heartbeat interval. Default 2,000.
    */
   readonly diskTimeoutMs: number;
 }

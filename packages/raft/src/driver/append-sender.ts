@@ -18,6 +18,8 @@ export class AppendSender {
   readonly #lastDelayed = new Map<NodeId, Promise<void>>();
   /** The last logged error. It is not logged again for each request. */
   #lastError = '';
+  /** How many requests have waited for the disk, and wait no longer. */
+  finished = 0;
 
   constructor(
     components: {
@@ -31,6 +33,11 @@ export class AppendSender {
     this.#transport = components.transport;
     this.#logger = components.logger;
     this.#isCurrent = isCurrent;
+  }
+
+  /** Whether a request waits for the disk. */
+  get isDelayed(): boolean {
+    return this.#lastDelayed.size > 0;
   }
 
   send(message: AppendRequest): void {
@@ -74,6 +81,7 @@ export class AppendSender {
         },
       )
       .finally(() => {
+        this.finished++;
         if (this.#lastDelayed.get(message.to) === done) this.#lastDelayed.delete(message.to);
       });
     this.#lastDelayed.set(message.to, done);

@@ -26,6 +26,7 @@ import { PendingCalls } from './pending-calls.js';
 import { unknownFieldError } from './pending-change.js';
 import type { Proposal, RaftNodeComponents, RoleChange } from './ports.js';
 import { type RaftConfig, validateRaftConfig } from './raft-config.js';
+import { ReadWatchdog } from './read-watchdog.js';
 import { Responder } from './responder.js';
 import { SnapshotSender } from './snapshot-sender.js';
 import { SpareFollowers } from './spare-followers.js';
@@ -41,6 +42,7 @@ export class RaftNode<P extends Proposal> {
   readonly #core: RaftCore;
   readonly #runner: CoreRunner;
   readonly #gatherer: Gatherer;
+  readonly #readWatchdog: ReadWatchdog;
   readonly #spares: SpareFollowers;
   readonly #rotation: FollowerRotation;
   readonly #writer: EffectWriter<P>;
@@ -115,6 +117,7 @@ export class RaftNode<P extends Proposal> {
     this.#calls = new PendingCalls(config);
     const isCurrent = (message: AppendRequest): boolean => this.#isCurrent(message);
     const appends = new AppendSender(components, isCurrent);
+    this.#readWatchdog = new ReadWatchdog(core, appends, config.diskTimeoutMs);
     const sender = {
       send: (request: AppendRequest) => appends.send(this.#submitter.mark(request)),
     };
@@ -398,8 +401,10 @@ export class RaftNode<P extends Proposal> {
     if (purgeable !== undefined) {
       this.#runner.step({ type: 'purge', now: this.#now(), index: purgeable });
     }
-    if (event.type === 'tick')
-      this.#calls.expire(this.#runner.callTime - this.#config.requestTimeoutMs);
+    if (event.type !== 'tick') return;
+    const { callTime } = this.#runner;
+    this.#calls.expire(callTime - this.#config.requestTimeoutMs);
+    if (this.#readWatchdog.tick(callTime)) this.resign();
   }
 
   #execute(effect: CoreEffect): void {
