@@ -45,3 +45,28 @@ it('lets no later read see an expired key that a read has missed', () => {
   expect(problems(10, first, call({ get: KEY }, 1, 2, PRESENT))).toEqual([]);
   expect(problems(10, first, call({ get: KEY }, 2, 2, PRESENT))).toHaveLength(1);
 });
+
+it('explains each entry by another unknown call, also if the first entry fits two of them', () => {
+  const put = (value: string): Operation => ({ put: KEY, value, lifetime: 'unlimited' });
+  const unknown = (content: Partial<RecordedCall>): RecordedCall => ({
+    ...call(put('v'), 0, 0, null),
+    ...content,
+    outcome: { kind: 'unknown' },
+  });
+  const plain = unknown({});
+  const conditional = unknown({ conditions: [{ key: KEY, revision: 0 }], otherwise: [put('w')] });
+  const problemsOf = (values: string[], ...calls: RecordedCall[]): string[] => {
+    const entries = values.map((value, at) => ({
+      index: at + 1,
+      writtenAt: 0,
+      records: [{ key: KEY, value: Buffer.from(value) }],
+    }));
+    return replayProblems({ entries, index: values.length } as unknown as Ledger, calls);
+  };
+  expect(problemsOf(['v', 'w'], plain, conditional)).toEqual([]);
+  // In these logs, a call has run twice.
+  const twice = [expect.stringContaining('no call caused it')];
+  expect(problemsOf(['v', 'w'], conditional)).toEqual(twice);
+  expect(problemsOf(['v', 'w', 'v'], plain, conditional)).toEqual(twice);
+  expect(problemsOf(['v', 'w', 'w'], plain, conditional)).toEqual(twice);
+});

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { latin1 } from '@dle/common/internal';
 import { brief, describe, type RecordedCall } from '../clients/call-log.js';
 import { LateAnswers } from './late-answers.js';
@@ -44,8 +45,10 @@ class Replay {
   readonly #calls: readonly RecordedCall[];
   /** Acknowledged calls by revision that are not compared yet. */
   readonly #done: Done[];
-  /** Calls that may still take effect. */
-  readonly #open: Set<RecordedCall>;
+  /** Calls of unknown outcome. Those with conditions are first: they match less often by chance. */
+  readonly #unknown: readonly RecordedCall[];
+  /** The unknown calls that explain an entry, each with all calls that could have written it. */
+  readonly #assigned = new Map<RecordedCall, readonly RecordedCall[]>();
   readonly #steps = new Map<string, Step[]>();
   /** Clients by their sessions, which are in the entries of repeatable calls. */
   readonly #clients = new Map<string, string>();
@@ -58,7 +61,9 @@ class Replay {
   constructor(calls: readonly RecordedCall[]) {
     this.#calls = calls;
     this.#done = calls.filter(isDone).sort((a, b) => a.outcome.revision - b.outcome.revision);
-    this.#open = new Set(calls.filter(({ outcome }) => outcome.kind === 'unknown'));
+    this.#unknown = calls
+      .filter(({ outcome }) => outcome.kind === 'unknown')
+      .sort((a, b) => b.conditions.length - a.conditions.length);
     this.#lateAnswers = new LateAnswers(calls);
   }
 
@@ -155,17 +160,35 @@ class Replay {
     session: string | undefined,
     isDue: boolean,
   ): Evaluation | undefined {
-    // Calls with conditions first, because they are less likely to match by chance.
-    const open = [...this.#open].sort((a, b) => b.conditions.length - a.conditions.length);
     const client = session && this.#clients.get(session);
-    for (const call of open) {
-      if (call.began > writtenAt || (client !== undefined && call.client !== client)) continue;
-      const evaluation = this.#modelFor(call).evaluate(call, index);
-      if (!isSame(evaluation.writes, written)) continue;
-      if (!isDue) this.#open.delete(call);
-      return evaluation;
+    const matches = this.#unknown
+      .filter((call) => call.began <= writtenAt && (client === undefined || call.client === client))
+      .map((call) => ({ call, evaluation: this.#modelFor(call).evaluate(call, index) }))
+      .filter(({ evaluation }) => isSame(evaluation.writes, written));
+    const free = matches.filter(({ call }) => !this.#assigned.has(call));
+    if (isDue) return free[0]?.evaluation;
+    for (const { evaluation } of [...free, ...matches]) {
+      // The model goes on with these lifetimes, so only calls that set the same can swap later.
+      const alike = matches.filter((other) =>
+        isDeepStrictEqual(other.evaluation.lifetimes, evaluation.lifetimes),
+      );
+      if (this.#assign(alike.map(({ call }) => call))) return evaluation;
     }
     return undefined;
+  }
+
+  /**
+   * Assigns one of `candidates` to an entry. If each already explains an earlier entry, it looks
+   * for another call for such an entry: this is the augmenting path of a bipartite matching.
+   */
+  #assign(candidates: readonly RecordedCall[], tried = new Set<RecordedCall>()): boolean {
+    const call =
+      candidates.find((one) => !this.#assigned.has(one)) ??
+      candidates.find(
+        (one) => !tried.has(one) && this.#assign(this.#assigned.get(one)!, tried.add(one)),
+      );
+    if (call !== undefined) this.#assigned.set(call, candidates);
+    return call !== undefined;
   }
 
   #expiry({ writtenAt }: LedgerEntry, written: Writes): Evaluation | string {
