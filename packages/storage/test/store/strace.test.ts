@@ -1,6 +1,6 @@
 // @module-tag long
 
-import { cp, mkdtemp, rm } from 'node:fs/promises';
+import { cp, mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -86,14 +86,16 @@ beforeAll(async () => {
 afterAll(() => rm(root, { recursive: true }));
 
 /** With `ending`, only the calls for the numbered files with that ending fail. */
-async function run(fault: Fault, begins: string, ending?: string): Promise<Outcome> {
+async function run(fault: Fault, begins: string, ending?: string, more = ''): Promise<Outcome> {
   const directory = await mkdtemp(join(root, 'store-'));
   await cp(pristine, directory, { recursive: true });
-  // There are never more segments than these.
-  const paths = Array.from({ length: ending === undefined ? 0 : 40 }, (_, n) =>
+  // The killed writer can have got far ahead. The next one never adds more than 40 files.
+  const ids = (await readdir(pristine)).map((name) => /^[0-9a-f]{16}/.exec(name)?.[0] ?? '0');
+  const lastId = Math.max(...ids.map((id) => Number.parseInt(id, 16))) + 40;
+  const paths = Array.from({ length: ending === undefined ? 0 : lastId }, (_, n) =>
     join(directory, `${(n + 1).toString(16).padStart(16, '0')}${ending}`),
   );
-  const outcome = await runWithFault('faulty.mjs', [directory, begins], { ...fault, paths });
+  const outcome = await runWithFault('faulty.mjs', [directory, begins, more], { ...fault, paths });
   expect(outcome).toMatchObject({ code: 0, signal: null, errors: '' });
   for (const line of outcome.lines) {
     if (!FINE.test(line) && !REFUSAL.test(line) && !FAILURE.test(line)) {
@@ -162,8 +164,9 @@ describe.runIf(traced)('a process whose system calls fail (needs strace)', () =>
       const { lines, injected } = await run(fault, 'after open');
       if (fault.call !== 'fdatasync' || fault.error !== 'EIO') return;
       expect(injected).not.toEqual([]);
-      // Which file is hit depends on timing. A draft has no data of its own, and is written again.
-      const mayLoseData = injected.some((call) => !call.includes('.tmp>'));
+      // Which file is hit depends on timing. The other files are drafts or the output of a
+      // compaction: they have no data of their own, and are written again.
+      const mayLoseData = injected.some((call) => /(\.segment|\/flushed)>/.test(call));
       expect(
         lines.some((line) => !FINE.test(line)),
         injected.join(),
@@ -186,6 +189,17 @@ describe.runIf(traced)('a process whose system calls fail (needs strace)', () =>
     expect(lines.filter((line) => !FINE.test(line))).toEqual([]);
     expect(lines).toContainEqual(expect.stringContaining('"failed":1,"poisoned":false'));
   });
+
+  it.each(['.sorted', '.directory'])(
+    'gives up a compaction whose file %s cannot be flushed, and accepts all writes',
+    async (ending) => {
+      const fault = { call: 'fdatasync', error: 'EIO', when: '1' };
+      const { lines, injected } = await run(fault, 'after open', ending, 'compact');
+      expect(injected).toHaveLength(1);
+      expect(lines.filter((line) => !FINE.test(line))).toEqual([]);
+      expect(lines).toContainEqual(expect.stringMatching(/"poisoned":false,"failedJobs":1/));
+    },
+  );
 
   it.each(each(STARTING))(
     'reports the failed operation, and loses nothing: $error of $call, $when, from its start on',

@@ -8,7 +8,7 @@ import { changesOf } from './writes.mjs';
 const WRITES = 45;
 /** Number of concurrent writes. */
 const ABREAST = 3;
-const [, , directory, begins] = process.argv;
+const [, , directory, begins, more] = process.argv;
 const options = { segmentSize: 16_384, idleFlushMs: 5 };
 
 const say = (...words) => console.log(words.join(' '));
@@ -80,6 +80,8 @@ if (begins === 'before open') await told();
 const store = await open();
 if (begins !== 'before open') await told();
 await write(store);
+// The counter has the failure, also if an automatic compaction has met it first.
+if (more === 'compact') await store.compact().catch(() => undefined);
 await read(store);
 try {
   await store.flush();
@@ -93,8 +95,8 @@ try {
 } catch (thrown) {
   say('unclosed', named(thrown));
 }
-const { directories, poisoned } = store.stats();
-say('stats', JSON.stringify({ ...directories, poisoned }));
+const { directories, poisoned, compaction } = store.stats();
+say('stats', JSON.stringify({ ...directories, poisoned, failedJobs: compaction.failed }));
 try {
   const again = await LogStore.open(directory, options);
   say('again', again.stats().keys);

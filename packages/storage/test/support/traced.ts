@@ -48,6 +48,8 @@ export async function runWithFault(
   const strace = spawn('strace', [
     ...['-f', '-y', '-p', `${child.pid}`],
     ...['-e', `trace=${call}`, '-e', `inject=${call}:error=${error}:when=${when}`],
+    // With this filter, strace prints each call as one line, whatever other threads do meanwhile.
+    ...['-e', 'status=failed'],
     ...paths.flatMap((path) => ['-P', path]),
   ]);
   const straceGone = once(strace, 'close');
