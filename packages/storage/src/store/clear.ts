@@ -49,7 +49,7 @@ export class Clears {
   async clear(options: ClearOptions, durable: boolean): Promise<void> {
     const range = rangeOf(options, 'clear', checkWriteOptions);
     const { signal, snapshot } = options;
-    this.#parts.log.checkWritable();
+    this.#writer.checkWritable();
     signal?.throwIfAborted();
     if (snapshot !== undefined) return this.#clearSnapshot(range, snapshot, durable);
     const span = spanOf(range);

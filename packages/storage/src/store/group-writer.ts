@@ -100,6 +100,10 @@ export class GroupWriter {
    * would make them fail.
    */
   #isFull = false;
+  /** The frame of the newest write that has resolved. It may not be flushed yet. */
+  #resolvedTo = 0;
+  /** Whether a write or a flush has told the program that the log has failed. */
+  #hasReportedFailure = false;
 
   constructor({ log, diskSpace, backlog }: GroupWriterComponents, keys: BatchTarget) {
     this.#log = log;
@@ -141,7 +145,7 @@ export class GroupWriter {
   deleteMany(keys: readonly Uint8Array[], durable: boolean): Promise<void> {
     const operations = keys.map((key) => ({ type: 'del' as const, key }));
     const written = this.writeMany(operations, durable);
-    return written ?? this.#log.whenFlushed(durable ? this.#log.accepted : 0);
+    return written ?? (durable ? this.whenFlushed() : Promise.resolve());
   }
 
   /**
@@ -189,7 +193,7 @@ export class GroupWriter {
    */
   clear(span: KeySpan, durable: boolean): Promise<void> {
     const bytes = recordBytes(span.from.length, span.to?.length ?? 0);
-    this.#log.checkWritable();
+    this.checkWritable();
     checkSpace(this.#diskSpace, bytes, true);
     if (!this.#log.canClear) {
       throw new DleError('DLE_DISK_FULL', 'the disk had no space for the flush mark');
@@ -206,6 +210,32 @@ export class GroupWriter {
     // The caller gets the error as an exception, so nothing else handles the rejection.
     outcome.catch(() => undefined);
     throw refusal;
+  }
+
+  /** Throws as `Log.checkWritable` does. */
+  checkWritable(): void {
+    if (this.#log.failure !== undefined) this.#hasReportedFailure = true;
+    this.#log.checkWritable();
+  }
+
+  /** Resolves when all appended writes are on the disk. Rejects with `DLE_STORAGE_POISONED`. */
+  async whenFlushed(): Promise<void> {
+    try {
+      await this.#log.whenFlushed(this.#log.accepted);
+    } catch (thrown) {
+      this.#hasReportedFailure = true;
+      throw thrown;
+    }
+  }
+
+  /**
+   * Throws the failure of the log if writes have resolved that will never be flushed, unless the
+   * program knows of it: closing and opening again is how a program recovers from that error.
+   */
+  checkNothingLost(): void {
+    const { failure, flushed } = this.#log;
+    if (failure === undefined || this.#hasReportedFailure) return;
+    if (flushed < this.#resolvedTo) throw failure;
   }
 
   /** Number of clears that are not visible to reads yet. */
@@ -250,6 +280,7 @@ export class GroupWriter {
       this.#groups.push(group);
       return undefined;
     } catch (thrown) {
+      if (this.#log.failure !== undefined) this.#hasReportedFailure = true;
       const refusal = DleError.from(thrown);
       group.outcome.reject(refusal);
       return refusal;
@@ -271,7 +302,7 @@ export class GroupWriter {
 
   /** Returns a group with space for `bytes` more bytes. */
   #group(bytes: number, isDelete: boolean, isDependent: boolean): WriteGroup {
-    this.#log.checkWritable();
+    this.checkWritable();
     const present = this.#gathering;
     checkSpace(this.#diskSpace, bytes + (present?.builder.length ?? 0), isDelete);
     if (present !== undefined) {
@@ -314,6 +345,7 @@ export class GroupWriter {
         this.#keys.apply(group.batch!);
         // The batch is written and applied, so its memory can be reused.
         this.#buffers.give(group.batch!.bytes);
+        this.#resolvedTo = group.sequence;
         done++;
       }
     } catch (thrown) {
@@ -330,6 +362,7 @@ export class GroupWriter {
   }
 
   #fail(error: DleError): void {
+    if (this.#groups.length > 0) this.#hasReportedFailure = true;
     for (const group of this.#groups.splice(0)) group.outcome.reject(error);
     // The failed log refuses the group that is still being collected, which so fails with no
     // effect.

@@ -465,9 +465,9 @@ export class LogStore {
    * Resolves when everything written before is on the disk. Rejects with `DLE_STORAGE_POISONED`.
    */
   async flush(): Promise<void> {
-    this.#parts.standalone?.writer.append();
-    await this.log.whenFlushed(this.log.accepted);
-    const { standalone, backlog } = this.#parts;
+    const { standalone, backlog, log } = this.#parts;
+    standalone?.writer.append();
+    await (standalone?.writer.whenFlushed() ?? log.whenFlushed(log.accepted));
     if (standalone !== undefined && backlog.cleared !== undefined) await backlog.cleared;
   }
 
@@ -629,7 +629,9 @@ export class LogStore {
 
   /**
    * Flushes all writes and unlocks the directory. Idempotent. A store that was opened several times
-   * with `shared` needs as many calls: all but the last only flush.
+   * with `shared` needs as many calls: all but the last only flush. Rejects with
+   * `DLE_STORAGE_POISONED` if writes with `durability: 'none'` could not be flushed and no write or
+   * `flush` has reported that. The store is closed even then.
    */
   close(): Promise<void> {
     if (this.#closed !== undefined) return this.#closed;

@@ -365,6 +365,7 @@ export function closeParts({ standalone, log, keys, ...parts }: StoreParts): Pro
     () => keys.many.idle(),
     async () => keys.reader.close(),
     () => files.close(),
+    async () => standalone?.writer.checkNothingLost(),
   );
 }
 

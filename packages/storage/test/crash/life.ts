@@ -292,6 +292,7 @@ export class Life {
     const error = await this.#turns.outcomeOf(closing, 'close').catch((thrown) => {
       this.#turns.checkAlive();
       if (isDleError(thrown, 'DLE_IO') && this.#faults.ioError) return thrown;
+      if (isDleError(thrown, 'DLE_STORAGE_POISONED') && store.stats().poisoned) return thrown;
       throw new Broken(`close failed: ${thrown}`, { cause: thrown });
     });
     await this.#turns.quiet();

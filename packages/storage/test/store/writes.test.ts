@@ -1,5 +1,6 @@
 import { turns } from '@dle/common/testing';
 import { describe, expect, it } from 'vitest';
+import type { LogStore } from '../../src/index.js';
 import { EntryBatchBuilder } from '../../src/internal.js';
 import { Machine } from '../support/logs.js';
 import { crashStore, openStore, textOf } from '../support/stores.js';
@@ -280,5 +281,58 @@ describe('a snapshot', () => {
     expect(() => snapshot.next(1)).toThrow(expect.objectContaining({ code: 'DLE_CLOSED' }));
     expect(store.snapshotKeys().next(0).length).toBe(1);
     await store.close();
+  });
+});
+
+describe('a failed flush of writes that have resolved without one', () => {
+  const POISONED = { code: 'DLE_STORAGE_POISONED' };
+
+  /** Returns a store with such a write, whose next flush will fail. */
+  async function doomed(machine: Machine): Promise<LogStore> {
+    const store = await openStore(machine);
+    await store.put('a', '1', { durability: 'none' });
+    machine.vfs.plan({ failFlush: 1 });
+    return store;
+  }
+
+  async function failInBackground(machine: Machine, store: LogStore): Promise<void> {
+    machine.clock.pass(60_000);
+    while (!store.stats().poisoned) await turns(1);
+  }
+
+  it.each(['during close', 'before close'])('%s makes close reject, and unlock', async (when) => {
+    const machine = new Machine();
+    const store = await doomed(machine);
+    if (when === 'before close') await failInBackground(machine, store);
+    await expect(store.close()).rejects.toMatchObject({ ...POISONED, effect: 'unknown' });
+    expect(machine.vfs.openPaths).toEqual([]);
+    await (await openStore(machine)).close();
+  });
+
+  describe.each(['during the call', 'before the call'])('%s', (when) => {
+    it.each<[string, (store: LogStore) => Promise<unknown>]>([
+      ['flush', (store) => store.flush()],
+      ['put', (store) => store.put('b', '1')],
+      ['update', (store) => store.update('a', () => '2')],
+      ['clear', (store) => store.clear()],
+      ['clear of no key', (store) => store.clear({ prefix: 'x' })],
+    ])('is reported by %s, and then the program can close the store', async (_, call) => {
+      const machine = new Machine();
+      const store = await doomed(machine);
+      if (when === 'before the call') await failInBackground(machine, store);
+      await expect(call(store)).rejects.toMatchObject(POISONED);
+      await store.close();
+    });
+  });
+
+  it('does not fail close if all these writes were flushed before', async () => {
+    const machine = new Machine();
+    const store = await openStore(machine, { durability: 'none' });
+    await store.put('a', '1');
+    await store.flush();
+    machine.vfs.plan({ failFlush: 1 });
+    await store.close();
+    expect(store.stats().poisoned).toBe(true);
+    expect(textOf((await crashStore(machine)).getSync('a'))).toBe('1');
   });
 });
