@@ -88,6 +88,7 @@ describe('a simulated cluster', { timeout: 3_600_000 }, () => {
     ['a single fault at the planned end of a partitioned start', 546_630_036],
     ['a small hash whose fields were not added in sorted order', 270_102_468],
     ['a new leader whose disk hangs while it reads entries for its followers', 270_105_301],
+    ['a degraded leader whose disk reads too slowly for its followers to keep up', 270_108_279],
   ])('passes with %s', async (_, seed) => {
     expect((await reach.run(seed, {})).failure?.message).toBeUndefined();
   });

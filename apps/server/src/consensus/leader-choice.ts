@@ -154,7 +154,7 @@ export class LeaderChoice {
       leadership.cause ??= transport.peer(leadership.predecessor)?.report?.health?.cause;
       leadership.hasNotHelped ||= cause !== undefined && cause === leadership.cause;
     }
-    const drains = cause === 'network' && hasBacklog(raft);
+    const drains = cause !== undefined && hasBacklog(raft);
     // A member that reaches fewer members than this node would leave some of them without a leader.
     const candidates = this.candidates(drains).filter(
       ({ id }) => (transport.peer(id)?.report?.health?.reaches ?? Infinity) >= health.reaches,
@@ -178,7 +178,7 @@ export class LeaderChoice {
   }
 }
 
-/** Whether no other voter keeps up, as when the leader's network cannot carry all writes. */
+/** Whether no other voter keeps up, as when the leader's network or disk cannot carry all writes. */
 function hasBacklog({ core }: RaftNode<LogProposal>): boolean {
   const { voters, peers } = core.status();
   return !peers.some(({ id, isCaughtUp }) => isCaughtUp && voters.includes(id));

@@ -392,3 +392,36 @@ describe('more writes than a slow network carries', () => {
     expect(await saturate([1, 2, 3])).toEqual({ leader: 1, elections: 0 });
   });
 });
+
+describe('a disk that reads entries too slowly for the followers to keep up', () => {
+  /** Lets 50 clients write for twenty seconds, or until an election. */
+  async function overload(slowNodes: readonly number[]) {
+    const { cluster, harm } = await startHarmedCluster(3, undefined, true);
+    await world.sleep(3_000);
+    const { term } = cluster.node(1).status();
+    for (const id of slowNodes) harm(id, 'a slow disk');
+    const end = world.clock.now() + 20_000;
+    const goesOn = () => world.clock.now() < end && cluster.node(1).status().term === term;
+    const write = async (at: number): Promise<void> => {
+      await using client = cluster.newClient();
+      // The clients are out of step, so that the leader always has entries to read.
+      for (let round = 1; goesOn(); round++) {
+        await world.sleep((at * 97 + round * 131) % 1_000);
+        await client.put(`key ${at}`, `${round}`, { timeoutMs: 20_000 }).catch((thrown) => {
+          // The leader reads an entry again to apply it, and can stop waiting for that.
+          expect(thrown).toMatchObject({ code: 'DLE_OUTCOME_UNKNOWN' });
+        });
+      }
+    };
+    await Promise.all(Array.from({ length: 50 }, (_, at) => write(at)));
+    return { leader: await cluster.leader(), elections: cluster.node(2).status().term - term };
+  }
+
+  it('does not keep a degraded leader from handing over', async () => {
+    expect(await overload([1])).toEqual({ leader: 2, elections: 1 });
+  });
+
+  it('moves nothing if all nodes have such a disk', async () => {
+    expect(await overload([1, 2, 3])).toEqual({ leader: 1, elections: 0 });
+  });
+});

@@ -28,10 +28,14 @@ export const HARMS = [
   'a lossy network',
 ] as const;
 
-/** Starts nodes with the disks and links of a data center. Node 1 leads. */
+/**
+ * Starts nodes with the disks and links of a data center. Node 1 leads. With `isLogCold`, a leader
+ * reads all entries for its followers from the disk, a few at a time, as slowly as it flushes.
+ */
 export async function startHarmedCluster(
   size: number,
   optionsOf: (id: number) => ClusterOptions = () => ({}),
+  isLogCold = false,
 ): Promise<HarmedCluster> {
   const flushTimes = new Map<number, FlushTime>();
   const random = new SeededRandom(size);
@@ -45,10 +49,14 @@ export async function startHarmedCluster(
     }
   };
   const startNode = (cluster: VirtualCluster, id: number) => {
-    const vfs = overrideVfs(cluster.disks[id - 1]!.vfs, {}, (file) =>
-      withFlush(file, () => flush(id).then(() => file.datasync())),
-    );
-    return cluster.startNode(id, optionsOf(id), { vfs });
+    const vfs = overrideVfs(cluster.disks[id - 1]!.vfs, {}, (file) => {
+      const slow = withFlush(file, () => flush(id).then(() => file.datasync()));
+      if (isLogCold) slow.read = (target, at) => flush(id).then(() => file.read(target, at));
+      return slow;
+    });
+    const core = { maxAppendBytes: 500, maxInflightAppends: 1 };
+    const tuning = { store: { tailCacheBytes: 0 }, core };
+    return cluster.startNode(id, optionsOf(id), { vfs, ...(isLogCold && { tuning }) });
   };
   const started = await startRedisCluster(size, {}, startNode);
   const starved = new Set<number>();
