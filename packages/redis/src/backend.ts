@@ -45,6 +45,12 @@ export interface Receipt {
   readonly id: string;
   /** There is a record only if the key that the pop takes from has one of these prefixes. */
   prefixes: readonly Uint8Array[];
+  /** Set for a script or transaction. There is a record only if the step turns out to be a pop. */
+  readonly isConditional?: boolean | undefined;
+  /** The port sets this if a note of the reply says that such a step was a pop. */
+  isWritten?: boolean | undefined;
+  /** When the port began to write the reply, on its clock. */
+  sentAt?: number | undefined;
 }
 
 /** A handle for a call of `Backend.enqueue`. Each backend defines what it contains. */
@@ -203,6 +209,8 @@ export interface Backend {
     | {
         open(pop: Step): Receipt | undefined;
         close(receipt: Receipt, isDelivered: boolean): void;
+        /** Returns when the event loop last went on after standing still, on the port's clock. */
+        stalledAt?(): number;
       }
     | undefined;
   /** Watches keys from now on. Later steps of the caller see a state that is at least as new. */

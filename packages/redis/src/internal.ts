@@ -7,6 +7,7 @@ export { matchesGlob } from './commands/glob.js';
 export { isListing, type KeyListing, listingOf } from './commands/key-listing.js';
 export { isFlush } from './commands/keys.js';
 export { readInSlices } from './commands/read-in-slices.js';
+export { Removals } from './commands/removals.js';
 export {
   hasBlocked,
   hasScript,

@@ -1,6 +1,33 @@
 import type { Collection, CollectionType } from './collections/collection.js';
 import type { PagedString } from './strings/paged-string.js';
 
+/** The commands that put elements back. */
+export type Adding = 'lpush' | 'rpush' | 'sadd' | 'zadd';
+
+/** Is told what the commands of a step remove, before they save the key. */
+export interface RemovalLog {
+  /** To be called before each command of the step. */
+  begin(words: readonly Uint8Array[], isWrite: boolean): void;
+  /** To be called after each command, with the size of its reply. */
+  end(replyBytes: number): void;
+  /** Reports an element that a command names or returns. */
+  element(key: Uint8Array, adding: Adding, element: string, score?: number): void;
+  /**
+   * Reports `count` elements from the rank `start` on. `isReturned`: the command returns them.
+   * `isTail`: they are the right end of a list.
+   */
+  range(
+    key: Uint8Array,
+    collection: Collection,
+    start: number,
+    count: number,
+    isReturned: boolean,
+    isTail?: boolean,
+  ): void;
+  /** Reports the deletion of a key. */
+  whole(key: Uint8Array): void;
+}
+
 /** The value of a key. */
 export interface StoredString {
   readonly value: Uint8Array;
@@ -61,6 +88,8 @@ export interface Keyspace {
   countsLookups: boolean;
   /** Set when a write command has run, with or without effect. A script itself does not count. */
   hasRunWrite: boolean;
+  /** Set while a script or transaction runs that gets a receipt if it turns out to be a pop. */
+  readonly removals?: RemovalLog | undefined;
   /** Returns the value of a key. It is valid until the step ends. */
   get(key: Uint8Array): StoredString | undefined;
   /**

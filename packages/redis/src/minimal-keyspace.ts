@@ -12,7 +12,7 @@ type Essential = 'now' | 'get' | 'set' | 'delete' | 'keysFrom' | 'count' | 'clea
  */
 export interface MinimalKeyspace
   extends Pick<Keyspace, Essential>,
-    Partial<Omit<Keyspace, Essential | 'hasRandom' | 'publish'>> {
+    Partial<Omit<Keyspace, Essential | 'hasRandom' | 'publish' | 'removals'>> {
   /**
    * Publishes a message when the step has taken effect: see `StepMessages`. Returns the number of
    * subscriptions that it would reach now, if the keyspace knows them.

@@ -39,7 +39,7 @@ it('a pipeline has no gap behind a script during which two leaders are lost', LO
 });
 
 it('redelivery loses no pop, and repeats only those in flight at a lost node', LONG, async () => {
-  await runAll(6, runRedelivery, [(repeated) => repeated > 0]);
+  await runAll(7, runRedelivery, [(repeated) => repeated > 0]);
   // Here a node is paused between two replies of a pipeline.
   await runRedelivery(253_900_001);
 });

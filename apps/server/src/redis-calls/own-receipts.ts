@@ -1,18 +1,20 @@
-import { type Clock, type Logger, type Random, toBytes } from '@dle/common';
+import { type Logger, type Random, toBytes } from '@dle/common';
 import { type Resolvers, withResolvers } from '@dle/common/internal';
 import type { Step } from '@dle/redis';
-import { hasPrefix, type Receipt } from '@dle/redis/internal';
+import { hasPrefix, isPop, type Receipt } from '@dle/redis/internal';
+import type { Availability } from '../consensus/availability.js';
 import type { Consensus } from '../consensus/raft-runner.js';
 import { LEVELS, levelOf } from '../shared/level.js';
 import type { Commands } from './commands.js';
+import { Stalls, type StallsComponents } from './stalls.js';
 
 /** A confirmation waits this long for a call whose entry it can share, in milliseconds. */
 const SHARE_MS = 50;
 const CONFIRMED_AT_ONCE = 4_096;
 const NO_PREFIXES: readonly Uint8Array[] = [];
 
-export interface OwnReceiptsComponents {
-  readonly clock: Clock;
+export interface OwnReceiptsComponents extends StallsComponents {
+  readonly availability: Pick<Availability, 'isCutOff'>;
   readonly random: Random;
   readonly logger: Logger;
   readonly commands: Pick<Commands, 'settleReceipts'>;
@@ -29,13 +31,18 @@ export function originOf(id: string): { readonly node: number; readonly place: n
  * The receipts of the pops of this node's clients. The node **holds** a receipt from before its pop
  * until the cluster has deleted it, or until it is certain that the client gets no reply.
  * `Redelivery` puts back the elements of the receipts that no node holds.
+ *
+ * A node that hangs or is cut off gives up the receipts in flight, as if it had crashed. Their
+ * clients may have the replies, but have failed to store the jobs elsewhere, and dropped them.
  */
 export class OwnReceipts {
   readonly #components: OwnReceiptsComponents;
   readonly #prefixes: readonly Uint8Array[];
   /** The beginning of each id. Its random part keeps apart the processes of a node. */
   readonly #origin: string;
-  readonly #held = new Set<string>();
+  readonly #stalls: Stalls;
+  /** For each receipt, the time at which its reply was sent, once that is delivered. */
+  readonly #held = new Map<string, number | undefined>();
   /** The receipts that are delivered, and that no call in flight confirms. */
   readonly #delivered: string[] = [];
   #pops = 0;
@@ -51,23 +58,33 @@ export class OwnReceipts {
   ) {
     const digits = (): string => components.random.nextUint32().toString(36);
     this.#components = components;
+    this.#stalls = new Stalls(components);
     this.#prefixes = redisRedeliver.map((prefix) => toBytes(prefix));
     this.#origin = `${id}.${digits()}${digits()}.`;
   }
 
   /** See `Backend.receipts`. Only the leader knows from which of its keys a pop takes. */
-  open({ commands }: Step): Receipt | undefined {
-    const isCovered = commands[0]!.some((word, at) => at > 0 && hasPrefix(word, this.#prefixes));
-    if (!isCovered) return undefined;
+  open(step: Step): Receipt | undefined {
+    const isCovered = (word: Uint8Array, at: number): boolean =>
+      at > 0 && hasPrefix(word, this.#prefixes);
+    // A script can use keys that are not among its words.
+    const isConditional = !isPop(step);
+    if (!isConditional && !step.commands[0]!.some(isCovered)) return undefined;
     const id = this.#origin + ++this.#pops;
-    this.#held.add(id);
-    return { id, prefixes: NO_PREFIXES };
+    this.#held.set(id, undefined);
+    return { id, prefixes: NO_PREFIXES, isConditional, isWritten: false, sentAt: undefined };
   }
 
-  close({ id, prefixes }: Receipt, isDelivered: boolean): void {
-    if (isDelivered && prefixes !== NO_PREFIXES) this.#delivered.push(id);
-    else this.#held.delete(id);
+  close({ id, prefixes, sentAt }: Receipt, isDelivered: boolean): void {
+    if (isDelivered && prefixes !== NO_PREFIXES) {
+      this.#held.set(id, sentAt);
+      this.#delivered.push(id);
+    } else this.#held.delete(id);
     this.#proceed();
+  }
+
+  stalledAt(): number {
+    return this.#stalls.stalledAt();
   }
 
   holds(id: string): boolean {
@@ -105,6 +122,7 @@ export class OwnReceipts {
 
   stop(): void {
     this.#isStopped = true;
+    this.#stalls.stop();
     this.#cancelTimer?.();
   }
 
@@ -125,7 +143,13 @@ export class OwnReceipts {
   #takeDelivered(): string[] {
     this.#cancelTimer?.();
     this.#cancelTimer = undefined;
-    return this.#delivered.splice(0, CONFIRMED_AT_ONCE);
+    const { isCutOff } = this.#components.availability;
+    const hungAt = this.#stalls.hungAt();
+    return this.#delivered.splice(0, CONFIRMED_AT_ONCE).filter((id) => {
+      const isInDoubt = isCutOff || this.#held.get(id)! < hungAt;
+      if (isInDoubt) this.#held.delete(id);
+      return !isInDoubt;
+    });
   }
 
   /** Whether the cluster version allows receipts. It never falls. */

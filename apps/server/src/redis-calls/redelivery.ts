@@ -1,7 +1,7 @@
 import { type Clock, DleError, type Logger } from '@dle/common';
 import { latin1, type TimeBudget, whenTime } from '@dle/common/internal';
 import type { Step } from '@dle/redis';
-import { failureOf, isError } from '@dle/redis/internal';
+import { failureOf, isError, splitArray } from '@dle/redis/internal';
 import { askMember } from '../consensus/operator-choice.js';
 import type { Consensus } from '../consensus/raft-runner.js';
 import { readReceipt } from '../redis-steps/receipts.js';
@@ -126,9 +126,11 @@ export class Redelivery {
         const reply = replies[at]!;
         const failure = failureOf(reply);
         if (failure?.code === 'DLE_DISK_FULL') throw failure;
-        if (!isError(reply)) continue;
+        // The commands of a transaction fail one by one.
+        const error = [splitArray(reply)].flat().find(isError);
+        if (error === undefined) continue;
         await commands.settleReceipts([], [receipt!.id]);
-        const why = latin1(reply.subarray(1, -2));
+        const why = latin1(error.subarray(1, -2));
         logger.warn({}, `the elements of an undelivered pop could not be put back: ${why}`);
       }
     }

@@ -3,6 +3,7 @@ import { type Address, formatAddress, type Listening, parseAddress } from '@dle/
 import { RedisPort, type SlowLog } from '@dle/redis';
 import { isOlder } from '../consensus/leader-choice.js';
 import { OwnReceipts } from '../redis-calls/own-receipts.js';
+import type { StallsComponents } from '../redis-calls/stalls.js';
 import type { Sentinel } from '../shared/named-master.js';
 import type { Waits } from '../shared/waits.js';
 import { keySpaceEvents } from './key-space-events.js';
@@ -25,7 +26,8 @@ export interface RedisServiceOptions {
 }
 
 type Components = NodeBackendComponents &
-  RedisListenerComponents & { readonly slowLog: SlowLog; readonly random: Random };
+  RedisListenerComponents &
+  StallsComponents & { readonly slowLog: SlowLog; readonly random: Random };
 
 /** The port of a node for Redis clients. */
 export class RedisService implements Sentinel {

@@ -33,7 +33,14 @@ export function writeSteps(steps: readonly Step[], delivered?: readonly string[]
     writer.key(watch.key);
   }
   if (delivered) {
-    const ids = steps.map(({ receipt }) => receipt?.id ?? '').concat(delivered);
+    // A leader of 0.6.0 takes a script with an id for a step that undoes a pop. In this form, it
+    // takes the id for a delivered receipt that does not exist.
+    const conditional = steps.flatMap(({ receipt }, at) =>
+      receipt?.isConditional ? `${at}=${receipt.id}` : [],
+    );
+    const ids = steps
+      .map(({ receipt }) => (receipt === undefined || receipt.isConditional ? '' : receipt.id))
+      .concat(delivered, conditional);
     const { prefixes = [] } = steps.find(({ receipt }) => receipt)?.receipt ?? {};
     const words = encodeWords([Buffer.from(ids.join()), ...prefixes]);
     writer.uint32(words.length);
@@ -69,7 +76,14 @@ function attachReceipts(steps: readonly Step[], bytes: Uint8Array): string[] {
   const [list = EMPTY_BYTES, ...prefixes] = decodeWords(bytes);
   const ids = latin1(list).split(',');
   for (const [at, step] of steps.entries()) if (ids[at]) step.receipt = { id: ids[at], prefixes };
-  return ids.slice(steps.length);
+  return ids.slice(steps.length).filter((word) => {
+    const [at, id] = word.split('=');
+    if (id === undefined) return true;
+    const step = steps[Number(at)];
+    if (step === undefined) throw invalid(`there is no step ${at} for a receipt`);
+    step.receipt = { id, prefixes, isConditional: true };
+    return false;
+  });
 }
 
 /** Encodes replies, followed by the run time of each step in microseconds. */

@@ -15,9 +15,20 @@ import { decodeNumber, encodeNumber, receiptKey } from '../state/system-keys.js'
 const PART_BYTES = 6 * 1024 * 1024;
 const COUNT_BYTES = 8;
 
+/** The step that undoes a pop, and the number of elements that it puts back. */
+export interface StepUndo {
+  readonly step: Step;
+  readonly elements: number;
+}
+
+/** Whether the step undoes the pop of its receipt. */
+function isUndo(step: Step): boolean {
+  return step.receipt !== undefined && !step.receipt.isConditional && !isPop(step);
+}
+
 /** Whether the step would put back elements that are delivered, or are back already. */
 export function isSettled(step: Step, state: LatestState): boolean {
-  return step.receipt !== undefined && !isPop(step) && !state.has(receiptKey(step.receipt.id, 0));
+  return isUndo(step) && !state.has(receiptKey(step.receipt!.id, 0));
 }
 
 /**
@@ -31,31 +42,36 @@ export function writeReceipts(
   state: LatestState,
   steps: readonly Step[],
   replies: readonly Uint8Array[],
+  undos: ReadonlyMap<Step, StepUndo> | undefined,
 ): number {
   let returned = 0;
   for (const [at, reply] of replies.entries()) {
     const step = steps[at]!;
-    if (step.receipt === undefined || isError(reply)) continue;
-    if (isPop(step)) putReceipt(draft, step, reply);
-    else returned += deleteReceipt(draft, state, step.receipt.id);
+    const { receipt } = step;
+    if (receipt === undefined || isError(reply)) continue;
+    if (isUndo(step)) returned += deleteReceipt(draft, state, receipt.id);
+    else {
+      const undo = receipt.isConditional ? undos?.get(step) : undoOf(step, reply);
+      if (undo !== undefined) putReceipt(draft, receipt.id, undo);
+    }
   }
   return returned;
 }
 
-function putReceipt(draft: EntryDraft, pop: Step, reply: Uint8Array): void {
+function undoOf(pop: Step, reply: Uint8Array): StepUndo | undefined {
   const undo = giveBackOf(pop, reply);
-  if (undo?.receipt === undefined) return;
-  const step = {
-    commands: [undo.words],
-    isTransaction: false,
-    watches: [],
-    database: pop.database,
-  };
-  const bytes = concatBytes([encodeNumber(undo.elements), encodeSteps([step])]);
+  if (undo?.receipt === undefined) return undefined;
+  const { database } = pop;
+  const step = { commands: [undo.words], isTransaction: false, watches: [], database };
+  return { step, elements: undo.elements };
+}
+
+function putReceipt(draft: EntryDraft, id: string, { step, elements }: StepUndo): void {
+  const bytes = concatBytes([encodeNumber(elements), encodeSteps([step])]);
   for (let part = 0; part * PART_BYTES <= bytes.length; part++) {
     const value = bytes.subarray(part * PART_BYTES, (part + 1) * PART_BYTES);
     // A full disk accepts the receipt, because workers free space by their pops.
-    draft.putFreeing(receiptKey(undo.receipt.id, part), value);
+    draft.putFreeing(receiptKey(id, part), value);
   }
 }
 

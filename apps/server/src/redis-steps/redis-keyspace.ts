@@ -21,7 +21,14 @@ import {
   type StoredString,
   type StringStore,
 } from '@dle/redis';
-import { isNativeKey, isPop, type Keyspace, runStep, UnreadString } from '@dle/redis/internal';
+import {
+  isNativeKey,
+  isPop,
+  type Keyspace,
+  Removals,
+  runStep,
+  UnreadString,
+} from '@dle/redis/internal';
 import type { Permissions } from '../access/permissions.js';
 import type { RequestKeys } from '../keyspace/request-keys.js';
 import { isSameCollection } from '../redis-values/collections.js';
@@ -30,6 +37,7 @@ import type { KeyEvent } from '../state/key-events.js';
 import type { StoredLifetime } from '../state/lifetime-records.js';
 import { DATABASE_KEYS, databaseKey, databaseRanges, keyInDatabase } from '../state/system-keys.js';
 import type { DayClock } from '../time/day-clock.js';
+import type { StepUndo } from './receipts.js';
 
 /**
  * A key reports the expiry time that its client has set, as long as that differs from the actual
@@ -95,6 +103,9 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
   /** Whether `clear` deletes only as many keys as fit into one entry, because the disk is full. */
   clearsLittle = false;
   hasCleared = false;
+  removals: Removals | undefined;
+  /** How to undo each script and transaction that has turned out to be a pop. */
+  undos: Map<Step, StepUndo> | undefined;
   readonly #role: Permissions | undefined;
   readonly #components: RedisKeyspaceComponents;
   readonly #leader: LeaderParts | undefined;
@@ -163,7 +174,15 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
     this.#reports = step.reports ?? 0;
     this.#touched = this.#reports & REPORTS_KEYS ? [] : undefined;
     const { version } = this.keys;
+    const { receipt } = step;
+    this.removals = receipt?.isConditional ? new Removals(this, receipt.prefixes) : undefined;
     const reply = runStep(step, this, protocol);
+    const undo = this.removals?.undo(reply);
+    if (undo !== undefined) {
+      this.undos ??= new Map();
+      this.undos.set(step, undo);
+      this.#notes().addReceipt();
+    }
     if (this.#reports & REPORTS_EXPIRY && this.#lastExpiry !== undefined) {
       if (this.keys.version !== version && isPop(step)) this.#notes().addExpiry(this.#lastExpiry);
     }

@@ -355,7 +355,8 @@ class StepsWrite implements Write {
       if (hasCleared && !keys!.keepsOldFormats) draft.delete(FLUSH_KEY);
       keys?.write(batch, draft, events);
       const { steps, delivered } = this.#call;
-      if (delivered) this.#returned = writeReceipts(draft, state, steps, run.replies);
+      if (delivered)
+        this.#returned = writeReceipts(draft, state, steps, run.replies, run.keyspace?.undos);
       if (steps.length === 1 && steps[0]!.usesReserve) draft.weigh(state, Infinity);
       draft.requireOldRecords(state);
     } catch (thrown) {

@@ -181,7 +181,12 @@ const AT_THE_REDIS_PORT: Record<string, Use> = {
   },
   'pops with receipts': (users) =>
     users.onOpenRedis((redis, name) =>
-      redis.run(`RPUSH jobs${name} a`, `LPOP jobs${name}`, `LPOP jobs${name}`),
+      redis.run(
+        `RPUSH jobs${name} a b`,
+        ...['MULTI', `LPOP jobs${name}`, 'EXEC'],
+        ...[`LPOP jobs${name}`, `LPOP jobs${name}`],
+        ...['MULTI', `LPOP jobs${name}`, 'EXEC'],
+      ),
     ),
   'blocked commands that are abandoned': async (users) => {
     void (await users.redis()).send('BLPOP shared 0');

@@ -20,8 +20,8 @@ const LONG_MS = 600_000;
 
 let cluster: ProcessCluster;
 
-async function startCluster(): Promise<void> {
-  cluster = await ProcessCluster.create({ nodes: 3, redis: true });
+async function startCluster(...flags: string[]): Promise<void> {
+  cluster = await ProcessCluster.create({ nodes: 3, redis: true, flags });
   onTestFinished(() => cluster.destroy());
   cluster.startAll();
   await cluster.leader(PATIENCE_MS);
@@ -68,7 +68,8 @@ function repeat(work: (round: number) => Promise<unknown>): () => Promise<number
 }
 
 it('BullMQ, redlock and a rate limiter lose nothing when leaders are killed', async () => {
-  await startCluster();
+  // None of their scripts may count as a pop.
+  await startCluster('--redis-redeliver', '');
   const connection = addressOf(STEADY);
   const queue = new Queue('steady', { connection });
   const runs = new Map<string, number>();
@@ -129,6 +130,7 @@ it('BullMQ, redlock and a rate limiter lose nothing when leaders are killed', as
   expect(problems).toEqual([]);
   expect([runs.size, new Set(runs.values())]).toEqual([added, new Set([1])]);
   expect(acknowledged.length).toBeGreaterThan(0);
+  expect(await queue.getJobCountByTypes('wait', 'delayed', 'active')).toBe(0);
 });
 
 it("BullMQ's drain of 10,000 jobs finishes, and causes no election", async () => {

@@ -11,6 +11,13 @@ onVirtualTime();
 
 const LONG = { tags: 'long' };
 const JOBS = ['a', 'b', 'c', 'd'];
+/** Takes the first member of a sorted set, as the poller of Sidekiq does. */
+const POLL = [
+  'EVAL',
+  "local\tdue=redis.call('zrange',KEYS[1],0,0)[1];redis.call('zrem',KEYS[1],due);return(due)",
+  '1',
+  'jobs:later',
+];
 
 async function start(options: ClusterOptions = {}, size = 3): Promise<RedisCluster> {
   const started = await startRedisCluster(size, { redisRedeliver: ['other', 'jobs'], ...options });
@@ -62,7 +69,114 @@ it('the pops of a master that crashes before their replies go back in their orde
   expect([await redis.exists('plain'), returnedIn(cluster)]).toEqual([0, 4]);
 });
 
+it.each([1, 2])(
+  'node %d hangs, goes on, and loses no pop of a client that has left',
+  async (id) => {
+    const { cluster, redis, connect } = await start();
+    await redis.zadd('jobs:later', 1, 'x', 2, 'y');
+    const workers = await Promise.all([0, 1, 2].map(() => RawConnection.open(id, 'INCR warm')));
+    // The node has committed the pops when it stops, and answers before it reads from any socket.
+    const replies: (() => void)[] = [];
+    const spy = interceptSteps((call, settle, run) =>
+      run(call, (...outcome) => void replies.push(() => settle(...outcome))),
+    );
+    for (const [at, pop] of [['RPOP', 'jobs'], ['BRPOP', 'jobs', '0'], POLL].entries()) {
+      void workers[at]!.send(pop);
+      await world.until('the commit', async () => replies.length > at);
+    }
+    spy.mockRestore();
+    cluster
+      .processOf(1)
+      .components.clock.setTimer(() => replies.forEach((reply) => void reply()), 1);
+    cluster.processOf(id).pause(3_000);
+    await world.sleep(1_000);
+    for (const worker of workers) worker.close();
+    await world.sleep(12_000);
+    const other = connect(3);
+    expect((await other.lrange('jobs', 0, -1)).sort()).toEqual(JOBS);
+    expect(await other.zrange('jobs:later', 0, -1)).toEqual(['x', 'y']);
+  },
+);
+
+it('the job that a script takes goes back if the master crashes before the reply', async () => {
+  const { cluster, redis, connect } = await start();
+  await redis.zadd('jobs:later', 1.5, 'x', 2, 'y');
+  const lines = [POLL.join(' '), 'MULTI', 'LRANGE jobs 0 1', 'LTRIM jobs 2 -1', 'EXEC'];
+  await loseReplies(await RawConnection.open(1), lines, () => cluster.killNode(1));
+  const other = connect(await cluster.leader());
+  expect(await other.zcard('jobs:later')).toBe(1);
+  await world.sleep(6_000);
+  expect(await other.zrange('jobs:later', 0, -1, 'WITHSCORES')).toEqual(['x', '1.5', 'y', '2']);
+  expect(await other.lrange('jobs', 0, -1)).toEqual(JOBS);
+});
+
 describe('with --redis-redeliver', LONG, () => {
+  it.each([1, 2])(
+    'a client that waits through a stall of node %d gets its job once',
+    async (id) => {
+      const { cluster, redis } = await start();
+      const worker = await RawConnection.open(id, 'INCR warm');
+      for (const job of JOBS) {
+        const reply = worker.send('LPOP jobs');
+        cluster.processOf(id).pause(300);
+        expect(await reply).toBe(job);
+      }
+      await world.sleep(10_000);
+      expect([await redis.llen('jobs'), returnedIn(cluster)]).toEqual([0, 0]);
+    },
+  );
+
+  it('clients that leave with their jobs, and a long step, repeat nothing', async () => {
+    const { cluster, redis } = await start();
+    for (const id of [1, 2, 1, 2]) {
+      const worker = await RawConnection.open(id);
+      expect(JOBS).toContain(await worker.send('RPOP jobs'));
+      worker.close();
+      await cluster.step(id, 3_000);
+    }
+    await world.sleep(10_000);
+    expect([await redis.llen('jobs'), returnedIn(cluster)]).toEqual([0, 0]);
+  });
+
+  it('a task goes back that its worker got just before the master hung', async () => {
+    const { cluster, connect } = await start();
+    expect(await connect(1).brpop('jobs', 0)).toEqual(['jobs', 'd']);
+    cluster.processOf(1).pause(3_000);
+    await world.sleep(12_000);
+    expect(await connect(2).lrange('jobs', 0, -1)).toEqual(JOBS);
+  });
+
+  it.each([
+    ['a script', [POLL.join(' ')]],
+    ['a transaction', ['MULTI', 'LPOP jobs', 'ZPOPMIN jobs:later', 'EXEC']],
+    ['a transaction that also publishes', ['MULTI', 'PUBLISH a b', 'ZPOPMIN jobs:later', 'EXEC']],
+  ])('what %s takes goes back only if its client has left', async (_name, lines) => {
+    const { cluster, redis } = await start();
+    await redis.zadd('jobs:later', 1, 'x', 2, 'y');
+    const worker = await RawConnection.open(2, 'INCR warm');
+    await loseReplies(worker, lines, () => worker.close());
+    await world.sleep(4_000);
+    expect(await redis.zrange('jobs:later', 0, -1)).toEqual(['x', 'y']);
+    expect(await redis.lrange('jobs', 0, -1)).toEqual(JOBS);
+    await RawConnection.open(2, ...lines);
+    await world.sleep(10_000);
+    expect([await redis.zrange('jobs:later', 0, -1), receiptsAt(cluster, 1)]).toEqual([['y'], 0]);
+  });
+
+  it("with the prefix '', a script that moves a job or trims a window is not undone", async () => {
+    const { cluster, redis, connect } = await start({ redisRedeliver: [''] });
+    await redis.zadd('window', 1, 'old', 9, 'new');
+    const lines = [
+      "EVAL return(redis.call('rpoplpush','jobs','active')) 0",
+      ...['MULTI', 'ZREMRANGEBYSCORE window 0 5', 'ZRANGE window 0 -1', 'EXEC'],
+    ];
+    await loseReplies(await RawConnection.open(1), lines, () => cluster.killNode(1));
+    await world.sleep(10_000);
+    const other = connect(2);
+    expect([await other.llen('jobs'), await other.llen('active')]).toEqual([3, 1]);
+    expect([await other.zrange('window', 0, -1), returnedIn(cluster)]).toEqual([['new'], 0]);
+  });
+
   it('a leader without a Redis port returns members, scores and databases', async () => {
     const {
       cluster,

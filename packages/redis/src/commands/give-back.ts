@@ -1,4 +1,5 @@
 import type { Command, Receipt, Step } from '../backend.js';
+import type { Adding } from '../keyspace.js';
 import { detachMessages } from '../protocol/messages.js';
 import { stringsIn } from '../protocol/split-array.js';
 import { isWord } from '../protocol/words.js';
@@ -8,13 +9,11 @@ interface Pop {
   readonly name: string;
   /** Whether the reply begins with the key. */
   readonly namesKey: boolean;
-  /** Returns the command that puts `items` back. */
-  readonly undo: (key: Uint8Array, items: Command, words: Command) => Command;
+  /** Undefined if the words of the pop name its side of the list. */
+  readonly adding: Adding | undefined;
 }
 
-const [LPUSH, RPUSH, SADD, ZADD, NX] = ['lpush', 'rpush', 'sadd', 'zadd', 'nx'].map((word) =>
-  Buffer.from(word),
-);
+const NX = Buffer.from('nx');
 
 /**
  * A script that runs the command `ARGV[2]` on a key, in batches that are small enough for `unpack`.
@@ -35,42 +34,54 @@ if isNew then redis.call('pexpireat', key, words[1]) end`,
   '1',
 ].map((word) => Buffer.from(word));
 
-const pushLeft: Pop['undo'] = (key, items) => [LPUSH!, key, ...items.toReversed()];
-const pushRight: Pop['undo'] = (key, items) => [RPUSH!, key, ...items.toReversed()];
-/** Undoes `LMPOP` and `BLMPOP`. Their side is the last word, or comes before `COUNT`. */
-const pushToSide: Pop['undo'] = (key, items, words) => {
-  const side = isWord(words.at(-1)!, 'left') || isWord(words.at(-1)!, 'right') ? -1 : -3;
-  return (isWord(words.at(side)!, 'left') ? pushLeft : pushRight)(key, items, words);
-};
-/** Undoes a pop from a sorted set. A member that was added again meanwhile keeps its new score. */
-const addScored: Pop['undo'] = (key, items) => [
-  ZADD!,
-  key,
-  NX!,
-  ...items.map((_, at) => items[at ^ 1]!),
-];
-
 const POPS = new CommandTable<Pop>([
-  ...pops(false, pushLeft, 'lpop'),
-  ...pops(true, pushLeft, 'blpop'),
-  ...pops(false, pushRight, 'rpop'),
-  ...pops(true, pushRight, 'brpop'),
-  ...pops(true, pushToSide, 'lmpop', 'blmpop'),
-  ...pops(false, addScored, 'zpopmin', 'zpopmax'),
-  ...pops(true, addScored, 'bzpopmin', 'bzpopmax', 'zmpop', 'bzmpop'),
-  ...pops(false, (key, items) => [SADD!, key, ...items], 'spop'),
+  ...pops(false, 'lpush', 'lpop'),
+  ...pops(true, 'lpush', 'blpop'),
+  ...pops(false, 'rpush', 'rpop'),
+  ...pops(true, 'rpush', 'brpop'),
+  ...pops(true, undefined, 'lmpop', 'blmpop'),
+  ...pops(false, 'zadd', 'zpopmin', 'zpopmax'),
+  ...pops(true, 'zadd', 'bzpopmin', 'bzpopmax', 'zmpop', 'bzmpop'),
+  ...pops(false, 'sadd', 'spop'),
 ]);
 
-function pops(namesKey: boolean, undo: Pop['undo'], ...names: string[]): Pop[] {
-  return names.map((name) => ({ name, namesKey, undo }));
+function pops(namesKey: boolean, adding: Pop['adding'], ...names: string[]): Pop[] {
+  return names.map((name) => ({ name, namesKey, adding }));
+}
+
+/** The side of `LMPOP` and `BLMPOP` is the last word, or comes before `COUNT`. */
+function addingToSide(words: Command): Adding {
+  const side = isWord(words.at(-1)!, 'left') || isWord(words.at(-1)!, 'right') ? -1 : -3;
+  return isWord(words.at(side)!, 'left') ? 'lpush' : 'rpush';
 }
 
 /**
- * Whether the step removes elements that afterwards exist only in its reply. A transaction does not
- * count, because it is never undone in part.
+ * Returns the command that puts elements back. `items` has them in the order of their removal, each
+ * member of a sorted set with its score behind it. A member that was added again meanwhile keeps
+ * its new score.
+ */
+export function addBack(
+  key: Uint8Array,
+  adding: Adding,
+  items: Command,
+  expiresAt: Uint8Array | undefined,
+): Command {
+  const name = Buffer.from(adding);
+  const inOrder = adding.endsWith('push') ? items.toReversed() : items;
+  const rest = adding === 'zadd' ? [NX, ...items.map((_, at) => items[at ^ 1]!)] : inOrder;
+  return expiresAt ? [...WITH_EXPIRY, key, expiresAt, name, ...rest] : [name, key, ...rest];
+}
+
+export function isPopCommand(name: Uint8Array): boolean {
+  return POPS.find(name) !== undefined;
+}
+
+/**
+ * Whether the step is one command that removes elements, which afterwards exist only in its reply.
+ * For scripts and transactions, see `Removals`.
  */
 export function isPop({ commands, isTransaction }: Step): boolean {
-  return !isTransaction && POPS.find(commands[0]![0]!) !== undefined;
+  return !isTransaction && isPopCommand(commands[0]![0]!);
 }
 
 /** How to undo a pop. */
@@ -93,17 +104,16 @@ export function hasPrefix(key: Uint8Array, prefixes: readonly Uint8Array[]): boo
 export function giveBackOf(step: Step, reply: Uint8Array): Undo | undefined {
   if (!isPop(step)) return undefined;
   const words = step.commands[0]!;
-  const { namesKey, undo } = POPS.find(words[0]!)!;
   const detached = detachMessages(reply);
   const items = stringsIn(detached?.reply ?? reply);
   if (items.length === 0) return undefined;
+  const { namesKey, adding = addingToSide(words) } = POPS.find(words[0]!)!;
   const key = namesKey ? items.shift()! : words[1]!;
-  const push = undo(key, items, words);
   const expiresAt = detached?.notes.find(({ kind }) => kind === 'expiry')?.word ?? step.expiresAt;
   const { receipt } = step;
   return {
-    words: expiresAt ? [...WITH_EXPIRY, key, expiresAt, push[0]!, ...push.slice(2)] : push,
-    elements: undo === addScored ? items.length / 2 : items.length,
+    words: addBack(key, adding, items, expiresAt),
+    elements: adding === 'zadd' ? items.length / 2 : items.length,
     receipt: receipt && hasPrefix(key, receipt.prefixes) ? receipt : undefined,
   };
 }

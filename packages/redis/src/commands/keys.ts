@@ -73,6 +73,7 @@ function deleteAll(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   let count = 0;
   for (let at = 1; at < words.length; at++) {
     const key = words[at]!;
+    keyspace.removals?.whole(key);
     if (!keyspace.delete(key)) continue;
     keyspace.event('del', key);
     count++;

@@ -107,7 +107,9 @@ function runCommand(command: Command, keyspace: Keyspace, protocol: Protocol): U
   keyspace.hasRunWrite ||= found.isWrite && !found.name.startsWith('eval');
   try {
     const writer = new RespWriter(protocol);
+    keyspace.removals?.begin(command, found.isWrite);
     found.run(command, keyspace, writer);
+    keyspace.removals?.end(writer.length);
     return writer.take();
   } catch (thrown) {
     if (thrown instanceof Refusal) return thrown.reply;

@@ -88,6 +88,14 @@ export class ScriptCalls implements ScriptHost {
     keyspace.hasRunWrite ||= command.isWrite;
     keyspace.nextCommand();
     keyspace.reportCall(words);
+    keyspace.removals?.begin(words, command.isWrite);
+    this.#run(command, words, to);
+    keyspace.removals?.end(to.length);
+    return REPLIED;
+  }
+
+  #run(command: KeyCommand, words: Command, to: Receiver): Replied {
+    const keyspace = this.#keyspace;
     // The size of this reply is limited only by the memory limit of the script.
     if (command.slices !== undefined) return giveAtOnce(command.slices(words, keyspace, to));
     if (command === TIME_COMMAND) {

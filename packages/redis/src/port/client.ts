@@ -15,6 +15,7 @@ import {
 } from '../backend.js';
 import { isPop } from '../commands/give-back.js';
 import { isFlush } from '../commands/keys.js';
+import { mayPop } from '../commands/removals.js';
 import { hasScript } from '../commands/run-step.js';
 import { failureOf } from '../protocol/errors.js';
 import { hasMessages, type StepNote } from '../protocol/messages.js';
@@ -402,7 +403,7 @@ export class PortClient implements Subscriber, Popper {
     let isPlain = tracker === undefined;
     for (const step of steps) {
       const pops = isPop(step);
-      if (pops) this.#beginPop(step);
+      if (pops || (backend.receipts !== undefined && mayPop(step))) this.#beginPop(step);
       // The flags in `reports` are set only if the leader is new enough to know them.
       if (pops && backend.supportsLevel5) step.reports = REPORTS_EXPIRY;
       else if (monitors.isOn && backend.supportsLevel5 && hasScript(step))
@@ -434,7 +435,8 @@ export class PortClient implements Subscriber, Popper {
     step.popNumber = ++this.#pops;
     if (receipts === undefined) return;
     step.receipt = receipts.open(step);
-    if (step.receipt !== undefined) this.deliveries ??= new Deliveries(receipts, clock);
+    if (step.receipt === undefined) return;
+    this.deliveries ??= new Deliveries(receipts, clock, this.connectedAt);
   }
 
   /** Ends a call with watches, flushes, messages, notes or slices. */
@@ -480,6 +482,7 @@ export class PortClient implements Subscriber, Popper {
     const noted = (note: StepNote): void => {
       if (note.kind === 'flush') this.#logFlush(note.word, caller);
       else if (note.kind === 'expiry') steps[note.step]!.expiresAt = note.word;
+      else if (note.kind === 'receipt') steps[note.step]!.receipt!.isWritten = true;
       else if (note.kind !== 'call') notes.push(note);
       else {
         const [database, ...words] = decodeWords(note.word);

@@ -30,6 +30,7 @@ const NOTES = {
   call: 99,
   tooManyKeys: 111,
   expiry: 101,
+  receipt: 104,
 } as const;
 const KINDS = new Map(
   Object.entries(NOTES).map(([kind, letter]) => [letter as number, kind as NoteKind]),
@@ -88,6 +89,11 @@ export class StepMessages {
   /** Notes a Unix time in milliseconds for `REPORTS_EXPIRY`. */
   addExpiry(expiresAt: number): void {
     this.#noteOnce('expiry', Buffer.from(`${BigInt(Math.ceil(expiresAt))}`));
+  }
+
+  /** Notes that a script or transaction is a pop, and gets a receipt. */
+  addReceipt(): void {
+    this.#noteOnce('receipt', EMPTY_BYTES);
   }
 
   /** Notes a key for `REPORTS_KEYS`. See `StepNote.isInEntry`. */

@@ -25,7 +25,7 @@ export function splitArray(reply: Uint8Array): Uint8Array[] | Uint8Array {
 }
 
 function itemsOf(reply: Uint8Array): Uint8Array[] {
-  const count = lengthAt(reply, 0);
+  const count = lengthAt(reply, 0) * ARRAYS.get(reply[0]!)!;
   const items: Uint8Array[] = [];
   let start = nextLine(reply, 0);
   for (let item = 0; item < count; item++) {
@@ -42,10 +42,10 @@ export function contentOf(reply: Uint8Array): Uint8Array {
   return reply.subarray(STRINGS.has(reply[0]!) ? nextLine(reply, 0) : 1, -2);
 }
 
-/** Returns the strings and scores in a reply, whatever arrays and sets they are in. */
+/** Returns the strings and scores in a reply, whatever arrays, sets and maps they are in. */
 export function stringsIn(reply: Uint8Array): Uint8Array[] {
   if (isNull(reply)) return [];
-  if (ARRAYS.get(reply[0]!) === 1) return itemsOf(reply).flatMap(stringsIn);
+  if (ARRAYS.has(reply[0]!)) return itemsOf(reply).flatMap(stringsIn);
   return STRINGS.has(reply[0]!) || reply[0] === COMMA ? [contentOf(reply)] : [];
 }
 

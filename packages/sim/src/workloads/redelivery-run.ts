@@ -10,6 +10,10 @@ const PREFIX = `${OF_REDIS}jobs/`;
 const [LIST, SET, SORTED] = [`${PREFIX}list`, `${PREFIX}set`, `${PREFIX}sorted`];
 /** The prefix does not cover this list, so its pops are at most once. */
 const PLAIN = `${OF_REDIS}plain`;
+const TAKE_FIRST = `
+  local first = redis.call('zrange', KEYS[1], 0, 0)[1]
+  if first then redis.call('zrem', KEYS[1], first) end
+  return first`;
 const POPS: readonly Words[] = [
   ['LPOP', LIST],
   ['RPOP', LIST, 2],
@@ -21,10 +25,15 @@ const POPS: readonly Words[] = [
   ['ZPOPMIN', SORTED],
   ['BZPOPMAX', SORTED, 0.05],
   ['ZMPOP', 1, SORTED, 'MIN', 'COUNT', 2],
+  ['EVAL', TAKE_FIRST, 1, SORTED],
+];
+const TRANSACTIONS: readonly (readonly Words[])[] = [
+  [['MULTI'], ['LRANGE', LIST, 0, 1], ['LTRIM', LIST, 2, -1], ['EXEC']],
+  [['MULTI'], ['SPOP', SET], ['RPOP', LIST], ['EXEC']],
 ];
 const ELEMENTS = 120;
 const HARMLESS = ['transfer', 'roll', 'election', 'step', 'idle'] as const;
-const LOSSES = ['kill', 'crash', 'restart', 'all', 'isolate', 'pause'] as const;
+const LOSSES = ['kill', 'crash', 'restart', 'all', 'isolate', 'pause', 'hang'] as const;
 type Fault = (typeof HARMLESS | typeof LOSSES)[number];
 /** The elements are back within this time of a leader. */
 const RETURN_MS = 10_000;
@@ -46,7 +55,7 @@ class RedeliveryRun {
   #isWorking = false;
 
   constructor(seed: number) {
-    const nodes = seed % 7 === 0 ? 5 : 3;
+    const nodes = seed % 8 === 0 ? 5 : 3;
     this.cluster = new ScriptedCluster(seed, { nodes, spares: 0 }, { redisRedeliver: [PREFIX] });
   }
 
@@ -68,7 +77,7 @@ class RedeliveryRun {
     const since = time.now - FLIGHT_MS;
     await this.#cause(fault, victim, leader);
     const others = machines.filter(
-      (one) => !lost.includes(one) || fault === 'all' || fault === 'restart',
+      (one) => !lost.includes(one) || ['all', 'restart', 'hang'].includes(fault),
     );
     await this.#leaderAmong(others);
     await cluster.sleep(isLoss ? RETURN_MS : 2_000);
@@ -125,6 +134,15 @@ class RedeliveryRun {
         return this.#restart(cluster.machines);
       case 'isolate':
         return cluster.isolate(victim);
+      case 'hang': {
+        // The node goes on before the leader gives up on it, and after its clients have.
+        const hangMs = cluster.dice.within(400, 4_500);
+        victim.pause(hangMs);
+        await cluster.sleep(hangMs - 50);
+        for (const connection of this.#waiting)
+          if (connection.machine === victim) connection.close();
+        return cluster.sleep(100);
+      }
       default:
         victim[fault](2 * RETURN_MS);
     }
@@ -180,8 +198,10 @@ class RedeliveryRun {
     const { dice, life, time } = this.cluster;
     const connection = new Connection(this.cluster, life, HOST, machine);
     for (let left = pops; left > 0 && this.#isWorking && !connection.isClosed; ) {
-      const commands = Array.from({ length: dice.pick([1, 1, 3]) }, () => dice.pick(POPS));
-      left -= commands.length;
+      const length = dice.pick([0, 1, 1, 1, 3]);
+      const commands =
+        length === 0 ? dice.pick(TRANSACTIONS) : Array.from({ length }, () => dice.pick(POPS));
+      left -= length || 1;
       this.#waiting.add(connection);
       await connection.send(commands, Number.POSITIVE_INFINITY);
       this.#waiting.delete(connection);
@@ -198,7 +218,7 @@ class RedeliveryRun {
 }
 
 /**
- * The workload `redelivery`. Any six seeds in a row have all faults. Throws at a violation, and
+ * The workload `redelivery`. Any seven seeds in a row have all faults. Throws at a violation, and
  * returns how many elements were delivered twice.
  */
 export function runRedelivery(

@@ -143,6 +143,9 @@ function trim(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   if (list === undefined) return to.ok();
   const { size } = list.items;
   const { first, count } = rankRange(start, stop, size);
+  const end = count > 0 ? first + count : size;
+  keyspace.removals?.range(words[1]!, list, end, size - end, false, true);
+  keyspace.removals?.range(words[1]!, list, 0, count > 0 ? first : size, false);
   if (count > 0) {
     list.items.removeAt(first + count, size - first - count);
     list.items.removeAt(0, first);
@@ -172,6 +175,8 @@ function removeEqual(words: Command, keyspace: Keyspace, to: Receiver): Replied 
   const element = latin1(words[3]!);
   if (most !== 0 && low === high) items.removeAt(low, 1);
   else items.removeAt(low, high - low + 1, (_key, value) => value === element);
+  for (let left = size - items.size; left > 0 && keyspace.removals !== undefined; left--)
+    keyspace.removals.element(words[1]!, most < 0 ? 'rpush' : 'lpush', element);
   if (items.size < size) save(keyspace, words[1]!, list, 'lrem');
   return to.integer(size - items.size);
 }

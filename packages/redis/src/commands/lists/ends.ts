@@ -19,7 +19,7 @@ import { giveAtOnce, giveValue, itemSlices } from '../slices.js';
 
 /** A side of a list, `LEFT` or `RIGHT`, is an index into these tables. */
 const SIDES = ['left', 'right'];
-const PUSHES = ['lpush', 'rpush'];
+const PUSHES = ['lpush', 'rpush'] as const;
 const POPS = ['lpop', 'rpop'];
 const LEFT = 0;
 const RIGHT = 1;
@@ -79,7 +79,9 @@ function popCount(
   const at = side === LEFT ? items.first() : items.last();
   to.array(count);
   giveAtOnce(itemSlices(to, at, count, side === RIGHT, giveValue));
-  items.removeAt(side === LEFT ? 0 : items.size - count, count);
+  const start = side === LEFT ? 0 : items.size - count;
+  keyspace.removals?.range(key, list, start, count, true, side === RIGHT);
+  items.removeAt(start, count);
   if (count > 0) save(keyspace, key, list, POPS[side]);
   return REPLIED;
 }
@@ -104,6 +106,7 @@ function pop(side: number): CommandHandler {
     if (list === undefined) return count === undefined ? to.null() : to.nullArray();
     if (count !== undefined) return popCount(keyspace, key, list, side, count, to);
     const element = popOne(list, side);
+    keyspace.removals?.element(key, PUSHES[side]!, element);
     save(keyspace, key, list, POPS[side]);
     return to.text(element);
   };
@@ -116,6 +119,7 @@ function popFirst(side: number): CommandHandler {
       const list = findCollection(keyspace, key, 'list');
       if (list === undefined) continue;
       const element = popOne(list, side);
+      keyspace.removals?.element(key, PUSHES[side]!, element);
       save(keyspace, key, list, POPS[side]);
       to.array(2);
       to.bytes(key);

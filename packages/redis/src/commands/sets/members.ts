@@ -70,7 +70,11 @@ function remove(words: Command, keyspace: Keyspace): number {
   if (set === undefined) return 0;
   const { items } = set;
   const before = items.size;
-  deleteAll(items, words.slice(2).map(keyOf));
+  const keys = words.slice(2).map(keyOf);
+  for (const key of keyspace.removals ? new Set(keys) : []) {
+    if (items.get(key) !== undefined) keyspace.removals!.element(words[1]!, 'sadd', memberOf(key));
+  }
+  deleteAll(items, keys);
   if (items.size < before) save(keyspace, words[1]!, set, 'srem');
   return before - items.size;
 }
@@ -105,6 +109,7 @@ function pop(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const set = findCollection(keyspace, words[1]!, 'set');
   if (set === undefined) return to.null();
   const { key } = set.items.pick(() => keyspace.random());
+  keyspace.removals?.element(words[1]!, 'sadd', memberOf(key));
   set.items.delete(key);
   save(keyspace, words[1]!, set, 'spop');
   return to.text(memberOf(key));
@@ -122,6 +127,7 @@ function popSeveral(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const isRebuilt = isAll && isListpack(set);
   const keys: string[] = [];
   visitRandom(set, count, keyspace, (key) => {
+    keyspace.removals?.element(words[1]!, 'sadd', memberOf(key));
     if (!isRebuilt) to.text(memberOf(key));
     if (!isAll || isRebuilt) keys.push(key);
   });

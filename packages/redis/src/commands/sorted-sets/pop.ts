@@ -104,6 +104,7 @@ function pop(
   const count = Math.min(most, size);
   const span = isMax ? { start: size - count, end: size } : { start: 0, end: count };
   visitSpan(set, span, isMax, (entry) => giveEntry(to, layout, entry));
+  keyspace.removals?.range(key, set, span.start, count, true);
   removeSpan(keyspace, key, set, span, isMax ? 'zpopmax' : 'zpopmin');
   return REPLIED;
 }

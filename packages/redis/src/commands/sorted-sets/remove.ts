@@ -14,6 +14,7 @@ import {
   removeMember,
   SCORE_BYTES,
   type Span,
+  scoreOf,
   visitSpan,
 } from './members.js';
 import { byMember, byRank, byScore, type RangeParser } from './spans.js';
@@ -38,6 +39,10 @@ function remove(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   if (set === undefined) return to.integer(0);
   let removed = 0;
   const members = words.slice(2).map(latin1);
+  for (const member of keyspace.removals ? new Set(members) : []) {
+    const score = scoreOf(set, member);
+    if (score !== undefined) keyspace.removals!.element(words[1]!, 'zadd', member, score);
+  }
   if (members.length >= MANY_MEMBERS) removed = changeMembers(set, members, () => undefined);
   else for (const member of members) if (removeMember(set, member)) removed++;
   if (removed > 0) save(keyspace, words[1]!, set, 'zrem');
@@ -51,6 +56,7 @@ function removing(name: string, by: RangeParser): KeyCommand {
     if (set === undefined) return to.integer(0);
     const span = range(set.items);
     if (span.end <= span.start) return to.integer(0);
+    keyspace.removals?.range(words[1]!, set, span.start, span.end - span.start, false);
     removeSpan(keyspace, words[1]!, set, span, name);
     return to.integer(span.end - span.start);
   });

@@ -527,6 +527,8 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
     // Anything that the client still sends is discarded.
     if (this.#writer.rest !== undefined || this.#pipeline.isBusy) return;
     if (this.#end.phase !== 'serving') this.#end.complete();
-    else if (this.client.isLeaving) socket.end(() => socket.destroy());
+    else if (!this.client.isLeaving) return;
+    else if (this.#output.delay === undefined) socket.end(() => socket.destroy());
+    else this.hangUp();
   }
 }

@@ -325,7 +325,7 @@ export class Pipeline implements CallListener<Burst> {
     for (const { sources, replies, written, passed } of this.#bursts) {
       for (let at = written; at < passed; at++) {
         const source = sources[at];
-        if (source === undefined || !isStep(source) || !isPop(source)) continue;
+        if (source === undefined || !isStep(source) || !hasPopped(source)) continue;
         pops.steps.push(source);
         pops.replies.push(replies[at]!);
       }
@@ -390,7 +390,7 @@ export class Pipeline implements CallListener<Burst> {
   /** Returns the error for a step that has run, and for whose reply there is no memory. */
   #inPlaceOfReply(step: Step, reply: Uint8Array): Uint8Array {
     const client = this.#client;
-    if (isPop(step)) void client.giveBack([step], client.caller!, [reply]);
+    if (hasPopped(step)) void client.giveBack([step], client.caller!, [reply]);
     const { code, message } = client.link.memory.shortage();
     const effect = isReadOnly(step) ? 'none' : 'unknown';
     return errorReply(new DleError(code, message, { effect }));
@@ -405,6 +405,10 @@ export class Pipeline implements CallListener<Burst> {
     this.#awaited--;
     if (--burst.awaited === 0) this.#owner.answered(isStuck);
   }
+}
+
+function hasPopped(step: Step): boolean {
+  return isPop(step) || step.receipt?.isWritten === true;
 }
 
 /** Appends an item. Most bursts have one command, for which `push` would allocate room for 17. */

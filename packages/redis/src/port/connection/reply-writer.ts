@@ -2,6 +2,7 @@ import { DleError } from '@dle/common';
 import { sleep } from '@dle/common/internal';
 import type { ReplyRest } from '../../backend.js';
 import type { PortClient } from '../client.js';
+import { CLIENT_LEFT } from '../dropped.js';
 import { type FlowControl, MAX_UNSENT_BYTES } from './flow-control.js';
 import type { Output } from './output.js';
 import type { PortSocket } from './port-socket.js';
@@ -37,9 +38,12 @@ export class ReplyWriter {
   /** Writes the replies that the client wants, and then the messages that were held. */
   write(replies: readonly Uint8Array[]): void {
     const client = this.#client;
+    const wanted = client.wanted(replies);
+    const hasPops = client.deliveries?.isAwaiting === true;
+    const isLate = hasPops && client.deliveries!.sending(replies);
+    if (isLate && this.#sentBytes === 0 && wanted[0]?.length) this.#probeLate(wanted[0]);
     const sent = this.#sentBytes;
     this.#sentBytes = 0;
-    const wanted = client.wanted(replies);
     const unsent = sent === 0 ? wanted : wanted.with(0, wanted[0]!.subarray(sent));
     const held = this.rest === undefined ? this.#held : undefined;
     // Replies and invalidations share one write. Between two writes, the client could read from its
@@ -47,8 +51,22 @@ export class ReplyWriter {
     if (held !== undefined && client.tracker !== undefined) {
       this.#output.writeAll([...unsent, ...held.messages.splice(0)]);
     } else this.#output.writeAll(unsent);
-    if (client.deliveries?.isAwaiting) this.#follow(replies);
+    if (hasPops) this.#follow(replies);
     if (held !== undefined) this.releaseMessages();
+  }
+
+  /**
+   * Writes the first byte of a reply, and delays all further output. If the client has left, the
+   * node reads its end or its reset meanwhile, and the connection ends without that output.
+   */
+  #probeLate(first: Uint8Array): void {
+    const { link, port } = this.#client;
+    this.#output.writeShared(first.subarray(0, ++this.#sentBytes));
+    this.#output.delayUntil(
+      sleep(port.clock, RESET_MS).then(() => {
+        if (link.isGone) throw CLIENT_LEFT;
+      }),
+    );
   }
 
   #follow(replies: readonly Uint8Array[]): void {

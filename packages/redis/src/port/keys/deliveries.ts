@@ -4,6 +4,8 @@ import { isError, isNull } from '../../protocol/replies.js';
 
 /** A client that sends no further step has its reply after this time, in milliseconds. */
 const ARRIVAL_MS = 100;
+/** A connection that is accepted this soon after a stall may have been waiting during it. */
+const BACKLOG_MS = 100;
 
 type Receipts = NonNullable<Backend['receipts']>;
 
@@ -13,6 +15,9 @@ type Receipts = NonNullable<Backend['receipts']>;
  * A reply counts as delivered when the operating system has accepted it, and the client has then
  * sent its next step or had a moment for that. The first alone is too early: Celery stores a task
  * under another key when it has got it, and drops the task if that write fails.
+ *
+ * The operating system also accepts a reply for a client that has left, if the node has not read
+ * the end of the connection yet. So after a stall of the node, the next reply needs a probe.
  */
 export class Deliveries {
   readonly #receipts: Receipts;
@@ -21,8 +26,11 @@ export class Deliveries {
   readonly #unsent = new Map<Uint8Array, Receipt>();
   readonly #sent: Receipt[] = [];
   #cancelTimer: (() => void) | undefined;
+  /** The time of the last evidence that the client was there. */
+  #seenAt: number;
 
-  constructor(receipts: Receipts, clock: Clock) {
+  constructor(receipts: Receipts, clock: Clock, openedAt: number) {
+    this.#seenAt = openedAt - BACKLOG_MS;
     this.#receipts = receipts;
     this.#clock = clock;
   }
@@ -34,13 +42,39 @@ export class Deliveries {
       const reply = replies[at];
       // Only replies without elements are shared, so a second receipt for one is not needed.
       const isEmpty = !reply || isNull(reply) || isError(reply) || this.#unsent.has(reply);
-      if (isEmpty) this.#receipts.close(receipt, false);
+      if (isEmpty || (receipt.isConditional && !receipt.isWritten))
+        this.#receipts.close(receipt, false);
       else this.#unsent.set(reply, receipt);
     }
   }
 
+  /** To be called when `reply` will be written as a part of `whole`. */
+  replace(reply: Uint8Array, whole: Uint8Array): void {
+    const receipt = this.#take(reply);
+    if (receipt !== undefined) this.#unsent.set(whole, receipt);
+  }
+
   get isAwaiting(): boolean {
     return this.#unsent.size > 0;
+  }
+
+  /**
+   * To be called just before replies are written. Returns whether the caller has to probe that the
+   * client is still there, and to write no further reply otherwise.
+   */
+  sending(replies: readonly Uint8Array[]): boolean {
+    const stalledAt = this.#receipts.stalledAt?.() ?? Number.NEGATIVE_INFINITY;
+    const now = this.#clock.now();
+    let hasPops = false;
+    for (const reply of replies) {
+      const receipt = this.#unsent.get(reply);
+      if (receipt === undefined) continue;
+      receipt.sentAt = now;
+      hasPops = true;
+    }
+    if (!hasPops || stalledAt <= this.#seenAt) return false;
+    this.#seenAt = now;
+    return true;
   }
 
   /** To be called when the operating system has accepted these replies. */

@@ -188,5 +188,7 @@ function* executeMixed(
     client.runningBytes += own.length + WORD_MEMORY;
     yield;
   }
-  return arrayReply(all);
+  const whole = arrayReply(all);
+  client.deliveries?.replace(reply, whole);
+  return whole;
 }

@@ -1,0 +1,67 @@
+import type { Clock } from '@dle/common';
+import type { PatientClock } from '../shared/patient-clock.js';
+
+const CHECK_MS = 100;
+/** An event loop that stands still for this long can miss that clients have timed out. */
+const STALL_MS = 250;
+/** A stall of this length is a hang, unless a long step has caused it. */
+const HANG_MS = 1_000;
+
+export interface StallsComponents {
+  readonly clock: Clock;
+  readonly patientClock: Pick<PatientClock, 'blockedMs'>;
+}
+
+/** Notices afterwards that the event loop of this node has stood still. */
+export class Stalls {
+  readonly #components: StallsComponents;
+  #checkedAt: number;
+  #blockedMs: number;
+  #jumps: number | undefined;
+  #stalledAt = Number.NEGATIVE_INFINITY;
+  #hungAt = Number.NEGATIVE_INFINITY;
+  #cancelTimer: () => void;
+
+  constructor(components: StallsComponents) {
+    const { clock, patientClock } = components;
+    this.#components = components;
+    this.#checkedAt = clock.now();
+    this.#blockedMs = patientClock.blockedMs;
+    this.#jumps = clock.jumps?.();
+    this.#cancelTimer = clock.setTimer(this.#tick, CHECK_MS);
+  }
+
+  /** Returns when the last stall has ended. A machine that may have been frozen has stalled too. */
+  stalledAt(): number {
+    this.#check();
+    return this.#stalledAt;
+  }
+
+  /** Returns when the last hang has ended. */
+  hungAt(): number {
+    this.#check();
+    return this.#hungAt;
+  }
+
+  stop(): void {
+    this.#cancelTimer();
+  }
+
+  readonly #tick = (): void => {
+    this.#check();
+    this.#cancelTimer = this.#components.clock.setTimer(this.#tick, CHECK_MS);
+  };
+
+  #check(): void {
+    const { clock, patientClock } = this.#components;
+    const { blockedMs } = patientClock;
+    const jumps = clock.jumps?.();
+    const now = clock.now();
+    const passedMs = now - this.#checkedAt;
+    if (passedMs >= STALL_MS || jumps !== this.#jumps) this.#stalledAt = now;
+    if (passedMs - (blockedMs - this.#blockedMs) >= HANG_MS) this.#hungAt = now;
+    this.#checkedAt = now;
+    this.#blockedMs = blockedMs;
+    this.#jumps = jumps;
+  }
+}
