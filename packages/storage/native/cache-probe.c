@@ -20,15 +20,26 @@ enum { DESCRIPTORS_PER_PROBE = 32 };
 /* An estimate if threads race. On arm64, an atomic increment needs a function that musl lacks. */
 static _Atomic long probes;
 
-int dle_open_probe(int fd) {
-  int probe = -1;
+int dle_is_cache_hidden(int fd) {
 #ifdef __linux__
   unsigned char state = 0;
   void *page = mmap(NULL, 1, PROT_READ, MAP_PRIVATE, fd, BEYOND_THE_END);
-  if (page == MAP_FAILED) return -1;
+  if (page == MAP_FAILED) return 0;
   int is_hidden = mincore(page, 1, &state) == 0 && state & 1;
   munmap(page, 1);
-  if (!is_hidden || probes >= sysconf(_SC_OPEN_MAX) / DESCRIPTORS_PER_PROBE) return -1;
+  return is_hidden;
+#else
+  (void)fd;
+  return 0;
+#endif
+}
+
+int dle_open_probe(int fd) {
+  int probe = -1;
+#ifdef __linux__
+  uint8_t byte;
+  if (probes >= sysconf(_SC_OPEN_MAX) / DESCRIPTORS_PER_PROBE) return -1;
+  if (dle_read_if_cached(fd, &byte, 1, BEYOND_THE_END) < 0) return -1;
   probe = (int)syscall(SYS_fcntl, (long)fd, (long)F_DUPFD_CLOEXEC, 0L);
   if (probe >= 0) probes = probes + 1;
 #else

@@ -5,10 +5,12 @@
 #include <stddef.h>
 #include <stdint.h>
 
+/* Linux reports all pages of a file as cached to a process that neither owns it nor may write it. */
+int dle_is_cache_hidden(int fd);
+
 /*
- * Linux reports all pages of a file as cached to a process that neither owns it nor may write it.
- * For such a file, this returns a new descriptor, on which reads that may not wait find out the
- * truth. Returns -1 for any other file.
+ * Returns a new descriptor of such a file, on which reads that may not wait find out the truth.
+ * Returns -1 if descriptors are scarce, or if the file system refuses such reads, like overlayfs.
  */
 int dle_open_probe(int fd);
 void dle_close_probe(int fd);

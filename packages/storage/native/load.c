@@ -21,6 +21,8 @@ typedef struct {
   size_t end;
   uint32_t part;
   size_t block;
+  /* The offset up to which the page cache has the record. */
+  size_t loaded;
 } wanted;
 
 typedef struct {
@@ -66,20 +68,24 @@ static void load_records(napi_env env, void *data) {
     dle_record record;
     one->end = 0;
     if (!wait_for(map, one->offset, one->offset + RECORD_HEADER)) continue;
+    one->loaded = one->offset + RECORD_HEADER;
     if (!dle_read_header(map->base + one->offset, map->size - one->offset, &record)) continue;
     one->end = (size_t)(record.value - map->base);
     one->end += one->part == DLE_PART_KEY ? 0 : record.value_length;
     if (one->end > requested) request_blocks(one, requested, one->end);
   }
   for (wanted *one = first; one < end; one++) {
-    if (one->end > 0) wait_for(one->map, one->offset, one->end);
+    if (one->end > 0 && wait_for(one->map, one->offset, one->end)) one->loaded = one->end;
   }
 }
 
 static void end_load(napi_env env, napi_status status, void *data) {
   (void)status;
   load_job *job = data;
-  for (size_t at = 0; at < job->count; at++) dle_map_release(job->records[at].map);
+  for (wanted *one = job->records; one < job->records + job->count; one++) {
+    dle_note_loaded(one->map, one->offset, one->loaded);
+    dle_map_release(one->map);
+  }
   napi_value nothing;
   napi_get_undefined(env, &nothing);
   napi_resolve_deferred(env, job->promise, nothing);
@@ -110,7 +116,7 @@ napi_value dle_load(napi_env env, napi_callback_info info) {
     map->holders++;
     uint32_t part = one[LOAD_PART];
     size_t end = offset + (part > DLE_PART_RECORD ? part : usual_bytes);
-    job->records[job->count++] = (wanted){map, offset, end, part, one[LOAD_BLOCK]};
+    job->records[job->count++] = (wanted){map, offset, end, part, one[LOAD_BLOCK], 0};
   }
   napi_create_promise(env, &job->promise, &promise);
   napi_queue_async_work(env, job->work);

@@ -10,18 +10,22 @@
 
 #include "cache-probe.h"
 
+/*
+ * The map of the active segment must show later writes to the file. POSIX leaves open whether a
+ * private map does. On Linux it does, and only a private map can be handed to JavaScript, which may
+ * write to it. It becomes writable only then: with vm.overcommit_memory=2, Linux counts writable
+ * private maps as used memory.
+ */
+#ifdef __linux__
+enum { SHARING = MAP_PRIVATE | MAP_NORESERVE };
+#else
+enum { SHARING = MAP_SHARED };
+#endif
+
 static dle_map *map_file(int fd, size_t size) {
   dle_map *map = malloc(sizeof *map);
   if (map == NULL) return NULL;
-  /*
-   * The map becomes writable only when JavaScript gets a buffer of it. With vm.overcommit_memory=2,
-   * Linux counts writable private maps as used memory.
-   */
-  int flags = MAP_PRIVATE;
-#ifdef MAP_NORESERVE
-  flags |= MAP_NORESERVE;
-#endif
-  map->base = mmap(NULL, size, PROT_READ, flags, fd, 0);
+  map->base = mmap(NULL, size, PROT_READ, SHARING, fd, 0);
   if (map->base == MAP_FAILED) {
     free(map);
     return NULL;
@@ -34,7 +38,9 @@ static dle_map *map_file(int fd, size_t size) {
   map->cached_until_ms = 0;
   map->cold_until_ms = 0;
   map->page_shift = __builtin_ctzl((unsigned long)sysconf(_SC_PAGESIZE));
-  map->probed_fd = dle_open_probe(fd);
+  int is_hidden = dle_is_cache_hidden(fd);
+  map->probed_fd = is_hidden ? dle_open_probe(fd) : -1;
+  map->is_blind = is_hidden && map->probed_fd < 0;
   return map;
 }
 
@@ -70,6 +76,7 @@ void dle_map_request(const dle_map *map, size_t from, size_t to) {
 }
 
 int dle_map_unseal(dle_map *map) {
+  if (SHARING == MAP_SHARED) return 0;
   return mprotect(map->base, map->size, PROT_READ | PROT_WRITE) == 0;
 }
 

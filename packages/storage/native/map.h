@@ -32,6 +32,8 @@ typedef struct dle_map {
   int64_t cold_until_ms;
   /* A descriptor of the file if mincore does not tell the truth about it, and otherwise -1. */
   int probed_fd;
+  /* Whether the kernel tells nothing about the file. Only loads and writes then set the bits. */
+  int is_blind;
   /* The base-2 logarithm of the page size. */
   int page_shift;
   /* The next map in the list of maps to unmap. */
@@ -64,7 +66,10 @@ static inline int dle_read_mapped(const dle_map *map, const uint8_t *at, dle_rec
   return dle_payload_is_intact(at, record);
 }
 
-/* Makes the map writable. Changes stay in this process. Returns 0 if there is not enough memory. */
+/*
+ * Makes the map writable. Changes stay in this process. Returns 0 if there is not enough memory,
+ * and on other systems than Linux, where changes would reach the file.
+ */
 int dle_map_unseal(dle_map *map);
 
 /*

@@ -17,6 +17,9 @@ enum { RANDOM_CACHED_MS = 250, CACHED_MS = 2500, CACHED_MS_PER_SLOT = 16 };
 /* For this long after a miss, further evictions are expected, as in a store larger than memory. */
 enum { COLD_MS = 10000 };
 
+/* A blind map needs a load to renew a bit, which takes a hundred times as long as a question. */
+enum { BLIND_FACTOR = 16 };
+
 static int loses_pages(const dle_map *map, dle_look look) {
   return map->is_random || look.now_ms < map->cold_until_ms;
 }
@@ -25,7 +28,8 @@ static size_t words_of(const dle_map *map) { return (map->size >> map->page_shif
 
 void dle_forget_pages(dle_map *map, dle_look look) {
   int64_t ms = CACHED_MS + (int64_t)look.slots * CACHED_MS_PER_SLOT;
-  map->cached_until_ms = look.now_ms + (loses_pages(map, look) ? RANDOM_CACHED_MS : ms);
+  if (loses_pages(map, look)) ms = RANDOM_CACHED_MS;
+  map->cached_until_ms = look.now_ms + (map->is_blind ? ms * BLIND_FACTOR : ms);
   if (map->cached == NULL) map->cached = calloc(words_of(map), sizeof *map->cached);
   else memset(map->cached, 0, words_of(map) * sizeof *map->cached);
 }
@@ -47,6 +51,7 @@ static void read_states(const dle_map *map, size_t from, size_t to, unsigned cha
 }
 
 int dle_ask_page_cache(dle_map *map, size_t first, size_t last, dle_look look) {
+  if (map->is_blind) return 0;
   size_t pages = ((map->size - 1) >> map->page_shift) + 1;
   for (size_t word = first / 64; word <= last / 64; word++) {
     size_t from = word * 64, to = from + 64 < pages ? from + 64 : pages;
@@ -70,6 +75,14 @@ int dle_ask_page_cache(dle_map *map, size_t first, size_t last, dle_look look) {
     }
   }
   return 1;
+}
+
+void dle_note_loaded(dle_map *map, size_t from, size_t to) {
+  if (!map->is_blind) return;
+  /* The read that has waited for the load must still find these bits valid. */
+  int64_t soon_ms = dle_coarse_ms() + RANDOM_CACHED_MS;
+  if (soon_ms >= map->cached_until_ms) dle_forget_pages(map, (dle_look){soon_ms, 0});
+  dle_note_written(map, from, to);
 }
 
 void dle_note_written(dle_map *map, size_t from, size_t to) {

@@ -31,6 +31,9 @@ int dle_ask_page_cache(dle_map *map, size_t first, size_t last, dle_look look);
 /* Clears the bits of a map, and sets the time until which new bits are valid. */
 void dle_forget_pages(dle_map *map, dle_look look);
 
+/* Notes that a load has brought the bytes from `from` to `to` of the file into the page cache. */
+void dle_note_loaded(dle_map *map, size_t from, size_t to);
+
 /* Notes that the bytes from `from` to `to` of the file have just been written. */
 void dle_note_written(dle_map *map, size_t from, size_t to);
 

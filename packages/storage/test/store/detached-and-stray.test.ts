@@ -11,7 +11,7 @@ beforeEach(async () => {
 });
 afterEach(() => rm(directory, { recursive: true }));
 
-describe.runIf(nativeStatus().loaded)(
+describe.runIf(nativeStatus().loaded && process.platform === 'linux')(
   'an accidental write into a view (needs a C compiler)',
   () => {
     it('of the key of a neighbouring record does not restore a replaced value', async () => {

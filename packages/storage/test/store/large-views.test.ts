@@ -7,7 +7,7 @@ import { LogStore, nativeStatus } from '../../src/index.js';
 
 const MIB = 1024 * 1024;
 
-it.runIf(nativeStatus().loaded)(
+it.runIf(nativeStatus().loaded && process.platform === 'linux')(
   'views of a large segment copy nothing, and have no buffer that starts a full collection (needs a C compiler)',
   { tags: 'long' },
   async () => {
