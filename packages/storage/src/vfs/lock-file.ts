@@ -95,9 +95,23 @@ function linked(from: string, to: string): boolean {
   }
 }
 
+/** Returns the holder that the lock file at `path` names, if it can be read. */
+export function holderIn(path: string): Holder | undefined {
+  try {
+    return parseHolder(readIfThere(path) ?? '');
+  } catch {
+    return undefined;
+  }
+}
+
+/**
+ * A symbolic link without a target, or a named pipe, names no holder, as an empty file does. The
+ * link would otherwise seem to be both there and absent, and a read of the pipe would never end.
+ */
 function readIfThere(path: string): string | undefined {
   try {
-    return fs.readFileSync(path, 'utf8');
+    const isLost = fs.lstatSync(path).isSymbolicLink() && !fs.existsSync(path);
+    return isLost || !fs.statSync(path).isFile() ? '' : fs.readFileSync(path, 'utf8');
   } catch (thrown) {
     if (systemCode(thrown) === 'ENOENT') return undefined;
     throw thrown;

@@ -6,15 +6,13 @@ import { nativeBinding } from '../native/native.js';
 import { type DirectorySocket, isListening, listenIn } from './directory-socket.js';
 import { isOfOneMachine } from './file-system.js';
 import { guardDirectory, type KernelGuard, statOf, Taken } from './kernel-guard.js';
-import { type LockFile, removeLockFile, takeLockFile } from './lock-file.js';
+import { holderIn, type LockFile, removeLockFile, takeLockFile } from './lock-file.js';
 import {
   type Holder,
   isRunning,
   isSameProcess,
   lockedBy,
   lockedByThisProcess,
-  parseHolder,
-  readText,
   thisProcess,
 } from './lock-holder.js';
 import { fromSystemError } from './system-error.js';
@@ -83,7 +81,7 @@ export async function lockForReading(directory: string): Promise<DirectoryLock> 
     for (const each of guards) each.free();
   };
   try {
-    const holder = parseHolder(readText(path));
+    const holder = holderIn(path);
     const self = selfIn(directory, guards);
     if (holder !== undefined && !(await isGone(directory, holder, self))) {
       throw refusal(directory, holder, self, path);
@@ -100,7 +98,7 @@ export async function lockForReading(directory: string): Promise<DirectoryLock> 
  * namespace.
  */
 export async function holderOf(directory: string): Promise<Holder | undefined> {
-  const holder = parseHolder(readText(join(directory, LOCK_FILE)));
+  const holder = holderIn(join(directory, LOCK_FILE));
   if (holder === undefined || !isRunning(holder)) return undefined;
   const { socket } = holder;
   return socket === undefined || (await isListening(directory, socket)) ? holder : undefined;
@@ -115,7 +113,7 @@ async function guard(directory: string, path: string, shared: boolean): Promise<
     let holder: Holder | undefined;
     for (let attempt = 0; holder === undefined && attempt < ATTEMPTS_TO_NAME; attempt++) {
       if (attempt > 0) await realSleep(RETRY_MS);
-      holder = parseHolder(readText(path));
+      holder = holderIn(path);
     }
     throw refusal(directory, holder, selfIn(directory, []));
   }

@@ -106,11 +106,15 @@ export class NodeVfs implements Vfs {
   }
 
   openSync(path: string, options: { readonly readOnly?: boolean } = {}): VfsFile {
-    return fileOf('open', path, () =>
-      options.readOnly === true
-        ? fs.openSync(this.#toRead(path), 'r')
-        : fs.openSync(this.#toChange(path), 'r+'),
-    );
+    return fileOf('open', path, () => {
+      if (options.readOnly !== true) return fs.openSync(this.#toChange(path), 'r+');
+      const found = this.#toRead(path);
+      // The call would wait until another process opens the pipe for writing.
+      if (fs.statSync(found, { throwIfNoEntry: false })?.isFIFO()) {
+        throw new Error('it is a named pipe, not a file: move it away');
+      }
+      return fs.openSync(found, 'r');
+    });
   }
 
   createSync(path: string): VfsFile {

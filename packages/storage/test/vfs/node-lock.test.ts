@@ -1,5 +1,6 @@
 // @module-tag long
 
+import { execFileSync } from 'node:child_process';
 import { pbkdf2 } from 'node:crypto';
 import fs, { closeSync, existsSync, openSync } from 'node:fs';
 import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
@@ -47,6 +48,27 @@ it('lets a call in progress finish before the directory is closed', async () => 
   const renamed = vfs.rename(join(directory, 'old'), join(directory, 'new'));
   await Promise.all([lock.release(), renamed, ...busy]);
   expect(await readdir(directory)).toEqual(['new']);
+});
+
+describe.skipIf(process.platform === 'win32')(
+  'something else in the place of the lock file',
+  () => {
+    it.each<[string, () => unknown]>([
+      ['a link without a target', () => fs.symlinkSync(join(directory, 'gone/lock'), lockFile())],
+      ['a link to itself', () => fs.symlinkSync('lock', lockFile())],
+      ['a named pipe', () => execFileSync('mkfifo', [lockFile()])],
+    ])('is replaced: %s', async (_, create) => {
+      create();
+      expect(await holderOf(directory)).toBeUndefined();
+      await expectLockable();
+    });
+  },
+);
+
+it.skipIf(process.platform === 'win32')('refuses to wait for a named pipe', () => {
+  const path = join(directory, 'manifest');
+  execFileSync('mkfifo', [path]);
+  expect(() => vfs.openSync(path, { readOnly: true })).toThrow(`${path}: it is a named pipe`);
 });
 
 /** Without and with the addon. The tests themselves run in both modes. */
