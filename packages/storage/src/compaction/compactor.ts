@@ -74,6 +74,11 @@ export interface CompactorOptions {
   readonly bytesPerSecond: number | undefined;
 }
 
+/** The running job of `compact`. */
+interface RequestedJob {
+  atEnd?: () => Promise<void>;
+}
+
 /**
  * Frees the space of overwritten and deleted records, one job at a time:
  *
@@ -93,6 +98,7 @@ export class Compactor {
   #running: RunningCompaction | undefined;
   /** Stops the latest job that the store has started by itself. */
   #automatic: AbortController | undefined;
+  #requested: RequestedJob | undefined;
   #cancelTimer: (() => void) | undefined;
   /** Time of the next check. */
   #due = Number.POSITIVE_INFINITY;
@@ -217,9 +223,21 @@ export class Compactor {
     }
   }
 
-  /** Calls `work` while no file is rewritten. Stops a running job, whose finished outputs stay. */
-  async whileIdle(work: () => Promise<void>): Promise<void> {
+  /**
+   * Calls `work` while no file is rewritten. Stops an automatic job, whose finished outputs stay.
+   *
+   * The job of `compact` would have to start over each time, and might never end. So during that
+   * job, this only calls `meanwhile`, while the job moves no key in the key index. The job calls
+   * the latest `work` at its end.
+   */
+  async whileIdle(work: () => Promise<void>, meanwhile: () => Promise<void>): Promise<void> {
     while (this.#job !== undefined) {
+      if (this.#requested !== undefined) {
+        this.#requested.atEnd = work;
+        return this.#components.relocation.betweenMoves(meanwhile);
+      }
+      // The job may not have begun to copy yet.
+      this.#automatic?.abort();
       this.#running?.stop();
       await this.#job.catch(() => undefined);
     }
@@ -387,18 +405,27 @@ export class Compactor {
     const options = {
       ...(signal && { signal }),
       onProgress: (progress: CompactionProgress): void => {
-        // After a clear, the job starts over. The reported progress must not go back.
+        // The job may start over. The reported progress must not go back.
         if (progress.doneBytes < doneBytes) return;
         doneBytes = progress.doneBytes;
         onProgress?.(progress);
       },
     };
-    // Repeat until a job completes. A clear can stop one before its end.
-    for (let isDone = false; !isDone; ) {
-      if (this.#closed) throw closedError();
-      const files = this.#statistics.collect();
-      isDone = isTidy(files) || (await this.#run(files, this.#speed.among(files), options));
-      signal?.throwIfAborted();
+    const requested: RequestedJob = {};
+    this.#requested = requested;
+    try {
+      // Repeat until a job completes. The loss of the background thread stops one before its end.
+      for (let isDone = false; !isDone; ) {
+        if (this.#closed) throw closedError();
+        const files = this.#statistics.collect();
+        isDone = isTidy(files) || (await this.#run(files, this.#speed.among(files), options));
+        signal?.throwIfAborted();
+      }
+    } finally {
+      this.#requested = undefined;
+      if (requested.atEnd !== undefined) {
+        await this.#components.relocation.betweenMoves(requested.atEnd);
+      }
     }
   }
 

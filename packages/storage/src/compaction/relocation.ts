@@ -1,3 +1,4 @@
+import { TaskQueue } from '@dle/common/internal';
 import type { Catalog } from '../files/catalog.js';
 import type { LiveBytes } from '../files/live-bytes.js';
 import type { NativeIndex } from '../files/segment-maps.js';
@@ -33,8 +34,8 @@ export class Relocation {
   readonly #components: RelocationComponents;
   /** Outputs of the running job that are not finished. */
   readonly #unfinished = new Set<number>();
-  /** The pending index update. There is one at a time. */
-  #moving: Promise<unknown> | undefined;
+  /** The index updates. There is one at a time. */
+  readonly #updates = new TaskQueue();
 
   constructor(components: RelocationComponents) {
     this.#components = components;
@@ -55,12 +56,7 @@ export class Relocation {
       areLive: async (candidates) => this.#areLive(candidates),
       begin: async () => this.#begin(),
       copied: (slot, moves) => kept.add(slot, moves),
-      finished: (output) => {
-        const moved = this.#finished(output, run, kept);
-        // The job reports the error.
-        this.#moving = moved.catch(() => undefined);
-        return moved;
-      },
+      finished: (output) => this.#updates.run(() => this.#finished(output, run, kept)),
       progress,
     };
   }
@@ -69,8 +65,13 @@ export class Relocation {
    * Resolves when the index points to the finished outputs. If the background thread has ended, the
    * job may end earlier. Until then, the outputs would seem to hold no live records.
    */
-  async idle(): Promise<void> {
-    await this.#moving;
+  idle(): Promise<void> {
+    return this.#updates.idle();
+  }
+
+  /** Calls `work` while no job adds an output to the catalog or moves keys in the index. */
+  betweenMoves(work: () => Promise<void>): Promise<void> {
+    return this.#updates.run(work);
   }
 
   /** Releases the ids and slots of unfinished outputs after a job. */

@@ -116,6 +116,8 @@ export class OrderedReads implements IteratorHost {
       this.#snapshots.delete(taken);
     },
   );
+  /** The pending clears whose keys have left the key index. */
+  readonly #removed = new WeakSet<Clear>();
   /** The position of the last cold record for which a scan has waited. */
   #lastCold: Position = NO_POSITION;
   #closed = false;
@@ -296,16 +298,36 @@ export class OrderedReads implements IteratorHost {
     const newest = applied.clears.pending.at(-1);
     if (newest !== undefined) await this.#settleAtOnce(newest);
     for (const clear of applied.clears.pending) {
-      this.checkOpen();
-      const view = this.#takeView();
-      try {
-        const { sources } = await this.run(view.sources.before(clear.index));
-        const found = await this.run(removeCleared(applied, clear, sources, this.slices));
-        const files = Array.from(found, (slot) => slots.segmentAt(slot));
-        applied.clears.settle(clear, new Set(files));
-      } finally {
-        view.release();
-      }
+      const files = Array.from(await this.#removeKeysOf(clear), (slot) => slots.segmentAt(slot));
+      applied.clears.settle(clear, new Set(files));
+    }
+  }
+
+  /**
+   * As `settleClears`, beside a compaction that moves no key meanwhile. The clears stay pending,
+   * because its unfinished output may hold cleared records too.
+   */
+  async removeClearedKeys(): Promise<void> {
+    for (const clear of this.#components.applied.clears.pending) {
+      if (this.#removed.has(clear)) continue;
+      await this.#removeKeysOf(clear);
+      this.#removed.add(clear);
+    }
+  }
+
+  /** Returns the slots of the files that hold records which `clear` has deleted. */
+  async #removeKeysOf(clear: Clear): Promise<Set<number>> {
+    const { applied, catalog } = this.#components;
+    this.checkOpen();
+    const view = this.#takeView();
+    try {
+      // A view leaves out the outputs of a running compaction, but the key index points into them.
+      const sealed = this.#sealed.group(catalog.files);
+      const all = new ViewSources({ ...view.sources.state, sealed }, this.slices.pause);
+      const { sources } = await this.run(all.before(clear.index));
+      return await this.run(removeCleared(applied, clear, sources, this.slices));
+    } finally {
+      view.release();
     }
   }
 

@@ -12,8 +12,9 @@ import {
 } from '@dle/common';
 import type { KeySpan } from '../log/key-span.js';
 import { ownBytesOf } from '../shared/bytes.js';
+import { checkSignal } from '../shared/check-signal.js';
 import type { BytesLike } from '../shared/types.js';
-import type { ClearOptions, IteratorOptions } from './types.js';
+import type { ClearOptions, IteratorOptions, Snapshot } from './types.js';
 
 /** A limit of a range. */
 export interface Bound {
@@ -30,7 +31,7 @@ export interface Range {
   readonly limit: number;
 }
 
-export const RANGE: OptionNames<IteratorOptions & ClearOptions> = {
+const RANGE: OptionNames<IteratorOptions & ClearOptions> = {
   prefix: true,
   gt: true,
   gte: true,
@@ -42,15 +43,36 @@ export const RANGE: OptionNames<IteratorOptions & ClearOptions> = {
   signal: true,
 };
 
+/** Turns a key of a space into the whole key. Throws `DLE_INVALID_ARGUMENT`. */
+export type KeyOf = (key: string) => string;
+
+/** The options that a space passes to its store, as the program gave them. `rangeOf` checks them. */
+export class RangeInSpace implements IteratorOptions {
+  readonly relative: IteratorOptions;
+  readonly keyOf: KeyOf;
+  readonly snapshot: Snapshot | undefined;
+  readonly signal: AbortSignal | undefined;
+
+  constructor(relative: IteratorOptions, keyOf: KeyOf) {
+    this.relative = relative;
+    this.keyOf = keyOf;
+    this.snapshot = relative?.snapshot;
+    this.signal = relative?.signal;
+  }
+}
+
 /**
  * Converts the options of the method `call` to a range. Copies the keys. Calls that delete pass
  * `checkWriteOptions`. Throws `DLE_INVALID_ARGUMENT`.
  */
 export function rangeOf(
-  options: IteratorOptions,
+  given: IteratorOptions,
   call: string,
   check: typeof checkOptions = checkOptions,
 ): Range {
+  const isInSpace = given instanceof RangeInSpace;
+  const options = isInSpace ? given.relative : given;
+  const keyOf = isInSpace ? given.keyOf : undefined;
   if (options === null) {
     throw new DleError(
       'DLE_INVALID_ARGUMENT',
@@ -58,17 +80,20 @@ export function rangeOf(
     );
   }
   check(options, RANGE, call);
-  const { prefix, gt, gte, lt, lte, reverse = false, limit } = options;
+  checkSignal(options.signal, call);
+  const { prefix = keyOf && '', gt, gte, lt, lte, reverse = false, limit } = options;
   if (typeof reverse !== 'boolean') {
     throw new DleError(
       'DLE_INVALID_ARGUMENT',
       `reverse must be true or false, not ${String(reverse)}`,
     );
   }
-  const first = boundOf(prefix, true);
+  const first = boundOf(prefix, true, keyOf);
+  const lower = boundOf(gte, true, keyOf) ?? boundOf(gt, false, keyOf);
+  const upper = boundOf(lte, true, keyOf) ?? boundOf(lt, false, keyOf);
   return {
-    lower: inner(boundOf(gte, true) ?? boundOf(gt, false), first, 1),
-    upper: inner(boundOf(lte, true) ?? boundOf(lt, false), first && endOf(first.key), -1),
+    lower: inner(lower, first, 1),
+    upper: inner(upper, first && endOf(first.key), -1),
     reverse,
     limit: limitOf(limit),
   };
@@ -127,8 +152,9 @@ function endOf(prefix: Uint8Array): Bound | undefined {
   return { key, inclusive: false };
 }
 
-function boundOf(key: BytesLike | undefined, inclusive: boolean): Bound | undefined {
-  return key === undefined ? undefined : { key: boundBytes(key), inclusive };
+function boundOf(key: BytesLike | undefined, inclusive: boolean, keyOf?: KeyOf): Bound | undefined {
+  if (key === undefined) return undefined;
+  return { key: boundBytes(keyOf?.(key as string) ?? key), inclusive };
 }
 
 /**

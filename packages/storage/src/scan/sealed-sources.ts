@@ -60,7 +60,7 @@ export class SealedSources {
   }
 
   sourcesOf(files: readonly SealedFile[]): readonly KeySource[] {
-    if (this.#latest.files !== files) this.#latest = { files, sources: this.#group(files) };
+    if (this.#latest.files !== files) this.#latest = { files, sources: this.group(files) };
     return this.#latest.sources;
   }
 
@@ -93,7 +93,8 @@ export class SealedSources {
     return this.#keyFiles.close();
   }
 
-  #group(files: readonly SealedFile[]): KeySource[] {
+  /** As `sourcesOf`, for files that are not those of the current view. */
+  group(files: readonly SealedFile[]): KeySource[] {
     const sources: KeySource[] = [];
     const runs = new Map<number, KeyFileSource[]>();
     for (const file of files) {

@@ -1,10 +1,11 @@
-import { DleError } from '@dle/common';
+import { inspect } from 'node:util';
+import { DleError, isDleError } from '@dle/common';
 import { PackedEntries } from '@dle/common/internal';
 import { NOT_IN_MEMORY } from '../keyspace/cold-reads.js';
 import type { BytesLike, StoredKey } from '../shared/types.js';
 import { partFrom } from './cleared-parts.js';
 import { Gap, type GapHost } from './gap.js';
-import { type Bound, boundBytes, inner, isWithin, type Range } from './range.js';
+import { type Bound, boundBytes, inner, isWithin, type KeyOf, type Range } from './range.js';
 import { COLD, DONE, MORE, type Scan, type ScanOutput, type Shape } from './scan.js';
 import { runSync, type ScanTask, type ScanWait } from './task.js';
 import type { View, ViewSources } from './view.js';
@@ -15,6 +16,8 @@ import type { View, ViewSources } from './view.js';
  */
 const FIRST_AHEAD = 2;
 const MAX_AHEAD = 512;
+/** `next` looks at the clock for one in this many results, because that takes long. */
+const GIVEN_PER_LOOK = 16;
 /** Approximate size of the results of one call, and of the results that `next` reads ahead. */
 const MAX_BYTES = 16 * 1024 * 1024;
 const MAX_AHEAD_BYTES = 256 * 1024;
@@ -49,19 +52,15 @@ export interface IteratorParts {
 }
 
 /**
- * Makes an unused iterator pass each result through `convert` when the caller takes it. An error of
- * `convert` stops the iterator at that result.
+ * Makes an unused iterator that of a space. It passes the targets of `seek` through `keyOf`, and
+ * each result through `convert` when the caller takes it. An error of `convert` stops the iterator
+ * at that result.
  */
-export let converted: <From, To>(
+export let inSpace: <From, To>(
   iterator: StoreIterator<From>,
+  keyOf: KeyOf,
   convert: (result: From) => To,
 ) => StoreIterator<To>;
-
-/** Makes an iterator pass the targets of `seek` through `keyOf`. */
-export let seeking: <T>(
-  iterator: StoreIterator<T>,
-  keyOf: (key: string) => string,
-) => StoreIterator<T>;
 
 /**
  * Returns the keys of a range in order, as they were when the iterator was created. Later writes do
@@ -70,7 +69,8 @@ export let seeking: <T>(
  * Results belong to the caller. Several results may share an `ArrayBuffer`, so a value that is kept
  * may keep some tens of kilobytes in memory.
  *
- * Close the iterator, unless `for await` or `all` has read it to the end. An iterator that is
+ * Close the iterator, unless you use `for await` or `all`. These close it also if they fail, and
+ * `next` and `all` then find nothing, so several loops can share an iterator. An iterator that is
  * garbage-collected is closed automatically.
  *
  * Calls reject with `DLE_CLOSED`, `DLE_CORRUPT`, `DLE_FORMAT`, `DLE_IO`, or the reason of the
@@ -81,7 +81,7 @@ export class StoreIterator<T> implements AsyncIterable<T>, AsyncDisposable {
   readonly #parts: Omit<IteratorParts, 'view'>;
   /** Undefined once it is released. */
   #view: View | undefined;
-  #keyOf: ((key: string) => string) | undefined;
+  #keyOf: KeyOf | undefined;
   #convert: ((result: never) => unknown) | undefined;
   /** The size of all results that were read. */
   #bytes = 0;
@@ -111,13 +111,12 @@ export class StoreIterator<T> implements AsyncIterable<T>, AsyncDisposable {
   /** The current call. The next call waits for it. */
   #pending: Promise<unknown> | undefined;
   #closed = false;
+  /** Whether a loop or `all` has closed the iterator. */
+  #isFinished = false;
 
   static {
-    seeking = (iterator, keyOf) => {
+    inSpace = (iterator, keyOf, convert) => {
       iterator.#keyOf = keyOf;
-      return iterator;
-    };
-    converted = (iterator, convert) => {
       iterator.#convert = convert;
       return iterator as StoreIterator<never>;
     };
@@ -136,14 +135,15 @@ export class StoreIterator<T> implements AsyncIterable<T>, AsyncDisposable {
   /** Returns the next result, or `{ done: true }` at the end. */
   next(): Promise<IteratorResult<T, undefined>> {
     const isReady = this.#pending === undefined && this.#taken < this.#ahead.length;
-    if (isReady && this.#parts.signal === undefined && !this.#isStopped()) {
+    const isQuick = isReady && this.#parts.signal === undefined && !this.#isStopped();
+    if (isQuick && (this.#given % GIVEN_PER_LOOK !== 0 || !this.#host.slices.isUsedUp())) {
       try {
         return Promise.resolve({ done: false, value: this.#give() });
       } catch (thrown) {
-        return Promise.reject(thrown);
+        return this.#host.slices.refuse(thrown);
       }
     }
-    return this.#inTurn(() => this.#nextOne());
+    return this.#inTurn(() => this.#nextOne(), ended);
   }
 
   /**
@@ -151,10 +151,7 @@ export class StoreIterator<T> implements AsyncIterable<T>, AsyncDisposable {
    * empty array when nothing is left. This is the fastest way to read many results.
    */
   nextv(count: number): Promise<T[]> {
-    if (!Number.isSafeInteger(count) || count < 1) {
-      const message = `nextv needs a positive integer, not ${String(count)}`;
-      return Promise.reject(new DleError('DLE_INVALID_ARGUMENT', message));
-    }
+    if (!isCount(count)) return this.#host.slices.refuse(noCount('nextv', count));
     return this.#inTurn(() => this.#take(count, MAX_BYTES));
   }
 
@@ -164,6 +161,10 @@ export class StoreIterator<T> implements AsyncIterable<T>, AsyncDisposable {
     count: number,
     maxBytes: number,
   ): Promise<PackedEntries> {
+    if (Number.isNaN(count + maxBytes)) {
+      const message = 'nextPacked needs the number of results and their size in bytes';
+      return this.#host.slices.refuse(new DleError('DLE_INVALID_ARGUMENT', message));
+    }
     return this.#inTurn(() => this.#takePacked(count, maxBytes));
   }
 
@@ -172,6 +173,7 @@ export class StoreIterator<T> implements AsyncIterable<T>, AsyncDisposable {
    * during another call.
    */
   nextvSync(count: number): T[] {
+    if (!isCount(count)) throw noCount('nextvSync', count);
     this.#check();
     this.#refuseOverlap('nextvSync');
     try {
@@ -188,8 +190,14 @@ export class StoreIterator<T> implements AsyncIterable<T>, AsyncDisposable {
 
   /** Returns all remaining results and closes the iterator. */
   all(): Promise<T[]> {
-    const all = this.#inTurn(() => this.#take(Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY));
-    if (this.#pending !== undefined) return all.finally(() => this.close());
+    const wasClosed = this.#closed;
+    const all = this.#inTurn(
+      () => this.#take(Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY),
+      () => [],
+    );
+    if (wasClosed) return all;
+    if (this.#pending !== undefined) return all.finally(() => this.#finish());
+    this.#isFinished = true;
     this.#closed = true;
     this.#release();
     return all;
@@ -220,6 +228,7 @@ export class StoreIterator<T> implements AsyncIterable<T>, AsyncDisposable {
     this.#closed = true;
     while (this.#pending !== undefined) await this.#pending.catch(() => undefined);
     this.#release();
+    await this.#host.slices.deliver(undefined);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -228,45 +237,62 @@ export class StoreIterator<T> implements AsyncIterable<T>, AsyncDisposable {
 
   /** Supports `for await`. The end of the loop closes the iterator. */
   [Symbol.asyncIterator](): AsyncIterator<T, undefined> {
-    return {
+    const loop: AsyncIterableIterator<T, undefined> = {
       next: async () => {
-        const result = await this.next();
-        if (result.done === true) await this.close();
-        return result;
+        try {
+          const result = await this.next();
+          if (result.done === true) await this.#finish();
+          return result;
+        } catch (thrown) {
+          // Another loop may have closed the iterator while this call was reading.
+          if (this.#isFinished && isDleError(thrown, 'DLE_CLOSED')) return ended();
+          // JavaScript does not call `return` after a failed `next`.
+          await this.#finish();
+          throw thrown;
+        }
       },
       return: async () => {
-        await this.close();
-        return { done: true, value: undefined };
+        await this.#finish();
+        return ended();
       },
+      [Symbol.asyncIterator]: () => loop,
     };
+    return loop;
   }
 
-  /** Runs a task after all previous calls. */
-  #inTurn<R>(work: () => ScanTask<R>): Promise<R> {
+  #finish(): Promise<void> {
+    // After `close`, calls fail: the program could take their results for the end of the range.
+    if (!this.#closed) this.#isFinished = true;
+    return this.close();
+  }
+
+  /** Runs a task after all previous calls. `atEnd` replaces it if the iterator has closed itself. */
+  #inTurn<R>(work: () => ScanTask<R>, atEnd?: () => R): Promise<R> {
     const before = this.#pending;
     if (before !== undefined) {
-      return this.#waitFor(
-        before
-          .catch(() => undefined)
-          .then(() => {
-            this.#check();
-            return this.#unlessAborted(this.#host.run(work()));
-          }),
-      );
+      return this.#waitFor(before.catch(() => undefined).then(() => this.#call(work, atEnd)));
     }
     try {
-      this.#check();
-      const result = this.#unlessAborted(this.#host.run(work()));
-      return result instanceof Promise ? this.#waitFor(result) : Promise.resolve(result);
+      const result = this.#call(work, atEnd);
+      if (result instanceof Promise) return this.#waitFor(result);
+      return Promise.resolve(this.#host.slices.deliver(result));
     } catch (thrown) {
-      return Promise.reject(thrown);
+      return this.#host.slices.refuse(thrown);
     }
+  }
+
+  #call<R>(work: () => ScanTask<R>, atEnd: (() => R) | undefined): R | Promise<R> {
+    const isAtEnd = this.#isFinished && this.#parts.signal?.aborted !== true;
+    if (isAtEnd && atEnd !== undefined) return atEnd();
+    this.#check();
+    return this.#unlessAborted(this.#host.run(work()));
   }
 
   /** Rejects if the signal is aborted before the caller gets the result. */
   #unlessAborted<R>(result: R | Promise<R>): R | Promise<R> {
     if (this.#parts.signal === undefined) return result;
-    return Promise.resolve(result).then((done) => {
+    const paced = result instanceof Promise ? result : this.#host.slices.deliver(result);
+    return Promise.resolve(paced).then((done) => {
       this.#check();
       return done;
     });
@@ -286,7 +312,7 @@ export class StoreIterator<T> implements AsyncIterable<T>, AsyncDisposable {
       yield* this.#readAhead(Math.min(this.#aheadSize, this.#left()));
       this.#aheadSize = Math.min(this.#aheadSize * 8, MAX_AHEAD);
     }
-    if (this.#taken === this.#ahead.length) return { done: true, value: undefined };
+    if (this.#taken === this.#ahead.length) return ended();
     return { done: false, value: this.#give() };
   }
 
@@ -449,4 +475,18 @@ export class StoreIterator<T> implements AsyncIterable<T>, AsyncDisposable {
     this.#view?.release();
     this.#view = undefined;
   }
+}
+
+function ended(): IteratorReturnResult<undefined> {
+  return { done: true, value: undefined };
+}
+
+/** Refuses 0, because an empty array means that the range has ended. */
+function isCount(count: number): boolean {
+  return count === Number.POSITIVE_INFINITY || (Number.isInteger(count) && count > 0);
+}
+
+function noCount(call: string, count: unknown): DleError {
+  const message = `${call} needs a positive integer, not ${inspect(count)}`;
+  return new DleError('DLE_INVALID_ARGUMENT', message);
 }

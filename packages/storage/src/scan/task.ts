@@ -97,8 +97,8 @@ const UNWATCHED_MS = 1;
 const WATCHED_MS = 2;
 
 /**
- * Ensures that asynchronous reads let the event loop turn. Each may finish without waiting, so the
- * limit applies to all reads of a turn, together with what the program does between them.
+ * Ensures that asynchronous calls let the event loop turn. Each may finish without waiting, so the
+ * limit applies to all calls of a turn, together with what the program does between them.
  */
 export class TimeSlices {
   /** The wait between two steps of long work. */
@@ -119,6 +119,24 @@ export class TimeSlices {
   /** Returns the result of a read that did not wait, at once or in the next turn. */
   deliver<T>(result: T): T | Promise<T> {
     return this.isUsedUp() ? this.#turn!.then(() => result) : result;
+  }
+
+  /**
+   * Throws the error of a call that did not wait, at once or in the next turn. A program may retry
+   * in a loop, and what ends the error, such as compaction on a full disk, needs the event loop.
+   */
+  async refuse(thrown: unknown): Promise<never> {
+    if (this.isUsedUp()) await this.#turn;
+    throw thrown;
+  }
+
+  /** Runs a call that may or may not wait, and ends it as `deliver` and `refuse` do. */
+  async pace<T>(call: () => Promise<T>): Promise<T> {
+    try {
+      return await call();
+    } finally {
+      if (this.isUsedUp()) await this.#turn;
+    }
   }
 
   /** Whether a read has to wait for `nextTurn`. */

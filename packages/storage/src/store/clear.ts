@@ -160,8 +160,9 @@ export class Clears {
 export async function settleClears(parts: ClearedParts): Promise<void> {
   const { keys, background, compactor, ordered } = parts;
   if (!keys.space.clears.isPending || ordered.isClosed) return;
-  const settled = compactor.whileIdle(() => ordered.settleClears());
-  await background.hold(settled.catch(() => undefined));
+  const settle = () => ordered.settleClears().catch(() => undefined);
+  const remove = () => ordered.removeClearedKeys().catch(() => undefined);
+  await background.hold(compactor.whileIdle(settle, remove));
 }
 
 /** Sorts `keys`, and drops duplicates. */

@@ -104,6 +104,7 @@ export class GroupWriter {
   #resolvedTo = 0;
   /** Whether a write or a flush has told the program that the log has failed. */
   #hasReportedFailure = false;
+  #hasSeveralUsers = false;
 
   constructor({ log, diskSpace, backlog }: GroupWriterComponents, keys: BatchTarget) {
     this.#log = log;
@@ -234,8 +235,13 @@ export class GroupWriter {
    */
   checkNothingLost(): void {
     const { failure, flushed } = this.#log;
-    if (failure === undefined || this.#hasReportedFailure) return;
+    if (failure === undefined || (this.#hasReportedFailure && !this.#hasSeveralUsers)) return;
     if (flushed < this.#resolvedTo) throw failure;
+  }
+
+  /** Notes that the store is shared, so the user who closes it may not know of a reported failure. */
+  noteSeveralUsers(): void {
+    this.#hasSeveralUsers = true;
   }
 
   /** Number of clears that are not visible to reads yet. */

@@ -1,5 +1,5 @@
-import { type Codec, checkOptions, checkWriteOptions, DleError } from '@dle/common';
-import { transientBytesOf } from '@dle/common/internal';
+import { type Codec, checkOptions, checkWriteOptions, DleError, systemClock } from '@dle/common';
+import { endOfTurn, transientBytesOf } from '@dle/common/internal';
 import type { BackupReport } from '../backup/backups.js';
 import { type RestoreReport, restore } from '../backup/restore.js';
 import type { CompactOptions } from '../compaction/compactor.js';
@@ -42,11 +42,13 @@ import {
   BATCH_OPTIONS,
   COMPACT_OPTIONS,
   checkArray,
+  checkFunction,
   componentsOf,
   conditionsOf,
   DECODED_AT_ONCE,
   given,
   givenToOpen,
+  givenToTask,
   IMPORT_OPTIONS,
   isFlush,
   SCRUB_OPTIONS,
@@ -106,11 +108,18 @@ export class LogStore {
       return new LogStore(new StoreStates(parts, open), durability);
     };
     if (!isShared(checked)) return create();
-    return openShared({ directory: place, vfs: components.vfs }, checked, async (share) => {
-      const store = await create();
-      store.#share = share;
-      return store;
-    });
+    const shared = await openShared(
+      { directory: place, vfs: components.vfs },
+      checked,
+      async (share) => {
+        const store = await create();
+        store.#share = share;
+        return store;
+      },
+    );
+    // A store that is open is found without waiting, and a loop of such calls must let timers run.
+    await endOfTurn(components.clock ?? systemClock);
+    return shared;
   }
 
   /**
@@ -127,7 +136,12 @@ export class LogStore {
     components: LogStoreComponents = {},
   ): Promise<RestoreReport> {
     const [from, to] = [absolutePath(backup, 'restore'), absolutePath(directory, 'restore')];
-    return restore(componentsOf(components), from, to, given(options, TASK_OPTIONS, 'restore'));
+    return restore(
+      componentsOf(components),
+      from,
+      to,
+      givenToTask(options, TASK_OPTIONS, 'restore'),
+    );
   }
 
   /**
@@ -146,7 +160,7 @@ export class LogStore {
     const parts = componentsOf(components);
     const open = (draft: string) =>
       LogStore.open(draft, { compaction: { automatic: false } }, parts);
-    const checked = given(options, TASK_OPTIONS, 'repair');
+    const checked = givenToTask(options, TASK_OPTIONS, 'repair');
     return repair({ ...parts, open }, absolutePath(directory, 'repair'), checked);
   }
 
@@ -209,7 +223,7 @@ export class LogStore {
         this.#isDurable(options, 'put'),
       );
     } catch (thrown) {
-      return Promise.reject(thrown);
+      return this.#parts.ordered.slices.refuse(thrown);
     }
   }
 
@@ -219,7 +233,7 @@ export class LogStore {
       const durable = this.#isDurable(options, 'del');
       return writerOf(this.#parts).writeOne(this.#encoder.key(key), undefined, durable);
     } catch (thrown) {
-      return Promise.reject(thrown);
+      return this.#parts.ordered.slices.refuse(thrown);
     }
   }
 
@@ -245,16 +259,25 @@ export class LogStore {
     listed: readonly object[],
     options?: Partial<SpacesConditionalOptions<Condition>>,
   ): Promise<unknown> {
-    const writer = writerOf(this.#parts);
-    checkArray(listed, 'batch takes an array of operations');
-    const asked = options as Partial<ConditionalWriteOptions> | undefined;
-    const checked = given(asked, BATCH_OPTIONS, 'batch', checkWriteOptions);
-    const durable = isFlush(checked?.durability ?? this.#durability);
-    const resolve = <Part>(part: Part): Part => StoreSpace.resolve(this, part);
-    const operations = (listed.some(namesSpace) ? listed.map(resolve) : listed) as BatchOperation[];
-    const conditions = conditionsOf(checked, resolve);
-    if (conditions === undefined) return writer.writeMany(operations, durable);
-    return writableOf(this.#parts).dependent.batch(operations, conditions, durable);
+    try {
+      const writer = writerOf(this.#parts);
+      checkArray(listed, 'batch takes an array of operations');
+      const asked = options as Partial<ConditionalWriteOptions> | undefined;
+      const checked = given(asked, BATCH_OPTIONS, 'batch', checkWriteOptions);
+      const durable = isFlush(checked?.durability ?? this.#durability);
+      const resolve = <Part>(part: Part): Part => StoreSpace.resolve(this, part);
+      const operations = (
+        listed.some(namesSpace) ? listed.map(resolve) : listed
+      ) as BatchOperation[];
+      const conditions = conditionsOf(checked, resolve);
+      const { slices } = this.#parts.ordered;
+      if (conditions === undefined)
+        return writer.writeMany(operations, durable) ?? slices.deliver(undefined);
+      const areMet = await writableOf(this.#parts).dependent.batch(operations, conditions, durable);
+      return areMet && operations.length > 0 ? true : slices.deliver(areMet);
+    } catch (thrown) {
+      return this.#parts.ordered.slices.refuse(thrown);
+    }
   }
 
   /**
@@ -270,9 +293,14 @@ export class LogStore {
     change: Change,
     options?: WriteOptions,
   ): Promise<StoredBytes | undefined> {
-    const { dependent } = writableOf(this.#parts);
-    const durable = this.#isDurable(options, 'update');
-    return dependent.update(ownBytesOf(key, 'key'), change, durable);
+    try {
+      const { dependent } = writableOf(this.#parts);
+      const durable = this.#isDurable(options, 'update');
+      const value = await dependent.update(ownBytesOf(key, 'key'), change, durable);
+      return value ?? this.#parts.ordered.slices.deliver(undefined);
+    } catch (thrown) {
+      return this.#parts.ordered.slices.refuse(thrown);
+    }
   }
 
   /**
@@ -280,24 +308,28 @@ export class LogStore {
    * the disk. Rejects with `DLE_CORRUPT`, `DLE_IO`.
    */
   async get(key: BytesLike, options?: ReadOptions): Promise<StoredBytes | undefined> {
-    const mayShare = options === DECODED_AT_ONCE;
-    const snapshot = mayShare ? undefined : snapshotOf(options, 'get');
-    if (snapshot !== undefined) {
-      return this.#states.orderedReads(snapshot).get(this.#encoder.key(key), snapshot);
-    }
-    const { reader } = this.#parts.keys;
-    const bytes = this.#encoder.key(key);
-    if (reader.isCached(bytes)) {
-      const value = reader.getSync(bytes);
-      return this.#parts.ordered.slices.deliver(mayShare ? value : unpooled(value));
-    }
-    // Compaction could otherwise move and delete the record during the read.
-    const hold = this.#parts.catalog.hold();
     try {
-      // The caller may reuse its bytes during the read.
-      return await reader.get(ownBytesOf(key, 'key'));
-    } finally {
-      hold.release();
+      const mayShare = options === DECODED_AT_ONCE;
+      const snapshot = mayShare ? undefined : snapshotOf(options, 'get');
+      if (snapshot !== undefined) {
+        return await this.#states.orderedReads(snapshot).get(this.#encoder.key(key), snapshot);
+      }
+      const { reader } = this.#parts.keys;
+      const bytes = this.#encoder.key(key);
+      if (reader.isCached(bytes)) {
+        const value = reader.getSync(bytes);
+        return this.#parts.ordered.slices.deliver(mayShare ? value : unpooled(value));
+      }
+      // Compaction could otherwise move and delete the record during the read.
+      const hold = this.#parts.catalog.hold();
+      try {
+        // The caller may reuse its bytes during the read.
+        return await reader.get(ownBytesOf(key, 'key'));
+      } finally {
+        hold.release();
+      }
+    } catch (thrown) {
+      return this.#parts.ordered.slices.refuse(thrown);
     }
   }
 
@@ -356,16 +388,23 @@ export class LogStore {
     keys: readonly BytesLike[],
     options?: ReadOptions,
   ): Promise<(StoredBytes | undefined)[]> {
-    checkArray(keys, 'getMany takes an array of keys');
-    const snapshot = snapshotOf(options, 'getMany');
-    if (snapshot !== undefined) return Promise.all(keys.map((key) => this.get(key, { snapshot })));
-    const cached = this.#parts.keys.many.getCached(keys);
-    if (cached !== undefined) return this.#parts.ordered.slices.deliver(cached);
-    const hold = this.#parts.catalog.hold();
     try {
-      return await this.#parts.keys.many.get(keys);
-    } finally {
-      hold.release();
+      checkArray(keys, 'getMany takes an array of keys');
+      const snapshot = snapshotOf(options, 'getMany');
+      if (snapshot !== undefined) {
+        const values = await Promise.all(Array.from(keys, (key) => this.get(key, { snapshot })));
+        return this.#parts.ordered.slices.deliver(values);
+      }
+      const cached = this.#parts.keys.many.getCached(keys);
+      if (cached !== undefined) return this.#parts.ordered.slices.deliver(cached);
+      const hold = this.#parts.catalog.hold();
+      try {
+        return await this.#parts.keys.many.get(keys);
+      } finally {
+        hold.release();
+      }
+    } catch (thrown) {
+      return this.#parts.ordered.slices.refuse(thrown);
     }
   }
 
@@ -430,7 +469,7 @@ export class LogStore {
    * range and a snapshot, it reads nothing. Rejects as iterators do.
    */
   async count(options: IteratorOptions = {}): Promise<number> {
-    return this.#states.orderedReads(options?.snapshot).count(options);
+    return this.#paced(() => this.#states.orderedReads(options?.snapshot).count(options));
   }
 
   /**
@@ -450,7 +489,8 @@ export class LogStore {
    * with the reason of a `signal` that is already aborted.
    */
   async clear(options: ClearOptions = {}): Promise<void> {
-    return writableOf(this.#parts).clears.clear(options, isFlush(this.#durability));
+    const durable = isFlush(this.#durability);
+    return this.#paced(() => writableOf(this.#parts).clears.clear(options, durable));
   }
 
   /**
@@ -465,10 +505,12 @@ export class LogStore {
    * Resolves when everything written before is on the disk. Rejects with `DLE_STORAGE_POISONED`.
    */
   async flush(): Promise<void> {
-    const { standalone, backlog, log } = this.#parts;
-    standalone?.writer.append();
-    await (standalone?.writer.whenFlushed() ?? log.whenFlushed(log.accepted));
-    if (standalone !== undefined && backlog.cleared !== undefined) await backlog.cleared;
+    return this.#paced(async () => {
+      const { standalone, backlog, log } = this.#parts;
+      standalone?.writer.append();
+      await (standalone?.writer.whenFlushed() ?? log.whenFlushed(log.accepted));
+      if (standalone !== undefined && backlog.cleared !== undefined) await backlog.cleared;
+    });
   }
 
   /**
@@ -552,10 +594,12 @@ export class LogStore {
    * meanwhile. Rejects with `DLE_IO`, `DLE_FORMAT`, `DLE_CLOSED`, or the reason of `signal`.
    */
   async verify(options?: TaskOptions): Promise<VerifyReport> {
-    const checked = given(options, TASK_OPTIONS, 'verify');
-    this.#checkOpen();
-    if (this.log.failure === undefined) await this.flush();
-    return this.#parts.scrubber.verify(checked);
+    return this.#paced(async () => {
+      const checked = givenToTask(options, TASK_OPTIONS, 'verify');
+      this.#checkOpen();
+      if (this.log.failure === undefined) await this.flush();
+      return this.#parts.scrubber.verify(checked);
+    });
   }
 
   /**
@@ -565,8 +609,10 @@ export class LogStore {
    * `signal`.
    */
   async scrub(options?: ScrubOptions): Promise<ScrubReport> {
-    const { background, scrubber } = this.#parts;
-    return background.hold(scrubber.scrub(given(options, SCRUB_OPTIONS, 'scrub') ?? {}));
+    return this.#paced(async () => {
+      const { background, scrubber } = this.#parts;
+      return background.hold(scrubber.scrub(givenToTask(options, SCRUB_OPTIONS, 'scrub') ?? {}));
+    });
   }
 
   /**
@@ -576,6 +622,7 @@ export class LogStore {
    * listener.
    */
   onDamage(listener: (damage: FoundDamage) => void): () => void {
+    checkFunction(listener, 'onDamage takes a function');
     return this.#parts.damages.onDamage(listener);
   }
 
@@ -588,8 +635,10 @@ export class LogStore {
    * not change.
    */
   async compact(options?: CompactOptions): Promise<void> {
-    refuseReadOnly(this.#parts);
-    return this.#parts.compactor.compact(given(options, COMPACT_OPTIONS, 'compact'));
+    return this.#paced(async () => {
+      refuseReadOnly(this.#parts);
+      return this.#parts.compactor.compact(givenToTask(options, COMPACT_OPTIONS, 'compact'));
+    });
   }
 
   /**
@@ -603,8 +652,10 @@ export class LogStore {
    * `DLE_STORAGE_POISONED`, `DLE_CLOSED`, or the reason of `signal`.
    */
   async backup(directory: string | URL, options?: TaskOptions): Promise<BackupReport> {
-    const checked = given(options, TASK_OPTIONS, 'backup');
-    return standaloneOf(this.#parts).backups.make(absolutePath(directory, 'backup'), checked);
+    return this.#paced(async () => {
+      const checked = givenToTask(options, TASK_OPTIONS, 'backup');
+      return standaloneOf(this.#parts).backups.make(absolutePath(directory, 'backup'), checked);
+    });
   }
 
   /**
@@ -615,10 +666,12 @@ export class LogStore {
    * may show only the first of the new writes.
    */
   async refresh(): Promise<void> {
-    this.#checkOpen();
-    if (!this.log.isReadOnly) return;
-    await this.#states.refresh((current) => {
-      this.#parts = current;
+    return this.#paced(async () => {
+      this.#checkOpen();
+      if (!this.log.isReadOnly) return;
+      await this.#states.refresh((current) => {
+        this.#parts = current;
+      });
     });
   }
 
@@ -631,11 +684,15 @@ export class LogStore {
    * Flushes all writes and unlocks the directory. Idempotent. A store that was opened several times
    * with `shared` needs as many calls: all but the last only flush. Rejects with
    * `DLE_STORAGE_POISONED` if writes with `durability: 'none'` could not be flushed and no write or
-   * `flush` has reported that. The store is closed even then.
+   * `flush` has reported that; in a store with several users, also if one has. The store is closed
+   * even then.
    */
   close(): Promise<void> {
     if (this.#closed !== undefined) return this.#closed;
-    if (this.#share?.leave() === false) return this.flush();
+    if (this.#share?.leave() === false) {
+      this.#parts.standalone?.writer.noteSeveralUsers();
+      return this.flush();
+    }
     this.#closed = this.#states.close();
     this.#share?.closing(this.#closed);
     return this.#closed;
@@ -643,6 +700,11 @@ export class LogStore {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
+  }
+
+  /** Runs a call that may end without waiting. A loop of such calls must let timers run. */
+  #paced<T>(call: () => Promise<T>): Promise<T> {
+    return this.#parts.ordered.slices.pace(call);
   }
 
   #checkOpen(): void {

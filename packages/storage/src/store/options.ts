@@ -9,6 +9,7 @@ import {
 import type { CompactOptions } from '../compaction/compactor.js';
 import type { ReadOptions, Snapshot } from '../scan/types.js';
 import type { ScrubOptions } from '../scrub/scrubber.js';
+import { checkSignal } from '../shared/check-signal.js';
 import type { BytesLike, Durability, TaskOptions } from '../shared/types.js';
 import type { ImportOptions } from '../snapshot/snapshot-importer.js';
 import { NodeVfs } from '../vfs/node-vfs.js';
@@ -85,6 +86,19 @@ export function given<Options extends object>(
   return options;
 }
 
+/** As `given`, for a long call with the options `signal` and `onProgress`. */
+export function givenToTask<
+  Options extends { readonly signal?: AbortSignal | undefined; readonly onProgress?: unknown },
+>(options: Options | undefined, names: OptionNames<Options>, call: string): Options | undefined {
+  const found = given(options, names, call);
+  checkSignal(found?.signal, call);
+  const onProgress = found?.onProgress;
+  if (onProgress !== undefined && onProgress !== null) {
+    checkFunction(onProgress, `${call}: onProgress must be a function`);
+  }
+  return found;
+}
+
 /** Returns the snapshot in the options of a read, if any. */
 export function snapshotOf(options: ReadOptions | undefined, call: string): Snapshot | undefined {
   return options === undefined ? undefined : given(options, READ_OPTIONS, call)?.snapshot;
@@ -105,7 +119,7 @@ export function conditionsOf(
   const conditions = options?.if;
   if (conditions === undefined) return undefined;
   const all: readonly Condition[] = Array.isArray(conditions) ? conditions : [conditions];
-  return all.map(resolveSpace).map((condition) => {
+  return Array.from(all, resolveSpace).map((condition) => {
     checkOptions<object>(condition, CONDITION, 'batch: if');
     const { key, value, absent } = (condition ?? {}) as Partial<Given>;
     if (absent === undefined ? value === undefined : absent !== true || value !== undefined) {
@@ -140,6 +154,11 @@ export function componentsOf({
 /** Throws `DLE_INVALID_ARGUMENT` with `message` unless `value` is an array. */
 export function checkArray(value: unknown, message: string): void {
   if (!Array.isArray(value)) throw new DleError('DLE_INVALID_ARGUMENT', message);
+}
+
+/** Throws `DLE_INVALID_ARGUMENT` with `message` unless `value` is a function. */
+export function checkFunction(value: unknown, message: string): void {
+  if (typeof value !== 'function') throw new DleError('DLE_INVALID_ARGUMENT', message);
 }
 
 /** The options of a `get` whose bytes reach no user, so that they need no memory of their own. */

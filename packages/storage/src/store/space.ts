@@ -1,8 +1,8 @@
 import { types } from 'node:util';
-import { type Codec, checkWriteOptions, DleError, isDleError, json, utf8 } from '@dle/common';
+import { type Codec, DleError, json, utf8 } from '@dle/common';
 import { TypedRecords } from '@dle/common/internal';
-import { RANGE } from '../scan/range.js';
-import { converted, type StoreIterator, seeking } from '../scan/store-iterator.js';
+import { RangeInSpace } from '../scan/range.js';
+import { inSpace, type StoreIterator } from '../scan/store-iterator.js';
 import type { ClearOptions, IteratorOptions, ReadOptions } from '../scan/types.js';
 import type { BytesLike, StoredBytes } from '../shared/types.js';
 import { checkArray, DECODED_AT_ONCE } from './options.js';
@@ -172,8 +172,8 @@ export class StoreSpace<Value> {
     if (options?.if === undefined) {
       return this.#store.batch(whole, options as WriteOptions);
     }
-    const conditions = [options.if].flat();
-    const checked = conditions.map((condition) => this.#own(condition) as Condition);
+    const conditions = Array.isArray(options.if) ? options.if : [options.if];
+    const checked = Array.from(conditions, (condition) => this.#own(condition) as Condition);
     return this.#store.batch(whole, { ...options, if: checked } as ConditionalWriteOptions);
   }
 
@@ -201,13 +201,11 @@ export class StoreSpace<Value> {
 
   /** Deletes the keys of a range. */
   async clear(options: SpaceClearOptions = {}): Promise<void> {
-    // Without this check, an undefined prefix would become the prefix of the space.
-    checkWriteOptions(options, RANGE, 'clear');
     return this.#store.clear(this.#rangeOf(options));
   }
 
   #typed<From, To>(source: StoreIterator<From>, convert: (item: From) => To): SpaceIterator<To> {
-    return SpaceIterator.of(seeking(source, this.#records.keyOf), convert);
+    return inSpace(source, this.#records.keyOf, convert);
   }
 
   readonly #pairOf = ([key, value]: readonly [Uint8Array, Uint8Array]): [string, Value] => {
@@ -221,18 +219,7 @@ export class StoreSpace<Value> {
     this.#records.decode(pair[0], pair[1])!;
 
   #rangeOf(options: SpaceIteratorOptions): IteratorOptions {
-    // Passes invalid options on, so that the store reports them.
-    if (typeof options !== 'object' || options === null) return options;
-    const { keyOf } = this.#records;
-    const { prefix, gt, gte, lt, lte } = options;
-    // A property that is added behind a spread takes V8 several times as long.
-    const range = { prefix, ...options };
-    range.prefix = keyOf(prefix ?? '');
-    if (gt !== undefined) range.gt = keyOf(gt);
-    if (gte !== undefined) range.gte = keyOf(gte);
-    if (lt !== undefined) range.lt = keyOf(lt);
-    if (lte !== undefined) range.lte = keyOf(lte);
-    return range;
+    return new RangeInSpace(options, this.#records.keyOf);
   }
 
   /**
@@ -258,7 +245,8 @@ export class StoreSpace<Value> {
   /** Returns an operation or a condition with its whole key and its value as bytes. */
   #whole(part: SpaceOperation<Value> | SpaceCondition<Value>): unknown {
     const key = this.#records.keyOf(part.key);
-    if (!('value' in part)) return { ...part, key };
+    // The store ignores the value of a delete.
+    if (!('value' in part) || (part as { type?: string }).type === 'del') return { ...part, key };
     return { ...part, key, value: this.#records.encode(part.key, part.value) };
   }
 }
@@ -268,84 +256,23 @@ export function namesSpace<Part>(part: Part): part is Part & { readonly space: u
 }
 
 /**
- * A `StoreIterator` with the keys and values of a space. A value is decoded when the caller takes
- * it. The end of a loop and an error of `next` close the iterator, as `all` does.
+ * The type of a `StoreIterator` with the keys and values of a space. A value is decoded when the
+ * caller takes it.
  */
-export class SpaceIterator<Item> implements AsyncIterable<Item>, AsyncDisposable {
-  readonly #source: StoreIterator<Item>;
-  /** Whether the iterator has closed itself. `next` and `all` then find nothing, and do not fail. */
-  #isOver = false;
-
-  /** @internal */
-  static of<From, To>(source: StoreIterator<From>, convert: (item: From) => To): SpaceIterator<To> {
-    return new SpaceIterator(converted(source, convert));
-  }
-
-  private constructor(source: StoreIterator<Item>) {
-    this.#source = source;
-  }
-
+export declare class SpaceIterator<Item> implements AsyncIterable<Item>, AsyncDisposable {
+  private constructor();
   /** Returns the next result, or `{ done: true }` at the end. */
-  next(): Promise<IteratorResult<Item, undefined>> {
-    return this.#next(false);
-  }
-
+  next(): Promise<IteratorResult<Item, undefined>>;
   /** Returns up to `count` results, and an empty array when nothing is left. */
-  nextv(count: number): Promise<Item[]> {
-    return this.#source.nextv(count);
-  }
-
+  nextv(count: number): Promise<Item[]>;
   /** As `nextv`, but it blocks the thread while it reads. */
-  nextvSync(count: number): Item[] {
-    return this.#source.nextvSync(count);
-  }
-
+  nextvSync(count: number): Item[];
   /** Continues at `target`, a key of the space, or at the next key in reading direction. */
-  seek(target: string): void {
-    this.#source.seek(target);
-  }
-
+  seek(target: string): void;
   /** Returns all remaining results and closes the iterator. */
-  all(): Promise<Item[]> {
-    if (this.#isOver) return Promise.resolve([]);
-    this.#isOver = true;
-    return this.#source.all();
-  }
-
+  all(): Promise<Item[]>;
   /** Closes the iterator. Further calls of `close` do nothing. */
-  close(): Promise<void> {
-    return this.#source.close();
-  }
-
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.close();
-  }
-
-  [Symbol.asyncIterator](): AsyncIterator<Item, undefined> {
-    const loop: AsyncIterableIterator<Item, undefined> = {
-      next: () => this.#next(true),
-      return: () => this.#end(),
-      [Symbol.asyncIterator]: () => loop,
-    };
-    return loop;
-  }
-
-  async #next(closesAtEnd: boolean): Promise<IteratorResult<Item, undefined>> {
-    if (this.#isOver) return { done: true, value: undefined };
-    try {
-      const result = await this.#source.next();
-      return result.done === true && closesAtEnd ? await this.#end() : result;
-    } catch (thrown) {
-      // An earlier call may have closed the iterator while this one waited.
-      if (this.#isOver && isDleError(thrown, 'DLE_CLOSED')) return { done: true, value: undefined };
-      await this.#end();
-      throw thrown;
-    }
-  }
-
-  async #end(): Promise<IteratorResult<Item, undefined>> {
-    this.#isOver = true;
-    await this.close();
-    return { done: true, value: undefined };
-  }
+  close(): Promise<void>;
+  [Symbol.asyncDispose](): Promise<void>;
+  [Symbol.asyncIterator](): AsyncIterator<Item, undefined>;
 }

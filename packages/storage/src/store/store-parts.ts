@@ -372,8 +372,9 @@ export function closeParts({ standalone, log, keys, ...parts }: StoreParts): Pro
 /** Returns the options `compaction` or `scrub` with defaults. */
 function backgroundOptions(
   name: 'compaction' | 'scrub',
-  { [name]: { automatic = true, bytesPerSecond } = {}, readOnly = false }: LogStoreOptions,
+  { [name]: given, readOnly = false }: LogStoreOptions,
 ): { automatic: boolean; bytesPerSecond: number | undefined } {
+  const { automatic = true, bytesPerSecond } = given ?? {};
   if (bytesPerSecond !== undefined) checkBytes(`${name}.bytesPerSecond`, bytesPerSecond);
   return { automatic: automatic && !readOnly, bytesPerSecond };
 }

@@ -126,7 +126,7 @@ describe('an iterator', () => {
     let count = 0;
     for await (const _ of whole) count++;
     expect(count).toBe(20);
-    await expect(whole.next()).rejects.toMatchObject({ code: 'DLE_CLOSED' });
+    await expect(whole.nextv(1)).rejects.toMatchObject({ code: 'DLE_CLOSED' });
     const left = store.keys();
     for await (const _ of left) break;
     await expect(left.nextv(1)).rejects.toMatchObject({ code: 'DLE_CLOSED' });

@@ -1,6 +1,6 @@
 import { ManualClock } from '@dle/common/testing';
 import { describe, expect, it } from 'vitest';
-import type { LogStore } from '../../src/index.js';
+import { json, type LogStore } from '../../src/index.js';
 import { Machine } from '../support/logs.js';
 import { openStore } from '../support/stores.js';
 
@@ -61,6 +61,77 @@ async function withoutDirectories(machine: Machine, count: number): Promise<LogS
   expect(store.stats().keyFiles.built).toBe(0);
   return store;
 }
+
+describe('an awaited loop lets the event loop turn', () => {
+  type Call = (store: LogStore, machine: Machine) => Promise<unknown>;
+  const refused = (call: Promise<unknown>) => expect(call).rejects.toThrow();
+  /** Repeats a call on one iterator. */
+  const ofIterator = (call: (keys: ReturnType<LogStore['keys']>) => Promise<unknown>): Call => {
+    let keys: ReturnType<LogStore['keys']> | undefined;
+    return (store) => {
+      keys ??= store.keys();
+      return call(keys);
+    };
+  };
+  const calls: Record<string, Call> = {
+    count: (store) => store.count(),
+    'count with a limit': (store) => store.count({ limit: 1 }),
+    'count of a space without a prefix': (store) => store.space('', json()).count(),
+    'limit 0': (store) => store.keys({ limit: 0 }).all(),
+    'limit 0 with a signal': (store) =>
+      store.keys({ limit: 0, signal: new AbortController().signal }).all(),
+    'next at the end': ofIterator((keys) => keys.next()),
+    'nextv at the end': ofIterator((keys) => keys.nextv(9)),
+    'all at the end': ofIterator((keys) => keys.all()),
+    'close of an iterator': (store) => store.keys().close(),
+    'getMany of no key in a snapshot': async (store) => {
+      using snapshot = store.snapshot();
+      await store.getMany([], { snapshot });
+    },
+    'an idle flush': (store) => store.flush(),
+    'refresh of a writer': (store) => store.refresh(),
+    'an empty clear': (store) => store.clear({ prefix: 'none' }),
+    'clear of an impossible range': (store) => store.clear({ gt: 'b', lt: 'a' }),
+    'an empty batch': (store) => store.batch([]),
+    'an empty batch with a true condition': (store) =>
+      store.batch([], { if: { key: 'none', absent: true } }),
+    'a failed if': (store) =>
+      store.batch([{ type: 'del', key: 'key' }], { if: { key: 'key', absent: true } }),
+    'an update that changes nothing': (store) => store.update('none', () => undefined),
+    'a refused put': (store) => refused(store.put('key', 1 as never)),
+    'a refused del': (store) => refused(store.del(1 as never)),
+    'a refused batch': (store) => refused(store.batch(1 as never)),
+    'a refused update': (store) => refused(store.update('key', 1 as never)),
+    'a refused get': (store) => refused(store.get(1 as never)),
+    'a refused getMany': (store) => refused(store.getMany(1 as never)),
+    'an aborted iterator': (store) => refused(store.keys({ signal: AbortSignal.abort() }).next()),
+    'an aborted compact': (store) => refused(store.compact({ signal: AbortSignal.abort() })),
+    'open and close of a shared store': async (_, machine) =>
+      (await openStore(machine, { shared: true })).close(),
+  };
+
+  it.each(Object.entries(calls))('%s', async (_, call) => {
+    const machine = new TickingMachine();
+    await using store = await openStore(machine, { shared: true });
+    await store.put('key', 'value');
+    machine.clock.ticking = true;
+    const turns = await turnsOf(async () => {
+      for (let round = 0; round < 60; round++) await call(store, machine);
+    });
+    machine.clock.ticking = false;
+    expect(turns).toBeGreaterThan(10);
+  });
+
+  it('slow work on results that were read ahead', async () => {
+    const machine = new Machine();
+    await using store = await openStore(machine, { segmentSize: 1024 * 1024 });
+    await fill(store, 1_000, 'value');
+    const turns = await turnsOf(async () => {
+      for await (const _ of store.keys()) machine.clock.pass(5);
+    });
+    expect(turns).toBeGreaterThan(25);
+  });
+});
 
 describe('other work of the thread runs', () => {
   const read = {

@@ -42,7 +42,7 @@ it('a value that nobody takes is not decoded', async () => {
 it('an iterator that has closed itself is at its end', async () => {
   const space = await openSpace();
   const [failed, looped] = [space.values({ gte: 'c' }), space.keys()];
-  await expect(failed.next()).rejects.toMatchObject(UNDECODABLE);
+  await expect(failed[Symbol.asyncIterator]().next()).rejects.toMatchObject(UNDECODABLE);
   for await (const _ of looped);
   expect([await failed.next(), await looped.next(), await looped.all()]).toEqual([DONE, DONE, []]);
 });

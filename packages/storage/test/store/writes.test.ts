@@ -325,6 +325,21 @@ describe('a failed flush of writes that have resolved without one', () => {
     });
   });
 
+  it.each(['put', 'close'])(
+    'is repeated to the last sharer after the %s of another',
+    async (call) => {
+      const machine = new Machine();
+      const first = await openStore(machine, { shared: true });
+      const last = await openStore(machine, { shared: true });
+      await last.put('a', '1', { durability: 'none' });
+      machine.vfs.plan({ failFlush: 1 });
+      if (call === 'put') await expect(first.put('b', '1')).rejects.toMatchObject(POISONED);
+      await expect(first.close()).rejects.toMatchObject(POISONED);
+      await expect(last.close()).rejects.toMatchObject(POISONED);
+      expect(machine.vfs.openPaths).toEqual([]);
+    },
+  );
+
   it('does not fail close if all these writes were flushed before', async () => {
     const machine = new Machine();
     const store = await openStore(machine, { durability: 'none' });
