@@ -216,7 +216,9 @@ describe('a file of records', () => {
     ['three columns', 'a\tb\tc\n', /^line 1: more than one tab/],
     ['one column', 'a\tb\nc\n', /^line 2: no tab/],
     ['a cell without a key', 'a\tb\n\tc\n', /^line 2: no key/],
-    ['columns in another order', 'Value\tKey\nb\ta\n', /^line 1: the columns are value and key/],
+    ['a value without its key', 'Value\tKey\nb\t\n', /^line 2: no key after/],
+    ['a value of CSV without its key', 'value,key\n"""",\n', /^line 2: no key;/],
+    ['a value of CSV alone', 'value,key\n1,a\n2\n', /^line 3: no key: no ","/],
     ['two delimiters', 'a;1,5\nb;2,5\n', /add --delimiter/],
     ['three columns of CSV', 'a,b\nc,d,e\n', /^line 2: 3 columns/],
     ['one column of CSV', 'a,"b\nb"\nc\n', /^line 3: no value/],
@@ -270,6 +272,35 @@ describe('a file of records', () => {
       format: 'tsv',
     });
     expect(failure).toMatchObject({ message: expect.stringMatching(/^line 1: longer than/) });
+  });
+});
+
+describe('a table whose header names the value first', () => {
+  it.each<[string, string, Partial<ReadOptions>?]>([
+    ['commas', 'value,key\n1,a\n,b\n'],
+    ['tabs', 'Value\tKey\n1\ta\n\tb\n'],
+    ['a spreadsheet', '\ufeffsep=;\r\nTitle;\r\n"VALUE";"KEY";\r\n"1";a;\r\n;;\r\n;b;\r\n'],
+    ['spaces', 'value, key\n1, a\n, b\n'],
+    ['joined files', 'value,key\n1,a\nvalue,key\n,b\n'],
+    ['--header yes', 'value,key\n1,a\n,b\n', { header: true }],
+    ['--delimiter', 'value|key\n1|a\n|b\n', { delimiter: '|' }],
+    ['--raw', 'value\tkey\n1\ta\n\tb\n', { cells: 'raw' }],
+  ])('is read by the names of its columns: %s', async (_, file, options) => {
+    expect(await recordsOf(file, options)).toEqual(['a=1', 'b=']);
+  });
+
+  it('keeps its order when a load is continued', async () => {
+    expect(await recordsOf('value,key\n1,a\n2,b\n', { fromLine: 3 })).toEqual(['b=2']);
+  });
+
+  it('may have an empty key, an expiry, and tabs in a raw value', async () => {
+    const { records } = await read('value,key\n"x,""y","",expiresAt=5\n');
+    expect(records).toEqual([{ key: '', value: 'x,"y', expiresAt: 5, line: 2 }]);
+    expect(await recordsOf('value\tkey\n1\t2\ta\n', { cells: 'raw' })).toEqual(['a=1\t2']);
+  });
+
+  it('is an ordinary table with --header no', async () => {
+    expect(await recordsOf('value,key\n1,a\n', { header: false })).toEqual(['value=key', '1=a']);
   });
 });
 

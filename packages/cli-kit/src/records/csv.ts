@@ -126,22 +126,32 @@ export class CsvReader implements RecordReader {
   #parse(record: readonly string[], text: string, line: number): FileRecord {
     return recordAt(line, () => {
       if (this.#columns !== undefined) return this.#columns.pairOf(record);
-      const [key = '', value, ...more] = record;
-      if (value === undefined) {
-        const delimiter = JSON.stringify(this.#table.delimiter);
-        throw badLine(`no value: no ${delimiter} separates it from the key (see --delimiter)`);
+      const { delimiter, header } = this.#table;
+      const [cell = '', second, ...more] = record;
+      if (second === undefined) {
+        const [found, missing] = header.isValueFirst ? ['value', 'key'] : ['key', 'value'];
+        const separates = `${JSON.stringify(delimiter)} separates it from the ${found}`;
+        throw badLine(`no ${missing}: no ${separates} (see --delimiter)`);
       }
       const expiresAt = expiryIn(more[0]);
       if (more.slice(expiresAt === undefined ? 0 : 1).some((cell) => cell !== '')) {
         throw badLine(`${record.length} columns; expected 2: key and value. ${TOO_MANY_COLUMNS}`);
       }
-      if (key === '' && !text.startsWith('"')) {
-        throw badLine('no key; an empty one is written ""');
+      const first = text.startsWith('"') ? cell : withoutMark(cell);
+      const [key, value] = header.isValueFirst ? [second, first] : [first, second];
+      if (key === '') {
+        const fromKey = header.isValueFirst ? fromSecondCell(text, cell, delimiter) : text;
+        if (!fromKey.startsWith('"')) throw badLine('no key; an empty one is written ""');
       }
-      const name = text.startsWith('"') ? key : withoutMark(key);
-      return { key: toBytes(name), value: toBytes(value), expiresAt };
+      return { key: toBytes(key), value: toBytes(value), expiresAt };
     });
   }
+}
+
+/** Returns the text of a row from its second cell on. `first` is the content of its first cell. */
+function fromSecondCell(text: string, first: string, delimiter: string): string {
+  const written = text.startsWith('"') ? cellOf(first, true) : first;
+  return text.slice(written.length + delimiter.length).trimStart();
 }
 
 function withoutMark(text: string): string {

@@ -6,6 +6,8 @@ export interface Header {
   readonly lines: number;
   /** The header row. Joined files contain it again. */
   readonly text: Buffer | undefined;
+  /** Whether the header row names the column `value` before the column `key`. */
+  readonly isValueFirst?: boolean;
 }
 
 /** How to read a table. */
@@ -99,14 +101,11 @@ function readAs(
   // A title may precede the header row.
   const names = rows.find(({ cells }) => cells[1]);
   const columns = names?.cells.map((cell) => cell.trim().toLowerCase()).join('\t');
-  if (columns === 'value\tkey' && hasHeader !== false) {
-    const advice = 'put the key column first, or add --header no if this is a record';
-    throw badLine(`line ${names!.line}: the columns are value and key: ${advice}`);
-  }
-  const isNamed = columns === 'key\tvalue' && hasHeader !== false;
+  const isValueFirst = columns === 'value\tkey';
+  const isNamed = (isValueFirst || columns === 'key\tvalue') && hasHeader !== false;
   const header =
     names !== undefined && (isNamed || hasHeader === true)
-      ? { lines: names.lastLine, text: Buffer.from(lineOf(text, names.line)) }
+      ? { lines: names.lastLine, text: Buffer.from(lineOf(text, names.line)), isValueFirst }
       : { lines: skipped, text: undefined };
   const records = rows.filter(({ line }) => line > header.lines);
   const pairs = records.filter(({ cells }) => cells.length > 1).length;

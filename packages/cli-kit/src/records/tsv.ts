@@ -94,14 +94,21 @@ export class TsvReader implements RecordReader {
   }
 
   #pairOf(line: Uint8Array, isFirst: boolean): Pair {
-    const tab = line.indexOf(TAB);
+    const { isValueFirst } = this.#header;
+    const isRaw = this.#cells === 'raw';
+    // A raw value may contain tabs.
+    const tab = isRaw && isValueFirst ? line.lastIndexOf(TAB) : line.indexOf(TAB);
     if (tab === -1) throw badLine('no tab between key and value');
-    if (tab === 0 && !isFirst && this.#cells !== 'escaped') {
+    const end = isRaw ? -1 : line.indexOf(TAB, tab + 1);
+    const first = line.subarray(0, tab);
+    const second = line.subarray(tab + 1, end === -1 ? line.length : end);
+    const key = isValueFirst ? second : first;
+    const value = isValueFirst ? first : second;
+    if (key.length === 0 && isValueFirst) throw badLine('no key after the tab');
+    if (key.length === 0 && !isFirst && this.#cells !== 'escaped') {
       throw badLine('no key before the tab; --escaped stores the value under an empty key');
     }
-    const key = line.subarray(0, tab);
-    if (this.#cells === 'raw') return { key, value: line.subarray(tab + 1) };
-    const end = line.indexOf(TAB, tab + 1);
+    if (isRaw) return { key, value };
     const rest = end === -1 ? '' : Buffer.from(line.subarray(end + 1)).toString('latin1');
     const expiresAt = expiryIn(rest.trimEnd());
     if (expiresAt === undefined && /[^\t]/.test(rest)) {
@@ -110,7 +117,6 @@ export class TsvReader implements RecordReader {
         `more than one tab; expected 2 columns: key and value. ${TOO_MANY_COLUMNS}; ${advice}`,
       );
     }
-    const value = line.subarray(tab + 1, end === -1 ? line.length : end);
     return { key: this.#decode(key), value: this.#decode(value), expiresAt };
   }
 
