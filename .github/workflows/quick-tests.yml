@@ -38,3 +38,5 @@ jobs:
         if: runner.os == 'macOS'
         run: echo "$(brew --prefix openssl@3)/bin" >>"$GITHUB_PATH"
       - run: scripts/test.sh
+        env:
+          DLE_STRICT_BUILD: 1

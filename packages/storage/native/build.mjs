@@ -1,9 +1,10 @@
 /**
  * Compiles the native addon into `prebuilds`. `node native/build.mjs` compiles it for this machine,
  * with `cc` or the compiler in `CC`. With `--all`, it also compiles for each Linux platform that
- * the package supports, with Debian's cross compilers. With `--if-possible`, a missing compiler is
- * not an error, because the package works without the addon. `--sanitize` adds AddressSanitizer and
- * UBSan, for tests.
+ * the package supports, with Debian's cross compilers. With `--if-possible`, a missing or failing
+ * compiler is not an error, because the package works without the addon. `--sanitize` adds
+ * AddressSanitizer and UBSan, for tests. With `DLE_STRICT_BUILD=1`, as in the CI of dle, a failed
+ * compilation is always an error, and so is a warning.
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs';
@@ -18,7 +19,14 @@ const PREBUILDS = join(SOURCES, '../prebuilds');
 
 /** Only glibc has the fortified functions, so they are disabled. */
 const FLAGS = ['-std=gnu11', '-O2', '-shared', '-fPIC', '-fvisibility=hidden', '-U_FORTIFY_SOURCE'];
-const WARNINGS = ['-Wall', '-Wextra', '-Werror'];
+/** The usual variable `CI` would also apply to users who install dle in their own CI. */
+const IS_STRICT = process.env.DLE_STRICT_BUILD === '1';
+/** A call of a function that the system lacks would otherwise end the program that makes it. */
+const WARNINGS = [
+  '-Wall',
+  '-Wextra',
+  IS_STRICT ? '-Werror' : '-Werror=implicit-function-declaration',
+];
 
 /**
  * A binary for Linux does not name a C library. It uses the one that Node has loaded, so the same
@@ -44,7 +52,7 @@ const SANITIZER_FLAGS = [
 /** The targets of `--all`, with the machine names of their compilers. */
 const CROSS = { 'linux-x64': 'x86_64-linux-gnu', 'linux-arm64': 'aarch64-linux-gnu' };
 
-/** The compiler or a header is missing. */
+/** The compiler or a header is missing, or the compiler has failed. */
 class NotPossible extends Error {}
 
 /** @param {boolean} all */
@@ -113,7 +121,12 @@ function buildFor(target, compiler) {
   try {
     const [platform = ''] = target.split('-');
     const flags = values.sanitize ? SANITIZER_FLAGS : (PLATFORM_FLAGS[platform] ?? []);
-    compile(compiler, [`-I${include}`, '-o', draft], flags);
+    if (!compile(compiler, [`-I${include}`, '-o', draft], flags) || !existsSync(draft)) {
+      // A binary of older sources must not pass for the result.
+      rmSync(dirname(binary), { recursive: true, force: true });
+      const message = `${compiler} could not compile it; the reason is above`;
+      throw IS_STRICT ? new Error(`no native addon: ${message}`) : new NotPossible(message);
+    }
     renameSync(draft, binary);
   } finally {
     rmSync(draft, { force: true });
@@ -149,6 +162,8 @@ function headers() {
 }
 
 /**
+ * Returns whether the compiler has succeeded.
+ *
  * @param {string} compiler
  * @param {readonly string[]} paths
  * @param {readonly string[]} platformFlags with libraries, which come after the sources
@@ -156,8 +171,7 @@ function headers() {
 function compile(compiler, paths, platformFlags) {
   const sources = readdirSync(SOURCES).filter((name) => name.endsWith('.c'));
   const words = [...FLAGS, ...WARNINGS, ...paths, ...sources, ...platformFlags];
-  const { status } = spawnSync(compiler, words, { cwd: SOURCES, stdio: 'inherit' });
-  if (status !== 0) throw new Error('the addon could not be compiled; the reason is above');
+  return spawnSync(compiler, words, { cwd: SOURCES, stdio: 'inherit' }).status === 0;
 }
 
 const { values } = parseArgs({

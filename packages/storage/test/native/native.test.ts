@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { existsSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
 import { cp, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -109,6 +109,26 @@ describe('building the addon', () => {
     );
     expect(status).toBe(1);
     expect(build('--if-possible')).toMatchObject({ status: 0, stdout, stderr: '' });
+  });
+
+  it.runIf(existsSync(nativePath())).each([
+    ['an error', '#include <no-such-header.h>', false],
+    ['an unknown function', 'int one(void) { return unknown(); }', false],
+    ['a warning', 'int one(void) { int unused; return 1; }', true],
+  ])('fails at %s only in a strict build (needs a C compiler)', async (_, source, isBuilt) => {
+    const script = join(directory, 'native/build.mjs');
+    await cp(fileURLToPath(new URL('../../native/build.mjs', import.meta.url)), script);
+    await writeFile(join(directory, 'native/one.c'), `${source}\n`);
+    const NODE_PATH = fileURLToPath(new URL('../../../../node_modules', import.meta.url));
+    const build = (DLE_STRICT_BUILD: string) =>
+      spawnSync(process.execPath, [script, '--if-possible'], {
+        env: { ...process.env, CI: 'true', NODE_PATH, DLE_STRICT_BUILD },
+        encoding: 'utf8',
+      });
+    expect(build('1').status).toBe(1);
+    const stdout = expect.stringMatching(isBuilt ? /^built / : /^no native addon .* not compile/);
+    expect(build('')).toMatchObject({ status: 0, stdout });
+    expect(readdirSync(join(directory, 'prebuilds'))).toHaveLength(isBuilt ? 1 : 0);
   });
 });
 
