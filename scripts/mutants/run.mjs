@@ -125,13 +125,13 @@ async function allFit(workbench, mutants) {
  */
 
 /**
- * Whether a seed fails with the patch, and passes without it.
+ * Whether a seed fails a check with the patch, and passes without it.
  *
  * @param {Workbench} workbench
  * @param {Mutant} mutant
  * @param {Search} search
  */
-async function isCaught(workbench, { name, file, mistake, seeds, flags }, search) {
+export async function isCaught(workbench, { name, file, mistake, seeds, flags }, search) {
   const most = seeds * search.margin;
   const found = await workbench.withPatch(file, () =>
     workbench.simulate(most, search.first, flags),
@@ -140,7 +140,11 @@ async function isCaught(workbench, { name, file, mistake, seeds, flags }, search
     fail(`missed  ${name} in ${most} seeds: ${mistake}`);
     return false;
   }
-  const { seed, ran, violation } = found;
+  const { seed, ran, violation, isTimeout } = found;
+  if (isTimeout) {
+    fail(`timeout ${name} at seed ${seed}, where no check has failed: ${violation}`);
+    return false;
+  }
   const control = `${seed} ${flags.join(' ')}`;
   const anyway = search.passing.has(control) ? undefined : await workbench.simulate(1, seed, flags);
   if (anyway !== undefined) {

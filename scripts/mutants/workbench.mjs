@@ -26,6 +26,8 @@ const CHANGED_FILE = /^\+\+\+ b\/(?:((?:packages|apps)\/[^/]+)\/)?(src\/\S+)/gm;
  * loop.
  */
 const MAX_RUN_MS = 30 * 60 * 1_000;
+/** How the watchdog of a simulation reports a seed. A busy machine can cause that too. */
+const WATCHDOG = /does not end within .* of real time/;
 const MAX_OUTPUT_BYTES = 64 * 1024 * 1024;
 
 /**
@@ -119,7 +121,8 @@ export class Workbench {
 
   /**
    * Runs the simulation with `seeds` seeds from `first` on. Returns the first failing seed, the
-   * number of seeds up to it, and the failure, or undefined if there is none.
+   * number of seeds up to it, and the failure, or undefined if there is none. `isTimeout` says that
+   * real time has run out before any check failed.
    *
    * @param {number} seeds
    * @param {number} first
@@ -135,7 +138,7 @@ export class Workbench {
     // A simulation that skips seeds says how many it has run.
     const [, ran = Number(seed) - first + 1] =
       /^(\d+) seeds from \d+: \d+ failed/m.exec(output) ?? [];
-    return { seed: Number(seed), ran: Number(ran), violation };
+    return { seed: Number(seed), ran: Number(ran), violation, isTimeout: WATCHDOG.test(violation) };
   }
 
   /**
