@@ -1,6 +1,6 @@
 // @module-tag long
 
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import {
   chmodSync,
@@ -67,6 +67,14 @@ it('NODE_COMPILE_CACHE names the folder, and a damaged cache is written again', 
 
 it('a node starts if it cannot write to the temporary directory', async () => {
   expect(await startAndKill({ TMPDIR: PROGRAM })).toBe(false);
+});
+
+it('a full disk gets no files of the cache, which Node would keep open', () => {
+  // With this limit, files can be created but not written, as on a full disk.
+  const words = ['-c', 'ulimit -f 0 && exec "$@"', 'sh', process.execPath, PROGRAM, '--version'];
+  expect(spawnSync('sh', words, { env: { TMPDIR: place } }).status).toBe(0);
+  const found = readdirSync(place, { recursive: true, withFileTypes: true });
+  expect(found.filter((one) => one.isFile())).toEqual([]);
 });
 
 it.each([

@@ -1,4 +1,4 @@
-import { lstatSync, mkdirSync } from 'node:fs';
+import { lstatSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import Module from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -6,16 +6,38 @@ import { join } from 'node:path';
 /** Node 20 has neither function. */
 const cache = Module as { enableCompileCache?(folder: string): void; flushCompileCache?(): void };
 
+/** About twice the size of the cache of the bundle. */
+const CACHE_BYTES = 4 * 1024 * 1024;
+
 /** Loads modules through Node's compile cache. */
 export async function withCompileCache<Loaded>(load: () => Promise<Loaded>): Promise<Loaded> {
   if (cache.flushCompileCache === undefined || process.env.NODE_DISABLE_COMPILE_CACHE)
     return load();
   const folder = process.env.NODE_COMPILE_CACHE || privateFolder();
-  if (folder !== undefined) cache.enableCompileCache!(folder);
+  if (folder === undefined || !hasRoom(folder)) return load();
+  cache.enableCompileCache!(folder);
   const loaded = await load();
   // Node would write the cache when the process exits, which a killed server never does.
   cache.flushCompileCache();
   return loaded;
+}
+
+/**
+ * Node leaks a descriptor and an empty file for each module that it fails to cache. Only a write
+ * shows whether there is room, because a quota can apply as well.
+ */
+function hasRoom(folder: string): boolean {
+  const probe = join(folder, `probe-${process.pid}`);
+  try {
+    try {
+      writeFileSync(probe, new Uint8Array(CACHE_BYTES), { flag: 'wx' });
+    } finally {
+      rmSync(probe, { force: true });
+    }
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 /**
