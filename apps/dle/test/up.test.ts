@@ -3,7 +3,15 @@
 /** Runs the command as users do, with real nodes, free ports and new directories. */
 import { type ChildProcessByStdio, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdtempSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
 import { connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -325,6 +333,36 @@ it(
     const [reply] = await once(socket, 'data');
     socket.destroy();
     expect(`${reply}`).toBe('+PONG\r\n');
+  },
+  TIMEOUT_MS,
+);
+
+it('a refused dle up leaves no folder', async () => {
+  const parent = makeDataDir();
+  const words = ['up', '--redis-redeliver', 'queue:', '--data-dir', join(parent, 'new/data')];
+  expect((await dle(...words)).error).toContain('needs --redis-port');
+  expect(readdirSync(parent)).toEqual([]);
+});
+
+it(
+  'a dle up whose nodes refuse to start leaves no file, and changes no setting',
+  async () => {
+    const dataDir = makeDataDir();
+    const port = await firstOfFreePorts(2);
+    const up = (...words: string[]) => dle('up', '--nodes', '1', '--base-port', port, ...words);
+    expect((await up('--detach', '--data-dir', dataDir)).code).toBe(0);
+    await dle('up', '--stop', '--data-dir', dataDir);
+    const folder = join(dataDir, 'node-1');
+    const names = readdirSync(folder);
+    const { error, code } = await up('--data-dir', folder);
+    expect(error).toContain('is the folder of a node');
+    expect(error).not.toContain('node-1.log');
+    expect([code, readdirSync(folder)]).toEqual([1, names]);
+    const layout = readFileSync(join(dataDir, 'cluster.json'), 'utf8');
+    rmSync(folder, { recursive: true });
+    writeFileSync(folder, 'where its directory should be');
+    expect((await up('--redis-port', `${Number(port) + 1}`, '--data-dir', dataDir)).code).toBe(1);
+    expect(readFileSync(join(dataDir, 'cluster.json'), 'utf8')).toBe(layout);
   },
   TIMEOUT_MS,
 );

@@ -1,6 +1,5 @@
 /** Starts and stops a cluster on this machine. */
 import { once } from 'node:events';
-import { mkdirSync } from 'node:fs';
 import { relative } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client, type NodeStatus } from '@dle/client';
@@ -15,6 +14,7 @@ import {
   resolveLayout,
   saveLayout,
 } from './layout.js';
+import { hasNodeFolders, Leftovers, makeFolder } from './leftovers.js';
 import { checkPortsAreFree, quoted, type RunningNode, startCommand, startNode } from './nodes.js';
 import {
   describeProcesses,
@@ -77,22 +77,28 @@ export async function startCluster(options: UpOptions): Promise<void> {
   const { dataDir, detach } = options;
   const running = hasLayout(dataDir) ? await runningNodes(dataDir) : [];
   const isPartlyUp = running.length > 0;
-  mkdirSync(dataDir, { recursive: true });
+  const removeFolder = makeFolder(dataDir);
   const lock = isPartlyUp ? undefined : await new NodeVfs().lock(dataDir);
   const end = listenForSignals();
   const interruption = end.signal;
   const started: RunningNode[] = [];
   let isLeftRunning = false;
+  let leftovers: Leftovers | undefined;
   try {
     const layout = resolveLayout(dataDir, options, isPartlyUp);
     const members = membersOf(dataDir, layout);
     const missing = isPartlyUp ? await missingMembers(members, running) : members;
     if (missing.length === 0 && detach !== true) throw allRunning(running);
     await checkPortsAreFree(missing);
+    if (!isPartlyUp) leftovers = new Leftovers(dataDir, members);
     saveLayout(dataDir, layout);
     for (const member of missing) started.push(await startNode(dataDir, members, member));
     listProcesses(dataDir, [...running, ...started]);
-    const statuses = await Promise.race([waitForLeader(members, interruption), firstExit(started)]);
+    const statuses = await Promise.race([
+      waitForLeader(members, interruption),
+      firstExit(dataDir, started),
+    ]);
+    leftovers = undefined;
     isLeftRunning = detach === true || isPartlyUp;
     const processes = [...running, ...started].sort((a, b) => (a.name < b.name ? -1 : 1));
     printCluster(members, statuses, processes, { ...options, detach: isLeftRunning });
@@ -113,7 +119,9 @@ export async function startCluster(options: UpOptions): Promise<void> {
       await stopProcesses(await runningNodes(dataDir));
       listProcesses(dataDir, []);
     }
+    leftovers?.remove();
     await lock?.release();
+    removeFolder();
   }
 }
 
@@ -202,11 +210,13 @@ async function waitForLeader(
 }
 
 /** Rejects when the first node ends, with the last line of its log. */
-async function firstExit(nodes: readonly RunningNode[]): Promise<never> {
+async function firstExit(dataDir: string, nodes: readonly RunningNode[]): Promise<never> {
   const { member, lastLogLine } = await Promise.race(
     nodes.map((node) => node.ended.then(() => node)),
   );
-  const message = `node ${member.id} exited during startup: ${lastLogLine()}   (${member.logFile})`;
+  // The log is removed if the cluster has no data.
+  const log = hasNodeFolders(dataDir) ? `   (${member.logFile})` : '';
+  const message = `node ${member.id} exited during startup: ${lastLogLine()}${log}`;
   throw new DleError('DLE_UNAVAILABLE', message);
 }
 

@@ -91,6 +91,6 @@ export function membersOf(
   }));
 }
 
-function layoutFile(dataDir: string): string {
+export function layoutFile(dataDir: string): string {
   return join(dataDir, 'cluster.json');
 }
