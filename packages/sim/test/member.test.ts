@@ -1,7 +1,7 @@
 import { Dice, rounds, testSeeds } from '@dle/common/testing';
 import { inspectMember, recoverMember } from '@dle/raft/internal';
 import { World } from '@dle/virtual';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { MemberCluster } from '../src/member/member-cluster.js';
 import { DIRECTORY, type MemberHost } from '../src/member/member-host.js';
 import { runMember } from '../src/member/member-run.js';
@@ -46,6 +46,60 @@ it('RaftMember survives faults, new disks and a lost quorum', { tags: 'long' }, 
     expect(result.acknowledged).toBeGreaterThan(20);
     expect(result.installs).toBeGreaterThan(0);
     if (at === 0) expect(await runMember(seed)).toEqual(result);
+  }
+});
+
+describe('a RaftMember that is closed', () => {
+  for (const role of ['leader', 'follower']) {
+    it(
+      `gives the commands of a ${role} with a slow disk their results`,
+      on(3, async (cluster, leader, follower) => {
+        const host = role === 'leader' ? leader : follower;
+        host.device.addedMs = 200;
+        const calls = Array.from({ length: 50 }, () => host.propose());
+        await cluster.world.sleep(50);
+        const closed = host.member!.close();
+        await expect(host.propose()).rejects.toMatchObject({ code: 'DLE_CLOSED' });
+        await Promise.all([...calls, closed]);
+        expect(host.items).toHaveLength(51);
+      }),
+    );
+  }
+
+  it(
+    'does not wait long for a command that cannot be committed',
+    on(3, async (cluster, leader, ...followers) => {
+      for (const { device } of followers) device.hang(60_000);
+      const outcome = leader.propose().catch((error: unknown) => error);
+      const since = cluster.world.now;
+      await leader.member!.close();
+      expect(cluster.world.now - since).toBeLessThan(2_200);
+      expect(await outcome).toMatchObject({ code: 'DLE_OUTCOME_UNKNOWN' });
+    }),
+  );
+});
+
+describe('the log of a RaftMember', { tags: 'long' }, () => {
+  for (const role of ['leader', 'follower']) {
+    it(
+      `does not outrun the compaction of a ${role}`,
+      on(2, async (cluster, leader, follower) => {
+        const { vfs } = role === 'leader' ? leader : follower;
+        const rename = vfs.rename.bind(vfs);
+        // Compaction needs the key file of each segment.
+        vi.spyOn(vfs, 'rename').mockImplementation(async (from, to) => {
+          if (to.endsWith('.directory')) await cluster.world.sleep(500);
+          return rename(from, to);
+        });
+        let mostMib = 0;
+        for (let count = 0; count < 64; count++) {
+          await Promise.all([leader.propose(2 ** 20), cluster.world.sleep(20)]);
+          mostMib = Math.max(mostMib, vfs.usedBytes / 2 ** 20);
+        }
+        expect(mostMib).toBeLessThan(48);
+        expect(cluster.leader).toBe(leader);
+      }),
+    );
   }
 });
 

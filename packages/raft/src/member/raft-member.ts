@@ -9,7 +9,7 @@ import {
 } from '@dle/common';
 import { FaultLog, sleep } from '@dle/common/internal';
 import { type Contact, type Control, MemberTransport } from '@dle/net';
-import { absolutePath, NodeVfs, type VfsFile } from '@dle/storage/internal';
+import { absolutePath, backlogOf, NodeVfs, type VfsFile } from '@dle/storage/internal';
 import { parseMessage } from '../core/message-validation.js';
 import { outcomeUnknown } from '../driver/errors.js';
 import type { RaftConfig } from '../driver/raft-config.js';
@@ -37,6 +37,8 @@ import { Snapshots } from './snapshots.js';
 
 /** How often a member retries calls and looks for due work, in milliseconds. */
 const REVIEW_MS = 50;
+/** How often a closing member looks whether its commands have their results, in milliseconds. */
+const CLOSING_MS = 2;
 /** A member warns if it has found no cluster after this many milliseconds. */
 const FORMING_MS = 3_000;
 /** A member with an outdated configuration hears from a leader within so many election timeouts. */
@@ -91,6 +93,7 @@ export class RaftMember<Result = unknown> implements AsyncDisposable {
   /** Why Raft does not run. */
   #pause = 'this member is not in a cluster yet';
   #reviewing: Promise<void> | undefined;
+  #stopped: DleError | undefined;
   #closing: Promise<void> | undefined;
 
   /**
@@ -182,7 +185,7 @@ export class RaftMember<Result = unknown> implements AsyncDisposable {
 
   /** Why the member has failed, or `DLE_CLOSED` after `close`. Undefined while it runs. */
   get stopped(): DleError | undefined {
-    return this.#life.signal.reason;
+    return this.#stopped;
   }
 
   status(): MemberStatus {
@@ -203,7 +206,7 @@ export class RaftMember<Result = unknown> implements AsyncDisposable {
    * never, and after every other error never.
    */
   async propose(command: Uint8Array | string): Promise<Result> {
-    this.#life.signal.throwIfAborted();
+    if (this.#stopped !== undefined) throw this.#stopped;
     return this.#proposals.add(command);
   }
 
@@ -234,7 +237,10 @@ export class RaftMember<Result = unknown> implements AsyncDisposable {
     return this.#changeMembers('remove', address);
   }
 
-  /** Stops the member, and ends its pending calls. A leader asks another member to take over. */
+  /**
+   * Stops the member. Pending commands get up to two seconds for their results, or an election
+   * timeout if that is longer. Then all calls end, and a leader asks another member to take over.
+   */
   close(): Promise<void> {
     return this.#stop(new DleError('DLE_CLOSED', 'the member is closed'));
   }
@@ -256,7 +262,12 @@ export class RaftMember<Result = unknown> implements AsyncDisposable {
     const self = { id: this.#data.node, address: listen, cluster, replaced };
     const transport = new MemberTransport({ ...self, tls, connectTimeoutMs }, this.#runtime);
     this.#transport = transport;
-    transport.onMessage((message, raw) => this.#running?.raft.receive(parseMessage(message), raw));
+    transport.onMessage((message, raw) => {
+      if (this.#running === undefined) return;
+      // While compaction is behind, entries count as lost, and the leader sends them again.
+      if (raw.length > 0 && this.#compaction() !== undefined) return;
+      this.#running.raft.receive(parseMessage(message), raw);
+    });
     transport.onRequest(async (...request) => ({ control: await this.#answer(...request) }));
     await transport.listen();
     if (this.#cluster !== undefined) await this.#startRaft();
@@ -365,13 +376,20 @@ export class RaftMember<Result = unknown> implements AsyncDisposable {
       throw new DleError('DLE_FOREIGN_CLUSTER', 'only a member of the cluster can ask for this');
     }
     if (op === 'report') return reports.answer(from.id, control);
-    if (op === 'propose' && raw.length >= TAG_BYTES) await raft.proposeAsync(commandProposal(raw));
-    else if (op === 'snapshot') await this.#snapshots.receive(control, raw);
+    if (op === 'propose' && raw.length >= TAG_BYTES) {
+      while (this.#compaction() !== undefined) await this.#compaction();
+      await raft.proposeAsync(commandProposal(raw));
+    } else if (op === 'snapshot') await this.#snapshots.receive(control, raw);
     else if (op === 'add' || op === 'remove') {
       checkAddress(address);
       await membership[op](address);
     } else throw new DleError('DLE_UNSUPPORTED', `this member does not know this request '${op}'`);
     return {};
+  }
+
+  /** Set while the log has to wait, because it grows faster than its old files are removed. */
+  #compaction(): Promise<void> | undefined {
+    return backlogOf(this.#data.store).cleared;
   }
 
   async #askLeader(control: Control, raw: Uint8Array = EMPTY_BYTES): Promise<Control> {
@@ -456,11 +474,23 @@ export class RaftMember<Result = unknown> implements AsyncDisposable {
   }
 
   #stop(reason: DleError): Promise<void> {
+    this.#stopped ??= reason;
     this.#closing ??= this.#close(reason);
     return this.#closing;
   }
 
+  /** Whether a command is pending, and a leader or the entries that are committed may finish it. */
+  #expectsResults(): boolean {
+    const raft = this.#running?.raft;
+    if (raft === undefined || raft.stopped !== undefined || !this.#proposals.isWaiting)
+      return false;
+    return raft.core.leader !== 0 || this.#machine.stateIndex < raft.core.commit;
+  }
+
   async #close(reason: DleError): Promise<void> {
+    const { clock } = this.#runtime;
+    const end = clock.now() + (reason.code === 'DLE_CLOSED' ? this.#config.diskTimeoutMs : 0);
+    while (clock.now() < end && this.#expectsResults()) await sleep(clock, CLOSING_MS);
     const raft = this.#running?.raft;
     this.#running = undefined;
     this.#pause = 'the member has stopped';
