@@ -86,7 +86,7 @@ export class DleNode implements Pick<ServerNode, keyof ServerNode> {
 
   /**
    * Stops the node: answers all waiting requests, flushes and closes the log. A leader first
-   * transfers leadership, which takes up to two seconds. Idempotent.
+   * transfers leadership, which takes up to seven seconds. Idempotent.
    */
   close(): Promise<void> {
     return this.#node.close();

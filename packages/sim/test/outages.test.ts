@@ -1,6 +1,8 @@
 import { coveringSeeds, rounds } from '@dle/common/testing';
 import { expect, it } from 'vitest';
 import { runExpiry } from '../src/workloads/expiry-run.js';
+import { runHandover } from '../src/workloads/handover-run.js';
+import { runHangingRead } from '../src/workloads/hanging-read-run.js';
 import { runPoison } from '../src/workloads/poison-run.js';
 import { runRecovery } from '../src/workloads/recovery-run.js';
 import { runRedelivery } from '../src/workloads/redelivery-run.js';
@@ -36,6 +38,16 @@ it('a recovery keeps the acknowledged writes of all survivors', LONG, async () =
 
 it('a pipeline has no gap behind a script during which two leaders are lost', LONG, async () => {
   await runAll(6, runPoison, [(refused) => refused === 1]);
+});
+
+it('a planned handover fails no call, repeats no pop and costs no lock', LONG, async () => {
+  await runAll(12, runHandover, [(run) => run.wasBehind]);
+  // Here the election ends more than an election timeout after the transfer has begun.
+  for (const seed of [100, 160]) await runHandover(seed);
+});
+
+it('a leader whose disk hangs in a read is replaced', LONG, async () => {
+  await runAll(2, runHangingRead, []);
 });
 
 it('redelivery loses no pop, and repeats only those in flight at a lost node', LONG, async () => {

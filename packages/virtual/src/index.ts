@@ -1,4 +1,5 @@
 export { isolated } from './isolation.js';
+export { limitedBandwidth } from './network/bandwidth.js';
 export { drawNetworkPlan, type NetworkPlan } from './network/network-plan.js';
 export { addressOf, type HoldRule, VirtualNetwork } from './network/virtual-network.js';
 export type { VirtualSocket } from './network/virtual-socket.js';

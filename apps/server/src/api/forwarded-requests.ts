@@ -114,7 +114,9 @@ export class ForwardedRequests {
     // restart that adds an administrator token, the leader may already require them.
     const envelope = forwardRequest(request, caller.hash, order);
     const timeoutMs = this.#timeoutMs + waitMsOf(request);
-    const isLeading = (): boolean => raft.core.leader === leader || answersLate(peer, request);
+    const { term } = raft.core;
+    const isLeading = (): boolean =>
+      raft.core.leader === leader || answersLate(consensus, peer, term, request);
     const lease = isWrite ? this.#leaseFor(consensus, peer, rpc) : undefined;
     if (isWrite) this.#writes++;
     return this.#send(rpc, envelope, isLeading, timeoutMs, lease).then(
@@ -231,9 +233,18 @@ export function leaderConnection(consensus: Consensus): LeaderConnection {
   return { peer, rpc: rpcTo(peer) };
 }
 
-/** Whether a former leader may still answer. On a slow network, the request may be on its way. */
-function answersLate({ isAnswering, report }: Peer, { op }: LeaderRequest): boolean {
-  return isAnswering && (TRANSFERS.has(op) || report?.health?.cause === 'network');
+/**
+ * Whether the former leader of `term` may still answer. One that has handed over does not hang, and
+ * on a slow network, the request or its answer may be on its way.
+ */
+function answersLate(
+  { transport }: Consensus,
+  { isAnswering, report }: Peer,
+  term: number,
+  { op }: LeaderRequest,
+): boolean {
+  const hasHandedOver = TRANSFERS.has(op) || transport.leaderWatch.transferredTerm === term;
+  return isAnswering && (hasHandedOver || report?.health?.cause === 'network');
 }
 
 function leaderOf({ raft, transport }: Consensus): Peer {

@@ -27,6 +27,8 @@ export interface LeaderChoiceComponents {
 interface Leadership {
   readonly since: number;
   readonly predecessor: number;
+  /** Whether this node was degraded before. Its slowness has then not come with the leadership. */
+  readonly wasDegraded: boolean;
   /** Why the predecessor was degraded, if it was. */
   cause?: string | undefined;
   isChosen?: boolean;
@@ -72,7 +74,10 @@ export class LeaderChoice {
     }
     const leads = leader === this.#components.raft()?.core.id;
     const predecessor = this.#leader;
-    this.#leadership = leads ? { since: now, predecessor, tried: new Map() } : undefined;
+    const wasDegraded = this.#components.health.degradation !== undefined;
+    this.#leadership = leads
+      ? { since: now, predecessor, wasDegraded, tried: new Map() }
+      : undefined;
     this.#leader = leader;
   }
 
@@ -93,7 +98,9 @@ export class LeaderChoice {
    */
   successor(): number | undefined {
     this.offer();
-    const best = bestOf(this.candidates().filter(({ isLeader }) => !isLeader));
+    const raft = this.#components.raft();
+    const candidates = this.candidates(raft !== undefined && hasBacklog(raft));
+    const best = bestOf(candidates.filter(({ isLeader }) => !isLeader));
     return best?.isAble ? this.#try(best.id) : undefined;
   }
 
@@ -118,10 +125,10 @@ export class LeaderChoice {
     const others = peers
       .filter(({ id }) => voters.includes(id))
       .sort((a, b) => Number(a.id < self) - Number(b.id < self) || a.id - b.id)
-      .map(({ id, isCaughtUp }) => {
+      .map(({ id, isCaughtUp, keepsUp = false }) => {
         const peer = transport.peer(id);
         const { priority = 0, isDegraded = false, isUnsteady = false } = peer?.report?.health ?? {};
-        const isAble = (isCaughtUp || drains) && peer !== undefined && this.#isAble(peer);
+        const isAble = (drains ? keepsUp : isCaughtUp) && peer !== undefined && this.#isAble(peer);
         return { ...rolesOf(id), isAble, isSlow: isDegraded || isUnsteady, priority };
       });
     const stays = leadership.hasNotHelped && this.#period - leadership.since < REMEMBERED_PERIODS;
@@ -150,7 +157,7 @@ export class LeaderChoice {
     this.#commits = [raft?.core.commit ?? 0, this.#commits[0]];
     if (leadership === undefined || !this.isAutomatic || raft?.core.transferTarget !== 0) return;
     const cause = health.degradation?.cause;
-    if (now - leadership.since <= TRIAL_PERIODS) {
+    if (!leadership.wasDegraded && now - leadership.since <= TRIAL_PERIODS) {
       leadership.cause ??= transport.peer(leadership.predecessor)?.report?.health?.cause;
       leadership.hasNotHelped ||= cause !== undefined && cause === leadership.cause;
     }
@@ -174,7 +181,7 @@ export class LeaderChoice {
     const reason = isUrgent ? 'this node is degraded' : merit;
     const peer = this.#try(best.id);
     logger.info({ peer }, `transferring the leadership to node ${peer}, because ${reason}`);
-    raft.transfer(peer, () => {}, { drains });
+    raft.transfer(peer, () => {}, { drains: true });
   }
 }
 

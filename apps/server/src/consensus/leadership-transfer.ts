@@ -2,7 +2,7 @@ import type { Clock } from '@dle/common';
 import { sleep } from '@dle/common/internal';
 import type { Consensus, RaftRunner } from './raft-runner.js';
 
-/** How long a stopping leader tries to transfer its leadership, in milliseconds. */
+/** How long a stopping leader tries to begin a transfer of its leadership, in milliseconds. */
 const TRANSFER_MS = 2_000;
 /** Delay between two attempts. A voter may have to catch up or may be restarting. */
 const RETRY_MS = 20;
@@ -14,8 +14,8 @@ const RESTART_MS = 10_000;
  */
 const REDIRECT_MS = 100;
 /**
- * How long a leader without a successor completes accepted writes, in milliseconds, at most. It
- * refuses new writes.
+ * How much longer a leader may take to commit the writes that it has accepted, in milliseconds. It
+ * accepts no new ones meanwhile.
  */
 const DRAIN_MS = 5_000;
 
@@ -30,35 +30,35 @@ const DRAIN_MS = 5_000;
 export async function transferBeforeStop(clock: Clock, consensus: Consensus): Promise<void> {
   const { raft } = consensus;
   const deadline = clock.now() + TRANSFER_MS;
+  const end = deadline + DRAIN_MS;
   const isLeading = (): boolean => raft.isLeader && raft.stopped === undefined;
   if (isLeading()) await consensus.transport.refreshReports();
   while (isLeading() && clock.now() < deadline) {
     const voters = otherVoters(consensus);
     if (!voters.mayFormQuorumSoon) break;
-    const isDone = voters.canFormQuorum && (await transfer(clock, consensus, deadline));
+    const isDone = voters.canFormQuorum && (await transfer(clock, consensus, end));
     await sleep(clock, isDone ? REDIRECT_MS : RETRY_MS);
   }
   if (!isLeading() || !otherVoters(consensus).formQuorumWithLeader) return;
   raft.refuseProposals();
-  const end = clock.now() + DRAIN_MS;
-  const { store } = consensus.replica;
   do await sleep(clock, RETRY_MS);
-  while (isLeading() && store.appliedIndex < raft.core.lastIndex && clock.now() < end);
+  while (isLeading() && raft.core.commit < raft.core.lastIndex && clock.now() < end);
 }
 
 /** Resolves to whether another node leads. */
 function transfer(clock: Clock, { raft }: Consensus, deadline: number): Promise<boolean> {
   return new Promise((resolve) => {
     const cancel = clock.setTimer(() => resolve(false), deadline - clock.now());
-    raft.transfer(undefined, (error) => {
+    const settle = (error: unknown): void => {
       cancel();
       resolve(error === undefined);
-    });
+    };
+    raft.transfer(undefined, settle, { drains: true });
   });
 }
 
 interface OtherVoters {
-  /** The reachable voters that have caught up are a majority without this leader. */
+  /** The reachable voters that keep up are a majority without this leader. */
   readonly canFormQuorum: boolean;
   /** They may become a majority soon, and the cluster can commit until then. */
   readonly mayFormQuorumSoon: boolean;
@@ -71,11 +71,11 @@ function otherVoters({ raft, transport }: Consensus): OtherVoters {
   const majority = Math.floor(voters.length / 2) + 1;
   const others = peers.filter(({ id }) => voters.includes(id));
   const reachable = others.filter(({ id }) => transport.peer(id)?.reachable === true);
-  const caughtUp = reachable.filter(({ isCaughtUp }) => isCaughtUp);
+  const keepingUp = reachable.filter(({ keepsUp }) => keepsUp);
   const expected = others.filter((peer) => reachable.includes(peer) || peer.silentMs < RESTART_MS);
   const formQuorumWithLeader = reachable.length > 0 && reachable.length + 1 >= majority;
   return {
-    canFormQuorum: caughtUp.length >= majority,
+    canFormQuorum: keepingUp.length >= majority,
     mayFormQuorumSoon: formQuorumWithLeader && expected.length >= majority,
     formQuorumWithLeader,
   };

@@ -161,14 +161,14 @@ export class MemberChanges {
     if (target === self.id) return Promise.resolve(self);
     const deadline = clock.now() + retryMs;
     return new Promise((resolve, reject) => {
-      const attempt = (): void =>
-        raft.transfer(target, (error, leader) => {
-          if (error === undefined) {
-            resolve(this.#present().membership.members.find(({ id }) => id === leader)!);
-          } else if (error.details?.reason === 'notCaughtUp' && clock.now() < deadline) {
-            clock.setTimer(attempt, RETRY_DELAY_MS);
-          } else reject(withoutRetry(error, 'DLE_TRANSFER_FAILED'));
-        });
+      const settle = (error: DleError | undefined, leader: number): void => {
+        if (error === undefined) {
+          resolve(this.#present().membership.members.find(({ id }) => id === leader)!);
+        } else if (error.details?.reason === 'notCaughtUp' && clock.now() < deadline) {
+          clock.setTimer(attempt, RETRY_DELAY_MS);
+        } else reject(withoutRetry(error, 'DLE_TRANSFER_FAILED'));
+      };
+      const attempt = (): void => raft.transfer(target, settle, { drains: true });
       attempt();
     });
   }

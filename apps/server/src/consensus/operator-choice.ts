@@ -53,7 +53,7 @@ export async function acceptChoice({ raft, leaderChoice, master }: ChoiceParts):
 export async function failOver(consensus: ChoiceParts): Promise<void> {
   const { leaderChoice, master, transport } = consensus;
   await transport.refreshReports();
-  const others = leaderChoice.candidates().filter(({ isMaster }) => !isMaster);
+  const others = leaderChoice.candidates(true).filter(({ isMaster }) => !isMaster);
   const best = bestOf(others.filter(({ id }) => master.addressOf(id)));
   if (best?.isAble !== true) {
     throw new DleError('DLE_TRANSFER_FAILED', 'no other voter with a Redis port is able to lead');

@@ -322,6 +322,7 @@ export class RaftRunner {
   stop(): void {
     this.#isStopped = true;
     this.#consensus?.raft.stop();
+    this.#consensus?.coordinator.close();
   }
 
   /** Stops Raft for good, rejects waiting requests and closes the connections. */

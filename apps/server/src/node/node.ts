@@ -273,7 +273,7 @@ export class DleNode {
 
   /**
    * Stops the node: answers all waiting requests, flushes and closes the log. A leader first
-   * transfers leadership, which takes up to two seconds. Idempotent.
+   * transfers leadership, which takes up to seven seconds. Idempotent.
    */
   close(): Promise<void> {
     this.#closing ??= this.#close().then(

@@ -55,6 +55,7 @@ export class LeaderWatch {
   readonly #losses: number[] = [];
   /** The time of the last event that explains a lost leader, such as a closed connection. */
   #explainedAt = Number.NEGATIVE_INFINITY;
+  #transferredTerm = 0;
   /** When a member has last failed to answer. */
   #absentAt = Number.NEGATIVE_INFINITY;
   /** The kinds of causes that are currently reported in the log. */
@@ -77,6 +78,11 @@ export class LeaderWatch {
     return this.#instability;
   }
 
+  /** The last term whose leader has asked another node to take over. */
+  get transferredTerm(): number {
+    return this.#transferredTerm;
+  }
+
   get timing(): Timing {
     const electionTimeoutMs = this.#timeoutMs;
     const { flushMs, pauseMs } = this.#components.longestDelays();
@@ -97,7 +103,9 @@ export class LeaderWatch {
         if (message.from === this.#self) this.#campaign();
         return;
       case 'voteRequest':
-        if (message.transfer) this.explain();
+        if (!message.transfer) return;
+        this.#transferredTerm = message.term - 1;
+        this.explain();
     }
   }
 

@@ -88,6 +88,8 @@ export interface StoreMachineComponents {
 
 /** The state machine of Raft: applies entries to the store. */
 export class StoreMachine implements StateMachine {
+  /** The leader evaluates each write before it proposes the entries. */
+  readonly knowsResults = true;
   readonly #components: StoreMachineComponents;
   readonly #applied: (index: number) => void;
 

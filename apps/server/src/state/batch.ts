@@ -29,7 +29,8 @@ export interface Write {
   evaluate(batch: Batch): void;
   /**
    * Called once. Without an error, the entries of the write and everything that it has read are
-   * committed and applied. `error.effect` says whether the write may have taken effect.
+   * committed, and also applied if this node still leads. `error.effect` says whether the write may
+   * have taken effect.
    */
   settle(error: DleError | undefined): void;
   /**
@@ -49,7 +50,7 @@ export interface Write {
   readonly lane?: number | string | object | undefined;
 }
 
-/** Queues a write of the leader itself with `push`, and resolves when the write is applied. */
+/** Queues a write of the leader itself with `push`, and resolves when it has settled. */
 export function evaluated(
   push: (write: Write) => void,
   evaluate: Write['evaluate'],

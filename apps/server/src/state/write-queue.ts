@@ -6,6 +6,7 @@ import type { Busy } from '../shared/busy.js';
 import type { DiskWaits } from '../shared/disk-waits.js';
 import { unavailable } from '../shared/errors.js';
 import { thresholds } from '../shared/thresholds.js';
+import { RETRY_MS } from '../shared/waits.js';
 import { Batch, leaderChanged, type Write } from './batch.js';
 import { ColdWrites } from './cold-writes.js';
 import type { LatestState } from './latest-state.js';
@@ -69,6 +70,8 @@ export class WriteQueue {
   #readOnly: ReadOnlyWrites[] = [];
   /** The backlog of compaction after which the queue is already scheduled. */
   #awaited: Promise<void> | undefined;
+  /** Cancels the next look at a transfer of the leadership, which may have failed by then. */
+  #cancelRetry: (() => void) | undefined;
   #isEvaluating = false;
   /** Until this time, `run` continues without checking the time budget of the turn. */
   #sliceEndsAt = 0;
@@ -172,6 +175,7 @@ export class WriteQueue {
         }
         try {
           if (this.#heldUntil > 0 || !isReady() || this.#awaitsCompaction()) return;
+          if (this.#awaitsTransfer()) return;
           state.readLogTail();
         } catch (thrown) {
           this.fail(DleError.from(thrown));
@@ -196,6 +200,18 @@ export class WriteQueue {
     if (cleared !== this.#awaited) void cleared?.then(() => this.schedule());
     this.#awaited = cleared;
     return cleared !== undefined;
+  }
+
+  /**
+   * Writes wait for the end of a transfer of the leadership. If they were refused, their clients
+   * would send them again and again, over the network that has to carry the backlog and the votes.
+   */
+  #awaitsTransfer(): boolean {
+    const { raft, clock } = this.#components;
+    if (raft.core.transferTarget === 0) return false;
+    this.#cancelRetry?.();
+    this.#cancelRetry = clock.setTimer(() => this.schedule(), RETRY_MS);
+    return true;
   }
 
   #isTurnOver(): boolean {

@@ -155,7 +155,8 @@ export class Expiry {
       const due = listed.slice(0, most).filter((key) => dueIn(key, 0) <= now[clock]);
       await this.#load(due, MAX_COLD_RECORDS);
       const done = await this.#expireAll(due, now);
-      if (signal.aborted) return;
+      // A node that has stepped down may not have applied the deletes yet.
+      signal.throwIfAborted();
       if (done > 0) this.#deletedUpTo[clock] = deadlineIn(due[done - 1]!).due;
       const next = listed[done];
       if (next !== undefined) this.deadlineSet(deadlineIn(next));
@@ -216,7 +217,7 @@ export class Expiry {
     return disk.loadMissing();
   }
 
-  /** Resolves when the write is applied. */
+  /** Resolves when the write is committed, and also applied if this node still leads. */
   #write(evaluate: (batch: Batch) => void): Promise<void> {
     return evaluated(this.#components.push, evaluate);
   }

@@ -407,10 +407,7 @@ describe('a disk that reads entries too slowly for the followers to keep up', ()
       // The clients are out of step, so that the leader always has entries to read.
       for (let round = 1; goesOn(); round++) {
         await world.sleep((at * 97 + round * 131) % 1_000);
-        await client.put(`key ${at}`, `${round}`, { timeoutMs: 20_000 }).catch((thrown) => {
-          // The leader reads an entry again to apply it, and can stop waiting for that.
-          expect(thrown).toMatchObject({ code: 'DLE_OUTCOME_UNKNOWN' });
-        });
+        await client.put(`key ${at}`, `${round}`, { timeoutMs: 20_000 });
       }
     };
     await Promise.all(Array.from({ length: 50 }, (_, at) => write(at)));

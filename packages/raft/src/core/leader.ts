@@ -121,6 +121,7 @@ export class Leader {
       isRemoved: this.#peers.isRemoved(peer.id),
       isParting: this.#peers.isRemoved(peer.id),
       isCaughtUp: this.#peers.isCaughtUp(peer.id),
+      keepsUp: this.#peers.keepsUp(peer.id),
       lostData: peer.lostData === true,
       state: peer.state,
       match: peer.match,
@@ -274,6 +275,7 @@ export class Leader {
       for (const peer of this.#peers) this.#replication.allowBacklog(peer);
     }
     this.#peers.dropRemoved();
+    this.#peers.markCommit();
     this.#regainLease();
     this.#nextHeartbeat = now + options.heartbeatIntervalMs;
     this.#sendHeartbeats();

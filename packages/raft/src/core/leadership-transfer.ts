@@ -3,6 +3,9 @@ import type { Peers } from './peers.js';
 import type { Progress } from './progress.js';
 import type { NodeId, TransferRefusal } from './types.js';
 
+/** A transfer that drains a backlog waits for the next commit during this many election timeouts. */
+const DRAIN_TIMEOUTS = 10;
+
 /**
  * The leader's side of a leadership transfer (dissertation 3.10):
  *
@@ -10,8 +13,9 @@ import type { NodeId, TransferRefusal } from './types.js';
  * 2. When the target has all entries and all are committed, the leader sends it `timeoutNow`.
  * 3. The target wins an election, and its higher term ends this leadership.
  *
- * After an election timeout the leader gives up and accepts proposals again. If the transfer drains
- * a backlog, that time begins anew with each commit: proposals would wait for those entries anyway.
+ * After an election timeout the leader gives up and accepts proposals again. A transfer that drains
+ * first waits until the backlog is committed, because proposals would wait for it anyway. The
+ * target then has an election timeout to get the last entries, and another one to take over.
  */
 export class LeadershipTransfer {
   readonly #state: CoreState;
@@ -22,8 +26,9 @@ export class LeadershipTransfer {
   #deadline = Number.POSITIVE_INFINITY;
   #isTargetAsked = false;
   #askedAt = 0;
-  /** A commit index above this one renews the deadline. */
-  #drainedTo = Number.POSITIVE_INFINITY;
+  #drains = false;
+  /** The commit index at the last renewal of the deadline. */
+  #drainedTo = 0;
 
   constructor(state: CoreState, peers: Peers) {
     this.#state = state;
@@ -52,11 +57,11 @@ export class LeadershipTransfer {
 
   /**
    * Starts a transfer to `target`, or to another up-to-date voter if `target` is 0. Returns the
-   * reason if it is refused. With `drains`, the target only has to respond.
+   * reason if it is refused. With `drains`, the target only has to keep up with the commits.
    */
   begin(target: NodeId, drains: boolean): TransferRefusal | undefined {
-    const { id, log, now, options, commit } = this.#state;
-    const chosen = target === 0 ? this.#nextVoter() : target;
+    const { id, log, now, options } = this.#state;
+    const chosen = target === 0 ? this.#nextVoter(drains) : target;
     if (this.#target !== 0) {
       const message = `leadership is already being transferred to node ${this.#target}`;
       return { reason: 'transferUnderWay', message };
@@ -65,16 +70,16 @@ export class LeadershipTransfer {
       const message = chosen === id ? 'is already the leader' : 'is not a voter';
       return { reason: 'invalid', message: `node ${chosen} ${message}` };
     }
-    const peer = this.#peers.get(chosen);
-    if (!(drains && peer ? this.#isResponding(peer) : this.#peers.isCaughtUp(chosen))) {
+    if (!this.#isReady(chosen, drains)) {
       const message =
         chosen === 0 ? 'no other voter is up to date' : `node ${chosen} is not up to date`;
       return { reason: 'notCaughtUp', message: `${message}; try again later` };
     }
     this.#target = chosen;
     this.#lastTarget = chosen;
-    this.#drainedTo = drains ? commit : Number.POSITIVE_INFINITY;
+    this.#drains = drains;
     this.#deadline = now + options.electionTimeoutMs;
+    this.#renewDeadline();
     this.#isTargetAsked = false;
     this.#state.emit({ type: 'transferStarted', target: chosen });
     this.advance();
@@ -82,16 +87,18 @@ export class LeadershipTransfer {
   }
 
   /**
-   * Sends `timeoutNow` as soon as the target has all entries and all are committed. Every earlier
-   * proposal is then completed on this node.
+   * Sends `timeoutNow` as soon as the target has all entries and all are committed. The outcome of
+   * every earlier proposal is then known on this node.
    */
   advance(): void {
     if (this.#target === 0 || this.#isTargetAsked) return;
-    this.#renewDeadline();
     const { log, commit } = this.#state;
+    if (commit > this.#drainedTo) this.#renewDeadline();
     if (commit < log.lastIndex || this.#peers.get(this.#target)?.match !== log.lastIndex) return;
     this.#isTargetAsked = true;
     this.#sendTimeoutNow(this.#target);
+    // Proposals that were accepted during the election would end with an unknown outcome.
+    this.#renewDeadline();
   }
 
   /** Gives up when the transfer has taken too long. */
@@ -139,9 +146,9 @@ export class LeadershipTransfer {
    * after this node, so that two nodes that cannot lead do not transfer back and forth. After a
    * failed transfer it begins after the last target, so that another voter gets a try.
    */
-  #nextVoter(): NodeId {
+  #nextVoter(drains: boolean): NodeId {
     const { id, log } = this.#state;
-    const isReady = (voter: NodeId) => voter !== id && this.#peers.isCaughtUp(voter);
+    const isReady = (voter: NodeId) => voter !== id && this.#isReady(voter, drains);
     const ready = log.members.voters.filter(isReady);
     return ready.find((voter) => voter > (this.#lastTarget || id)) ?? ready[0] ?? 0;
   }
@@ -160,11 +167,16 @@ export class LeadershipTransfer {
     return best;
   }
 
+  #isReady(voter: NodeId, drains: boolean): boolean {
+    return drains ? this.#peers.keepsUp(voter) : this.#peers.isCaughtUp(voter);
+  }
+
   #renewDeadline(): void {
-    const { commit, now, options } = this.#state;
-    if (commit <= this.#drainedTo) return;
+    if (!this.#drains) return;
+    const { commit, log, now, options } = this.#state;
+    const timeouts = commit < log.lastIndex ? DRAIN_TIMEOUTS : 1;
     this.#drainedTo = commit;
-    this.#deadline = now + options.electionTimeoutMs;
+    this.#deadline = now + timeouts * options.electionTimeoutMs;
   }
 
   #isResponding({ lastHeard }: Progress): boolean {

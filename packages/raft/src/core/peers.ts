@@ -17,9 +17,16 @@ export class Peers implements Iterable<Progress> {
   readonly #peers = new Map<NodeId, Progress>();
   /** Removed members, and the time until when the leader sends to them. */
   readonly #removed = new Map<NodeId, number>();
+  /** The commit index at the last two marks, and the time of the later one. See `keepsUp`. */
+  #olderCommit: number;
+  #newerCommit: number;
+  #markedAt: number;
 
   constructor(state: CoreState) {
     this.#state = state;
+    // A new leader does not know yet how much of its log is committed.
+    this.#olderCommit = this.#newerCommit = state.log.lastIndex;
+    this.#markedAt = state.now;
     this.updateMembers();
   }
 
@@ -48,6 +55,27 @@ export class Peers implements Iterable<Progress> {
     if (id === self) return true;
     const peer = this.#peers.get(id);
     return peer?.isCaughtUp(now, log.lastIndex, options.electionTimeoutMs) ?? false;
+  }
+
+  /**
+   * Whether a peer is caught up, or responds and gets the entries within about an election timeout
+   * after their commit. If the network cannot carry all writes, no peer is caught up, but those
+   * that form the quorum keep up.
+   */
+  keepsUp(id: NodeId): boolean {
+    const { now, options } = this.#state;
+    const peer = this.#peers.get(id);
+    if (peer === undefined || peer.lastHeard + options.electionTimeoutMs <= now) return false;
+    return this.isCaughtUp(id) || peer.match >= Math.max(1, this.#olderCommit);
+  }
+
+  /** To be called with each round of heartbeats. */
+  markCommit(): void {
+    const { now, commit, options } = this.#state;
+    if (now - this.#markedAt < options.electionTimeoutMs / 2) return;
+    this.#olderCommit = this.#newerCommit;
+    this.#newerCommit = Math.max(this.#newerCommit, commit);
+    this.#markedAt = now;
   }
 
   /** Adds new members and marks removed ones after a change of the configuration. */

@@ -16,6 +16,11 @@ export interface PeerStatus {
    * election timeout.
    */
   readonly isCaughtUp: boolean;
+  /**
+   * Whether the follower is caught up, or gets the entries within about an election timeout after
+   * their commit. It can then be the target of a transfer that drains.
+   */
+  readonly keepsUp?: boolean;
   /** Whether the follower may lack entries that it acknowledged in earlier terms. */
   readonly lostData: boolean;
   readonly state: ProgressState;

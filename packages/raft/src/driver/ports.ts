@@ -239,6 +239,12 @@ export interface StateMachine {
   readonly isAwaited?: boolean | undefined;
 
   /**
+   * Set it if the result of a proposal is known before it is applied. A leader that steps down or
+   * stops then settles its committed proposals at once, and does not wait for its own disk.
+   */
+  readonly knowsResults?: boolean | undefined;
+
+  /**
    * Optional, for a state machine whose `apply` may have to wait for the disk. Returns the last
    * entry, at most `index`, that it can apply without waiting. If that is below `index`, the state
    * machine calls `retry` once, in a later turn of the event loop, when it can get further.

@@ -127,11 +127,12 @@ export class ProposalQueue<P extends Proposal> {
   }
 
   /**
-   * This node no longer leads. Another leader may still commit the proposals in the log, but that
-   * can take any time, so they fail at once with an unknown outcome.
+   * This node no longer leads. The proposals up to `commit` go on waiting until they are applied.
+   * Another leader may still commit the later ones, but that can take any time, so they fail at
+   * once with an unknown outcome.
    */
-  lostLeadership(): void {
-    this.#inLog.failAll(outcomeUnknown('the leader changed'));
+  lostLeadership(commit: number): void {
+    this.#inLog.failAfter(commit, outcomeUnknown('the leader changed'));
   }
 
   /** Fails all proposals: those in the log with `inLog`, the others with `queued`. */

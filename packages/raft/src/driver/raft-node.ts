@@ -58,6 +58,9 @@ export class RaftNode<P extends Proposal> {
   readonly #submitter: BatchSubmitter<P>;
   /** The role after the last executed effect. The core may already have another one. */
   #isLeading = false;
+  /** The last term in which this node has led, and its commit index after the last step of it. */
+  #ledTerm = 0;
+  #ledCommit = 0;
   #stopped: DleError | undefined;
   #configuration: Configuration | undefined;
   #roleListener: (change: RoleChange) => void = () => {};
@@ -211,10 +214,11 @@ export class RaftNode<P extends Proposal> {
 
   /**
    * Proposes one or more entries. `settle` gets the index of the last one when it is committed and
-   * applied. Errors:
+   * applied, also if the node has stepped down since the commit. See also
+   * `StateMachine.knowsResults`. Errors:
    * - `DLE_NOT_LEADER`, `DLE_UNAVAILABLE`, `DLE_OVERLOADED`, `DLE_DISK_FULL`: nothing was written.
-   * - `DLE_OUTCOME_UNKNOWN`: the node has lost its leadership or stopped meanwhile, or no majority
-   *   has answered in time.
+   * - `DLE_OUTCOME_UNKNOWN`: the node has lost its leadership before the commit, has stopped, or
+   *   has not applied the entries in time.
    * - the reason why the node has stopped, such as `DLE_STORAGE_POISONED`.
    */
   propose(proposal: P, settle: Settle): void {
@@ -306,8 +310,9 @@ export class RaftNode<P extends Proposal> {
    * proposals meanwhile, for at most an election timeout. `settle` gets the id of the new leader.
    * Errors: `DLE_NOT_LEADER`, `DLE_UNAVAILABLE`, `DLE_TRANSFER_FAILED` (`details.reason` says why).
    *
-   * `drains` is for a leader that sends entries more slowly than it gets them. The target need not
-   * be up to date, and the election timeout begins anew with each commit.
+   * With `drains`, the transfer also works if the leader sends entries more slowly than it gets
+   * them. The target only has to keep up with the commits (`PeerStatus.keepsUp`). The node refuses
+   * proposals until its backlog is committed, and then for at most two election timeouts.
    */
   transfer(
     target: NodeId | undefined,
@@ -333,8 +338,9 @@ export class RaftNode<P extends Proposal> {
 
   /**
    * Steps down at once and asks the most up-to-date voter to take over. For a leader that cannot do
-   * its work. Unlike `transfer`, this does not wait until the other node has all entries. Pending
-   * proposals end with `DLE_OUTCOME_UNKNOWN`, and entries that only this node has may be lost.
+   * its work. Unlike `transfer`, this does not wait until the other node has all entries.
+   * Uncommitted proposals end with `DLE_OUTCOME_UNKNOWN`, and entries that only this node has may
+   * be lost.
    */
   resign(): void {
     if (this.#leaderError() !== undefined) return;
@@ -389,7 +395,23 @@ export class RaftNode<P extends Proposal> {
     return this.isLeader && term === this.#core.term;
   }
 
+  /**
+   * Returns how far this node knows its proposals to be committed. The commit index of a later term
+   * says nothing about them, because another leader may have replaced their entries.
+   */
+  #ownCommit(): number {
+    if (this.#core.term === this.#ledTerm) this.#ledCommit = this.#core.commit;
+    return this.#ledCommit;
+  }
+
+  /** See `StateMachine.knowsResults`. */
+  #settleCommitted(): void {
+    if (this.#components.stateMachine.knowsResults)
+      this.#calls.proposals.applied(this.#ownCommit());
+  }
+
   #stepped(event: Event): void {
+    if (this.#isLeading) this.#ledCommit = this.#core.commit;
     const configuration = this.#core.configuration?.configuration;
     if (configuration !== this.#configuration && configuration !== undefined) {
       this.#configuration = configuration;
@@ -404,7 +426,13 @@ export class RaftNode<P extends Proposal> {
     if (event.type !== 'tick') return;
     const { callTime } = this.#runner;
     this.#calls.expire(callTime - this.#config.requestTimeoutMs);
-    if (this.#readWatchdog.tick(callTime)) this.resign();
+    if (!this.#readWatchdog.tick(callTime)) return;
+    const { diskTimeoutMs } = this.#config;
+    this.#components.logger.warn(
+      { diskTimeoutMs },
+      `this leader steps down, because its disk has not returned the entries for its followers within ${diskTimeoutMs} ms: check the disk`,
+    );
+    this.resign();
   }
 
   #execute(effect: CoreEffect): void {
@@ -435,8 +463,7 @@ export class RaftNode<P extends Proposal> {
         break;
       case 'commit':
         log.setCommit(effect.index);
-        // A leader applies at once: if it steps down in this step, its committed proposals must
-        // have succeeded before the others fail.
+        // A leader applies at once, because its proposals wait for that.
         if (this.#isLeading) this.#applier.applyUpTo(effect.index);
         else this.#applier.applySoon(effect.index);
         break;
@@ -452,8 +479,10 @@ export class RaftNode<P extends Proposal> {
         break;
       case 'role':
         this.#isLeading = effect.role === 'leader';
-        if (!this.#isLeading) {
-          this.#calls.proposals.lostLeadership();
+        if (this.#isLeading) this.#ledTerm = effect.term;
+        else {
+          this.#settleCommitted();
+          this.#calls.proposals.lostLeadership(this.#ownCommit());
           this.#snapshots?.abortAll();
         }
         this.#calls.transfer.onRole(effect);
@@ -519,6 +548,7 @@ export class RaftNode<P extends Proposal> {
     this.#runner.stop();
     this.#applier.stop();
     this.#snapshots?.abortAll();
+    this.#settleCommitted();
     this.#calls.failAll(this.#stopped);
   }
 }

@@ -77,19 +77,35 @@ export class CallsByIndex {
     }
   }
 
+  /** Fails the calls that wait for an index above `index`. */
+  failAfter(index: number, error: DleError): void {
+    const failed: (readonly Settle[])[] = [];
+    for (let at = this.#batches.length - 1; at >= this.#head; at--) {
+      const batch = this.#batches[at]!;
+      const { settles, offsets } = batch;
+      const answered = at === this.#head ? this.#answered : 0;
+      let kept = settles.length;
+      while (kept > answered && batch.index + (offsets?.[kept - 1] ?? 0) > index) kept--;
+      failed.push(settles.slice(kept));
+      this.#size -= settles.length - kept;
+      if (kept > answered) {
+        const rest = { settles: settles.slice(0, kept), offsets: offsets?.slice(0, kept) };
+        this.#batches[at] = { ...batch, ...rest };
+        break;
+      }
+      this.#batches.pop();
+      this.#bytes -= batch.bytes;
+      if (at === this.#head) this.#answered = 0;
+    }
+    for (const settle of failed.reverse().flat()) settle(error, 0);
+  }
+
   failAll(error: DleError): void {
-    const waiting = this.#batches.slice(this.#head).flatMap(({ settles }) => settles);
-    const settles = waiting.slice(this.#answered);
-    this.#batches = [];
-    this.#head = 0;
-    this.#answered = 0;
-    this.#size = 0;
-    this.#bytes = 0;
-    for (const settle of settles) settle(error, 0);
+    this.failAfter(-1, error);
   }
 
   #lastIndex(): number {
-    const last = this.#batches.at(-1);
+    const last = this.#size === 0 ? undefined : this.#batches.at(-1);
     return last === undefined ? 0 : last.index + (last.offsets?.at(-1) ?? 0);
   }
 

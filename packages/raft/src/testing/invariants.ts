@@ -130,8 +130,11 @@ export class Invariants {
     }
     if (event.type === 'tick' && node.core.transferTarget !== 0) {
       const since = event.now - known.transferSince;
+      // A transfer that drains waits for the next commit, and then for the target and its election.
+      const drainTimeouts = commit < node.core.lastIndex ? 10 : 2;
+      const timeouts = Number.isFinite(known.drainedTo) ? drainTimeouts : 1;
       check(
-        since < this.#options.electionTimeoutMs,
+        since < timeouts * this.#options.electionTimeoutMs,
         `node ${node.id} has been transferring leadership for ${since} ms`,
       );
     }

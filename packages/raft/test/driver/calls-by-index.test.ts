@@ -19,6 +19,7 @@ type Step =
   | { readonly type: 'run'; readonly count: number; readonly ahead: number }
   | { readonly type: 'settle'; readonly by: number }
   | { readonly type: 'expire'; readonly by: number }
+  | { readonly type: 'failAfter'; readonly by: number }
   | { readonly type: 'fail' };
 
 const count = fc.nat(4);
@@ -29,6 +30,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   { weight: 3, arbitrary: fc.record({ type: fc.constant('run' as const), count, ahead }) },
   { weight: 4, arbitrary: fc.record({ type: fc.constant('settle' as const), by }) },
   { weight: 2, arbitrary: fc.record({ type: fc.constant('expire' as const), by }) },
+  { weight: 2, arbitrary: fc.record({ type: fc.constant('failAfter' as const), by }) },
   { weight: 1, arbitrary: fc.record({ type: fc.constant('fail' as const) }) },
 );
 
@@ -69,6 +71,13 @@ describe('CallsByIndex', () => {
               ({ since }) => since < before,
               () => 'DLE_TIMEOUT',
             );
+          } else if (one.type === 'failAfter') {
+            const kept = applied + one.by;
+            waiting.failAfter(kept, new DleError('DLE_OUTCOME_UNKNOWN', 'replaced'));
+            for (const { name, index } of model) {
+              if (index > kept) expected.push([name, 'DLE_OUTCOME_UNKNOWN']);
+            }
+            model = model.filter(({ index }) => index <= kept);
           } else if (one.type === 'fail') {
             waiting.failAll(new DleError('DLE_CLOSED', 'over'));
             end(

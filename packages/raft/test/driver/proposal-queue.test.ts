@@ -25,7 +25,7 @@ describe('ProposalQueue', () => {
     queue.take();
     queue.accepted(1, 0);
     queue.push({ bytes: 10 }, settle('queued'));
-    queue.lostLeadership();
+    queue.lostLeadership(0);
     expect(settled).toEqual({ 'in the log': 'DLE_OUTCOME_UNKNOWN' });
     queue.take();
     queue.refused(new DleError('DLE_NOT_LEADER', 'no'));

@@ -1,4 +1,5 @@
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { silentLogger } from '@dle/common';
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { DEFAULT_RAFT_CONFIG } from '../../src/index.js';
 import { TestCluster, type TestNode } from './test-cluster.js';
 
@@ -27,10 +28,12 @@ function delayReads(ms: number, index = Number.POSITIVE_INFINITY): { count: numb
 }
 
 it('a leader steps down if its disk does not return the entries that it must commit', async () => {
+  using warn = vi.spyOn(silentLogger, 'warn');
   delayReads(FOR_EVER_MS);
   const stuck = leader.put('key', 'stuck').catch((error: unknown) => error);
   await cluster.clock.run(diskTimeoutMs + 1_000);
   expect(leader.raft.isLeader).toBe(false);
+  expect(warn.mock.calls).toEqual([[{ diskTimeoutMs }, expect.stringMatching(/steps down.*disk/)]]);
   expect(await stuck).toMatchObject({ code: 'DLE_OUTCOME_UNKNOWN' });
   const next = await cluster.leader();
   expect(await cluster.answered(next.put('key', 'later'))).toBeTypeOf('number');
