@@ -211,6 +211,8 @@ export interface Backend {
         close(receipt: Receipt, isDelivered: boolean): void;
         /** Returns when the event loop last went on after standing still, on the port's clock. */
         stalledAt?(): number;
+        /** Does the same for a stall that was so long that clients give up. */
+        hungAt?(): number;
       }
     | undefined;
   /** Watches keys from now on. Later steps of the caller see a state that is at least as new. */

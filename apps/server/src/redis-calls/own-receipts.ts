@@ -87,6 +87,10 @@ export class OwnReceipts {
     return this.#stalls.stalledAt();
   }
 
+  hungAt(): number {
+    return this.#stalls.hungAt();
+  }
+
   holds(id: string): boolean {
     return this.#held.has(id);
   }

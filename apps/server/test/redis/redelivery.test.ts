@@ -138,6 +138,23 @@ describe('with --redis-redeliver', LONG, () => {
     expect([await redis.llen('jobs'), returnedIn(cluster)]).toEqual([0, 0]);
   });
 
+  it.each([
+    ['leaves', ['a', 'b', 'c', 'd']],
+    ['goes on', ['a', 'b', 'c']],
+    ['stays', ['a', 'b', 'c']],
+  ])('a client that waits through a hang, gets a reply and then %s', async (what, left) => {
+    const { cluster, connect } = await start();
+    const worker = await RawConnection.open(1, 'INCR warm');
+    cluster.processOf(1).pause(3_000);
+    expect(await worker.send('BRPOP jobs 0')).toEqual(['jobs', 'd']);
+    await world.sleep(1_000);
+    if (what === 'goes on') await worker.send('INCR warm');
+    if (what === 'stays') await world.sleep(5_000);
+    worker.close();
+    await world.sleep(10_000);
+    expect(await connect(2).lrange('jobs', 0, -1)).toEqual(left);
+  });
+
   it('a task goes back that its worker got just before the master hung', async () => {
     const { cluster, connect } = await start();
     expect(await connect(1).brpop('jobs', 0)).toEqual(['jobs', 'd']);

@@ -407,7 +407,7 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
       return;
     }
     this.#pipeline.close();
-    this.client.deliveries?.abandon();
+    this.client.deliveries?.close();
     this.client.reset();
     this.memory.close();
   }

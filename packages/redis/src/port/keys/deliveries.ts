@@ -6,6 +6,8 @@ import { isError, isNull } from '../../protocol/replies.js';
 const ARRIVAL_MS = 100;
 /** A connection that is accepted this soon after a stall may have been waiting during it. */
 const BACKLOG_MS = 100;
+/** For this long after a hang, clients may still be giving up their connections. */
+const DOUBT_MS = 5_000;
 
 type Receipts = NonNullable<Backend['receipts']>;
 
@@ -17,7 +19,9 @@ type Receipts = NonNullable<Backend['receipts']>;
  * under another key when it has got it, and drops the task if that write fails.
  *
  * The operating system also accepts a reply for a client that has left, if the node has not read
- * the end of the connection yet. So after a stall of the node, the next reply needs a probe.
+ * the end of the connection yet. So after a stall of the node, the next reply needs a probe. After
+ * a hang, a client that is still connected may have stopped reading, as Celery does when one of its
+ * other connections has failed. If it then leaves without another step, the reply is not delivered.
  */
 export class Deliveries {
   readonly #receipts: Receipts;
@@ -28,6 +32,7 @@ export class Deliveries {
   #cancelTimer: (() => void) | undefined;
   /** The time of the last evidence that the client was there. */
   #seenAt: number;
+  #isInDoubt = false;
 
   constructor(receipts: Receipts, clock: Clock, openedAt: number) {
     this.#seenAt = openedAt - BACKLOG_MS;
@@ -73,6 +78,8 @@ export class Deliveries {
       hasPops = true;
     }
     if (!hasPops || stalledAt <= this.#seenAt) return false;
+    const hungAt = this.#receipts.hungAt?.() ?? Number.NEGATIVE_INFINITY;
+    this.#isInDoubt = hungAt > this.#seenAt && now - hungAt < DOUBT_MS;
     this.#seenAt = now;
     return true;
   }
@@ -83,23 +90,35 @@ export class Deliveries {
       const receipt = this.#take(reply);
       if (receipt === undefined) continue;
       this.#sent.push(receipt);
-      this.#cancelTimer ??= this.#clock.setTimer(() => this.confirm(), ARRIVAL_MS);
+      const waitMs = this.#isInDoubt ? DOUBT_MS : ARRIVAL_MS;
+      this.#cancelTimer ??= this.#clock.setTimer(() => this.confirm(), waitMs);
     }
   }
 
   /** Counts all replies that are sent as delivered. */
   confirm(): void {
-    this.#cancelTimer?.();
-    this.#cancelTimer = undefined;
-    for (const receipt of this.#sent.splice(0)) this.#receipts.close(receipt, true);
+    this.#settle(true);
   }
 
-  /** Gives up replies that will not be sent. Default: all. */
-  abandon(replies: Iterable<Uint8Array> = this.#unsent.keys()): void {
+  /** To be called when the connection has ended. */
+  close(): void {
+    this.abandon(this.#unsent.keys());
+    if (this.#isInDoubt) this.#settle(false);
+  }
+
+  /** Gives up replies that will not be sent. */
+  abandon(replies: Iterable<Uint8Array>): void {
     for (const reply of replies) {
       const receipt = this.#take(reply);
       if (receipt !== undefined) this.#receipts.close(receipt, false);
     }
+  }
+
+  #settle(isDelivered: boolean): void {
+    this.#cancelTimer?.();
+    this.#cancelTimer = undefined;
+    if (this.#sent.length > 0) this.#isInDoubt = false;
+    for (const receipt of this.#sent.splice(0)) this.#receipts.close(receipt, isDelivered);
   }
 
   #take(reply: Uint8Array): Receipt | undefined {
