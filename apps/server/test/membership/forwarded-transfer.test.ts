@@ -1,4 +1,12 @@
-import { removeMemberRequest, transferRequest } from '@dle/protocol';
+import { toBytes } from '@dle/common';
+import {
+  newPut,
+  parsePutResult,
+  putRequest,
+  removeMemberRequest,
+  transferRequest,
+} from '@dle/protocol';
+import type { VirtualSocket } from '@dle/virtual';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it } from 'vitest';
 import { startHarmedCluster } from '../health/harms.js';
@@ -31,4 +39,38 @@ it('the follower does not wait for a former leader that hangs', async () => {
   const began = world.clock.now();
   await expect(answer).rejects.toMatchObject({ code: 'DLE_OUTCOME_UNKNOWN' });
   expect(world.clock.now() - began).toBeLessThan(5_000);
+});
+
+const put = putRequest([newPut(toBytes('key'), toBytes('forwarded value'))]);
+
+it('a follower waits for the late answer to a write, if its leader has handed over', async () => {
+  const { cluster } = await startHarmedCluster(3);
+  const rpc = await cluster.connect(2);
+  await world.sleep(2_000);
+  let forwarding: VirtualSocket | undefined;
+  world.network.holdRules.add((packet, from) => {
+    if (from.host === 2 && packet.includes('forwarded value')) forwarding ??= from;
+    return from === forwarding?.peer ? 1_500 : 0;
+  });
+  const answer = rpc.request(put.control, put.raw);
+  await world.sleep(50);
+  await cluster.client.transferLeadership(3);
+  const { control, raw } = await answer;
+  expect(parsePutResult(control, raw).index).toBeGreaterThan(0);
+});
+
+it('a write waits during a transfer, and is committed when that has failed', async () => {
+  const { cluster } = await startHarmedCluster(3);
+  const rpc = await cluster.connect(1);
+  await world.sleep(2_000);
+  cluster.processOf(3).pause(5_000);
+  const { raft } = cluster.node(1).internals.consensus!;
+  const transfer = expect(cluster.client.transferLeadership(3)).rejects.toMatchObject({
+    details: { reason: 'timeout' },
+  });
+  await world.until('the transfer', () => raft.core.transferTarget === 3);
+  const began = world.clock.now();
+  await rpc.request(put.control, put.raw);
+  expect(world.clock.now() - began).toBeLessThan(600);
+  await transfer;
 });
