@@ -57,6 +57,7 @@ const ROWS = {
     ['native'],
     ['key-index', 'vfs'],
     ['log'],
+    ['compression'],
     ['key-files'],
     ['files'],
     ['keyspace'],

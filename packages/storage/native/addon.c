@@ -48,6 +48,8 @@ static napi_status init(napi_env env, napi_value exports) {
       {"createRecordPacker", dle_create_record_packer},
       {"createCandidateMerge", dle_create_candidate_merge},
       {"createRecordReader", dle_create_record_reader},
+      {"createRecordCompressor", dle_create_record_compressor},
+      {"decodeBlock", dle_decode_block},
       {"seal", dle_seal},
       {"verify", dle_verify},
       {"slab", dle_slab},

@@ -47,6 +47,8 @@ napi_value dle_unpack_block(napi_env env, napi_callback_info info);
 napi_value dle_create_record_packer(napi_env env, napi_callback_info info);
 napi_value dle_create_candidate_merge(napi_env env, napi_callback_info info);
 napi_value dle_create_record_reader(napi_env env, napi_callback_info info);
+napi_value dle_create_record_compressor(napi_env env, napi_callback_info info);
+napi_value dle_decode_block(napi_env env, napi_callback_info info);
 napi_value dle_seal(napi_env env, napi_callback_info info);
 napi_value dle_verify(napi_env env, napi_callback_info info);
 napi_value dle_return_free_memory(napi_env env, napi_callback_info info);

@@ -26,6 +26,7 @@ typedef struct {
   uint32_t count;
   double *positions;
   uint32_t *lengths;
+  uint32_t *stored_bytes;
   double *indexes;
   uint8_t *keys;
   uint32_t *key_ends;
@@ -50,6 +51,7 @@ static void add(const candidate_merge *self, candidate_columns *columns,
   columns->key_ends[at] = (uint32_t)(start + length);
   columns->positions[at] = (double)((uint64_t)cursor->slot << OFFSET_BITS | read32(entry));
   columns->lengths[at] = (uint32_t)record_bytes(length, value_length(entry));
+  columns->stored_bytes[at] = stored_bytes(entry);
   columns->indexes[at] = (double)cursor_index(cursor);
   columns->hashes[at] = dle_hash_key(self->seed_low, self->seed_high, entry + ENTRY, length);
   columns->kinds[at] = entry[ENTRY_KIND];
@@ -68,12 +70,12 @@ static int32_t run(candidate_merge *self, candidate_columns *columns) {
   return MERGE_DONE;
 }
 
-/* collect(count, positions, lengths, indexes, keyEnds, hashes, kinds, keys) */
+/* collect(count, positions, lengths, indexes, keyEnds, hashes, kinds, storedBytes, keys) */
 static napi_value collect(napi_env env, napi_callback_info info) {
-  napi_value arguments[8];
-  candidate_merge *self = dle_begin(env, info, 8, arguments);
+  napi_value arguments[9];
+  candidate_merge *self = dle_begin(env, info, 9, arguments);
   candidate_columns columns = {.capacity = SIZE_MAX};
-  size_t sizes[6];
+  size_t sizes[7];
   if (self == NULL || !dle_number_of(env, arguments[0], &columns.count) ||
       !dle_column_of(env, arguments[1], &columns.positions, &sizes[0]) ||
       !dle_column_of(env, arguments[2], &columns.lengths, &sizes[1]) ||
@@ -81,10 +83,11 @@ static napi_value collect(napi_env env, napi_callback_info info) {
       !dle_column_of(env, arguments[4], &columns.key_ends, &sizes[3]) ||
       !dle_column_of(env, arguments[5], &columns.hashes, &sizes[4]) ||
       !dle_column_of(env, arguments[6], &columns.kinds, &sizes[5]) ||
-      !dle_column_of(env, arguments[7], &columns.keys, &columns.key_bytes)) {
+      !dle_column_of(env, arguments[7], &columns.stored_bytes, &sizes[6]) ||
+      !dle_column_of(env, arguments[8], &columns.keys, &columns.key_bytes)) {
     return NULL;
   }
-  for (int at = 0; at < 6; at++) {
+  for (int at = 0; at < 7; at++) {
     if (sizes[at] < columns.capacity) columns.capacity = sizes[at];
   }
   self->stop = run(self, &columns);

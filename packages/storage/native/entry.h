@@ -14,17 +14,23 @@ enum {
   /* The size of an item in the table of entry offsets, and the unit of these offsets. */
   PLACE = 2,
   PLACE_STEP = 4,
-  ENTRY = 16,
+  ENTRY = 20,
   ENTRY_INDEX = 4,
   ENTRY_KEY_LENGTH = 10,
   ENTRY_VALUE_LENGTH = 12,
   ENTRY_KIND = 15,
+  ENTRY_STORED_BYTES = 16,
 };
 
 static inline size_t key_length(const uint8_t *entry) { return read16(entry + ENTRY_KEY_LENGTH); }
 
 static inline uint32_t value_length(const uint8_t *entry) {
   return read32(entry + ENTRY_VALUE_LENGTH) & 0xffffff;
+}
+
+/* Returns the size of the record in its file. */
+static inline uint32_t stored_bytes(const uint8_t *entry) {
+  return read32(entry + ENTRY_STORED_BYTES);
 }
 
 /* Returns the log index minus the first index of the block. */

@@ -75,7 +75,7 @@ static void take(struct dle_merge *merge, dle_index *index) {
     ((uint8_t *)entry)[ENTRY_KIND] = 0;
     return;
   }
-  double bytes = (double)record_bytes(key_length(entry), value_length(entry));
+  double bytes = stored_bytes(entry);
   if (entry[ENTRY_KIND] != RECORD_PUT) {
     index->live[MAX_SLOTS + cursor->slot] += bytes;
     return;

@@ -67,14 +67,15 @@ void dle_request_head(const dle_index *index, const uint32_t *entry) {
 static const uint8_t *entry_head(dle_index *index, const uint32_t *entry, dle_record *record) {
   size_t available;
   const uint8_t *at = dle_entry_record(index, entry, &available);
-  if (at != NULL) return dle_read_header(at, available, record) ? at : NULL;
+  if (at != NULL) return dle_read_put(at, available, record) ? at : NULL;
   int fd = descriptor_of(index, entry);
   if (fd < 0) return NULL;
   for (size_t wanted = FIRST_READ;; wanted = sizeof index->head) {
     ssize_t count = pread(fd, index->head, wanted, (off_t)dle_entry_offset(entry));
     /* Only the key is needed, so the value may be longer than `head`. */
-    if (count < RECORD_HEADER || !dle_read_header(index->head, SIZE_MAX, record)) return NULL;
-    if ((size_t)count >= RECORD_HEADER + record->key_length) return index->head;
+    if (count <= 0 || !dle_parse_record(index->head, (size_t)count, record)) return NULL;
+    if (!dle_read_put(index->head, SIZE_MAX, record)) return NULL;
+    if (count >= record->value - index->head) return index->head;
     if (wanted > FIRST_READ) return NULL;
   }
 }
@@ -113,7 +114,7 @@ int64_t dle_find(const dle_index *index, uint32_t hash, const uint8_t *key, size
       continue;
     }
     *slot = dle_entry_slot(entry);
-    *offset = (size_t)(record->value - map->base);
+    *offset = dle_entry_offset(entry);
     return record->value_length;
   }
   return DLE_ABSENT;
@@ -150,14 +151,15 @@ static inline int release_old(dle_index *index, uint32_t hash, const uint8_t *ke
     if (record.key_length != length || memcmp(record.key, key, length) != 0) {
       /*
        * A hash collision is handled as in dle_find. The key of the record is trusted only if its
-       * payload is intact.
+       * payload is intact. Where that cannot be seen, a damaged key would need the same hash.
        */
       uint32_t differs = dle_hash(index, record.key, record.key_length) ^ hash;
-      int is_whole = at == index->head || dle_payload_is_intact(at, &record);
+      int is_unseen = at == index->head || record.is_compressed;
+      int is_whole = is_unseen || dle_payload_is_intact(at, &record);
       if (!is_whole || (differs & TAG_AND_HOME) != 0) return DLE_ASK;
       continue;
     }
-    index->live[dle_entry_slot(entry)] -= record_bytes(record.key_length, record.value_length);
+    index->live[dle_entry_slot(entry)] -= record.bytes;
     *found = entry;
     return 1;
   }

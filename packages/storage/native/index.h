@@ -180,7 +180,8 @@ void dle_request_head(const dle_index *index, const uint32_t *entry);
 uint32_t dle_find_begin(const dle_index *index, const uint8_t *key, size_t length);
 
 /*
- * Finds and verifies the record of `key`. Returns the length of the value, DLE_ABSENT, or DLE_ASK.
+ * Finds the record of `key` and its place, and verifies it as dle_read_mapped does. Returns the
+ * length of the value, DLE_ABSENT, or DLE_ASK.
  */
 int64_t dle_find(const dle_index *index, uint32_t hash, const uint8_t *key, size_t length,
                  dle_record *record, uint32_t *slot, size_t *offset);

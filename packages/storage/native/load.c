@@ -23,6 +23,8 @@ typedef struct {
   size_t block;
   /* The offset up to which the page cache has the record. */
   size_t loaded;
+  /* The offset up to which the record needs the start of its file, for the dictionary. */
+  size_t dictionary_end;
 } wanted;
 
 typedef struct {
@@ -67,15 +69,21 @@ static void load_records(napi_env env, void *data) {
     size_t requested = one->end;
     dle_record record;
     one->end = 0;
-    if (!wait_for(map, one->offset, one->offset + RECORD_HEADER)) continue;
-    one->loaded = one->offset + RECORD_HEADER;
-    if (!dle_read_header(map->base + one->offset, map->size - one->offset, &record)) continue;
-    one->end = (size_t)(record.value - map->base);
-    one->end += one->part == DLE_PART_KEY ? 0 : record.value_length;
+    const size_t available = map->size - one->offset;
+    if (!wait_for(map, one->offset, one->offset + dle_head_bytes(available))) continue;
+    one->loaded = one->offset + dle_head_bytes(available);
+    if (!dle_read_put(map->base + one->offset, available, &record)) continue;
+    one->end = one->offset + record.bytes;
+    if (one->part == DLE_PART_KEY) one->end = (size_t)(record.value - map->base);
+    else if (record.is_compressed) one->dictionary_end = dle_dictionary_end(one->offset);
+    dle_map_request(map, 0, one->dictionary_end);
     if (one->end > requested) request_blocks(one, requested, one->end);
   }
   for (wanted *one = first; one < end; one++) {
-    if (one->end > 0 && wait_for(one->map, one->offset, one->end)) one->loaded = one->end;
+    int is_there = one->end > 0 && wait_for(one->map, one->offset, one->end);
+    if (is_there && one->end > one->loaded) one->loaded = one->end;
+    if (one->dictionary_end == 0) continue;
+    if (!wait_for(one->map, 0, one->dictionary_end)) one->dictionary_end = 0;
   }
 }
 
@@ -84,6 +92,7 @@ static void end_load(napi_env env, napi_status status, void *data) {
   load_job *job = data;
   for (wanted *one = job->records; one < job->records + job->count; one++) {
     dle_note_loaded(one->map, one->offset, one->loaded);
+    dle_note_loaded(one->map, 0, one->dictionary_end);
     dle_map_release(one->map);
   }
   napi_value nothing;
@@ -116,7 +125,7 @@ napi_value dle_load(napi_env env, napi_callback_info info) {
     map->holders++;
     uint32_t part = one[LOAD_PART];
     size_t end = offset + (part > DLE_PART_RECORD ? part : usual_bytes);
-    job->records[job->count++] = (wanted){map, offset, end, part, one[LOAD_BLOCK], 0};
+    job->records[job->count++] = (wanted){map, offset, end, part, one[LOAD_BLOCK], 0, 0};
   }
   napi_create_promise(env, &job->promise, &promise);
   napi_queue_async_work(env, job->work);

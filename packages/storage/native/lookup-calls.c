@@ -213,12 +213,12 @@ static napi_value show(napi_env env, napi_callback_info info) {
 }
 
 /* Tells JavaScript where a value is, the index of its entry, and its length. */
-static void report(dle_lookup *self, const dle_record *record, uint32_t slot, size_t offset) {
-  uint64_t index = record_index(record->key - RECORD_HEADER);
+static void report(dle_lookup *self, const dle_record *record, uint32_t slot) {
+  const uint8_t *file = self->index.maps[slot]->base;
   self->results[0] = slot;
-  self->results[1] = (uint32_t)offset;
-  self->results[2] = (uint32_t)index;
-  self->results[3] = (uint32_t)(index >> 32);
+  self->results[1] = record->is_compressed ? 0 : (uint32_t)(record->value - file);
+  self->results[2] = (uint32_t)record->index;
+  self->results[3] = (uint32_t)(record->index >> 32);
   self->results[4] = record->value_length;
 }
 
@@ -241,10 +241,11 @@ static napi_value get(napi_env env, napi_callback_info info) {
   uint32_t slot;
   size_t offset;
   int64_t length = dle_find(&self->index, hash, key, key_length, &record, &slot, &offset);
-  if (length >= 0) report(self, &record, slot, offset);
+  if (length >= 0) report(self, &record, slot);
   if (length > 0) {
     if (at > target_length || (size_t)length > target_length - at) return dle_integer(env, NO_ROOM);
-    memcpy(target + at, record.value, (size_t)length);
+    const dle_map *map = self->index.maps[slot];
+    if (!dle_copy_value(map, map->base + offset, &record, target + at)) length = DLE_ASK;
   }
   return dle_integer(env, (int32_t)length);
 }
@@ -260,7 +261,7 @@ static napi_value locate(napi_env env, napi_callback_info info) {
   dle_record record;
   uint32_t slot;
   int64_t length = dle_find(&self->index, hash, key, key_length, &record, &slot, &offset);
-  if (length >= 0) report(self, &record, slot, offset);
+  if (length >= 0) report(self, &record, slot);
   return dle_integer(env, (int32_t)length);
 }
 

@@ -2,7 +2,7 @@
 #define DLE_MAP_H
 
 /* Memory maps of segments. */
-#include "record.h"
+#include "short-record.h"
 
 enum {
   MAX_SLOTS = 65536,
@@ -56,14 +56,25 @@ void dle_map_set_random(dle_map *map, int is_random);
 /* Asks the kernel to read ahead a part of the file. Does not wait. */
 void dle_map_request(const dle_map *map, size_t from, size_t to);
 
-/* Reads and verifies the put at `at` in a map. Returns 0 if TypeScript has to read it. */
+/*
+ * Reads and verifies the put at `at` in a map. Returns 0 if TypeScript has to read it. Of a
+ * compressed record, it verifies only the header: dle_copy_value does the rest.
+ */
 static inline int dle_read_mapped(const dle_map *map, const uint8_t *at, dle_record *record) {
   size_t offset = (size_t)(at - map->base);
-  if (!dle_read_header(at, map->size - offset, record)) return 0;
+  if (!dle_read_put(at, map->size - offset, record)) return 0;
   if (record->value_length > REQUESTED_VALUE && map->is_random) {
-    dle_map_request(map, offset, offset + record_bytes(record->key_length, record->value_length));
+    dle_map_request(map, offset, offset + record->bytes);
   }
-  return dle_payload_is_intact(at, record);
+  return record->is_compressed || dle_payload_is_intact(at, record);
+}
+
+/* Copies the value of a record of dle_read_mapped. Returns 0 if TypeScript has to read it. */
+static inline int dle_copy_value(const dle_map *map, const uint8_t *at, const dle_record *record,
+                                 uint8_t *target) {
+  if (record->is_compressed) return dle_decode_value(map->base, at, record, target);
+  __builtin_memcpy(target, record->value, record->value_length);
+  return 1;
 }
 
 /*

@@ -9,14 +9,19 @@ enum {
   TAG_INDEXES = 12,
   TAG_LENGTH_AND_KIND = 16,
   TAG_LONG_KEY = 32,
-  TAG_ALL = 63,
+  TAG_SIZE_OF_1 = 64,
+  TAG_SIZE_OF_3 = 128,
+  TAG_SIZES = 192,
   LEAST_INDEX = 3,
+  /* The unpacked length of a block leaves out this many bytes of each entry. */
+  UNCOUNTED = 4,
 };
 
 static const uint32_t FIRST_LENGTH_AND_KIND = (uint32_t)RECORD_PUT << 24;
 
-static uint32_t place_behind(uint32_t place, size_t key, uint32_t length_and_kind) {
-  return place + (uint32_t)(record_bytes(key, length_and_kind & 0xffffff) / OFFSET_STEP);
+/* Returns the size of a record of the log, divided by 8. */
+static uint32_t usual_size(size_t key, uint32_t length_and_kind) {
+  return (uint32_t)(record_bytes(key, length_and_kind & 0xffffff) / OFFSET_STEP);
 }
 
 void dle_pack_begin(dle_packer *packer, uint8_t *target) {
@@ -43,7 +48,7 @@ static size_t shared_bytes(const dle_packer *packer, const dle_run_entry *entry)
 }
 
 int dle_pack_add(dle_packer *packer, const dle_run_entry *entry) {
-  size_t unpacked = packer->unpacked + entry_bytes(entry->key_length);
+  size_t unpacked = packer->unpacked + entry_bytes(entry->key_length) - UNCOUNTED;
   if (unpacked + PLACE * ((size_t)packer->count + 1) > MAX_UNPACKED) return 0;
   size_t shared = shared_bytes(packer, entry), rest = entry->key_length - shared;
   uint32_t place = entry->place_of_record, length_and_kind = entry->length_and_kind;
@@ -52,15 +57,18 @@ int dle_pack_add(dle_packer *packer, const dle_run_entry *entry) {
   while (entry->index >> (8 * index_bytes) != 0) index_bytes++;
   uint32_t says = length_and_kind != packer->length_and_kind;
   uint32_t length_bytes = entry->key_length < 256 ? 1 : 2;
-  size_t head = 1 + place_bytes + index_bytes + (says ? 4 : 0) + 2 * length_bytes;
+  uint32_t size = entry->stored_bytes / OFFSET_STEP, size_bytes = size < 256 ? 1 : 3;
+  if (size == usual_size(entry->key_length, length_and_kind)) size_bytes = 0;
+  size_t head = 1 + place_bytes + index_bytes + (says ? 4 : 0) + size_bytes + 2 * length_bytes;
   if (packer->used + head + rest > PACKED_BLOCK) return 0;
   uint32_t tag = (place_bytes == 0 ? 0 : place_bytes - 2) +
                  (index_bytes - LEAST_INDEX) * TAG_INDEX + (says ? TAG_LENGTH_AND_KIND : 0) +
-                 (length_bytes == 1 ? 0 : TAG_LONG_KEY);
+                 (length_bytes == 1 ? 0 : TAG_LONG_KEY) + (size_bytes + 1) / 2 * TAG_SIZE_OF_1;
   put(packer, tag, 1);
   put(packer, place, place_bytes);
   put(packer, entry->index, index_bytes);
   if (says) put(packer, length_and_kind, 4);
+  put(packer, size, size_bytes);
   put(packer, shared, length_bytes);
   put(packer, rest, length_bytes);
   memcpy(packer->target + packer->used, entry->key + shared, rest);
@@ -71,7 +79,7 @@ int dle_pack_add(dle_packer *packer, const dle_run_entry *entry) {
     packer->first_key_length = rest;
   }
   if (length_and_kind >> 24 == RECORD_DELETE) packer->tombstones++;
-  packer->place = place_behind(place, entry->key_length, length_and_kind);
+  packer->place = place + size;
   packer->length_and_kind = length_and_kind;
   packer->key = entry->key;
   packer->key_length = entry->key_length;
@@ -121,16 +129,17 @@ static int unpack(const uint8_t *at, const uint8_t *end, uint8_t *target, size_t
   for (uint32_t entry = 0; entry < count; entry++) {
     if (at == end) return 0;
     uint32_t tag = *at++, place_bytes = tag & TAG_PLACES;
-    if (tag > TAG_ALL || place_bytes == TAG_PLACES) return 0;
+    if (tag >= TAG_SIZES || place_bytes == TAG_PLACES) return 0;
     if (place_bytes != 0) place_bytes += 2;
     uint32_t index_bytes = LEAST_INDEX + (tag & TAG_INDEXES) / TAG_INDEX;
     uint32_t says = tag & TAG_LENGTH_AND_KIND, length_bytes = tag & TAG_LONG_KEY ? 2 : 1;
-    uint32_t head = place_bytes + index_bytes + (says ? 4 : 0) + 2 * length_bytes;
+    uint32_t size_bytes = tag & TAG_SIZE_OF_3 ? 3 : (tag & TAG_SIZE_OF_1) != 0;
+    uint32_t head = place_bytes + index_bytes + (says ? 4 : 0) + size_bytes + 2 * length_bytes;
     if ((size_t)(end - at) < head) return 0;
     if (place_bytes != 0) place = (uint32_t)take(&at, end, place_bytes);
     uint64_t index = take(&at, end, index_bytes);
     if (says) length_and_kind = (uint32_t)take(&at, end, 4);
-    uint32_t kind = length_and_kind >> 24;
+    uint32_t kind = length_and_kind >> 24, stored = (uint32_t)take(&at, end, size_bytes);
     size_t shared = take(&at, end, length_bytes), rest = take(&at, end, length_bytes);
     size_t key = shared + rest;
     if (kind != RECORD_PUT && kind != RECORD_DELETE) return 0;
@@ -151,11 +160,13 @@ static int unpack(const uint8_t *at, const uint8_t *end, uint8_t *target, size_t
     write32(to + ENTRY_INDEX, (uint32_t)index);
     write32(to + ENTRY_INDEX + 4, (uint32_t)(index >> 32) | (uint32_t)key << 16);
     write32(to + ENTRY_VALUE_LENGTH, length_and_kind);
+    if (size_bytes == 0) stored = usual_size(key, length_and_kind);
+    write32(to + ENTRY_STORED_BYTES, stored * OFFSET_STEP);
     at += rest;
     uint32_t step = (uint32_t)(used / PLACE_STEP);
     target[places + PLACE * (size_t)entry] = (uint8_t)step;
     target[places + PLACE * (size_t)entry + 1] = (uint8_t)(step >> 8);
-    place = place_behind(place, key, length_and_kind);
+    place += stored;
     last = to + ENTRY;
     last_length = key;
     used = next;

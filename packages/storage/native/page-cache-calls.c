@@ -44,7 +44,9 @@ napi_value dle_is_key_cached(napi_env env, napi_callback_info info) {
     dle_map *map = dle_map_at(index, dle_entry_slot(entry));
     size_t offset = dle_entry_offset(entry);
     if (map == NULL || !dle_has_record(map, offset, 1, look)) return dle_integer(env, 0);
-    bytes += read32(map->base + offset + 8) & 0xffffff;
+    dle_record record;
+    if (!dle_parse_record(map->base + offset, map->size - offset, &record)) continue;
+    bytes += record.value_length & 0xffffff;
   }
   return dle_integer(env, 1 + bytes);
 }

@@ -65,16 +65,23 @@ static inline int dle_has_bytes(dle_map *map, size_t offset, size_t length, dle_
 }
 
 /*
- * Whether the page cache has the header and the key of a record, and with `is_whole` its value. A
- * damaged record counts as cached, because its lengths mean nothing.
+ * Whether the page cache has the header and the key of a record, and with `is_whole` its value and
+ * the dictionary that it needs. A damaged record counts as cached: its lengths mean nothing.
  */
 static inline int dle_has_record(dle_map *map, size_t offset, int is_whole, dle_look look) {
-  if (!dle_has_bytes(map, offset, RECORD_HEADER, look)) return 0;
+  if (offset >= map->size) return 0;
+  const size_t available = map->size - offset;
   const uint8_t *at = map->base + offset;
-  size_t length = RECORD_HEADER + read16(at + 6) + (is_whole ? (size_t)read32(at + 8) : 0);
   dle_record record;
-  return dle_has_bytes(map, offset, length, look) ||
-         !dle_read_header(at, map->size - offset, &record);
+  if (!dle_has_bytes(map, offset, dle_head_bytes(available), look)) return 0;
+  if (!dle_parse_record(at, available, &record)) return 1;
+  size_t length = is_whole ? record.bytes : (size_t)(record.value - at);
+  if (length == 0) return 1;
+  int is_there = dle_has_bytes(map, offset, length, look);
+  if (is_there && is_whole && record.is_compressed) {
+    is_there = dle_has_bytes(map, 0, dle_dictionary_end(offset), look);
+  }
+  return is_there || !dle_read_put(at, available, &record);
 }
 
 #endif

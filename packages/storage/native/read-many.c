@@ -162,11 +162,10 @@ static void touch_records(records *group) {
 }
 
 static void describe(row *row, const dle_map *map, const dle_record *record) {
-  uint64_t index = record_index(record->key - RECORD_HEADER);
   row->length = (int32_t)record->value_length;
-  row->value_offset = (uint32_t)(record->value - map->base);
-  row->index_low = (uint32_t)index;
-  row->index_high = (uint32_t)(index >> 32);
+  row->value_offset = record->is_compressed ? 0 : (uint32_t)(record->value - map->base);
+  row->index_low = (uint32_t)record->index;
+  row->index_high = (uint32_t)(record->index >> 32);
 }
 
 /*
@@ -203,8 +202,10 @@ static void verify_row(const dle_index *index, const key_table *table, uint32_t 
   dle_record record;
   uint32_t hash = dle_hash(index, key, length);
   int64_t outcome = dle_find(index, hash, key, length, &record, &row->slot, &offset);
-  if (outcome >= 0) describe(row, index->maps[row->slot], &record);
-  else if (outcome == DLE_ABSENT) row->length = DLE_ABSENT;
+  if (outcome == DLE_ABSENT) row->length = DLE_ABSENT;
+  if (outcome < 0) return;
+  row->offset = (uint32_t)offset;
+  describe(row, index->maps[row->slot], &record);
 }
 
 /* findCandidates(keys, rows, count) */
@@ -316,6 +317,14 @@ napi_value dle_verify_candidates_in_pool(napi_env env, napi_callback_info info) 
   return promise;
 }
 
+static int decode_row(const dle_map *map, const row *row, uint8_t *target) {
+  const uint8_t *at = map->base + row->offset;
+  dle_record record;
+  if (!dle_read_put(at, map->size - row->offset, &record) || !record.is_compressed) return 0;
+  return record.value_length == (uint32_t)row->length &&
+         dle_decode_value(map->base, at, &record, target);
+}
+
 /* copyValues(rows, count, from, target) */
 napi_value dle_copy_values(napi_env env, napi_callback_info info) {
   napi_value arguments[4];
@@ -331,12 +340,15 @@ napi_value dle_copy_values(napi_env env, napi_callback_info info) {
     if (row->length <= 0) continue;
     const dle_map *map = dle_map_at(&self->index, row->slot);
     size_t length = (size_t)row->length;
-    int is_mapped = map != NULL && row->value_offset + length <= map->size;
+    size_t end = row->value_offset == 0 ? (size_t)row->offset + 1 : row->value_offset + length;
+    int is_mapped = map != NULL && end <= map->size;
     if (!is_mapped || row->target_offset + length > room) {
       napi_throw_range_error(env, NULL, "a value is outside of its map or of the target");
       return NULL;
     }
-    memcpy(target + row->target_offset, map->base + row->value_offset, length);
+    uint8_t *value = target + row->target_offset;
+    if (row->value_offset != 0) memcpy(value, map->base + row->value_offset, length);
+    else if (!decode_row(map, row, value)) return dle_integer(env, (int32_t)(row - rows));
   }
-  return NULL;
+  return dle_integer(env, (int32_t)to);
 }

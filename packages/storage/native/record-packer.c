@@ -23,22 +23,22 @@ typedef struct {
 /* Returns the offset of the first record that does not fit into the block, or is invalid. */
 static size_t add_records(record_packer *self, const uint8_t *records, size_t at, size_t end,
                           uint64_t offset, uint64_t first_index) {
-  while (end - at >= RECORD_HEADER) {
-    const uint8_t *record = records + at;
-    size_t key = read16(record + 6), value = read32(record + 8);
-    if (key > MAX_KEY || value > MAX_VALUE || record_bytes(key, value) > end - at) break;
-    if (record_index(record) < first_index) break;
+  for (dle_record record; at < end; at += record.bytes) {
+    if (!dle_parse_record(records + at, end - at, &record)) break;
+    if (record.key_length > MAX_KEY || record.value_length > MAX_VALUE) break;
+    if (record.bytes > end - at || record.bytes < record.value - (records + at)) break;
+    if (record.index < first_index) break;
     dle_run_entry entry = {
-        .key = record + RECORD_HEADER,
-        .key_length = key,
-        .index = record_index(record) - first_index,
+        .key = record.key,
+        .key_length = record.key_length,
+        .index = record.index - first_index,
         .place_of_record = (uint32_t)((offset + at) / OFFSET_STEP),
-        .length_and_kind = (uint32_t)value | (uint32_t)record[3] << 24,
+        .length_and_kind = record.value_length | record.kind << 24,
+        .stored_bytes = record.bytes,
     };
     if (!dle_pack_add(&self->packer, &entry)) break;
-    double index = (double)record_index(record);
+    double index = (double)record.index;
     if (index > self->results[HIGHEST_INDEX]) self->results[HIGHEST_INDEX] = index;
-    at += record_bytes(key, value);
   }
   return at;
 }

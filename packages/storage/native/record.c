@@ -6,13 +6,9 @@
 static int read_fields(const uint8_t *at, size_t available, dle_record *record) {
   if (at[4] > 1) return 0;
   if (dle_crc32(0, at, RECORD_HEADER - 4) != read32(at + RECORD_HEADER - 4)) return 0;
-  record->key_length = read16(at + 6);
-  record->value_length = read32(at + 8);
+  dle_parse_log_record(at, record);
   if (record->key_length > MAX_KEY || record->value_length > MAX_VALUE) return 0;
-  if (record_bytes(record->key_length, record->value_length) > available) return 0;
-  record->key = at + RECORD_HEADER;
-  record->value = record->key + record->key_length;
-  return 1;
+  return record->bytes <= available;
 }
 
 int dle_read_header(const uint8_t *at, size_t available, dle_record *record) {
@@ -35,8 +31,8 @@ int dle_read_log_header(const uint8_t *at, size_t available, dle_record *record)
 
 int dle_payload_is_intact(const uint8_t *at, const dle_record *record) {
   size_t length = (size_t)record->key_length + record->value_length;
-  if (dle_crc32(0, record->key, length) != read32(at + 12)) return 0;
-  const uint8_t *end = at + record_bytes(record->key_length, record->value_length);
+  if (dle_crc32(0, record->key, length) != record->checksum) return 0;
+  const uint8_t *end = at + record->bytes;
   for (const uint8_t *padding = record->key + length; padding < end; padding++) {
     if (*padding != 0) return 0;
   }

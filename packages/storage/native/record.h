@@ -37,13 +37,33 @@ static inline uint64_t record_term(const uint8_t *at) {
 
 static inline int ends_entry(const uint8_t *at) { return at[4] == 1; }
 
-/* A record with a verified header. */
+/* The fields of a record of the log, or of a short record (short-record.h). */
 typedef struct {
   const uint8_t *key;
+  /* In a compressed record, the block that holds the value. */
   const uint8_t *value;
+  uint64_t index;
   uint32_t key_length;
   uint32_t value_length;
+  /* The size in the file, with header and padding. */
+  uint32_t bytes;
+  uint32_t checksum;
+  uint32_t kind;
+  int is_compressed;
 } dle_record;
+
+/* Reads the header of a record of the log, and verifies nothing. */
+static inline void dle_parse_log_record(const uint8_t *at, dle_record *record) {
+  record->key_length = read16(at + 6);
+  record->value_length = read32(at + 8);
+  record->key = at + RECORD_HEADER;
+  record->value = record->key + record->key_length;
+  record->index = record_index(at);
+  record->bytes = (uint32_t)record_bytes(record->key_length, record->value_length);
+  record->checksum = read32(at + 12);
+  record->kind = at[3];
+  record->is_compressed = 0;
+}
 
 /*
  * Reads and verifies the header of a put. Returns 0 for other records, for damaged ones, and if the
@@ -54,7 +74,7 @@ int dle_read_header(const uint8_t *at, size_t available, dle_record *record);
 /* As dle_read_header, for puts, deletes and opaque entries. */
 int dle_read_log_header(const uint8_t *at, size_t available, dle_record *record);
 
-/* Verifies the payload of a record with a verified header. */
+/* Verifies the payload of a record that has a verified header and is not compressed. */
 int dle_payload_is_intact(const uint8_t *at, const dle_record *record);
 
 #endif

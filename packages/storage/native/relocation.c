@@ -56,29 +56,28 @@ napi_value dle_are_live(napi_env env, napi_callback_info info) {
   return NULL;
 }
 
-/* move(hashes, from, to, lengths, start, end), see src/native/lookup.ts. */
+/* move(hashes, from, to, oldBytes, newBytes, count), see src/native/lookup.ts. */
 napi_value dle_move(napi_env env, napi_callback_info info) {
   napi_value arguments[6];
   dle_lookup *self = dle_begin(env, info, 6, arguments);
-  void *numbers[4];
+  void *numbers[5];
   size_t least;
-  uint32_t start, end;
-  if (self == NULL || !columns(env, arguments, 4, numbers, &least)) return NULL;
-  if (!dle_number_of(env, arguments[4], &start)) return NULL;
+  uint32_t end;
+  if (self == NULL || !columns(env, arguments, 5, numbers, &least)) return NULL;
   if (!dle_number_of(env, arguments[5], &end) || self->released) return NULL;
-  const uint32_t *hashes = numbers[0], *lengths = numbers[3];
+  const uint32_t *hashes = numbers[0], *old_bytes = numbers[3], *new_bytes = numbers[4];
   const double *from = numbers[1], *to = numbers[2];
   dle_index *index = &self->index;
   if (end > least) end = (uint32_t)least;
-  for (uint32_t at = start; at < end; at++) {
-    if ((at - start) % GROUP == 0) fetch_group(index, hashes + at, end - at);
+  for (uint32_t at = 0; at < end; at++) {
+    if (at % GROUP == 0) fetch_group(index, hashes + at, end - at);
     uint32_t *entry = find_entry(index, hashes[at], from[at]);
     if (entry == NULL) continue;
     uint64_t target = (uint64_t)to[at];
-    index->live[dle_entry_slot(entry)] -= lengths[at];
+    index->live[dle_entry_slot(entry)] -= old_bytes[at];
     entry[0] = (uint32_t)target;
     entry[1] = (entry[1] & ~HIGH_SLOT_MASK) | (uint32_t)(target >> 32);
-    index->live[dle_entry_slot(entry)] += lengths[at];
+    index->live[dle_entry_slot(entry)] += new_bytes[at];
   }
   return NULL;
 }

@@ -38,6 +38,7 @@ static int take(merged_runs *self) {
       .index = cursor_index(cursor),
       .place_of_record = read32(at),
       .length_and_kind = read32(at + ENTRY_VALUE_LENGTH),
+      .stored_bytes = stored_bytes(at),
   };
   return dle_run_add(&self->writer, &entry);
 }

@@ -48,6 +48,7 @@ int dle_run_add(dle_run_writer *writer, const dle_run_entry *entry) {
     write16(at + ENTRY_INDEX + 4, (uint32_t)(index >> 32));
     write16(at + ENTRY_KEY_LENGTH, (uint32_t)entry->key_length);
     write32(at + ENTRY_VALUE_LENGTH, entry->length_and_kind);
+    write32(at + ENTRY_STORED_BYTES, entry->stored_bytes);
     memcpy(at + ENTRY, entry->key, entry->key_length);
     writer->places[writer->count] = (uint16_t)(writer->used / PLACE_STEP);
   }

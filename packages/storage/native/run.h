@@ -17,6 +17,7 @@ typedef struct {
   uint64_t index;
   uint32_t place_of_record;
   uint32_t length_and_kind;
+  uint32_t stored_bytes;
 } dle_run_entry;
 
 /* Writes a run of entries in ascending key order. Without a target, it only computes the size. */

@@ -86,8 +86,8 @@ static void touch(const dle_index *index, const dle_scan_entry *entries, uint32_
   for (uint32_t at = 0; at < count; at++) {
     size_t available;
     const volatile uint8_t *record = record_of(index, &entries[at], &available);
-    size_t bytes = record_bytes(length_of(entries[at].key), value_length(entries[at].entry));
-    if (record == NULL || bytes > available) continue;
+    size_t bytes = stored_bytes(entries[at].entry);
+    if (record == NULL || bytes == 0 || bytes > available) continue;
     const dle_map *map = index->maps[entries[at].slot];
     if (bytes <= REQUESTED_VALUE) read_ahead(map, map->size - available, bytes, reverse);
     if (bytes > TOUCHED_BYTES) bytes = TOUCHED_BYTES;
@@ -138,6 +138,15 @@ dle_scan_page dle_scan_next(dle_scan *scan, uint32_t most, size_t most_bytes) {
   return page;
 }
 
+/* Reads the record only if it may be compressed, and so may need the dictionary. */
+static int is_cached(dle_map *map, size_t offset, const dle_scan_entry *one, dle_look look) {
+  size_t bytes = record_bytes(length_of(one->key), value_length(one->entry));
+  if (stored_bytes(one->entry) == bytes) return dle_has_bytes(map, offset, bytes, look);
+  if (!dle_has_bytes(map, offset, stored_bytes(one->entry), look)) return 0;
+  return dle_has_bytes(map, 0, dle_dictionary_end(offset), look) ||
+         dle_has_record(map, offset, 1, look);
+}
+
 uint32_t dle_scan_find_cold(const dle_scan *scan, const dle_index *index, uint32_t count,
                             uint32_t *positions) {
   if (scan->flags & DLE_SCAN_KEYS) return 0;
@@ -146,22 +155,29 @@ uint32_t dle_scan_find_cold(const dle_scan *scan, const dle_index *index, uint32
   for (const dle_scan_entry *one = scan->pending; one < scan->pending + count; one++) {
     dle_map *map = dle_map_at(index, one->slot);
     size_t offset = (size_t)read32(one->entry) * OFFSET_STEP;
-    size_t bytes = RECORD_HEADER + length_of(one->key) + value_length(one->entry);
-    if (map == NULL || dle_has_bytes(map, offset, bytes, look)) continue;
+    if (map == NULL || is_cached(map, offset, one, look)) continue;
     positions[2 * found] = one->slot;
     positions[2 * found++ + 1] = read32(one->entry);
   }
   return found;
 }
 
-/* Reads and verifies the record of an entry. Returns 0 if TypeScript has to read it. */
-static int read_entry(const dle_index *index, const dle_scan_entry *entry, dle_record *record) {
+/*
+ * Verifies the record of an entry, and copies its value, behind `key` bytes of its key. Returns 0
+ * if TypeScript has to read it.
+ */
+static int copy_entry(const dle_index *index, const dle_scan_entry *entry, size_t key,
+                      uint8_t *target) {
   size_t available;
+  dle_record record;
   const uint8_t *at = record_of(index, entry, &available);
-  if (at == NULL || !dle_read_mapped(index->maps[entry->slot], at, record)) return 0;
-  return record_index(at) == entry->index &&
-         record->value_length == value_length(entry->entry) &&
-         compare_with_longer(whole_key(record->key, record->key_length), entry->key) == 0;
+  if (at == NULL || !dle_read_mapped(index->maps[entry->slot], at, &record)) return 0;
+  if (record.index != entry->index || record.value_length != value_length(entry->entry)) return 0;
+  if (compare_with_longer(whole_key(record.key, record.key_length), entry->key) != 0) return 0;
+  /* The key is directly in front of the value. */
+  memcpy(target, record.value - key, record.is_compressed ? key : key + record.value_length);
+  return !record.is_compressed ||
+         dle_decode_value(index->maps[entry->slot]->base, at, &record, target + key);
 }
 
 /* Writes the header of a packed entry. Returns the position of its key. */
@@ -190,13 +206,10 @@ uint32_t dle_scan_copy(dle_scan *scan, const dle_index *index, dle_scan_page pag
       if (packs) target = pack_header(target, entry, NO_VALUE);
       copy_key(target, entry->key);
     } else {
-      dle_record record;
-      if (!read_entry(index, entry, &record)) return at;
-      value = record.value_length;
-      if (packs) target = pack_header(target, entry, record.value_length);
+      value = value_length(entry->entry);
+      if (packs) target = pack_header(target, entry, (uint32_t)value);
       if (scan->flags & DLE_SCAN_VALUES) key = 0;
-      /* The key is directly in front of the value. */
-      memcpy(target, record.value - key, key + value);
+      if (!copy_entry(index, entry, key, target)) return at;
     }
     target += key + value;
     if (packs) {

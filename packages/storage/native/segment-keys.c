@@ -231,6 +231,7 @@ static int pack_block(segment_keys *self, uint8_t *target, uint32_t place, uint6
         .index = head.index - first_index,
         .place_of_record = head.place,
         .length_and_kind = head.length_and_kind,
+        .stored_bytes = (uint32_t)record_bytes(item->length, head.length_and_kind & 0xffffff),
     };
     if (!dle_pack_add(&packer, &entry)) break;
   }

@@ -300,7 +300,7 @@ describe('compaction', () => {
     const vfs = new MemVfs({ random: new SeededRandom(1), clock: systemClock });
     // An idle frame would change the following bytes.
     const options = { segmentSize: 4_096, idleFlushMs: 60_000, compaction: COMPACTION };
-    const store = await LogStore.open('/store', options, { vfs });
+    const store = await LogStore.open('/store', { ...options, compression: false }, { vfs });
     const storeId = Buffer.from(store.log.storeId, 'hex').toString('latin1');
     await store.put('c', 'old');
     await store.batch([
@@ -402,6 +402,49 @@ describe('compaction', () => {
     );
     expect(Buffer.from(vfs.contentOf('/store/manifest'))).toEqual(Buffer.concat([manifest, named]));
     await store.close();
+  });
+
+  it('writes a compressed segment as two copies of a dictionary, and short records', async () => {
+    const vfs = new MemVfs({ random: new SeededRandom(1), clock: systemClock });
+    await using store = await LogStore.open('/store', { compaction: COMPACTION }, { vfs });
+    const value = 'The quick brown fox jumps over us';
+    const keys = Array.from({ length: 32 }, (_, at) => `${10 + at}`);
+    await store.batch(keys.map((key) => ({ type: 'put', key, value })));
+    await store.put('z'.repeat(256), 'raw');
+    await store.compact();
+    const short = (payload: string, rest: Buffer, ...fields: readonly Field[]): Buffer => {
+      const head = encode(...fields, [4, crc32(payload)]);
+      const bytes = Buffer.concat([head, encode([2, crc32(head) & 0xffff]), rest]);
+      return Buffer.concat([bytes, Buffer.alloc(-bytes.length & 7)]);
+    };
+    const copy = short(value, Buffer.from(value), [1, 0x80], [1, 0], [2, 33]);
+    // A match of 4 + 15 + 9 bytes at the distance 33, and the last five bytes as literals.
+    const lz4 = encode([1, 0x0f], [2, 33], [1, 9], [1, 0x50], [5, value.slice(-5)]);
+    const records = keys.map((key) => {
+      const rest = Buffer.concat([Buffer.from(key), lz4]);
+      return short(key + value, rest, [1, 0x99], [1, 2], [2, 33], [1, 24 / 8], [1, 1]);
+    });
+    const last = `${'z'.repeat(256)}raw`;
+    records.push(short(last, Buffer.from(last), [1, 0xa9], [2, 256], [3, 3], [1, 2]));
+    const [content, keyFile, manifest] = ['3.sorted', '3.directory', 'manifest'].map((end) =>
+      Buffer.from(vfs.contentOf(vfs.paths.find((path) => path.endsWith(end))!)),
+    ) as [Buffer, Buffer, Buffer];
+    expect(content.subarray(64)).toEqual(Buffer.concat([copy, copy, ...records]));
+    expect([content[8], content.readUInt32LE(28)]).toEqual([2, 33]);
+    const sizes = [keyFile.readUInt32LE(40), keyFile.readUInt32LE(88)];
+    expect([keyFile[9], ...sizes]).toEqual([3, 2 * 48, 32 * 72 + 296]);
+    const first = encode(
+      [1, 1 + 16 + 64],
+      [3, 20],
+      [3, 0],
+      [3, 33],
+      [1, 1],
+      [1, 3],
+      [1, 0],
+      [1, 2],
+    );
+    expect(keyFile.subarray(168, 168 + first.length)).toEqual(first);
+    expect([manifest[8], manifest.readUInt32LE(64 + 28)]).toEqual([4, 1]);
   });
 });
 

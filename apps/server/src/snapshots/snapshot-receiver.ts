@@ -41,7 +41,8 @@ export interface SnapshotReceiverComponents {
   readonly install: (importer: SnapshotImporter, floor: Floor) => Promise<boolean>;
 }
 
-export interface SnapshotReceiverOptions extends Required<Omit<ImportOptions, 'floor'>> {
+export interface SnapshotReceiverOptions
+  extends Required<Omit<ImportOptions, 'floor' | 'compression'>> {
   readonly directory: string;
 }
 
@@ -252,7 +253,7 @@ export class SnapshotReceiver {
 
   /** Returns the segment size of the store that a snapshot of `totalBytes` becomes. */
   #segmentBytes(totalBytes: number): number {
-    return segmentBytesFor({ live: totalBytes, segments: totalBytes }, this.#options.segmentSize);
+    return segmentBytesFor(totalBytes, this.#options.segmentSize);
   }
 
   /**

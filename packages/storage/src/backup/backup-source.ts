@@ -1,6 +1,12 @@
 import { join } from 'node:path';
 import type { Catalog, Hold } from '../files/catalog.js';
-import { encodeManifest, isGone, MANIFEST_NAME, type Manifest } from '../files/manifest.js';
+import {
+  encodeManifest,
+  isGone,
+  MANIFEST_NAME,
+  type Manifest,
+  sortedEntryOf,
+} from '../files/manifest.js';
 import type { ManifestWriter } from '../files/manifest-writer.js';
 import { keyFileBytes, keyFileName } from '../key-files/key-file-format.js';
 import { sortedName } from '../key-files/sorted-segment.js';
@@ -100,7 +106,7 @@ export class BackupSource {
     const named = new Set(sorted.map(({ id }) => id));
     const outputs = this.#hold.files
       .filter(({ id, kind }) => kind === 'sorted' && !named.has(id))
-      .map(({ id, run, header }) => ({ id, run, bytes: header.segmentBytes, dropped }));
+      .map((file) => sortedEntryOf(file, dropped));
     const all = [...sorted, ...outputs].sort((a, b) => a.id - b.id);
     return { storeId, nextId: this.#nextId, dropped, sorted: all, gaps, clears };
   }

@@ -1,7 +1,7 @@
 import type { Clock } from '@dle/common';
 import { withResolvers } from '@dle/common/internal';
 
-/** Compaction aims at 1.6 at most. At this multiple of the live data, it has fallen behind. */
+/** Compaction aims at 1.4 at most. At this multiple of the live data, it has fallen behind. */
 const MAX_SPACE = 2.5;
 /** Files that deletes have left too large may still grow by this factor while they are compacted. */
 const MAX_GROWTH = 1.25;
@@ -36,7 +36,8 @@ export interface BacklogComponents {
  * event loop for a segment that a busy program fills in one.
  *
  * The limit for the files rises with the live data, but falls only as the files shrink. So a large
- * delete or the end of a snapshot stops no write.
+ * delete or the end of a snapshot stops no write. A start sets it anew, or else short processes
+ * would raise it without end.
  */
 export class Backlog {
   /** Set while writes have to wait. It never rejects. */
@@ -44,17 +45,19 @@ export class Backlog {
   /** Gets the duration of each wait, in milliseconds. */
   onWaited: ((ms: number) => void) | undefined;
   readonly #components: BacklogComponents;
-  #maxBytes = Number.POSITIVE_INFINITY;
+  #maxBytes = 0;
   /** The size of the files at the last check, or at the end of the last wait. */
-  #checkedBytes = 0;
+  #checkedBytes: number;
   #isCatchingUp = false;
   #wait: { readonly since: number; readonly end: () => void; owedBytes: number } | undefined;
 
   constructor(components: BacklogComponents) {
     this.#components = components;
+    this.#checkedBytes = components.sizes().files;
+    this.#isBehind();
   }
 
-  /** Call it at the start, and when the log has begun a segment. */
+  /** Call it when the log has begun a segment. */
   check(): void {
     const { files, segment } = this.#components.sizes();
     const writtenBytes = Math.max(segment, files - this.#checkedBytes);
@@ -97,6 +100,7 @@ export class Backlog {
     this.#endWait();
   }
 
+  /** Updates the limit, and compares the files with it. */
   #isBehind(): boolean {
     const { files, live, retained, segment } = this.#components.sizes();
     const spare = Math.max(MIN_SPARE_BYTES, SPARE_SEGMENTS * segment);

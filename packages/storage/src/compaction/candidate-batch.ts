@@ -5,7 +5,7 @@ import { type HashSeed, halfSipHash } from '../key-index/half-sip-hash.js';
 import { offsetOf, positionOf } from '../key-index/position.js';
 import { RecordKind, recordBytes } from '../log/record.js';
 import { nativeBinding } from '../native/native.js';
-import { BATCH_FULL, type CandidateMerge, type RecordColumns } from '../native/native-binding.js';
+import { BATCH_FULL, type CandidateMerge, type RecordReader } from '../native/native-binding.js';
 import { allocate, copyInto, copyRange } from '../shared/bytes.js';
 import type { Candidates } from './compaction-order.js';
 
@@ -18,8 +18,10 @@ export interface ExpectedRecord {
   readonly index: number;
   /** Offset in the segment. */
   readonly offset: number;
-  /** Size with header and padding. */
+  /** Size in the segment. */
   readonly bytes: number;
+  /** Size in the format of the log. */
+  readonly plainBytes: number;
 }
 
 /**
@@ -30,6 +32,7 @@ export class CandidateBatch {
   count = 0;
   #indexes = new Float64Array(FIRST_CAPACITY);
   #lengths = new Uint32Array(FIRST_CAPACITY);
+  #storedBytes = new Uint32Array(FIRST_CAPACITY);
   #kinds = new Uint8Array(FIRST_CAPACITY);
   #keyEnds = new Uint32Array(FIRST_CAPACITY);
   #keys: Uint8Array = allocate(FIRST_KEY_BYTES);
@@ -49,6 +52,7 @@ export class CandidateBatch {
     this.#keyEnds[at] = end;
     this.#indexes[at] = index;
     this.#lengths[at] = recordBytes(end - start, entry.valueLength);
+    this.#storedBytes[at] = entry.storedBytes;
     this.#kinds[at] = entry.kind;
     this.#shared.hashes[at] = halfSipHash(this.#keys, seed, start, end);
     this.#shared.positions[at] = positionOf(block.slot, entry.recordOffset);
@@ -68,6 +72,7 @@ export class CandidateBatch {
         this.#keyEnds,
         this.#shared.hashes,
         this.#kinds,
+        this.#storedBytes,
         this.#keys,
       );
       const stop = merge.stop();
@@ -90,15 +95,19 @@ export class CandidateBatch {
     this.#shared = answered;
   }
 
-  /** The arrays that the addon needs to read the records. */
-  get columns(): RecordColumns {
-    return {
-      positions: this.#shared.positions,
-      lengths: this.#lengths,
-      indexes: this.#indexes,
-      keys: this.#keys,
-      keyEnds: this.#keyEnds,
-    };
+  /** Lets the addon copy the records at `places`: see `RecordReader.read`. */
+  readWith(reader: RecordReader, places: Uint32Array, from: number, target: Uint8Array): number {
+    return reader.read(
+      this.#shared.positions,
+      this.#lengths,
+      this.#indexes,
+      this.#keys,
+      this.#keyEnds,
+      this.#storedBytes,
+      places,
+      from,
+      target,
+    );
   }
 
   /** Returns the place of the next delete from `from` on; `count` if there is none. */
@@ -152,10 +161,10 @@ export class CandidateBatch {
     return bytes;
   }
 
-  /** Total size of all records. */
+  /** Total size of all records in their files. */
   get bytes(): number {
     let bytes = 0;
-    for (let at = 0; at < this.count; at++) bytes += this.bytesAt(at);
+    for (let at = 0; at < this.count; at++) bytes += this.storedBytesAt(at);
     return bytes;
   }
 
@@ -172,11 +181,16 @@ export class CandidateBatch {
       key: this.keyAt(at),
       index: this.#indexes[at]!,
       offset: offsetOf(this.positionAt(at)),
-      bytes: this.#lengths[at]!,
+      bytes: this.#storedBytes[at]!,
+      plainBytes: this.#lengths[at]!,
     };
   }
 
-  /** Returns the size of the record with header and padding. */
+  storedBytesAt(at: number): number {
+    return this.#storedBytes[at]!;
+  }
+
+  /** Returns the size of the record in the format of the log. */
   bytesAt(at: number): number {
     return this.#lengths[at]!;
   }
@@ -201,6 +215,7 @@ export class CandidateBatch {
     const capacity = this.#indexes.length * 2;
     this.#indexes = copyInto(new Float64Array(capacity), this.#indexes);
     this.#lengths = copyInto(new Uint32Array(capacity), this.#lengths);
+    this.#storedBytes = copyInto(new Uint32Array(capacity), this.#storedBytes);
     this.#kinds = copyInto(new Uint8Array(capacity), this.#kinds);
     this.#keyEnds = copyInto(new Uint32Array(capacity), this.#keyEnds);
     this.#places = new Uint32Array(capacity);

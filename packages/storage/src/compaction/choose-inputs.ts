@@ -1,14 +1,16 @@
-/** A sealed file, with the amount of live data in it. */
+/** A sealed file, with the amount of live data in it. All sizes are in stored bytes. */
 export interface FileStats {
   readonly id: number;
   readonly kind: 'log' | 'sorted';
   readonly run: number;
-  /** Size of the file. */
+  /** Size of the file, without a dictionary. */
   readonly bytes: number;
   /** Estimated size of the records that a rewrite has to keep. */
   readonly keep: number;
-  /** Upper limit for `keep`: it includes deletes that may no longer hide a record. */
+  /** What a rewrite writes at most: it includes deletes that may no longer hide a record. */
   readonly keepAtMost: number;
+  /** `keep` without compression. The work of a rewrite is in proportion to it. */
+  readonly work: number;
   /** Whether the file holds no live record. It can be removed without reading it. */
   readonly isSpent: boolean;
 }
@@ -16,7 +18,7 @@ export interface FileStats {
 export interface ChoiceLimits {
   /** Size of an output file. */
   readonly segmentBytes: number;
-  /** The most bytes that one job may have to write, so that they fit on the disk. */
+  /** The most bytes that one job may have to write, for example so that they fit on the disk. */
   readonly maxKeptBytes: number;
   /** The same limit for a job with a single input. */
   readonly maxKeptOfOne: number;
@@ -25,35 +27,27 @@ export interface ChoiceLimits {
    * random order, so they have to fit into the page cache together.
    */
   readonly maxLogBytes: number;
-  /** How many times larger than the live data the files may become before compaction starts. */
-  readonly spaceRatio: number;
   /** Whether the disk is full. Then only freeing space matters, and any gain is welcome. */
   readonly isUrgent: boolean;
 }
 
+/** The files may become this many times as large as their live records. */
+const SPACE_RATIO = 1.4;
+/** Up to this number of sorted runs, none are merged. An ordered read searches each of them. */
+export const FEW_RUNS = 4;
 /**
- * The maximum number of sorted runs. A scan compares one record of each run in every step, and each
- * sealed log segment is a further source. So if there are more than `MAX_LOG_SEGMENTS` of those,
- * some are merged even if all their records are live.
+ * A run is not merged with smaller ones if it is this many times as large as all of them together.
+ * So a store of n segments has written each byte about log3(n) times, and has at most as many runs.
  */
-export const MAX_RUNS = 16;
-const MAX_LOG_SEGMENTS = 48;
-
-/**
- * The maximum number of sources that a job merges. A source is a log segment or a whole sorted run,
- * whose files are read one after the other. A limit on the number of files would split large runs,
- * create more runs than before, and so rewrite the store forever.
- */
+const MUCH_LARGER = 2;
+/** The most sources that a job merges. A source is a log segment or a whole sorted run. */
 const MAX_SOURCES = 256;
 
-/**
- * A job takes at least this many segments, or `MIN_JOB_PART` of the store, if there is that much to
- * compact. Jobs stay small, because their outputs take space beside their inputs until they end.
- */
+/** A job for space takes this many segments or this part of the store, if there is that much. */
 const MIN_JOB_SEGMENTS = 2;
 const MIN_JOB_PART = 1 / 16;
 
-/** A segment with a larger live share is not worth a rewrite. */
+/** A file with a larger live share is not worth a rewrite for its space. */
 const MAX_KEPT_SHARE = 0.85;
 /**
  * The least share of a file that a rewrite must free on a full disk. It is low, because only few
@@ -65,271 +59,162 @@ const LEAST_FREED_BYTES = 1024;
 const ENOUGH_FREED_BYTES = 64 * 1024;
 
 /**
- * Chooses the files to rewrite now, or none:
+ * The rule of compaction. It chooses the files to rewrite into one sorted run, or none:
  *
- * - files without live records, which cost nothing;
- * - files with the lowest live share, until enough space will be freed;
- * - sorted runs and log segments above their limits.
+ * 1. files without live records, which cost nothing;
+ * 2. log segments;
+ * 3. the files with the lowest live share, if the rest takes too much space;
+ * 4. the smallest runs of similar size, if there are more than a few runs.
  *
- * This is a pure function. Without new writes, repeated calls come to an end: each choice except
- * for the last one frees space, or reduces the number of runs or log segments without increasing
- * the other.
+ * This is a pure function. Without new writes, repeated calls come to an end: each choice takes a
+ * log segment, frees space, or leaves fewer runs.
  */
 export function chooseInputs<File extends FileStats>(
   files: readonly File[],
   limits: ChoiceLimits,
 ): File[] {
   const job = new Job<File>(limits);
-  for (const file of files) if (file.keep === 0) job.take(file);
-  addForSpace(files, limits, job);
-  if (!limits.isUrgent) addForFewerSources(files, job);
-  return job.freesNothing ? job.files.filter(({ isSpent }) => isSpent) : job.files;
+  const byShare = files.toSorted((a, b) => a.keep / a.bytes - b.keep / b.bytes || a.id - b.id);
+  for (const file of files) if (file.keep === 0) job.take([file]);
+  if (!limits.isUrgent) for (const file of byShare) if (file.kind === 'log') job.take([file]);
+  const afterwards = files.map((file) => (job.has(file) ? { ...file, bytes: file.keep } : file));
+  if (limits.isUrgent || takesTooMuchSpace(afterwards, limits)) addForSpace(byShare, limits, job);
+  if (!limits.isUrgent) addSimilarRuns(files, job);
+  return job.gainsNothing ? job.files.filter(({ isSpent }) => isSpent) : job.files;
+}
+
+/** Whether the files take too much space for their live data. */
+export function takesTooMuchSpace(
+  files: readonly FileStats[],
+  { segmentBytes }: Pick<ChoiceLimits, 'segmentBytes'>,
+): boolean {
+  const [bytes, keep] = [sum(files, 'bytes'), sum(files, 'keep')];
+  // A gain of less than half a segment is not worth a new file.
+  return bytes > keep * SPACE_RATIO && bytes - keep >= segmentBytes / 2;
+}
+
+/** Whether compaction is so far behind that a process should not end without doing its share. */
+export function isOverdue(files: readonly FileStats[], limits: ChoiceLimits): boolean {
+  return takesTooMuchSpace(files, limits) || sourcesOf(files).size > 2 * FEW_RUNS;
 }
 
 /** The files chosen so far. */
 class Job<File extends FileStats> {
-  readonly files: File[] = [];
   readonly #chosen = new Set<File>();
-  readonly #sources = new Set<string>();
+  readonly #sources = new Set<number>();
   readonly #limits: ChoiceLimits;
   #kept = 0;
+  #logBytes = 0;
+  #logSegments = 0;
 
   constructor(limits: ChoiceLimits) {
     this.#limits = limits;
   }
 
-  /** Whether the job writes any records. */
-  get writes(): boolean {
-    return this.#kept > 0;
+  get files(): File[] {
+    return [...this.#chosen];
   }
 
-  /** Number of sources that can still be added. */
-  get freeSources(): number {
-    return MAX_SOURCES - this.#sources.size;
-  }
-
-  /** Whether the job would copy a single source without freeing space. */
-  get freesNothing(): boolean {
-    return (
-      this.#sources.size === 1 &&
-      !this.files.some((file) => !file.isSpent && freesSpace(file, this.#limits))
-    );
+  /** Whether the job would copy a single source, and neither sort it nor free space. */
+  get gainsNothing(): boolean {
+    const limits = this.#limits;
+    const gains = (file: File): boolean =>
+      !file.isSpent && (freesSpace([file], limits) || (file.kind === 'log' && !limits.isUrgent));
+    return this.#sources.size === 1 && !this.files.some(gains);
   }
 
   has(file: File): boolean {
     return this.#chosen.has(file);
   }
 
-  /** Whether the live records of `files` would also fit on the disk. */
-  hasSpaceFor(files: readonly File[]): boolean {
-    const { maxKeptBytes, maxKeptOfOne } = this.#limits;
-    const isOne = this.#kept === 0 && files.length === 1;
-    const kept = this.#kept + sum(files, ({ keepAtMost }) => keepAtMost);
-    return kept <= (isOne ? maxKeptOfOne : maxKeptBytes);
-  }
-
-  /** Adds a file if there is space. Returns whether it is part of the job. */
-  take(file: File): boolean {
-    if (this.#chosen.has(file)) return true;
-    if (!this.hasSpaceFor([file])) return false;
-    const source = sourceOf(file);
-    if (!file.isSpent && this.freeSources === 0 && !this.#sources.has(source)) return false;
-    if (!fitsIntoCache(file, this.files, this.#limits.maxLogBytes)) return false;
-    if (!file.isSpent) this.#sources.add(source);
-    this.#chosen.add(file);
-    this.files.push(file);
-    this.#kept += file.keepAtMost;
+  /** Adds all these files of one source, or none. Returns whether they are part of the job. */
+  take(wanted: readonly File[]): boolean {
+    const files = wanted.filter((file) => !this.has(file));
+    const [first] = files;
+    if (first === undefined) return true;
+    const { maxKeptBytes, maxKeptOfOne, maxLogBytes } = this.#limits;
+    const kept = this.#kept + sum(files, 'keepAtMost');
+    if (kept > (this.#kept === 0 && files.length === 1 ? maxKeptOfOne : maxKeptBytes)) return false;
+    const isRead = files.some(({ isSpent }) => !isSpent);
+    const isNew = isRead && !this.#sources.has(sourceOf(first));
+    if (isNew && this.#sources.size === MAX_SOURCES) return false;
+    if (first.kind === 'log' && first.keep > 0) {
+      const fits = this.#logBytes + first.bytes <= maxLogBytes;
+      if (!fits && this.#logSegments >= MIN_JOB_SEGMENTS) return false;
+      this.#logBytes += first.bytes;
+      this.#logSegments++;
+    }
+    if (isNew) this.#sources.add(sourceOf(first));
+    for (const file of files) this.#chosen.add(file);
+    this.#kept = kept;
     return true;
   }
 }
 
-/** Whether a job with the inputs `others` can also take `file`: see `ChoiceLimits.maxLogBytes`. */
-function fitsIntoCache(file: FileStats, others: readonly FileStats[], maxBytes: number): boolean {
-  if (!isReadAtRandom(file)) return true;
-  const segments = [file, ...others.filter(isReadAtRandom)];
-  return segments.length <= MIN_JOB_SEGMENTS || sum(segments, ({ bytes }) => bytes) <= maxBytes;
+/** Adds the files with the lowest live share, each with its whole run if that is worth it. */
+function addForSpace<File extends FileStats>(
+  byShare: readonly File[],
+  limits: ChoiceLimits,
+  job: Job<File>,
+): void {
+  const sources = sourcesOf(byShare);
+  let wanted = Math.max(
+    MIN_JOB_SEGMENTS * limits.segmentBytes,
+    sum(byShare, 'bytes') * MIN_JOB_PART,
+  );
+  for (const file of byShare) {
+    if (wanted <= 0) return;
+    if (!freesSpace([file], limits)) continue;
+    // Rewriting a part of a run adds a run, which later merges would rewrite several times.
+    const run = sources.get(sourceOf(file))!;
+    if (!limits.isUrgent && freesSpace(run, limits) && job.take(run)) wanted -= sum(run, 'bytes');
+    else if (job.take([file])) wanted -= file.bytes;
+  }
 }
 
-function isReadAtRandom({ kind, keep }: FileStats): boolean {
-  return kind === 'log' && keep > 0;
+/** Adds the smallest runs that are of similar size. The output of the job counts as one of them. */
+function addSimilarRuns<File extends FileStats>(files: readonly File[], job: Job<File>): void {
+  const rest = files.filter((file) => file.kind === 'sorted' && !job.has(file));
+  const runs = Array.from(sourcesOf(rest).values(), (run) => ({ run, work: sum(run, 'work') }));
+  const own = sum(job.files, 'work');
+  if (runs.length + Math.sign(own) <= FEW_RUNS) return;
+  let group: File[][] = [];
+  let together = own;
+  for (const { run, work } of runs.sort((a, b) => a.work - b.work)) {
+    if (work > together * MUCH_LARGER) {
+      if (own > 0 || group.length > 1) break;
+      [group, together] = [[], 0];
+    }
+    group.push(run);
+    together += work;
+  }
+  if (own > 0 || group.length > 1) for (const run of group) if (!job.take(run)) return;
 }
 
-function sourceOf({ kind, run, id }: FileStats): string {
-  return kind === 'sorted' ? `run ${run}` : `segment ${id}`;
-}
-
-function freesSpace({ bytes, keep }: FileStats, { isUrgent }: ChoiceLimits): boolean {
+function freesSpace(files: readonly FileStats[], { isUrgent }: ChoiceLimits): boolean {
+  const [bytes, keep] = [sum(files, 'bytes'), sum(files, 'keep')];
   if (!isUrgent) return keep <= bytes * MAX_KEPT_SHARE;
   const part = Math.min(bytes * LEAST_FREED_PART, ENOUGH_FREED_BYTES);
   return bytes - keep >= Math.max(part, LEAST_FREED_BYTES);
 }
 
-/** Whether the files take too much space for their live data. */
-export function takesTooMuchSpace(
-  files: readonly FileStats[],
-  { segmentBytes, spaceRatio }: Pick<ChoiceLimits, 'segmentBytes' | 'spaceRatio'>,
-): boolean {
-  const bytes = sum(files, (file) => file.bytes);
-  const keep = sum(files, (file) => file.keep);
-  // A gain of less than half a segment is not worth a new file.
-  return bytes > keep * spaceRatio && bytes - keep >= segmentBytes / 2;
+/** Returns the number of a sorted run, or the negated id of a log segment. */
+function sourceOf({ kind, run, id }: FileStats): number {
+  return kind === 'sorted' ? run : -id;
 }
 
-/** Adds the files with the lowest live share until enough space will be freed. */
-function addForSpace<File extends FileStats>(
-  files: readonly File[],
-  limits: ChoiceLimits,
-  job: Job<File>,
-): void {
-  if (!limits.isUrgent && !takesTooMuchSpace(files, limits)) return;
-  const bytes = sum(files, (file) => file.bytes);
-  const wanted = Math.max(MIN_JOB_SEGMENTS * limits.segmentBytes, bytes * MIN_JOB_PART);
-  let takenBytes = 0;
-  for (const file of files.filter((file) => freesSpace(file, limits)).sort(byShare)) {
-    if (takenBytes >= wanted) break;
-    if (job.take(file)) takenBytes += file.bytes;
-  }
-}
-
-function byShare(a: FileStats, b: FileStats): number {
-  return a.keep / a.bytes - b.keep / b.bytes || a.id - b.id;
-}
-
-/** Adds log segments above their limit, and whole runs above theirs, the smallest first. */
-function addForFewerSources<File extends FileStats>(files: readonly File[], job: Job<File>): void {
-  const rest = files.filter((file) => !job.has(file));
-  const runs = sourcesOf(rest.filter(({ kind }) => kind === 'sorted'));
-  const segments = rest.filter(({ kind }) => kind === 'log');
-  if (segments.length > MAX_LOG_SEGMENTS) {
-    // Leave room for runs, because the outputs for these segments are one more run.
-    const count = Math.min(segments.length - MAX_LOG_SEGMENTS / 2, job.freeSources - 2 * MAX_RUNS);
-    for (const segment of segments.sort(byShare).slice(0, Math.max(0, count))) job.take(segment);
-  }
-  const excess = runs.length + (job.writes ? 1 : 0) - MAX_RUNS;
-  if (excess <= 0) return;
-  // Merge a few more than necessary, so that the next jobs need not do it again.
-  for (const run of runs.slice(0, Math.min(excess + MAX_RUNS / 4, job.freeSources))) {
-    // Take only whole runs. Rewriting a part of a run would add a run instead of removing one.
-    if (job.hasSpaceFor(run.files)) for (const file of run.files) job.take(file);
-  }
-}
-
-/** A log segment, or the files of a sorted run. A scan reads each source. */
-export interface Source<File> {
-  readonly files: File[];
-  bytes: number;
-}
-
-/** Returns the sources, the smallest first. */
-export function sourcesOf<File extends FileStats>(files: readonly File[]): Source<File>[] {
-  const sources = new Map<string, Source<File>>();
+/** Groups the files by their sources. */
+export function sourcesOf<File extends FileStats>(files: readonly File[]): Map<number, File[]> {
+  const sources = new Map<number, File[]>();
   for (const file of files) {
-    const name = sourceOf(file);
-    const source = sources.get(name) ?? ({ files: [], bytes: 0 } as Source<File>);
-    sources.set(name, source);
-    source.files.push(file);
-    source.bytes += file.bytes;
+    if (!sources.get(sourceOf(file))?.push(file)) sources.set(sourceOf(file), [file]);
   }
-  return [...sources.values()].sort((a, b) => a.bytes - b.bytes);
+  return sources;
 }
 
-function sum(files: readonly FileStats[], of: (file: FileStats) => number): number {
-  return files.reduce((total, file) => total + of(file), 0);
-}
-
-/**
- * Each ordered read from a source pays for rewriting this many bytes. Such a read takes tens of
- * microseconds if its keys are not in memory. With more sources, the values of neighbouring keys
- * are also further apart: with ten million keys written in random order, a full scan takes four to
- * eight times as long as after a merge.
- */
-const REWRITTEN_PER_SCAN = 16 * 1024;
-
-/** Up to this number of sources, a merge would not pay off. */
-const FEW_SOURCES = 4;
-
-/**
- * A source is not merged with smaller ones if it is this many times larger than all of them
- * together. Otherwise it would be rewritten for every few new segments. So each byte is written
- * about log3(n) times while a store grows to n segments, and about as many sources remain.
- */
-const MUCH_LARGER = 2;
-
-/**
- * The most bytes that one job writes. It is limited, because no space is freed until the job ends.
- */
-const MAX_JOB_BYTES: number = 4 * 1024 * 1024 * 1024;
-
-/** The fixed cost of a job, expressed in rewritten bytes: it creates, flushes and deletes files. */
-const JOB_BYTES = 1024 * 1024;
-
-/** How many times larger than the live data the files may be during a job. */
-const MAX_SPACE = 1.6;
-
-/** Counts the ordered reads from each file. Every such read accesses all files. */
-export class ScanCounter {
-  #reads = 0;
-  /** The costs of all reads together. */
-  #count = 0;
-  /** For each file, the count when it was first seen. */
-  readonly #before = new WeakMap<object, number>();
-
-  /** Counts one read and returns their number. */
-  count(cost: number = 1): number {
-    this.#count += cost;
-    return ++this.#reads;
-  }
-
-  countOf(file: object): number {
-    const before = this.#before.get(file) ?? this.#count;
-    this.#before.set(file, before);
-    return this.#count - before;
-  }
-}
-
-export interface MergeLimits extends Pick<ChoiceLimits, 'maxKeptBytes' | 'maxLogBytes'> {
-  /** Size of replaced files that readers still hold. */
-  readonly pinnedBytes: number;
-}
-
-/**
- * Chooses sources to merge into one, so that ordered reads become faster. It waits until enough
- * reads have paid for the rewrite, so a store without ordered reads stays as it is. It takes as
- * many small sources of similar size as there is space for, since a smaller merge would soon be
- * repeated. LevelDB also compacts files after a number of seeks.
- *
- * This is a pure function. Repeated calls come to an end: each merge leaves fewer sources, and the
- * new one has no reads yet.
- */
-export function chooseForReads<File extends FileStats>(
-  files: readonly File[],
-  scansOf: (file: File) => number,
-  { maxKeptBytes, maxLogBytes, pinnedBytes }: MergeLimits,
-): File[] {
-  const sources = sourcesOf(files).slice(0, MAX_SOURCES);
-  if (sources.length <= FEW_SOURCES) return [];
-  const most = Math.min(maxKeptBytes, spare(files) - pinnedBytes, MAX_JOB_BYTES);
-  let group: File[] = [];
-  let [bytes, kept, paid] = [0, 0, 0];
-  const isPaid = (): boolean => paid >= bytes + JOB_BYTES;
-  for (const source of sources) {
-    if (source.bytes > bytes * MUCH_LARGER) {
-      if (isPaid()) break;
-      [group, bytes, kept, paid] = [[], 0, 0, 0];
-    }
-    if (!fitsIntoCache(source.files[0]!, group, maxLogBytes)) continue;
-    for (const { keepAtMost } of source.files) kept += keepAtMost;
-    if (kept > most) break;
-    // After the merge, reads still access one source, so the reads of the first one do not count as
-    // a saving.
-    if (group.length > 0) paid += scansOf(source.files[0]!) * REWRITTEN_PER_SCAN;
-    group.push(...source.files);
-    bytes += source.bytes;
-  }
-  return isPaid() ? group : [];
-}
-
-/** Returns how many bytes a job may write before the store exceeds `MAX_SPACE`. */
-function spare(files: readonly FileStats[]): number {
-  return files.reduce((bytes, file) => bytes + file.keep * MAX_SPACE - file.bytes, 0);
+export function sum(
+  files: readonly FileStats[],
+  field: 'bytes' | 'keep' | 'keepAtMost' | 'work',
+): number {
+  return files.reduce((total, file) => total + file[field], 0);
 }

@@ -1,5 +1,6 @@
 import { type Clock, isDleError } from '@dle/common';
 import { RateLimit, sleep } from '@dle/common/internal';
+import type { KeyFileHeader } from '../key-files/key-file-format.js';
 import { DONE } from '../key-files/key-merge.js';
 import { positionOf } from '../key-index/position.js';
 import { fairPause } from '../shared/fair-pause.js';
@@ -43,7 +44,6 @@ interface AskedBatch {
 
 /** An output file in progress, with the old positions of its records. */
 interface Output {
-  readonly slot: number;
   readonly writer: SortedWriter;
   readonly moves: MoveList;
 }
@@ -151,9 +151,7 @@ export class CompactionJob {
   async #rewriteOldest(): Promise<void> {
     const { batch, live: answer } = this.#asked.shift()!;
     batch.takeBack(await answer);
-    for (let at = batch.nextDelete(0); at < batch.count; at = batch.nextDelete(at + 1)) {
-      if (await this.#mustStay(batch, at)) batch.setLive(at);
-    }
+    await this.#keepNeededDeletes(batch);
     await this.#rewriteAll(batch, batch.livePlaces());
     this.#bytesExamined += batch.bytes;
     this.#host.progress(this.#bytesExamined);
@@ -173,10 +171,14 @@ export class CompactionJob {
     }
   }
 
-  /** Whether the delete at `at` still hides a record in another file. */
-  #mustStay(batch: CandidateBatch, at: number): boolean | Promise<boolean> {
-    if (this.#order.keepTombstones) return true;
-    return this.#older.holds(batch.keyAt(at), batch.indexAt(at));
+  /** Marks the deletes that still hide a record in another file as live. */
+  async #keepNeededDeletes(batch: CandidateBatch): Promise<void> {
+    const { keepTombstones } = this.#order;
+    for (let at = batch.nextDelete(0); at < batch.count; at = batch.nextDelete(at + 1)) {
+      let stays = keepTombstones || this.#older.holds(batch.keyAt(at), batch.indexAt(at));
+      if (typeof stays !== 'boolean') stays = await stays;
+      if (stays) batch.setLive(at);
+    }
   }
 
   /** Writes the records at `places` of the batch, as many at a time as can be read together. */
@@ -218,23 +220,28 @@ export class CompactionJob {
 
   /** Writes `records`, the encoded records at `places` of the batch. */
   #rewrite(
-    { writer, moves, slot }: Output,
+    { writer, moves }: Output,
     batch: CandidateBatch,
     places: Uint32Array,
     records: Uint8Array,
   ): void {
-    const offset = writer.add(records);
-    moves.add(batch, places, positionOf(slot, offset));
+    moves.add(batch, places);
+    writer.add(records);
     this.#kept += places.length;
-    this.#bytesWritten += records.length;
   }
 
   async #beginOutput(): Promise<Output> {
-    const { directory, storeId, run } = this.#order;
+    const { directory, storeId, run, compresses, segmentBytes } = this.#order;
     const { id, slot } = await this.#host.begin();
     const { firstIndex } = this.#inputs;
-    const writer = new SortedWriter(this.#vfs, { directory, storeId, id, run, firstIndex });
-    return { slot, writer, moves: new MoveList((moves) => this.#host.copied(slot, moves)) };
+    const moves = new MoveList((piece) => this.#host.copied(slot, piece));
+    const onWritten = (records: Uint8Array, offset: number): void => {
+      moves.place(records, positionOf(slot, offset));
+      this.#bytesWritten += records.length;
+    };
+    const file = { directory, storeId, id, run, firstIndex };
+    const writer = new SortedWriter(this.#vfs, { ...file, compresses, segmentBytes, onWritten });
+    return { writer, moves };
   }
 
   /**
@@ -252,11 +259,16 @@ export class CompactionJob {
   }
 
   async #finish({ writer, moves }: Output): Promise<void> {
-    moves.flush();
-    const header = await writer.finish().catch(async (thrown: unknown) => {
+    let header: KeyFileHeader;
+    try {
+      writer.drain();
+      moves.flush();
+      header = await writer.finish();
+    } catch (thrown) {
       await writer.discard();
       throw thrown;
-    });
+    }
+    this.#bytesWritten += header.compressed?.dictionaryBytes ?? 0;
     const { tombstoneBytes } = moves;
     await this.#host.finished({ id: header.segment, header, tombstoneBytes });
   }

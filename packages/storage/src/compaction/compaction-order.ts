@@ -11,6 +11,9 @@ export interface CompactionInput {
   readonly firstIndex: number;
 }
 
+/** A sealed file that a job does not rewrite. The run of a log segment is 0. */
+export type OtherFile = Pick<CompactionInput, 'id' | 'run' | 'firstIndex'>;
+
 /** The description of one job. It is plain data, because it is sent to another thread. */
 export interface CompactionOrder {
   readonly directory: string;
@@ -21,13 +24,14 @@ export interface CompactionOrder {
    * Other files that may hold older records of deleted keys. While one of them contains the key,
    * the delete must stay.
    */
-  readonly others: readonly { readonly id: number; readonly firstIndex: number }[];
+  readonly others: readonly OtherFile[];
   /** Whether all deletes must stay, because the keys of some files are unknown. */
   readonly keepTombstones: boolean;
   /** Number of the sorted run that the outputs form. */
   readonly run: number;
   /** Size of an output, unless a single record is larger. */
   readonly segmentBytes: number;
+  readonly compresses: boolean;
   /** Hash seed of the key index. */
   readonly seed: HashSeed;
   /** Limit for reads and writes together; 0 for no limit. */
@@ -50,8 +54,9 @@ export interface Moves {
   readonly hashes: Uint32Array;
   readonly from: Float64Array;
   readonly to: Float64Array;
-  /** Size of each record in bytes. */
-  readonly lengths: Uint32Array;
+  /** Size of each record at its old position, and at its new one. */
+  readonly oldBytes: Uint32Array;
+  readonly newBytes: Uint32Array;
 }
 
 /**

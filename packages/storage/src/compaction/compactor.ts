@@ -1,16 +1,17 @@
 import { type Clock, DleError, isDleError, untilAborted } from '@dle/common';
 import { quickNow } from '@dle/common/internal';
-import { FILE_OVERHEAD_BYTES } from '../files/disk-reserve.js';
+import { type DiskReserve, FILE_OVERHEAD_BYTES } from '../files/disk-reserve.js';
 import type { FileRemover } from '../files/file-remover.js';
 import { LongReads } from '../files/long-reads.js';
+import type { Log } from '../log/log.js';
 import { JOB_CACHE_BYTES } from '../shared/limits.js';
 import type { CompactionCounters } from '../shared/types.js';
 import type { Background, RunningCompaction } from './background.js';
 import {
   type ChoiceLimits,
-  chooseForReads,
   chooseInputs,
-  ScanCounter,
+  isOverdue,
+  sum,
   takesTooMuchSpace,
 } from './choose-inputs.js';
 import { isInputDamage } from './compaction-job.js';
@@ -21,7 +22,6 @@ import {
   type SealedFileStats,
 } from './file-statistics.js';
 import { FullDisk, RETRY_FULL_MS } from './full-disk.js';
-import { JobSpeed } from './job-speed.js';
 
 /**
  * The longest delay in milliseconds between a change of the store and the check whether to compact.
@@ -29,8 +29,13 @@ import { JobSpeed } from './job-speed.js';
  */
 const CHECK_MS = 250;
 const CHECK_MS_PER_FILE = 0.1;
-/** Number of ordered reads after which to check whether files should be merged for them. */
-const SCANS_PER_CHECK = 64;
+/** Default limit for the reads and writes of a job that is not needed for space. */
+const BYTES_PER_SECOND = 128 * 1024 * 1024;
+/**
+ * The live data that a process rewrites at most for each segment that it has filled: while its
+ * writes wait, and when it closes the store. In segments.
+ */
+const SHARE = { ofWrites: 2, ofClose: 8 };
 /** Delay after a failed job. */
 const RETRY_MS = 5_000;
 /**
@@ -55,6 +60,8 @@ export interface CompactOptions {
 
 export interface CompactorComponents extends FileStatisticsComponents {
   readonly clock: Clock;
+  readonly log: Log;
+  readonly reserve: DiskReserve;
   readonly background: Background;
   readonly fileRemover: FileRemover;
   /** See `IndexFile.remove`. Each job outdates that file, and may need its space. */
@@ -70,7 +77,8 @@ export interface CompactorOptions {
   /** Returns the current size of new segments. */
   readonly segmentBytes: () => number;
   readonly automatic: boolean;
-  /** The rate limit of jobs. If it is undefined, `JobSpeed` chooses one. */
+  readonly compresses: () => boolean;
+  /** The rate limit of jobs, if the user has set one. */
   readonly bytesPerSecond: number | undefined;
 }
 
@@ -79,10 +87,19 @@ interface RequestedJob {
   atEnd?: () => Promise<void>;
 }
 
+interface JobOptions extends CompactOptions {
+  readonly compresses: boolean;
+  /** 0 for no limit. */
+  readonly bytesPerSecond: number;
+  /** Whether writes or `close` wait for the end of the job. */
+  readonly isShare?: boolean;
+}
+
 /**
- * Frees the space of overwritten and deleted records, one job at a time:
+ * Sorts the log, frees the space of overwritten and deleted records, and keeps the number of sorted
+ * runs low, one job at a time:
  *
- * 1. Choose sealed files with few live records.
+ * 1. Choose sealed files: see `chooseInputs`.
  * 2. Copy their live records into new sorted segments, in the background thread.
  * 3. Write a manifest with the new files, and delete the old ones.
  */
@@ -93,17 +110,18 @@ export class Compactor {
   readonly #components: CompactorComponents;
   readonly #options: CompactorOptions;
   readonly #statistics: FileStatistics;
-  readonly #speed: JobSpeed;
   #job: Promise<unknown> | undefined;
   #running: RunningCompaction | undefined;
   /** Stops the latest job that the store has started by itself. */
   #automatic: AbortController | undefined;
+  /** Whether that job is not needed for space, and so gives way to one that is. */
+  #givesWay = false;
+  #sealedSegments = 0;
   #requested: RequestedJob | undefined;
   #cancelTimer: (() => void) | undefined;
   /** Time of the next check. */
   #due = Number.POSITIVE_INFINITY;
   #notBefore = 0;
-  #scans = new ScanCounter();
   #closed = false;
 
   constructor(components: CompactorComponents, options: CompactorOptions) {
@@ -111,10 +129,6 @@ export class Compactor {
     this.#options = options;
     this.#statistics = new FileStatistics(components);
     this.counters = components.manifestWriter.counters;
-    const { clock, log } = components;
-    const { counters } = this;
-    const statistics = this.#statistics;
-    this.#speed = new JobSpeed({ clock, log, statistics, counters }, options.bytesPerSecond);
     this.longReads = new LongReads(components.catalog);
     this.diskSpace = new FullDisk(components, options.segmentBytes, {
       schedule: (withinMs) => this.#watch(withinMs),
@@ -123,8 +137,7 @@ export class Compactor {
         await components.fileRemover.idle();
         return true;
       },
-      canFreeSpace: () =>
-        options.automatic && this.#chooseUrgent(this.#statistics.collect()).length > 0,
+      canFreeSpace: () => options.automatic && this.#chooseUrgent().length > 0,
       canRewrite: (keptBytes, takenBytes) =>
         options.automatic &&
         keptBytes <=
@@ -140,6 +153,7 @@ export class Compactor {
       this.#statistics.trust(id);
       this.touch();
     });
+    components.log.onSealed(() => this.#sealedSegments++);
     components.log.onFlushed(() => this.touch());
     this.touch();
   }
@@ -154,11 +168,6 @@ export class Compactor {
     const { files } = this.#components.catalog;
     const delayMs = withinMs + files.length * CHECK_MS_PER_FILE;
     if (this.#options.automatic || this.diskSpace.isFull) this.#watch(delayMs);
-  }
-
-  /** Counts an ordered read that has accessed all files. A cheap one has a `cost` below 1. */
-  countScan(cost: number): void {
-    if (this.#scans.count(cost) % SCANS_PER_CHECK === 0) this.touch();
   }
 
   /** Schedules a check in `delayMs` milliseconds, unless one is due earlier. */
@@ -212,7 +221,8 @@ export class Compactor {
       await background.pause();
       await log.whenFlushed(log.rolledAt);
       await keyFiles.idle();
-      this.#checkNow();
+      if (this.#givesWay) this.#automatic?.abort();
+      this.#checkNow(true);
       if (this.#job === undefined) return false;
       await background.hold(this.#job);
       await fileRemover.idle();
@@ -248,6 +258,7 @@ export class Compactor {
   async close(): Promise<void> {
     this.#closed = true;
     this.#cancelTimer?.();
+    this.#automatic?.abort();
     this.#running?.stop();
     const { background } = this.#components;
     const closing = this.diskSpace.close();
@@ -256,24 +267,32 @@ export class Compactor {
   }
 
   /**
-   * Deletes the files without live records. Call it after `close`: a script that clears the store
-   * and ends would otherwise never free any space. A failure leaves the files to the next start.
+   * Call it after `close`. Deletes the files without live records, and rewrites a share of the
+   * others if they are overdue. A store that only short processes use would otherwise never be
+   * compacted. A failure leaves the files to the next start.
    */
-  async removeSpent(): Promise<void> {
-    const { log, keyFiles, manifestWriter } = this.#components;
-    if (!this.#options.automatic || log.failure !== undefined) return;
+  async doShare(): Promise<void> {
+    const { log, keyFiles, background } = this.#components;
+    const { automatic, segmentBytes } = this.#options;
+    if (!automatic || log.failure !== undefined) return;
     try {
-      // Only sealed segments with a key file can be deleted.
+      // Only sealed segments with a key file can be rewritten.
       await log.whenFlushed(log.rolledAt);
       await keyFiles.idle();
-      const spent = this.#statistics.collect().filter(({ isSpent }) => isSpent);
-      if (spent.length === 0) return;
-      this.#components.removeIndexFile();
-      await manifestWriter.prepare();
-      await this.#remove(spent);
+      const compresses = this.#options.compresses();
+      const options = { compresses, bytesPerSecond: 0, isShare: true };
+      let files = this.#statistics.collect(compresses);
+      const isDue = !this.diskSpace.isFull && isOverdue(files, this.#limits(0, false));
+      let left = isDue ? this.#sealedSegments * SHARE.ofClose * segmentBytes() : 0;
+      for (; ; files = this.#statistics.collect(compresses)) {
+        const spent = files.filter(({ isSpent }) => isSpent);
+        const chosen = left > 0 ? this.#chooseShare(files, left) : spent;
+        if (chosen.length === 0) return;
+        left -= Math.max(sum(chosen, 'keepAtMost'), segmentBytes());
+        await background.hold(this.#run(chosen, options));
+      }
     } catch (thrown) {
       if (!isDleError(thrown)) throw thrown;
-      this.counters.failed++;
     }
   }
 
@@ -294,8 +313,10 @@ export class Compactor {
     return job;
   }
 
-  #checkNow(): void {
-    const { clock, log } = this.#components;
+  /** Starts the job that is due. With `isShare`, that is a short one, and only for space. */
+  #checkNow(isShare: boolean = false): void {
+    const { clock, log, reserve } = this.#components;
+    if (this.#givesWay && this.diskSpace.isFull) this.#automatic?.abort();
     if (this.#job !== undefined || this.#closed || log.failure !== undefined) return;
     if (clock.now() < this.#notBefore) {
       this.touch();
@@ -314,58 +335,41 @@ export class Compactor {
     // Try to create the reserve, because the floor may have risen since the last key file was
     // written.
     this.diskSpace.createReserve();
-    const files = this.#statistics.collect();
-    const { freeBytes } = this.#components.reserve;
-    const limits = this.#limits(freeBytes, false);
-    if (this.#choose(files, Number.MAX_SAFE_INTEGER, false).length === 0) {
-      this.#mergeForReads(files, limits);
-      return;
-    }
-    const chosen = this.#choose(files, freeBytes, false);
+    const compresses = this.#options.compresses();
+    const files = this.#statistics.collect(compresses);
+    const limits = this.#limits(reserve.freeBytes, false);
+    const needsSpace = takesTooMuchSpace(files, limits);
+    const share = SHARE.ofWrites * limits.segmentBytes;
+    const chosen = isShare ? this.#chooseShare(files, share) : chooseInputs(files, limits);
     if (chosen.length === 0) {
-      // There may be enough space in the reserve for a small job. Use it only to free space, not to
-      // reduce the number of runs.
-      if (takesTooMuchSpace(files, limits) && this.#chooseUrgent(files).length > 0)
-        this.diskSpace.startFreeing();
+      // There may be enough space in the reserve for a small job.
+      if (needsSpace && this.#chooseUrgent().length > 0) this.diskSpace.startFreeing();
       return;
     }
-    this.#start(chosen, files);
-  }
-
-  /** Merges files that are often read in order, if there are many of them. */
-  #mergeForReads(files: readonly SealedFileStats[], limits: ChoiceLimits): void {
-    const { pinnedBytes } = this.#components.catalog;
-    const scansOf = ({ file }: SealedFileStats): number => this.#scans.countOf(file);
-    const chosen = chooseForReads(files, scansOf, { ...limits, pinnedBytes });
-    if (chosen.length > 0) this.#start(chosen, files);
-  }
-
-  /** Starts a job for the chosen ones among all `files`. */
-  #start(chosen: readonly SealedFileStats[], files: readonly SealedFileStats[]): void {
-    const speed = this.#speed.among(files);
+    if (isShare && !needsSpace) return;
     this.#automatic = new AbortController();
+    this.#givesWay = !needsSpace;
     const { signal } = this.#automatic;
-    void this.#begin(() => this.#run(chosen, speed, { signal })).then(
+    const options = { signal, compresses, bytesPerSecond: this.#speed(needsSpace), isShare };
+    void this.#begin(() => this.#run(chosen, options)).then(
       // More files may need compaction by now.
       () => this.#watch(0),
       (thrown: unknown) => {
         if (isDleError(thrown, 'DLE_DISK_FULL')) this.diskSpace.startFreeing();
-        else this.#notBefore = this.#components.clock.now() + RETRY_MS;
-        // Forget the counted reads, so that a failed merge is not repeated before new reads pay for
-        // it.
-        this.#scans = new ScanCounter();
+        else this.#notBefore = clock.now() + RETRY_MS;
         this.touch();
       },
     );
   }
 
-  /** Chooses the files to rewrite with `freeBytes` bytes of free disk space. */
-  #choose(
-    files: readonly SealedFileStats[],
-    freeBytes: number,
-    isUrgent: boolean,
-  ): SealedFileStats[] {
-    return chooseInputs(files, this.#limits(freeBytes, isUrgent));
+  #speed(needsSpace: boolean): number {
+    return this.#options.bytesPerSecond ?? (needsSpace ? 0 : BYTES_PER_SECOND);
+  }
+
+  /** Chooses a job that writes at most `bytes`, or a single file. */
+  #chooseShare(files: readonly SealedFileStats[], bytes: number): SealedFileStats[] {
+    const limits = this.#limits(this.#components.reserve.freeBytes, false);
+    return chooseInputs(files, { ...limits, maxKeptBytes: Math.min(limits.maxKeptBytes, bytes) });
   }
 
   #limits(freeBytes: number, isUrgent: boolean): ChoiceLimits {
@@ -375,23 +379,25 @@ export class Compactor {
       segmentBytes,
       maxKeptBytes: forRecords * KEPT_PART_OF_MANY,
       maxKeptOfOne: forRecords * KEPT_PART_OF_ONE,
-      spaceRatio: this.#statistics.spaceRatio(),
       maxLogBytes: JOB_CACHE_BYTES,
       isUrgent,
     };
   }
 
   /** Chooses the files that free the most space on a full disk. */
-  #chooseUrgent(files: readonly SealedFileStats[]): SealedFileStats[] {
-    return this.#choose(files, this.#components.reserve.spaceForCompaction, true);
+  #chooseUrgent(): SealedFileStats[] {
+    const limits = this.#limits(this.#components.reserve.spaceForCompaction, true);
+    return chooseInputs(this.#statistics.collect(true), limits);
   }
 
   /** Runs a job in the space of the reserve. Returns whether it has freed any space. */
   async #freeSpace(): Promise<boolean> {
-    const files = this.#statistics.collect();
+    const chosen = this.#chooseUrgent();
+    // Without compression, the records of a compressed file could take more space than before.
+    const compresses = this.#options.compresses() || chosen.some(isCompressed);
     const freed = (): number => this.counters.bytesFreed - this.counters.bytesWritten;
     const before = freed();
-    await this.#run(this.#chooseUrgent(files), this.#speed.among(files)).catch(
+    await this.#run(chosen, { compresses, bytesPerSecond: this.#speed(true) }).catch(
       (thrown: unknown) => {
         if (!isDleError(thrown, 'DLE_DISK_FULL')) throw thrown;
       },
@@ -417,8 +423,11 @@ export class Compactor {
       // Repeat until a job completes. The loss of the background thread stops one before its end.
       for (let isDone = false; !isDone; ) {
         if (this.#closed) throw closedError();
-        const files = this.#statistics.collect();
-        isDone = isTidy(files) || (await this.#run(files, this.#speed.among(files), options));
+        const compresses = this.#options.compresses();
+        const files = this.#statistics.collect(compresses);
+        const bytesPerSecond = this.#speed(takesTooMuchSpace(files, this.#limits(0, false)));
+        const job = { ...options, compresses, bytesPerSecond };
+        isDone = isTidy(files, compresses) || (await this.#run(files, job));
         signal?.throwIfAborted();
       }
     } finally {
@@ -430,13 +439,9 @@ export class Compactor {
   }
 
   /** Runs one job. Returns whether it is complete. */
-  async #run(
-    inputs: readonly SealedFileStats[],
-    bytesPerSecond: number,
-    options: CompactOptions = {},
-  ): Promise<boolean> {
+  async #run(inputs: readonly SealedFileStats[], options: JobOptions): Promise<boolean> {
     const { manifestWriter, relocation, background } = this.#components;
-    if (this.#closed) throw closedError();
+    if (this.#closed && !options.isShare) throw closedError();
     this.#components.removeIndexFile();
     try {
       // Files without live records are removed without reading them.
@@ -447,13 +452,14 @@ export class Compactor {
         await this.#remove(spent);
         return true;
       }
-      const order = this.#orderFor(rewritten, inputs, bytesPerSecond);
+      const order = this.#orderFor(rewritten, inputs, options);
       const total = rewritten.reduce((sum, { recordBytes }) => sum + recordBytes, 0);
       const failures: unknown[] = [];
       let running: RunningCompaction | undefined;
       let examined = 0;
       const host = relocation.host(order.run, (doneBytes) => {
-        this.#components.onExamined(doneBytes - examined);
+        // A short process would end as soon as its writes go on, and the job with it.
+        if (!options.isShare) this.#components.onExamined(doneBytes - examined);
         examined = doneBytes;
         try {
           options.onProgress?.({ doneBytes, totalBytes: Math.max(total, doneBytes) });
@@ -466,7 +472,7 @@ export class Compactor {
       const outcome = await this.#components.catalog.whileCopying(rewritten, () => {
         running = background.compact(order, host);
         this.#running = running;
-        return this.#outcomeOf(running, options.signal);
+        return this.#outcomeOf(running, options);
       });
       this.counters.bytesRead += outcome.bytesRead;
       this.counters.bytesWritten += outcome.bytesWritten;
@@ -486,16 +492,17 @@ export class Compactor {
       throw thrown;
     } finally {
       relocation.releaseUnused();
+      if (options.isShare) this.#components.onExamined(sum(inputs, 'bytes'));
     }
   }
 
   /** Waits for the running job. `signal` stops it. */
   async #outcomeOf(
     running: RunningCompaction,
-    signal: AbortSignal | undefined,
+    { signal, isShare }: JobOptions,
   ): Promise<CompactionOutcome> {
     const stop = (): void => running.stop();
-    if (signal?.aborted === true || this.#closed) stop();
+    if (signal?.aborted === true || (this.#closed && !isShare)) stop();
     signal?.addEventListener('abort', stop);
     try {
       return await running.done;
@@ -508,7 +515,7 @@ export class Compactor {
   #orderFor(
     rewritten: readonly SealedFileStats[],
     inputs: readonly SealedFileStats[],
-    bytesPerSecond: number,
+    { compresses, bytesPerSecond }: JobOptions,
   ): CompactionOrder {
     const { catalog, relocation, manifestWriter } = this.#components;
     const leaving = new Set(inputs.map(({ id }) => id));
@@ -517,7 +524,7 @@ export class Compactor {
     const hasDeletes = rewritten.some(({ file }) => file.header.tombstones > 0);
     const others = catalog.files
       .filter(({ id }) => hasDeletes && !leaving.has(id) && !this.#statistics.isDamaged(id))
-      .map(({ id, header }) => ({ id, firstIndex: header.firstIndex }));
+      .map(({ id, run, header }) => ({ id, run, firstIndex: header.firstIndex }));
     const run = manifestWriter.nextRun;
     return {
       directory: this.#options.directory,
@@ -527,6 +534,7 @@ export class Compactor {
       keepTombstones: this.#statistics.hasUnknownKeys(),
       run,
       segmentBytes: this.#options.segmentBytes(),
+      compresses,
       seed: relocation.seed,
       bytesPerSecond,
     };
@@ -541,12 +549,17 @@ export class Compactor {
   }
 }
 
-/** Whether the files are a single sorted run without dead records. */
-function isTidy(files: readonly SealedFileStats[]): boolean {
-  return files.every(
-    ({ kind, run, keep, recordBytes }) =>
-      kind === 'sorted' && run === files[0]!.run && keep === recordBytes,
-  );
+/** Whether the files are a single sorted run without dead records, in the wanted format. */
+function isTidy(files: readonly SealedFileStats[], compresses: boolean): boolean {
+  return files.every((one) => {
+    const { kind, run, keep, recordBytes } = one;
+    const isWanted = isCompressed(one) === compresses;
+    return kind === 'sorted' && run === files[0]!.run && keep === recordBytes && isWanted;
+  });
+}
+
+function isCompressed({ file }: SealedFileStats): boolean {
+  return file.header.compressed !== undefined;
 }
 
 function recordsIn(files: readonly SealedFileStats[]): number {

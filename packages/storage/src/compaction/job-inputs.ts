@@ -1,12 +1,13 @@
 import { freemem } from 'node:os';
 import { assert, equalBytes, isDleError } from '@dle/common';
+import { Dictionaries } from '../compression/dictionary.js';
+import { StoredRecord } from '../compression/stored-record.js';
 import { ConcatenatedKeyFiles } from '../key-files/concatenated-key-files.js';
 import { KeyBlock } from '../key-files/key-block.js';
 import { KeyFileReader } from '../key-files/key-file-reader.js';
 import type { KeyFileMerge } from '../key-files/key-merge.js';
 import { sortedName } from '../key-files/sorted-segment.js';
 import { slotOf } from '../key-index/position.js';
-import { RecordView } from '../log/record.js';
 import { SegmentFiles } from '../log/segment-files.js';
 import { nativeBinding } from '../native/native.js';
 import type { RecordReader } from '../native/native-binding.js';
@@ -100,10 +101,7 @@ export class JobInputs {
    * must be read alone.
    */
   readGroup(batch: CandidateBatch, places: Uint32Array, from: number): number {
-    if (this.#reader === undefined) return 0;
-    const { positions, lengths, indexes, keys, keyEnds } = batch.columns;
-    const { group } = this;
-    return this.#reader.read(positions, lengths, indexes, keys, keyEnds, places, from, group);
+    return this.#reader === undefined ? 0 : batch.readWith(this.#reader, places, from, this.group);
   }
 
   /** Returns the record at `position`, valid until the next call. */
@@ -179,7 +177,8 @@ export class InputRecords {
   readonly #files: Pick<SegmentFiles, 'get'>;
   readonly #isRun: boolean;
   #window: Uint8Array;
-  #view: RecordView;
+  #view: StoredRecord;
+  readonly #dictionaries = new Dictionaries(1);
   /** The file and the range of bytes in the window. */
   #segment = 0;
   #start = 0;
@@ -190,14 +189,17 @@ export class InputRecords {
     this.#files = files;
     this.#isRun = isRun;
     this.#window = allocate(isRun ? RUN_BYTES : SINGLE_BYTES);
-    this.#view = new RecordView(this.#window);
+    this.#view = this.#viewOfWindow();
   }
 
   get bytesRead(): number {
     return this.#bytesRead;
   }
 
-  /** Returns the encoded record, valid until the next call. Throws `DLE_CORRUPT`, `DLE_IO`. */
+  /**
+   * Returns the record in the format of the log, valid until the next call. Throws `DLE_CORRUPT`,
+   * `DLE_IO`.
+   */
   read(segment: number, expected: ExpectedRecord): Uint8Array {
     const { offset, bytes } = expected;
     const isHere = segment === this.#segment && offset >= this.#start;
@@ -206,16 +208,23 @@ export class InputRecords {
     const view = this.#view;
     view.read(at);
     const isRight = view.index === expected.index && equalBytes(view.key, expected.key);
-    if (!isRight || view.end - at !== bytes) {
+    const record = view.expanded();
+    if (!isRight || view.end - at !== bytes || record.length !== expected.plainBytes) {
       throw corrupt(view.origin, at, 'the record does not match its key file');
     }
-    return this.#window.subarray(at, view.end);
+    return record;
+  }
+
+  #viewOfWindow(): StoredRecord {
+    const view = new StoredRecord(this.#window);
+    view.dictionaries = () => this.#dictionaries.of(this.#files.get(this.#segment));
+    return view;
   }
 
   #fill(segment: number, offset: number, bytes: number): void {
     if (bytes > this.#window.length) {
       this.#window = allocate(bytes);
-      this.#view = new RecordView(this.#window);
+      this.#view = this.#viewOfWindow();
     }
     const wanted = this.#window.subarray(0, this.#isRun ? this.#window.length : bytes);
     const file = this.#files.get(segment);

@@ -1,4 +1,6 @@
+import { StoredRecord } from '../compression/stored-record.js';
 import { type Position, positionBehind } from '../key-index/position.js';
+import { RecordKind } from '../log/record.js';
 import type { CandidateBatch } from './candidate-batch.js';
 import type { Moves } from './compaction-order.js';
 
@@ -7,41 +9,64 @@ import type { Moves } from './compaction-order.js';
  */
 const PIECE = 2_048;
 
-/** Reports the old and new positions of the records in one output, in pieces. */
+/**
+ * Reports the old and new positions of the records in one output, in pieces. The writer holds some
+ * records back, so their new positions come later.
+ */
 export class MoveList {
   /** Size of the deletes, which need no entry in the index. */
   tombstoneBytes = 0;
-  readonly #piece = emptyPiece();
+  /** The pieces that are not reported yet, the oldest first. */
+  readonly #pieces: Moves[] = [];
+  #spare: Moves | undefined;
+  /** The number of moves in the oldest piece that have their new positions. */
+  #placed = 0;
   readonly #report: (moves: Moves) => void;
 
   constructor(report: (moves: Moves) => void) {
     this.#report = report;
   }
 
-  /** Adds the records at `places` of the batch, which are adjacent from `position` on. */
-  add(batch: CandidateBatch, places: Uint32Array, position: Position): void {
-    const { hashes, from, to, lengths } = this.#piece;
-    let target = position;
+  /** Notes the records at `places` of the batch, before the writer gets them. */
+  add(batch: CandidateBatch, places: Uint32Array): void {
+    let piece = this.#pieces.at(-1);
     for (let place = 0; place < places.length; place++) {
       const at = places[place]!;
-      const bytes = batch.bytesAt(at);
-      if (batch.isDelete(at)) {
-        this.tombstoneBytes += bytes;
-      } else {
-        if (this.#piece.count === PIECE) this.flush();
-        const move = this.#piece.count++;
-        hashes[move] = batch.hashAt(at);
-        from[move] = batch.positionAt(at);
-        to[move] = target;
-        lengths[move] = bytes;
+      if (batch.isDelete(at)) continue;
+      if (piece === undefined || piece.count === PIECE) {
+        piece = this.#spare ?? emptyPiece();
+        this.#spare = undefined;
+        this.#pieces.push(piece);
       }
-      target = positionBehind(target, bytes);
+      const move = piece.count++;
+      piece.hashes[move] = batch.hashAt(at);
+      piece.from[move] = batch.positionAt(at);
+      piece.oldBytes[move] = batch.storedBytesAt(at);
     }
   }
 
+  /** Takes the next records as they were written, from `position` on. */
+  place(records: Uint8Array, position: Position): void {
+    const record = new StoredRecord(records);
+    for (let at = 0; at < records.length; at = record.end) {
+      record.moveTo(at);
+      if (record.kind === RecordKind.delete) {
+        this.tombstoneBytes += record.end - at;
+        continue;
+      }
+      const { to, newBytes } = this.#pieces[0]!;
+      to[this.#placed] = positionBehind(position, at);
+      newBytes[this.#placed] = record.end - at;
+      if (++this.#placed === PIECE) this.flush();
+    }
+  }
+
+  /** Reports the oldest piece, all of whose records must be written. */
   flush(): void {
-    if (this.#piece.count > 0) this.#report(this.#piece);
-    this.#piece.count = 0;
+    this.#spare = this.#pieces.shift();
+    if (this.#spare === undefined) return;
+    this.#report(this.#spare);
+    this.#spare.count = this.#placed = 0;
   }
 }
 
@@ -54,13 +79,14 @@ export class KeptMoves {
   readonly #bySlot = new Map<number, Moves[]>();
   readonly #spare: Moves[] = [];
 
-  add(slot: number, { count, hashes, from, to, lengths }: Moves): void {
+  add(slot: number, { count, hashes, from, to, oldBytes, newBytes }: Moves): void {
     const piece = this.#spare.pop() ?? emptyPiece();
     piece.count = count;
     piece.hashes.set(hashes);
     piece.from.set(from);
     piece.to.set(to);
-    piece.lengths.set(lengths);
+    piece.oldBytes.set(oldBytes);
+    piece.newBytes.set(newBytes);
     const pieces = this.#bySlot.get(slot);
     if (pieces === undefined) this.#bySlot.set(slot, [piece]);
     else pieces.push(piece);
@@ -83,6 +109,7 @@ function emptyPiece(): Moves {
     hashes: new Uint32Array(PIECE),
     from: new Float64Array(PIECE),
     to: new Float64Array(PIECE),
-    lengths: new Uint32Array(PIECE),
+    oldBytes: new Uint32Array(PIECE),
+    newBytes: new Uint32Array(PIECE),
   };
 }

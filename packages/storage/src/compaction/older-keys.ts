@@ -7,50 +7,73 @@ import {
 } from '../key-files/key-block.js';
 import { KeyFileReader } from '../key-files/key-file-reader.js';
 import type { Vfs } from '../vfs/vfs.js';
+import type { OtherFile } from './compaction-order.js';
 
-/** Looks up increasing keys in a key file and skips the blocks between them. */
+/** Looks up increasing keys in a log segment or a sorted run, and skips the blocks between them. */
 class KeySeeker {
+  /** No record has a lower index. */
   readonly firstIndex: number;
-  readonly #file: KeyFileReader;
-  /**
-   * The first keys of all blocks. Loaded on demand, because there can be thousands of key files.
-   */
-  #fences: readonly Block[] | undefined;
+  readonly #open: (id: number) => Promise<KeyFileReader>;
+  /** The files that may have the next key, in the order of their keys. */
+  readonly #ids: number[];
+  #file: KeyFileReader | undefined;
+  /** The first keys of all blocks of that file. */
+  #fences: readonly Block[] = [];
   #number = -1;
   #block: Block | undefined;
+  #entry: KeyEntryView | undefined;
 
-  constructor(file: KeyFileReader) {
-    this.#file = file;
-    this.firstIndex = file.firstIndex;
+  constructor(files: readonly OtherFile[], open: (id: number) => Promise<KeyFileReader>) {
+    this.#open = open;
+    this.#ids = files.map(({ id }) => id).sort((a, b) => a - b);
+    this.firstIndex = files.reduce((least, file) => Math.min(least, file.firstIndex), Infinity);
   }
 
-  /** Returns the log index of `key`, or -1. Each key must be higher than the one before. */
-  async indexOf(key: Uint8Array): Promise<number> {
-    this.#fences ??= await this.#file.readFences();
-    const number = this.#blockOf(key);
-    if (number < 0) return -1;
-    if (number !== this.#number) {
-      this.#number = number;
-      this.#block = await this.#file.readAt(number);
+  /** Whether `indexOf` can answer for `key`. Each key must be higher than the one before. */
+  isAt(key: Uint8Array): boolean {
+    const block = this.#block;
+    if (block === undefined) return this.#ids.length === 0;
+    return compareEntry(block, block.count - 1, key) >= 0;
+  }
+
+  /** Loads the first block that has `key` or a higher one. */
+  async moveTo(key: Uint8Array): Promise<void> {
+    while (!this.isAt(key)) {
+      if (this.#file === undefined) {
+        this.#file = await this.#open(this.#ids[0]!);
+        this.#fences = await this.#file.readFences();
+        this.#number = -1;
+      }
+      this.#number = Math.max(this.#blockOf(key), this.#number + 1);
+      const isBehind = this.#number >= this.#file.header.blocks;
+      this.#block = isBehind ? undefined : await this.#file.readAt(this.#number);
+      this.#entry = this.#block && new KeyEntryView(this.#block.bytes);
+      if (!isBehind) continue;
+      this.#ids.shift();
+      await this.close();
     }
-    const block = this.#block!;
+  }
+
+  /** Returns the log index of `key`, or `Infinity`. */
+  indexOf(key: Uint8Array): number {
+    const block = this.#block;
+    if (block === undefined) return Infinity;
     const place = firstFrom(block, key, false);
-    if (place === block.count || compareEntry(block, place, key) !== 0) return -1;
-    const entry = new KeyEntryView(block.bytes);
-    entry.moveTo(entryAt(block, place));
-    return this.firstIndex + entry.relativeIndex;
+    if (compareEntry(block, place, key) !== 0) return Infinity;
+    this.#entry!.moveTo(entryAt(block, place));
+    return this.#file!.firstIndex + this.#entry!.relativeIndex;
   }
 
-  close(): Promise<void> {
-    return this.#file.close();
+  async close(): Promise<void> {
+    const file = this.#file;
+    this.#file = undefined;
+    await file?.close();
   }
 
-  /** Returns the only block that may contain `key`, or -1. */
+  /** Returns the last block that begins with `key` or a lower one, or -1. */
   #blockOf(key: Uint8Array): number {
-    const fences = this.#fences!;
-    if (fences.length === 0) return this.#file.header.blocks - 1;
     let before = -1;
-    for (const fence of fences) {
+    for (const fence of this.#fences) {
       const place = firstFrom(fence, key, true);
       before += place;
       if (place < fence.count) break;
@@ -64,47 +87,29 @@ class KeySeeker {
  * old value would become visible again. Each key must be higher than the one before.
  */
 export class OlderKeys {
-  readonly #vfs: Vfs;
-  readonly #directory: string;
-  readonly #others: readonly { readonly id: number; readonly firstIndex: number }[];
-  #seekers: KeySeeker[] | undefined;
+  readonly #seekers: readonly KeySeeker[];
 
-  constructor(
-    vfs: Vfs,
-    directory: string,
-    others: readonly { readonly id: number; readonly firstIndex: number }[],
-  ) {
-    this.#vfs = vfs;
-    this.#directory = directory;
-    this.#others = others;
+  constructor(vfs: Vfs, directory: string, others: readonly OtherFile[]) {
+    const sources = new Map<number, OtherFile[]>();
+    for (const file of others) {
+      const name = file.run === 0 ? -file.id : file.run;
+      if (!sources.get(name)?.push(file)) sources.set(name, [file]);
+    }
+    const open = (id: number) => KeyFileReader.open(vfs, directory, id, sources.size);
+    this.#seekers = Array.from(sources.values(), (files) => new KeySeeker(files, open));
   }
 
   /** Whether there is a record of `key` with a lower index. Throws `DLE_CORRUPT`, `DLE_IO`. */
-  async holds(key: Uint8Array, index: number): Promise<boolean> {
-    this.#seekers ??= await this.#open();
-    let found = false;
+  holds(key: Uint8Array, index: number): boolean | Promise<boolean> {
     for (const seeker of this.#seekers) {
       if (seeker.firstIndex >= index) continue;
-      const there = await seeker.indexOf(key);
-      if (there >= 0 && there < index) found = true;
+      if (!seeker.isAt(key)) return seeker.moveTo(key).then(() => this.holds(key, index));
+      if (seeker.indexOf(key) < index) return true;
     }
-    return found;
+    return false;
   }
 
   async close(): Promise<void> {
-    for (const seeker of this.#seekers ?? []) await seeker.close();
-  }
-
-  async #open(): Promise<KeySeeker[]> {
-    const seekers: KeySeeker[] = [];
-    this.#seekers = seekers;
-    for (const { id } of this.#others) {
-      seekers.push(
-        new KeySeeker(
-          await KeyFileReader.open(this.#vfs, this.#directory, id, this.#others.length),
-        ),
-      );
-    }
-    return seekers;
+    for (const seeker of this.#seekers) await seeker.close();
   }
 }

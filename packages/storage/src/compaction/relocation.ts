@@ -124,16 +124,16 @@ export class Relocation {
     });
   }
 
-  #move({ hashes, from, to, lengths, count }: Moves): void {
+  #move({ hashes, from, to, oldBytes, newBytes, count }: Moves): void {
     const { index, native } = this.#components;
     if (native !== undefined) {
-      native.lookup.move(hashes, from, to, lengths, 0, count);
+      native.lookup.move(hashes, from, to, oldBytes, newBytes, count);
       return;
     }
     for (let at = 0; at < count; at++) {
       if (!index.move(hashes[at]!, from[at]!, to[at]!)) continue;
-      this.live.subtract(slotOf(from[at]!), lengths[at]!);
-      this.live.add(slotOf(to[at]!), lengths[at]!);
+      this.live.subtract(slotOf(from[at]!), oldBytes[at]!);
+      this.live.add(slotOf(to[at]!), newBytes[at]!);
     }
   }
 }

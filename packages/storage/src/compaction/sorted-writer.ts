@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { SegmentCompressor } from '../compression/segment-compressor.js';
 import {
   createKeyFileEncoder,
   type RecordKeyEncoder,
@@ -34,6 +35,11 @@ export interface SortedOptions {
   readonly run: number;
   /** The lowest index that a record may have. */
   readonly firstIndex: number;
+  readonly compresses: boolean;
+  /** The size that the caller aims at. */
+  readonly segmentBytes: number;
+  /** Gets the records as they are written, with the offset of the first one. */
+  readonly onWritten?: (records: Uint8Array, offset: number) => void;
 }
 
 /**
@@ -47,6 +53,8 @@ export class SortedWriter {
   readonly #keyFile: VfsFile;
   readonly #keys: RecordKeyEncoder;
   readonly #piece: Uint8Array = allocate(PIECE_BYTES);
+  readonly #compressor: SegmentCompressor | undefined;
+  readonly #sizes = { dictionaryBytes: 0, plainBytes: 0 };
   #pieceEnd = 0;
   /** Bytes of the segment written so far. */
   #written: number = SORTED_HEADER_BYTES;
@@ -62,32 +70,40 @@ export class SortedWriter {
     this.#file = vfs.createSync(join(directory, sortedName(id)));
     this.#keyFile = vfs.createSync(join(directory, keyFileName(id)));
     this.#keys = createKeyFileEncoder(id, options.firstIndex);
+    const output = {
+      dictionary: (copies: Uint8Array): void => {
+        this.#sizes.dictionaryBytes = copies.length;
+        this.#append(copies);
+      },
+      records: (records: Uint8Array) => this.#addStored(records),
+    };
+    if (options.compresses) this.#compressor = new SegmentCompressor(output, options.segmentBytes);
   }
 
-  /** Size of the segment so far, and offset of the next record. */
+  /**
+   * The size of the segment so far, at most. A compressed segment counts with its key file, which
+   * can be just as large. The reserve must have room for both.
+   */
   get size(): number {
-    return this.#written + this.#pieceEnd;
+    const held = this.#compressor?.heldBytes;
+    return this.#end() + (held === undefined ? 0 : held + this.#blocks * PACKED_BLOCK_BYTES);
   }
 
   /** Estimated bytes that are not written yet: records, and the last blocks of the key file. */
   get unwrittenBytes(): number {
-    return this.#pieceEnd + 2 * PACKED_BLOCK_BYTES;
+    return this.#pieceEnd + (this.#compressor?.heldBytes ?? 0) + 2 * PACKED_BLOCK_BYTES;
   }
 
-  /** Adds whole records in ascending key order. Returns the offset of the first one. */
-  add(records: Uint8Array): number {
-    const offset = this.size;
-    for (let at = 0; at < records.length; ) {
-      // A write ends at a multiple of PIECE_BYTES in the file.
-      const room = PIECE_BYTES - (this.size % PIECE_BYTES);
-      const part = records.subarray(at, at + room);
-      this.#piece.set(part, this.#pieceEnd);
-      this.#pieceEnd += part.length;
-      at += part.length;
-      if (part.length === room) this.#writePiece();
-    }
-    this.#writeBlocks(this.#keys.addRecords(records, offset));
-    return offset;
+  /** Adds whole records of the log in ascending key order. */
+  add(records: Uint8Array): void {
+    this.#sizes.plainBytes += records.length;
+    if (this.#compressor === undefined) this.#addStored(records);
+    else this.#compressor.add(records);
+  }
+
+  /** Writes the records that were held back for the dictionary. */
+  drain(): void {
+    this.#compressor?.flush();
   }
 
   /**
@@ -106,16 +122,25 @@ export class SortedWriter {
 
   /** Completes both files. They are durable when the promise resolves. */
   async finish(): Promise<KeyFileHeader> {
+    this.drain();
     this.#writePiece();
-    const { id, run, storeId, firstIndex, directory } = this.#options;
+    const { id, run, storeId, firstIndex, directory, compresses: isCompressed } = this.#options;
     this.#writeBlocks(this.#keys.finish());
     const { counts, highestIndex } = this.#keys;
-    const head = encodeSortedHeader({ id, run, records: counts.keys, firstIndex, storeId });
+    const head = encodeSortedHeader({
+      id,
+      run,
+      isCompressed,
+      records: counts.keys,
+      firstIndex,
+      storeId,
+    });
     this.#file.writeSync([head], 0);
     const header: KeyFileHeader = {
       ...sortedCheckpoint(id, storeId, this.#written, highestIndex),
       ...counts,
       sorted: true,
+      compressed: isCompressed ? this.#sizes : undefined,
       firstIndex,
     };
     this.#keyFile.writeSync([encodeKeyFileHeader(header)], 0);
@@ -135,6 +160,29 @@ export class SortedWriter {
     const { directory, id } = this.#options;
     await this.#vfs.unlink(join(directory, sortedName(id))).catch(() => undefined);
     await this.#vfs.unlink(join(directory, keyFileName(id))).catch(() => undefined);
+  }
+
+  #end(): number {
+    return this.#written + this.#pieceEnd;
+  }
+
+  #addStored(records: Uint8Array): void {
+    const offset = this.#end();
+    this.#append(records);
+    this.#writeBlocks(this.#keys.addRecords(records, offset));
+    this.#options.onWritten?.(records, offset);
+  }
+
+  #append(bytes: Uint8Array): void {
+    for (let at = 0; at < bytes.length; ) {
+      // A write ends at a multiple of PIECE_BYTES in the file.
+      const room = PIECE_BYTES - (this.#end() % PIECE_BYTES);
+      const part = bytes.subarray(at, at + room);
+      this.#piece.set(part, this.#pieceEnd);
+      this.#pieceEnd += part.length;
+      at += part.length;
+      if (part.length === room) this.#writePiece();
+    }
   }
 
   #writeBlocks(blocks: Iterable<Uint8Array>): void {

@@ -11,7 +11,13 @@ import type { Vfs } from '../vfs/vfs.js';
 import type { Catalog, SealedFile } from './catalog.js';
 import type { ClearList } from './clear-list.js';
 import type { Floor, LogFloor } from './log-floor.js';
-import { type Manifest, type ManifestFloor, type SortedEntry, writeManifest } from './manifest.js';
+import {
+  type Manifest,
+  type ManifestFloor,
+  type SortedEntry,
+  sortedEntryOf,
+  writeManifest,
+} from './manifest.js';
 
 export interface ManifestWriterComponents {
   readonly vfs: Vfs;
@@ -180,10 +186,10 @@ export class ManifestWriter {
     const total = this.#dropped + dropped;
     const entries = new Map<number, SortedEntry>();
     for (const entry of this.#manifest?.sorted ?? []) entries.set(entry.id, entry);
-    for (const { id, kind, run, header } of catalog.files) {
-      if (kind !== 'sorted' || entries.has(id)) continue;
-      entries.set(id, { id, bytes: header.segmentBytes, run, dropped: total });
-      this.#droppedBefore.set(id, total);
+    for (const file of catalog.files) {
+      if (file.kind !== 'sorted' || entries.has(file.id)) continue;
+      entries.set(file.id, sortedEntryOf(file, total));
+      this.#droppedBefore.set(file.id, total);
     }
     const sorted = [...entries.values()].filter(({ id }) => !leaving.has(id));
     const rest = catalog.files.filter(({ id }) => !leaving.has(id));

@@ -9,6 +9,7 @@ import { corrupt, type Origin, unknownFormat } from '../shared/errors.js';
 import { MAX_CLEARS, MAX_FLOOR_STATE_BYTES } from '../shared/limits.js';
 import { DRAFT_SUFFIX, replaceFile } from '../vfs/replace-file.js';
 import { type Vfs, withFile } from '../vfs/vfs.js';
+import type { SealedFile } from './catalog.js';
 
 /*
  *  0 "DLEMANI\n"   8 version   9 flags   10 headerLength   12 sorted   16 gaps   20 reserved
@@ -27,6 +28,9 @@ import { type Vfs, withFile } from '../vfs/vfs.js';
  *  104 checksum of what follows   108 headerChecksum   112
  *  112 ├─ sorted segment, 32 ─┼ … ┼─ gap, 72 ─┼ … ┼─ replaced, 16 ─┼ … ┼─ state ─┤
  *  replaced: 0 segment   8 from   12 to
+ *
+ * With a compressed sorted segment, as version 4 in place of 1 and 3, and as 5 in place of 2. That
+ * makes earlier releases refuse the store. Such a segment has 1 in its reserved field.
  */
 export const MANIFEST_NAME = 'manifest';
 const HEADER_BYTES = 64;
@@ -38,6 +42,8 @@ const CLEAR_BYTES = 20;
 const VERSION = 1;
 const FLOOR_VERSION = 2;
 const CLEARS_VERSION = 3;
+const COMPRESSED_VERSION = 4;
+const COMPRESSED_FLOOR_VERSION = 5;
 const MAGIC: Uint8Array = Uint8Array.from(Buffer.from('DLEMANI\n', 'latin1'));
 /** Limit for the size of the file, before it is read into memory. */
 const MAX_MANIFEST_BYTES: number =
@@ -56,6 +62,14 @@ export interface SortedEntry {
   readonly run: number;
   /** The `dropped` field of the manifest when the segment was created. */
   readonly dropped: number;
+  /** Default false. */
+  readonly isCompressed?: boolean | undefined;
+}
+
+/** Returns the entry of the manifest for a sorted segment. */
+export function sortedEntryOf({ id, run, header }: SealedFile, dropped: number): SortedEntry {
+  const entry = { id, bytes: header.segmentBytes, run, dropped };
+  return header.compressed ? { ...entry, isCompressed: true } : entry;
 }
 
 /** The floor of a replicated store, with the state that a start needs. */
@@ -115,6 +129,7 @@ export function encodeManifest(manifest: Manifest): Uint8Array {
     writeUint64(view, at + 8, entry.bytes);
     writeUint64(view, at + 16, entry.dropped);
     view.setUint32(at + 24, entry.run, true);
+    view.setUint32(at + 28, entry.isCompressed ? 1 : 0, true);
     at += SORTED_BYTES;
   }
   for (const gap of gaps) {
@@ -127,8 +142,7 @@ export function encodeManifest(manifest: Manifest): Uint8Array {
   }
   if (floor !== undefined) writeFloor(bytes, view, at, floor);
   bytes.set(MAGIC);
-  const version = clears.length === 0 ? VERSION : CLEARS_VERSION;
-  view.setUint8(8, floor === undefined ? version : FLOOR_VERSION);
+  view.setUint8(8, versionOf(manifest));
   view.setUint16(10, headerBytes, true);
   view.setUint32(12, sorted.length, true);
   view.setUint32(16, gaps.length, true);
@@ -139,6 +153,12 @@ export function encodeManifest(manifest: Manifest): Uint8Array {
   view.setUint32(headerBytes - 8, crc32(bytes.subarray(headerBytes)), true);
   view.setUint32(headerBytes - 4, headerChecksum(bytes, 0, headerBytes), true);
   return bytes;
+}
+
+function versionOf({ sorted, clears = [], floor }: Manifest): number {
+  const isCompressed = sorted.some((entry) => entry.isCompressed);
+  if (floor !== undefined) return isCompressed ? COMPRESSED_FLOOR_VERSION : FLOOR_VERSION;
+  return isCompressed ? COMPRESSED_VERSION : clears.length === 0 ? VERSION : CLEARS_VERSION;
 }
 
 function clearBytesOf({ from, to }: Clear): number {
@@ -196,9 +216,9 @@ export function decodeManifest(bytes: Uint8Array, origin: Origin): Manifest {
   const headerLength = begins ? view.getUint16(10, true) : 0;
   if (!isIntact(bytes, view, 0, headerLength)) throw corrupt(origin, 0, 'no manifest');
   const version = view.getUint8(8);
-  const hasFloor = version === FLOOR_VERSION;
+  const hasFloor = version === FLOOR_VERSION || version === COMPRESSED_FLOOR_VERSION;
   const headerBytes = hasFloor ? FLOOR_HEADER_BYTES : HEADER_BYTES;
-  const hasClears = version === CLEARS_VERSION;
+  const hasClears = version === CLEARS_VERSION || version === COMPRESSED_VERSION;
   const isKnown = version === VERSION || hasClears || hasFloor;
   if (!isKnown || headerLength !== headerBytes || view.getUint8(9) !== 0) {
     throw unknownFormat(origin, 0, `manifest version ${version}`);
@@ -220,7 +240,7 @@ export function decodeManifest(bytes: Uint8Array, origin: Origin): Manifest {
   }
   const storeId = Buffer.from(bytes.subarray(24, 40)).toString('hex');
   const sorted = Array.from({ length: sortedCount }, (_, place) =>
-    readSorted(view, headerBytes + place * SORTED_BYTES, origin),
+    readSorted(view, headerBytes + place * SORTED_BYTES, version, origin),
   );
   const gapsAt = headerBytes + sortedCount * SORTED_BYTES;
   const gaps = Array.from({ length: gapCount }, (_, place) =>
@@ -279,8 +299,9 @@ function readFloor(bytes: Uint8Array, view: DataView, at: number): ManifestFloor
   };
 }
 
-function readSorted(view: DataView, at: number, origin: Origin): SortedEntry {
-  if (view.getUint32(at + 28, true) !== 0) {
+function readSorted(view: DataView, at: number, version: number, origin: Origin): SortedEntry {
+  const flags = view.getUint32(at + 28, true);
+  if (flags > (version < COMPRESSED_VERSION ? 0 : 1)) {
     throw unknownFormat(origin, at + 28, 'a reserved field is set');
   }
   return {
@@ -288,6 +309,7 @@ function readSorted(view: DataView, at: number, origin: Origin): SortedEntry {
     bytes: readUint64(view, at + 8),
     dropped: readUint64(view, at + 16),
     run: view.getUint32(at + 24, true),
+    ...(flags === 1 && { isCompressed: true }),
   };
 }
 

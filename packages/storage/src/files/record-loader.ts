@@ -99,12 +99,13 @@ export class RecordLoader {
 
   /** False if a read of the record would wait for the disk. Without the addon, that is unknown. */
   isCached(position: Position, isWhole: boolean): boolean {
-    const { files, slots, native } = this.#components;
+    const { files, slots, segments, native } = this.#components;
     const [slot, offset] = [slotOf(position), offsetOf(position)];
     native?.maps.cover(position);
     const answer = native?.lookup.isCached(slot, offset, isWhole ? 1 : 0) ?? ASK;
     if (answer !== ASK) return answer === 1;
-    return files.get(slots.segmentAt(slot)).isCached?.(offset) ?? true;
+    const isThere = files.get(slots.segmentAt(slot)).isCached?.(offset);
+    return isThere === undefined || (isThere && !(isWhole && segments.lacksDictionary(position)));
   }
 
   /** Whether `isCached` can tell anything about a segment. */

@@ -115,7 +115,7 @@ export class SegmentMaps {
     if (mapped === 0 || (mapped === undefined && this.#count >= MAX_MAPS)) return false;
     const file = this.#files.get(this.#slots.segmentAt(slot));
     if (file.descriptor === undefined) return false;
-    const size = Math.max(file.size(), this.#segmentSize);
+    const size = this.#mapBytes(slot, file.size());
     if (size <= (mapped ?? 0)) return false;
     if (mapped === undefined) this.#count++;
     return this.#map(slot, file, size);
@@ -163,7 +163,7 @@ export class SegmentMaps {
     if (shown !== undefined && end <= shown.byteLength) return shown;
     const file = this.#files.get(this.#slots.segmentAt(slot));
     const size = file.size();
-    if (shown !== undefined) this.#map(slot, file, Math.max(size, this.#segmentSize));
+    if (shown !== undefined) this.#map(slot, file, this.#mapBytes(slot, size));
     const rest = Math.min(size, this.#sizes[slot] ?? 0) - window * WINDOW_BYTES;
     if (rest < end) return undefined;
     const buffer = this.#lookup.show(slot, window, Math.min(rest, BUFFER_BYTES));
@@ -228,6 +228,12 @@ export class SegmentMaps {
    */
   unmapSome(): boolean {
     return this.#lookup.unmapSome() !== 0;
+  }
+
+  /** A sorted segment does not grow. Its exact size keeps C inside the file, whatever the damage. */
+  #mapBytes(slot: number, fileBytes: number): number {
+    const isSorted = this.#files.isSorted(this.#slots.segmentAt(slot));
+    return isSorted ? fileBytes : Math.max(fileBytes, this.#segmentSize);
   }
 
   #map(slot: number, file: VfsFile, size: number): boolean {

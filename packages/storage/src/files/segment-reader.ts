@@ -1,10 +1,14 @@
 import { isDleError } from '@dle/common';
+import { Dictionaries, FIRST_COPY_END } from '../compression/dictionary.js';
+import { StoredRecord } from '../compression/stored-record.js';
 import { offsetOf, type Position, type SegmentSlots, slotOf } from '../key-index/position.js';
-import { RecordView } from '../log/record.js';
+import type { RecordView } from '../log/record.js';
 import type { SegmentFiles } from '../log/segment-files.js';
+import { nativeBinding } from '../native/native.js';
 import { allEnded } from '../shared/all-ended.js';
 import { allocate } from '../shared/bytes.js';
 import type { Origin } from '../shared/errors.js';
+import { lacksBytes } from '../vfs/vfs.js';
 
 /**
  * Size of the first read: a header with a key and value of up to 192 bytes. A larger read would
@@ -15,6 +19,9 @@ const FIRST_READ_BYTES = 256;
 /** Records this close to each other are read together: copying 4 KiB costs as much as a call. */
 const MAX_GAP_BYTES = 4 * 1024;
 const MAX_SPAN_BYTES = 256 * 1024;
+
+/** The dictionaries in memory. The addon reads them in its memory maps, and so needs few. */
+const DICTIONARIES = { native: 16, typescript: 256 };
 
 /** Reads in the thread pool at a time, for one caller. */
 const READS_AT_ONCE = 8;
@@ -36,27 +43,33 @@ type OnRecord = (place: number, record: RecordView) => void;
 export class SegmentReader {
   readonly #files: SegmentFiles;
   readonly #slots: SegmentSlots;
-  readonly #first = new RecordView(allocate(FIRST_READ_BYTES));
+  readonly #first = new StoredRecord(allocate(FIRST_READ_BYTES));
+  #firstPosition: Position = 0;
+  readonly #dictionaries = new Dictionaries(
+    DICTIONARIES[nativeBinding() ? 'native' : 'typescript'],
+  );
 
   constructor(files: SegmentFiles, slots: SegmentSlots) {
     this.#files = files;
     this.#slots = slots;
+    this.#first.dictionaries = () => this.#dictionaries.of(this.#file(this.#firstPosition));
   }
 
   /** Returns the record at `position`, valid until the next call. */
   readSync(position: Position): RecordView {
     const first = this.#first;
     if (isWhole(first, this.#readFirst(position))) return first;
-    const whole = new RecordView(allocate(first.end), first.origin);
+    const whole = this.#view(first.end, position);
     return verified(whole, this.#file(position).readSync(whole.bytes, offsetOf(position)));
   }
 
   /** Reads the record at `position` in the thread pool. The caller owns its bytes. */
   async read(position: Position): Promise<RecordView> {
     const offset = offsetOf(position);
-    const first = new RecordView(allocate(FIRST_READ_BYTES), this.originOf(position));
+    const copies = this.#isSorted(position) ? await this.#loadDictionary(position) : undefined;
+    const first = this.#view(FIRST_READ_BYTES, position, copies);
     if (isWhole(first, await this.#file(position).read(first.bytes, offset))) return first;
-    const whole = new RecordView(allocate(first.end), first.origin);
+    const whole = this.#view(first.end, position, copies);
     return verified(whole, await this.#file(position).read(whole.bytes, offset));
   }
 
@@ -68,7 +81,7 @@ export class SegmentReader {
         onRecord(from, this.readSync(first));
         continue;
       }
-      const span = new RecordView(allocate(bytes), this.originOf(first));
+      const span = this.#view(bytes, first);
       span.bytes.fill(0, this.#file(first).readSync(span.bytes, offsetOf(first)));
       for (let place = from; place < to; place++) {
         const position = positions[place]!;
@@ -85,7 +98,8 @@ export class SegmentReader {
       // All callers take from one generator. An error ends it for all.
       for (const { from, to, bytes } of spans) {
         const first = positions[from]!;
-        const span = new RecordView(allocate(bytes), this.originOf(first));
+        const copies = this.#isSorted(first) ? await this.#loadDictionary(first) : undefined;
+        const span = this.#view(bytes, first, copies);
         span.bytes.fill(0, await this.#file(first).read(span.bytes, offsetOf(first)));
         for (let place = from; place < to; place++) {
           const position = positions[place]!;
@@ -136,9 +150,33 @@ export class SegmentReader {
     return { name, offset: offsetOf(position) };
   }
 
+  /** Whether a synchronous read at `position` may have to wait for the dictionary of its file. */
+  lacksDictionary(position: Position): boolean {
+    if (!this.#isSorted(position)) return false;
+    const file = this.#file(position);
+    const bytes = Math.min(offsetOf(position), FIRST_COPY_END);
+    return !this.#dictionaries.has(file) && lacksBytes(file, 0, bytes);
+  }
+
+  #isSorted(position: Position): boolean {
+    return this.#files.isSorted(this.#slots.segmentAt(slotOf(position)));
+  }
+
+  #loadDictionary(position: Position): Promise<readonly Uint8Array[]> {
+    return this.#dictionaries.load(this.#file(position));
+  }
+
+  /** Returns memory for `bytes` bytes from `position` on. */
+  #view(bytes: number, position: Position, copies?: readonly Uint8Array[]): StoredRecord {
+    const record = new StoredRecord(allocate(bytes), this.originOf(position));
+    record.dictionaries = () => copies ?? this.#dictionaries.of(this.#file(position));
+    return record;
+  }
+
   #readFirst(position: Position): number {
     const file = this.#file(position);
     const first = this.#first;
+    this.#firstPosition = position;
     first.origin = { name: file.path, offset: offsetOf(position) };
     return file.readSync(first.bytes, offsetOf(position));
   }

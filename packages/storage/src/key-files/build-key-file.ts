@@ -71,13 +71,13 @@ export function readSegment(
  * one is returned. The same segment always gives the same bytes.
  */
 export function* encodeKeyFile(content: SegmentContent): Generator<Piece, void> {
-  const { checkpoint, firstIndex, keys, sorted } = content;
+  const { checkpoint, firstIndex, keys, sorted, compressed } = content;
   const blocks = keys.blocks(checkpoint.segment, firstIndex);
   let next = blocks.next();
   for (let number = 0; next.done !== true; next = blocks.next()) {
     yield { offset: blockOffset(number++), bytes: next.value };
   }
-  const header = { ...checkpoint, ...next.value, sorted, firstIndex };
+  const header = { ...checkpoint, ...next.value, sorted, compressed, firstIndex };
   yield { offset: 0, bytes: encodeKeyFileHeader(header) };
 }
 

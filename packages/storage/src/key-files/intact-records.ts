@@ -1,4 +1,6 @@
 import { compareBytes, isDleError } from '@dle/common';
+import { isShort } from '../compression/short-record.js';
+import { StoredRecord } from '../compression/stored-record.js';
 import type { ChunkReader } from '../log/chunk-reader.js';
 import {
   FRAME_HEADER_BYTES,
@@ -7,6 +9,8 @@ import {
   readFrameHeader,
 } from '../log/frame.js';
 import { changesKey, RECORD_HEADER_BYTES, RECORD_MAGIC, RecordView } from '../log/record.js';
+import type { Origin } from '../shared/errors.js';
+import { dictionariesOf } from './read-sorted-segment.js';
 
 const STEP_BYTES = 256 * 1024;
 
@@ -81,6 +85,8 @@ export interface RecordRange {
 export class IntactRecords {
   readonly #reader: ChunkReader;
   readonly #path: string;
+  /** Set by `walkSorted`, whose records may be short. */
+  #dictionaries: readonly Uint8Array[] | undefined;
 
   constructor(reader: ChunkReader, path: string) {
     this.#reader = reader;
@@ -93,13 +99,13 @@ export class IntactRecords {
    */
   async at(offset: number, to: number): Promise<{ record?: RecordView; end?: number }> {
     const origin = { name: this.#path, offset };
-    const head = new RecordView(await this.#reader.read(offset, RECORD_HEADER_BYTES), origin);
+    const head = this.#view(await this.#reader.read(offset, RECORD_HEADER_BYTES), origin);
     const isHead = undefinedIfDamaged(() => {
       head.readHeader(0);
       return offset + head.end <= to;
     });
     if (isHead !== true) return {};
-    const record = new RecordView(await this.#reader.read(offset, head.end), origin);
+    const record = this.#view(await this.#reader.read(offset, head.end), origin);
     const isWhole = undefinedIfDamaged(() => {
       record.read(0);
       return true;
@@ -120,7 +126,7 @@ export class IntactRecords {
     for (let start = from; start < to; start += STEP_BYTES) {
       const bytes = await this.#reader.read(start, Math.min(STEP_BYTES, to - start));
       for (let at = 0; at < bytes.length; at += 8) {
-        if (bytes[at] !== RECORD_MAGIC) continue;
+        if (bytes[at] !== RECORD_MAGIC && !(this.#dictionaries && isShort(bytes[at]))) continue;
         const { record } = await this.at(start + at, to);
         if (record !== undefined && suits(record, start + at)) return start + at;
       }
@@ -151,18 +157,26 @@ export class IntactRecords {
     }
   }
 
-  /** As `walk`, for a sorted segment: a record that does not follow the last key is damage too. */
+  /**
+   * As `walk`, for a sorted segment: a record that does not follow the last key is damage too. An
+   * intact copy of the dictionary is left out.
+   */
   async *walkSorted(
     from: number,
     to: number,
     suits: (record: RecordView) => boolean,
   ): AsyncGenerator<RecordRange, void> {
+    this.#dictionaries = await dictionariesOf(this.#reader);
     let last: Uint8Array | undefined;
+    const isDictionary = (record?: RecordView): boolean =>
+      record instanceof StoredRecord && record.isDictionary;
     const isNext = (record: RecordView): boolean => {
+      if (isDictionary(record)) return last === undefined;
       const isRising = last === undefined || compareBytes(last, record.key) < 0;
       return isRising && changesKey(record) && suits(record);
     };
     for await (const range of this.walk(from, to, isNext)) {
+      if (isDictionary(range.record)) continue;
       last = range.record?.key ?? last;
       yield range;
     }
@@ -175,6 +189,12 @@ export class IntactRecords {
       if (bytes.some((byte) => byte !== 0)) return false;
     }
     return true;
+  }
+
+  #view(bytes: Uint8Array, origin: Origin): RecordView {
+    const copies = this.#dictionaries;
+    if (copies === undefined) return new RecordView(bytes, origin);
+    return Object.assign(new StoredRecord(bytes, origin), { dictionaries: () => copies });
   }
 }
 

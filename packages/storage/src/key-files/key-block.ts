@@ -7,15 +7,15 @@ import { RecordKind } from '../log/record.js';
  * disk are packed (`packed-block.ts`).
  *
  *   ├─ header, 40 ─┼ entry ┼ entry ┼ entry ┼ … zeros … ┼ place ┼ place ┼ place ┤
- *   entry ├ offset / 8 ┼ index ┼ keyLength ┼ valueLength ┼ kind ┼ key ┼ zeros to 4 ┤
- *         0            4       10          12            15     16
+ *   entry ├ offset / 8 ┼ index ┼ keyLength ┼ valueLength ┼ kind ┼ storedBytes ┼ key ┼ zeros to 4 ┤
+ *         0            4       10          12            15     16            20
  *   place ├ offset of an entry in the block, / 4 ┤ 2
  *
  * The scans of the addon use stripped blocks. There the common prefix of all keys and a guide for
  * searches (`native/seek.h`) follow the header, and the entries have only the rest of their keys.
  */
 export const BLOCK_HEADER_BYTES = 40;
-export const ENTRY_BYTES = 16;
+export const ENTRY_BYTES = 20;
 export const ENTRY_KEY_LENGTH = 10;
 export const ENTRY_KIND = 15;
 export const PLACE_BYTES = 2;
@@ -69,6 +69,8 @@ export interface KeyEntry {
   readonly index: number;
   readonly valueLength: number;
   readonly kind: RecordKind;
+  /** Size of the record in its segment. */
+  readonly storedBytes: number;
 }
 
 /** Returns an entry that the caller fills again for each key, to avoid an allocation per key. */
@@ -81,6 +83,7 @@ export function reusableEntry(): { -readonly [Field in keyof KeyEntry]: KeyEntry
     index: 0,
     valueLength: 0,
     kind: RecordKind.put,
+    storedBytes: 0,
   };
 }
 
@@ -94,6 +97,8 @@ export class KeyEntryView {
   relativeIndex = 0;
   valueLength = 0;
   kind: RecordKind = RecordKind.put;
+  /** Size of the record in its segment. */
+  storedBytes = 0;
   /** The key is in `bytes` from `keyStart` to `keyEnd`. */
   keyStart = 0;
   keyEnd = 0;
@@ -141,6 +146,7 @@ export class KeyEntryView {
     this.relativeIndex = view.getUint32(at + 4, true) + view.getUint16(at + 8, true) * 2 ** 32;
     this.valueLength = lengthAndKind & 0xffffff;
     this.kind = (lengthAndKind >>> 24) as RecordKind;
+    this.storedBytes = view.getUint32(at + 16, true);
     this.keyStart = at + ENTRY_BYTES;
     this.keyEnd = this.keyStart + keyLength;
     this.end = at + entryBytes(keyLength);

@@ -1,5 +1,6 @@
 import { assert } from '@dle/common';
-import { RecordKind, RecordView } from '../log/record.js';
+import { StoredRecord } from '../compression/stored-record.js';
+import { RecordKind, recordBytes } from '../log/record.js';
 import { type KeyEntry, reusableEntry } from './key-block.js';
 import type { KeyFileCounts } from './key-file-format.js';
 import { PackedBlockBuilder } from './packed-block-builder.js';
@@ -26,7 +27,8 @@ export class Fences {
   add({ bytes, keyStart, keyEnd }: Pick<KeyEntry, 'bytes' | 'keyStart' | 'keyEnd'>): void {
     // A fence is an entry that stores the number of the block in place of a record position.
     const recordOffset = this.#blocks++ * 8;
-    const fence = { bytes, keyStart, keyEnd, recordOffset, valueLength: 0, kind: RecordKind.put };
+    const [kind, storedBytes] = [RecordKind.put, recordBytes(keyEnd - keyStart, 0)];
+    const fence = { bytes, keyStart, keyEnd, recordOffset, valueLength: 0, kind, storedBytes };
     if (this.#builders.at(-1)?.add(fence, 0) === true) return;
     const next = new PackedBlockBuilder();
     next.add(fence, 0);
@@ -95,7 +97,7 @@ export class KeyFileEncoder {
    * are full. Each block is valid until the next one is returned.
    */
   *addRecords(records: Uint8Array, offset: number): Generator<Uint8Array, void> {
-    const record = new RecordView(records);
+    const record = new StoredRecord(records);
     const entry = reusableEntry();
     entry.bytes = records;
     while (record.end < records.length) {
@@ -106,6 +108,7 @@ export class KeyFileEncoder {
       entry.index = record.index;
       entry.valueLength = record.valueLength;
       entry.kind = record.kind;
+      entry.storedBytes = record.end - record.offset;
       const block = this.add(entry);
       if (block !== undefined) yield block;
     }

@@ -13,6 +13,7 @@ import { PACKED_BLOCK_BYTES } from './packed-block.js';
 export const KEY_FILE_HEADER_BYTES = 128;
 const VERSION = 2;
 const FLAG_SORTED = 1;
+const FLAG_COMPRESSED = 2;
 const MAGIC: Uint8Array = Uint8Array.from(Buffer.from('DLEKEYS\n', 'latin1'));
 const NAME = /^([0-9a-f]{16})\.directory$/;
 
@@ -22,7 +23,17 @@ export interface Checkpoint extends SegmentEnd {
   readonly tailChecksum: number;
 }
 
+/** Sizes in a compressed sorted segment. */
+export interface CompressedSizes {
+  /** The records of both copies of the dictionary. */
+  readonly dictionaryBytes: number;
+  /** What its puts and deletes would take as records of the log. */
+  readonly plainBytes: number;
+}
+
 export interface KeyFileHeader extends Checkpoint {
+  /** Set for a compressed sorted segment. */
+  readonly compressed?: CompressedSizes | undefined;
   /** Whether it belongs to a sorted segment and not to a log segment. */
   readonly sorted: boolean;
   /** Number of keys, and number of blocks with keys. */
@@ -66,19 +77,20 @@ export function encodeKeyFileHeader(header: KeyFileHeader): Uint8Array {
   const view = new DataView(bytes.buffer);
   bytes.set(MAGIC);
   view.setUint8(8, VERSION);
-  view.setUint8(9, header.sorted ? FLAG_SORTED : 0);
+  const { compressed } = header;
+  view.setUint8(9, (header.sorted ? FLAG_SORTED : 0) + (compressed ? FLAG_COMPRESSED : 0));
   view.setUint16(10, KEY_FILE_HEADER_BYTES, true);
   view.setUint32(12, PACKED_BLOCK_BYTES, true);
   writeUint64(view, 16, header.segment);
   bytes.set(Buffer.from(header.storeId, 'hex'), 24);
-  writeUint64(view, 40, header.lastSequence);
+  writeUint64(view, 40, compressed?.dictionaryBytes ?? header.lastSequence);
   view.setUint32(48, header.lastChecksum, true);
   view.setUint32(52, header.tailChecksum, true);
   writeUint64(view, 56, header.end);
   writeUint64(view, 64, header.segmentBytes);
   writeUint64(view, 72, header.lastIndex);
   writeUint64(view, 80, header.lastTerm);
-  writeUint64(view, 88, header.commit);
+  writeUint64(view, 88, compressed?.plainBytes ?? header.commit);
   writeUint64(view, 96, header.firstIndex);
   writeUint64(view, 104, header.keys);
   view.setUint32(112, header.blocks, true);
@@ -106,23 +118,28 @@ export function readKeyFileHeader(
   const version = view.getUint8(8);
   const flags = view.getUint8(9);
   const blockBytes = view.getUint32(12, true);
-  if (version !== VERSION || headerLength !== KEY_FILE_HEADER_BYTES || flags > FLAG_SORTED) {
+  const isCompressed = flags === FLAG_SORTED + FLAG_COMPRESSED;
+  const hasKnownFlags = flags <= FLAG_SORTED || isCompressed;
+  if (version !== VERSION || headerLength !== KEY_FILE_HEADER_BYTES || !hasKnownFlags) {
     throw unknownFormat(origin, 0, `key file version ${version}, flags ${flags}`);
   }
   if (blockBytes !== PACKED_BLOCK_BYTES)
     throw unknownFormat(origin, 0, `blocks of ${blockBytes} bytes`);
   const header: KeyFileHeader = {
-    sorted: flags === FLAG_SORTED,
+    sorted: flags !== 0,
+    compressed: isCompressed
+      ? { dictionaryBytes: readUint64(view, 40), plainBytes: readUint64(view, 88) }
+      : undefined,
     segment: readUint64(view, 16),
     storeId: Buffer.from(bytes.subarray(24, 40)).toString('hex'),
-    lastSequence: readUint64(view, 40),
+    lastSequence: isCompressed ? 0 : readUint64(view, 40),
     lastChecksum: view.getUint32(48, true),
     tailChecksum: view.getUint32(52, true),
     end: readUint64(view, 56),
     segmentBytes: readUint64(view, 64),
     lastIndex: readUint64(view, 72),
     lastTerm: readUint64(view, 80),
-    commit: readUint64(view, 88),
+    commit: isCompressed ? 0 : readUint64(view, 88),
     firstIndex: readUint64(view, 96),
     keys: readUint64(view, 104),
     blocks: view.getUint32(112, true),

@@ -1,6 +1,12 @@
 import { RecordKind, recordBytes } from '../log/record.js';
 import { BLOCK_HEADER_BYTES, entryBytes, type KeyEntry, PLACE_BYTES } from './key-block.js';
-import { MAX_UNPACKED_BYTES, PACKED_BLOCK_BYTES, sealPackedBlock, Tag } from './packed-block.js';
+import {
+  MAX_COUNTED_BYTES,
+  PACKED_BLOCK_BYTES,
+  sealPackedBlock,
+  Tag,
+  UNCOUNTED_BYTES,
+} from './packed-block.js';
 
 /** Packs entries in ascending key order into a block. `native/pack.c` does the same. */
 export class PackedBlockBuilder {
@@ -18,8 +24,8 @@ export class PackedBlockBuilder {
   add(entry: Omit<KeyEntry, 'index'>, index: number): boolean {
     const { bytes, keyStart, keyEnd } = entry;
     const keyLength = keyEnd - keyStart;
-    const unpackedEnd = this.#unpackedEnd + entryBytes(keyLength);
-    if (unpackedEnd + (this.count + 1) * PLACE_BYTES > MAX_UNPACKED_BYTES) return false;
+    const unpackedEnd = this.#unpackedEnd + entryBytes(keyLength) - UNCOUNTED_BYTES;
+    if (unpackedEnd + (this.count + 1) * PLACE_BYTES > MAX_COUNTED_BYTES) return false;
     const shared = this.#sharedWith(bytes, keyStart, keyLength);
     const place = entry.recordOffset / 8;
     const lengthAndKind = entry.valueLength + entry.kind * 2 ** 24;
@@ -27,18 +33,23 @@ export class PackedBlockBuilder {
     const indexBytes = index < 2 ** 24 ? 3 : index < 2 ** 32 ? 4 : index < 2 ** 40 ? 5 : 6;
     const says = lengthAndKind !== this.#lengthAndKind;
     const lengthBytes = keyLength < 256 ? 1 : 2;
-    const head = 1 + placeBytes + indexBytes + (says ? 4 : 0) + 2 * lengthBytes;
+    const size = entry.storedBytes / 8;
+    const isUsual = entry.storedBytes === recordBytes(keyLength, entry.valueLength);
+    const sizeBytes = isUsual ? 0 : size < 256 ? 1 : 3;
+    const head = 1 + placeBytes + indexBytes + (says ? 4 : 0) + sizeBytes + 2 * lengthBytes;
     if (this.#end + head + keyLength - shared > PACKED_BLOCK_BYTES) return false;
     this.#put(
       Math.max(0, placeBytes - 2) +
         (indexBytes - 3) * Tag.index +
         (says ? Tag.lengthAndKind : 0) +
-        (lengthBytes === 1 ? 0 : Tag.longKey),
+        (lengthBytes === 1 ? 0 : Tag.longKey) +
+        (isUsual ? 0 : sizeBytes === 1 ? Tag.sizeOf1 : Tag.sizeOf3),
       1,
     );
     this.#put(place, placeBytes);
     this.#put(index, indexBytes);
     if (says) this.#put(lengthAndKind, 4);
+    this.#put(size, sizeBytes);
     this.#put(shared, lengthBytes);
     this.#put(keyLength - shared, lengthBytes);
     const target = this.#bytes;
@@ -47,7 +58,7 @@ export class PackedBlockBuilder {
     this.#end = end;
     this.#unpackedEnd = unpackedEnd;
     this.count++;
-    this.#place = place + recordBytes(keyLength, entry.valueLength) / 8;
+    this.#place = place + size;
     this.#lengthAndKind = lengthAndKind;
     this.#remember(entry, keyLength, shared);
     return true;

@@ -15,19 +15,22 @@ import {
 
 /*
  * A block of a key file on disk. Each entry stores only what differs from the entry before. An
- * entry with a key of 16 bytes takes 7 to 10 bytes, and 34 in an unpacked block. Each reader
+ * entry with a key of 16 bytes takes 7 to 10 bytes, and 38 in an unpacked block. Each reader
  * unpacks a block once.
  *
  *   ├─ header, 40 ─┼ entry ┼ entry ┼ entry ┼ … zeros … ┤ 8192
  *   entry ├ tag, 1 ┼ place, 0 3 4 ┼ index, 3 to 6 ┼ valueLength, 3, and kind, 1, or neither ┼ …
- *     … ┼ shared, 1 2 ┼ rest, 1 2 ┼ the rest of the key ┤
+ *     … ┼ storedBytes / 8, 0 1 3 ┼ shared, 1 2 ┼ rest, 1 2 ┼ the rest of the key ┤
  */
 export const PACKED_BLOCK_BYTES = 8_192;
+/** The unpacked length in the header of a block leaves out this many bytes of each entry. */
+export const UNCOUNTED_BYTES = 4;
 /**
- * Largest size of an unpacked block. The limit matters for long keys with a common prefix, which
- * pack very well.
+ * Largest size of an unpacked block without those bytes, and with them. The limit matters for long
+ * keys with a common prefix, which pack very well.
  */
-export const MAX_UNPACKED_BYTES: number = 64 * 1_024;
+export const MAX_COUNTED_BYTES: number = 64 * 1_024;
+export const MAX_UNPACKED_BYTES: number = 80 * 1_024;
 const VERSION = 2;
 const MAGIC = 0x42454c44;
 
@@ -43,7 +46,10 @@ export const Tag = {
   /** Value length and kind follow. Without them, they are as in the entry before. */
   lengthAndKind: 16,
   longKey: 32,
-  all: 63,
+  /** Size of `storedBytes`. Without it, the record has the size of one in the log. */
+  sizeOf1: 64,
+  sizeOf3: 128,
+  sizes: 192,
 } as const;
 const MIN_INDEX_BYTES = 3;
 
@@ -113,7 +119,7 @@ export function readPackedBlock(
   const view = verifyPackedBlock(bytes, segment, number, origin);
   const count = view.getUint32(20, true);
   const packedEnd = BLOCK_HEADER_BYTES + view.getUint32(24, true);
-  const end = BLOCK_HEADER_BYTES + view.getUint32(32, true);
+  const end = BLOCK_HEADER_BYTES + view.getUint32(32, true) + count * UNCOUNTED_BYTES;
   const size = end + count * PLACE_BYTES;
   if (packedEnd > PACKED_BLOCK_BYTES || size > MAX_UNPACKED_BYTES) {
     throw corrupt(origin, 20, `a block of ${packedEnd} bytes, unpacked ${end}, is too large`);
@@ -143,7 +149,7 @@ function unpack(packed: Uint8Array, target: Uint8Array, count: number, origin: O
   for (let entry = 0; entry < count; entry++) {
     const tag = take(1);
     const placeBytes = tag & Tag.places;
-    if (tag > Tag.all || placeBytes === Tag.places)
+    if (tag >= Tag.sizes || placeBytes === Tag.places)
       throw unknownFormat(origin, at - 1, `tag ${tag}`);
     if (placeBytes !== 0) place = take(placeBytes + 2);
     const index = take(MIN_INDEX_BYTES + (tag & Tag.indexes) / Tag.index);
@@ -152,6 +158,8 @@ function unpack(packed: Uint8Array, target: Uint8Array, count: number, origin: O
     if (kind !== RecordKind.put && kind !== RecordKind.delete) {
       throw unknownFormat(origin, at, `an entry of kind ${kind}`);
     }
+    const sizeBytes = tag & Tag.sizeOf3 ? 3 : tag & Tag.sizeOf1 ? 1 : 0;
+    const size = take(sizeBytes);
     const lengthBytes = (tag & Tag.longKey) === 0 ? 1 : 2;
     const shared = take(lengthBytes);
     const keyLength = shared + take(lengthBytes);
@@ -175,11 +183,13 @@ function unpack(packed: Uint8Array, target: Uint8Array, count: number, origin: O
     view.setUint16(end + 8, index / 2 ** 32, true);
     view.setUint16(end + 10, keyLength, true);
     view.setUint32(end + 12, lengthAndKind, true);
+    const stored = sizeBytes > 0 ? size * 8 : recordBytes(keyLength, lengthAndKind & 0xffffff);
+    view.setUint32(end + 16, stored, true);
     const key = end + ENTRY_BYTES;
     target.copyWithin(key, lastKey, lastKey + shared);
     for (let byte = shared; byte < keyLength; byte++) target[key + byte] = packed[at++]!;
     view.setUint16(places + entry * PLACE_BYTES, end / PLACE_STEP, true);
-    place += recordBytes(keyLength, lengthAndKind & 0xffffff) / 8;
+    place += stored / 8;
     [lastKey, lastLength, end] = [key, keyLength, next];
   }
   if (at !== packed.length || end !== places) {

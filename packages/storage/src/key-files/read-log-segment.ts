@@ -9,7 +9,7 @@ import { readSegmentHeader, SEGMENT_HEADER_BYTES, segmentName } from '../log/seg
 import { type ChainEnd, type ScannedFrame, scanSegment } from '../log/segment-scan.js';
 import { corrupt } from '../shared/errors.js';
 import { createSegmentKeys } from './create-segment-keys.js';
-import type { Checkpoint } from './key-file-format.js';
+import type { Checkpoint, CompressedSizes } from './key-file-format.js';
 import type { FrameEntries, Pause, SegmentKeys } from './segment-keys.js';
 
 const STEP_BYTES = 1024 * 1024;
@@ -17,7 +17,8 @@ const STEP_BYTES = 1024 * 1024;
 /** The content of a sealed segment, as its key file describes it. */
 export interface SegmentContent {
   readonly checkpoint: Checkpoint;
-  readonly keys: SegmentKeys;
+  readonly keys: Pick<SegmentKeys, 'size' | 'blocks' | 'release'>;
+  readonly compressed?: CompressedSizes | undefined;
   /** Index of the first entry that was not replaced; 0 if there is none. */
   readonly firstIndex: number;
   /** Number of records, including replaced ones. */

@@ -23,6 +23,7 @@ export class TypescriptSegmentKeys implements SegmentKeys {
   #indexes = new Float64Array(FIRST_CAPACITY);
   #valueLengths = new Uint32Array(FIRST_CAPACITY);
   #kinds = new Uint8Array(FIRST_CAPACITY);
+  #storedBytes = new Uint32Array(FIRST_CAPACITY);
   /** Offset of each key in `#keys`, and the end of the last one. */
   #starts = new Uint32Array(FIRST_CAPACITY + 1);
   #keys: Uint8Array = allocate(FIRST_KEY_BYTES);
@@ -53,6 +54,7 @@ export class TypescriptSegmentKeys implements SegmentKeys {
     this.#indexes[at] = record.index;
     this.#valueLengths[at] = record.valueLength;
     this.#kinds[at] = record.kind;
+    this.#storedBytes[at] = record.end - record.offset;
     this.#common = Math.min(this.#common, this.#commonWithFirst(start, end));
   }
 
@@ -78,6 +80,7 @@ export class TypescriptSegmentKeys implements SegmentKeys {
     entry.index = this.#indexes[at]!;
     entry.valueLength = this.#valueLengths[at]!;
     entry.kind = this.#kinds[at] as RecordKind;
+    entry.storedBytes = this.#storedBytes[at]!;
     return entry;
   }
 
@@ -131,6 +134,7 @@ export class TypescriptSegmentKeys implements SegmentKeys {
     this.#indexes = copyInto(new Float64Array(capacity), this.#indexes);
     this.#valueLengths = copyInto(new Uint32Array(capacity), this.#valueLengths);
     this.#kinds = copyInto(new Uint8Array(capacity), this.#kinds);
+    this.#storedBytes = copyInto(new Uint32Array(capacity), this.#storedBytes);
     this.#starts = copyInto(new Uint32Array(capacity + 1), this.#starts);
   }
 }

@@ -25,7 +25,7 @@ import { type Clear, clearIn } from '../log/clears.js';
 import type { EntryBatch } from '../log/entry-batch.js';
 import { isWhole } from '../log/key-span.js';
 import type { LogEntries } from '../log/log-entries.js';
-import { RecordKind, RecordView, recordBytes } from '../log/record.js';
+import { RecordKind, RecordView } from '../log/record.js';
 import { SPLIT } from '../native/lookup.js';
 
 /**
@@ -204,7 +204,7 @@ export class KeyApplier {
       return new NativeMerge(this.#native, this.#index, sources, counter);
     const live = this.#live;
     return new TypescriptMerge(({ entry, block: { slot } }) => {
-      const bytes = recordBytes(entry.keyEnd - entry.keyStart, entry.valueLength);
+      const bytes = entry.storedBytes;
       if (entry.kind === RecordKind.put) {
         this.#index.add(entry.key, positionOf(slot, entry.recordOffset));
         live.add(slot, bytes);

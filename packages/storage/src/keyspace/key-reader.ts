@@ -7,7 +7,7 @@ import type { SegmentReader } from '../files/segment-reader.js';
 import type { KeyIndex } from '../key-index/key-index.js';
 import { NO_POSITION, type Position } from '../key-index/position.js';
 import { RecordKind, type RecordView } from '../log/record.js';
-import { ABSENT, ASK, NO_ROOM } from '../native/lookup.js';
+import { ABSENT, ASK, COMPRESSED, NO_ROOM } from '../native/lookup.js';
 import { copyOf } from '../shared/bytes.js';
 import { corrupt } from '../shared/errors.js';
 import type { StoredValue } from '../shared/types.js';
@@ -65,7 +65,9 @@ export class KeyReader {
     const native = this.usableNative();
     if (native !== undefined) {
       const length = native.lookup.locate(key);
-      if (length !== ASK) return length !== ABSENT;
+      if (length === ABSENT) return false;
+      if (length !== ASK)
+        return native.results[1] !== COMPRESSED || this.getSync(key) !== undefined;
     }
     return this.find(key) !== undefined;
   }
@@ -78,7 +80,8 @@ export class KeyReader {
       const length = native.lookup.get(key, pool.bytes, pool.at);
       if (length >= 0) return pool.take(length);
       if (length === ABSENT) return undefined;
-      if (length === NO_ROOM) return this.#unpooled(native).subarray();
+      const value = length === NO_ROOM ? this.#unpooled(native, key, Infinity) : undefined;
+      if (value !== undefined) return value as StoredBytes;
     }
     const record = this.find(key);
     return record === undefined ? undefined : pool.copy(record.value);
@@ -117,8 +120,8 @@ export class KeyReader {
     if (native === undefined) return this.getSync(key);
     const length = native.lookup.locate(key);
     if (length === ABSENT) return undefined;
-    if (length === ASK) return this.getSync(key);
     const offset = native.results[1]!;
+    if (length === ASK || offset === COMPRESSED) return this.getSync(key);
     const buffer = native.maps.bufferOf(native.results[0]!, offset, length);
     if (buffer === undefined) return this.getSync(key);
     return new StoredBytes(buffer, inWindow(offset), length);
@@ -139,19 +142,32 @@ export class KeyReader {
       if (length !== ASK) {
         const index = native.results[2]! + native.results[3]! * 2 ** 32;
         if (length >= 0) return { value: pool.take(length), index };
-        const mapped = this.#unpooled(native);
-        return { value: mapped.length > maxCopied ? mapped : mapped.subarray(), index };
+        const value = this.#unpooled(native, key, maxCopied);
+        if (value !== undefined) return { value, index };
       }
     }
     const record = this.find(key);
     return record && { value: pool.copy(record.value), index: record.index };
   }
 
-  /** Returns the value for which the addon has found no room in the pool. */
-  #unpooled(native: NativeIndex): MappedValue {
+  /**
+   * Returns the value for which the addon has found no room in the pool. Returns undefined if
+   * TypeScript has to read it.
+   */
+  #unpooled(
+    native: NativeIndex,
+    key: Uint8Array,
+    maxCopied: number,
+  ): MappedValue | StoredBytes | undefined {
     this.#pool.checkPresent();
     const { results } = native;
-    return new MappedValue(native, results[0]!, results[1]!, results[4]!);
+    const length = results[4]!;
+    if (results[1] === COMPRESSED) {
+      const value = new StoredBytes(Buffer.allocUnsafeSlow(length).buffer, 0, length);
+      return native.lookup.get(key, value, 0) === length ? value : undefined;
+    }
+    const mapped = new MappedValue(native, results[0]!, results[1]!, length);
+    return length > maxCopied ? mapped : mapped.subarray();
   }
 
   /** As `getSync`, in the thread pool. */

@@ -8,7 +8,7 @@ import type { SegmentReader } from '../files/segment-reader.js';
 import type { KeyIndex } from '../key-index/key-index.js';
 import { NO_POSITION } from '../key-index/position.js';
 import type { RecordView } from '../log/record.js';
-import { ABSENT, ASK } from '../native/lookup.js';
+import { ABSENT, ASK, COMPRESSED } from '../native/lookup.js';
 import { allEnded } from '../shared/all-ended.js';
 import { copyOf } from '../shared/bytes.js';
 import type { BytesLike, StoredValue } from '../shared/types.js';
@@ -103,7 +103,7 @@ export class ManyReader {
   /** Copies the values that the addon has verified in the memory maps. */
   #copyMapped(table: KeyTable, values: Values): void {
     const pool = this.#pool;
-    const { rows, count } = table;
+    const { count } = table;
     pool.checkPresent();
     // The values from this row on have a place in the pool, and are not copied yet.
     let from = 0;
@@ -118,10 +118,20 @@ export class ManyReader {
       table.setTargetOffset(at, pool.at);
       values[at] = pool.take(length);
       if (pool.bytes === bytes) continue;
-      this.#native!.lookup.copyValues(rows, at + 1, from, bytes);
+      this.#copyValues(table, from, at + 1, bytes);
       from = at + 1;
     }
-    this.#native?.lookup.copyValues(rows, count, from, pool.bytes);
+    this.#copyValues(table, from, count, pool.bytes);
+  }
+
+  /** Copies the values of the rows `from` to `to`, and verifies the compressed ones. */
+  #copyValues(table: KeyTable, from: number, to: number, target: Uint8Array): void {
+    for (let at = from; this.#native !== undefined && at < to; at++) {
+      at = this.#native.lookup.copyValues(table.rows, to, at, target);
+      if (at === to) return;
+      // This throws, unless the second copy of the dictionary helps.
+      target.set(this.#segments.readSync(table.positionAt(at)).value, table.targetOffsetAt(at));
+    }
   }
 
   /** As `LogStore.getManyInto`. */
@@ -130,7 +140,7 @@ export class ManyReader {
     const table = this.#tableOf(keys);
     const read = new Map<number, Uint8Array>();
     this.#verifySync(table, (at, record) => read.set(at, this.#pool.copy(record.value)));
-    const { rows, count } = table;
+    const { count } = table;
     let end = 0;
     for (let at = 0; at < count; at++) {
       const state = table.lengthAt(at);
@@ -141,7 +151,7 @@ export class ManyReader {
       if (length > 0) end += length;
     }
     checkRoom(target, end);
-    this.#native?.lookup.copyValues(rows, count, 0, target);
+    this.#copyValues(table, 0, count, target);
     for (const [at, value] of read) {
       if (value.length > 0) target.set(value, table.targetOffsetAt(at));
     }
@@ -162,7 +172,7 @@ export class ManyReader {
     });
     for (let at = 0; at < table.count; at++) {
       const length = table.lengthAt(at);
-      if (length <= maxCopied) continue;
+      if (length <= maxCopied || table.valueOffsetAt(at) === COMPRESSED) continue;
       const value = new MappedValue(
         this.#native!,
         table.slotAt(at),
@@ -301,7 +311,7 @@ export class ManyReader {
   #ownValue(table: KeyTable, at: number): StoredBytes {
     const value = new StoredBytes(table.lengthAt(at));
     table.setTargetOffset(at, 0);
-    this.#native!.lookup.copyValues(table.rows, at + 1, at, value);
+    this.#copyValues(table, at, at + 1, value);
     table.setLength(at, READ);
     return value;
   }

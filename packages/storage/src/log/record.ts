@@ -135,10 +135,10 @@ export class RecordView {
 
   /** Verifies the payload of the header that was just read. */
   verifyPayload(): void {
-    const { offset } = this;
+    const { keyStart } = this;
     if (this.end > this.bytes.length) throw this.#corrupt('the record is truncated');
-    const payloadEnd = offset + RECORD_HEADER_BYTES + this.keyLength + this.valueLength;
-    const checksum = crc32Between(this.bytes, offset + RECORD_HEADER_BYTES, payloadEnd);
+    const payloadEnd = keyStart + this.keyLength + this.valueLength;
+    const checksum = crc32Between(this.bytes, keyStart, payloadEnd);
     if (checksum !== this.payloadChecksum) throw this.#corrupt('wrong payload checksum');
     for (let padding = payloadEnd; padding < this.end; padding++) {
       if (this.bytes[padding] !== 0) throw this.#corrupt('padding is not zero');

@@ -41,6 +41,11 @@ export class SegmentFiles {
     this.#names.set(segment, name);
   }
 
+  /** Whether `segment` is a sorted segment. Only those have names of their own. */
+  isSorted(segment: number): boolean {
+    return this.#names.has(segment);
+  }
+
   /** Returns the file of `segment`, valid until the next call. Throws `DLE_IO`, `DLE_CLOSED`. */
   get(segment: number): VfsFile {
     let open = this.#open.get(segment);

@@ -2,8 +2,10 @@
 export const ABSENT = -1;
 /** The TypeScript code has to do the work, for example because of damage or a missing map. */
 export const ASK = -2;
-/** `get` has found and verified a value that does not fit into its target. */
+/** `get` has found a value that does not fit into its target. */
 export const NO_ROOM = -3;
+/** Stands for the offset of a compressed value. Such a value is verified only when it is copied. */
+export const COMPRESSED = 0;
 
 /** `runMerge` has stopped because an index page is full. */
 export const SPLIT = -2;
@@ -98,16 +100,16 @@ export interface Lookup extends PageListener {
    */
   areLive(hashes: Uint32Array, positions: Float64Array, live: Uint8Array, count: number): void;
   /**
-   * Changes the positions of the keys number `start` to `end` (exclusive) from `from` to `to`, and
-   * updates the live bytes. Skips keys that have another position by now.
+   * Changes the positions of the first `count` keys from `from` to `to`, and updates the live
+   * bytes. Skips keys that have another position by now.
    */
   move(
     hashes: Uint32Array,
     from: Float64Array,
     to: Float64Array,
-    lengths: Uint32Array,
-    start: number,
-    end: number,
+    oldBytes: Uint32Array,
+    newBytes: Uint32Array,
+    count: number,
   ): void;
   /** Lets C read the segment at `slot` through a file descriptor; -1 ends it. */
   lend(slot: number, descriptor: number): void;
@@ -126,8 +128,8 @@ export interface Lookup extends PageListener {
   copy(slot: number, offset: number, target: Uint8Array): void;
   /**
    * Finds the value of `key`. Returns its length, `ABSENT` or `ASK`. Sets `results[0]` to the slot
-   * of its segment and `results[1]` to its offset there. The next two results are the low and the
-   * high half of the index of its entry, and the last one is its length.
+   * of its segment and `results[1]` to its offset there, or to `COMPRESSED`. The next two results
+   * are the low and the high half of the index of its entry, and the last one is its length.
    */
   locate(key: Uint8Array): number;
   /**
@@ -149,8 +151,11 @@ export interface Lookup extends PageListener {
     rows: Int32Array,
     count: number,
   ): Promise<void> | undefined;
-  /** Copies the verified values of the rows `from` to `count` (exclusive) into `target`. */
-  copyValues(rows: Int32Array, count: number, from: number, target: Uint8Array): void;
+  /**
+   * Copies the values of the rows `from` to `count` (exclusive) into `target`. Returns `count`, or
+   * the first row whose compressed value TypeScript has to read.
+   */
+  copyValues(rows: Int32Array, count: number, from: number, target: Uint8Array): number;
   /**
    * Applies the puts and deletes between `from` and `to` of `bytes` to the index. Their offset in
    * the segment is higher by `shift`. Returns `to`, or the offset of the first record that

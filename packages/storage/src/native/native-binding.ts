@@ -4,7 +4,7 @@ import type { LookupBinding } from './lookup.js';
  * Version of the interface between TypeScript and C. Increase it here and in native/dle.h when a
  * function changes.
  */
-export const NATIVE_VERSION = 41;
+export const NATIVE_VERSION = 42;
 
 /** The functions that the addon exports. Functions that return an errno return 0 on success. */
 export interface NativeBinding extends LookupBinding {
@@ -64,6 +64,17 @@ export interface NativeBinding extends LookupBinding {
    * to load that record and the next ones.
    */
   createRecordReader(cachedOnly: 0 | 1): RecordReader;
+  createRecordCompressor(): RecordCompressor;
+  /** Does the same as `decodeBlock` of `compression/lz4-decode.ts`. */
+  decodeBlock(block: Uint8Array, dictionary: Uint8Array, target: Uint8Array): number;
+}
+
+/** Turns records of the log into short records (`native/record-compressor.c`). */
+export interface RecordCompressor {
+  /** Sets the dictionary for all further records. It may be empty. */
+  begin(dictionary: Uint8Array): void;
+  /** Converts whole puts and deletes, and returns their new size. `target` needs their old size. */
+  compress(records: Uint8Array, target: Uint8Array): number;
 }
 
 /** Positions in the results of a `KeyCollector` and a `RecordPacker`. */
@@ -151,21 +162,11 @@ export interface CandidateMerge {
     keyEnds: Uint32Array,
     hashes: Uint32Array,
     kinds: Uint8Array,
+    storedBytes: Uint32Array,
     keys: Uint8Array,
   ): number;
   /** Returns why `collect` has stopped: the number of the source, -1 at the end, or `BATCH_FULL`. */
   stop(): number;
-}
-
-/** Descriptions of records, taken from key files. Element `n` of each array is about record `n`. */
-export interface RecordColumns {
-  readonly positions: Float64Array;
-  /** Sizes of the records with header and padding. */
-  readonly lengths: Uint32Array;
-  readonly indexes: Float64Array;
-  /** All keys, one after the other, and the end of each key. */
-  readonly keys: Uint8Array;
-  readonly keyEnds: Uint32Array;
 }
 
 /** Reads many records through memory maps (`native/record-reader.c`). */
@@ -173,10 +174,11 @@ export interface RecordReader {
   /** Maps the first `size` bytes of the file at `slot`. Returns an errno. */
   map(slot: number, descriptor: number, size: number): number;
   /**
-   * Copies records into `target`, one after the other. `places` holds the numbers of the records in
-   * the columns, and the copy begins with element `from` of it. Verifies that each record is intact
-   * and matches its description. Returns the number of copied records. It stops early if `target`
-   * is full, or if TypeScript has to read the next record.
+   * Copies records into `target` in the format of the log. The first six arguments are the
+   * columns of a `CandidateBatch`, `places` holds numbers in them, and the copy begins with element
+   * `from` of it. Verifies that each record is intact and matches its description. Returns the
+   * number of copied records. It stops early if `target` is full, or if TypeScript has to read the
+   * next record.
    */
   read(
     positions: Float64Array,
@@ -184,6 +186,7 @@ export interface RecordReader {
     indexes: Float64Array,
     keys: Uint8Array,
     keyEnds: Uint32Array,
+    storedBytes: Uint32Array,
     places: Uint32Array,
     from: number,
     target: Uint8Array,

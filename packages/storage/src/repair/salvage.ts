@@ -14,7 +14,7 @@ import {
 } from '../key-index/position.js';
 import type { Clear } from '../log/clears.js';
 import { includesKey } from '../log/key-span.js';
-import { changesKey, RecordKind, type RecordView, recordBytes } from '../log/record.js';
+import { changesKey, RecordKind, type RecordView } from '../log/record.js';
 import { SegmentFiles } from '../log/segment-files.js';
 import { copyOf } from '../shared/bytes.js';
 import type { Vfs } from '../vfs/vfs.js';
@@ -97,7 +97,7 @@ export class Salvage {
       const entry = new KeyEntryView(block.bytes);
       for (let at = BLOCK_HEADER_BYTES; at < block.end; at = entry.end) {
         entry.moveTo(at);
-        const { recordOffset: offset, valueLength } = entry;
+        const { recordOffset: offset, storedBytes: length } = entry;
         const key = copyOf(entry.key);
         const index = keyFile.header.firstIndex + entry.relativeIndex;
         const position = source === undefined ? NO_POSITION : this.#positionOf(source, offset);
@@ -105,7 +105,6 @@ export class Salvage {
         else if (entry.kind === RecordKind.delete) {
           this.#lostDeletes.set(latin1(key), Math.max(index, this.#deletedAt(key)));
         } else {
-          const length = recordBytes(key.length, valueLength);
           this.#lostRecords.push({ file, offset, length, key, index, position });
         }
       }

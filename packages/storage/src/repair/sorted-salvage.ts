@@ -65,6 +65,8 @@ async function takeRecords(
       count++;
     }
   }
+  // If no record is missing, only a copy of the dictionary is damaged.
+  if (header?.isCompressed && count === records && end === size) return [];
   // A file that was cut between two records has no damaged range.
   const isCut = end < size || (damaged.length === 0 && count < records);
   if (isCut) damaged.push({ offset: end, end: size });

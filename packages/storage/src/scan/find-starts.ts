@@ -1,3 +1,5 @@
+import { SMALLEST_SHORT_BYTES } from '../compression/short-record.js';
+import { StoredRecord } from '../compression/stored-record.js';
 import { FRAME_HEADER_BYTES, readFrameHeader } from '../log/frame.js';
 import {
   endsEntry,
@@ -21,6 +23,10 @@ export interface RecordPiece {
    * Offset of the next frame in the segment; infinite for a sorted segment, which has no frames.
    */
   readonly frameEnd: number;
+  /** Set for a sorted segment. See `StoredRecord.dictionaries`. */
+  readonly dictionaries?: (() => readonly Uint8Array[]) | undefined;
+  /** Whether the piece reaches the end of a sorted segment. */
+  readonly isLast?: boolean;
 }
 
 /** The puts and deletes of a piece. */
@@ -46,11 +52,9 @@ export type SkipPuts = (
   count: number,
 ) => { readonly count: number; readonly at: number };
 
-const SMALLEST_RECORD_BYTES: number = recordBytes(0, 0);
-
-/** Returns the highest possible number of records in `bytes` bytes. */
-export function mostRecords(bytes: number): number {
-  return Math.ceil(bytes / SMALLEST_RECORD_BYTES);
+/** Returns the highest possible number of records in `bytes` bytes of a segment. */
+export function mostRecords(bytes: number, isSorted: boolean = false): number {
+  return Math.ceil(bytes / (isSorted ? SMALLEST_SHORT_BYTES : recordBytes(0, 0)));
 }
 
 /**
@@ -66,7 +70,10 @@ export function findStarts(
 ): FoundStarts {
   const { bytes, offset, path } = piece;
   const origin = { name: path, offset };
-  const record = new RecordView(bytes, origin);
+  const { dictionaries } = piece;
+  const record = dictionaries
+    ? Object.assign(new StoredRecord(bytes, origin), { dictionaries })
+    : new RecordView(bytes, origin);
   // In a sorted segment, each key has only one record.
   const hasEntries = Number.isFinite(piece.frameEnd);
   let { frameEnd } = piece;
@@ -99,7 +106,8 @@ export function findStarts(
       if (at === to && offset + at === frameEnd) continue;
     }
     needed = RECORD_HEADER_BYTES;
-    if (at + needed > bytes.length) break;
+    // The last short record of a file can be smaller than that.
+    if (piece.isLast ? at === bytes.length : at + needed > bytes.length) break;
     record.readHeader(at);
     needed = record.end - at;
     if (at + needed > bytes.length) break;

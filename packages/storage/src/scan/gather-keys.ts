@@ -1,6 +1,6 @@
+import { StoredRecord } from '../compression/stored-record.js';
 import { DONE, FOUND, KeyMerge } from '../key-files/key-merge.js';
 import { TypescriptSegmentKeys } from '../key-files/typescript-segment-keys.js';
-import { RecordView } from '../log/record.js';
 import { allocate } from '../shared/bytes.js';
 import { lacksBytes, type VfsFile } from '../vfs/vfs.js';
 import { type FoundStarts, findStarts, mostRecords, type RecordPiece } from './find-starts.js';
@@ -41,9 +41,9 @@ export const typescriptGatherer: KeyGatherer = {
   pieceBytes: 256 * 1024,
   gather(piece) {
     const { bytes, offset, path } = piece;
-    const starts = new Uint32Array(mostRecords(bytes.length));
+    const starts = new Uint32Array(mostRecords(bytes.length, piece.dictionaries !== undefined));
     const found = findStarts(piece, starts);
-    const record = new RecordView(bytes, { name: path, offset });
+    const record = new StoredRecord(bytes, { name: path, offset });
     const keys = new TypescriptSegmentKeys();
     let firstIndex = Number.POSITIVE_INFINITY;
     for (const start of starts.subarray(0, found.count)) {
@@ -54,7 +54,10 @@ export const typescriptGatherer: KeyGatherer = {
     keys.sortNow();
     if (keys.size === 0) return { ...found, run: undefined };
     const builder = new RunBuilder(piece.slot, firstIndex);
-    for (let place = 0; place < keys.size; place++) builder.add(keys.entryAt(place));
+    for (let place = 0; place < keys.size; place++) {
+      const entry = keys.entryAt(place);
+      builder.add(entry, entry.index);
+    }
     return { ...found, run: builder.finish() };
   },
   merge: mergeRuns,
@@ -82,9 +85,7 @@ function* mergeRuns(
   let merged = 0;
   for (let outcome = merge.next(); outcome !== DONE; outcome = merge.next()) {
     if (outcome === FOUND) {
-      const { bytes, keyStart, keyEnd, recordOffset, valueLength, kind } = merge.entry;
-      const { index } = merge;
-      builder.add({ bytes, keyStart, keyEnd, recordOffset, index, valueLength, kind });
+      builder.add(merge.entry, merge.index);
       if (++merged % MERGED_AT_ONCE === 0) yield pause;
       continue;
     }

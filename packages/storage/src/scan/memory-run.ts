@@ -85,7 +85,7 @@ export class RunBuilder {
   // The block that is being filled.
   readonly #bytes = new Uint8Array(RUN_BLOCK_BYTES);
   readonly #view = new DataView(this.#bytes.buffer);
-  readonly #places = new Uint16Array(RUN_BLOCK_BYTES / ENTRY_BYTES);
+  readonly #places = new Uint16Array(Math.floor(RUN_BLOCK_BYTES / ENTRY_BYTES));
   #end = BLOCK_HEADER_BYTES;
   #count = 0;
 
@@ -95,7 +95,8 @@ export class RunBuilder {
     this.#firstIndex = firstIndex;
   }
 
-  add({ bytes, keyStart, keyEnd, recordOffset, index, valueLength, kind }: KeyEntry): void {
+  add(entry: Omit<KeyEntry, 'index'>, index: number): void {
+    const { bytes, keyStart, keyEnd, recordOffset, valueLength, kind, storedBytes } = entry;
     const length = entryBytes(keyEnd - keyStart);
     const needed = length + (this.#count + 1) * PLACE_BYTES;
     if (this.#end + needed > RUN_BLOCK_BYTES) this.#seal(RUN_BLOCK_BYTES);
@@ -109,6 +110,7 @@ export class RunBuilder {
     view.setUint16(at + 8, relativeIndex / 2 ** 32, true);
     view.setUint16(at + 10, keyEnd - keyStart, true);
     view.setUint32(at + 12, valueLength + kind * 2 ** 24, true);
+    view.setUint32(at + 16, storedBytes, true);
     copyRange(bytes, keyStart, keyEnd, this.#bytes, at + ENTRY_BYTES);
     this.#places[this.#count++] = at / PLACE_STEP;
     this.#end += length;

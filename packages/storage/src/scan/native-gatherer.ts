@@ -31,7 +31,9 @@ export function nativeGatherer(native: NativeCalls): KeyGatherer {
   const memory = new Memory();
   return {
     pieceBytes: PIECE_BYTES,
-    gather: (piece) => gather(native, piece, memory),
+    // The addon sorts only records of the log. A sorted segment seldom lacks its key file.
+    gather: (piece) =>
+      piece.dictionaries ? typescriptGatherer.gather(piece) : gather(native, piece, memory),
     merge: (runs, slot, pause) => merge(lookup, runs, { slot, pause, memory }),
     readCached(file, length, position) {
       const { descriptor } = file;

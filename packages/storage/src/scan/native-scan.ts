@@ -18,9 +18,6 @@ const { bytes: BYTES, lengths: LENGTHS } = SCAN_PAGE;
 /** An upper limit for the number of entries in a page. */
 const MAX_PAGE_ENTRIES = 65_536;
 
-/** The search of a cached source takes 0.2 µs, as long as compaction needs for 32 bytes. */
-const CACHED_START_COST = 1 / 512;
-
 /** Shared by all scans, because `run` is synchronous. */
 const PAGE: Uint32Array = new Uint32Array(SCAN_PAGE.words);
 
@@ -44,7 +41,6 @@ export class NativeScan extends Scan {
   readonly #pool: ValuePool;
   /** `MAX_STEPS` in `native/scan.c`. */
   readonly stride: number = 1_024;
-  startCost: number = CACHED_START_COST;
 
   constructor(segments: SegmentReader, native: NativeIndex, pool: ValuePool, options: ScanOptions) {
     super(options);
@@ -69,7 +65,6 @@ export class NativeScan extends Scan {
       this.cursors[source] = cursor;
       if (cursor.block === undefined) waiting.push(source);
     }
-    this.startCost += waiting.length / list.sources.length;
     return waiting;
   }
 

@@ -1,5 +1,5 @@
 import { type Clock, DleError, EMPTY_BYTES, isDleError } from '@dle/common';
-import { Listeners, type Resolvers, withResolvers } from '@dle/common/internal';
+import { type Resolvers, withResolvers } from '@dle/common/internal';
 import type { Catalog, SealedFile } from '../files/catalog.js';
 import type { ClearList } from '../files/clear-list.js';
 import type { DamageList } from '../files/damage.js';
@@ -91,8 +91,6 @@ const METHODS: Readonly<Record<Shape, string>> = {
  */
 export class OrderedReads implements IteratorHost {
   readonly slices: TimeSlices;
-  /** Gets the cost of each ordered read of current files, which merging them would lower. */
-  readonly onRead: Listeners<number> = new Listeners();
   readonly #components: OrderedComponents;
   readonly #sealed: SealedSources;
   readonly #unindexed: UnindexedFiles;
@@ -422,11 +420,6 @@ export class OrderedReads implements IteratorHost {
 
   mayHave(key: Uint8Array): boolean {
     return this.#components.index.firstCandidate(key) !== NO_POSITION;
-  }
-
-  countRead({ state }: ViewSources, cost: number): void {
-    // Compaction does not merge files that only a snapshot needs.
-    if (this.#sealed.areCurrent(state.sealed)) this.onRead.notify(cost);
   }
 
   /** Stops sharing the latest view with new reads. Call it before the files change. */

@@ -9,7 +9,7 @@ import {
 import { type HashSeed, halfSipHash } from '../key-index/half-sip-hash.js';
 import { type Position, positionOf } from '../key-index/position.js';
 import type { Clear } from '../log/clears.js';
-import { RecordKind, recordBytes } from '../log/record.js';
+import { RecordKind } from '../log/record.js';
 import { copyRange } from '../shared/bytes.js';
 import type { KeySource } from './key-source.js';
 import type { ScanTask, TimeSlices } from './task.js';
@@ -63,11 +63,11 @@ function removeSome(keys: ClearedKeys, block: KeyBlock, first: number, end: numb
     entry.moveTo(entryAt(block, place));
     if (entry.kind !== RecordKind.put) continue;
     hasPuts = true;
-    const { keyStart, keyEnd, recordOffset, valueLength } = entry;
+    const { keyStart, keyEnd, recordOffset, storedBytes } = entry;
     const length = stripped + keyEnd - keyStart;
     copyRange(bytes, keyStart, keyEnd, KEY, stripped);
     const hash = halfSipHash(KEY, seed, 0, length);
-    keys.removeAt(hash, positionOf(slot, recordOffset), recordBytes(length, valueLength));
+    keys.removeAt(hash, positionOf(slot, recordOffset), storedBytes);
   }
   return hasPuts;
 }

@@ -49,8 +49,6 @@ export abstract class Scan {
    * not the caller has loaded them.
    */
   cold: Wanted | undefined;
-  /** What `start` has cost, as a part of a read that has to load a block of each source. */
-  abstract readonly startCost: number;
   protected readonly options: ScanOptions;
   /** By source, for those that may have keys in the range. */
   protected readonly cursors: SourceCursor[];

@@ -69,11 +69,6 @@ export class SealedSources {
     return this.#sourceOf(file).isSpent;
   }
 
-  /** Whether `sources` belong to the current files, and not only to a snapshot. */
-  areCurrent(sources: readonly KeySource[]): boolean {
-    return sources === this.#latest.sources;
-  }
-
   /** Switches to the rebuilt key file of the segment `id`. */
   keyFileRebuilt(id: number): void {
     this.#keyFiles.forget(id).catch(() => undefined);
@@ -158,9 +153,18 @@ function* encodeBlocks(
     const entry = new KeyEntryView(bytes);
     for (let at = BLOCK_HEADER_BYTES; at < block.end; at = entry.end) {
       entry.moveTo(at);
-      const { keyStart, keyEnd, recordOffset, valueLength, kind } = entry;
+      const { keyStart, keyEnd, recordOffset, valueLength, kind, storedBytes } = entry;
       const index = block.firstIndex + entry.relativeIndex;
-      const full = encoder.add({ bytes, keyStart, keyEnd, recordOffset, valueLength, kind, index });
+      const full = encoder.add({
+        bytes,
+        keyStart,
+        keyEnd,
+        recordOffset,
+        valueLength,
+        kind,
+        storedBytes,
+        index,
+      });
       if (full !== undefined) add(full);
     }
   }

@@ -8,7 +8,7 @@ import { Gap, type GapHost } from './gap.js';
 import { type Bound, boundBytes, inner, isWithin, type KeyOf, type Range } from './range.js';
 import { COLD, DONE, MORE, type Scan, type ScanOutput, type Shape } from './scan.js';
 import { runSync, type ScanTask, type ScanWait } from './task.js';
-import type { View, ViewSources } from './view.js';
+import type { View } from './view.js';
 
 /**
  * Number of results that `next` reads ahead. It grows from the first to the second limit, because
@@ -21,8 +21,6 @@ const GIVEN_PER_LOOK = 16;
 /** Approximate size of the results of one call, and of the results that `next` reads ahead. */
 const MAX_BYTES = 16 * 1024 * 1024;
 const MAX_AHEAD_BYTES = 256 * 1024;
-/** Each time an iterator has read this many bytes, it counts as another ordered read. */
-const BYTES_PER_READ = 512 * 1024;
 
 /** The parts of the store that an iterator uses. */
 export interface IteratorHost extends GapHost {
@@ -35,8 +33,6 @@ export interface IteratorHost extends GapHost {
   loadFor(scan: Scan): ScanWait;
   /** Notes that a synchronous read needs the keys of `range`, which are cold. */
   expectKeys(range: Range): void;
-  /** Counts an ordered read. Compaction merges files that are often read in order. */
-  countRead(sources: ViewSources, cost: number): void;
   readonly isClosed: boolean;
   /** Throws `DLE_CLOSED` if the store is closed. */
   checkOpen(): void;
@@ -86,8 +82,6 @@ export class StoreIterator<T> implements AsyncIterable<T>, AsyncDisposable {
   /** The size of all results that were read. */
   #bytes = 0;
   #scan: Scan | undefined;
-  /** The value of `scan.bytes` at which the next ordered read is counted. */
-  #nextCount = 0;
   /** The bound at which the scan begins. `seek` changes it. */
   #start: Bound | undefined;
   readonly #gap: Gap;
@@ -216,7 +210,6 @@ export class StoreIterator<T> implements AsyncIterable<T>, AsyncDisposable {
     const key = boundBytes(this.#keyOf?.(target as string) ?? target);
     this.#restartAt({ key, inclusive: true });
     this.#gap.close();
-    this.#nextCount = 0;
     this.#dropAhead();
     this.#aheadSize = FIRST_AHEAD;
     this.#ended = !isWithin(range, key);
@@ -255,7 +248,7 @@ export class StoreIterator<T> implements AsyncIterable<T>, AsyncDisposable {
         await this.#finish();
         return ended();
       },
-      [Symbol.asyncIterator]: () => loop,
+      [Symbol.asyncIterator]: itself,
     };
     return loop;
   }
@@ -398,8 +391,6 @@ export class StoreIterator<T> implements AsyncIterable<T>, AsyncDisposable {
     const stop = scan.run(into, count);
     this.#bytes += scan.bytes - bytes;
     if (into.length > length) this.#gap.close();
-    for (; scan.bytes >= this.#nextCount; this.#nextCount += BYTES_PER_READ)
-      this.#host.countRead(this.#view!.sources, 1);
     if (stop === COLD) return COLD;
     if (stop === DONE && this.#next !== undefined) this.#restartAt(this.#next);
     else if (stop === DONE) this.#ended = true;
@@ -440,8 +431,6 @@ export class StoreIterator<T> implements AsyncIterable<T>, AsyncDisposable {
     const scan = this.#host.scan(options);
     this.#gap.scanBegins(options);
     yield* scan.start(this.#host.slices.pause, this.#check);
-    if (this.#nextCount === 0) this.#host.countRead(sources, scan.startCost);
-    this.#nextCount = BYTES_PER_READ;
     this.#scan = scan;
     return scan;
   }
@@ -489,4 +478,8 @@ function isCount(count: number): boolean {
 function noCount(call: string, count: unknown): DleError {
   const message = `${call} needs a positive integer, not ${inspect(count)}`;
   return new DleError('DLE_INVALID_ARGUMENT', message);
+}
+
+function itself<T>(this: T): T {
+  return this;
 }

@@ -25,7 +25,6 @@ export class TypescriptScan extends Scan {
   readonly #loader: RecordLoader;
   readonly #merge: KeyMerge;
   readonly #pool: ValuePool;
-  readonly startCost: number = 1;
   readonly stride: number = KEYS_AT_ONCE;
 
   constructor(

@@ -1,3 +1,4 @@
+import { dictionariesIn, SECOND_COPY_END } from '../compression/dictionary.js';
 import { SORTED_HEADER_BYTES } from '../key-files/sorted-segment.js';
 import type { SegmentSlots } from '../key-index/position.js';
 import type { Extent } from '../log/dead-extents.js';
@@ -11,6 +12,9 @@ import type { ReadFrom, ScanTask, ScanWait } from './task.js';
 
 /** Number of runs that are merged if they are together about as large as the run before them. */
 const MERGED_RUNS = 8;
+
+/** The size of a piece of a sorted segment, whose values may have to be decoded. */
+const SORTED_PIECE_BYTES = 128 * 1024;
 
 /** The cost of opening a file, expressed in gathered bytes. */
 const OPENING_BYTES = 16 * 1024;
@@ -58,6 +62,7 @@ export class UnindexedFile {
   readonly #waiting: FilePrefix[] = [];
   #latest: FilePrefix | undefined;
   #merging = false;
+  #dictionaries: readonly Uint8Array[] | undefined;
   /** The cost of opening the file, which the first piece adds to `unpaused`. */
   #openingBytes = OPENING_BYTES;
 
@@ -136,7 +141,14 @@ export class UnindexedFile {
     const end = Math.min(prefixEnd, replaced?.from ?? prefixEnd);
     const path = files.pathOf(id);
     const slot = slots.slotOf(id);
-    let wanted = gatherer.pieceBytes;
+    if (this.kind === 'sorted' && this.#dictionaries === undefined) {
+      const start = allocate(SECOND_COPY_END);
+      const count = yield* readFrom(() => files.get(id), start, 0);
+      this.#dictionaries = dictionariesIn(start.subarray(0, count));
+    }
+    const copies = this.#dictionaries;
+    const dictionaries = copies && (() => copies);
+    let wanted = copies ? SORTED_PIECE_BYTES : gatherer.pieceBytes;
     for (;;) {
       const length = Math.min(wanted, end - offset);
       let bytes = gatherer.readCached(files.get(id), length, offset);
@@ -147,7 +159,9 @@ export class UnindexedFile {
       }
       if (this.#offset !== offset) return;
       if (count < length) throw corrupt({ name: path, offset }, count, 'unexpected end of file');
-      const found = gatherer.gather({ bytes, offset, path, file: id, slot, frameEnd });
+      const isLast = copies !== undefined && offset + length === end;
+      const piece = { bytes, offset, path, file: id, slot, frameEnd, dictionaries, isLast };
+      const found = gatherer.gather(piece);
       if (found.end > offset) {
         this.#offset = found.end;
         this.#frameEnd = found.frameEnd;
@@ -157,7 +171,7 @@ export class UnindexedFile {
         }
         unpaused.bytes += found.end - offset + this.#openingBytes;
         this.#openingBytes = 0;
-        if (unpaused.bytes < gatherer.pieceBytes) return;
+        if (unpaused.bytes < gatherer.pieceBytes && copies === undefined) return;
         unpaused.bytes = 0;
         yield pause;
         return;

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import type { Floor } from '../files/log-floor.js';
 import { type SortedEntry, writeManifest } from '../files/manifest.js';
-import { sortedName } from '../key-files/sorted-segment.js';
+import { readSortedHeader, SORTED_HEADER_BYTES, sortedName } from '../key-files/sorted-segment.js';
 import { TransientFile } from '../log/chunk-reader.js';
 import { encodeFrameHeader, FRAME_HEADER_BYTES, frameChecksum } from '../log/frame.js';
 import type { LocalState } from '../log/local-state.js';
@@ -44,8 +44,11 @@ export async function writeSnapshotFiles(
   await writeLog(vfs, directory, { id: logSegment, storeId, commit: floor.index }, localState);
   const sorted: SortedEntry[] = [];
   for (let id = FIRST_SORTED_SEGMENT; id < logSegment; id++) {
-    const bytes = new TransientFile(vfs, join(directory, sortedName(id))).size();
-    sorted.push({ id, bytes, run: SNAPSHOT_RUN, dropped: 0 });
+    const file = new TransientFile(vfs, join(directory, sortedName(id)));
+    const head = new Uint8Array(SORTED_HEADER_BYTES);
+    await file.read(head, 0);
+    const isCompressed = readSortedHeader(head, id, { name: file.path, offset: 0 })?.isCompressed;
+    sorted.push({ id, bytes: file.size(), run: SNAPSHOT_RUN, dropped: 0, isCompressed });
   }
   const gap = {
     firstSegment: GAP_SEGMENT,

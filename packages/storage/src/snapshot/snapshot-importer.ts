@@ -34,6 +34,8 @@ export interface ImportOptions {
    * one. Default 64 MiB.
    */
   readonly segmentSize?: number;
+  /** Whether to compress the segments, as the option `compression` of `open`. Default false. */
+  readonly compression?: boolean;
 }
 
 /**
@@ -63,7 +65,7 @@ export class SnapshotImporter {
     directory: string,
     options: ImportOptions,
   ): Promise<SnapshotImporter> {
-    const { storeId, floor, segmentSize = DEFAULT_SEGMENT_BYTES } = options;
+    const { storeId, floor, segmentSize = DEFAULT_SEGMENT_BYTES, compression = false } = options;
     checkFloor(floor);
     if (!/^[0-9a-f]{32}$/.test(storeId)) throw refused(`${storeId} is not the id of a store`);
     await vfs.makeDirectory(directory);
@@ -78,7 +80,7 @@ export class SnapshotImporter {
       const found = await readProgress(vfs, staging, fresh);
       await clearStaging(vfs, staging, found);
       if (found === undefined) await writeProgress(vfs, staging, fresh);
-      const all = { storeId, floor, segmentSize };
+      const all = { storeId, floor, segmentSize, compression };
       return new SnapshotImporter(vfs, directory, all, { lock, progress: found ?? fresh });
     } catch (thrown) {
       await lock.release();
@@ -210,6 +212,7 @@ export class SnapshotImporter {
       staging,
       progress,
       segmentSize: this.#options.segmentSize,
+      compresses: this.#options.compression,
     };
     const bytes = next === undefined ? records.length : Number.POSITIVE_INFINITY;
     return this.#background.openChunkJob({ import: order }, bytes);

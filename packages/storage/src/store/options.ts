@@ -38,6 +38,7 @@ export const IMPORT_OPTIONS: OptionNames<ImportOptions> = {
   storeId: true,
   floor: true,
   segmentSize: true,
+  compression: true,
 };
 /** A condition as an untyped caller may pass it. */
 interface Given {
@@ -62,6 +63,7 @@ const OPEN_OPTIONS: OptionNames<LogStoreOptions> = {
   tailCacheBytes: false,
   keyCacheBytes: true,
   compaction: true,
+  compression: true,
   scrub: true,
   idleFlushMs: true,
 };
@@ -139,6 +141,13 @@ export function givenToOpen(options: LogStoreOptions | null | undefined): LogSto
   const found = given(options, OPEN_OPTIONS, 'open') ?? {};
   checkOptions(found.compaction, BACKGROUND_OPTIONS, 'open: compaction');
   checkOptions(found.scrub, BACKGROUND_OPTIONS, 'open: scrub');
+  const { compression = true } = found;
+  if (typeof compression !== 'boolean') {
+    checkFunction(
+      compression,
+      `open: compression must be true or false, not ${String(compression)}`,
+    );
+  }
   return found;
 }
 

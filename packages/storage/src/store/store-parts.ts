@@ -1,49 +1,39 @@
-import { join } from 'node:path';
-import { type Clock, DleError, EMPTY_BYTES, type Random } from '@dle/common';
+import { DleError, EMPTY_BYTES } from '@dle/common';
 import { quickNow } from '@dle/common/internal';
 import { Backups } from '../backup/backups.js';
-import { Background } from '../compaction/background.js';
-import { Backlog } from '../compaction/backlog.js';
-import { Compactor } from '../compaction/compactor.js';
-import { GrowthRate } from '../compaction/job-speed.js';
-import { Relocation } from '../compaction/relocation.js';
-import { Catalog } from '../files/catalog.js';
-import { DamageList, damageNamedIn } from '../files/damage.js';
-import { DiskReserve, RESERVED_SEGMENTS } from '../files/disk-reserve.js';
-import { FileRemover } from '../files/file-remover.js';
-import { LogFloor, WHOLE_STORE } from '../files/log-floor.js';
-import { ManifestWriter } from '../files/manifest-writer.js';
-import { keyFileName } from '../key-files/key-file-format.js';
-import { KeyFiles } from '../key-files/key-files.js';
-import type { KeyCounter } from '../keyspace/key-applier.js';
-import { createKeyState, type KeyState } from '../keyspace/key-state.js';
+import { LogFloor } from '../files/log-floor.js';
+import type { KeyState } from '../keyspace/key-state.js';
 import type { EntryBatch } from '../log/entry-batch.js';
-import { Log } from '../log/log.js';
-import { SegmentFiles } from '../log/segment-files.js';
-import { OrderedReads } from '../scan/ordered-reads.js';
+import type { Log } from '../log/log.js';
 import { Scrubber } from '../scrub/scrubber.js';
 import { closeAll } from '../shared/close-all.js';
 import { withAdvice } from '../shared/errors.js';
-import { checkBytes, DEFAULT_KEY_CACHE_BYTES, DEFAULT_SEGMENT_BYTES } from '../shared/limits.js';
+import { checkBytes } from '../shared/limits.js';
 import type { Vfs } from '../vfs/vfs.js';
 import { Clears, settleClears } from './clear.js';
 import { DependentWrites } from './dependent-writes.js';
-import { EntryFiles } from './entry-files.js';
+import type { EntryFiles } from './entry-files.js';
 import { GroupWriter } from './group-writer.js';
-import { IndexFile, savedSeed } from './index-file.js';
+import { GrowthRate } from './growth-rate.js';
 import { openBesideWriter } from './read-only.js';
+import {
+  abandonStore,
+  type PartsComponents,
+  type Recovered,
+  type RecoveryOptions,
+  recoverStore,
+} from './recover-store.js';
 import { SealedQueue } from './sealed-queue.js';
-import { NEEDS_CAUTION, Start } from './start.js';
-import { largestOf, reserveFor, segmentBytesAt, segmentBytesFor } from './store-sizes.js';
 import type { LogStoreOptions, LogStoreStats } from './types.js';
+import {
+  backgroundOptions,
+  type CompactionParts,
+  listSealedFiles,
+  type SealedParts,
+  startCompaction,
+} from './upkeep.js';
 
 const NO_FLOOR = { index: 0, term: 0, state: EMPTY_BYTES };
-
-interface Place {
-  readonly vfs: Vfs;
-  readonly clock: Clock;
-  readonly directory: string;
-}
 
 /** Parts of a standalone store. Raft does their work in a replicated one. */
 export interface StandaloneParts {
@@ -60,34 +50,15 @@ export interface ReplicatedParts {
   readonly entryFiles: EntryFiles;
 }
 
+/** The parts that both kinds of stores have. */
+type CommonParts = Recovered & SealedParts & CompactionParts;
+
 /** All parts of an open store. */
-export interface StoreParts {
-  readonly place: Place;
-  readonly log: Log;
-  readonly keys: KeyState;
-  readonly files: SegmentFiles;
-  readonly catalog: Catalog;
-  readonly background: Background;
-  readonly keyFiles: KeyFiles;
-  readonly indexFile: IndexFile;
-  readonly reserve: DiskReserve;
-  readonly compactor: Compactor;
-  readonly backlog: Backlog;
-  readonly manifestWriter: ManifestWriter;
-  readonly fileRemover: FileRemover;
-  readonly ordered: OrderedReads;
-  readonly damages: DamageList;
+export interface StoreParts extends Omit<CommonParts, 'start' | 'names'> {
   readonly scrubber: Scrubber;
   /** Exactly one of these two is set. */
   readonly standalone: StandaloneParts | undefined;
   readonly replicated: ReplicatedParts | undefined;
-}
-
-export interface PartsComponents {
-  readonly vfs: Vfs;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly counter?: KeyCounter | undefined;
 }
 
 /** Opens a store. A read-only one shows its state at this moment. */
@@ -100,8 +71,9 @@ export async function openParts(
   if (readOnly && replicated) {
     throw new DleError('DLE_INVALID_ARGUMENT', 'a replicated store cannot be opened with readOnly');
   }
+  checkBytes('keyCacheBytes', options.keyCacheBytes ?? 0);
   const open = (vfs: Vfs, isWritten: boolean): Promise<StoreParts> =>
-    connectParts({ ...components, vfs }, directory, options, isWritten);
+    connectParts({ ...components, vfs }, { ...options, directory, isWritten });
   try {
     const { vfs } = components;
     return await (readOnly ? openBesideWriter(vfs, directory, open) : open(vfs, false));
@@ -111,236 +83,75 @@ export async function openParts(
   }
 }
 
-/** Connects the parts of a store, from the log up to compaction and scrub. */
+/** Recovers a store, starts its background work, and adds the parts that its kind needs. */
 async function connectParts(
-  { vfs, clock, random, counter }: PartsComponents,
-  directory: string,
-  options: LogStoreOptions,
-  isWritten: boolean,
-  isCautious: boolean = false,
+  components: PartsComponents,
+  options: RecoveryOptions,
 ): Promise<StoreParts> {
-  const { readOnly = false } = options;
-  const { segmentSize = DEFAULT_SEGMENT_BYTES, idleFlushMs, tailCacheBytes } = options;
-  const { replicated: isReplicated = false, reachesSegment, isOnlyCopy } = options;
-  const { keyCacheBytes = DEFAULT_KEY_CACHE_BYTES } = options;
-  checkBytes('keyCacheBytes', keyCacheBytes);
-  const files = new SegmentFiles(vfs, directory);
-  const keys = createKeyState(
-    { files, random, clock },
-    segmentSize,
-    await savedSeed(vfs, directory),
-  );
-  /** The minimum segment size for the rate at which the last segment was filled. Only in a node. */
-  let forSpeed = 0;
-  const segmentBytes = (): number => {
-    const segments = opened?.counters.bytes ?? 0;
-    // Raft needs these entries by their indexes, so they are not garbage. Smaller segments would
-    // only mean more files to merge for ordered reads.
-    const kept = isReplicated ? (opened?.bytesFrom(opened.firstIndex) ?? 0) : 0;
-    const live = Math.min(segments, keys.live.total + kept);
-    // On a full disk, little of the log is kept, and segments must be small again.
-    const least = Math.min(forSpeed, Math.ceil(kept / 2));
-    return Math.max(least, segmentBytesFor({ live, segments }, segmentSize));
-  };
-  const background = new Background({ vfs, clock }, directory);
-  const keyFiles = new KeyFiles({ vfs, builder: background }, directory);
-  const entryFiles = new EntryFiles({ vfs, keyFiles, pause: background.pause }, directory);
-  const indexFile = new IndexFile({ vfs, files, keyFiles, keys, counter, pause: background.pause });
-  const start = new Start(
-    { vfs, files, keyFiles, entryFiles, indexFile, keys: keys.space, counter },
-    { directory, replicated: isReplicated, isCautious },
-  );
-  let standalone: StandaloneParts | undefined;
-  let opened: Log | undefined;
+  const recovered = await recoverStore(components, options);
+  const { log, keys, keyFiles, indexFile, start } = recovered;
   try {
-    const log = await Log.open(
-      { vfs, clock, random },
-      {
-        directory,
-        segmentSize,
-        nextSegmentBytes: segmentBytes,
-        idleFlushMs,
-        tailCacheBytes,
-        reachesSegment,
-        hasMilestone: !isReplicated,
-        isOnlyCopy,
-        readOnly,
-        isWritten,
-      },
-      { ...start.observers, gather: () => standalone?.writer.append() },
-    );
-    opened = log;
-    start.confirm(log.entries);
-    await keys.space.recovered();
-    const names = await vfs.list(directory);
-    await keyFiles.removeStale(names);
-    indexFile.removeUnused(names, readOnly);
-    const { sorted = [] } = start.manifest ?? {};
-    log.space.adjust(
-      sorted.length,
-      sorted.reduce((sum, { bytes }) => sum + bytes, 0),
-    );
-    const { slots, live, native, index } = keys;
-    const applied = keys.space;
-    const maps = native?.maps;
-    const fileRemover = new FileRemover(
-      { vfs, files, slots, live, maps, log, pause: background.pause },
-      directory,
-    );
-    const damages = new DamageList();
-    let reads: OrderedReads | undefined;
-    const catalog = new Catalog({
-      releaseIdle: () => reads?.dropView(),
-      lastId: () => log.space.lastId,
-      free: (file) => {
-        damages.clear(files.pathOf(file.id));
-        damages.clear(join(directory, keyFileName(file.id)));
-        keyFiles.forget(file.id);
-        fileRemover.free(file);
-        ordered.forget(file);
-      },
-    });
-    keys.loader.catalog = catalog;
-    const onDamage = (thrown: unknown): void => {
-      const damage = damageNamedIn(thrown, catalog);
-      if (damage !== undefined) damages.add(damage);
-    };
-    keyFiles.onFailed.add(onDamage);
-    keyFiles.onBuilt.add(() => indexFile.remove());
-    keyFiles.onBuilt.add(start.listed(catalog));
-    const reserve = new DiskReserve({ vfs, pause: background.pause }, directory, () => {
-      // Large enough for existing segments and for new ones.
-      const largest = Math.max(log.space.activeBytes, largestOf(catalog.files));
-      const segment = Math.max(segmentBytes(), Math.min(segmentSize, largest));
-      const { bytes } = log.counters;
-      return reserveFor({ segment, bytes, files: catalog.files.length }, isReplicated);
-    });
-    await reserve.open(log.counters.segments >= RESERVED_SEGMENTS);
-    const { dead } = log.entries;
-    const ordered = new OrderedReads(
-      { vfs, clock, files, catalog, dead, applied, damages, ...keys },
-      { directory, unindexed: start.unindexed, keyCacheBytes, cachesPasses: !isReplicated },
-    );
-    reads = ordered;
-    keyFiles.onBuilt.add(({ segment }) => ordered.keyFileBuilt(segment));
-    keyFiles.onRebuilt.add((id) => ordered.keyFileRebuilt(id));
-    const floor = isReplicated
-      ? new LogFloor({ log, applied }, start.manifest?.floor ?? NO_FLOOR)
+    const scrub = backgroundOptions('scrub', options);
+    const floor = options.replicated
+      ? new LogFloor({ log, applied: keys.space }, start.manifest?.floor ?? NO_FLOOR)
       : undefined;
-    const relocation = new Relocation({
-      pause: background.pause,
-      log,
-      catalog,
-      index,
-      slots,
-      files,
-      live,
-      native,
-    });
-    const liveBytesOf = (id: number): number => live.liveOf(relocation.slotOf(id));
-    const manifestWriter = new ManifestWriter(
-      { vfs, log, catalog, files, keyFiles, clears: applied.clears, liveBytesOf, floor },
-      directory,
-      start.manifest,
-    );
-    const compactor = new Compactor(
-      {
-        clock,
-        log,
-        catalog,
-        keyFiles,
-        background,
-        relocation,
-        manifestWriter,
-        keys: keys.space,
-        reserve,
-        retention: floor ?? WHOLE_STORE,
-        fileRemover,
-        onDamage,
-        removeIndexFile: () => indexFile.remove(),
-        onExamined: (bytes) => backlog.examined(bytes),
-      },
-      { directory, segmentBytes, ...backgroundOptions('compaction', options) },
-    );
-    const backlog: Backlog = new Backlog({
-      clock,
-      sizes: () => ({
-        files: log.counters.bytes - relocation.outputBytes,
-        live: live.total,
-        retained: catalog.pinnedBytes + (isReplicated ? log.bytesFrom(log.firstIndex) : 0),
-        segment: segmentBytes(),
-      }),
-      advance: () => compactor.advance(),
-    });
-    if (backgroundOptions('compaction', options).automatic) {
-      backlog.check();
-      let checkedSegment = log.lastSegment;
-      // Writes that need no flush can fill many segments before one is sealed.
-      log.onSubmitted(() => {
-        if (checkedSegment === log.lastSegment) return;
-        checkedSegment = log.lastSegment;
-        backlog.check();
-      });
-    }
-    log.freeSpace = () => compactor.diskSpace.releaseForDeletes();
-    ordered.onRead.add((cost) => compactor.countScan(cost));
-    let replicated: ReplicatedParts | undefined;
+    const listed = { ...recovered, ...listSealedFiles(recovered, options) };
+    const parts = { ...listed, ...(await startCompaction(listed, floor, options)) };
+    await settleClears(parts);
+    const standalone = floor ? undefined : connectStandalone(parts, options);
+    const replicated = floor && (await connectReplicated(parts, floor));
     const withoutKeyFile = () => {
-      const waiting = readOnly ? log.withoutCheckpoint : (replicated?.sealed.waiting ?? []);
+      const waiting = options.readOnly ? log.withoutCheckpoint : (replicated?.sealed.waiting ?? []);
       return [...keyFiles.missing, ...waiting];
     };
-    const scrubber = new Scrubber(
-      { vfs, clock, log, catalog, keyFiles, withoutKeyFile, damages, manifestWriter },
-      { directory, ...backgroundOptions('scrub', options) },
-    );
-    await settleClears({ keys, background, compactor, ordered });
-    if (floor === undefined) {
-      const backups = new Backups({ vfs, log, catalog, manifestWriter, applied }, directory);
-      const writer = new GroupWriter(
-        { log, backlog, diskSpace: compactor.diskSpace },
-        { prepare: (batch) => applied.prepare(batch), apply: (batch) => apply(keys, log, batch) },
-      );
-      const clears = new Clears({ keys, background, compactor, ordered, log }, writer, segmentSize);
-      standalone = { writer, dependent: new DependentWrites(writer, keys.reader), clears, backups };
-      if (!readOnly) keyFiles.build(...log.withoutCheckpoint);
-      log.onSealed((segment) => keyFiles.build(segment));
-    } else {
-      entryFiles.removeUnused(names);
-      for (const header of keyFiles.headers) entryFiles.add(header, log.entries);
-      keyFiles.onBuilt.add((header) => entryFiles.add(header, log.entries));
-      keyFiles.build();
-      keys.cold.turnOn();
-      replicated = { floor, entryFiles, sealed: new SealedQueue({ log, keyFiles, applied }) };
-      const written = () =>
-        log.counters.bytes + compactor.counters.bytesFreed - compactor.counters.bytesWritten;
-      const growth = new GrowthRate(clock, written());
-      log.onSealed(() => {
-        forSpeed = segmentBytesAt(growth.measure(written()), segmentSize);
-        maps?.releaseSparse(catalog.files);
-      });
-      if (maps !== undefined) log.onFlushed(() => maps.releaseInTime(quickNow(clock)));
-      // An ordered read would sort the keys of each segment whose key file is not loaded yet.
-      await keyFiles.idle();
-    }
+    const { directory, ...place } = parts.place;
+    const scrubber = new Scrubber({ ...parts, ...place, withoutKeyFile }, { directory, ...scrub });
     log.onSealed(() => indexFile.remove());
     log.onFailed(() => keyFiles.abandon());
-    const place = { vfs, clock, directory };
-    const care = { damages, scrubber, fileRemover, backlog, indexFile, reserve };
-    const common = { background, keyFiles, compactor, manifestWriter, ordered, ...care };
-    return { place, log, keys, files, catalog, ...common, standalone, replicated };
+    return { ...parts, scrubber, standalone, replicated };
   } catch (thrown) {
-    // Report the original error, not an error of the cleanup.
-    await closeAll(
-      () => keyFiles.close(),
-      () => entryFiles.idle(),
-      () => background.close(),
-      () => opened?.close(),
-      async () => keys.reader.close(),
-      () => files.close(),
-    ).catch(() => undefined);
-    if (thrown !== NEEDS_CAUTION) throw thrown;
-    return connectParts({ vfs, clock, random, counter }, directory, options, isWritten, true);
+    await abandonStore(recovered);
+    throw thrown;
   }
+}
+
+function connectStandalone(parts: CommonParts, { readOnly }: LogStoreOptions): StandaloneParts {
+  const { place, log, keys, keyFiles, catalog, manifestWriter, backlog, compactor } = parts;
+  const { vfs, directory } = place;
+  const applied = keys.space;
+  const backups = new Backups({ vfs, log, catalog, manifestWriter, applied }, directory);
+  const writer = new GroupWriter(
+    { log, backlog, diskSpace: compactor.diskSpace },
+    { prepare: (batch) => applied.prepare(batch), apply: (batch) => apply(keys, log, batch) },
+  );
+  parts.writes.gather = () => writer.append();
+  if (!readOnly) keyFiles.build(...log.withoutCheckpoint);
+  log.onSealed((segment) => keyFiles.build(segment));
+  const clears = new Clears(parts, writer, parts.sizes.most);
+  return { writer, dependent: new DependentWrites(writer, keys.reader), clears, backups };
+}
+
+async function connectReplicated(parts: CommonParts, floor: LogFloor): Promise<ReplicatedParts> {
+  const { place, log, keys, keyFiles, entryFiles, catalog, compactor, sizes } = parts;
+  const { clock } = place;
+  const maps = keys.native?.maps;
+  entryFiles.removeUnused(parts.names);
+  for (const header of keyFiles.headers) entryFiles.add(header, log.entries);
+  keyFiles.onBuilt.add((header) => entryFiles.add(header, log.entries));
+  keyFiles.build();
+  keys.cold.turnOn();
+  const sealed = new SealedQueue({ log, keyFiles, applied: keys.space });
+  const { counters } = compactor;
+  const written = () => log.counters.bytes + counters.bytesFreed - counters.bytesWritten;
+  const growth = new GrowthRate(clock, written());
+  log.onSealed(() => {
+    sizes.growth = growth.measure(written());
+    maps?.releaseSparse(catalog.files);
+  });
+  if (maps !== undefined) log.onFlushed(() => maps.releaseInTime(quickNow(clock)));
+  // An ordered read would sort the keys of each segment whose key file is not loaded yet.
+  await keyFiles.idle();
+  return { floor, entryFiles, sealed };
 }
 
 /** Flushes all writes and unlocks the directory. */
@@ -354,7 +165,7 @@ export function closeParts({ standalone, log, keys, ...parts }: StoreParts): Pro
     () => standalone?.backups.close(),
     () => ordered.close(),
     () => compactor.close(),
-    () => standalone && compactor.removeSpent(),
+    () => standalone && compactor.doShare(),
     () => manifestWriter.idle(),
     () => keyFiles.close(),
     () => parts.replicated?.entryFiles.idle(),
@@ -367,16 +178,6 @@ export function closeParts({ standalone, log, keys, ...parts }: StoreParts): Pro
     () => files.close(),
     async () => standalone?.writer.checkNothingLost(),
   );
-}
-
-/** Returns the options `compaction` or `scrub` with defaults. */
-function backgroundOptions(
-  name: 'compaction' | 'scrub',
-  { [name]: given, readOnly = false }: LogStoreOptions,
-): { automatic: boolean; bytesPerSecond: number | undefined } {
-  const { automatic = true, bytesPerSecond } = given ?? {};
-  if (bytesPerSecond !== undefined) checkBytes(`${name}.bytesPerSecond`, bytesPerSecond);
-  return { automatic: automatic && !readOnly, bytesPerSecond };
 }
 
 /**
@@ -398,6 +199,12 @@ export function statsOf(parts: StoreParts): LogStoreStats {
   const { log, keys, keyFiles, compactor, ordered, catalog, scrubber, damages } = parts;
   const sorted = catalog.files.filter(({ kind }) => kind === 'sorted');
   const { segments, bytes, flushes, frames } = log.counters;
+  const compression = { bytes: 0, uncompressedBytes: 0 };
+  for (const { header } of sorted) {
+    if (header.compressed === undefined) continue;
+    compression.bytes += header.segmentBytes;
+    compression.uncompressedBytes += header.compressed.plainBytes;
+  }
   return {
     segments,
     bytes,
@@ -412,6 +219,7 @@ export function statsOf(parts: StoreParts): LogStoreStats {
     isCompacting: compactor.isRunning,
     sortedRuns: new Set(sorted.map(({ run }) => run)).size,
     liveBytes: keys.live.total,
+    compression,
     snapshots: ordered.stats,
     scrub: scrubber.counters,
     damage: damages.all,

@@ -1,45 +1,66 @@
 import type { SealedFile } from '../files/catalog.js';
 import { FILE_OVERHEAD_BYTES, type ReserveSizes } from '../files/disk-reserve.js';
+import type { LiveBytes } from '../files/live-bytes.js';
+import type { Log } from '../log/log.js';
 import { stepBytes } from '../log/segment.js';
-/** Sizes in a store, in bytes. */
-export interface StoreBytes {
-  /** Live records. */
-  readonly live: number;
-  /** All segments. */
-  readonly segments: number;
+
+/**
+ * A segment is a small part of the stored live data. So the active segment, which is neither
+ * compressed nor sorted, and the reserve for rewriting the largest segment are small too.
+ */
+const PART_OF_STORE = 32;
+/** Each new segment costs a few flushes, so very small ones would be slow. */
+const LEAST_SEGMENT_BYTES: number = 2 * 1024 * 1024;
+
+/** Returns the size of a new segment in a store of `liveBytes`, at most `segmentSize`. */
+export function segmentBytesFor(liveBytes: number, segmentSize: number): number {
+  return Math.min(segmentSize, Math.max(LEAST_SEGMENT_BYTES, Math.ceil(liveBytes / PART_OF_STORE)));
 }
 
-/**
- * A segment is at most a fraction of the live data. So the space that cannot be freed in the active
- * segment, and the reserve for rewriting the largest segment, are also small compared to the store.
- * A store that only grows has little to free, so it has fewer and larger segments.
- */
-const PART_OF_GROWING = 8;
-const PART_OF_OVERWRITTEN = 32;
-/** Each new segment costs a few flushes, so very small ones would be slow. */
-const LEAST_OF_GROWING: number = 4 * 1024 * 1024;
-const LEAST_OF_OVERWRITTEN: number = 1024 * 1024;
-/**
- * A store counts as overwritten if it has more garbage than this. Allocated space at the end of a
- * segment is not garbage.
- */
-const PART_OF_GARBAGE = 1 / 8;
-const LEAST_GARBAGE: number = LEAST_OF_GROWING;
+/** Gives the sizes of new segments and of the reserve, which follow the size of a store. */
+export class SegmentSizes {
+  /** The option `segmentSize`. */
+  readonly most: number;
+  /** Set when recovery has ended. */
+  log: Log | undefined;
+  /** How fast the last segment was filled, in bytes per second. Only a node sets it. */
+  growth = 0;
+  readonly #live: LiveBytes;
+  readonly #isReplicated: boolean;
 
-/** Returns the size of the next segment, at most `segmentSize`. */
-export function segmentBytesFor({ live, segments }: StoreBytes, segmentSize: number): number {
-  const isOverwritten = segments - live > live * PART_OF_GARBAGE + LEAST_GARBAGE;
-  const part = live / (isOverwritten ? PART_OF_OVERWRITTEN : PART_OF_GROWING);
-  const least = isOverwritten ? LEAST_OF_OVERWRITTEN : LEAST_OF_GROWING;
-  return Math.min(segmentSize, Math.max(least, Math.ceil(part)));
+  constructor(live: LiveBytes, most: number, isReplicated: boolean) {
+    this.#live = live;
+    this.most = most;
+    this.#isReplicated = isReplicated;
+  }
+
+  /** Returns the size of the entries that Raft needs by their indexes. They are not garbage. */
+  keptLogBytes(): number {
+    return this.#isReplicated ? (this.log?.bytesFrom(this.log.firstIndex) ?? 0) : 0;
+  }
+
+  readonly next = (): number => {
+    const kept = this.keptLogBytes();
+    const live = Math.min(this.log?.counters.bytes ?? 0, this.#live.total + kept);
+    // On a full disk, little of the log is kept, and segments must be small again.
+    const least = Math.min(segmentBytesAt(this.growth, this.most), Math.ceil(kept / 2));
+    return Math.max(least, segmentBytesFor(live, this.most));
+  };
+
+  /** The reserve is large enough for the existing segments and for new ones. */
+  reserve(files: readonly SealedFile[]): ReserveSizes {
+    const { space, counters } = this.log!;
+    const largest = files.reduce((most, { header }) => Math.max(most, header.segmentBytes), 0);
+    const segment = Math.max(
+      this.next(),
+      Math.min(this.most, Math.max(space.activeBytes, largest)),
+    );
+    return reserveFor({ segment, bytes: counters.bytes, files: files.length }, this.#isReplicated);
+  }
 }
 
 /** Size of one file in the manifest, which matters if there are many small files. */
 const MANIFEST_BYTES_PER_FILE = 104;
-
-export function largestOf(files: readonly SealedFile[]): number {
-  return files.reduce((most, { header }) => Math.max(most, header.segmentBytes), 0);
-}
 
 /** Sizes that determine the reserve, in bytes. */
 interface FileBytes {

@@ -27,8 +27,7 @@ export interface LogStoreOptions {
   readonly lockTimeoutMs?: number;
   /**
    * Largest size of a segment file in bytes, 4 KiB to 1 GiB; default 64 MiB. A small store uses
-   * smaller segments: one eighth of its live data, but at least 4 MiB; for a store with many
-   * overwrites 1/32, but at least 1 MiB.
+   * smaller segments: 1/32 of its stored live data, but at least 2 MiB.
    */
   readonly segmentSize?: number;
   /** Durability of writes without this option. Default `flush`. */
@@ -61,6 +60,11 @@ export interface LogStoreOptions {
    */
   readonly keyCacheBytes?: number;
   readonly compaction?: CompactionOptions;
+  /**
+   * Whether compaction compresses the files that it writes. Releases before 0.7.0 cannot open such
+   * a store. A function is asked before each job. Default true, and false with `replicated`.
+   */
+  readonly compression?: boolean | (() => boolean);
   readonly scrub?: ScrubbingOptions;
   /**
    * Idle time in milliseconds after which the log records on disk that everything is flushed.
@@ -75,8 +79,7 @@ export interface CompactionOptions {
   readonly automatic?: boolean;
   /**
    * Limit for its reads and writes together, so that other reads and writes stay fast; 0 for no
-   * limit. Default: 128 MiB, or ten times the speed of writes to the log if that is more. There is
-   * no limit while files are much larger than they should be for their live data.
+   * limit. Default: 128 MiB, and no limit while the files are too large for their live data.
    */
   readonly bytesPerSecond?: number;
 }
@@ -142,10 +145,12 @@ export interface LogStoreStats {
   readonly compaction: Readonly<CompactionCounters>;
   /** Whether a compaction job is running. */
   readonly isCompacting: boolean;
-  /** Number of sorted runs. At most 16, except for a short time. */
+  /** Number of sorted runs. At rest, there are about four. */
   readonly sortedRuns: number;
-  /** Size of the newest records of all keys, with headers. */
+  /** Size of the newest records of all keys as they are stored, with headers. */
   readonly liveBytes: number;
+  /** The size of the compressed files, and what they would take without compression. */
+  readonly compression?: { readonly bytes: number; readonly uncompressedBytes: number };
   readonly snapshots: SnapshotStats;
   readonly scrub: Readonly<ScrubCounters>;
   /** Known damage; at most 1,000 places. */

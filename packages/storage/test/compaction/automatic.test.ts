@@ -49,29 +49,23 @@ describe('automatic compaction', () => {
     await store.close();
   });
 
-  it('merges files that are read in order, and only those', async () => {
-    const written = async (isRead: boolean): Promise<number> => {
-      const machine = new Machine();
-      const store = await open(machine, { bytesPerSecond: 0 });
-      await overwrite(store, 1, 10 * KEYS);
-      for (let time = 0; time < 30; time++) {
-        for (let read = 0; isRead && read < 100; read++) {
-          const [first] = await store.keys({ gte: keyOf(read), limit: 1 }).all();
-          expect(textOf(first)).toBe(keyOf(read));
-        }
-        machine.clock.pass(1_000);
-        await turns(80);
-      }
-      const { bytesWritten } = store.stats().compaction;
-      await store.close();
-      return bytesWritten;
-    };
-    expect(await written(false)).toBe(0);
-    // Each record is rewritten a few times, not once for each read.
-    const bytes = 10 * KEYS * 100;
-    const once = await written(true);
-    expect(once).toBeGreaterThan(bytes / 2);
-    expect(once).toBeLessThan(bytes * 5);
+  it('settles into a few sorted runs, after which reads start no job and no timer runs', async () => {
+    const machine = new Machine();
+    const compaction = { bytesPerSecond: 0 };
+    const store = await openStore(machine, { compaction, scrub: { automatic: false } });
+    for (let from = 0; from < 10 * KEYS; from += KEYS / 2) {
+      const keys = Array.from({ length: KEYS / 2 }, (_, n) => keyOf(((from + n) * 7) % 1_000));
+      await Promise.all(keys.map((key) => store.put(key, key.padEnd(60, '.'))));
+      await passUntil(machine, 300, () => machine.clock.delays.length === 0);
+    }
+    const { sortedRuns, compaction: settled } = store.stats();
+    expect([sortedRuns <= 4, (await machine.segments()).length]).toEqual([true, 1]);
+    for (let read = 0; read < 1_000; read++) {
+      const [first] = await store.keys({ gte: keyOf(read), limit: 1 }).all();
+      expect(textOf(first)).toBe(keyOf(read));
+    }
+    expect([store.stats().compaction, machine.clock.delays.length]).toEqual([settled, 0]);
+    await store.close();
   });
 
   it('continues after a restart, also in a store that was never compacted', async () => {
@@ -115,8 +109,8 @@ describe('automatic compaction', () => {
     });
     const passed = await passUntil(machine, 100, () => isDone);
     await compacting;
-    const { liveBytes, compaction } = store.stats();
-    const wantedMs = ((liveBytes + compaction.bytesWritten) / bytesPerSecond) * 1_000;
+    const { compaction } = store.stats();
+    const wantedMs = ((compaction.bytesRead + compaction.bytesWritten) / bytesPerSecond) * 1_000;
     // The job waits after each step except for the last one, which may be incomplete.
     const stepMs = (wantedMs * 2_048) / keys;
     expect(passed).toBeGreaterThan(wantedMs - 2 * stepMs);

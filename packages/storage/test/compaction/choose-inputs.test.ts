@@ -3,19 +3,18 @@ import { describe, expect, it } from 'vitest';
 import {
   type ChoiceLimits,
   chooseInputs,
+  FEW_RUNS,
   type FileStats,
-  MAX_RUNS,
+  sourcesOf,
 } from '../../src/compaction/choose-inputs.js';
 
 const SEGMENT = 4_096;
-/** A scan reads each of them. */
-const MAX_LOG_SEGMENTS = 48;
+const SPACE_RATIO = 1.4;
 const LIMITS: ChoiceLimits = {
   segmentBytes: SEGMENT,
   maxKeptBytes: Number.MAX_SAFE_INTEGER,
   maxKeptOfOne: Number.MAX_SAFE_INTEGER,
   maxLogBytes: Number.MAX_SAFE_INTEGER,
-  spaceRatio: 1.4,
   isUrgent: false,
 };
 
@@ -43,11 +42,15 @@ function weighed(id: number, run: number, bytes: number, share: number): FileSta
   const keep = Math.floor(bytes * share);
   // Some deletes may no longer be necessary.
   const keepAtMost = Math.min(bytes, keep + (id % 3) * (bytes / 16));
-  return { id, kind, run, bytes, keep, keepAtMost, isSpent: keepAtMost === 0 };
+  return { id, kind, run, bytes, keep, keepAtMost, work: keep, isSpent: keepAtMost === 0 };
 }
 
-function runsOf(files: readonly FileStats[]): number {
-  return new Set(files.filter(({ kind }) => kind === 'sorted').map(({ run }) => run)).size;
+/** Expects no log segment, and few runs unless each is over twice as large as the one before. */
+function expectFewSources(files: readonly FileStats[]): void {
+  expect(files.filter(({ kind }) => kind === 'log')).toEqual([]);
+  const runs = Array.from(sourcesOf(files).values(), sum).sort((a, b) => a - b);
+  if (runs.length <= FEW_RUNS) return;
+  for (let at = 1; at < runs.length; at++) expect(runs[at]).toBeGreaterThan(2 * runs[at - 1]!);
 }
 
 /** Returns the files after a job: the kept records of `chosen` form one more run. */
@@ -103,30 +106,25 @@ describe('the choice of files to compact', () => {
     );
   });
 
-  it('includes the files with the lowest live share, and none that is almost completely live', () => {
-    // With few runs and segments, files are chosen only for their space.
-    const few = store.map((files) => files.filter(({ run, id }) => run < 9 && id < 40));
+  it('rewrites few runs only for their garbage, the file with the lowest live share first', () => {
+    const few = store.map((files) => files.filter(({ run }) => run > 0 && run < FEW_RUNS));
     fc.assert(
       fc.property(few, (files) => {
         const chosen = chooseInputs(files, LIMITS);
-        const highest = Math.max(...chosen.map(share));
-        for (const file of files) {
-          if (!chosen.includes(file)) expect(share(file)).toBeGreaterThanOrEqual(highest);
+        if (chosen.length === 0) return;
+        expect(Math.min(...chosen.map(share))).toBe(Math.min(...files.map(share)));
+        for (const run of sourcesOf(chosen).values()) {
+          expect(sum(run)).toBeLessThanOrEqual(0.85 * run.length * SEGMENT);
         }
-        if (chosen.length > 0) expect(highest).toBeLessThanOrEqual(0.85);
       }),
     );
   });
 
-  it('respects the limits for sorted runs and log segments', () => {
+  it('takes all log segments in one job', () => {
     fc.assert(
       fc.property(store, (files) => {
-        const chosen = chooseInputs(files, LIMITS);
-        const after = afterJob(files, chosen);
-        if (chosen.length > 0) expect(runsOf(after)).toBeLessThanOrEqual(MAX_RUNS);
-        else expect(runsOf(files)).toBeLessThanOrEqual(MAX_RUNS);
-        const log = files.filter(({ kind }) => kind === 'log').length;
-        if (chosen.length === 0) expect(log).toBeLessThanOrEqual(MAX_LOG_SEGMENTS);
+        const after = afterJob(files, chooseInputs(files, LIMITS));
+        expect(after.filter(({ kind }) => kind === 'log')).toEqual([]);
       }),
     );
   });
@@ -136,11 +134,11 @@ describe('the choice of files to compact', () => {
       fc.property(store, fc.boolean(), (files, isUrgent) => {
         const { now, jobs, written } = atRest(files, { isUrgent });
         expect(jobs).toBeLessThan(60);
-        if (!isUrgent) expect(runsOf(now)).toBeLessThanOrEqual(MAX_RUNS);
+        if (!isUrgent) expectFewSources(now);
         expect(sum(now)).toBe(sum(files));
         expect(written).toBeLessThanOrEqual(4 * sum(files));
         const bytes = now.reduce((total, file) => total + file.bytes, 0);
-        const isTight = bytes <= sum(now) * LIMITS.spaceRatio || bytes - sum(now) < SEGMENT / 2;
+        const isTight = bytes <= sum(now) * SPACE_RATIO || bytes - sum(now) < SEGMENT / 2;
         // Unless nothing is worth a rewrite, because each file is almost full of live data.
         if (!isTight) for (const file of now) expect(share(file)).toBeGreaterThan(0.85);
       }),
@@ -168,10 +166,7 @@ describe('the choice of files to compact', () => {
       fc.property(large, (files) => {
         const { now, jobs } = atRest(files);
         expect(jobs).toBeLessThan(30 + files.length / 8);
-        expect(runsOf(now)).toBeLessThanOrEqual(MAX_RUNS);
-        expect(now.filter(({ kind }) => kind === 'log').length).toBeLessThanOrEqual(
-          MAX_LOG_SEGMENTS,
-        );
+        expectFewSources(now);
         expect(sum(now)).toBe(sum(files));
       }),
       { numRuns: 30 },
@@ -200,7 +195,8 @@ describe('the choice of files to compact', () => {
       written += rest.written;
       now = rest.now;
     }
-    expect(written).toBeLessThan(5 * sum(now));
+    // A store of n segments writes each byte about log3(n) times.
+    expect(written).toBeLessThan((Math.log(3_000) / Math.log(3) + 1) * sum(now));
   });
 
   it('includes whole runs, except to free space', () => {
@@ -239,12 +235,11 @@ it.each([0, 2, 5])('jobs with page cache for %i log segments reach all limits', 
   const segmentsOf = (files: FileStats[]): number =>
     files.filter(({ kind, keep }) => kind === 'log' && keep > 0).length;
   let files = Array.from({ length: 200 }, (_, at) => weighed(at + 1, 0, SEGMENT, 1));
-  for (let job = 0; job < 100; job++) {
+  for (let job = 0; job < 200; job++) {
     const chosen = chooseInputs(files, limits);
     expect(segmentsOf(chosen)).toBeLessThanOrEqual(Math.max(2, cached));
     files = afterJob(files, chosen);
   }
   expect(chooseInputs(files, limits)).toEqual([]);
-  expect(segmentsOf(files)).toBeLessThanOrEqual(MAX_LOG_SEGMENTS);
-  expect(runsOf(files)).toBeLessThanOrEqual(MAX_RUNS);
+  expectFewSources(files);
 });

@@ -116,6 +116,7 @@ describe('the header of a sorted segment', () => {
   const written = {
     id: 7,
     run: 3,
+    isCompressed: true,
     records: 1_000,
     firstIndex: 77,
     storeId: '0123456789abcdef0123456789abcdef',

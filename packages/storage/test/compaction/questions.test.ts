@@ -96,6 +96,7 @@ async function prepare(): Promise<{ machine: Machine; order: CompactionOrder }> 
     others: [],
     keepTombstones: false,
     run: 1,
+    compresses: true,
     segmentBytes: SEGMENT / 4,
     seed: { low: 1, high: 2 },
     bytesPerSecond: 0,

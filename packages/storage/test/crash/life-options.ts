@@ -28,6 +28,8 @@ export function drawOptions({ dice, workload }: World): LifeOptions {
   return {
     store: {
       segmentSize,
+      // Most lives compress, and so most stores have files of both versions.
+      compression: segmentSize % 3 !== 0,
       durability: dice.pick<Durability>(['flush', 'flush', 'none']),
       idleFlushMs: dice.pick([1, 10, 100]),
       tailCacheBytes: dice.pick([0, 2_000, 1_000_000]),

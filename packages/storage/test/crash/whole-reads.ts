@@ -1,5 +1,6 @@
 import { latin1 } from '@dle/common/internal';
 import type { LogStore } from '../../src/store/log-store.js';
+import { readersOf } from '../../src/store/node-parts.js';
 import { Broken } from './crash-failure.js';
 import type { State } from './model.js';
 import type { World } from './world.js';
@@ -15,20 +16,20 @@ export function stateOf(world: World, store: LogStore): State {
   if (world.isClearing) return state;
   const { keys, liveBytes } = store.stats();
   if (keys !== state.size) throw new Broken(`stats: ${keys} keys, but ${state.size} exist`);
-  const counted = liveBytesOf(state);
+  const counted = liveBytesOf(world, store, state);
   if (liveBytes !== counted) {
     throw new Broken(`stats: ${liveBytes} live bytes, but ${counted} exist`);
   }
   return state;
 }
 
-/**
- * Returns the size of the records of `state`: 36 bytes with key and value, rounded up to a multiple
- * of 8.
- */
-function liveBytesOf(state: State): number {
+/** Returns the size of the records of `state` in their files. */
+function liveBytesOf({ vfs, workload }: World, store: LogStore, state: State): number {
   let bytes = 0;
-  for (const [key, value] of state) bytes += Math.ceil((36 + key.length + value.length) / 8) * 8;
+  for (const key of state.keys()) {
+    const record = vfs.undisturbed(() => readersOf(store).reader.find(workload.bytesOf(key))!);
+    bytes += record.end - record.offset;
+  }
   return bytes;
 }
 

@@ -2,7 +2,7 @@ import { crc32 } from 'node:zlib';
 import { compareBytes } from '@dle/common';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { RecordKind } from '../../src/internal.js';
+import { RecordKind, recordBytes } from '../../src/internal.js';
 import {
   BLOCK_HEADER_BYTES,
   type Block,
@@ -21,6 +21,7 @@ interface Entry {
   readonly index: number;
   readonly valueLength: number;
   readonly kind: RecordKind;
+  readonly storedBytes: number;
 }
 
 const key = fc.oneof(
@@ -32,7 +33,7 @@ const key = fc.oneof(
   }),
 );
 
-const entry: fc.Arbitrary<Entry> = fc.record({
+const drawnEntry = fc.record({
   key,
   recordOffset: fc.oneof(fc.nat(2 ** 28 - 1), fc.nat(300)).map((place) => place * 8),
   index: fc.oneof(
@@ -42,6 +43,11 @@ const entry: fc.Arbitrary<Entry> = fc.record({
   ),
   valueLength: fc.constantFrom(0, 7, 100, 8 * 1_024 ** 2),
   kind: fc.constantFrom(RecordKind.put, RecordKind.delete),
+  units: fc.constantFrom(0, 0, 2, 255, 256, 2 ** 20),
+});
+/** Without `units`, the record has the size of one in the log. */
+const entry: fc.Arbitrary<Entry> = drawnEntry.map(({ units, ...rest }) => {
+  return { ...rest, storedBytes: 8 * units || recordBytes(rest.key.length, rest.valueLength) };
 });
 
 /** Sorted entries with different keys. */
@@ -63,8 +69,8 @@ function entriesOf(block: Block): Entry[] {
   const view = new KeyEntryView(block.bytes);
   return Array.from({ length: block.count }, (_, place) => {
     view.moveTo(entryAt(block, place));
-    const { recordOffset, relativeIndex: index, valueLength, kind } = view;
-    return { key: Uint8Array.from(view.key), recordOffset, index, valueLength, kind };
+    const { recordOffset, relativeIndex: index, valueLength, kind, storedBytes } = view;
+    return { key: Uint8Array.from(view.key), recordOffset, index, valueLength, kind, storedBytes };
   });
 }
 
@@ -102,6 +108,7 @@ describe('a packed block of a key file', () => {
       index: (at * 7_919) % 100_000,
       valueLength: 100,
       kind: RecordKind.put,
+      storedBytes: 152,
     }));
     expect(pack(all)[1]).toBeGreaterThan(1_000);
   });

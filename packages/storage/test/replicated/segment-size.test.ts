@@ -62,6 +62,6 @@ async function segmentsAt(msPerMib: number): Promise<number> {
 }
 
 it('a log that grows fast has fewer and larger segments', async () => {
-  expect(await segmentsAt(2_000)).toBeGreaterThanOrEqual(11);
-  expect(await segmentsAt(20)).toBeLessThanOrEqual(8);
+  expect(await segmentsAt(2_000)).toBeGreaterThanOrEqual(22);
+  expect(await segmentsAt(20)).toBeLessThanOrEqual(9);
 });

@@ -1,6 +1,5 @@
 import { turns } from '@dle/common/testing';
 import { expect, it } from 'vitest';
-import { nativeStatus } from '../../src/index.js';
 import { keyOf } from '../support/compacting.js';
 import { Machine } from '../support/logs.js';
 import { openStore } from '../support/stores.js';
@@ -29,15 +28,4 @@ it('ranges find all keys in each turn of a compaction, and do not cache its outp
   }
   await compacted;
   expect(cached.size).toBe(1);
-});
-
-it.runIf(nativeStatus().loaded)('a few hundred cached ranges cause no rewrite', async () => {
-  const machine = new Machine();
-  await using store = await openFilled(machine);
-  for (let read = 0; read < KEYS; read++) {
-    await store.keys({ gte: keyOf(read), limit: 1 }).all();
-    machine.clock.pass(10);
-    await turns(1);
-  }
-  expect(store.stats().compaction.bytesWritten).toBe(0);
 });

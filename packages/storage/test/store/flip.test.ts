@@ -31,7 +31,7 @@ describe('a store with one changed bit', () => {
   it('never returns wrong data, and names the damaged file and place', async () => {
     const machine = new Machine();
     const model = new Map<string, string>();
-    const store = await openStore(machine);
+    const store = await openStore(machine, { compaction: { automatic: false } });
     await write(store, model, 0, 44);
     await store.close();
     expect(await countFiles(machine, '.directory')).toBeGreaterThan(1);

@@ -18,7 +18,7 @@ async function use(
   work: (store: LogStore) => unknown = () => {},
   options?: LogStoreOptions,
 ): Promise<Machine> {
-  const store = await openStore(machine, options);
+  const store = await openStore(machine, { compaction: { automatic: false }, ...options });
   await work(store);
   await store.close();
   return machine;

@@ -5,6 +5,9 @@ import { keyFileName } from '../../src/key-files/key-file-format.js';
 import { DIRECTORY, Machine } from '../support/logs.js';
 import { crashStore, openStore, textOf } from '../support/stores.js';
 
+/** Compaction would replace the segments of the log that these tests look at. */
+const WHOLE_LOG = { compaction: { automatic: false } } as const;
+
 type Model = Map<string, string>;
 
 /** Writes and deletes keys until some segments are sealed and have key files. */
@@ -31,7 +34,7 @@ function expectModel(store: LogStore, model: Model): void {
 
 async function filled(machine: Machine): Promise<Model> {
   const model: Model = new Map();
-  const store = await openStore(machine);
+  const store = await openStore(machine, WHOLE_LOG);
   await fill(store, model, 0, 150);
   await store.close();
   return model;
@@ -49,7 +52,7 @@ describe('key files', () => {
     // Damages a value in the first segment. A start that reads the segment would fail.
     const first = machine.vfs.contentOf(segments[0]!);
     machine.vfs.flipBit(segments[0]!, Buffer.from(first).indexOf('key ') + 5, 0);
-    const store = await openStore(machine);
+    const store = await openStore(machine, WHOLE_LOG);
     expect(store.stats().keyFiles).toMatchObject({
       loaded: segments.length - 1,
       damaged: 0,
@@ -69,7 +72,7 @@ describe('key files', () => {
     // Damages the header of one key file and a block of another.
     machine.vfs.flipBit(`${DIRECTORY}/${names[1]}`, 50, 3);
     machine.vfs.flipBit(`${DIRECTORY}/${names[2]}`, 200, 3);
-    const store = await crashStore(machine);
+    const store = await crashStore(machine, WHOLE_LOG);
     expectModel(store, model);
     const { damage, harmless } = await store.verify();
     expect(damage).toEqual([]);
@@ -79,7 +82,7 @@ describe('key files', () => {
     expect(store.stats().keyFiles).toMatchObject({ damaged: 2, built: 3, failed: 0 });
     await fill(store, model, 150, 40);
     await store.close();
-    const again = await openStore(machine);
+    const again = await openStore(machine, WHOLE_LOG);
     expectModel(again, model);
     expect(again.stats().keyFiles.loaded).toBe((await machine.segments()).length - 1);
     await again.close();
@@ -96,7 +99,7 @@ describe('key files', () => {
     const file = vfs.createSync(`${DIRECTORY}/${first}`);
     file.writeSync([content], 0);
     await file.close();
-    const store = await openStore(machine);
+    const store = await openStore(machine, WHOLE_LOG);
     expectModel(store, model);
     expect(store.stats().keyFiles.damaged).toBe(1);
     await store.close();
@@ -107,7 +110,7 @@ describe('key files', () => {
     await filled(machine);
     const stale = ['00000000000000ff.directory', '0000000000000001.directory.tmp'];
     for (const name of stale) await machine.vfs.createSync(`${DIRECTORY}/${name}`).close();
-    const store = await openStore(machine);
+    const store = await openStore(machine, WHOLE_LOG);
     const names = await machine.vfs.list(DIRECTORY);
     expect(names.filter((name) => stale.includes(name))).toEqual([]);
     await store.close();
@@ -116,7 +119,7 @@ describe('key files', () => {
   it('of an unfinished compaction do not share their id with a new log segment', async () => {
     const machine = new Machine();
     const model = await filled(machine);
-    const before = await openStore(machine);
+    const before = await openStore(machine, WHOLE_LOG);
     await before.compact();
     await before.put('key 0', 'last');
     model.set('key 0', 'last');
@@ -125,7 +128,7 @@ describe('key files', () => {
     machine.vfs.restart();
     const id = Math.max(...idsOf(await machine.vfs.list(DIRECTORY))) + 1;
     await machine.vfs.createSync(`${DIRECTORY}/${keyFileName(id)}`).close();
-    const store = await openStore(machine);
+    const store = await openStore(machine, WHOLE_LOG);
     await fill(store, model, 150, 50);
     expect(idsOf(await machine.vfs.list(DIRECTORY))).not.toContain(id);
     expectModel(store, model);
@@ -135,7 +138,7 @@ describe('key files', () => {
   it('that cannot be created are not needed, and are created at the next start', async () => {
     const machine = new Machine();
     const model: Model = new Map();
-    const store = await openStore(machine);
+    const store = await openStore(machine, WHOLE_LOG);
     await fill(store, model, 0, 40);
     await store.verify();
     machine.vfs.unwritable = (path) => path.includes('.directory');
@@ -145,7 +148,7 @@ describe('key files', () => {
     expectModel(store, model);
     await store.close();
     machine.vfs.unwritable = undefined;
-    const again = await openStore(machine);
+    const again = await openStore(machine, WHOLE_LOG);
     expectModel(again, model);
     await again.verify();
     expect(await keyFiles(machine)).toHaveLength((await machine.segments()).length - 1);
@@ -155,7 +158,7 @@ describe('key files', () => {
   it('of damaged segments are not attempted repeatedly', async () => {
     const machine = new Machine();
     const model: Model = new Map();
-    const store = await openStore(machine);
+    const store = await openStore(machine, WHOLE_LOG);
     await fill(store, model, 0, 60);
     machine.vfs.unwritable = (path) => path.includes('.directory');
     await fill(store, model, 60, 60);
@@ -185,7 +188,7 @@ describe('key files', () => {
           const machine = new Machine();
           const model = new Map<string, Uint8Array>();
           for (const operations of lives) {
-            const store = await openStore(machine);
+            const store = await openStore(machine, WHOLE_LOG);
             for (const { key, value } of operations) {
               if (value === undefined) model.delete(key);
               else model.set(key, value);
@@ -193,7 +196,7 @@ describe('key files', () => {
             }
             await store.close();
           }
-          const store = await openStore(machine);
+          const store = await openStore(machine, WHOLE_LOG);
           expect(store.stats().keys).toBe(model.size);
           for (const [key, value] of model) {
             expect(Buffer.compare(store.getSync(key)!, value)).toBe(0);

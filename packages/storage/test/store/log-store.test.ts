@@ -53,7 +53,7 @@ describe('LogStore', () => {
       expect((await store.getMany(['a', 'none'])).map(text)).toEqual([String(round), undefined]);
       await store.close();
     }
-    expect(segmentsOf(root).length).toBeGreaterThan(1);
+    expect(segmentsOf(root).at(-1)).not.toMatch(/01\.segment$/);
   });
 
   it('accepts keys and values with all bytes, from empty to the largest', async () => {

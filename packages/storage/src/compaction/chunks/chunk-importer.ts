@@ -32,6 +32,7 @@ export interface ImportOrder {
   readonly run: number;
   readonly staging: string;
   readonly segmentSize: number;
+  readonly compresses: boolean;
   /** The import continues after these segments. */
   readonly progress: StagingProgress;
 }
@@ -133,6 +134,8 @@ export class ChunkImporter {
       id: this.#order.firstId + this.#progress.segments,
       run: this.#order.run,
       firstIndex: FIRST_INDEX,
+      compresses: this.#order.compresses,
+      segmentBytes: this.#order.segmentSize,
     });
     this.#writer.add(records);
   }

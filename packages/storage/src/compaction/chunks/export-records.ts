@@ -109,9 +109,7 @@ export class ExportRecords {
     offset: number,
   ): number {
     if (this.#native === undefined) return 0;
-    const { positions, lengths, indexes, keys, keyEnds } = batch.columns;
-    const rest = target.subarray(offset);
-    return this.#native.read(positions, lengths, indexes, keys, keyEnds, places, from, rest);
+    return batch.readWith(this.#native, places, from, target.subarray(offset));
   }
 
   /** Reads one record without a map, and maps its file for the next ones. */

@@ -3,7 +3,7 @@ import { assert, isDleError } from '@dle/common';
 import type { SealedFile } from '../../files/catalog.js';
 import { BLOCK_HEADER_BYTES, KeyBlock, KeyEntryView } from '../../key-files/key-block.js';
 import { keyFileName } from '../../key-files/key-file-format.js';
-import { RecordKind, recordBytes } from '../../log/record.js';
+import { RecordKind } from '../../log/record.js';
 import { run, type ScanTask, type ScanWait } from '../../scan/task.js';
 import { allocate, copyOf } from '../../shared/bytes.js';
 import { DRAFT_SUFFIX } from '../../vfs/replace-file.js';
@@ -170,7 +170,7 @@ function relocate(old: KeyBlock, slot: number, start: number): { block: KeyBlock
     entry.moveTo(at);
     if (entry.kind === RecordKind.delete) continue;
     entry.setRecordOffset(end);
-    end += recordBytes(entry.keyEnd - entry.keyStart, entry.valueLength);
+    end += entry.storedBytes;
   }
   return { block: new KeyBlock({ ...old, bytes: entry.bytes }, slot, old.firstIndex), end };
 }

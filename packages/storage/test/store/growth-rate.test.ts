@@ -1,6 +1,6 @@
 import { ManualClock } from '@dle/common/testing';
 import { describe, expect, it } from 'vitest';
-import { GrowthRate } from '../../src/compaction/job-speed.js';
+import { GrowthRate } from '../../src/store/growth-rate.js';
 
 describe('the growth rate', () => {
   it('is measured between two calls', () => {

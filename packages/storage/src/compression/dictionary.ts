@@ -1,0 +1,133 @@
+import { concatBytes, crc32, EMPTY_BYTES, isDleError } from '@dle/common';
+import { FILE_HEADER_BYTES } from '../log/header.js';
+import { RecordView } from '../log/record.js';
+import { allocate, copyOf } from '../shared/bytes.js';
+import type { VfsFile } from '../vfs/vfs.js';
+import { MAX_DICTIONARY_BYTES } from './lz4-format.js';
+import { Form, formOf, isShort, MAX_SHORT_HEADER_BYTES, writeShortRecord } from './short-record.js';
+import { NO_DICTIONARY, StoredRecord } from './stored-record.js';
+
+/*
+ * The dictionary of a compressed sorted segment is a sample of its own values. Every compressed
+ * record needs it, so the file begins with two copies, each in a short record.
+ */
+
+/** A dictionary is this part of the values that it is taken from. */
+const SAMPLED_PART = 1 / 32;
+/** The records for a dictionary of the largest size. */
+export const SAMPLED_BYTES: number = MAX_DICTIONARY_BYTES / SAMPLED_PART;
+/** A longer value gives only its beginning, unless there are few values. */
+const PIECE_BYTES = 1024;
+
+const COPY_BYTES = MAX_DICTIONARY_BYTES + 16;
+/** The start of a file up to the end of the first copy, and of the second one, at most. */
+export const FIRST_COPY_END: number = FILE_HEADER_BYTES + COPY_BYTES;
+export const SECOND_COPY_END: number = FIRST_COPY_END + COPY_BYTES;
+
+/** Takes a dictionary from values that are spread evenly over these records of the log. */
+export function sampleOf(records: Uint8Array): Uint8Array {
+  const record = new RecordView(records);
+  let total = 0;
+  for (let at = 0; at < records.length; at = record.end) {
+    record.moveTo(at);
+    total += record.valueLength;
+  }
+  const sample = allocate(Math.min(Math.floor(total * SAMPLED_PART), MAX_DICTIONARY_BYTES));
+  let [seen, used] = [0, 0];
+  for (let at = 0; at < records.length && used < sample.length; at = record.end) {
+    record.moveTo(at);
+    seen += record.valueLength;
+    const owed = Math.floor((seen * sample.length) / total) - used;
+    if (owed <= 0) continue;
+    const length = Math.min(Math.max(owed, PIECE_BYTES), record.valueLength, sample.length - used);
+    sample.set(record.value.subarray(0, length), used);
+    used += length;
+  }
+  return sample.subarray(0, used);
+}
+
+/** Returns the records of both copies. An empty dictionary has none. */
+export function encodeDictionary(dictionary: Uint8Array): Uint8Array {
+  const valueLength = dictionary.length;
+  if (valueLength === 0) return EMPTY_BYTES;
+  const bytes = allocate(MAX_SHORT_HEADER_BYTES + valueLength);
+  const fields = { key: EMPTY_BYTES, valueLength, payloadChecksum: crc32(dictionary), index: 0 };
+  const copy = bytes.subarray(0, writeShortRecord(bytes, 0, Form.dictionary, fields, dictionary));
+  return concatBytes([copy, copy]);
+}
+
+/**
+ * Returns the first copy in the start of a file if it is intact. Otherwise returns whatever may be
+ * a copy, even if it is damaged: the checksum of each record shows whether one of them serves it.
+ */
+export function dictionariesIn(start: Uint8Array): readonly Uint8Array[] {
+  const sure = firstCopyIn(start);
+  if (sure !== undefined) return sure;
+  const record = new StoredRecord(start);
+  const found = [...NO_DICTIONARY];
+  for (let at = FILE_HEADER_BYTES; at < start.length && found.length <= 3; at += 8) {
+    const isCandidate = isShort(start[at]) && formOf(start[at]!) === Form.dictionary;
+    if (isCandidate && succeeds(() => record.readHeader(at))) found.push(copyOf(record.value));
+  }
+  return found;
+}
+
+function firstCopyIn(start: Uint8Array): readonly Uint8Array[] | undefined {
+  const record = new StoredRecord(start);
+  if (!succeeds(() => record.readHeader(FILE_HEADER_BYTES))) return undefined;
+  if (!record.isDictionary) return NO_DICTIONARY;
+  return succeeds(() => record.verifyPayload()) ? [copyOf(record.value)] : undefined;
+}
+
+function succeeds(read: () => void): boolean {
+  try {
+    read();
+    return true;
+  } catch (thrown) {
+    if (isDleError(thrown, 'DLE_CORRUPT', 'DLE_FORMAT')) return false;
+    throw thrown;
+  }
+}
+
+/** Keeps the dictionaries of the files that were read last. Reads throw `DLE_IO`. */
+export class Dictionaries {
+  readonly #limit: number;
+  readonly #byPath = new Map<string, readonly Uint8Array[]>();
+
+  /** `limit` is the number of files. */
+  constructor(limit: number) {
+    this.#limit = limit;
+  }
+
+  has(file: VfsFile): boolean {
+    return this.#byPath.has(file.path);
+  }
+
+  of(file: VfsFile): readonly Uint8Array[] {
+    const read = (length: number): Uint8Array => {
+      const bytes = allocate(length);
+      return bytes.subarray(0, file.readSync(bytes, 0));
+    };
+    return (
+      this.#byPath.get(file.path) ??
+      this.#keep(
+        file.path,
+        firstCopyIn(read(FIRST_COPY_END)) ?? dictionariesIn(read(SECOND_COPY_END)),
+      )
+    );
+  }
+
+  /** Does the same in the thread pool. */
+  async load(file: VfsFile): Promise<readonly Uint8Array[]> {
+    const known = this.#byPath.get(file.path);
+    if (known !== undefined) return known;
+    const bytes = allocate(SECOND_COPY_END);
+    return this.#keep(file.path, dictionariesIn(bytes.subarray(0, await file.read(bytes, 0))));
+  }
+
+  #keep(path: string, copies: readonly Uint8Array[]): readonly Uint8Array[] {
+    if (this.#byPath.size >= this.#limit) this.#byPath.delete(this.#byPath.keys().next().value!);
+    this.#byPath.set(path, copies);
+    return copies;
+  }
+}
