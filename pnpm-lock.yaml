@@ -30,6 +30,9 @@ importers:
       '@types/yargs':
         specifier: 17.0.35
         version: 17.0.35
+      abstract-level:
+        specifier: 3.1.1
+        version: 3.1.1
       crc-32:
         specifier: 1.2.2
         version: 1.2.2
@@ -90,6 +93,9 @@ importers:
       '@dle/common':
         specifier: workspace:*
         version: link:../../packages/common
+      '@dle/dle':
+        specifier: workspace:*
+        version: link:../dle
       '@dle/harness':
         specifier: workspace:*
         version: link:../../packages/harness
@@ -157,13 +163,25 @@ importers:
       '@dle/storage':
         specifier: workspace:*
         version: link:../../packages/storage
+      abstract-level:
+        specifier: 3.1.1
+        version: 3.1.1
     devDependencies:
+      classic-level:
+        specifier: 3.0.0
+        version: 3.0.0
       esbuild:
         specifier: 0.28.2
         version: 0.28.2
+      lmdb:
+        specifier: 3.5.6
+        version: 3.5.6
       rolldown:
         specifier: 1.2.19
         version: 1.2.19
+      tape:
+        specifier: 5.10.2
+        version: 5.10.2
       vite:
         specifier: 8.3.8
         version: 8.3.8(@types/node@20.19.43)(esbuild@0.28.2)(jiti@2.7.0)(terser@5.51.4)(tsx@4.23.16)(yaml@2.9.1)
@@ -283,6 +301,9 @@ importers:
       '@opentelemetry/sdk-trace-base':
         specifier: 2.12.2
         version: 2.12.2(@opentelemetry/api@1.9.1)
+      abstract-level:
+        specifier: 3.1.1
+        version: 3.1.1
       bullmq:
         specifier: 6.9.0
         version: 6.9.0(ioredis@6.2.0)(redis@6.4.0(@opentelemetry/api@1.9.1))
@@ -292,6 +313,12 @@ importers:
       ioredis:
         specifier: 6.2.0
         version: 6.2.0
+      quadstore:
+        specifier: 15.4.1
+        version: 15.4.1
+      rdf-data-factory:
+        specifier: 2.1.0
+        version: 2.1.0
       tsx:
         specifier: 4.23.16
         version: 4.23.16
@@ -537,18 +564,12 @@ importers:
       '@types/yargs':
         specifier: 17.0.35
         version: 17.0.35
-      abstract-level:
-        specifier: 3.1.1
-        version: 3.1.1
       fast-check:
         specifier: 4.10.2
         version: 4.10.2
       node-api-headers:
         specifier: 1.9.0
         version: 1.9.0
-      tape:
-        specifier: 5.10.2
-        version: 5.10.2
       tsx:
         specifier: 4.23.16
         version: 4.23.16
@@ -1409,6 +1430,9 @@ packages:
     resolution: {integrity: sha512-4EDEmvxWtgsCnnVeBvtFIFZtUhPPt1+bA9JrSwU4Sa//6oKtzCSlGGXYJr44OD9aGISymbieJ4mCKHUygUDU+g==}
     engines: {node: '>=18'}
 
+  '@rdfjs/types@2.0.1':
+    resolution: {integrity: sha512-uyAzpugX7KekAXAHq26m3JlUIZJOC0uSBhpnefGV5i15bevDyyejoB7I+9MKeUrzXD8OOUI3+4FeV1wwQr5ihA==}
+
   '@redis/bloom@1.2.0':
     resolution: {integrity: sha512-HG2DFjYKbpNmVXsa0keLHp/3leGJz1mjh09f2RLGGLQZzSHpkmZWuwJbAvo3QcRY8p80m5+ZdXZdYOSBLlp7Cg==}
     peerDependencies:
@@ -2030,6 +2054,9 @@ packages:
   async-generator-function@1.0.0:
     resolution: {integrity: sha512-+NAXNqgCrB95ya4Sr66i1CL2hqLVckAk7xwRYWdcm39/ELQ6YNn1aw5r0bdQtqNZgQpEWzc5yc/igXc7aL5SLA==}
     engines: {node: '>= 0.4'}
+
+  asynciterator@3.10.0:
+    resolution: {integrity: sha512-eDOBoUf2m+4ht0ETVn2SCfuBIZZ6UWyyQbP++LRPKoK7PmrCQq37pJ6vRvyef4o1Pn+CwWnzMlkXxGdh/krVIw==}
 
   atomic-sleep@1.0.0:
     resolution: {integrity: sha512-kNOjDqAh7px0XWNI+4QbzoiR/nTkHAWNud2uvnJquD1/x5a7EQZMJT0AczqK0Qn67oY/TTQ1LbUKajZpp3I9tQ==}
@@ -2810,6 +2837,9 @@ packages:
     resolution: {integrity: sha512-AC/7JofJvZGrrneWNaEnJeOLUx+JlGt7tNa0wZiRPT4MY1wmfKjt2+6O2p2uz2+skll8OZZmJMNqeke7kKbNgQ==}
     hasBin: true
 
+  js-sorted-set@0.7.0:
+    resolution: {integrity: sha512-NGTSMeoLNYR2BoTLhQ6w+u7Ox4PO34omb/0OBCy4gyedWeXolMGv948Ato0/Of6tfxsAjeySDymCkAj93/xkeA==}
+
   js-yaml@3.15.2:
     resolution: {integrity: sha512-6EuL879VkRA+1Cz578mKMiKvjPNEuk6+r1JaFzoSWejZmtf7xWbIyw1e3KkxlkzTIt9Taw6JBhEppG7utc1P+w==}
     hasBin: true
@@ -3349,6 +3379,10 @@ packages:
   pure-rand@8.4.2:
     resolution: {integrity: sha512-vvuOGgcuPJAirlHvuQw1TrOiw7ptaIXXmIbNuiNOY6lNGJJH49PQ1Kj4nd783nPdQhQdicgOjVI2yI/9BD6/Ng==}
 
+  quadstore@15.4.1:
+    resolution: {integrity: sha512-Gqm50CqkEPzD1sZGh6IiDdBwANVnlRRWNjo6Znrn5FeCqUbsd9/z577PToHs92w9HvzWIc7ccRLuOAx1A7anqg==}
+    engines: {node: '>=18.0.0'}
+
   quansync@0.2.11:
     resolution: {integrity: sha512-AifT7QEbW9Nri4tAwR5M/uzpBuqfZf+zwaEM/QkzEjj7NBuFD2rBuy0K3dE+8wltbezDV7JMA0WfnCPYRSYbXA==}
 
@@ -3371,6 +3405,9 @@ packages:
 
   rate-limiter-flexible@11.7.1:
     resolution: {integrity: sha512-zp5+SxZD4ySSRsvwSslTlKzm1JWywbNxUc0pmMitJ8hwldf2Dasz64wU1juzhujLUNWODHLSnYzVVVSQBEVwTw==}
+
+  rdf-data-factory@2.1.0:
+    resolution: {integrity: sha512-q81ZuJvrNLHD4x6qPnNKRKYn1VqYkxZ9zFI8I4JwIfAxlfduNNstmO8i0dRIZemORQDbuVEDoKCo4aOwINmUqQ==}
 
   re2-wasm@1.0.2:
     resolution: {integrity: sha512-VXUdgSiUrE/WZXn6gUIVVIsg0+Hp6VPZPOaHCay+OuFKy6u/8ktmeNEf+U5qSA8jzGGFsg8jrDNu1BeHpz2pJA==}
@@ -3697,6 +3734,9 @@ packages:
   thread-stream@4.2.1:
     resolution: {integrity: sha512-Stg6edJXC/6/xqGwSXwFokrUhChJ18amEjpKH89WrQQ0oVFDF+pUUcTpiwWhFUrE89Vf16FBOlwhaw+lescxMQ==}
     engines: {node: '>=20'}
+
+  tiny-set-immediate@1.0.2:
+    resolution: {integrity: sha512-EVbaM4zXFWS4CIqVoPzY7XIioQ5LU1p49AHizwPO1KyFyp/gxy5SA8mDmfDVl/2WLQiHgUL+esO6Ig+KhpUxUw==}
 
   tinybench@2.9.0:
     resolution: {integrity: sha512-0+DUvqWMValLmha6lr4kD8iAMK1HzV0/aKnCtWb9v9641TnP/MFb7Pc2bxoxQjTXAErryXVgUOfv2YqNllqGeg==}
@@ -4734,6 +4774,10 @@ snapshots:
     dependencies:
       tinyexec: 1.3.1
 
+  '@rdfjs/types@2.0.1':
+    dependencies:
+      '@types/node': 20.19.43
+
   '@redis/bloom@1.2.0(@redis/client@1.6.1)':
     dependencies:
       '@redis/client': 1.6.1
@@ -5245,6 +5289,10 @@ snapshots:
   async-function@1.0.0: {}
 
   async-generator-function@1.0.0: {}
+
+  asynciterator@3.10.0:
+    dependencies:
+      tiny-set-immediate: 1.0.2
 
   atomic-sleep@1.0.0: {}
 
@@ -6145,6 +6193,8 @@ snapshots:
 
   jiti@2.7.0: {}
 
+  js-sorted-set@0.7.0: {}
+
   js-yaml@3.15.2:
     dependencies:
       argparse: 1.0.10
@@ -6662,6 +6712,13 @@ snapshots:
 
   pure-rand@8.4.2: {}
 
+  quadstore@15.4.1:
+    dependencies:
+      '@rdfjs/types': 2.0.1
+      abstract-level: 3.1.1
+      asynciterator: 3.10.0
+      js-sorted-set: 0.7.0
+
   quansync@0.2.11: {}
 
   queue-microtask@1.2.3: {}
@@ -6678,6 +6735,10 @@ snapshots:
   random-bytes@1.0.0: {}
 
   rate-limiter-flexible@11.7.1: {}
+
+  rdf-data-factory@2.1.0:
+    dependencies:
+      '@rdfjs/types': 2.0.1
 
   re2-wasm@1.0.2:
     optional: true
@@ -7084,6 +7145,8 @@ snapshots:
   thread-stream@4.2.1:
     dependencies:
       real-require: 1.0.0
+
+  tiny-set-immediate@1.0.2: {}
 
   tinybench@2.9.0: {}
 

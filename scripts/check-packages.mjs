@@ -104,14 +104,15 @@ async function checkPackages(packages, tarballs, jest) {
     installed.forEach(refuseInstallScripts);
     const problems = installed.flatMap(tarballProblems);
     if (problems.length > 0) throw new CommandFailed(problems.join('\n'));
-    await importEverything(packages, consumer);
     await checkLoading(packages, consumer);
-    await runJest(packages, consumer, await jest);
     await run('npx', ['--no', 'dle', '--', '--version'], consumer);
     await run('npx', ['--no', 'dle-server', '--', '--help'], consumer);
     if (packages.includes(whole)) await compilePrograms(consumer);
     else await installLibraries(packages, tarballs, join(folder, 'libraries'));
     for (const mode of nativeModes(consumer)) await useStore(consumer, mode);
+    if (packages.includes(whole)) await installAbstractLevel(consumer);
+    await importEverything(packages, consumer);
+    await runJest(packages, consumer, await jest);
   } finally {
     rmSync(folder, { recursive: true });
   }
@@ -141,6 +142,19 @@ async function install(packages, tarballs, consumer) {
   const manifest = { private: true, type: 'module', dependencies };
   writeFileSync(join(consumer, 'package.json'), JSON.stringify(manifest));
   await run('npm', ['install', '--no-audit', '--no-fund', '--prefer-offline'], consumer);
+}
+
+/**
+ * Installs what only `dle/level` needs. The checks before this have run without it.
+ *
+ * @param {string} consumer
+ */
+async function installAbstractLevel(consumer) {
+  if (existsSync(join(consumer, 'node_modules/abstract-level'))) {
+    throw new CommandFailed('dle installs abstract-level: make it an optional peer dependency');
+  }
+  const name = `abstract-level@${whole.manifest.devDependencies['abstract-level']}`;
+  await run('npm', ['install', '--no-audit', '--no-fund', '--prefer-offline', name], consumer);
 }
 
 /**

@@ -11,7 +11,6 @@ const ADDON = join(import.meta.dirname, 'prebuilds', PLATFORM, 'dle-storage.node
  * once, without it; all others run in both modes.
  */
 const WITHOUT_ADDON = [
-  'test/abstract-level/**',
   'test/backup/interrupted.test.ts',
   'test/cli/**',
   'test/key-index/**',

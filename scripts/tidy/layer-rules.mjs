@@ -40,7 +40,7 @@ const ALLOWED_IMPORTS = {
 const EVERYTHING = Object.keys(ALLOWED_IMPORTS);
 ALLOWED_IMPORTS['@dle/dle'] = EVERYTHING;
 ALLOWED_IMPORTS['@dle/sim'] = EVERYTHING;
-ALLOWED_IMPORTS['@dle/bench'] = EVERYTHING;
+ALLOWED_IMPORTS['@dle/bench'] = [...EVERYTHING, '@dle/dle'];
 ALLOWED_IMPORTS['@dle/playground'] = ['@dle/common', '@dle/raft'];
 const THIS_TABLE = 'ALLOWED_IMPORTS in scripts/tidy/layer-rules.mjs';
 
@@ -113,7 +113,7 @@ const RAFT_WITH_STORAGE = /^packages\/raft\/(?:src\/log|src\/member|src\/testing
 /** Files that may import test helpers. */
 const TESTS =
   /^(?:(?:packages|apps)\/[^/]+\/(?:test|src\/testing)|apps\/bench|packages\/(?:sim|virtual|playground))\//;
-const ENTRY_POINTS = new Set(['', 'internal', 'cli', 'testing', 'package.json']);
+const ENTRY_POINTS = new Set(['', 'internal', 'cli', 'testing', 'package.json', 'level']);
 
 /**
  * @typedef {import('./tree.mjs').Tree} Tree

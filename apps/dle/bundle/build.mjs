@@ -31,6 +31,7 @@ const PUBLIC_ENTRIES = {
   storage: 'dist/modules/storage.js',
   server: 'dist/modules/server.js',
   raft: 'dist/modules/raft.js',
+  level: 'dist/modules/level.js',
 };
 const PROGRAMS = {
   dle: 'dist/modules/cli.js',
@@ -76,8 +77,9 @@ const GROUPS = Object.entries({
 }));
 
 const read = (/** @type {string} */ path) => readFileSync(join(FOLDER, path), 'utf8');
-/** The libraries that are installed with the package. All others are bundled. */
-const INSTALLED = Object.keys(JSON.parse(read('../../package.json')).dependencies);
+const { dependencies, peerDependencies } = JSON.parse(read('../../package.json'));
+/** The libraries that are installed with the package or beside it. All others are bundled. */
+const INSTALLED = Object.keys({ ...dependencies, ...peerDependencies });
 
 /** @type {import('rolldown').Plugin} */
 const keepLoaders = {

@@ -170,7 +170,22 @@ describe.concurrent('on a healthy cluster', () => {
   );
 });
 
-// The last two tests kill nodes.
+// The last three tests kill nodes.
+it('Quadstore: the graph outlasts a killed leader and a restart', async (test) => {
+  const run = start(test, 'quadstore.ts');
+  await run.prints(/^1 people/m);
+  const leader = cluster.server(await cluster.leader(PATIENCE.timeout));
+  await leader.stop('SIGKILL');
+  await run.prints(/people/, run.output.length);
+  await run.stop('SIGTERM');
+  leader.start();
+  const added = run.output.match(/people/g)!.length;
+  const next = start(test, 'quadstore.ts');
+  expect((await next.prints(/(\d+) people/))[1]).toBe(String(added));
+  await next.stop('SIGINT');
+  await cluster.converged(PATIENCE.timeout);
+});
+
 it('BullMQ: every job is done although the node of the client is killed', async (test) => {
   const run = start(test, 'bullmq.ts');
   await run.prints(/order 1: done/);

@@ -54,6 +54,17 @@ it.each([
   expectToLoad(script(`import '${entry}'`), parts, kilobytes),
 );
 
+it('only dle/level imports abstract-level, and it loads no client', async () => {
+  const dist = join(PACKAGE, 'dist');
+  const files = readdirSync(dist).filter((name) => /\.c?js$/.test(name));
+  const code = (name: string) => readFileSync(join(dist, name), 'utf8');
+  expect(files.filter((name) => code(name).includes('"abstract-level"'))).toEqual(['level.js']);
+  expect(files.filter((name) => code(name).includes('./level.js'))).toEqual([]);
+  expect(code('level.js')).not.toContain('client.part.js');
+  const { stdout } = await node(['--print', "require('@dle/dle/level').DleLevel.name"]);
+  expect(stdout).toBe('DleLevel\n');
+});
+
 it('require loads no more than import', () =>
   expectToLoad(['--eval', "require('@dle/dle')"], ['client', 'storage'], 1_400));
 

@@ -27,6 +27,7 @@ const PAGES = [
   'docs/jobs.md',
   'docs/replicate.md',
   'docs/store.md',
+  'docs/level.md',
   'docs/commands.md',
   'docs/errors.md',
   'docs/upgrade.md',

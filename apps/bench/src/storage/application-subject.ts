@@ -1,11 +1,11 @@
 import { setImmediate } from 'node:timers/promises';
 import { diskMbOf } from '../disk-space.js';
 import { seededRandom } from '../workload.js';
-import { DOCUMENT_STORES, type DocumentRange } from './document-stores.js';
+import { DOCUMENT_STORES, type Document, type DocumentRange } from './document-stores.js';
 import { BATCH_PUTS } from './draws.js';
 import type { RoundResult, Subject, SubjectOptions } from './subject.js';
 
-const ORDERS_OF_CUSTOMER = 5;
+export const ORDERS_OF_CUSTOMER = 5;
 const MAX_PAGE = 100;
 /** Callers return to the event loop after some calls, as the handlers of a server do. */
 const CALLERS = 32;
@@ -19,9 +19,7 @@ export async function applicationSubject(
   const store = await DOCUMENT_STORES[kind](directory);
   const random = seededRandom();
   const below = (limit: number): number => random.nextUint32() % limit;
-  const customers = Math.floor(keys / ORDERS_OF_CUSTOMER);
-  const prefixOf = (id: number): string => `order/${scrambled(id % customers)}/`;
-  const keyOf = (id: number): string => prefixOf(id) + String(id).padStart(9, '0');
+  const { customers, prefixOf, keyOf } = orderKeys(keys);
   const rangeOf = (id: number, limit: number, reverse: boolean): DocumentRange => {
     const gte = prefixOf(id);
     return { gte, lt: `${gte}~`, limit, reverse };
@@ -71,7 +69,30 @@ export async function applicationSubject(
   };
 }
 
-async function round(ms: number, call: () => unknown): Promise<RoundResult> {
+interface OrderKeys {
+  readonly customers: number;
+  /** Returns the prefix of all orders of the same customer. */
+  readonly prefixOf: (id: number) => string;
+  readonly keyOf: (id: number) => string;
+}
+
+export function orderKeys(orders: number): OrderKeys {
+  const customers = Math.floor(orders / ORDERS_OF_CUSTOMER);
+  const prefixOf = (id: number): string => `order/${scrambled(id % customers)}/`;
+  return { customers, prefixOf, keyOf: (id) => prefixOf(id) + String(id).padStart(9, '0') };
+}
+
+export interface CallersRound extends RoundResult {
+  /** The CPU time of all threads of the process. */
+  readonly cpuMicroseconds: number;
+}
+
+export async function round(
+  ms: number,
+  call: () => unknown,
+  callers: number = CALLERS,
+): Promise<CallersRound> {
+  const before = process.cpuUsage();
   const began = performance.now();
   let operations = 0;
   const caller = async (): Promise<void> => {
@@ -80,8 +101,9 @@ async function round(ms: number, call: () => unknown): Promise<RoundResult> {
       await setImmediate();
     } while (performance.now() - began < ms);
   };
-  await Promise.all(Array.from({ length: CALLERS }, caller));
-  return { operations, elapsedMs: performance.now() - began };
+  await Promise.all(Array.from({ length: callers }, caller));
+  const { user, system } = process.cpuUsage(before);
+  return { operations, elapsedMs: performance.now() - began, cpuMicroseconds: user + system };
 }
 
 /** Returns eight hexadecimal digits, which differ for each number. */
@@ -90,7 +112,7 @@ function scrambled(number: number): string {
 }
 
 /** An order has about 280 bytes as JSON. */
-function orderOf(id: number) {
+export function orderOf(id: number): Document & Record<string, unknown> {
   const name = scrambled(id);
   return {
     id,
@@ -103,6 +125,6 @@ function orderOf(id: number) {
   };
 }
 
-function check(isRight: boolean): void {
+export function check(isRight: boolean): void {
   if (!isRight) throw new Error('a read has returned the wrong documents');
 }

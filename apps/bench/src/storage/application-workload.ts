@@ -1,7 +1,8 @@
 import { isBuiltin } from 'node:module';
 import { atLeast, type Target, target } from '../targets.js';
-import { throughputs } from './comparison.js';
-import { type Figure, figure } from './figures.js';
+import type { CallersRound } from './application-subject.js';
+import { rounds, throughputs } from './comparison.js';
+import { type Figure, figure, throughput } from './figures.js';
 import { timesTheFastest } from './ratios.js';
 import type { Product } from './subject-names.js';
 import type { WorkloadPlan } from './workload-plan.js';
@@ -46,6 +47,51 @@ export const APPLICATION: WorkloadPlan = {
       const ratio = timesTheFastest(row[0]!, [row[1]!]);
       figures.push(...row);
       targets.push(target(`${what} relative to lmdb`, context.keys, atLeast(times, '×'), ratio));
+    }
+    return { figures, targets };
+  },
+};
+
+const LEVELS = ['DleLevel', 'ClassicLevel'] as const;
+
+/** The action and the title of each row. Reads come before the writes that change the files. */
+const LEVEL_ROWS = [
+  ['get', 'get'],
+  ['get-many', 'getMany of 100'],
+  ['short', 'iterator of five'],
+  ['long', 'iterator of 1,000, one caller'],
+  ['put', 'put'],
+  ['put-unflushed', 'put, not flushed'],
+  ['put-alone', 'put, one caller'],
+  ['put-alone-unflushed', 'put, one caller, not flushed'],
+  ['batch', 'batch of 100, one caller'],
+  ['batch-unflushed', 'batch of 100, one caller, not flushed'],
+] as const;
+
+export const APPLICATION_LEVEL: WorkloadPlan = {
+  title: 'JSON documents, through the calls of abstract-level',
+  sizes: 'smallest',
+  subjects: LEVELS,
+  measure: async (context) => {
+    const { keys, roundMs } = context;
+    const of = (subject: string) => ({ workload: 'application-level', keys, subject });
+    const figures: Figure[] = [];
+    const targets: Target[] = [];
+    for (const [action, what] of LEVEL_ROWS) {
+      const competitors = LEVELS.map((subject) => ({
+        subject,
+        action,
+        title: `${subject} ${what}`,
+      }));
+      const results = await rounds<CallersRound>(context, competitors, roundMs);
+      const rates = competitors.map(({ title }, at) => throughput(of(title), results[at]!));
+      const costs = competitors.map(({ title }, at) => {
+        const each = results[at]!.map((one) => one.cpuMicroseconds / one.operations);
+        return figure(of(`${title}: CPU time`), 'µs', each);
+      });
+      const ratio = timesTheFastest(rates[0]!, [rates[1]!]);
+      figures.push(...rates, ...costs);
+      targets.push(target(`${what} relative to ClassicLevel`, keys, atLeast(1, '×'), ratio));
     }
     return { figures, targets };
   },

@@ -12,7 +12,7 @@ export interface Competitor {
 }
 
 /** Runs rounds of all subjects in turns. The first round of each is not counted. */
-async function rounds<Result>(
+export async function rounds<Result>(
   { stage, rounds: count, signal }: WorkloadContext,
   competitors: readonly Competitor[],
   amount: number,

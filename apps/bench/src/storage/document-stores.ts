@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { json, LogStore } from '@dle/storage';
 import type { Product } from './subject-names.js';
 
-interface Document {
+export interface Document {
   readonly id: number;
 }
 

@@ -4,6 +4,8 @@ export type Product = 'dle' | 'lmdb' | 'level' | 'sqlite';
 /** The programs of the subjects. */
 export type SubjectKind =
   | `${Product}-application`
+  | 'ClassicLevel'
+  | 'DleLevel'
   | 'compared-cluster'
   | 'compared-redis'
   | 'compared-store'
@@ -39,6 +41,8 @@ export const SUBJECTS: Readonly<Record<SubjectName, SubjectPlan>> = {
   'lmdb-application': { kind: 'lmdb-application' },
   'level-application': { kind: 'level-application' },
   'sqlite-application': { kind: 'sqlite-application', env: { NODE_NO_WARNINGS: '1' } },
+  DleLevel: { kind: 'DleLevel' },
+  ClassicLevel: { kind: 'ClassicLevel' },
   dle: { kind: 'dle' },
   'dle-ordered': { kind: 'dle-ordered' },
   'dle-queues': { kind: 'dle-queues' },

@@ -19,6 +19,9 @@ async function load(kind: SubjectKind, options: SubjectOptions): Promise<Subject
     case 'level-application':
     case 'sqlite-application':
       return (await import('./application-subject.js')).applicationSubject(options, kind);
+    case 'DleLevel':
+    case 'ClassicLevel':
+      return (await import('./level-calls-subject.js')).levelCallsSubject(options, kind);
     case 'dle':
       return (await import('./dle-subject.js')).dleSubject(options, 'bytes');
     case 'dle-ordered':

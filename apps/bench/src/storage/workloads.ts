@@ -1,4 +1,4 @@
-import { APPLICATION } from './application-workload.js';
+import { APPLICATION, APPLICATION_LEVEL } from './application-workload.js';
 import { NO_PAUSE } from './no-pause-workload.js';
 import { MEMORY, OPEN } from './opening-workloads.js';
 import { ORDERED_COMPACTED, RANGES, SCAN } from './ordered-workloads.js';
@@ -28,6 +28,7 @@ export type WorkloadName =
   | 'ordered-batches'
   | 'queues'
   | 'application'
+  | 'application-level'
   | 'batches'
   | 'single-put'
   | 'puts-in-flight'
@@ -56,6 +57,7 @@ export const WORKLOADS: Readonly<Record<WorkloadName, WorkloadPlan>> = {
   'ordered-batches': ORDERED_BATCHES,
   queues: FIRST_OF_QUEUES,
   application: APPLICATION,
+  'application-level': APPLICATION_LEVEL,
   batches: BATCHES,
   'single-put': SINGLE_PUT,
   'puts-in-flight': PUTS_IN_FLIGHT,

@@ -6,6 +6,7 @@ import type { CompactOptions } from '../compaction/compactor.js';
 import type { FoundDamage } from '../files/damage.js';
 import { takeSpace, withReserve } from '../files/disk-reserve.js';
 import type { Floor } from '../files/log-floor.js';
+import { isStoreName } from '../files/store-names.js';
 import type { ColdReads } from '../keyspace/cold-reads.js';
 import type { OnCounted, OnFound } from '../keyspace/key-applier.js';
 import { unpooled } from '../keyspace/value-pool.js';
@@ -120,6 +121,18 @@ export class LogStore {
     // A store that is open is found without waiting, and a loop of such calls must let timers run.
     await endOfTurn(components.clock ?? systemClock);
     return shared;
+  }
+
+  /**
+   * Whether `directory` holds a store, which may be open or damaged. Changes nothing. Rejects with
+   * `DLE_IO`, `DLE_INVALID_ARGUMENT`.
+   */
+  static async exists(
+    directory: string | URL,
+    components: Pick<LogStoreComponents, 'vfs'> = {},
+  ): Promise<boolean> {
+    const names = await componentsOf(components).vfs.list(absolutePath(directory, 'exists'));
+    return names.some(isStoreName);
   }
 
   /**
@@ -378,6 +391,14 @@ export class LogStore {
       return this.#states.orderedReads(snapshot).has(this.#encoder.key(key), snapshot);
     }
     return this.#parts.keys.reader.has(this.#encoder.key(key));
+  }
+
+  /** Whether each of `keys` exists, at the moment of the call. It reads as `has` does. */
+  async hasMany(keys: readonly BytesLike[], options?: ReadOptions): Promise<boolean[]> {
+    return this.#paced(async () => {
+      checkArray(keys, 'hasMany takes an array of keys');
+      return Array.from(keys, (key) => this.has(key, options));
+    });
   }
 
   /**

@@ -180,6 +180,18 @@ it('getManyEntries gives the index of each write', async () => {
   }
 });
 
+it('hasMany says which keys exist, now or in a snapshot', async () => {
+  await store.put('old', '');
+  using snapshot = store.snapshot();
+  await store.batch([
+    { type: 'del', key: 'old' },
+    { type: 'put', key: 'new', value: '' },
+  ]);
+  expect(await store.hasMany(['old', 'new'])).toEqual([false, true]);
+  expect(await store.hasMany(['old', 'new'], { snapshot })).toEqual([true, false]);
+  await expect(store.hasMany('old' as never)).rejects.toThrow('hasMany takes an array');
+});
+
 it('getManySync reads snapshots and spaces', async () => {
   const users = store.space('user/', json<number[]>());
   await users.put('anna', [1]);

@@ -5,8 +5,9 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, it } from 'vitest';
-import { DleLevel, freshLocation } from './dle-level.js';
+import { ProcessCluster } from '@dle/server/testing';
+import { expect, it, onTestFinished } from 'vitest';
+import { DleLevel } from '../../dist/level.js';
 
 /** A row of the results that tape reports. */
 interface TapeRow {
@@ -31,15 +32,28 @@ const require = createRequire(import.meta.url);
 const tape: { createHarness(): Harness } = require('tape');
 const suite: (options: object) => void = require('abstract-level/test');
 
-it('passes the public test suite of abstract-level', async () => {
+it('a store passes the test suite of abstract-level', async () => {
   const directory = await mkdtemp(join(tmpdir(), 'dle-level-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  let count = 0;
+  await passSuite((options) => new DleLevel(join(directory, `${++count}`), options), 5_000);
+});
+
+it('a cluster passes the test suite of abstract-level', async () => {
+  const cluster = await ProcessCluster.create();
+  onTestFinished(() => cluster.destroy());
+  cluster.startAll();
+  await cluster.leader();
+  await using client = cluster.client();
+  let count = 0;
+  await passSuite((options) => new DleLevel(client, { ...options, prefix: `${++count}/` }), 4_000);
+});
+
+async function passSuite(factory: (options?: object) => object, assertions: number): Promise<void> {
   const harness = tape.createHarness();
   // The stream reports all tests that are defined after this line.
   const rows = harness.createStream({ objectMode: true });
-  suite({
-    test: harness,
-    factory: (options?: object) => new DleLevel(freshLocation(directory), options),
-  });
+  suite({ test: harness, factory });
   const tests = new Map<number, string>();
   const failures: string[] = [];
   let passed = 0;
@@ -51,9 +65,8 @@ it('passes the public test suite of abstract-level', async () => {
   });
   await once(rows, 'end');
   expect(failures).toEqual([]);
-  expect(passed).toBeGreaterThan(5_000);
-  await rm(directory, { recursive: true });
-});
+  expect(passed).toBeGreaterThan(assertions);
+}
 
 function describe(test: string | undefined, row: TapeRow): string {
   const { name, error, expected, actual } = row;

@@ -1,0 +1,19 @@
+/** The three formats in which abstract-level passes keys and values, and expects them back. */
+import { isBytes } from '@dle/common';
+import type { BytesLike, StoredBytes } from '@dle/storage';
+
+export type Format = 'utf8' | 'buffer' | 'view';
+
+export function inFormat(bytes: StoredBytes | undefined, format: Format): BytesLike | undefined {
+  if (bytes === undefined) return undefined;
+  if (format === 'utf8') return bytes.toString();
+  const { buffer, byteOffset, length } = bytes;
+  return format === 'buffer'
+    ? Buffer.from(buffer, byteOffset, length)
+    : new Uint8Array(buffer, byteOffset, length);
+}
+
+/** LevelDB copies its arguments during a call, so programs reuse their buffers right after it. */
+export function ownCopy(data: BytesLike): BytesLike {
+  return isBytes(data) ? Buffer.from(data) : data;
+}

@@ -1,0 +1,94 @@
+import type { BytesLike, StoredBytes } from '@dle/storage';
+import { AbstractIterator, AbstractKeyIterator, AbstractValueIterator } from 'abstract-level';
+import type { Backend, CallOptions, Cursor, Found, Shape } from './backend.js';
+import { abortError, rethrow } from './errors.js';
+import { inFormat } from './formats.js';
+
+/** The read-ahead grows from the first to the second number: many programs need only a few keys. */
+const FIRST_AHEAD = 8;
+const MAX_AHEAD = 1_000;
+const NOTHING: Found[] = [];
+
+type Convert = (found: Found, options: CallOptions) => unknown;
+type Base = new (db: object, options: CallOptions) => { count: number; limit: number };
+type LevelIterator = new (db: object, backend: Backend, options: CallOptions) => object;
+
+/** The three kinds of iterators have no common base class that abstract-level exports. */
+function iteratorClass(base: unknown, shape: Shape, convert: Convert): LevelIterator {
+  return class DleIterator extends (base as Base) {
+    readonly #cursor: Cursor;
+    readonly #options: CallOptions;
+    #ahead = NOTHING;
+    #taken = 0;
+    #aheadSize = FIRST_AHEAD;
+
+    constructor(db: object, backend: Backend, options: CallOptions) {
+      // If this throws, the database has no iterator to close.
+      const cursor = backend.cursor(shape, options);
+      super(db, options);
+      this.#cursor = cursor;
+      this.#options = options;
+    }
+
+    async _next(): Promise<unknown> {
+      if (this.#taken === this.#ahead.length) await this.#readAhead(1);
+      const found = this.#ahead[this.#taken];
+      if (found === undefined) return undefined;
+      this.#taken++;
+      return convert(found, this.#options);
+    }
+
+    async _nextv(size: number): Promise<unknown[]> {
+      if (this.#taken === this.#ahead.length) await this.#readAhead(size);
+      const some = new Array(Math.min(size, this.#ahead.length - this.#taken));
+      for (let at = 0; at < some.length; at++) {
+        some[at] = convert(this.#ahead[this.#taken++]!, this.#options);
+      }
+      return some;
+    }
+
+    _seek(target: BytesLike): void {
+      this.#cursor.seek(target);
+      this.#ahead = NOTHING;
+      this.#taken = 0;
+      this.#aheadSize = FIRST_AHEAD;
+    }
+
+    _close(): Promise<void> {
+      this.#ahead = NOTHING;
+      return this.#cursor.close();
+    }
+
+    async #readAhead(wanted: number): Promise<void> {
+      const count = Math.max(wanted, Math.min(this.#aheadSize, this.limit - this.count));
+      this.#aheadSize = Math.min(8 * this.#aheadSize, MAX_AHEAD);
+      try {
+        this.#ahead = await this.#cursor.nextv(count);
+        this.#taken = 0;
+      } catch (thrown) {
+        const { signal } = this.#options;
+        if (signal?.aborted) throw abortError(signal);
+        rethrow(thrown);
+      }
+    }
+  };
+}
+
+const toKey: Convert = (key, { keyEncoding }) => inFormat(key as StoredBytes, keyEncoding);
+const toValue: Convert = (value, options) => inFormat(value as StoredBytes, options.valueEncoding);
+
+export const KeyIterator: LevelIterator = iteratorClass(AbstractKeyIterator, 'keys', toKey);
+export const ValueIterator: LevelIterator = iteratorClass(AbstractValueIterator, 'values', toValue);
+
+export const EntryIterator: LevelIterator = iteratorClass(
+  AbstractIterator,
+  'iterator',
+  (pair, options) => [toKey(pair[0] as Found, options), toValue(pair[1] as Found, options)],
+);
+
+/** For `iterator({ values: false })`, which reads no value. */
+export const KeyEntryIterator: LevelIterator = iteratorClass(
+  AbstractIterator,
+  'keys',
+  (key, options) => [toKey(key, options), undefined],
+);
