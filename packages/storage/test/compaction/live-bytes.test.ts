@@ -42,15 +42,21 @@ type Change = typeof change extends fc.Arbitrary<infer T> ? T : never;
 class Counted {
   readonly #directory: string;
   readonly #lengths = new Map<string, number>();
+  readonly #compression: boolean;
   #store: LogStore | undefined;
 
-  constructor(directory: string) {
+  constructor(directory: string, compression: boolean) {
     this.#directory = directory;
+    this.#compression = compression;
   }
 
+  /** A start counts the bytes anew, from the key files. */
   async open(): Promise<void> {
+    const before = this.#store?.stats().liveBytes ?? 0;
     await this.#store?.close();
-    this.#store = await LogStore.open(this.#directory, OPTIONS);
+    const options = { ...OPTIONS, compression: this.#compression };
+    this.#store = await LogStore.open(this.#directory, options);
+    expect(this.#store.stats().liveBytes).toBe(before);
   }
 
   async do(step: Step): Promise<void> {
@@ -66,7 +72,10 @@ class Counted {
     for (const [key, length] of this.#lengths)
       live += Math.ceil((36 + key.length + length) / 8) * 8;
     const { liveBytes, keys } = this.#store!.stats();
-    expect([liveBytes, keys]).toEqual([live, this.#lengths.size]);
+    expect(keys).toBe(this.#lengths.size);
+    if (!this.#compression) expect(liveBytes).toBe(live);
+    expect(liveBytes).toBeLessThanOrEqual(live);
+    expect(liveBytes).toBeGreaterThanOrEqual(16 * keys);
   }
 
   async close(): Promise<void> {
@@ -88,12 +97,12 @@ class Counted {
   }
 }
 
-describe('liveBytes', () => {
+describe.each([false, true])('liveBytes with compression: %s', (compression) => {
   it('is always the size of the newest records of all keys', async () => {
     let round = 0;
     await fc.assert(
       fc.asyncProperty(fc.array(step, { maxLength: 120, size: 'max' }), async (steps) => {
-        const counted = new Counted(join(root, `${round++}`));
+        const counted = new Counted(join(root, `${round++}`), compression);
         await counted.open();
         try {
           for (const each of steps) {
@@ -101,6 +110,8 @@ describe('liveBytes', () => {
             counted.check();
           }
           await counted.open();
+          counted.check();
+          await counted.do({ kind: 'batch', changes: KEYS.map((key) => ({ key, length: null })) });
           counted.check();
         } finally {
           await counted.close();

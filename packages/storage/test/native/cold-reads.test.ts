@@ -45,13 +45,13 @@ function append(values: readonly (readonly [number, Buffer])[]): number {
   return store.log.lastIndex;
 }
 
-function segments(): string[] {
-  const names = readdirSync(directory).filter((name) => name.endsWith('.segment'));
+function segments(end: string = '.segment'): string[] {
+  const names = readdirSync(directory).filter((name) => name.endsWith(end));
   return names.sort().map((name) => join(directory, name));
 }
 
-function dropCaches(): void {
-  for (const path of segments()) {
+function dropCaches(paths: readonly string[] = segments()): void {
+  for (const path of paths) {
     execFileSync('dd', [`if=${path}`, 'iflag=nocache', 'count=0', 'status=none']);
   }
 }
@@ -257,3 +257,53 @@ describe.runIf(canDrop).each([
     expect(errors.filter((code) => code !== 'DLE_CLOSED')).toEqual([]);
   });
 });
+
+describe.runIf(canDrop)(
+  'a cached record with a cold dictionary (needs a C compiler and Linux)',
+  () => {
+    const RECORDS = 60_000;
+    const key = Buffer.from(`${RECORDS - 1}`);
+    const order = (n: number): string => `{"order":${n},"state":"paid","street":"Station Road"}`;
+
+    beforeEach(async () => {
+      directory = await mkdtemp(join(DISK, 'dle-cold-'));
+      const options = { compaction: OPTIONS.compaction, scrub: OPTIONS.scrub };
+      store = await LogStore.open(directory, options);
+      const put = (n: number) => store.put(`${n}`.padStart(5, '0'), order(n));
+      await Promise.all(Array.from({ length: RECORDS }, (_, n) => put(n)));
+      await store.compact();
+      await store.close();
+      store = await LogStore.open(directory, options);
+      await store.keys().all();
+      const path = segments('.sorted').at(-1)!;
+      dropCaches([path]);
+      execFileSync('tail', ['-c', '20000', path]);
+    });
+
+    afterEach(async () => {
+      await store.close();
+      await rm(directory, { recursive: true });
+    });
+
+    it.each<[string, () => unknown]>([
+      ['getSync', () => store.getSync(key)],
+      ['getManyEntries', () => store.getManyEntries([key])[0]?.value],
+    ])('is refused by %s until both are loaded', async (_, read) => {
+      const { cold } = store;
+      cold.turnOn();
+      cold.refuses = true;
+      expect(cold.isCold(key, false)).toBe(false);
+      expect(read).toThrow(NOT_IN_MEMORY);
+      await cold.load(cold.takeMissing());
+      expect(String(read())).toBe(order(RECORDS - 1));
+    });
+
+    it.each<[string, () => Promise<unknown>]>([
+      ['get', () => store.get(key)],
+      ['a range', () => store.values({ gte: key }).all()],
+    ])('is loaded for %s in another thread', async (_, read) => {
+      expect(String(await read())).toBe(order(RECORDS - 1));
+      expect(store.cold.loadedRecords).toBe(1);
+    });
+  },
+);

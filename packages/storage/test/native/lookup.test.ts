@@ -155,7 +155,8 @@ describe('a store on a disk', () => {
     const keyOf = (n: number): string => `${n}`.padEnd(n % 50 === 0 ? 150 + (n % 13) : 0);
     const keys = Array.from({ length: 9_000 }, (_, n) => keyOf(n));
     const model = new Map<string, string>();
-    const options = { segmentSize: 1024 * 1024, durability: 'none' } as const;
+    // The model knows only the sizes of uncompressed records.
+    const options = { segmentSize: 1024 * 1024, durability: 'none', compression: false } as const;
     let store = await LogStore.open(directory, options, { random: seedFirst() });
     const expectModel = (): void => {
       expect(keys.map((key) => store.getSync(key)?.toString())).toEqual(

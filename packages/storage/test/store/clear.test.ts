@@ -77,33 +77,39 @@ describe.each([
     expect(outcomes).toEqual(new Set([true, false]));
   });
 
-  it('writes one small record, and stays after restarts and compactions', async () => {
-    const machine = new Machine();
-    let store = await openStore(machine, { compaction: COMPACTION });
-    await fill(store);
-    const { lastIndex } = store.log;
-    await store.clear(options);
-    expect(store.log.lastIndex).toBe(lastIndex + 1);
-    expect(await versions(machine)).toContain(3);
-    for (const step of ['close', 'crash', 'compact', 'close', 'compact', 'crash']) {
-      expect(await numbersIn(store)).toEqual(left);
-      const lengths = (await store.keys().all()).map((key) => 36 + key.length + 40);
-      const bytes = lengths.reduce((sum, length) => sum + Math.ceil(length / 8) * 8, 0);
-      expect(store.stats().liveBytes).toBe(bytes);
-      if (step === 'compact') {
-        await store.compact();
-        // An earlier release can open the store again.
-        expect(await versions(machine)).not.toContain(3);
-        expect(machine.vfs.contentOf(`${DIRECTORY}/manifest`)[8]).toBe(1);
-      } else {
-        if (step === 'close') await store.close();
-        const open = step === 'close' ? openStore : crashStore;
-        store = await open(machine, { compaction: COMPACTION });
+  it.each([false, true])(
+    'writes one small record, and stays after restarts and compactions (compression: %s)',
+    async (compression) => {
+      const machine = new Machine();
+      let store = await openStore(machine, { compaction: COMPACTION, compression });
+      await fill(store);
+      const { lastIndex } = store.log;
+      await store.clear(options);
+      expect(store.log.lastIndex).toBe(lastIndex + 1);
+      expect(await versions(machine)).toContain(3);
+      for (const step of ['close', 'crash', 'compact', 'close', 'compact', 'crash']) {
+        expect(await numbersIn(store)).toEqual(left);
+        const lengths = (await store.keys().all()).map((key) => 36 + key.length + 40);
+        const bytes = lengths.reduce((sum, length) => sum + Math.ceil(length / 8) * 8, 0);
+        const isCompressed = store.stats().compression!.bytes > 0;
+        if (isCompressed) expect(store.stats().liveBytes).toBeLessThan(bytes);
+        else expect(store.stats().liveBytes).toBe(bytes);
+        if (step === 'compact') {
+          await store.compact();
+          // Without compression, an earlier release can open the store again.
+          expect(await versions(machine)).not.toContain(3);
+          const version = compression && left.length > 0 ? 4 : 1;
+          expect(machine.vfs.contentOf(`${DIRECTORY}/manifest`)[8]).toBe(version);
+        } else {
+          if (step === 'close') await store.close();
+          const open = step === 'close' ? openStore : crashStore;
+          store = await open(machine, { compaction: COMPACTION, compression });
+        }
       }
-    }
-    expect((await store.verify()).damage).toEqual([]);
-    await store.close();
-  });
+      expect((await store.verify()).damage).toEqual([]);
+      await store.close();
+    },
+  );
 
   it('leaves snapshots and iterators as they were, and keeps later writes', async () => {
     const store = await openStore(new Machine());

@@ -210,7 +210,9 @@ describe.runIf(probe)('a store on a full disk (needs root)', () => {
   });
 
   it('works without key files that do not fit, and creates them when there is space', async () => {
-    const store = await LogStore.open(directory, OPTIONS);
+    // Compaction would replace the segments whose key files are counted.
+    const options = { ...OPTIONS, compaction: { automatic: false } };
+    const store = await LogStore.open(directory, options);
     const count = await fill(store);
     await store.close();
     const names = readdirSync(directory).filter((name) => name.endsWith('.directory'));
@@ -218,7 +220,7 @@ describe.runIf(probe)('a store on a full disk (needs root)', () => {
     for (const name of names.slice(0, 3)) rmSync(join(directory, name));
     disk.fill();
 
-    const without = await LogStore.open(directory, OPTIONS);
+    const without = await LogStore.open(directory, options);
     await expectAll(without, count);
     expect((await without.verify()).damage).toEqual([]);
     expect(without.stats().keyFiles.failed).toBeGreaterThanOrEqual(3);
@@ -226,12 +228,12 @@ describe.runIf(probe)('a store on a full disk (needs root)', () => {
     expect(readdirSync(directory).filter((name) => name.endsWith('.tmp'))).toEqual([]);
 
     disk.resize(2 * MEBIBYTES);
-    const healed = await LogStore.open(directory, OPTIONS);
+    const healed = await LogStore.open(directory, options);
     await healed.verify();
     expect(healed.stats().keyFiles).toMatchObject({ damaged: 0, failed: 0 });
     expect(healed.stats().keyFiles.built).toBeGreaterThanOrEqual(3);
     await healed.close();
-    await using last = await LogStore.open(directory, OPTIONS);
+    await using last = await LogStore.open(directory, options);
     expect(last.stats().keyFiles.loaded).toBeGreaterThanOrEqual(names.length);
     await expectAll(last, count);
   });

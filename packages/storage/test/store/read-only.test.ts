@@ -150,7 +150,7 @@ describe('a read-only store', () => {
     await expect(missing).rejects.toMatchObject({ code: 'DLE_INVALID_ARGUMENT' });
     expect(readdirSync(root)).toEqual([]);
     const machine = new Machine(1);
-    const store = await openStore(machine);
+    const store = await openStore(machine, { compaction: { automatic: false } });
     for (let i = 0; i < 30; i++) await store.put(`k${i}`, 'x'.repeat(1_000));
     await store.close();
     await machine.vfs.unlink(join(DIRECTORY, '0000000000000002.segment'));

@@ -9,37 +9,35 @@ const MIB = 1024 * 1024;
 const QUIET = { idleFlushMs: 60_000, compaction: { automatic: false } } as const;
 
 describe('a segment', () => {
-  it('is a small part of an overwritten store, and so is the reserve', async () => {
+  it('is a small part of the stored live data, and so is the reserve', async () => {
     const machine = new Machine();
     const options = { idleFlushMs: 60_000, segmentSize: 16 * MIB };
-    // The garbage must stay during the writes: a store without any counts as growing.
     let store = await openStore(machine, { ...options, ...QUIET });
     const sizes = async () =>
       (await machine.segments()).map((path) => machine.vfs.contentOf(path).length).slice(0, -1);
     const reserved = () => machine.vfs.contentOf(`${DIRECTORY}/reserve`).length;
     const value = new Uint8Array(MIB / 2 - 100);
-    const write = async () => {
-      for (let n = 0; n < 80; n++) await store.put(`key ${n}`, value);
-      await store.verify();
-    };
-    await write();
-    // The segments grow with the store.
+    for (let n = 0; n < 260; n++) await store.put(`key ${n}`, value);
+    await store.verify();
     const grown = await sizes();
-    expect(Math.min(...grown)).toBeGreaterThanOrEqual(3 * MIB);
-    expect(grown.at(-1)).toBeGreaterThan(grown[0]!);
-    expect(Math.max(...grown)).toBeLessThan(8 * MIB);
+    expect(Math.min(...grown)).toBeGreaterThanOrEqual(1.5 * MIB);
+    expect(grown.at(-1)).toBeGreaterThan(3 * MIB);
+    expect(Math.max(...grown)).toBeLessThan(4.5 * MIB);
+    expect(reserved()).toBeGreaterThan(7 * MIB);
     expect(reserved()).toBeLessThan(16 * MIB);
-    await write();
-    await write();
-    expect(Math.max(...(await sizes()).slice(-6))).toBeLessThanOrEqual(2.5 * MIB);
     await store.close();
     store = await openStore(machine, options);
-    // The last sealed segment and the active one may still have the old, larger size.
-    for (let turn = 0; Math.max(...(await sizes())) > 2.5 * MIB || reserved() > 11 * MIB; turn++) {
-      if (turn % 10 === 9) await write();
+    // The values compress to almost nothing. The active segment still has the old, larger size.
+    for (
+      let turn = 0;
+      (await sizes()).some((size) => size > 2 * MIB) || reserved() > 5 * MIB;
+      turn++
+    ) {
+      if (turn % 10 === 9) await store.put('key 0', value);
       machine.clock.pass(1_000);
       await turns(100);
     }
+    await store.verify();
     const before = reserved();
     await store.close();
     await using again = await openStore(machine, options);

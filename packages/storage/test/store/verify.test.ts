@@ -142,7 +142,7 @@ describe('verify and scrub', () => {
     const machine = new Machine();
     const options = { segmentSize: 16_384, scrub: { automatic: false }, ...QUIET };
     await using store = await openStore(machine, options);
-    for (let n = 0; n < 120; n++) await store.put(`key ${n}`, 'x'.repeat(100 + n));
+    for (let n = 0; n < 600; n++) await store.put(`key ${n}`, 'x'.repeat(100 + (n % 120)));
     await store.compact();
     for (let n = 0; n < 120; n += 2) await store.put(`key ${n}`, 'y'.repeat(200 + n));
     await store.verify();
