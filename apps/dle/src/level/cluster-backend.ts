@@ -1,5 +1,5 @@
 import type { Client, TxnOperation } from '@dle/client';
-import { isDleError } from '@dle/common';
+import { DleError, isDleError } from '@dle/common';
 import type { BatchOperation, BytesLike, StoredBytes } from '@dle/storage';
 import type { Backend, CallOptions, Cursor, Shape } from './backend.js';
 import { ClusterCursor, spanOf, wholeKey } from './cluster-cursor.js';
@@ -55,7 +55,7 @@ export class ClusterBackend implements Backend {
     return this.#write([{ del: wholeKey(this.#prefix, key) }]);
   }
 
-  batch(operations: readonly BatchOperation[]): Promise<unknown> {
+  async batch(operations: readonly BatchOperation[]): Promise<unknown> {
     // A transaction changes each key once. In a batch, the last operation on a key decides.
     const last = new Map<string, TxnOperation>();
     for (const one of operations) {
@@ -63,7 +63,13 @@ export class ClusterBackend implements Backend {
       const change = one.type === 'put' ? { put: key, value: ownCopy(one.value) } : { del: key };
       last.set(key.toString('latin1'), change);
     }
-    return this.#write([...last.values()]);
+    try {
+      return await this.#write([...last.values()]);
+    } catch (cause) {
+      if (!isDleError(cause, 'DLE_LIMIT') || cause.effect !== 'none') throw cause;
+      const message = `the cluster has refused a batch of ${last.size} keys (${cause.message}): write smaller batches`;
+      throw new DleError('DLE_LIMIT', message, { cause });
+    }
   }
 
   async clear(options: CallOptions): Promise<void> {

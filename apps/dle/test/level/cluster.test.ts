@@ -53,7 +53,7 @@ it('needs a prefix, and says what it does not support', async () => {
 
 it('a batch has one revision, or is refused as a whole', async () => {
   const db = newDatabase();
-  const refusal = { code: 'DLE_LIMIT' };
+  const refusal = { code: 'DLE_LIMIT', message: expect.stringMatching(/smaller batches/) };
   await expect(db.batch(putsOf(keysFrom(0, 10_001)))).rejects.toMatchObject(refusal);
   const large = putsOf(keysFrom(0, 13), 'v'.repeat(2 ** 20));
   await expect(db.batch(large)).rejects.toMatchObject(refusal);
