@@ -1,5 +1,6 @@
-import { setImmediate } from 'node:timers/promises';
+import { setImmediate, setTimeout } from 'node:timers/promises';
 import { diskMbOf } from '../disk-space.js';
+import { usageOf } from '../process-usage.js';
 import { seededRandom } from '../workload.js';
 import { DOCUMENT_STORES, type Document, type DocumentRange } from './document-stores.js';
 import { BATCH_PUTS } from './draws.js';
@@ -57,7 +58,7 @@ export async function applicationSubject(
       }
       loaded = { operations: keys, elapsedMs: performance.now() - began };
     },
-    'disk-space': () => diskMbOf(directory),
+    rest: (quietMs) => rest(directory, quietMs),
     load: () => loaded,
     get: roundOf(get),
     prefix: roundOf(listed('values')),
@@ -67,6 +68,22 @@ export async function applicationSubject(
     'prefix-inserts': roundOf(listed('values'), 20),
     updates: roundOf(get, 50, put),
   };
+}
+
+export interface AtRest {
+  readonly diskMb: number;
+  /** All that the process has written. Undefined on systems without /proc. */
+  readonly writtenMb: number | undefined;
+}
+
+/** Waits until the files have kept their size, and nothing was written, for `quietMs`. */
+async function rest(directory: string, quietMs: number): Promise<AtRest> {
+  for (let before: AtRest | undefined; ; await setTimeout(quietMs)) {
+    const usage = usageOf(process.pid);
+    const now = { diskMb: await diskMbOf(directory), writtenMb: usage && usage.writtenBytes / 1e6 };
+    if (now.diskMb === before?.diskMb && now.writtenMb === before.writtenMb) return now;
+    before = now;
+  }
 }
 
 interface OrderKeys {

@@ -1,6 +1,6 @@
 import { isBuiltin } from 'node:module';
 import { atLeast, type Target, target } from '../targets.js';
-import type { CallersRound } from './application-subject.js';
+import type { AtRest, CallersRound } from './application-subject.js';
 import { rounds, throughputs } from './comparison.js';
 import { type Figure, figure, throughput } from './figures.js';
 import { timesTheFastest } from './ratios.js';
@@ -10,6 +10,9 @@ import type { WorkloadPlan } from './workload-plan.js';
 const TITLES = { dle: 'dle', lmdb: 'lmdb', level: 'classic-level', sqlite: 'SQLite' } as const;
 const PRODUCTS: Product[] = ['dle', 'lmdb', 'level'];
 if (isBuiltin('node:sqlite')) PRODUCTS.push('sqlite');
+
+/** A store is at rest if its files do not change for the time of this many rounds. */
+const QUIET_ROUNDS = 5;
 
 /** Each row has its action, its title, and the multiple of lmdb's rate that dle must reach. */
 const ROWS = [
@@ -31,11 +34,18 @@ export const APPLICATION: WorkloadPlan = {
     const figures: Figure[] = [];
     const targets: Target[] = [];
     for (const product of PRODUCTS) {
-      const megabytes = await context.stage.ask<number>(`${product}-application`, 'disk-space');
-      const subject = `${TITLES[product]} disk space after loading`;
-      figures.push(
-        figure({ workload: 'application', keys: context.keys, subject }, 'MB', [megabytes]),
+      const { stage, keys, roundMs } = context;
+      const rest = await stage.ask<AtRest>(
+        `${product}-application`,
+        'rest',
+        QUIET_ROUNDS * roundMs,
       );
+      const add = (what: string, megabytes: number): void => {
+        const subject = `${TITLES[product]} ${what}`;
+        figures.push(figure({ workload: 'application', keys, subject }, 'MB', [megabytes]));
+      };
+      add('disk space at rest', rest.diskMb);
+      if (rest.writtenMb !== undefined) add('written until then', rest.writtenMb);
     }
     for (const [action, what, times] of ROWS) {
       const competitors = PRODUCTS.map((product) => ({

@@ -4,7 +4,7 @@ import { LogStore } from '@dle/storage';
 import { dleReads } from './dle-reads.js';
 import { dleWrites } from './dle-writes.js';
 import { BATCH_PUTS, Draws } from './draws.js';
-import { fillStore, givenAs } from './fill-store.js';
+import { fillStore, givenAs, untilAtRest } from './fill-store.js';
 import { anonymousBytes } from './process-memory.js';
 import type { Subject, SubjectOptions } from './subject.js';
 
@@ -37,6 +37,7 @@ export function dleSubject(
     fill: async () => {
       await open();
       await fillStore(opened(), givenAs(draws.inOrder(BATCH_PUTS), asGiven));
+      await untilAtRest(opened());
       draws.verify((key) => opened().getSync(asGiven(key)));
     },
     /**

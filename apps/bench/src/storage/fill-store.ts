@@ -1,7 +1,10 @@
+import { setTimeout } from 'node:timers/promises';
 import type { BatchOperation, BytesLike, LogStore } from '@dle/storage';
 import type { Put } from './draws.js';
 
 const IN_FLIGHT = 8;
+/** A store that has something to compact starts its compaction within this time. */
+const BEGINS_MS = 1_000;
 
 /** Writes all `batches`. Resolves when everything is flushed. */
 export async function fillStore(
@@ -15,6 +18,14 @@ export async function fillStore(
   };
   await Promise.all(Array.from({ length: IN_FLIGHT }, filler));
   await store.flush();
+}
+
+/** Waits until compaction has nothing left to do. */
+export async function untilAtRest(store: LogStore): Promise<void> {
+  for (let idleSince = performance.now(); performance.now() < idleSince + BEGINS_MS; ) {
+    await setTimeout(BEGINS_MS / 10);
+    if (store.stats().isCompacting) idleSince = performance.now();
+  }
 }
 
 /** Returns the same puts with keys converted by `asGiven`. */

@@ -1,14 +1,11 @@
-import { setTimeout } from 'node:timers/promises';
 import { LogStore } from '@dle/storage';
 import { BATCH_PUTS, Draws } from './draws.js';
-import { fillStore } from './fill-store.js';
+import { fillStore, untilAtRest } from './fill-store.js';
 import { orderedActions, RANGE_ENTRIES } from './ordered-rounds.js';
 import type { Subject, SubjectOptions } from './subject.js';
 
 /** Entries of one `nextv` call. */
 const PAGE_ENTRIES = 1_000;
-/** A store that has something to compact starts its compaction within this time. */
-const BEGINS_MS = 1_000;
 
 /** Ordered reads of dle. The records were written in random order. */
 export function orderedDleSubject({ directory, keys }: SubjectOptions): Subject {
@@ -21,13 +18,7 @@ export function orderedDleSubject({ directory, keys }: SubjectOptions): Subject 
       store = await LogStore.open(directory);
       await fillStore(store, draws.shuffled(BATCH_PUTS));
     },
-    /** Waits until the merges that the previous reads have started are done. */
-    rest: async () => {
-      for (let idleSince = performance.now(); performance.now() < idleSince + BEGINS_MS; ) {
-        await setTimeout(BEGINS_MS / 10);
-        if (opened().stats().isCompacting) idleSince = performance.now();
-      }
-    },
+    rest: () => untilAtRest(opened()),
     /** Compacts the store, so that the records on the disk are in order as well. */
     compact: () => opened().compact(),
     close: () => opened().close(),

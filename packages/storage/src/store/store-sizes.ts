@@ -82,10 +82,7 @@ const DELETES_PART = 1 / 64;
  * Computes the reserve: space for one segment with its key file, which takes at most a third of
  * that, for a manifest, and for some deletes.
  */
-export function reserveFor(
-  { segment, bytes, files }: FileBytes,
-  isReplicated: boolean,
-): ReserveSizes {
+function reserveFor({ segment, bytes, files }: FileBytes, isReplicated: boolean): ReserveSizes {
   // The log allocates space for entries in steps of this size.
   const step = stepBytes(segment);
   const deletes = step + Math.max(step, Math.ceil(bytes * DELETES_PART));
@@ -107,7 +104,7 @@ const LEAST_SEGMENT_MS = 3_000;
 const MOST_FOR_SPEED: number = 16 * 1024 * 1024;
 
 /** Returns the least size of a segment for a log that grows by `bytesPerSecond`. */
-export function segmentBytesAt(bytesPerSecond: number, segmentSize: number): number {
+function segmentBytesAt(bytesPerSecond: number, segmentSize: number): number {
   const bytes = Math.ceil((bytesPerSecond * LEAST_SEGMENT_MS) / 1_000);
   return Math.min(bytes, MOST_FOR_SPEED, segmentSize);
 }

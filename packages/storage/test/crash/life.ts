@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { isDleError } from '@dle/common';
-import { MAX_RUNS } from '../../src/compaction/choose-inputs.js';
+import { FEW_RUNS } from '../../src/compaction/choose-inputs.js';
 import { keyFileName } from '../../src/key-files/key-file-format.js';
 import { LogStore } from '../../src/store/log-store.js';
 import { Backups } from './backups.js';
@@ -260,7 +260,7 @@ export class Life {
     }
     coverage.count('automatic compaction ended');
     const { sortedRuns } = store.stats();
-    if (sortedRuns > MAX_RUNS) throw new Broken(`${sortedRuns} sorted runs`);
+    if (sortedRuns > 2 * FEW_RUNS) throw new Broken(`${sortedRuns} sorted runs`);
     await verifyStore(this.#world, turns, store);
     await snapshots.releaseAll();
     snapshots.checkCount();

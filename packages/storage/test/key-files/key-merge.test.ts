@@ -34,7 +34,7 @@ function sourceOf({ keys, firstIndex, blockEntries }: Drawn, slot: number): Sour
     const builder = new PackedBlockBuilder();
     for (let count = 0; count < blockEntries && from < unique.length; count++, from++) {
       const bytes = unique[from]!;
-      const fields = { recordOffset: 64 + from * 8, valueLength: from, bytes };
+      const fields = { recordOffset: 64 + from * 8, valueLength: from, storedBytes: 24, bytes };
       const entry = { ...fields, kind: RecordKind.put, keyStart: 0, keyEnd: bytes.length };
       if (!builder.add(entry, bytes.length + (from % 3))) break;
     }

@@ -135,7 +135,14 @@ describe('a packed block of a key file', () => {
 
   it('is refused with DLE_CORRUPT if it is damaged, too short or another block', () => {
     const [bytes] = pack([
-      { key: Buffer.from('a'), recordOffset: 64, index: 1, valueLength: 3, kind: RecordKind.put },
+      {
+        key: Buffer.from('a'),
+        recordOffset: 64,
+        index: 1,
+        valueLength: 3,
+        storedBytes: 40,
+        kind: RecordKind.put,
+      },
     ]);
     const corrupt = expect.objectContaining({ code: 'DLE_CORRUPT' });
     for (const at of [0, 5, 9, 20, 30, 41, PACKED_BLOCK_BYTES - 1]) {
