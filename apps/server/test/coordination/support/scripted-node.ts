@@ -413,6 +413,7 @@ export class ScriptedNode {
       },
       core: {
         isClusterFull: false,
+        transferTarget: 0,
         get configuration() {
           return { index: 1, configuration: { voters: [1], members: { level: node.level } } };
         },
