@@ -23,8 +23,10 @@ export interface SnapshotExport {
   readonly term: number;
   /** The `state` that was passed to `exportSnapshot`. */
   readonly state: Uint8Array;
-  /** Approximate size of all records. */
+  /** Approximate size of all records in the chunks, which are not compressed. */
   readonly bytes: number;
+  /** Their size in the files of this store. */
+  readonly storedBytes?: number;
   /**
    * Returns the records after the key `after`, or the first ones: as many as fit into `maxBytes`,
    * but at least one. Chunks can be read in any order, and again, but consecutive ones are fastest.
@@ -47,6 +49,7 @@ export class StoreSnapshotExport implements SnapshotExport {
   readonly term: number;
   readonly state: Uint8Array;
   readonly bytes: number;
+  readonly storedBytes: number;
   readonly #components: ExportComponents;
   readonly #snapshot: Snapshot;
   readonly #job: ChunkJob<WantedChunk, ExportedChunk>;
@@ -57,12 +60,13 @@ export class StoreSnapshotExport implements SnapshotExport {
   /** Exports the current state of the store. */
   constructor(
     components: ExportComponents,
-    { index, term, state, bytes }: Omit<SnapshotExport, 'read' | 'close'>,
+    { index, term, state, bytes, storedBytes }: Required<Omit<SnapshotExport, 'read' | 'close'>>,
   ) {
     this.index = index;
     this.term = term;
     this.state = state;
     this.bytes = bytes;
+    this.storedBytes = storedBytes;
     const { snapshot, files } = components.ordered.snapshotWithFiles();
     const parts = [...files.sealed.map(({ header }) => header), ...files.unindexed];
     const fileBytes = parts.reduce((sum, { end }) => sum + end, 0);

@@ -61,7 +61,7 @@ import { isShared, openShared, type Share } from './shared-stores.js';
 import { type InSpaces, namesSpace, type SpacesConditionalOptions, StoreSpace } from './space.js';
 import { StoreStates } from './states.js';
 import type { ReplicatedParts, StandaloneParts } from './store-parts.js';
-import { openParts, type StoreParts, statsOf } from './store-parts.js';
+import { openParts, type StoreParts, statsOf, uncompressedLiveBytes } from './store-parts.js';
 import type {
   BatchOperation,
   Change,
@@ -593,7 +593,9 @@ export class LogStore {
     const index = this.appliedIndex;
     if (index === 0) throw new DleError('DLE_INVALID_ARGUMENT', 'nothing has been applied yet');
     const term = this.log.termAt(index);
-    const content = { index, term, state: copyOf(state), bytes: this.#parts.keys.live.total };
+    const storedBytes = this.#parts.keys.live.total;
+    const sizes = { bytes: uncompressedLiveBytes(this.#parts), storedBytes };
+    const content = { index, term, state: copyOf(state), ...sizes };
     return new StoreSnapshotExport(this.#parts, content);
   }
 

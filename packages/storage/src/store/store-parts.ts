@@ -2,6 +2,7 @@ import { DleError, EMPTY_BYTES } from '@dle/common';
 import { quickNow } from '@dle/common/internal';
 import { Backups } from '../backup/backups.js';
 import { LogFloor } from '../files/log-floor.js';
+import { recordBytesOf } from '../key-files/sorted-segment.js';
 import type { KeyState } from '../keyspace/key-state.js';
 import type { EntryBatch } from '../log/entry-batch.js';
 import type { Log } from '../log/log.js';
@@ -194,6 +195,17 @@ function apply(keys: KeyState, log: Log, batch: EntryBatch): void {
   }
 }
 
+/** Estimates the size of the live records as they are in the log, and in a snapshot's chunks. */
+export function uncompressedLiveBytes({ keys, catalog }: StoreParts): number {
+  let bytes = keys.live.total;
+  for (const { id, header } of catalog.files) {
+    if (header.compressed === undefined) continue;
+    const expansion = header.compressed.plainBytes / Math.max(1, recordBytesOf(header));
+    bytes += keys.live.liveOf(keys.slots.slotOf(id)) * (expansion - 1);
+  }
+  return Math.round(bytes);
+}
+
 /** Collects the values for `LogStore.stats`. */
 export function statsOf(parts: StoreParts): LogStoreStats {
   const { log, keys, keyFiles, compactor, ordered, catalog, scrubber, damages } = parts;
@@ -219,6 +231,7 @@ export function statsOf(parts: StoreParts): LogStoreStats {
     isCompacting: compactor.isRunning,
     sortedRuns: new Set(sorted.map(({ run }) => run)).size,
     liveBytes: keys.live.total,
+    uncompressedLiveBytes: uncompressedLiveBytes(parts),
     compression,
     snapshots: ordered.stats,
     scrub: scrubber.counters,

@@ -149,6 +149,8 @@ export interface LogStoreStats {
   readonly sortedRuns: number;
   /** Size of the newest records of all keys as they are stored, with headers. */
   readonly liveBytes: number;
+  /** An estimate of `liveBytes` without compression. */
+  readonly uncompressedLiveBytes?: number;
   /** The size of the compressed files, and what they would take without compression. */
   readonly compression?: { readonly bytes: number; readonly uncompressedBytes: number };
   readonly snapshots: SnapshotStats;
