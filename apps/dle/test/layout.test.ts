@@ -14,3 +14,12 @@ it('dle up keeps the prefixes of --redis-redeliver for as long as it has Redis p
   expect(() => resolveLayout(folder, { redisRedeliver: ['x'] }, true)).toThrow('cannot change');
   expect(resolveLayout(folder, { redisPort: 0 }, false).redisRedeliver).toBeUndefined();
 });
+
+it('dle up keeps --compression until it is given again', () => {
+  const folder = mkdtempSync(join(tmpdir(), 'dle-layout-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  saveLayout(folder, resolveLayout(folder, { compression: false }, false));
+  expect(membersOf(folder, resolveLayout(folder, {}, true))[2]!.compression).toBe(false);
+  expect(() => resolveLayout(folder, { compression: true }, true)).toThrow('cannot change');
+  expect(resolveLayout(folder, { compression: true }, false).compression).toBe(true);
+});

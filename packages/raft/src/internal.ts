@@ -1,5 +1,6 @@
 /** Tools for the other packages of this repository. They may change in any release. */
 
+export { decodeBaseState } from './log/configuration-codec.js';
 export { endOfLog, type LogEnd } from './log/log-end.js';
 export type { Runtime } from './member/options.js';
 export { startMember } from './member/raft-member.js';

@@ -35,6 +35,10 @@ export const upCommand: FurtherCommand = {
           coerce: wholeNumber('--redis-port', MAX_PORT - MAX_NODES + 1, 0),
         },
         'redis-redeliver': listOption('Pops from Redis keys with this prefix are at least once'),
+        compression: {
+          describe: 'Compress the data on disk; --compression=false turns it off  [default: true]',
+          type: 'boolean',
+        },
         'data-dir': {
           describe: 'Where data and logs go',
           type: 'string',
@@ -45,13 +49,20 @@ export const upCommand: FurtherCommand = {
         detach: { describe: 'Leave the nodes running and return', type: 'boolean' },
         stop: { describe: 'Stop the nodes that run on the data directory', type: 'boolean' },
       })
-      .conflicts('stop', ['nodes', 'base-port', 'redis-port', 'redis-redeliver', 'detach'])
+      .conflicts('stop', [
+        'nodes',
+        'base-port',
+        'redis-port',
+        'redis-redeliver',
+        'compression',
+        'detach',
+      ])
       .example('$0 up', 'three nodes, with their data in ./data')
       .example('$0 up --nodes 1 --detach', 'one node, in the background')
       .example('$0 up --redis-port 6379', 'also for Redis clients')
       .example('$0 up --stop', 'stop it')
       .epilogue(
-        'The next start with the same data directory uses its data, nodes, ports and prefixes. If ' +
+        'The next start with the same data directory uses its data, nodes, ports and settings. If ' +
           'some nodes are already running, "dle up" starts the missing ones and returns.',
       ),
   async handler(parsed) {

@@ -15,6 +15,7 @@ export interface Member {
   /** Its port for Redis clients, if it has one. */
   readonly redisPort: number | undefined;
   readonly redisRedeliver: readonly string[];
+  readonly compression: boolean;
   readonly logFile: string;
 }
 
@@ -25,6 +26,8 @@ export interface Layout {
   readonly redisPort?: number | undefined;
   /** The values of `--redis-redeliver`. They are kept for as long as there are Redis ports. */
   readonly redisRedeliver?: readonly string[] | undefined;
+  /** The value of `--compression`, if it was ever given. */
+  readonly compression?: boolean | undefined;
 }
 
 /**
@@ -65,7 +68,12 @@ export function resolveLayout(
     const message = '--redis-redeliver cannot change while nodes run: "dle up --stop" stops them';
     throw new DleError('DLE_INVALID_ARGUMENT', message);
   }
-  return { nodes, basePort, redisPort, redisRedeliver };
+  const compression = requested.compression ?? before.compression;
+  if (isRunning && (compression ?? true) !== (before.compression ?? true)) {
+    const message = '--compression cannot change while nodes run: "dle up --stop" stops them';
+    throw new DleError('DLE_INVALID_ARGUMENT', message);
+  }
+  return { nodes, basePort, redisPort, redisRedeliver, compression };
 }
 
 /** Whether `dle up` has used the directory before. */
@@ -79,7 +87,7 @@ export function saveLayout(dataDir: string, layout: Layout): void {
 
 export function membersOf(
   dataDir: string,
-  { nodes, basePort, redisPort, redisRedeliver = [] }: Layout,
+  { nodes, basePort, redisPort, redisRedeliver = [], compression = true }: Layout,
 ): Member[] {
   return Array.from({ length: nodes }, (_, index) => ({
     id: index + 1,
@@ -87,6 +95,7 @@ export function membersOf(
     address: `${HOST}:${basePort + index}`,
     redisPort: redisPort ? redisPort + index : undefined,
     redisRedeliver,
+    compression,
     logFile: join(dataDir, `node-${index + 1}.log`),
   }));
 }

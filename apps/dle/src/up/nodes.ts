@@ -41,7 +41,7 @@ export function quoted(path: string): string {
 async function serverArguments(
   dataDir: string,
   members: readonly Member[],
-  { id, port, redisPort, redisRedeliver }: Member,
+  { id, port, redisPort, redisRedeliver, compression }: Member,
 ): Promise<string[]> {
   const peers = members.filter((other) => other.id !== id).map(({ address }) => address);
   return [
@@ -51,6 +51,7 @@ async function serverArguments(
     ...['--http', String(await consolePort(port, members))],
     ...(redisPort === undefined ? [] : ['--redis-port', String(redisPort)]),
     ...redisRedeliver.flatMap((prefix) => ['--redis-redeliver', prefix]),
+    ...(compression ? [] : ['--compression=false']),
   ];
 }
 

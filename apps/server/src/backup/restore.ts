@@ -10,6 +10,7 @@ import {
 } from '@dle/storage';
 import { NodeVfs, RecordView } from '@dle/storage/internal';
 import { firstConfiguration, type ReplacedCluster } from '../membership/membership.js';
+import { mayCompress } from '../shared/level.js';
 import { isAccessKey } from '../state/system-keys.js';
 import { BackupReader } from './backup-file.js';
 import { onDiskOf, renameDurably, WorkDirectory } from './work-directory.js';
@@ -118,7 +119,12 @@ export async function createStore(
     term: state.term + 1,
     state: encodeBaseState({ index, configuration }),
   };
-  const importOptions = { storeId, segmentSize: SEGMENT_BYTES, floor };
+  const importOptions = {
+    storeId,
+    segmentSize: SEGMENT_BYTES,
+    floor,
+    compression: mayCompress(floor),
+  };
   const importer = await LogStore.beginImport(directory, importOptions, components);
   try {
     let records = 0;

@@ -95,9 +95,10 @@ const DESCRIBED: Readonly<Record<SettingName, Described>> = {
   },
   insecure: { describe: 'accept connections from other machines without TLS or tokens' },
   segmentSize: { describe: 'size of a segment file', isSize: true },
+  compression: { describe: 'compress the data on disk; false: write new files uncompressed' },
   logRetentionBytes: {
     describe:
-      'log kept for members that are down and for watches (default: twice the data, 32MB to 256MB)',
+      'log kept for members that are down and for watches (default: a quarter of the data, 32MB to 256MB)',
     isSize: true,
   },
   snapshotBytesPerSecond: {

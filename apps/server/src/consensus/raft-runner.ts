@@ -13,7 +13,7 @@ import type { PeerTransport } from '../peers/peer-transport.js';
 import type { Replica } from '../replica/replica.js';
 import type { Busy } from '../shared/busy.js';
 import { unavailable } from '../shared/errors.js';
-import { LEVELS, levelOf } from '../shared/level.js';
+import { levelOf } from '../shared/level.js';
 import type { Member } from '../shared/member.js';
 import type { PatientClock } from '../shared/patient-clock.js';
 import type { StepLimits } from '../shared/step-limits.js';
@@ -258,7 +258,7 @@ export class RaftRunner {
     });
     const reconfigured = (): void => {
       const level = levelOf(raft.core.configuration?.configuration);
-      if (replica.retention !== undefined) replica.retention.isUpgraded = level >= LEVELS.shortLog;
+      if (replica.retention !== undefined) replica.retention.level = level;
       this.#options.reconfigured();
     };
     raft.onConfiguration(reconfigured);

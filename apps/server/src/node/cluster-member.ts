@@ -232,7 +232,7 @@ export class ClusterMember {
           return isInstalled;
         },
       },
-      { directory, storeId: self.instance, segmentSize },
+      { directory, storeId: self.instance, segmentSize, compression: node.compression },
     );
     const hints = node.peers.map(({ address }) => address);
     this.repairs = new Repairs(

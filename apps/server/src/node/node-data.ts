@@ -2,15 +2,18 @@ import { withResolvers } from '@dle/common/internal';
 import type { Vfs } from '@dle/storage/internal';
 import { type LostData, type OpenedReplica, openReplica } from '../data/open-replica.js';
 import type { ChangeFeed } from '../feed/change-feed.js';
+import type { Roster } from '../membership/roster.js';
 import type { NodeMetrics } from '../metrics/node-metrics.js';
 import { type AwaitRepairOptions, awaitRepair } from '../repair/await-repair.js';
 import type { Busy } from '../shared/busy.js';
+import { mayCompress } from '../shared/level.js';
 import type { Life } from './life.js';
 import type { NodeComponents, ResolvedOptions } from './options.js';
 
 export interface NodeDataComponents extends NodeComponents {
   readonly vfs: Vfs;
   readonly life: Life;
+  readonly roster: Pick<Roster, 'level'>;
   readonly busy: Busy;
   readonly feed: ChangeFeed;
   readonly metrics: NodeMetrics;
@@ -31,11 +34,11 @@ export interface NodeData {
 /** Starts to open the data of a node. `signal` aborts when the node stops. */
 export function openData(
   components: NodeDataComponents,
-  { id, peers, segmentSize, logRetentionBytes }: ResolvedOptions,
+  { id, peers, segmentSize, compression, logRetentionBytes }: ResolvedOptions,
   directory: string,
   signal: AbortSignal,
 ): NodeData {
-  const { vfs, tuning, life, metrics } = components;
+  const { vfs, tuning, life, roster, metrics } = components;
   const waiting = withResolvers<string>();
   const repair: AwaitRepairOptions = {
     id,
@@ -54,6 +57,8 @@ export function openData(
       directory,
       lost,
       store: { ...tuning?.store, segmentSize },
+      compresses: (floor) =>
+        compression && mayCompress(floor, roster.level(life.parts.member?.commit ?? 0)),
       isRetentionFixed: logRetentionBytes !== undefined,
       applied: (index) => life.parts.member?.applied(index),
       appended: (index) => life.parts.member?.appended(index),

@@ -109,7 +109,7 @@ export class DleNode {
     const stopping = new AbortController();
     const { metrics, busy, feed } = services;
     const data = openData(
-      { ...parts, vfs, life, metrics, busy, feed },
+      { ...parts, vfs, life, roster, metrics, busy, feed },
       options,
       directory,
       stopping.signal,

@@ -59,9 +59,15 @@ export interface NodeOptions {
   /** Size of a segment file in bytes, 4 KiB to 1 GiB. Default 64 MiB. */
   readonly segmentSize?: number;
   /**
+   * Whether to compress the files that compaction and snapshots write, once the upgrade of the
+   * cluster is finished. The members of a cluster may differ in it. Default true.
+   */
+  readonly compression?: boolean;
+  /**
    * How many bytes of the log are kept for members that are down. A member that needs older entries
-   * receives a snapshot. Watches can resume within the same entries. Default: twice the size of the
-   * data, from 32 to 256 MiB, and 256 MiB while a watch is far behind or an upgrade is unfinished.
+   * receives a snapshot. Watches can resume within the same entries. Default: a quarter of the
+   * uncompressed data, from 32 to 256 MiB, and more while a watch is far behind or an upgrade is
+   * unfinished.
    */
   readonly logRetentionBytes?: number;
   /**
@@ -249,6 +255,7 @@ const schema = z.object({
   join: z.boolean('true or false').default(false),
   dataDir: z.union([z.string().min(1, DIRECTORY), z.instanceof(URL)], DIRECTORY).default('./data'),
   segmentSize: integerBetween(4_096, 1024 ** 3, BYTES).default(64 * 1024 ** 2),
+  compression: z.boolean('true or false').default(true),
   logRetentionBytes: integerBetween(0, Number.MAX_SAFE_INTEGER, BYTES).optional(),
   // At a lower speed, a receiver could time out while it waits for the largest value.
   snapshotBytesPerSecond: integerBetween(512 * 1024, Number.MAX_SAFE_INTEGER, BYTES).default(

@@ -1,6 +1,8 @@
 import type { Clock } from '@dle/common';
 import { quickNow } from '@dle/common/internal';
+import { FIRST_LEVEL } from '@dle/protocol';
 import type { LogStore } from '@dle/storage';
+import { LEVELS } from '../shared/level.js';
 
 /**
  * The least amount of log that is kept: a snapshot has a fixed cost, and watches need some history.
@@ -8,6 +10,11 @@ import type { LogStore } from '@dle/storage';
 const MIN_RETAINED_BYTES = 32 * 1024 * 1024;
 /** A member catches up faster from a snapshot than from a log this many times its size. */
 const LOG_PER_LIVE_BYTE = 2;
+/**
+ * The log that is kept while no member and no watch is behind. The log is not compressed, so this
+ * part of the data takes almost as much space as all of the data does in compressed files.
+ */
+const KEPT_PER_LIVE_BYTE = 1 / 4;
 /** How long the size of the live data is reused, in milliseconds. */
 const MEASURE_MS = 500;
 /** How long the log grows for a watch after its last poll from far behind, in milliseconds. */
@@ -24,12 +31,13 @@ export interface LogRetentionComponents {
  */
 export class LogRetention {
   /**
-   * Whether the upgrade of the cluster is finished. Until then the log keeps its full size: an old
-   * node lets a quiet watch fall 64 MiB behind, and the watch may continue here.
+   * The cluster version. Until the upgrade is finished, the log is as long as that of the old
+   * nodes: they let a quiet watch fall further behind, and the watch may continue here.
    */
-  isUpgraded = false;
+  level: number = FIRST_LEVEL;
   readonly #components: LogRetentionComponents;
-  #forData = MIN_RETAINED_BYTES;
+  /** Without compression, so that it is about the same at all members. */
+  #liveBytes = 0;
   #measureAt = Number.NEGATIVE_INFINITY;
   #slowWatchUntil = Number.NEGATIVE_INFINITY;
 
@@ -40,8 +48,8 @@ export class LogRetention {
   get bytes(): number {
     const now = quickNow(this.#components.clock);
     const forData = this.bytesForData(now);
-    const isLong = !this.isUpgraded || now < this.#slowWatchUntil;
-    return isLong ? Number.POSITIVE_INFINITY : forData;
+    if (this.level < LEVELS.shortLog || now < this.#slowWatchUntil) return Number.POSITIVE_INFINITY;
+    return this.level < LEVELS.smallLog ? forData : this.commonBytes;
   }
 
   /** Returns the size up to which the log is a faster way to catch up than a snapshot. */
@@ -49,14 +57,15 @@ export class LogRetention {
     const { store } = this.#components;
     if (now >= this.#measureAt) {
       this.#measureAt = now + MEASURE_MS;
-      this.#forData = Math.max(MIN_RETAINED_BYTES, store.stats().liveBytes * LOG_PER_LIVE_BYTE);
+      const { liveBytes, uncompressedLiveBytes = liveBytes } = store.stats();
+      this.#liveBytes = uncompressedLiveBytes;
     }
-    return this.#forData;
+    return Math.max(MIN_RETAINED_BYTES, this.#liveBytes * LOG_PER_LIVE_BYTE);
   }
 
   /** How much of the log all members keep. The other members do not know this node's watches. */
   get commonBytes(): number {
-    return this.#forData;
+    return Math.max(MIN_RETAINED_BYTES, this.#liveBytes * KEPT_PER_LIVE_BYTE);
   }
 
   /**
@@ -68,6 +77,7 @@ export class LogRetention {
     const { log } = store;
     const next = revision + 1;
     if (next < log.firstIndex || next > log.lastIndex) return;
-    if (log.bytesFrom(next) > this.#forData / 2) this.#slowWatchUntil = clock.now() + SLOW_WATCH_MS;
+    if (log.bytesFrom(next) > this.commonBytes / 2)
+      this.#slowWatchUntil = clock.now() + SLOW_WATCH_MS;
   }
 }

@@ -2,6 +2,7 @@ import { type Clock, DleError, type Logger, type Random } from '@dle/common';
 import type { NodeStatus } from '@dle/protocol';
 import { RaftLog, type StateMachine } from '@dle/raft';
 import {
+  type Floor,
   type FoundDamage,
   LogStore,
   type LogStoreComponents,
@@ -31,6 +32,8 @@ export interface ReplicaComponents {
 export interface ReplicaOptions {
   readonly directory: string;
   readonly store: LogStoreOptions;
+  /** Asked before each compaction whether to compress. Default: never. */
+  readonly compresses?: (floor: Floor) => boolean;
   /** Id of a segment that the log is known to have started, as reported by `rolled`. */
   readonly reachesSegment?: number;
   /** See `LogStoreOptions`. */
@@ -191,9 +194,12 @@ export class Replica {
   /** Rejects as `LogStore.open` does. */
   static async open(components: ReplicaComponents, options: ReplicaOptions): Promise<Replica> {
     const { directory, store, reachesSegment = 0, isOnlyCopy = false } = options;
-    const storeOptions = { ...store, reachesSegment, isOnlyCopy, replicated: true };
+    let opened: LogStore | undefined;
+    const compression = (): boolean =>
+      opened !== undefined && options.compresses?.(opened.floor) === true;
+    const storeOptions = { ...store, reachesSegment, isOnlyCopy, compression, replicated: true };
     const counter = new Tally();
-    const opened = await LogStore.open(directory, storeOptions, { ...components, counter });
+    opened = await LogStore.open(directory, storeOptions, { ...components, counter });
     opened.log.onSealed(({ id }) => options.rolled(id + 1));
     opened.onDamage((damage) => {
       if (needsRepair(damage)) options.damaged(errorOf(damage), 'scrub');

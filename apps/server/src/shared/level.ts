@@ -2,6 +2,8 @@ import { DleError } from '@dle/common';
 import { BUILD_VERSION, compareVersions } from '@dle/common/internal';
 import { FIRST_LEVEL } from '@dle/protocol';
 import type { Configuration } from '@dle/raft';
+import { decodeBaseState } from '@dle/raft/internal';
+import type { Floor } from '@dle/storage';
 
 /**
  * What a cluster can do from which cluster version on. The cluster version, `level` in code and on
@@ -30,6 +32,10 @@ export const LEVELS = {
   masterRecord: 6,
   /** Pops can have receipts. An older leader would not delete those that are delivered. */
   receipts: 7,
+  /** A node compresses its sorted segments. An older release cannot open its data then. */
+  compression: 8,
+  /** The log is a small part of the data. An older member lets a quiet watch fall behind that. */
+  smallLog: 8,
 } as const;
 
 /**
@@ -45,6 +51,16 @@ export const OLDEST_PEER = { release: '0.3.0', level: 5 } as const;
 export function levelOf(configuration: Configuration | undefined): number {
   const { level } = (configuration?.members ?? {}) as { readonly level?: unknown };
   return typeof level === 'number' ? level : FIRST_LEVEL;
+}
+
+/**
+ * Whether a node may compress the data below `floor`, which holds a committed configuration.
+ * `committed` is the level of a later one. A level that is only in the log does not count: another
+ * leader can replace it, and the node must then still be able to return to its old release.
+ */
+export function mayCompress({ state }: Floor, committed: number = FIRST_LEVEL): boolean {
+  const level = Math.max(committed, levelOf(decodeBaseState(state)?.configuration));
+  return level >= LEVELS.compression;
 }
 
 /**

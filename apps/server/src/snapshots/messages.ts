@@ -5,7 +5,7 @@ import type { Floor, SnapshotChunk } from '@dle/storage';
 /*
  * Requests of the lane `snapshot`, from the leader to a follower (FORMAT.md, Snapshots):
  *
- *   begin   term, index, entryTerm, bytes              raw: the state of the floor
+ *   begin   term, index, entryTerm, bytes, storedBytes raw: the state of the floor
  *           answer: after (if records have arrived), complete
  *   chunk   term, index, after, next (not in the last) raw: records
  *   finish  term, index
@@ -26,8 +26,10 @@ export interface TransferId {
 export interface BeginRequest extends TransferId {
   readonly op: 'snapshotBegin';
   readonly floor: Floor;
-  /** Approximate size of all records. */
+  /** Approximate size of all records in the chunks. */
   readonly bytes: number;
+  /** Their size on the disk of the sender. Releases up to 0.6.0 do not send it. */
+  readonly storedBytes?: number | undefined;
 }
 
 export interface ChunkRequest extends TransferId {
@@ -75,8 +77,8 @@ export function encodeSnapshotRequest(request: SnapshotRequest): readonly [Contr
   const { op, term, index } = request;
   switch (op) {
     case 'snapshotBegin': {
-      const { floor, bytes } = request;
-      return [{ op, term, index, entryTerm: floor.term, bytes }, floor.state];
+      const { floor, bytes, storedBytes = bytes } = request;
+      return [{ op, term, index, entryTerm: floor.term, bytes, storedBytes }, floor.state];
     }
     case 'snapshotChunk': {
       const { after, records, next } = request.chunk;
@@ -94,7 +96,9 @@ export function parseSnapshotRequest(control: Control, raw: Uint8Array): Snapsho
   switch (op) {
     case 'snapshotBegin': {
       const floor = { index: id.index, term: integerField(control, 'entryTerm'), state: raw };
-      return { op, ...id, floor, bytes: integerField(control, 'bytes') };
+      const bytes = integerField(control, 'bytes');
+      const storedBytes = integerField({ storedBytes: bytes, ...control }, 'storedBytes');
+      return { op, ...id, floor, bytes, storedBytes };
     }
     case 'snapshotChunk': {
       const [after, next] = [key(control, 'after'), key(control, 'next')];

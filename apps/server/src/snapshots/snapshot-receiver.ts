@@ -11,6 +11,7 @@ import {
   type SnapshotImporter,
 } from '@dle/storage';
 import { discardImport, segmentBytesFor, type Vfs } from '@dle/storage/internal';
+import { mayCompress } from '../shared/level.js';
 import {
   type BeginRequest,
   type ChunkRequest,
@@ -44,13 +45,15 @@ export interface SnapshotReceiverComponents {
 export interface SnapshotReceiverOptions
   extends Required<Omit<ImportOptions, 'floor' | 'compression'>> {
   readonly directory: string;
+  /** Whether to compress a snapshot whose cluster version allows it. Default false. */
+  readonly compression?: boolean;
 }
 
 /** The disk space that is missing for a snapshot. */
 export interface DiskShortage {
   /** Identifies the snapshot. */
   readonly floor: Floor;
-  /** Approximate size of all records. */
+  /** Approximate size of all records on this disk. */
   readonly totalBytes: number;
   readonly missingBytes: number;
 }
@@ -60,6 +63,7 @@ interface Transfer {
   term: number;
   readonly floor: Floor;
   readonly importer: SnapshotImporter;
+  /** Approximate size of all records on this disk. The meter counts the bytes of the chunks. */
   readonly totalBytes: number;
   readonly meter: TransferMeter;
   cancelTimer: () => void;
@@ -146,7 +150,8 @@ export class SnapshotReceiver {
     }
   }
 
-  async #begin({ term, floor, bytes }: BeginRequest, from: number): Promise<Control> {
+  async #begin(request: BeginRequest, from: number): Promise<Control> {
+    const { term, floor, bytes } = request;
     this.#checkOpen();
     const raft = this.#components.raft();
     if (raft.stopped !== undefined) throw raft.stopped;
@@ -156,7 +161,7 @@ export class SnapshotReceiver {
     let transfer = this.#transfer;
     if (transfer === undefined || !isSame(transfer.floor, floor)) {
       await this.#end((importer) => importer.close());
-      transfer = await this.#open(floor, bytes);
+      transfer = await this.#open(request);
       this.#transfer = transfer;
     }
     // A new leader resumes the transfer of the previous one if the snapshot is the same.
@@ -172,13 +177,15 @@ export class SnapshotReceiver {
     return { after, complete: isComplete };
   }
 
-  async #open(floor: Floor, totalBytes: number): Promise<Transfer> {
+  async #open({ floor, bytes, storedBytes = bytes }: BeginRequest): Promise<Transfer> {
     const { directory, storeId } = this.#options;
     const { vfs } = this.#components;
+    const compression = this.#options.compression === true && mayCompress(floor);
+    const totalBytes = compression ? storedBytes : bytes;
     const segmentSize = this.#segmentBytes(totalBytes);
     const importer = await LogStore.beginImport(
       directory,
-      { storeId, segmentSize, floor },
+      { storeId, segmentSize, floor, compression },
       { vfs },
     );
     // For a resumed transfer, the space is checked chunk by chunk, because its remaining size is
@@ -190,7 +197,7 @@ export class SnapshotReceiver {
       throw this.#refuseForSpace({ floor, totalBytes, missingBytes });
     }
     this.#shortage = undefined;
-    const meter = new TransferMeter(this.#components.clock, totalBytes);
+    const meter = new TransferMeter(this.#components.clock, bytes);
     const common = { from: 0, term: 0, meter, cancelTimer: () => {} };
     return { ...common, floor, importer, totalBytes };
   }
@@ -220,7 +227,7 @@ export class SnapshotReceiver {
       if (!isDleError(thrown, 'DLE_DISK_FULL')) throw thrown;
     }
     const missingBytes = this.#missingBytes(
-      Math.max(bytes, totalBytes - meter.doneBytes),
+      Math.max(bytes, Math.ceil(totalBytes * meter.remainingPart)),
       totalBytes,
     );
     // The partial snapshot would only keep the disk full.

@@ -158,8 +158,8 @@ export class SnapshotSender {
     const { term, base } = transfer;
     const { index } = base;
     const floor = { index, term: base.term, state: base.state };
-    const { bytes } = base;
-    const begin = { op: 'snapshotBegin', term, index, floor, bytes } as const;
+    const { bytes, storedBytes } = base;
+    const begin = { op: 'snapshotBegin', term, index, floor, bytes, storedBytes } as const;
     const progress = parseProgress(await this.#ask(transfer, rpc, begin, CHUNK_TIMEOUT_MS));
     if (!progress.complete) await this.#sendChunks(transfer, rpc, progress.after);
     const timeoutMs = FINISH_TIMEOUT_MS + Math.ceil(bytes / INSTALLED_BYTES_PER_MS);

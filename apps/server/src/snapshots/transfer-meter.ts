@@ -28,6 +28,11 @@ export class TransferMeter {
     this.#current = { at, bytes: this.doneBytes };
   }
 
+  /** The part of the transfer that is still to come, from 0 to 1. */
+  get remainingPart(): number {
+    return Math.max(0, 1 - this.doneBytes / Math.max(1, this.#totalBytes));
+  }
+
   get status(): Omit<TransferStatus, 'peer' | 'index'> {
     const [doneBytes, totalBytes] = [this.doneBytes, this.#totalBytes];
     const { at, bytes } = this.#previous;

@@ -1,6 +1,6 @@
 // @module-tag long
 
-import type { DleError } from '@dle/common';
+import { type DleError, SeededRandom } from '@dle/common';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { afterEach, expect, it } from 'vitest';
 import { startRedisCluster } from '../redis/redis-cluster.js';
@@ -93,7 +93,10 @@ it('a transaction waits on if the disk refuses the write that has met its condit
   expect(world.now - began).toBeGreaterThanOrEqual(3_000);
 });
 
-const LARGE = 'x'.repeat(50_000);
+const random = new SeededRandom(1);
+const letter = (): string => String.fromCharCode(97 + (random.nextUint32() % 26));
+/** Compaction shortens it by a fifth. */
+const LARGE = Array.from({ length: 40_000 }, letter).join('').padEnd(50_000, 'x');
 const SMALL_FILES = { segmentSize: 256 * 1024, logRetentionBytes: 4_096 };
 
 /** Puts keys until `id` reports a full disk. */

@@ -8,6 +8,7 @@ import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it, onTestFinished } from 'vitest';
 import { firstConfiguration } from '../../src/membership/membership.js';
 import { keySpaceEvents } from '../../src/redis-port/key-space-events.js';
+import { LogRetention } from '../../src/replica/log-retention.js';
 import { LEVELS } from '../../src/shared/level.js';
 import { type ClusterOptions, endpointOf, VirtualCluster } from '../support/virtual-cluster.js';
 
@@ -34,14 +35,22 @@ function logMib(cluster: VirtualCluster): number {
   return cluster.node(1).status().logBytes / MIB;
 }
 
-it('a node with little data keeps 32 MiB of log, and more when its data grows', async () => {
+it('a node with little data keeps 32 MiB of log', async () => {
   const cluster = await start(1);
   await write(cluster, 72, 2);
   expect(logMib(cluster)).toBeGreaterThan(31);
   expect(logMib(cluster)).toBeLessThan(49);
   expect(cluster.node(1).status().bytes / MIB).toBeLessThan(70);
-  await write(cluster, 56, 32);
-  expect(logMib(cluster)).toBeGreaterThan(63);
+});
+
+it('the log follows the uncompressed data, and is as long as that of 0.6.0 until level 8', () => {
+  const stats = () => ({ liveBytes: 100 * MIB, uncompressedLiveBytes: 400 * MIB });
+  const store = { stats } as unknown as LogStore;
+  const retention = new LogRetention({ clock: world.clock, store });
+  retention.level = LEVELS.smallLog - 1;
+  expect([retention.bytes, retention.commonBytes]).toEqual([800 * MIB, 100 * MIB]);
+  retention.level = LEVELS.smallLog;
+  expect([retention.bytes, retention.bytesForData()]).toEqual([100 * MIB, 800 * MIB]);
 });
 
 it('a node keeps as much of the log as its option says, however little data it has', async () => {

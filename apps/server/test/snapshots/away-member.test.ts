@@ -22,6 +22,8 @@ afterEach(() => cluster.close());
 async function leaveOneBehind(writtenKeys: number) {
   cluster = await VirtualCluster.start(3, {
     segmentSize: 256 * 1024,
+    // The values would shrink to almost nothing.
+    compression: false,
     logRetentionBytes: 64 * 1024,
     maxLogBytes: 2 * 1024 * 1024,
   });

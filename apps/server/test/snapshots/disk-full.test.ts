@@ -1,9 +1,11 @@
 import { silentLogger, systemClock, toBytes } from '@dle/common';
 import type { Rpc } from '@dle/net';
-import type { LogProposal, RaftNode } from '@dle/raft';
+import { encodeBaseState, type LogProposal, type RaftNode } from '@dle/raft';
 import { LogStore, type SnapshotExport } from '@dle/storage';
 import { EntryBatchBuilder } from '@dle/storage/internal';
 import { expect, it } from 'vitest';
+import { firstConfiguration } from '../../src/membership/membership.js';
+import { LEVELS } from '../../src/shared/level.js';
 import { encodeSnapshotRequest, type SnapshotRequest } from '../../src/snapshots/messages.js';
 import { SnapshotReceiver } from '../../src/snapshots/snapshot-receiver.js';
 import { diskOf } from '../support/disk.js';
@@ -13,9 +15,9 @@ const SEGMENT = 64 * 1024;
 const CHUNK = 16 * 1024;
 const full = expect.objectContaining({ code: 'DLE_DISK_FULL', retryable: true });
 
-/** Exports a snapshot of about 400 KB. */
-async function baseOf(): Promise<SnapshotExport> {
-  const options = { replicated: true, segmentSize: SEGMENT };
+/** Exports a snapshot of about 400 KB. With a `level`, the store has compressed its files. */
+async function baseOf(level?: number): Promise<SnapshotExport> {
+  const options = { replicated: true, segmentSize: SEGMENT, compression: true };
   const store = await LogStore.open('/leader', options, diskOf(1));
   const builder = new EntryBatchBuilder(1, TERM);
   for (let key = 100; key < 200; key++) {
@@ -26,7 +28,22 @@ async function baseOf(): Promise<SnapshotExport> {
   await store.flush();
   store.log.setCommit(100);
   store.apply(100);
-  return store.exportSnapshot(toBytes(''));
+  if (level === undefined) return store.exportSnapshot(toBytes(''));
+  const configuration = firstConfiguration('c', [{ id: 1, instance: 'a', address: 'a:1' }], level);
+  const state = encodeBaseState({ index: 1, configuration });
+  store.log.append(lastEntry());
+  await store.flush();
+  await store.setFloor({ index: 100, term: TERM, state });
+  await store.compact();
+  return store.exportSnapshot(state);
+}
+
+/** Returns an entry that seals the segment before it. */
+function lastEntry() {
+  const builder = new EntryBatchBuilder(101, TERM);
+  builder.put(toBytes('last'), new Uint8Array(SEGMENT));
+  builder.endEntry();
+  return builder.finish();
 }
 
 /** `bytes` is the announced size of the snapshot. */
@@ -46,15 +63,15 @@ function setUp(base: SnapshotExport, bytes: number = base.bytes) {
         return true;
       },
     },
-    { directory: '/member', storeId: 'a'.repeat(32), segmentSize: SEGMENT },
+    { directory: '/member', storeId: 'a'.repeat(32), segmentSize: SEGMENT, compression: true },
   );
-  const { index, term, state } = base;
+  const { index, term, state, storedBytes } = base;
   const name = { term: TERM, index };
   const ask = (request: SnapshotRequest) =>
     receiver.handle(...encodeSnapshotRequest(request), { hello: { node: 1 } } as unknown as Rpc);
   const send = async (complete = () => {}): Promise<void> => {
     const floor = { index, term, state };
-    const begun = await ask({ op: 'snapshotBegin', ...name, floor, bytes });
+    const begun = await ask({ op: 'snapshotBegin', ...name, floor, bytes, storedBytes });
     let after = begun.control.after as Uint8Array | undefined;
     for (let isLast = begun.control.complete; isLast !== true; ) {
       const chunk = await base.read(after, CHUNK);
@@ -85,6 +102,19 @@ it('a snapshot that does not fit on the disk leaves the free space unchanged', a
     await receiver.close();
   }
   base.close();
+});
+
+it('a snapshot needs only the space of its compressed files, if its level allows them', async () => {
+  for (const level of [LEVELS.compression - 1, LEVELS.compression]) {
+    const base = await baseOf(level);
+    expect(base.bytes).toBeGreaterThan(400_000);
+    const { vfs, receiver, send } = setUp(base);
+    vfs.capacityBytes = 250_000;
+    if (level < LEVELS.compression) await expect(send()).rejects.toEqual(full);
+    else await send();
+    await receiver.close();
+    base.close();
+  }
 });
 
 it('a complete snapshot that cannot be installed is deleted', async () => {

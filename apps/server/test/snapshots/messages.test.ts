@@ -24,7 +24,8 @@ describe('a snapshot message', () => {
         key,
         (term, index, a, b, raw, after, next) => {
           const floor = { index, term: a, state: raw };
-          const begin = { op: 'snapshotBegin', term, index, floor, bytes: b } as const;
+          const sizes = { bytes: b, storedBytes: a };
+          const begin = { op: 'snapshotBegin', term, index, floor, ...sizes } as const;
           const chunk = { after, records: raw, next };
           const take = { op: 'snapshotChunk', term, index, chunk } as const;
           const finish = { op: 'snapshotFinish', term, index } as const;

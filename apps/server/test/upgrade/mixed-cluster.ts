@@ -18,6 +18,8 @@ interface MixedOptions {
   readonly keptLog?: string;
   readonly segmentSize?: string;
   readonly redis?: boolean;
+  /** Further flags for all nodes. */
+  readonly flags?: readonly string[];
 }
 
 /** Three nodes, each with an old release or the current one. */
@@ -40,6 +42,7 @@ export class MixedCluster {
       options.segmentSize ?? '64KB',
       '--log-retention-bytes',
       keptLog,
+      ...(options.flags ?? []),
     ];
     const cluster = await ProcessCluster.create({ flags, redis });
     const certificates = new Certificates(cluster.dataDir);

@@ -14,6 +14,7 @@ export const RELEASES = [
   '6e94230',
   'c970f60',
   'cbb4cdc',
+  'c86c1dd',
 ] as const;
 export const FIRST_RELEASE = '2d7d81b';
 /** The oldest release beside which the current one runs. */
@@ -30,6 +31,7 @@ const COMMITS: Readonly<Record<ReleaseName, string>> = {
   '6e94230': '6e94230be44b8f7aee13430b55e2f5169b224495',
   c970f60: 'c970f607faf1001aaa55b889f91ce6f19849458c',
   cbb4cdc: 'cbb4cdce82fcc6b3950003709304e5fd280068b7',
+  c86c1dd: 'c86c1ddc4007909b466d64e31e809c74dd92a323',
 };
 
 export interface Release {
@@ -41,9 +43,9 @@ export interface Release {
   readonly codecs: Readonly<Record<'json' | 'msgpack', () => Codec<unknown>>>;
 }
 
-/** CI builds the releases from 0.4.0 on. samples.test.ts opens the data of the older ones. */
+/** CI builds the releases from 0.5.0 on. samples.test.ts opens the data of the older ones. */
 export function tagFor(name: ReleaseName): string {
-  return RELEASES.indexOf(name) < RELEASES.indexOf('c970f60') ? 'release' : 'long';
+  return RELEASES.indexOf(name) < RELEASES.indexOf('cbb4cdc') ? 'release' : 'long';
 }
 
 /** Returns a release. The first call in a clone builds it, in a few seconds. */

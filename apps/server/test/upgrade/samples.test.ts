@@ -18,8 +18,6 @@ import { endpointOf, VirtualCluster } from '../support/virtual-cluster.js';
  * killed, and what the clients of that release have read. These files must never change.
  */
 const SAMPLES = join(import.meta.dirname, 'samples');
-/** The nodes of a sample know each other at the next three ports of 127.0.0.1. */
-const BASE_PORT = 23_000;
 const IDS = [1, 2, 3];
 
 interface RedisKey {
@@ -75,6 +73,15 @@ it('the stored receipts of cluster version 7 put their elements back', async () 
   expect(await redis.smembers('jobs:set')).toEqual(['z']);
 });
 
+it('the sample of cluster version 8 has compressed files', async () => {
+  const cluster = await startFrom(join(SAMPLES, 'level-8/cluster.tar.gz'));
+  for (const id of IDS) {
+    const { store } = cluster.node(id).internals;
+    expect(store.stats().compression!.bytes).toBeGreaterThan(0);
+    expect((await store.verify()).damage).toEqual([]);
+  }
+});
+
 async function startFrom(archive: string): Promise<VirtualCluster> {
   const root = mkdtempSync(join(tmpdir(), 'dle-sample-'));
   onTestFinished(() => rmSync(root, { recursive: true }));
@@ -91,16 +98,15 @@ async function startFrom(archive: string): Promise<VirtualCluster> {
       file.writeSync([readFileSync(join(root, directory, name))], 0);
       await file.close();
     }
+    // The nodes of a sample know each other at ports of 127.0.0.1 that end in their ids.
+    const [, identity] = readFileSync(join(root, directory, 'identity'), 'utf8').split('\n');
+    const advertise = /127\.0\.0\.1:\d+(?=\d)/.exec(identity!)![0] + id;
     const own = (): Sockets => cluster.processOf(id).components.sockets;
     const sockets: Sockets = {
       listen: (address, arrivals) => own().listen(address, arrivals),
-      connect: ({ port }) => own().connect(parseAddress(endpointOf(port - BASE_PORT))),
+      connect: ({ port }) => own().connect(parseAddress(endpointOf(port % 10))),
     };
-    await cluster.startNode(
-      id,
-      { advertise: `127.0.0.1:${BASE_PORT + id}`, peers: [] },
-      { sockets },
-    );
+    await cluster.startNode(id, { advertise, peers: [] }, { sockets });
   };
   await Promise.all(IDS.map(start));
   await cluster.leader();

@@ -16,6 +16,7 @@ const PEERS = [
   [OLDEST_PEER.release, OLDEST_PEER.level, OLDEST_PEER_RELEASE],
   ['0.4.0', 6, 'c970f60'],
   ['0.5.0', 6, 'cbb4cdc'],
+  ['0.6.0', 7, 'c86c1dd'],
 ] as const;
 
 for (const [version, level, release] of PEERS) {
