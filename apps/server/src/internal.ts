@@ -10,5 +10,7 @@ export {
 export { withSurvivingState } from './backup/surviving-log.js';
 export { removeUnfinished } from './backup/work-directory.js';
 export { type BackupProgress, type WrittenBackup, writeBackup } from './backup/write-backup.js';
+export { firstConfiguration } from './membership/membership.js';
+export { LEVELS } from './shared/level.js';
 export { Thresholds, thresholds } from './shared/thresholds.js';
 export { Tally } from './state/key-counts.js';

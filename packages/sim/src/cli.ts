@@ -25,7 +25,8 @@ const HELP = `Simulates whole clusters and their clients with faults, and checks
   --without LIST   skip the faults with these numbers, for example 1,3-7
   --no-shrink      do not search for a shorter run of a failure
   --workload NAME  run queue, replicate, expiry, recovery, poison, redelivery, handover,
-                   hanging-read or member instead, in one thread, up to the first failure
+                   hanging-read, compression or member instead, in one thread, up to the first
+                   failure
   --unreached      list the kinds of messages and the source files of the server that no seed
                    runs, and fail if one has no reason. It stops as soon as all have one
 
@@ -143,6 +144,7 @@ async function runWorkload(
     ['redelivery', (await import('./workloads/redelivery-run.js')).runRedelivery],
     ['handover', (await import('./workloads/handover-run.js')).runHandover],
     ['hanging-read', (await import('./workloads/hanging-read-run.js')).runHangingRead],
+    ['compression', (await import('./workloads/compression-run.js')).runCompression],
     ['member', (seed) => runMember(seed, trace)],
   ]);
   const run = workloads.get(name);

@@ -9,6 +9,7 @@ import type { MemVfs } from '@dle/storage/testing';
 import { isolated, type VirtualSocket } from '@dle/virtual';
 import { CalmRun } from './calm/calm-run.js';
 import { checkColdErrors } from './checks/cold-errors.js';
+import { compressedFiles, hasDictionary } from './checks/compressed-files.js';
 import { Coverage } from './checks/coverage.js';
 import { RunHistory } from './checks/run-history.js';
 import { contentOf } from './checks/state.js';
@@ -434,9 +435,13 @@ class Simulation {
   }
 
   #noteCompactions(): void {
-    for (const { node } of membersOf(this.#cluster)) {
+    for (const { node, vfs } of membersOf(this.#cluster)) {
       const { jobs } = node!.internals.store.stats().compaction;
       this.#coverage.count('files compacted', jobs);
+      for (const path of compressedFiles(vfs)) {
+        this.#coverage.count('file compressed');
+        if (hasDictionary(vfs, path)) this.#coverage.count('file with a dictionary');
+      }
     }
   }
 

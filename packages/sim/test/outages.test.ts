@@ -1,5 +1,6 @@
 import { coveringSeeds, rounds } from '@dle/common/testing';
 import { expect, it } from 'vitest';
+import { runCompression } from '../src/workloads/compression-run.js';
 import { runExpiry } from '../src/workloads/expiry-run.js';
 import { runHandover } from '../src/workloads/handover-run.js';
 import { runHangingRead } from '../src/workloads/hanging-read-run.js';
@@ -44,6 +45,10 @@ it('a planned handover fails no call, repeats no pop and costs no lock', LONG, a
   await runAll(12, runHandover, [(run) => run.wasBehind]);
   // Here the election ends more than an election timeout after the transfer has begun.
   for (const seed of [100, 160]) await runHandover(seed);
+});
+
+it('nodes compress only after a committed upgrade, and repair compressed files', LONG, async () => {
+  await runAll(3, runCompression, []);
 });
 
 it('a leader whose disk hangs in a read is replaced', LONG, async () => {

@@ -264,7 +264,11 @@ export class Machine {
     if (coldTimeouts === undefined) return;
     time.schedule(dice.within(0, timeouts(2 * coldTimeouts)), life, () => {
       if (this.device.isCalm) return;
-      if ((this.store?.cold.loadedRecords ?? 0) > 0) coverage.count('cold record loaded');
+      if ((this.store?.cold.loadedRecords ?? 0) > 0) {
+        coverage.count('cold record loaded');
+        const { bytes } = this.store!.stats().compression!;
+        if (bytes > 0) coverage.count('cold record beside compressed files');
+      }
       this.vfs.dropCaches();
       this.#dropCachesSoon(life);
     });

@@ -1,5 +1,6 @@
 import { equalBytes } from '@dle/common';
 import type { Dice } from '@dle/common/testing';
+import { compressedFiles, isCompressed } from '../checks/compressed-files.js';
 import type { Machine } from '../cluster/machine.js';
 import type { DiskFault } from '../plan.js';
 import { type FaultAction, type FaultContext, pickReplaceable } from './fault-context.js';
@@ -29,7 +30,12 @@ export const DISK_FAULTS: Readonly<Record<DiskFault, FaultAction>> = {
     machine.vfs.plan({ killAtOperation: dice.magnitude(MAX_OPERATIONS), counts });
     return true;
   },
-  fillDisk,
+  fillDisk: (context) => {
+    const { cluster, machine } = context;
+    const hasCompressed = compressedFiles(machine.vfs).length > 0;
+    if (hasCompressed) cluster.coverage.count('disk full beside compressed files');
+    return fillDisk(context);
+  },
   failFlush,
   failWrite: ({ cluster, machine, dice }) => {
     cluster.allowDiskErrors(machine);
@@ -78,6 +84,7 @@ function damageFile(context: FaultContext, how: typeof flipBits): boolean {
   const path = dice.pick(paths);
   cluster.say(machine.name, `is damaged in ${path}`);
   cluster.markDamaged(machine, path);
+  if (isCompressed(machine.vfs, path)) cluster.coverage.count('compressed file damaged');
   how(machine, path, dice);
   return true;
 }

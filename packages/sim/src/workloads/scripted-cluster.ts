@@ -41,13 +41,19 @@ export class ScriptedCluster extends SimCluster {
     );
   }
 
-  /** Forms the cluster, and lets the time pass until `script` has ended. */
-  run<Result>(script: () => Promise<Result>): Promise<Result> {
+  /**
+   * Forms the cluster, and lets the time pass until `script` has ended. `prepare` runs before the
+   * machines start.
+   */
+  run<Result>(script: () => Promise<Result>, prepare?: () => Promise<void>): Promise<Result> {
     const { time } = this;
     return isolated(async () => {
-      this.calmDown();
+      const start = (): Promise<Machine> => {
+        this.calmDown();
+        return this.serving();
+      };
       let isOver = false;
-      const result = this.serving().then(script);
+      const result = (prepare?.().then(start) ?? start()).then(script);
       void Promise.allSettled([result]).then(() => (isOver = true));
       await time.settle();
       await time.proceedUntil(() => isOver || time.now > LONGEST_MS);

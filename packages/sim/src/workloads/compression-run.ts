@@ -1,0 +1,211 @@
+import { equalBytes, isDleError, toBytes } from '@dle/common';
+import { RaftLog } from '@dle/raft';
+import { firstConfiguration, LEVELS } from '@dle/server/internal';
+import { payloadOf } from '@dle/server/testing';
+import { LogStore } from '@dle/storage';
+import { MemVfs } from '@dle/storage/testing';
+import { leaderOf } from '../cluster/at-rest.js';
+import type { Machine } from '../cluster/machine.js';
+import { planOf } from '../seed-plan.js';
+import { ScriptedCluster } from './scripted-cluster.js';
+
+const KEYS = 200;
+const DELETED = 'deleted';
+/** A value that is compressed, except for its last bytes. */
+const MARKED = { key: 'marked', value: toBytes(`${'-'.repeat(400)} <a marked byte>`) };
+
+/** Upgrades a cluster to the cluster version that compresses, and then damages a value. */
+class CompressionRun {
+  readonly cluster: ScriptedCluster;
+  readonly #values = new Map<string, Uint8Array>();
+  #writes = 0;
+
+  constructor(seed: number) {
+    const { options, tuning } = planOf(seed, true);
+    const timeouts = { electionTimeoutMs: 1_000, heartbeatIntervalMs: 200 };
+    const core = { ...tuning.core, diskTimeoutMs: 10_000, logRetentionBytes: 0 };
+    this.cluster = new ScriptedCluster(seed, {
+      nodes: 3,
+      spares: 0,
+      options: { ...options, ...timeouts, segmentSize: 8_192 },
+      tuning: { ...tuning, core },
+    });
+  }
+
+  /** Gives the machines the disks of a cluster of the previous cluster version. */
+  async prepare(): Promise<void> {
+    const { machines, life, dice } = this.cluster;
+    const parts = { clock: life.clock, random: dice.random };
+    const vfs = new MemVfs(parts);
+    const open = ({ id }: Machine) =>
+      LogStore.open(`/data/node-${id}`, { replicated: true }, { ...parts, vfs });
+    const stores = await Promise.all(machines.map(open));
+    const members = machines.map(({ id, address }, at) => {
+      return { id, address, instance: stores[at]!.log.storeId };
+    });
+    for (const [at, store] of stores.entries()) {
+      await new RaftLog(store).bootstrap(firstConfiguration('c', members, LEVELS.compression - 1));
+      await store.close();
+      const machine = machines[at]!;
+      for (const path of vfs.paths.filter((one) => one.includes(`/node-${machine.id}/`))) {
+        const file = machine.vfs.createSync(path);
+        file.writeSync([vfs.contentOf(path)], 0);
+        await file.close();
+      }
+    }
+  }
+
+  async run(): Promise<void> {
+    const { cluster } = this;
+    await this.#sendSnapshot(false);
+    await this.#compact(cluster.machines, false);
+    await this.#loseFinish();
+    const client = cluster.clientOf(cluster.machines);
+    await client.finishUpgrade();
+    await client.close();
+    await this.#sendSnapshot(true);
+    await this.#compact(cluster.machines, true);
+    await this.#deleteOne();
+    await this.#restart(cluster.dice.pick(cluster.machines));
+    await this.#damage(cluster.dice.pick(cluster.machines));
+    await cluster.sleep(20_000);
+    await cluster.serving();
+    for (const machine of cluster.machines) this.#check(machine, true);
+  }
+
+  async #write(count: number, machines: readonly Machine[]): Promise<void> {
+    const { dice } = this.cluster;
+    const client = this.cluster.clientOf(machines);
+    for (let left = count; left > 0; left--) {
+      const key = `k${dice.between(1, KEYS)}`;
+      const value = payloadOf(`w${++this.#writes}`, dice.between(100, 500));
+      this.#values.set(key, value);
+      await client.put(key, value, { timeoutMs: 30_000 });
+    }
+    await client.close();
+  }
+
+  /** Keeps a follower down until it needs a snapshot. */
+  async #sendSnapshot(isCompressed: boolean): Promise<void> {
+    const { cluster } = this;
+    const leader = await cluster.serving();
+    const away = cluster.dice.pick(cluster.machines.filter((one) => one !== leader));
+    const others = cluster.machines.filter((one) => one !== away);
+    if (isCompressed) await this.#putMarked();
+    await new Promise<void>((closed) => away.close(closed));
+    const { lastIndex } = leader.store!.log;
+    while (others.some(({ store }) => store!.log.firstIndex <= lastIndex + 1)) {
+      await this.#write(30, others);
+      await cluster.sleep(3_000);
+    }
+    cluster.start(away);
+    await cluster.serving();
+    if (away.node!.status().snapshots.received === 0) throw new Error('no snapshot was needed');
+    this.#check(away, isCompressed);
+  }
+
+  /** Deletes a key of the large run, and writes until its delete is in a small one. */
+  async #deleteOne(): Promise<void> {
+    const { cluster } = this;
+    const client = cluster.clientOf(cluster.machines);
+    const { revision } = await client.del(DELETED);
+    await client.close();
+    while (cluster.machines.some(({ store }) => store!.log.firstIndex <= revision)) {
+      await this.#write(10, cluster.machines);
+      await cluster.sleep(3_000);
+    }
+    await cluster.sleep(3_000);
+    await cluster.serving();
+  }
+
+  async #putMarked(): Promise<void> {
+    const client = this.cluster.clientOf(this.cluster.machines);
+    this.#values.set(MARKED.key, MARKED.value);
+    await client.put(MARKED.key, MARKED.value);
+    await client.put(DELETED, 'old');
+    await client.close();
+  }
+
+  /** Cuts the leader off with the new cluster version in its log. Another leader replaces that. */
+  async #loseFinish(): Promise<void> {
+    const { cluster } = this;
+    const leader = await cluster.serving();
+    await this.#write(60, cluster.machines);
+    const { raft, changes } = leader.node!.internals.consensus!;
+    await new Promise<void>((resolve, reject) => {
+      const before = raft.core.configuration;
+      let isCutOff = false;
+      cluster.watch(() => {
+        if (isCutOff || raft.core.configuration === before) return;
+        isCutOff = true;
+        cluster.isolate(leader);
+        resolve();
+      });
+      changes.finishUpgrade().catch(reject);
+    });
+    await this.#compact([leader], false);
+    const others = cluster.machines.filter((one) => one !== leader);
+    while (leaderOf(others) === undefined) await cluster.sleep(20);
+    await cluster.sleep(100);
+    cluster.network.links.heal();
+    await cluster.serving();
+  }
+
+  async #compact(machines: readonly Machine[], isCompressed: boolean): Promise<void> {
+    for (const machine of machines) {
+      await machine.store!.compact();
+      this.#check(machine, isCompressed);
+    }
+  }
+
+  /** A start counts the live bytes anew. They must be those that compaction has kept up to date. */
+  async #restart(machine: Machine): Promise<void> {
+    const { liveBytes } = machine.store!.stats();
+    await new Promise<void>((closed) => machine.close(closed));
+    machine.vfs.damage(`/data/node-${machine.id}/key-index`, undefined);
+    this.cluster.start(machine);
+    await this.cluster.serving();
+    if (machine.store!.getSync(DELETED))
+      throw new Error(`a deleted key is back at ${machine.name}`);
+    const counted = machine.store!.stats().liveBytes;
+    if (counted === liveBytes) return;
+    throw new Error(`${machine.name} had ${liveBytes} live bytes, and ${counted} after a start`);
+  }
+
+  /** Flips a bit that leaves the compressed value well-formed. Only its checksum shows that. */
+  async #damage(machine: Machine): Promise<void> {
+    const { vfs } = machine;
+    for (const path of vfs.paths) {
+      const at = Buffer.from(vfs.contentOf(path)).lastIndexOf('byte>');
+      if (at < 0) continue;
+      this.cluster.markDamaged(machine, path);
+      vfs.flipBit(path, at, this.cluster.dice.between(0, 7));
+    }
+    const read = await machine.store!.get(MARKED.key).catch((thrown: unknown) => thrown);
+    if (!isDleError(read, 'DLE_CORRUPT')) throw new Error(`${machine.name} reads a damaged value`);
+    const client = this.cluster.clientOf([machine]);
+    await client.get(MARKED.key, { level: 'stale' }).catch(() => undefined);
+    await client.close();
+  }
+
+  #check({ name, store }: Machine, isCompressed: boolean): void {
+    const { bytes } = store!.stats().compression!;
+    if (bytes > 0 !== isCompressed) {
+      const when = isCompressed ? 'after' : 'before';
+      throw new Error(`${name} has ${bytes} compressed bytes ${when} the upgrade is finished`);
+    }
+    for (const [key, value] of this.#values) {
+      const found = store!.getSync(key);
+      if (!found || !equalBytes(found, value)) throw new Error(`${name} has lost ${key}`);
+    }
+  }
+}
+
+/** The workload `compression`. Throws at a violation. */
+export function runCompression(seed: number): Promise<void> {
+  const run = new CompressionRun(seed);
+  return run.cluster.run(
+    () => run.run(),
+    () => run.prepare(),
+  );
+}
