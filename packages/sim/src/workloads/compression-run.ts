@@ -108,12 +108,10 @@ class CompressionRun {
   async #deleteOne(): Promise<void> {
     const { cluster } = this;
     const client = cluster.clientOf(cluster.machines);
-    const { revision } = await client.del(DELETED);
+    await client.del(DELETED);
     await client.close();
-    while (cluster.machines.some(({ store }) => store!.log.firstIndex <= revision)) {
-      await this.#write(10, cluster.machines);
-      await cluster.sleep(3_000);
-    }
+    // These fill the segment of the delete.
+    await this.#write(30, cluster.machines);
     await cluster.sleep(3_000);
     await cluster.serving();
   }
