@@ -98,7 +98,7 @@ const DESCRIBED: Readonly<Record<SettingName, Described>> = {
   compression: { describe: 'compress the data on disk; false: write new files uncompressed' },
   logRetentionBytes: {
     describe:
-      'log kept for members that are down and for watches (default: a quarter of the data, 32MB to 256MB)',
+      'log kept for members that are down and for watches (default: 32MB to 256MB, by size and need)',
     isSize: true,
   },
   snapshotBytesPerSecond: {

@@ -65,9 +65,9 @@ export interface NodeOptions {
   readonly compression?: boolean;
   /**
    * How many bytes of the log are kept for members that are down. A member that needs older entries
-   * receives a snapshot. Watches can resume within the same entries. Default: a quarter of the
-   * uncompressed data, from 32 to 256 MiB, and more while a watch is far behind or an upgrade is
-   * unfinished.
+   * receives a snapshot. Watches can resume within the same entries. Default: 32 to 256 MiB. That
+   * is 1/16 of the uncompressed data, and more while a member is down, a watch is far behind or an
+   * upgrade is unfinished.
    */
   readonly logRetentionBytes?: number;
   /**

@@ -12,9 +12,9 @@ const MIN_RETAINED_BYTES = 32 * 1024 * 1024;
 const LOG_PER_LIVE_BYTE = 2;
 /**
  * The log that is kept while no member and no watch is behind. The log is not compressed, so this
- * part of the data takes almost as much space as all of the data does in compressed files.
+ * part of the data takes about a fifth of the space that all of it takes in compressed files.
  */
-const KEPT_PER_LIVE_BYTE = 1 / 4;
+const KEPT_PER_LIVE_BYTE = 1 / 16;
 /** How long the size of the live data is reused, in milliseconds. */
 const MEASURE_MS = 500;
 /** How long the log grows for a watch after its last poll from far behind, in milliseconds. */

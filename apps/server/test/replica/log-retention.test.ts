@@ -44,13 +44,28 @@ it('a node with little data keeps 32 MiB of log', async () => {
 });
 
 it('the log follows the uncompressed data, and is as long as that of 0.6.0 until level 8', () => {
-  const stats = () => ({ liveBytes: 100 * MIB, uncompressedLiveBytes: 400 * MIB });
+  const stats = () => ({ liveBytes: 400 * MIB, uncompressedLiveBytes: 1_600 * MIB });
   const store = { stats } as unknown as LogStore;
   const retention = new LogRetention({ clock: world.clock, store });
   retention.level = LEVELS.smallLog - 1;
-  expect([retention.bytes, retention.commonBytes]).toEqual([800 * MIB, 100 * MIB]);
+  expect([retention.bytes, retention.commonBytes]).toEqual([3_200 * MIB, 100 * MIB]);
   retention.level = LEVELS.smallLog;
-  expect([retention.bytes, retention.bytesForData()]).toEqual([100 * MIB, 800 * MIB]);
+  expect([retention.bytes, retention.bytesForData()]).toEqual([100 * MIB, 3_200 * MIB]);
+});
+
+it('a leader keeps twice the data as log for a member that is down, and only then', async () => {
+  const cluster = await start(3);
+  const [leader, [away]] = [await cluster.leader(), await cluster.followers()];
+  const keptMib = (): number => cluster.node(leader).status().logBytes / MIB;
+  await write(cluster, 30, 30);
+  await cluster.stopNode(away);
+  await world.sleep(60_000);
+  await write(cluster, 54, 30);
+  await cluster.startNode(away);
+  await cluster.converged();
+  expect(cluster.node(away).status().snapshots.received).toBe(0);
+  await write(cluster, 1, 1);
+  expect(keptMib()).toBeLessThan(49);
 });
 
 it('a node keeps as much of the log as its option says, however little data it has', async () => {

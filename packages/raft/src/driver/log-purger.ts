@@ -54,10 +54,23 @@ export class LogPurger {
     if (logBytes <= retained + step) return undefined;
     const { appliedIndex, savedIndex = appliedIndex } = this.#stateMachine;
     const extra = isDiskFull ? 0 : this.#stateMachine.catchUpLogBytes;
-    const index = Math.min(this.#core.purgeableBeyond(retained, extra), appliedIndex, savedIndex);
+    const beyond = this.#core.purgeableBeyond(retained, extra);
+    const index = Math.min(beyond, this.#sparedByAbsent(retained, extra), appliedIndex, savedIndex);
     if (index <= baseIndex) return undefined;
     const purgedBytes = this.#core.bytesBetween(baseIndex + 1, index);
     return purgedBytes >= step ? index : undefined;
+  }
+
+  /**
+   * Returns the index up to which the members that are away let a leader purge. It keeps what they
+   * lack while that is faster than a snapshot, and within `logRetentionBytes`.
+   */
+  #sparedByAbsent(retained: number, catchUpBytes: number = 0): number {
+    const core = this.#core;
+    const most = Math.min(catchUpBytes, this.#retainedBytes);
+    if (core.role !== 'leader' || most <= retained) return Number.POSITIVE_INFINITY;
+    const held = core.groups.endAtOrBefore(heldByAll(core));
+    return Math.max(held, core.purgeableBeyond(most, catchUpBytes));
   }
 }
 

@@ -228,7 +228,8 @@ export interface StateMachine {
   /**
    * How many bytes beyond `maxLogBytes` a leader keeps for the receiver of a snapshot, unless its
    * disk is full. It should grow with the state: the entries that are written during a snapshot
-   * must outlast it, or the member needs one snapshot after the other.
+   * must outlast it, or the member needs one snapshot after the other. Up to this size and to
+   * `logRetentionBytes`, a leader also keeps the entries that a member lacks while it is down.
    */
   readonly catchUpLogBytes?: number | undefined;
 
