@@ -48,7 +48,7 @@ it('a planned handover fails no call, repeats no pop and costs no lock', LONG, a
 });
 
 it('nodes compress only after a committed upgrade, and repair compressed files', LONG, async () => {
-  await runAll(3, runCompression, []);
+  await runAll(3, runCompression, [(dictionaries) => dictionaries > 0]);
 });
 
 it('a leader whose disk hangs in a read is replaced', LONG, async () => {

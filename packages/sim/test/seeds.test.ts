@@ -46,6 +46,7 @@ const COMMON: readonly SimEvent[] = [
   'several leaders at once',
   'states compared',
   'saved index loaded',
+  'file compressed',
   'put acknowledged',
   'put of unknown outcome',
   'del acknowledged',

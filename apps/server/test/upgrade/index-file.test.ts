@@ -15,17 +15,21 @@ import { untilKnown } from './unknown-outcome.js';
 const KEYS = 450_000;
 const TIMEOUT_MS = 300_000;
 const CURRENT = join(import.meta.dirname, '../../../..');
+/** 0.5.0 cannot open a compressed store. */
+const PLAIN = { compression: false };
 let folder: string;
 let directory: string;
 
 beforeAll(async () => {
   folder = await mkdtemp(join(tmpdir(), 'dle-index-file-'));
   directory = join(folder, 'store');
-  const store = await LogStore.open(directory);
+  const store = await LogStore.open(directory, PLAIN);
   for (let next = 0; next < KEYS; ) {
     const put = () => ({ type: 'put' as const, key: `k${next++}`, value: 'first' });
     await store.batch(Array.from({ length: 10_000 }, put));
   }
+  // This leaves no work to `dle-store`, which would compress.
+  await store.compact();
   await store.close();
 }, TIMEOUT_MS);
 afterAll(() => rm(folder, { recursive: true, force: true }));
@@ -40,7 +44,7 @@ async function run(checkout: string, words: string[], env = {}): Promise<string>
 const header = async () => (await readFile(join(directory, 'key-index'))).toString('hex', 0, 64);
 
 async function expectValues(changed: Record<string, string | undefined>): Promise<void> {
-  const store = await LogStore.open(directory);
+  const store = await LogStore.open(directory, PLAIN);
   const keys = Array.from({ length: KEYS }, (_, at) => `k${at}`);
   const wrong = keys.filter((key) => {
     const value = store.getSync(key);

@@ -4,6 +4,7 @@ import { firstConfiguration, LEVELS } from '@dle/server/internal';
 import { payloadOf } from '@dle/server/testing';
 import { LogStore } from '@dle/storage';
 import { MemVfs } from '@dle/storage/testing';
+import { compressedFiles, hasDictionary } from '../checks/compressed-files.js';
 import { leaderOf } from '../cluster/at-rest.js';
 import type { Machine } from '../cluster/machine.js';
 import { planOf } from '../seed-plan.js';
@@ -55,7 +56,8 @@ class CompressionRun {
     }
   }
 
-  async run(): Promise<void> {
+  /** Returns how many files had a dictionary when they were read cold. */
+  async run(): Promise<number> {
     const { cluster } = this;
     await this.#sendSnapshot(false);
     await this.#compact(cluster.machines, false);
@@ -65,12 +67,14 @@ class CompressionRun {
     await client.close();
     await this.#sendSnapshot(true);
     await this.#compact(cluster.machines, true);
+    const dictionaries = await this.#readCold(cluster.dice.pick(cluster.machines));
     await this.#deleteOne();
     await this.#restart(cluster.dice.pick(cluster.machines));
     await this.#damage(cluster.dice.pick(cluster.machines));
     await cluster.sleep(20_000);
     await cluster.serving();
     for (const machine of cluster.machines) this.#check(machine, true);
+    return dictionaries;
   }
 
   async #write(count: number, machines: readonly Machine[]): Promise<void> {
@@ -156,9 +160,25 @@ class CompressionRun {
     }
   }
 
+  async #readCold(machine: Machine): Promise<number> {
+    const { vfs, name } = machine;
+    const client = this.cluster.clientOf([machine]);
+    await new Promise<void>((closed) => machine.close(closed));
+    this.cluster.start(machine);
+    await this.cluster.serving();
+    for (const [key, value] of this.#values) {
+      vfs.dropCaches();
+      const found = await client.get(key, { level: 'stale' });
+      if (!found || !equalBytes(found, value)) throw new Error(`${name} misreads the cold ${key}`);
+    }
+    await client.close();
+    return compressedFiles(vfs).filter((path) => hasDictionary(vfs, path)).length;
+  }
+
   /** A start counts the live bytes anew. They must be those that compaction has kept up to date. */
   async #restart(machine: Machine): Promise<void> {
     const { liveBytes } = machine.store!.stats();
+    const files = compressedFiles(machine.vfs).join();
     await new Promise<void>((closed) => machine.close(closed));
     machine.vfs.damage(`/data/node-${machine.id}/key-index`, undefined);
     this.cluster.start(machine);
@@ -166,7 +186,8 @@ class CompressionRun {
     if (machine.store!.getSync(DELETED))
       throw new Error(`a deleted key is back at ${machine.name}`);
     const counted = machine.store!.stats().liveBytes;
-    if (counted === liveBytes) return;
+    // A compaction meanwhile has changed the size of the records.
+    if (counted === liveBytes || compressedFiles(machine.vfs).join() !== files) return;
     throw new Error(`${machine.name} had ${liveBytes} live bytes, and ${counted} after a start`);
   }
 
@@ -199,8 +220,8 @@ class CompressionRun {
   }
 }
 
-/** The workload `compression`. Throws at a violation. */
-export function runCompression(seed: number): Promise<void> {
+/** The workload `compression`. Throws at a violation, and returns the number of dictionaries. */
+export function runCompression(seed: number): Promise<number> {
   const run = new CompressionRun(seed);
   return run.cluster.run(
     () => run.run(),
