@@ -2,6 +2,8 @@
 #define DLE_MAP_H
 
 /* Memory maps of segments. */
+#include <string.h>
+
 #include "short-record.h"
 
 enum {
@@ -73,7 +75,7 @@ static inline int dle_read_mapped(const dle_map *map, const uint8_t *at, dle_rec
 static inline int dle_copy_value(const dle_map *map, const uint8_t *at, const dle_record *record,
                                  uint8_t *target) {
   if (record->is_compressed) return dle_decode_value(map->base, at, record, target);
-  __builtin_memcpy(target, record->value, record->value_length);
+  memcpy(target, record->value, record->value_length);
   return 1;
 }
 
