@@ -51,13 +51,10 @@ class RedeliveryRun {
   readonly #deliveries = new Map<string, Delivery[]>();
   /** The workers that wait for the rest of a pipeline, for example at a paused node. */
   readonly #waiting = new Set<Connection>();
-  /** Whether the clients of a paused node give up. */
-  readonly #isImpatient: boolean;
   #rounds = 0;
   #isWorking = false;
 
   constructor(seed: number) {
-    this.#isImpatient = seed % 4 !== 1;
     const nodes = seed % 8 === 0 ? 5 : 3;
     this.cluster = new ScriptedCluster(seed, { nodes, spares: 0 }, { redisRedeliver: [PREFIX] });
   }
@@ -142,23 +139,13 @@ class RedeliveryRun {
         const hangMs = cluster.dice.within(400, 4_500);
         victim.pause(hangMs);
         await cluster.sleep(hangMs - 50);
-        this.#giveUp(victim);
+        for (const connection of this.#waiting)
+          if (connection.machine === victim) connection.close();
         return cluster.sleep(100);
       }
-      case 'pause':
-        victim.pause(2 * RETURN_MS);
-        if (!this.#isImpatient) return;
-        // The node goes on after the leader has put back the pops that it would undo.
-        await cluster.sleep(1_000);
-        return this.#giveUp(victim);
       default:
-        victim[fault]();
+        victim[fault](2 * RETURN_MS);
     }
-  }
-
-  /** Closes the connections that wait for a reply of `machine`. */
-  #giveUp(machine: Machine): void {
-    for (const connection of this.#waiting) if (connection.machine === machine) connection.close();
   }
 
   async #restart(machines: readonly Machine[]): Promise<void> {
