@@ -397,7 +397,9 @@ async function expectNoGrowth(
     adminToken,
     redisRedeliver: ['jobs'],
   });
-  await Promise.all([1, 2, 3].map((id) => cluster.startNode(id, {}, { logger: silentLogger })));
+  // These rounds would not fill a cache of key blocks. Without one, a block that stays is a leak.
+  const parts = { logger: silentLogger, tuning: { store: { keyCacheBytes: 0 } } };
+  await Promise.all([1, 2, 3].map((id) => cluster.startNode(id, {}, parts)));
   const users = [1, 2].map((id) => new Users(cluster, id));
   onTestFinished(async () => {
     await Promise.all(users.map(({ client }) => client.close()));
