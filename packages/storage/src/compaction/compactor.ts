@@ -29,8 +29,11 @@ import { FullDisk, RETRY_FULL_MS } from './full-disk.js';
  */
 const CHECK_MS = 250;
 const CHECK_MS_PER_FILE = 0.1;
-/** Default limit for the reads and writes of a job that is not needed for space. */
-const BYTES_PER_SECOND = 128 * 1024 * 1024;
+/**
+ * Default limits for the reads and writes of a job that is not needed for space. At its limit, an
+ * automatic job takes about a quarter of a core, and so hardly slows down a busy program.
+ */
+const BYTES_PER_SECOND = { automatic: 32 * 1024 * 1024, requested: 128 * 1024 * 1024 };
 /**
  * The live data that a process rewrites at most for each segment that it has filled: while its
  * writes wait, and when it closes the store. In segments.
@@ -363,7 +366,8 @@ export class Compactor {
   }
 
   #speed(needsSpace: boolean): number {
-    return this.#options.bytesPerSecond ?? (needsSpace ? 0 : BYTES_PER_SECOND);
+    const usual = BYTES_PER_SECOND[this.#requested ? 'requested' : 'automatic'];
+    return this.#options.bytesPerSecond ?? (needsSpace ? 0 : usual);
   }
 
   /** Chooses a job that writes at most `bytes`, or a single file. */

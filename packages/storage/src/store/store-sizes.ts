@@ -8,7 +8,7 @@ import { stepBytes } from '../log/segment.js';
  * A segment is a small part of the stored live data. So the active segment, which is neither
  * compressed nor sorted, and the reserve for rewriting the largest segment are small too.
  */
-const PART_OF_STORE = 32;
+const PART_OF_STORE = 64;
 /** Each new segment costs a few flushes, so very small ones would be slow. */
 const LEAST_SEGMENT_BYTES: number = 2 * 1024 * 1024;
 

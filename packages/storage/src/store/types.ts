@@ -27,7 +27,7 @@ export interface LogStoreOptions {
   readonly lockTimeoutMs?: number;
   /**
    * Largest size of a segment file in bytes, 4 KiB to 1 GiB; default 64 MiB. A small store uses
-   * smaller segments: 1/32 of its stored live data, but at least 2 MiB.
+   * smaller segments: 1/64 of its stored live data, but at least 2 MiB.
    */
   readonly segmentSize?: number;
   /** Durability of writes without this option. Default `flush`. */
@@ -79,7 +79,8 @@ export interface CompactionOptions {
   readonly automatic?: boolean;
   /**
    * Limit for its reads and writes together, so that other reads and writes stay fast; 0 for no
-   * limit. Default: 128 MiB, and no limit while the files are too large for their live data.
+   * limit. Default: 32 MiB, 128 MiB for `compact`, and no limit while the files are too large for
+   * their live data.
    */
   readonly bytesPerSecond?: number;
 }

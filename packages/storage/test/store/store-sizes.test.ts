@@ -17,7 +17,7 @@ describe('a segment', () => {
       (await machine.segments()).map((path) => machine.vfs.contentOf(path).length).slice(0, -1);
     const reserved = () => machine.vfs.contentOf(`${DIRECTORY}/reserve`).length;
     const value = new Uint8Array(MIB / 2 - 100);
-    for (let n = 0; n < 260; n++) await store.put(`key ${n}`, value);
+    for (let n = 0; n < 520; n++) await store.put(`key ${n}`, value);
     await store.verify();
     const grown = await sizes();
     expect(Math.min(...grown)).toBeGreaterThanOrEqual(1.5 * MIB);
