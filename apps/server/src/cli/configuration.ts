@@ -50,7 +50,7 @@ type Values = Partial<Record<SettingName, unknown>>;
 
 /** Variables of other programs of dle, and of its tests. */
 const OTHER_VARIABLES =
-  /^DLE_(CONFIG|ENDPOINTS|TOKEN|TOKEN_FILE|LOCK_TOKEN|NATIVE|DIRECT_IO|V8_FLAGS|START_COMMAND|FIRST_RELEASE|SEEDS?|TEST_\w+)$/;
+  /^DLE_(CONFIG|ENDPOINTS|TOKEN|TOKEN_FILE|LOCK_TOKEN|NATIVE|STRICT_BUILD|DIRECT_IO|V8_FLAGS|START_COMMAND|FIRST_RELEASE|SEEDS?|TEST_\w+)$/;
 /** Variables that Kubernetes sets for each Service whose name begins with `dle`. */
 const SERVICE_VARIABLES =
   /^DLE(_\w+)?_(SERVICE_HOST|SERVICE_PORT(_\w+)?|PORT(_\d+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?)?)$/;
