@@ -77,7 +77,8 @@ describe('a cluster of the previous release, under load', { timeout: TIMEOUT_MS 
   });
 
   it('refuses an old node after the upgrade, which logs the reason', async () => {
-    const reason = /upgraded to (cluster )?version 8/;
+    // If the node has compressed a file by now, the old release stops before it meets its peers.
+    const reason = /upgraded to (cluster )?version 8|manifest version 5; a newer version/;
     expect(cluster.server(3).log()).not.toMatch(reason);
     await cluster.server(3).stop();
     cluster.server(3).start(mixed.old.server);
