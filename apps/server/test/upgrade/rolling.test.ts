@@ -1,7 +1,7 @@
 // @module-tag release
 
 import { comparedWatch } from '@dle/client/testing';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import type { ProcessCluster } from '../../src/testing/index.js';
 import { Load } from './load.js';
 import { MixedCluster, START_TIMEOUT_MS } from './mixed-cluster.js';
@@ -64,7 +64,11 @@ describe('a cluster of the previous release, under load', { timeout: TIMEOUT_MS 
     await mixed.replenish(2, 'old', 3);
     await mixed.restart(3, 'old');
     await mixed.replenish(1, 'new', 2);
-    for (const id of [2, 3]) await mixed.restart(id, 'new');
+    await mixed.restart(2, 'new');
+    // The old release gets this folder below. At a compressed file, it would stop for another reason.
+    vi.stubEnv('DLE_COMPRESSION', 'false');
+    await mixed.restart(3, 'new');
+    vi.unstubAllEnvs();
   });
 
   it('finishes its upgrade', async () => {
@@ -77,8 +81,7 @@ describe('a cluster of the previous release, under load', { timeout: TIMEOUT_MS 
   });
 
   it('refuses an old node after the upgrade, which logs the reason', async () => {
-    // If the node has compressed a file by now, the old release stops before it meets its peers.
-    const reason = /upgraded to (cluster )?version 8|manifest version 5; a newer version/;
+    const reason = /upgraded to (cluster )?version 8/;
     expect(cluster.server(3).log()).not.toMatch(reason);
     await cluster.server(3).stop();
     cluster.server(3).start(mixed.old.server);
