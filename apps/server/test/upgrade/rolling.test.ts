@@ -65,7 +65,7 @@ describe('a cluster of the previous release, under load', { timeout: TIMEOUT_MS 
     await mixed.restart(3, 'old');
     await mixed.replenish(1, 'new', 2);
     await mixed.restart(2, 'new');
-    // The old release gets this folder below. At a compressed file, it would stop for another reason.
+    // The old release gets this folder below. A compressed file would stop it too early.
     vi.stubEnv('DLE_COMPRESSION', 'false');
     await mixed.restart(3, 'new');
     vi.unstubAllEnvs();
