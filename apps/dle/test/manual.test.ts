@@ -38,6 +38,9 @@ const PAGES = [
   'packages/protocol/README.md',
   'packages/storage/README.md',
   'apps/server/README.md',
+  'docs/secure.md',
+  'docs/monitor.md',
+  'docs/recover.md',
   // Last, because it changes the members.
   'docs/operate.md',
 ];

@@ -74,7 +74,7 @@ export async function measureSlowNode(directory: string, fault: Fault): Promise<
     failoverDetector: true,
     lazyConnect: true,
     commandTimeout: TIMEOUT_MS,
-    // As docs/redis.md advises: a process that hangs cannot close its connections.
+    // As docs/redis-failover.md advises: a process that hangs cannot close its connections.
     socketTimeout: TIMEOUT_MS,
   });
   redis.on('error', () => {});

@@ -23,7 +23,7 @@ export interface NodeView {
 /** Why a check has failed. Undefined if it has passed. */
 type Problem = string | undefined;
 
-/** docs/operate.md says what each check answers in each state. */
+/** docs/monitor.md says what each check answers in each state. */
 interface ServingState {
   readonly name: 'out' | 'starting' | 'serving' | 'cutOff' | 'catchingUp';
   /** A problem that waiting for a read index cannot end. */

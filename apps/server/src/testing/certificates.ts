@@ -20,7 +20,7 @@ export interface CertificateOptions {
 }
 
 /**
- * Creates certificates with OpenSSL, as docs/operate.md describes: `<name>.crt` and `<name>.key`.
+ * Creates certificates with OpenSSL, as docs/secure.md describes: `<name>.crt` and `<name>.key`.
  */
 export class Certificates {
   readonly #directory: string;
