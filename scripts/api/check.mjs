@@ -2,14 +2,16 @@
  * Compares the build of each published package with its `api-report.txt` and `api-signatures.txt`.
  * With `--update`, it adds what is new, unless that is internal. With `--compatible` as well, it
  * takes changed signatures. It never takes a name out, and never accepts a break. `--since COMMIT`
- * looks for the breaks since that commit, such as the last release.
+ * looks for the breaks since that commit, such as the last release. It also compares or
+ * updates `docs/api.md`.
  */
 import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { REPOSITORY, workspacePackages } from '../workspace.mjs';
 import { breaksBetween } from './breaks.mjs';
-import { entriesOf, programOf, WHOLE } from './declarations.mjs';
+import { entriesOf, FOR_APPLICATIONS, programOf, WHOLE } from './declarations.mjs';
+import { pageOf } from './page.mjs';
 import { namesGone, reportOf } from './report.mjs';
 import { compareSignatures, signaturesOf } from './signatures.mjs';
 
@@ -19,7 +21,8 @@ const entries = folders.flatMap(entriesOf);
 const program = programOf(entries);
 const signatures = signaturesOf(program, entries);
 const problems = folders.flatMap((folder) => [...checkNames(folder), ...checkSignatures(folder)]);
-console.log(problems.join('\n') || `${folders.length} API reports are up to date`);
+problems.push(...checkPage());
+console.log(problems.join('\n') || `${folders.length} API reports and the API page are up to date`);
 if (problems.length > 0) process.exitCode = 1;
 
 /** @param {string} folder */
@@ -58,6 +61,16 @@ function checkSignatures(folder) {
   return update(path, after.map((line) => `${line}\n`).join(''));
 }
 
+function checkPage() {
+  // The entry `dle` only repeats names of the others.
+  const shown = entriesOf(WHOLE).filter(
+    ({ name }) => name !== 'dle' && FOR_APPLICATIONS.test(name),
+  );
+  const { text, undescribed } = pageOf(program, shown);
+  if (undescribed.length === 0) return update('docs/api.md', text);
+  return undescribed.map((name) => `${name} needs a doc comment that begins with a sentence`);
+}
+
 /** @param {string} path */
 function readEarlier(path) {
   const at = process.argv.indexOf('--since');
@@ -85,7 +98,7 @@ function read(path) {
  */
 function update(path, text) {
   if (text === read(path)) return [];
-  if (!process.argv.includes('--update')) return [`${path} lacks new names: run "npx pnpm api"`];
+  if (!process.argv.includes('--update')) return [`${path} is outdated: run "npx pnpm api"`];
   writeFileSync(join(REPOSITORY, path), text);
   return [];
 }

@@ -9,6 +9,9 @@ import { REPOSITORY, readJson } from '../workspace.mjs';
 /** The folder with the sources of the package `dle`. */
 export const WHOLE = 'apps/dle';
 
+/** The entry points that applications use. All others export building blocks. */
+export const FOR_APPLICATIONS = /^(?:dle|@?dle\/(?:client|level|server|storage))$/;
+
 /**
  * Returns the entry points of a package, without `/internal`.
  *

@@ -5,10 +5,7 @@
 import { resolve } from 'node:path';
 import { Application, PageEvent } from 'typedoc';
 import { load } from 'typedoc-plugin-markdown';
-import { entriesOf, programOf } from './declarations.mjs';
-
-/** The entry points that applications use. All others export building blocks. */
-const FOR_APPLICATIONS = /^(?:dle|@?dle\/(?:client|server|storage))$/;
+import { entriesOf, FOR_APPLICATIONS, programOf } from './declarations.mjs';
 
 const [folder, destination] = process.argv.slice(2);
 const entries = entriesOf(folder);

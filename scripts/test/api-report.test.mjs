@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { breaksBetween } from '../api/breaks.mjs';
 import { programOf } from '../api/declarations.mjs';
+import { pageOf } from '../api/page.mjs';
 import { namesGone, reportOf } from '../api/report.mjs';
 import { compareSignatures, signaturesOf } from '../api/signatures.mjs';
 import { makeFolder } from './trees.mjs';
@@ -139,6 +140,26 @@ it('an addition that a program can ignore is no break', () => {
   expect(breaks).toEqual([]);
 });
 
+it('the API page has a sentence for each name, hides internals, and reports a name without one', () => {
+  const root = makeFolder({
+    'a.d.ts': `/** A store of \`a. b\`. More. */
+      export class Store {
+        /** Opens it. */ static open(path: string, options?: object): Store;
+        /** Applies it. @internal */ apply(): void;
+        /** @deprecated */ old(): void;
+        private secret;
+        close(): void;
+      }
+      /** @internal */ export function parse(): void;
+      /** no sentence */ export interface Options {}`,
+  });
+  const entries = [{ name: 'a', file: join(root, 'a.d.ts') }];
+  const { text, undescribed } = pageOf(programOf(entries), entries);
+  expect(text).toContain('A store of `a. b`.\n\n- `Store.open(path, options?)`: Opens it.\n');
+  expect(text).not.toMatch(/apply|old|secret|parse/);
+  expect(undescribed).toEqual(['a Store.close', 'a Options']);
+});
+
 it('the reference leads with the names for applications, and has no internals', () => {
   const folder = makeFolder({});
   const script = join(import.meta.dirname, '../api/reference.mjs');
@@ -150,5 +171,5 @@ it('the reference leads with the names for applications, and has no internals', 
   const [, file] = leading.match(/\[`LogStore`\]\(([^#]+)#/) ?? [];
   const page = readFileSync(join(folder, file), 'utf8');
   expect(page).toContain('getManyInto');
-  expect(page).not.toMatch(/reachesSegment|ColdReads/);
+  expect(page).not.toMatch(/reachesSegment|ColdReads|setFloor/);
 }, 120_000);

@@ -2,6 +2,7 @@ import type { Client } from '@dle/client';
 import type * as Level from 'abstract-level';
 import { DleLevel as Implementation } from './level/dle-level.js';
 
+/** Options of a write. */
 export interface LevelWriteOptions {
   /**
    * Whether a write resolves only when it is flushed to disk. Default: true, or what the
@@ -28,11 +29,13 @@ export interface LevelReadTuning {
   highWaterMarkBytes?: number | undefined;
 }
 
+/** Options of a database in a directory. */
 export interface DleLevelOptions<K = string, V = string>
   extends Level.AbstractDatabaseOptions<K, V>,
     Omit<LevelOpenOptions, 'passive'>,
     LevelWriteOptions {}
 
+/** Options of a database on a cluster. */
 export interface ClusterLevelOptions<K = string, V = string> extends DleLevelOptions<K, V> {
   /** The database is the keys of the cluster that begin with this text, such as `search/`. */
   prefix: string;
@@ -103,6 +106,7 @@ export interface DleLevel<KDefault = string, VDefault = string>
   ): Level.AbstractValueIterator<this, K, V>;
 }
 
+/** The type of the class `DleLevel`. */
 export interface DleLevelConstructor {
   /** Uses a cluster. `close` leaves the client open. @throws DleError `DLE_INVALID_ARGUMENT` */
   new <K = string, V = string>(client: Client, options: ClusterLevelOptions<K, V>): DleLevel<K, V>;

@@ -80,6 +80,7 @@ export class DleNode implements Pick<ServerNode, keyof ServerNode> {
     return this.#node.internals;
   }
 
+  /** Returns what the node knows about itself and its cluster. */
   status(): NodeStatus {
     return this.#node.status();
   }

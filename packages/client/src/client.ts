@@ -107,6 +107,7 @@ import type { Live, LiveOptions } from './watch/live.js';
 import { LiveMaps } from './watch/live-maps.js';
 import { type WatchEvent, Watches, type WatchOptions } from './watch/watch.js';
 
+/** A clock, random source, logger or network to use in place of the real one. */
 export interface ClientComponents {
   readonly clock?: Clock;
   readonly random?: Random;
@@ -581,7 +582,7 @@ export class Client implements AsyncDisposable {
   }
 
   /**
-   * Replaces member `id`, which may be lost, by the new, empty node `by` at `address`:
+   * Replaces member `id`, which may be lost, by the new, empty node `by` at `address`.
    *
    * 1. Adds the new node as a learner.
    * 2. Waits until it has caught up.

@@ -5,8 +5,8 @@ import { Packr } from 'msgpackr';
 let shared: Codec<unknown> | undefined;
 
 /**
- * Stores values as MessagePack. It is smaller than JSON, and supports bytes, dates and bigints. The
- * codec does not check that a value has the type `Value`.
+ * Returns the codec that stores values as MessagePack. It is smaller than JSON, and supports bytes,
+ * dates and bigints. The codec does not check that a value has the type `Value`.
  *
  * It writes only types that every MessagePack library knows: as in JSON, an undefined field is left
  * out, and an undefined element is null. A bigint is an int 64, and an int 64 is read as a bigint.

@@ -32,17 +32,22 @@ export type SpaceRange =
 /** The entry `Found` with its value decoded by the codec of the space. */
 type Typed<Found, Value> = Omit<Found, 'value'> & { readonly value: Value | undefined };
 
+/** The decoded value of a key with its revision. */
 export type SpaceEntry<Value> = Typed<Entry, Value>;
+/** An entry of a range in a space. */
 export interface SpaceKeyEntry<Value> extends Omit<KeyEntry, 'key' | 'value'> {
   readonly key: string;
   readonly value: Value;
 }
 
+/** A transaction in a space. */
 export type SpaceTxn<Value> = Txn<string, Value, SpaceRange>;
+/** The result of an operation in a space. */
 export type SpaceTxnResult<Value> = TxnResult<
   Typed<Omit<FoundEntry, 'key'>, Value> & { readonly key?: string }
 >;
 
+/** Options of `watch` in a space. */
 export interface SpaceWatchOptions extends WatchOptions {
   /**
    * Is called for each change that cannot be decoded, which the event leaves out. `key` is
@@ -52,6 +57,7 @@ export interface SpaceWatchOptions extends WatchOptions {
   readonly onError?: ((key: string | undefined, error: DleError) => unknown) | undefined;
 }
 
+/** All changes of one write in a space. */
 export interface SpaceWatchEvent<Value> extends Omit<WatchEvent, 'changes'> {
   readonly changes: readonly SpaceChange<Value>[];
 }
@@ -64,6 +70,7 @@ export interface SpaceWatchEvent<Value> extends Omit<WatchEvent, 'changes'> {
  * `DLE_INVALID_ARGUMENT` if it cannot encode one. Both messages name the key.
  */
 export class Space<Value> {
+  /** The prefix of all keys of this space. */
   readonly prefix: string;
   readonly #client: KvCalls;
   readonly #records: TypedRecords<Value>;
@@ -87,14 +94,17 @@ export class Space<Value> {
     return new Space(this.#client, this.#records.keyOf(prefix), codec);
   }
 
+  /** Resolves with the decoded value, or `undefined`. */
   async get(key: string, options?: ReadOptions): Promise<Value | undefined> {
     return this.#records.decode(key, await this.#client.get(this.#records.keyOf(key), options));
   }
 
+  /** Resolves with the decoded value and its revision. */
   async entry(key: string, options?: ReadOptions): Promise<SpaceEntry<Value>> {
     return this.#typed(key, await this.#client.entry(this.#records.keyOf(key), options));
   }
 
+  /** Resolves with the entries of `keys`, as of one moment. */
   async getMany(
     keys: readonly string[],
     options?: ReadOptions,
@@ -103,7 +113,7 @@ export class Space<Value> {
     return entries.map((entry, at) => this.#typed(keys[at]!, entry));
   }
 
-  /** With `keysOnly`, `value` is `undefined`. */
+  /** Returns the entries of a range in key order. With `keysOnly`, `value` is `undefined`. */
   range(
     range?: SpaceRange,
     options?: RangeOptions & { readonly keysOnly?: false },
@@ -122,6 +132,7 @@ export class Space<Value> {
     });
   }
 
+  /** Returns the changes of a range. */
   watch(
     range: SpaceRange = {},
     options?: SpaceWatchOptions,
@@ -140,6 +151,7 @@ export class Space<Value> {
     return this.#client.live(this.prefix, this.#records.codec, options);
   }
 
+  /** Encodes and stores `value`. */
   put<Given extends Fields>(
     key: string,
     value: Value,
@@ -149,6 +161,7 @@ export class Space<Value> {
     return this.#client.put(this.#records.keyOf(key), this.#records.encode(key, value), options);
   }
 
+  /** Deletes `key`. */
   del<Given extends Fields>(
     key: string,
     options?: Guarded<Given, WriteOptions>,
@@ -157,6 +170,7 @@ export class Space<Value> {
     return this.#client.del(this.#records.keyOf(key), options);
   }
 
+  /** Deletes the keys of a range. */
   deleteRange<Bounds extends Fields, Given extends Fields>(
     range: Guarded<Bounds, SpaceRange>,
     options?: Guarded<Given, RangeWriteOptions>,
@@ -168,7 +182,10 @@ export class Space<Value> {
     return this.#client.deleteRange(this.#deletedRangeOf(range), options);
   }
 
-  /** The number is stored as decimal text. The call is refused if the codec cannot read that. */
+  /**
+   * Adds `by` to a number. The number is stored as decimal text. The call is refused if the codec
+   * cannot read that.
+   */
   async increment(
     key: string,
     by?: number,
@@ -177,6 +194,7 @@ export class Space<Value> {
     return this.#client.increment(this.#counterKeyOf(key), by, options);
   }
 
+  /** Replaces the value by the result of `change`. */
   update<Given extends Fields>(
     key: string,
     change: (value: Value | undefined) => Promise<Value | undefined> | Value | undefined,
@@ -199,6 +217,7 @@ export class Space<Value> {
     return Object.assign(written, { value: next });
   }
 
+  /** Tests and changes several keys atomically. */
   txn<Given extends Fields>(
     txn: Guarded<Given, SpaceTxn<Value>>,
     options?: TxnOptions,
@@ -218,14 +237,17 @@ export class Space<Value> {
   }
 
   // As in `Client`, the application need not handle the error of a wait that `close` ends.
+  /** Waits for the lock `key`. */
   lock(key: string, options?: LockOptions): Promise<Lock> {
     return quietly(async () => this.#client.lock(this.#records.keyOf(key), options));
   }
 
+  /** Takes the lock `key` if it is free. */
   tryLock(key: string, options?: LockOptions): Promise<Lock | undefined> {
     return quietly(async () => this.#client.tryLock(this.#records.keyOf(key), options));
   }
 
+  /** Holds the lock while `work` runs. */
   withLock<Result>(
     key: string,
     work: (lock: Lock) => Promise<Result>,
@@ -234,6 +256,7 @@ export class Space<Value> {
     return quietly(async () => this.#client.withLock(this.#records.keyOf(key), work, options));
   }
 
+  /** Takes part in a leader election. */
   campaign(key: string, value: Value, options?: LockOptions): Promise<Lock> {
     return quietly(async () =>
       this.#client.campaign(this.#records.keyOf(key), this.#records.encode(key, value), options),

@@ -8,10 +8,10 @@ export interface Codec<Value> {
   decode(bytes: Uint8Array): Value;
 }
 
-/** Leaves bytes unchanged. */
+/** The codec that leaves bytes unchanged. */
 export const bytes: Codec<Uint8Array> = { encode: (value) => value, decode: (value) => value };
 
-/** Stores strings as UTF-8. */
+/** The codec that stores strings as UTF-8. */
 export const utf8: Codec<string> = {
   encode: (value) => {
     if (typeof value === 'string') return value;
@@ -31,9 +31,9 @@ const JSON_CODEC: Codec<unknown> = {
 };
 
 /**
- * Stores values as JSON. It refuses what JSON would lose, such as a `Map` or `NaN`.
- * The codec does not check that a value has the type `Value`. All calls
- * return the same object, so that live maps can share their content.
+ * Returns the codec that stores values as JSON. It refuses what JSON would lose, such as a `Map` or
+ * `NaN`. The codec does not check that a value has the type `Value`. All calls return the same
+ * object, so that live maps can share their content.
  */
 export function json<Value = unknown>(): Codec<Value> {
   return JSON_CODEC as Codec<Value>;

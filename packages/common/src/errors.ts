@@ -79,9 +79,13 @@ const BRAND: symbol = Symbol.for('dle.error');
  */
 export class DleError extends Error {
   override readonly name: string = 'DleError';
+  /** A stable name for the kind of error, such as `DLE_TIMEOUT`. */
   readonly code: DleErrorCode;
+  /** Whether the same call can succeed later. */
   readonly retryable: boolean;
+  /** `'none'` if the call has changed nothing, and `'unknown'` if its write may have happened. */
   readonly effect: Effect;
+  /** Data about the error, such as a `reason`. */
   readonly details: ErrorDetails | undefined;
 
   constructor(code: DleErrorCode, message: string, options: DleErrorOptions = {}) {
@@ -110,8 +114,8 @@ export class DleError extends Error {
   }
 
   /**
-   * Returns a thrown DleError unchanged. Wraps anything else in a DleError with the given code, by
-   * default `DLE_INTERNAL`.
+   * Converts anything that was thrown to a DleError. A DleError stays as it is, and anything else
+   * gets the given code, by default `DLE_INTERNAL`.
    */
   static from(
     thrown: unknown,

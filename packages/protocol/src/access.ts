@@ -20,6 +20,7 @@ export interface Grants {
   readonly noFlush?: boolean | undefined;
 }
 
+/** A role with its permissions. */
 export interface Role {
   readonly name: string;
   readonly grants: Grants;

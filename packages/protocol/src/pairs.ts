@@ -1,5 +1,6 @@
 import { DleError, MAX_KEY_BYTES, MAX_VALUE_BYTES } from '@dle/common';
 
+/** A key and its value. */
 export interface Pair {
   readonly key: Uint8Array;
   readonly value: Uint8Array;

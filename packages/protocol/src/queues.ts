@@ -17,8 +17,8 @@ const LINE_FEED = 0x0a;
 const [OPEN, CLOSE] = [0x7b, 0x7d];
 
 /**
- * `ready`: a worker can take it. `later`: it waits for its time, or for the next attempt.
- * `running`: a worker has it. `failed`: it has no attempt left.
+ * The state of a job. `ready`: a worker can take it. `later`: it waits for its time, or for the
+ * next attempt. `running`: a worker has it. `failed`: it has no attempt left.
  */
 export type JobState = 'ready' | 'later' | 'running' | 'failed';
 export const JOB_STATES: readonly JobState[] = ['ready', 'later', 'running', 'failed'];

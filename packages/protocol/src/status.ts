@@ -2,6 +2,8 @@ import { badAnswer, FieldReader } from './field-reader.js';
 import type { Envelope } from './message.js';
 
 /**
+ * What a node does in its cluster at the moment.
+ *
  * - `forming`: not in a cluster yet.
  * - `restarting`: installs a snapshot or sets damaged data aside, and takes part again in a moment.
  * - `failed`: its disk has failed, and the node retries by itself; or its data is damaged and
@@ -21,6 +23,8 @@ const ROLES = [
 ] as const;
 
 /**
+ * Whether a member votes.
+ *
  * - `voter`, `learner`: see the glossary.
  * - `joining`, `leaving`: a new voter and a removed one, while the voters are being changed. Both
  *   vote until the change is complete.

@@ -77,3 +77,4 @@ export type {
   ScrubbingOptions,
   WriteOptions,
 } from './store/types.js';
+export type { Vfs, VfsFile, VfsLock } from './vfs/vfs.js';

@@ -25,6 +25,7 @@ export interface LowerLimits {
   readonly limits?: AdmissionOptions;
 }
 
+/** Options of `createNode`: the settings of `dle-server`. */
 export interface NodeOptions {
   /** Id of this node, unique in its cluster. Default 1. */
   readonly id?: number;
@@ -165,6 +166,7 @@ export interface NodeOptions {
   readonly redisMasterNames?: readonly string[];
 }
 
+/** A clock, random source, logger or network to use in place of the real one. */
 export interface NodeComponents {
   readonly clock: Clock;
   readonly random: Random;

@@ -14,7 +14,11 @@ const UNITS: Readonly<Record<string, number>> = {
   gib: 1024 ** 3,
 };
 
-/** Parses a size in bytes, such as `64MB`, `4KiB` or `65536`. All units are powers of 1,024. */
+/**
+ * Parses a size in bytes, such as `64MB`, `4KiB` or `65536`. All units are powers of 1,024.
+ *
+ * @internal
+ */
 export function parseSize(text: string): number {
   const match = /^(\d+(?:\.\d+)?)\s*([a-z]*)$/i.exec(text.trim());
   const unit = UNITS[match?.[2]?.toLowerCase() ?? '?'];

@@ -51,6 +51,7 @@ export interface KnownToken extends Omit<TokenInfo, 'hash'> {
   readonly id: string;
 }
 
+/** The roles and tokens that `access.list` returns. */
 export interface KnownAccess extends Omit<AccessList, 'tokens'> {
   readonly tokens: readonly KnownToken[];
 }
@@ -66,6 +67,7 @@ export class Access {
     this.#calls = calls;
   }
 
+  /** Returns all roles and tokens, without their secrets. */
   async list(options?: CallOptions): Promise<KnownAccess> {
     const roles: Role[] = [];
     const tokens: KnownToken[] = [];
@@ -85,7 +87,11 @@ export class Access {
     await this.#ask({ action: 'setRole', role, grants }, options);
   }
 
-  /** @throws DleError `DLE_CONFLICT`: tokens have this role */
+  /**
+   * Deletes a role.
+   *
+   * @throws DleError `DLE_CONFLICT`: tokens have this role
+   */
   async deleteRole(role: string, options?: CallOptions): Promise<void> {
     await this.#ask({ action: 'deleteRole', role }, options);
   }

@@ -14,6 +14,7 @@ import type { Calls, Request } from '../transport/calls.js';
 import type { NodeConnection } from '../transport/node-connection.js';
 import { type Route, routeTo } from '../transport/route.js';
 
+/** Options of `backup`. */
 export interface BackupOptions extends CallOptions {
   /** Address (`host:port`) of the node to ask. Default: any node. */
   readonly endpoint?: string | undefined;

@@ -4,6 +4,7 @@ import type { ReadLevel } from '@dle/protocol';
 import { NO_TIMEOUT_MS } from './duration.js';
 import { checkLogger } from './logging.js';
 
+/** Options of `connect` and `new Client`. */
 export interface ClientOptions {
   /**
    * Addresses (`host:port`) of 1 to 64 nodes of the cluster, ideally of all. One running node is
@@ -29,22 +30,26 @@ export interface ClientOptions {
   readonly logger?: Logger | undefined;
 }
 
+/** Options of `close`. */
 export interface CloseOptions {
   /** How long to wait for pending calls and running jobs, in milliseconds. Default 0. */
   readonly timeoutMs?: number | undefined;
 }
 
+/** The timeout and the signal that every call takes. */
 export interface CallOptions {
   /** How long the call may take, in milliseconds. Default: `requestTimeoutMs` of the client. */
   readonly timeoutMs?: number;
   readonly signal?: AbortSignal;
 }
 
+/** Options of a read. */
 export interface ReadOptions extends CallOptions {
   /** Default `linearizable`. */
   readonly level?: ReadLevel;
 }
 
+/** Options of `dump`. */
 export interface DumpOptions extends ReadOptions {
   /** Address (`host:port`) of the node to ask. Default: any node. */
   readonly endpoint?: string;

@@ -9,6 +9,7 @@ import { readRange } from './ranges.js';
 const PART_KEYS = 1_000;
 const PART_BYTES: number = 1024 * 1024;
 
+/** The progress of `deleteRange` with `inParts`. */
 export interface DeleteProgress {
   /** Number of keys that are deleted so far. */
   readonly deleted: number;

@@ -23,6 +23,7 @@ import type { Calls } from '../transport/calls.js';
 import { routeTo } from '../transport/route.js';
 import { PAGE_BYTES, pagesOf } from './pages.js';
 
+/** Options of `range`. */
 export interface RangeOptions extends ReadOptions {
   /** Returns at most this number of entries, the first ones in the chosen order. Default: all. */
   readonly limit?: number | undefined;
@@ -83,6 +84,7 @@ async function* readPages(
   }
 }
 
+/** A key of a dump, with its value and expiry. */
 export interface DumpedPair extends Pair {
   /** When the key expires, in milliseconds since 1970. Absent if it has no time to live. */
   readonly expiresAt?: number | undefined;

@@ -41,7 +41,7 @@ export class QueueOperation {
     this.operation = operation;
   }
 
-  /** Distinguishes a queue operation from the other operations of a transaction. */
+  /** Tells it from the other operations of a transaction. */
   get isQueueOperation(): true {
     return true;
   }
@@ -67,6 +67,7 @@ export type TxnOperation<Key = Bytes, Value = Bytes, Range = KeyRange> =
   | { readonly move: Key; readonly to: Key }
   | QueueOperation;
 
+/** A transaction: its conditions, and the operations for both outcomes. */
 export interface Txn<Key = Bytes, Value = Bytes, Range = KeyRange> {
   /** The tests that must all be met. Default: none. */
   readonly if?: readonly Test<Key, Value, Range>[];

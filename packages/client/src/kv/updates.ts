@@ -11,6 +11,7 @@ import { readEntry } from './reads.js';
 import type { UpdateOrder } from './update-order.js';
 import type { Writes } from './writes.js';
 
+/** Options of `update`. */
 export type UpdateOptions = Omit<PutOptions, 'ifRevision' | 'ifExists' | 'exactlyOnce'>;
 
 const OPTIONS: OptionNames<UpdateOptions> = {

@@ -50,11 +50,13 @@ import {
   type UsualLifetime,
 } from './txn.js';
 
+/** Options of `increment`. */
 export interface IncrementOptions extends CallOptions {
   /** Time to live of the key in milliseconds, if the increment creates it. */
   readonly ttlMs?: number;
 }
 
+/** Options of `deleteRange`. */
 export interface RangeWriteOptions extends Omit<WriteOptions, 'ifRevision'> {
   /**
    * Deletes any number of keys, if necessary in several steps. Without this option, the call
@@ -65,6 +67,7 @@ export interface RangeWriteOptions extends Omit<WriteOptions, 'ifRevision'> {
   readonly onProgress?: (progress: DeleteProgress) => void;
 }
 
+/** Options of `txn`. */
 export interface TxnOptions extends CallOptions {
   /**
    * How long the cluster waits for the tests to be met, in milliseconds. Then it runs `else`. If
@@ -74,6 +77,7 @@ export interface TxnOptions extends CallOptions {
   readonly waitMs?: number;
 }
 
+/** The result of `txn`. */
 export interface TxnAnswer<Result = TxnResult> extends Written {
   /** `true` if all tests of `if` were met and `do` was run; `false` if `else` was run. */
   readonly succeeded: boolean;

@@ -20,6 +20,7 @@ export interface JobRun {
   readonly done: (...changes: readonly TxnOperation[]) => void;
 }
 
+/** The function that a worker calls for each job. */
 export type JobHandler<Job> = (job: Job, run: JobRun) => unknown;
 
 /**

@@ -34,6 +34,7 @@ import { checkDelay, describeError, stackOf } from './job-errors.js';
 import type { Queues } from './queues.js';
 import { Worker, type WorkOptions } from './worker.js';
 
+/** Options of `queue`. */
 export interface QueueOptions {
   /**
    * How long the id of a job that is done stays taken, in milliseconds. Default: one day. Only for
@@ -42,6 +43,7 @@ export interface QueueOptions {
   readonly keepMs?: number;
 }
 
+/** The id, delay, priority and timeout of a job. */
 export interface JobOptions {
   /** A job with this id is added only once. Default: the cluster chooses an id. */
   readonly id?: string;
@@ -53,8 +55,10 @@ export interface JobOptions {
   readonly jobTimeoutMs?: number;
 }
 
+/** Options of `queue.add`. */
 export interface AddOptions extends JobOptions, CallOptions {}
 
+/** A job that is not done, with its state. */
 export interface QueuedJob<Job> {
   readonly id: string;
   readonly state: JobState;
@@ -255,6 +259,7 @@ export class Queue<Job> {
     await this.#client.put(this.#keys.paused, '', { exactlyOnce: true });
   }
 
+  /** Lets the workers take jobs again after `pause`. */
   async resume(): Promise<void> {
     await this.#client.del(this.#keys.paused, { exactlyOnce: true });
   }

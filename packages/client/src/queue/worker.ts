@@ -23,6 +23,7 @@ import { afterError } from './job-changes.js';
 import { describeError, retryAskedBy } from './job-errors.js';
 import type { Queues, QueuesComponents } from './queues.js';
 
+/** Options of `queue.work`. */
 export interface WorkOptions {
   /** How many jobs this worker runs at the same time. Default 1. */
   readonly concurrency?: number;

@@ -14,6 +14,7 @@ export interface CommandContext {
   readonly version: number;
 }
 
+/** The argument of a machine's `snapshot`. */
 export interface SnapshotContext {
   /** The revision of the last command that the state contains. */
   readonly revision: number;
@@ -24,6 +25,7 @@ export interface SnapshotContext {
   readonly resume: () => void;
 }
 
+/** The second argument of a machine's `restore`. */
 export interface RestoreContext {
   /** The revision of the last command that the snapshot contains. */
   readonly revision: number;

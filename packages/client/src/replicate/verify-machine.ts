@@ -7,6 +7,7 @@ import { type Head, placeOf, START } from './layout.js';
 import { adapterOf, checkMachine, codecFor, type StateMachine } from './machine.js';
 import { chunksOf } from './snapshot-parts.js';
 
+/** Options of `verifyMachine`. */
 export interface VerifyOptions<Command = unknown, Machine = StateMachine<Command>> {
   /** Converts the commands. Default: `msgpack()`. */
   readonly codec?: Codec<Command>;

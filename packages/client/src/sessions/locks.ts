@@ -25,6 +25,7 @@ const MAX_WAIT_MS = 12_000;
  */
 const ANSWER_MS = 2_000;
 
+/** Options of the calls that take a lock. */
 export interface LockOptions extends CallOptions {
   /**
    * How long to wait for the lock, in milliseconds. With 0, the call takes the lock only if it is
@@ -59,6 +60,7 @@ interface LockCall {
 
 /** A lock that this client holds. */
 export class Lock implements AsyncDisposable {
+  /** The name of the lock. */
   readonly key: StoredBytes;
   /**
    * The fencing token, which is higher for each holder of the lock. A resource that rejects lower

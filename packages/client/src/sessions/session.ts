@@ -82,6 +82,7 @@ export class Session implements AsyncDisposable {
     await this.close();
   }
 
+  /** Whether `close` has been called. */
   get isClosing(): boolean {
     return this.#isClosing;
   }

@@ -28,6 +28,7 @@ const RELEASE_MS = 10_000;
 /** How long `close` waits until the sessions have ended, in milliseconds. */
 const CLOSE_MS = 2_000;
 
+/** Options of `session`. */
 export interface SessionOptions extends CallOptions {
   /**
    * How long the session lives without a keep-alive from the client, 5,000 to 600,000 ms. Default

@@ -14,6 +14,7 @@ export type ClientState =
    */
   | { readonly state: 'sessionLost'; readonly session: Session; readonly reason: DleError };
 
+/** The listener of `client.on`. */
 export type StateListener = (state: ClientState) => unknown;
 
 /** Reports changes of the client's connection to listeners. */

@@ -10,6 +10,7 @@ export interface HeldLock {
   readonly token: number;
 }
 
+/** Options of a write. */
 export interface WriteOptions extends CallOptions {
   /**
    * Compare-and-swap: writes only if the key has this revision, which `entry` returns, or only if
@@ -26,6 +27,7 @@ export interface WriteOptions extends CallOptions {
   readonly exactlyOnce?: boolean;
 }
 
+/** Options of `put`. */
 export interface PutOptions extends WriteOptions {
   /** Writes only if the key exists. Otherwise the call fails with `DLE_CONFLICT`. */
   readonly ifExists?: boolean;

@@ -9,6 +9,7 @@ import { quietly } from '../base/quiet-end.js';
 import type { SpaceChange } from '../base/space-change.js';
 import type { LiveSource, Reader } from './live-source.js';
 
+/** Options of `live`. */
 export interface LiveOptions {
   /** Ends the map, as `close` does. */
   readonly signal?: AbortSignal;
@@ -20,6 +21,7 @@ export interface LiveOptions {
   readonly onError?: (key: string | undefined, error: DleError) => unknown;
 }
 
+/** The listener of `live.onChange`. */
 export type LiveListener<Value> = (changes: readonly SpaceChange<Value>[]) => unknown;
 
 /**
@@ -81,26 +83,32 @@ export class Live<Value> implements ReadonlyMap<string, Value>, AsyncDisposable 
     return this.#source.ageMs;
   }
 
+  /** The number of keys. */
   get size(): number {
     return this.#source.values.size;
   }
 
+  /** Returns the value of `key`, or `undefined`. */
   get(key: string): Value | undefined {
     return this.#source.values.get(key)?.value;
   }
 
+  /** Whether `key` exists. */
   has(key: string): boolean {
     return this.#source.values.has(key);
   }
 
+  /** Returns the keys, without the prefix. */
   keys(): MapIterator<string> {
     return this.#source.values.keys();
   }
 
+  /** Returns the values. */
   *values(): Generator<Value, undefined> {
     for (const { value } of this.#source.values.values()) yield value;
   }
 
+  /** Returns the pairs of key and value. */
   *entries(): Generator<[string, Value], undefined> {
     for (const [key, { value }] of this.#source.values) yield [key, value];
   }
@@ -109,6 +117,7 @@ export class Live<Value> implements ReadonlyMap<string, Value>, AsyncDisposable 
     return this.entries();
   }
 
+  /** Calls `visit` with each value and key. */
   forEach(visit: (value: Value, key: string, map: ReadonlyMap<string, Value>) => void): void {
     for (const [key, value] of this) visit(value, key, this);
   }

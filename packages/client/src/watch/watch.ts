@@ -31,6 +31,7 @@ import { ReadAhead } from './read-ahead.js';
 import { WatchNodes } from './watch-nodes.js';
 import { FIRST_WAIT_MS, WatchPolls } from './watch-polls.js';
 
+/** Options of `watch`. */
 export interface WatchOptions {
   /**
    * Returns all changes after this revision. 0 returns all changes since the cluster was formed.
@@ -52,6 +53,7 @@ export interface WatchOptions {
   readonly signal?: AbortSignal;
 }
 
+/** A put or a delete that a watch reports. */
 export type Change = {
   readonly key: StoredBytes;
   readonly revision: number;

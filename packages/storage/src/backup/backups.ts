@@ -14,6 +14,7 @@ interface BackupMarker {
   readonly storeId: string;
 }
 
+/** The result of `backup`. */
 export interface BackupReport extends CopyReport {
   /** Index of the last write in the backup, which has all writes up to this one. */
   readonly index: number;

@@ -10,6 +10,7 @@ import { describeLostLink } from '../vfs/system-error.js';
 import { type Vfs, withFile } from '../vfs/vfs.js';
 import { copyStore, type FileToCopy } from './file-copier.js';
 
+/** The result of `restore`. */
 export interface RestoreReport {
   readonly files: number;
   readonly bytes: number;

@@ -50,12 +50,14 @@ const RETRY_MS = 5_000;
 const KEPT_PART_OF_MANY = 0.6;
 const KEPT_PART_OF_ONE = 0.7;
 
+/** The progress of `compact`. */
 export interface CompactionProgress {
   /** Bytes of records examined so far, and an estimate of the total. */
   readonly doneBytes: number;
   readonly totalBytes: number;
 }
 
+/** Options of `compact`. */
 export interface CompactOptions {
   readonly signal?: AbortSignal;
   readonly onProgress?: (progress: CompactionProgress) => void;

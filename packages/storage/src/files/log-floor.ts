@@ -4,7 +4,7 @@ import { MAX_FLOOR_STATE_BYTES } from '../shared/limits.js';
 import type { SealedFile } from './catalog.js';
 import type { ManifestFloor } from './manifest.js';
 
-/** The last log entry that Raft no longer needs. */
+/** The last log entry that Raft no longer needs. @internal */
 export interface Floor {
   /** The entries up to this index are applied and no longer needed. 0 if there is none. */
   readonly index: number;

@@ -35,6 +35,7 @@ export interface Repaired {
   readonly keptAside: string | undefined;
 }
 
+/** What `repair` has found, kept and lost. */
 export interface RepairReport extends Repaired {
   /**
    * Reports of earlier repairs whose damaged files are still there. A repair that was killed in its

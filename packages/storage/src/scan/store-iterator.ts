@@ -149,7 +149,11 @@ export class StoreIterator<T> implements AsyncIterable<T>, AsyncDisposable {
     return this.#inTurn(() => this.#take(count, MAX_BYTES));
   }
 
-  /** As `nextv`, in the packed form that the network uses. Stops at about `maxBytes` bytes. */
+  /**
+   * As `nextv`, in the packed form that the network uses. Stops at about `maxBytes` bytes.
+   *
+   * @internal
+   */
   nextPacked(
     this: StoreIterator<StoredKey>,
     count: number,

@@ -21,11 +21,13 @@ export interface KeyRange {
   readonly limit?: number | undefined;
 }
 
+/** Options of a read. */
 export interface ReadOptions {
   /** Read the store as it was when this snapshot was taken. Default: the current state. */
   readonly snapshot?: Snapshot | undefined;
 }
 
+/** A range to iterate over, with a snapshot and a signal. */
 export interface IteratorOptions extends KeyRange, ReadOptions {
   /** Aborts the iterator. Pending and later calls reject with the reason of the signal. */
   readonly signal?: AbortSignal | undefined;

@@ -23,11 +23,13 @@ const PERIOD_SECONDS = 86_400;
 /** Pause before each automatic round, so that a small store is not read all the time. */
 const PAUSE_MS = 3_600_000;
 
+/** The progress of `scrub`. */
 export interface ScrubProgress {
   readonly files: number;
   readonly bytes: number;
 }
 
+/** Options of `scrub`. */
 export interface ScrubOptions {
   readonly signal?: AbortSignal;
   /** The most bytes to read per second. 0 means no limit, which is the default. */
@@ -36,6 +38,7 @@ export interface ScrubOptions {
   readonly onProgress?: (progress: ScrubProgress) => void;
 }
 
+/** The result of `scrub`. */
 export interface ScrubReport extends ScrubProgress {
   /** Empty if all data is intact. */
   readonly damage: readonly FoundDamage[];

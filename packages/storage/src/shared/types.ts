@@ -2,11 +2,11 @@ import type { StoredBytes } from '@dle/common';
 
 export type { StoredBytes };
 
-/** Strings are stored as UTF-8. */
+/** Bytes, or a string, which is stored as UTF-8. */
 export type BytesLike = Uint8Array | string;
 
 /**
- * When a write resolves and reads see it:
+ * Whether a write waits for fsync. When a write resolves and reads see it:
  *
  * - `flush` (default): when it is on the disk.
  * - `none`: when it is in the page cache. A crash of the process loses nothing. A power failure can
@@ -22,9 +22,12 @@ export type Durability = 'flush' | 'none';
  * - `promised`: a part, for entries that other nodes already count on.
  * - `vital`: all except for the space that compaction needs, for entries that are committed or free
  *   space.
+ *
+ * @internal
  */
 export type WriteNeed = 'ordinary' | 'promised' | 'vital';
 
+/** A key and its value. */
 export interface Pair<Bytes extends Uint8Array = Uint8Array> {
   readonly key: Bytes;
   readonly value: Bytes;
@@ -44,6 +47,7 @@ export interface KeySnapshot {
   close(): void;
 }
 
+/** The result of `verify`. */
 export interface VerifyReport {
   readonly files: number;
   readonly bytes: number;
@@ -82,18 +86,20 @@ export interface Damage {
   readonly message: string;
 }
 
+/** The progress of `backup`, `restore`, `repair` and `verify`. */
 export interface TaskProgress {
   /** Bytes processed so far, and an estimate of the total. */
   readonly doneBytes: number;
   readonly totalBytes: number;
 }
 
+/** Options of `backup`, `restore`, `repair` and `verify`. */
 export interface TaskOptions {
   readonly signal?: AbortSignal;
   readonly onProgress?: (progress: TaskProgress) => void;
 }
 
-/** Totals since the store was opened. */
+/** What compaction has done since the store was opened. */
 export interface CompactionCounters {
   /** Completed jobs. */
   jobs: number;

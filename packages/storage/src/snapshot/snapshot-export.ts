@@ -16,6 +16,8 @@ import type { KeySnapshot, Pair, StoredBytes } from '../shared/types.js';
  * continue meanwhile. Creating it copies nothing. Until it is closed, files that compaction has
  * replaced stay on the disk. If a full disk needs their space, the export closes, and its reads
  * reject with `DLE_CURSOR_LOST`.
+ *
+ * @internal
  */
 export interface SnapshotExport {
   /** Index and term of the last entry in the snapshot. */

@@ -24,6 +24,7 @@ import {
   writeProgress,
 } from './staging.js';
 
+/** @internal */
 export interface ImportOptions {
   /** Id of the store in the directory, which the snapshot will replace. */
   readonly storeId: string;
@@ -42,6 +43,8 @@ export interface ImportOptions {
  * Receives the chunks of a snapshot, in order, and writes them to a directory inside that of a
  * store. The store can be open and in use meanwhile. Complete segments survive a crash: a new
  * import for the same floor continues after them.
+ *
+ * @internal
  */
 export class SnapshotImporter {
   readonly #vfs: Vfs;

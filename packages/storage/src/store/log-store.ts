@@ -184,6 +184,8 @@ export class LogStore {
    * of the snapshot, and an empty log. An unfinished import for another floor is dropped. Rejects
    * with `DLE_INVALID_ARGUMENT`, `DLE_LOCKED` (another import is running), `DLE_DISK_FULL`,
    * `DLE_IO`, `DLE_CORRUPT`.
+   *
+   * @internal
    */
   static async beginImport(
     directory: string | URL,
@@ -216,7 +218,7 @@ export class LogStore {
     return this.#parts.keys.cold;
   }
 
-  /** Index of the last entry that is visible to reads. */
+  /** Index of the last entry that is visible to reads. @internal */
   get appliedIndex(): number {
     return this.#parts.keys.space.appliedIndex;
   }
@@ -347,8 +349,9 @@ export class LogStore {
   }
 
   /**
-   * Does the same synchronously. This is faster if the record is in the page cache. Otherwise
-   * the thread waits for the disk. The first read from a snapshot may have to scan a segment.
+   * Returns the value as `get` does, but synchronously. This is faster if the record is in the page
+   * cache. Otherwise the thread waits for the disk. The first read from a snapshot may have to scan
+   * a segment.
    */
   getSync(key: BytesLike, options?: ReadOptions): StoredBytes | undefined {
     const snapshot = snapshotOf(options, 'getSync');
@@ -370,7 +373,9 @@ export class LogStore {
   /**
    * Returns the value without a copy, which is the fastest read. Do not write to it. The value
    * stays valid after later writes, deletes, and the close of the store. It keeps the memory map
-   * and the disk space of its whole segment until V8 collects it, which can take long.
+   * and the disk space of its whole segment until V8 collects it, which can take long. V8 counts
+   * up to 24 MiB around the value as external memory. The result is a copy if the value is
+   * compressed, without the native addon, and on other systems than Linux.
    */
   getView(key: BytesLike): StoredBytes | undefined {
     return this.#parts.keys.reader.getView(this.#encoder.key(key));
@@ -430,8 +435,8 @@ export class LogStore {
   }
 
   /**
-   * Does the same synchronously, for up to 500,000 keys. This is faster than a `getSync` for each
-   * key, because the reads wait for memory together.
+   * Returns the values of up to 500,000 keys synchronously. This is faster than a `getSync` for
+   * each key, because the reads wait for memory together.
    */
   getManySync(keys: readonly BytesLike[], options?: ReadOptions): (StoredBytes | undefined)[] {
     checkArray(keys, 'getManySync takes an array of keys');
@@ -506,8 +511,9 @@ export class LogStore {
    * calls have written, finished or not, and nothing that later calls write. If there are many
    * keys, it writes a single small record. With `snapshot`, it deletes batches of up to 65,536
    * keys, and each batch is atomic. The call looks for the keys synchronously: for 1,000 of them,
-   * or for all that it deletes with `limit` or `snapshot`. Rejects as `batch` and iterators do, and
-   * with the reason of a `signal` that is already aborted.
+   * for up to 65,000 on a full disk or after 64 large clears without a compaction, or for all that
+   * it deletes with `limit` or `snapshot`. Rejects as `batch` and iterators do, and with the reason
+   * of a `signal` that is already aborted.
    */
   async clear(options: ClearOptions = {}): Promise<void> {
     const durable = isFlush(this.#durability);
@@ -539,6 +545,8 @@ export class LogStore {
    * delete that has found its key, or may have, `onFound` is called with the index of the entry, in
    * order. `onCounted` gets each record that adds or removes a key. Throws `DLE_CORRUPT`, `DLE_IO`
    * (if an entry must be read from disk), `DLE_CLOSED`.
+   *
+   * @internal
    */
   apply(index: number, onFound?: OnFound, onCounted?: OnCounted): void {
     this.#checkOpen();
@@ -546,7 +554,7 @@ export class LogStore {
     this.#parts.replicated?.sealed.check();
   }
 
-  /** Replicated mode: the last floor that was set. Its `index` is 0 if there is none. */
+  /** Replicated mode: the last floor that was set. Its `index` is 0 if there is none. @internal */
   get floor(): Floor {
     return replicatedOf(this.#parts).floor.current;
   }
@@ -559,6 +567,8 @@ export class LogStore {
    * call it every few megabytes and not for every entry. Rejects with `DLE_INVALID_ARGUMENT` (not
    * applied, wrong term, more than 64 KiB of state), `DLE_STORAGE_POISONED`, `DLE_DISK_FULL`,
    * `DLE_IO`, `DLE_CLOSED`; then the old floor stays.
+   *
+   * @internal
    */
   async setFloor(floor: Floor): Promise<void> {
     const { entryFiles } = replicatedOf(this.#parts);
@@ -577,6 +587,8 @@ export class LogStore {
    * reserve according to `need`, and compaction starts to free space below the floor. Throws
    * `DLE_DISK_FULL` (retryable; nothing has changed), `DLE_IO`, `DLE_STORAGE_POISONED`,
    * `DLE_TOO_MANY_SEGMENTS`, `DLE_CLOSED`.
+   *
+   * @internal
    */
   reserve(bytes: number, need: WriteNeed): void {
     replicatedOf(this.#parts);
@@ -587,6 +599,8 @@ export class LogStore {
    * Replicated mode: exports the state after the last applied entry, to send it to another node in
    * chunks while writes continue. `state` is the state of Raft at that index. Throws `DLE_CLOSED`,
    * `DLE_INVALID_ARGUMENT` (nothing is applied yet).
+   *
+   * @internal
    */
   exportSnapshot(state: Uint8Array): SnapshotExport {
     replicatedOf(this.#parts);
@@ -599,7 +613,11 @@ export class LogStore {
     return new StoreSnapshotExport(this.#parts, content);
   }
 
-  /** @deprecated Use `exportSnapshot`. */
+  /**
+   * @deprecated Use `exportSnapshot`.
+   *
+   * @internal
+   */
   exportBase(state: Uint8Array): SnapshotExport {
     return this.exportSnapshot(state);
   }
@@ -639,10 +657,10 @@ export class LogStore {
   }
 
   /**
-   * Calls `listener` once for each damaged place in the files of the store that is found by the
-   * scrub, compaction, an ordered read or the creation of a key file. A read of a single key throws
-   * the damage instead. `stats().damage` lists earlier damage. Returns a function that removes the
-   * listener.
+   * Calls `listener` once for each damaged place that the store finds in its files. The scrub,
+   * compaction, range scans and the creation of key files find such places. A read of a single key
+   * throws the damage instead. `stats().damage` lists earlier damage. Returns a function that
+   * removes the listener.
    */
   onDamage(listener: (damage: FoundDamage) => void): () => void {
     checkFunction(listener, 'onDamage takes a function');
@@ -682,11 +700,11 @@ export class LogStore {
   }
 
   /**
-   * Read-only store: shows all writes that another process has finished before the call. Open
+   * Lets a read-only store see all writes that another process has finished before the call. Open
    * snapshots and iterators keep their state. Reads only what was written since the last call, and
    * concurrent calls share the work. After compaction has removed files, it takes as long as
-   * `open`. Does nothing if the store was opened for writing. Rejects as `open` does; then the store
-   * may show only the first of the new writes.
+   * `open`. Does nothing if the store was opened for writing. Rejects as `open` does; then the
+   * store may show only the first of the new writes.
    */
   async refresh(): Promise<void> {
     return this.#paced(async () => {

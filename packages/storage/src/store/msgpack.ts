@@ -3,8 +3,8 @@ import { msgpackCodec } from '@dle/common/internal';
 import { Packr } from 'msgpackr';
 
 /**
- * Stores values as MessagePack, exactly as `msgpack()` of the client does. It is smaller than JSON,
- * and supports bytes, dates and bigints. The codec does not check that a value has the type
+ * Returns the codec that stores values as MessagePack, like that of the client. It is smaller than
+ * JSON, and supports bytes, dates and bigints. The codec does not check that a value has the type
  * `Value`.
  */
 export function msgpack<Value = unknown>(): Codec<Value> {

@@ -21,9 +21,12 @@ type WithRelativeKeys<Options> = {
     : Options[Name];
 };
 
+/** A range to iterate over in a space. */
 export type SpaceIteratorOptions = WithRelativeKeys<IteratorOptions>;
+/** Options of `clear` in a space. */
 export type SpaceClearOptions = WithRelativeKeys<ClearOptions>;
 
+/** A put or a delete in a space. */
 export type SpaceOperation<Value> =
   | { readonly type: 'put'; readonly key: string; readonly value: Value }
   | { readonly type: 'del'; readonly key: string };
@@ -46,11 +49,12 @@ export interface SpacesConditionalOptions<Own> extends WriteOptions {
 type ConditionInSpaces<Own> = Own | (SpaceCondition<unknown> & { readonly space: AnySpace });
 type AnySpace = Pick<StoreSpace<unknown>, 'prefix' | 'has'>;
 
-/** A condition of a batch. It compares the encoded value. */
+/** A condition of a batch in a space. It compares the encoded value. */
 export type SpaceCondition<Value> =
   | { readonly key: string; readonly value: Value }
   | { readonly key: string; readonly absent: true };
 
+/** Options of a batch with conditions in a space. */
 export interface SpaceConditionalOptions<Value> extends WriteOptions {
   readonly if: SpaceCondition<Value> | readonly SpaceCondition<Value>[];
 }
@@ -80,6 +84,7 @@ interface SpaceStore {
  * `DLE_INVALID_ARGUMENT` if it cannot encode one. Both messages name the key.
  */
 export class StoreSpace<Value> {
+  /** The prefix of all keys of this space. */
   readonly prefix: string;
   readonly #store: SpaceStore;
   readonly #records: TypedRecords<Value>;
@@ -101,6 +106,7 @@ export class StoreSpace<Value> {
     return new StoreSpace(this.#store, this.#records.keyOf(prefix), codec);
   }
 
+  /** Resolves with the decoded value, or `undefined`. */
   async get(key: string, options?: ReadOptions): Promise<Value | undefined> {
     const codec: unknown = this.#records.codec;
     const byDefault = codec === utf8 || codec === json() ? DECODED_AT_ONCE : undefined;
@@ -108,36 +114,43 @@ export class StoreSpace<Value> {
     return this.#records.decode(key, value);
   }
 
+  /** Returns the decoded value, or `undefined`. */
   getSync(key: string, options?: ReadOptions): Value | undefined {
     const value = this.#store.getSync(this.#records.keyOf(key), options);
     return this.#records.decode(key, value);
   }
 
+  /** Resolves with the decoded values, in the order of `keys`. */
   async getMany(keys: readonly string[], options?: ReadOptions): Promise<(Value | undefined)[]> {
     checkArray(keys, 'getMany takes an array of keys');
     const values = await this.#store.getMany(keys.map(this.#records.keyOf), options);
     return values.map((value, at) => this.#records.decode(keys[at]!, value));
   }
 
+  /** Returns the decoded values, in the order of `keys`. */
   getManySync(keys: readonly string[], options?: ReadOptions): (Value | undefined)[] {
     checkArray(keys, 'getManySync takes an array of keys');
     const values = this.#store.getManySync(keys.map(this.#records.keyOf), options);
     return values.map((value, at) => this.#records.decode(keys[at]!, value));
   }
 
+  /** Whether `key` exists. */
   has(key: string, options?: ReadOptions): boolean {
     return this.#store.has(this.#records.keyOf(key), options);
   }
 
+  /** Encodes and stores `value`. */
   async put(key: string, value: Value, options?: WriteOptions): Promise<void> {
     const encoded = this.#records.encode(key, value);
     return this.#store.put(this.#records.keyOf(key), encoded, options);
   }
 
+  /** Deletes `key`. */
   async del(key: string, options?: WriteOptions): Promise<void> {
     return this.#store.del(this.#records.keyOf(key), options);
   }
 
+  /** Replaces the value by the result of `change`. */
   async update(
     key: string,
     change: (value: Value | undefined) => Value | undefined,
@@ -155,6 +168,7 @@ export class StoreSpace<Value> {
     return next;
   }
 
+  /** Applies `operations` atomically, if all conditions are met. */
   async batch<Values extends readonly unknown[] | []>(
     operations: InSpaces<SpaceOperation<Value>, Values>,
     options: SpacesConditionalOptions<SpaceCondition<Value>>,

@@ -7,6 +7,7 @@ import type { ScrubCounters } from '../scrub/scrubber.js';
 import type { BytesLike, CompactionCounters, Durability, StoredBytes } from '../shared/types.js';
 import type { Vfs } from '../vfs/vfs.js';
 
+/** Options of `LogStore.open`. */
 export interface LogStoreOptions {
   /**
    * Opens an existing store only for reading, as it is at this moment. Other processes can read and
@@ -73,7 +74,9 @@ export interface LogStoreOptions {
   readonly idleFlushMs?: number;
 }
 
-/** Compaction frees the space of overwritten and deleted records. */
+/**
+ * The option `compaction` of `open`. Compaction frees the space of overwritten and deleted records.
+ */
 export interface CompactionOptions {
   /** Whether compaction runs automatically. `compact()` always works. Default true. */
   readonly automatic?: boolean;
@@ -86,7 +89,8 @@ export interface CompactionOptions {
 }
 
 /**
- * The scrub reads all flushed data in the background to find damage before a read needs the data.
+ * The option `scrub` of `open`. The scrub reads all flushed data in the background to find damage
+ * before a read needs the data.
  */
 export interface ScrubbingOptions {
   /** Whether the scrub runs automatically. `scrub()` always works. Default true. */
@@ -98,6 +102,7 @@ export interface ScrubbingOptions {
   readonly bytesPerSecond?: number;
 }
 
+/** A file system, clock or random source to use in place of the real one. */
 export interface LogStoreComponents {
   readonly vfs?: Vfs;
   readonly clock?: Clock;
@@ -106,6 +111,7 @@ export interface LogStoreComponents {
   readonly counter?: KeyCounter;
 }
 
+/** Options of a write. */
 export interface WriteOptions {
   readonly durability?: Durability;
 }
@@ -115,6 +121,7 @@ export type Condition =
   | { readonly key: BytesLike; readonly value: BytesLike }
   | { readonly key: BytesLike; readonly absent: true };
 
+/** Options of a batch with conditions. */
 export interface ConditionalWriteOptions extends WriteOptions {
   /** The batch is applied only if all of these conditions are met. */
   readonly if: Condition | readonly Condition[];
@@ -126,10 +133,12 @@ export interface ConditionalWriteOptions extends WriteOptions {
  */
 export type Change = (value: StoredBytes | undefined) => BytesLike | undefined;
 
+/** A put or a delete in a batch. */
 export type BatchOperation =
   | { readonly type: 'put'; readonly key: BytesLike; readonly value: BytesLike }
   | { readonly type: 'del'; readonly key: BytesLike };
 
+/** The result of `stats`. */
 export interface LogStoreStats {
   /** Number of keys. During a `clear` of a range, it includes some of the cleared keys. */
   readonly keys: number;

@@ -22,7 +22,7 @@ export type VfsOperation =
   | 'lock';
 
 /**
- * The only way in which dle accesses files. `NodeVfs` is the real implementation. `MemVfs` in
+ * The file system through which dle reaches all files. `NodeVfs` is the real one. `MemVfs` in
  * `@dle/storage/testing` is for tests: it loses what was not flushed, and can inject errors. Both
  * pass `vfsComplianceSuite`.
  *
@@ -74,6 +74,7 @@ export interface Vfs {
   lock(directory: string, options?: { readonly shared?: boolean }): Promise<VfsLock>;
 }
 
+/** The lock of a directory, from `Vfs.lock`. */
 export interface VfsLock {
   /**
    * Throws `DLE_IO` if the path no longer leads to the locked directory. Writes to its open files
@@ -83,6 +84,7 @@ export interface VfsLock {
   release(): Promise<void>;
 }
 
+/** An open file of a `Vfs`. */
 export interface VfsFile {
   readonly path: string;
   /** The file descriptor, for memory maps. Undefined if there is none. */

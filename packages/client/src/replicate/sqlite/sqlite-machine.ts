@@ -13,6 +13,7 @@ import { split } from './statements.js';
 
 export type { SqlResult };
 
+/** Options of `sqliteMachine`. */
 export interface SqliteOptions<Database, Name extends string> {
   /** `Database` of `better-sqlite3`, or `DatabaseSync` of `node:sqlite`. */
   readonly Database: DatabaseClass<Database>;
@@ -27,6 +28,7 @@ export interface SqliteOptions<Database, Name extends string> {
 /** The name of a command, and the values of its parameters. */
 export type SqlCommand<Name extends string = string> = readonly [name: Name, parameters?: object];
 
+/** The state machine that `sqliteMachine` returns. */
 export interface SqliteMachine<Database, Name extends string = string>
   extends StateMachine<SqlCommand<Name>, SqlResult>,
     Disposable {

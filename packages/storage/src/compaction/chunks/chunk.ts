@@ -1,6 +1,6 @@
 import { equalBytes } from '@dle/common';
 
-/** Records of a snapshot, in the order of their keys. */
+/** Records of a snapshot, in the order of their keys. @internal */
 export interface SnapshotChunk {
   /** The chunk begins after this key. Undefined for the first chunk. */
   readonly after: Uint8Array | undefined;
@@ -10,7 +10,7 @@ export interface SnapshotChunk {
   readonly next: Uint8Array | undefined;
 }
 
-/** A chunk as an export returns it. */
+/** A chunk as an export returns it. @internal */
 export interface CountedChunk extends SnapshotChunk {
   /** Number of records. */
   readonly count: number;
