@@ -23,7 +23,7 @@ export interface KeyFileBuilder {
   hold<Result>(work: Promise<Result>): Promise<Result>;
 }
 
-/** Numbers of key files since the store was opened. */
+/** What has happened to hint files since the store was opened. */
 export interface KeyFileCounters {
   /** Number of key files created. */
   built: number;
