@@ -53,6 +53,15 @@ export interface Receipt {
   sentAt?: number | undefined;
 }
 
+/** A prefix of the keys whose pops get receipts. */
+export interface CoveredPops {
+  readonly prefix: string;
+  /** The prefix in UTF-8. */
+  readonly bytes: Uint8Array;
+  /** The pops that have taken elements from such keys, for clients of this port. It counts them. */
+  pops: number;
+}
+
 /** A handle for a call of `Backend.enqueue`. Each backend defines what it contains. */
 export type QueuedCall = object;
 
@@ -207,6 +216,7 @@ export interface Backend {
    */
   readonly receipts:
     | {
+        readonly covered?: readonly CoveredPops[];
         open(pop: Step): Receipt | undefined;
         close(receipt: Receipt, isDelivered: boolean): void;
         /** Returns when the event loop last went on after standing still, on the port's clock. */

@@ -1,5 +1,5 @@
 /** Tools for the other packages of this repository. They may change in any release. */
-export type { Backend, DatabaseSize, Receipt, TopicKind } from './backend.js';
+export type { Backend, CoveredPops, DatabaseSize, Receipt, TopicKind } from './backend.js';
 export type { ReadAhead, Subtree } from './collections/pages.js';
 export { keysOf } from './commands/command-keys.js';
 export { giveBackOf, hasPrefix, isPop } from './commands/give-back.js';

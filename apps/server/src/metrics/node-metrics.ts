@@ -39,6 +39,8 @@ export class NodeMetrics {
   readonly flushes: Histogram = new Histogram();
   authFailures = 0;
   returnedElements = 0;
+  /** One counter for each prefix of `--redis-redeliver`. */
+  coveredPops: readonly { readonly prefix: string; readonly pops: number }[] = [];
   readonly #clock: Clock;
   readonly #admission: Admission | undefined;
   readonly #commits = new Histogram();
@@ -125,6 +127,11 @@ export class NodeMetrics {
     text.metric('counter', 'auth_failures_total', failures, authFailures);
     const returned = 'Popped elements that this node has put back as leader for --redis-redeliver.';
     text.metric('counter', 'redis_returned_elements_total', returned, this.returnedElements);
+    const covered = "Pops of this node's clients that a prefix of --redis-redeliver has matched.";
+    text.describe('redis_matched_pops_total', 'counter', covered);
+    for (const { prefix, pops } of this.coveredPops) {
+      text.sample('redis_matched_pops_total', pops, labelOf('prefix', prefix));
+    }
     requests.write(text);
     if (this.#admission !== undefined) writeResources(text, this.#admission, view.store);
     const commits = 'Time between appending an entry at the leader and its commit.';
@@ -161,6 +168,11 @@ export class NodeMetrics {
   }
 }
 
+/** Returns a label whose value a user has chosen. */
+function labelOf(name: string, value: string): string {
+  return `${name}="${value.replace(/[\\"]/g, '\\$&').replaceAll('\n', '\\n')}"`;
+}
+
 /**
  * Writes the metrics of the queues. Only the largest are reported, because an application may have
  * a queue for each customer.
@@ -168,8 +180,7 @@ export class NodeMetrics {
 function writeQueues(text: MetricsText, all: readonly QueueCounts[]): void {
   const size = (queue: QueueCounts) => JOB_STATES.reduce((sum, state) => sum + queue[state], 0);
   const queues = [...all].sort((one, other) => size(other) - size(one)).slice(0, MAX_QUEUES);
-  const label = ({ name }: QueueCounts) =>
-    `queue="${name.replace(/[\\"]/g, '\\$&').replaceAll('\n', '\\n')}"`;
+  const label = ({ name }: QueueCounts) => labelOf('queue', name);
   text.describe('queue_jobs', 'gauge', 'Number of jobs of a queue in each state.');
   for (const queue of queues) {
     for (const state of JOB_STATES) {

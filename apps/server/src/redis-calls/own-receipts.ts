@@ -1,7 +1,7 @@
 import { type Logger, type Random, toBytes } from '@dle/common';
 import { type Resolvers, withResolvers } from '@dle/common/internal';
 import type { Step } from '@dle/redis';
-import { hasPrefix, isPop, type Receipt } from '@dle/redis/internal';
+import { type CoveredPops, hasPrefix, isPop, type Receipt } from '@dle/redis/internal';
 import type { Availability } from '../consensus/availability.js';
 import type { Consensus } from '../consensus/raft-runner.js';
 import { LEVELS, levelOf } from '../shared/level.js';
@@ -36,6 +36,7 @@ export function originOf(id: string): { readonly node: number; readonly place: n
  * clients may have the replies, but have failed to store the jobs elsewhere, and dropped them.
  */
 export class OwnReceipts {
+  readonly covered: readonly CoveredPops[];
   readonly #components: OwnReceiptsComponents;
   readonly #prefixes: readonly Uint8Array[];
   /** The beginning of each id. Its random part keeps apart the processes of a node. */
@@ -59,7 +60,9 @@ export class OwnReceipts {
     const digits = (): string => components.random.nextUint32().toString(36);
     this.#components = components;
     this.#stalls = new Stalls(components);
-    this.#prefixes = redisRedeliver.map((prefix) => toBytes(prefix));
+    const counterOf = (prefix: string) => ({ prefix, bytes: toBytes(prefix), pops: 0 });
+    this.covered = Array.from(new Set(redisRedeliver), counterOf);
+    this.#prefixes = this.covered.map(({ bytes }) => bytes);
     this.#origin = `${id}.${digits()}${digits()}.`;
   }
 

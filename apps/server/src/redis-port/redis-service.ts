@@ -71,6 +71,7 @@ export class RedisService implements Sentinel {
     const receipts = redisRedeliver.length > 0 ? new OwnReceipts(components, options) : undefined;
     this.#receipts = receipts;
     commands.receipts = receipts;
+    components.metrics.coveredPops = receipts?.covered ?? [];
     const backend = new NodeBackend({ ...components, receipts }, { ...options, own, events });
     const port = new RedisPort(backend, {
       clock,

@@ -181,7 +181,7 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
     if (undo !== undefined) {
       this.undos ??= new Map();
       this.undos.set(step, undo);
-      this.#notes().addReceipt();
+      this.removals!.noteKeys(this.#notes());
     }
     if (this.#reports & REPORTS_EXPIRY && this.#lastExpiry !== undefined) {
       if (this.keys.version !== version && isPop(step)) this.#notes().addExpiry(this.#lastExpiry);

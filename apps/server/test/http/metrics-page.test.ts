@@ -29,6 +29,7 @@ function scrape(): string {
   const metrics = new NodeMetrics({ clock: new ManualClock(), admission });
   metrics.requests.count('put', 'ok', 1, 1);
   metrics.peerAnswered(2, 1, 0);
+  metrics.coveredPops = [{ prefix: 'queue:', pops: 0 }];
   const status = exampleStatus();
   return metrics.write({
     startedAt: 0,

@@ -11,6 +11,7 @@ import { Client, utf8 } from '@dle/client';
 import { systemClock } from '@dle/common';
 import { NodeVfs, type Vfs } from '@dle/storage/internal';
 import { overrideVfs, withFlush } from '@dle/storage/testing';
+import { Redis } from 'ioredis';
 import { expect, it, onTestFinished } from 'vitest';
 import { Availability, type NodeView } from '../../src/consensus/availability.js';
 import { viewCluster } from '../../src/http/cluster-view.js';
@@ -167,6 +168,20 @@ it('metrics are available when the disk is gone', async () => {
   expect(status).toBe(200);
   expect(text).toContain('dle_has_leader');
   expect(text).not.toContain('dle_disk_free_bytes');
+});
+
+it('metrics count the pops of each prefix of --redis-redeliver, from zero on', async () => {
+  const [redisPort] = (await freePorts(1)) as [number];
+  const { client, ask } = await start(1, { redisPort, redisRedeliver: ['jobs', '"wrong'] });
+  await client.put('key', 'value');
+  const redis = new Redis(redisPort, '127.0.0.1');
+  onTestFinished(() => redis.disconnect());
+  await redis.rpush('jobs', 'a');
+  await redis.lpop('jobs');
+  expect((await ask(0, '/metrics'))[1].match(/(?<=^dle_redis_matched_pops_total).*/gm)).toEqual([
+    '{prefix="jobs"} 1',
+    '{prefix="\\"wrong"} 0',
+  ]);
 });
 
 it('metrics count the requests of clients by outcome', async () => {

@@ -110,6 +110,54 @@ it('the job that a script takes goes back if the master crashes before the reply
   expect(await other.lrange('jobs', 0, -1)).toEqual(JOBS);
 });
 
+/** Returns the lines of `INFO` for the prefixes of a node. */
+async function matchesAt(id: number): Promise<string[]> {
+  const info = await (await RawConnection.open(id)).send('INFO stats');
+  return `${info}`.match(/(?<=^dle_redeliver\d+:).*/gm) ?? [];
+}
+
+it.each([
+  [1, 2],
+  [2, 3],
+])('node %d counts the pops that each prefix matches, with RESP%d', async (id, protocol) => {
+  const redisRedeliver = ['jobs', 'jobs:later', 'wrong,\n', 'jobs', 'job\r'];
+  const { redis } = await start({ redisRedeliver });
+  await redis.zadd('jobs:later', 1, 'v', 2, 'w', 3, 'x', 4, 'y', 5, 'z');
+  await redis.rpush('job', 'a', 'b', 'c');
+  const worker = await RawConnection.open(id, `HELLO ${protocol}`);
+  const send = (...lines: string[]) => Promise.all(lines.map((line) => worker.send(line)));
+  const expected = (all: number, later: number): string[] => [
+    `prefix=jobs,pops=${all}`,
+    `prefix=jobs:later,pops=${later}`,
+    'prefix=wrong__,pops=0',
+    'prefix=job_,pops=0',
+  ];
+
+  // These take nothing, take from another key, or keep the element in the cluster.
+  await send('LPOP jobs:none', 'SPOP jobs:none 2', 'ZPOPMIN jobs:none', 'BLPOP jobs:none 0.01');
+  await send('SPOP jobs', 'LPOP job', 'BLPOP job jobs 0', 'LMOVE jobs active LEFT LEFT');
+  await send("EVAL return(redis.call('rpoplpush','jobs','active')) 0");
+  expect(await matchesAt(id)).toEqual(expected(0, 0));
+
+  await redis.expire('jobs', 1_000);
+  await send('RPOP jobs', 'BRPOP none jobs 0', 'ZMPOP 1 jobs:later MIN COUNT 2', POLL.join(' '));
+  await send('MULTI', 'ZPOPMIN jobs:later', 'EXEC');
+  const woken = send('BLPOP jobs:late 0');
+  await world.sleep(100);
+  await redis.rpush('jobs:late', 'x');
+  await woken;
+  await send('CONFIG RESETSTAT');
+  expect([await matchesAt(id), await matchesAt(3)]).toEqual([expected(6, 3), expected(0, 0)]);
+});
+
+it('a node keeps its counts of pops when the leader changes', async () => {
+  const { cluster } = await start();
+  const worker = await RawConnection.open(2, 'LPOP jobs');
+  cluster.killNode(1);
+  expect(await worker.send('LPOP jobs')).toBe('b');
+  expect(await matchesAt(2)).toEqual(['prefix=other,pops=0', 'prefix=jobs,pops=2']);
+});
+
 describe('with --redis-redeliver', LONG, () => {
   it.each([1, 2])(
     'a client that waits through a stall of node %d gets its job once',

@@ -135,4 +135,5 @@ it('pops get receipts only when the upgrade is finished', async () => {
   expect([await redis.lpop('jobs'), added.mock.calls.length]).toEqual(['a', 0]);
   await client.finishUpgrade();
   expect([await redis.lpop('jobs'), added.mock.calls.length]).toEqual(['b', 1]);
+  expect(await redis.info('stats')).toContain('dle_redeliver0:prefix=,pops=1\r\n');
 });

@@ -76,6 +76,11 @@ export function isPopCommand(name: Uint8Array): boolean {
   return POPS.find(name) !== undefined;
 }
 
+/** Whether the reply of this pop begins with the key, as the command can name several. */
+export function namesKeyInReply(name: Uint8Array): boolean {
+  return POPS.find(name)?.namesKey === true;
+}
+
 /**
  * Whether the step is one command that removes elements, which afterwards exist only in its reply.
  * For scripts and transactions, see `Removals`.

@@ -2,6 +2,7 @@ import { latin1 } from '@dle/common/internal';
 import type { Command, Step } from '../backend.js';
 import type { Collection } from '../collections/collection.js';
 import type { Adding, Keyspace, RemovalLog } from '../keyspace.js';
+import type { StepMessages } from '../protocol/messages.js';
 import { stringsIn } from '../protocol/split-array.js';
 import { isWord } from '../protocol/words.js';
 import { addBack, hasPrefix, isPopCommand } from './give-back.js';
@@ -124,6 +125,11 @@ export class Removals implements RemovalLog {
     }
     const isTransaction = commands.length > 1;
     return { step: { commands, isTransaction, watches: [], database }, elements };
+  }
+
+  /** Notes the keys from which a step with an `undo` has taken elements. */
+  noteKeys(messages: StepMessages): void {
+    for (const { key } of this.#runs!) messages.addReceipt(key);
   }
 
   #runOf(key: Uint8Array, adding: Adding): Run | undefined {

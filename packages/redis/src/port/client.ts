@@ -482,7 +482,7 @@ export class PortClient implements Subscriber, Popper {
     const noted = (note: StepNote): void => {
       if (note.kind === 'flush') this.#logFlush(note.word, caller);
       else if (note.kind === 'expiry') steps[note.step]!.expiresAt = note.word;
-      else if (note.kind === 'receipt') steps[note.step]!.receipt!.isWritten = true;
+      else if (note.kind === 'receipt') this.deliveries!.noted(steps[note.step]!, note.word);
       else if (note.kind !== 'call') notes.push(note);
       else {
         const [database, ...words] = decodeWords(note.word);

@@ -91,9 +91,9 @@ export class StepMessages {
     this.#noteOnce('expiry', Buffer.from(`${BigInt(Math.ceil(expiresAt))}`));
   }
 
-  /** Notes that a script or transaction is a pop, and gets a receipt. */
-  addReceipt(): void {
-    this.#noteOnce('receipt', EMPTY_BYTES);
+  /** Notes that a script or transaction is a pop from this key, and gets a receipt. */
+  addReceipt(key: Uint8Array): void {
+    this.#noteOnce('receipt', key);
   }
 
   /** Notes a key for `REPORTS_KEYS`. See `StepNote.isInEntry`. */

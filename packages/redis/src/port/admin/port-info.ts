@@ -10,6 +10,7 @@ import {
 import { encodeReply } from '../../protocol/resp-writer.js';
 import type { Later } from '../answers.js';
 import type { PortClient } from '../client.js';
+import { coveredFacts } from '../keys/covered-pops.js';
 import type { Totals } from './totals.js';
 
 /** The `INFO` fields by which clients and load balancers recognize a node that cannot serve. */
@@ -88,6 +89,7 @@ function sectionsOf({ port, link }: PortClient): Sections {
         total_error_replies: totals.errors,
         total_reads_processed: totals.reads,
         total_writes_processed: totals.writes,
+        ...coveredFacts(backend.receipts?.covered),
       };
     },
     Commandstats: () => commandStatsOf(totals),

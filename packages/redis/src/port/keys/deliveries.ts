@@ -1,6 +1,7 @@
 import type { Clock } from '@dle/common';
 import type { Backend, Receipt, Step } from '../../backend.js';
 import { isError, isNull } from '../../protocol/replies.js';
+import { countKey, countPop } from './covered-pops.js';
 
 /** A client that sends no further step has its reply after this time, in milliseconds. */
 const ARRIVAL_MS = 100;
@@ -40,8 +41,16 @@ export class Deliveries {
     this.#clock = clock;
   }
 
+  /** To be called for each key from which a script or transaction with a receipt has popped. */
+  noted(step: Step, key: Uint8Array): void {
+    step.receipt!.isWritten = true;
+    const { covered } = this.#receipts;
+    if (covered !== undefined) countKey(covered, key);
+  }
+
   /** To be called when a call has ended, with the very replies that will be written. */
   answered(steps: readonly Step[], replies: readonly Uint8Array[]): void {
+    const { covered } = this.#receipts;
     for (const [at, { receipt }] of steps.entries()) {
       if (receipt === undefined) continue;
       const reply = replies[at];
@@ -50,6 +59,9 @@ export class Deliveries {
       if (isEmpty || (receipt.isConditional && !receipt.isWritten))
         this.#receipts.close(receipt, false);
       else this.#unsent.set(reply, receipt);
+      // A receipt has no prefixes while the cluster version does not allow it.
+      if (covered && !isEmpty && !receipt.isConditional && receipt.prefixes.length > 0)
+        countPop(covered, steps[at]!, reply);
     }
   }
 
