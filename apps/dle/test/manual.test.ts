@@ -31,7 +31,7 @@ const PAGES = [
   'docs/commands.md',
   'docs/errors.md',
   'docs/upgrade.md',
-  ...(hasRedis() ? ['docs/redis.md'] : []),
+  ...(hasRedis() ? ['docs/redis.md', 'docs/redis-jobs.md'] : []),
   'packages/client/README.md',
   'packages/common/README.md',
   'packages/net/README.md',
