@@ -40,10 +40,7 @@ test.skipIf(!hasRedis())(
     const numberOf = (text: string): number => Number(text.replace('inf', 'Infinity'));
     expect(printed.map(numberOf)).toEqual(expected.map(numberOf));
     if (await is70(redis)) return;
-    // Of 16 or 17 digits, Redis does not always choose the fewest or the nearest.
-    const isShort = (_: string, at: number): boolean =>
-      !/\d{16}/.test(expected[at]!.replace('.', ''));
-    expect(printed.filter(isShort)).toEqual(expected.filter(isShort));
+    expect(printed).toEqual(expected);
   },
 );
 
@@ -64,6 +61,30 @@ test.skipIf(!hasRedis())(
     expect(scores.length).toBeGreaterThan(1_000);
     const replies = await client.send(scores.map((score, at) => words(`ZINCRBY z ${score} ${at}`)));
     expect(scores.map(printDouble)).toEqual(replies.map((reply) => latin1(reply).split('\r\n')[1]));
+  },
+);
+
+test.skipIf(!hasRedis())(
+  'a score has the digits of Redis also where fewer would do (needs redis-server)',
+  async () => {
+    const redis = await startRedis();
+    onTestFinished(redis.stop);
+    if (await is70(redis)) return;
+    const client = await RawClient.connect(redis);
+    onTestFinished(() => client.close());
+    const dice = new Dice(1);
+    const share = (): number => (dice.below(2 ** 26) * 2 ** 26 + dice.below(2 ** 26)) / 2 ** 52;
+    const scores = Array.from({ length: rounds(5_000) }, () => [
+      share() * 10 ** dice.between(-8, 17),
+      Number((share() * 10 ** dice.between(-3, 10)).toPrecision(dice.between(1, 16))),
+      1.7e9 + dice.below(1e9) / 1e6,
+      (1 + share()) * 2 ** dice.between(-1_074, 1_022),
+    ]).flat();
+    scores.push(7768.599999999999, 0.6749, 8.07e-23, 1e23, Number.MIN_VALUE, Number.MAX_VALUE);
+    for (let power = -1_074; power < 1_024; power++) scores.push(2 ** power);
+    const replies = await client.send(scores.map((score, at) => words(`ZINCRBY z ${score} ${at}`)));
+    const expected = replies.map((reply) => latin1(reply).split('\r\n')[1]);
+    expect(scores.filter((score, at) => printDouble(score) !== expected[at])).toEqual([]);
   },
 );
 

@@ -1,9 +1,9 @@
-import { toExponentialByGrisu } from './grisu.js';
+import { agreesWithGrisu, toExponentialByGrisu } from './grisu.js';
 
 /** Redis prints all digits of an integer up to this value. */
 const MAX_PLAIN_INTEGER = 2 ** 62;
 
-/** Returns the text that Redis has for a double: the fewest digits that suffice. */
+/** Returns the text that Redis has for a double: nearly always the fewest digits. */
 export function printDouble(value: number): string {
   if (Number.isSafeInteger(value)) return Object.is(value, -0) ? '-0' : `${value}`;
   if (Number.isNaN(value)) return 'nan';
@@ -11,10 +11,10 @@ export function printDouble(value: number): string {
   if (value === Number.POSITIVE_INFINITY) return 'inf';
   if (value <= MAX_PLAIN_INTEGER && Number.isInteger(value)) return `${BigInt(value)}`;
   if (value >= 1e-3 && !Number.isInteger(value)) {
-    // JavaScript prints the same, unless Redis uses an exponent, or rounds a tie: see `shortest`.
+    // JavaScript prints the same, unless Redis uses an exponent, or finds other digits.
     const text = `${value}`;
     const places = text.length - text.indexOf('.') - 1;
-    if ((value < 1e4 || places < 7) && (text.length < 17 || !isTie(value, places))) return text;
+    if ((value < 1e4 || places < 7) && agreesWithGrisu(value, places)) return text;
   }
   const scientific = shortest(value);
   const mark = scientific.indexOf('e');
@@ -29,14 +29,9 @@ export function printDouble(value: number): string {
 function shortest(value: number): string {
   const text = value.toExponential();
   const mark = text.indexOf('e');
-  // Grisu2 in BigInt is too slow for all scores. Outside of ties, it rarely gives other digits.
-  const places = mark - 2 - Number(text.slice(mark + 1));
-  return mark >= 17 && isTie(value, places) ? toExponentialByGrisu(value) : text;
-}
-
-/** Whether `value` lies exactly between two decimals with so many places behind the point. */
-function isTie(value: number, places: number): boolean {
-  return (value * 2 ** places) % 1 === 0.5;
+  const places = Math.max(0, mark - 2) - Number(text.slice(mark + 1));
+  // Grisu2 in BigInt is too slow for all scores.
+  return agreesWithGrisu(value, places) ? text : toExponentialByGrisu(value);
 }
 
 function withPoint(digits: string, inFront: number): string {
