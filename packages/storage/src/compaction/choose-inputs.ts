@@ -3,7 +3,10 @@ export interface FileStats {
   readonly id: number;
   readonly kind: 'log' | 'sorted';
   readonly run: number;
-  /** Size of the file, without a dictionary. */
+  /**
+   * Size of the file. For a sorted segment, that is without its header and dictionary: a rewrite
+   * would seem to free them each time.
+   */
   readonly bytes: number;
   /** Estimated size of the records that a rewrite has to keep. */
   readonly keep: number;
@@ -27,7 +30,7 @@ export interface ChoiceLimits {
    * random order, so they have to fit into the page cache together.
    */
   readonly maxLogBytes: number;
-  /** Whether the disk is full. Then only freeing space matters, and any gain is welcome. */
+  /** Whether the disk is full. Then dead records come first, and any gain is welcome. */
   readonly isUrgent: boolean;
 }
 
@@ -52,7 +55,7 @@ const MAX_KEPT_SHARE = 0.85;
 /**
  * The least share of a file that a rewrite must free on a full disk. It is low, because only few
  * deletes are possible there, and every file may be almost full of live data. The gain must also
- * exceed a file header, which a rewrite would otherwise seem to free each time.
+ * be worth a new manifest.
  */
 const LEAST_FREED_PART = 1 / 80;
 const LEAST_FREED_BYTES = 1024;
@@ -70,6 +73,19 @@ const ENOUGH_FREED_BYTES = 64 * 1024;
  * log segment, frees space, or leaves fewer runs.
  */
 export function chooseInputs<File extends FileStats>(
+  files: readonly File[],
+  limits: ChoiceLimits,
+): File[] {
+  const chosen = chooseByRule(files, limits);
+  if (chosen.length > 0 || !limits.isUrgent) return chosen;
+  // No dead records are left to free. Merging still saves the last block and the key file of each
+  // small file, and log segments shrink unless the sorted ones show that the data does not.
+  const sorted = files.filter(({ kind }) => kind === 'sorted');
+  const logShrinks = sum(sorted, 'keep') <= sum(sorted, 'work') * MAX_KEPT_SHARE;
+  return chooseByRule(logShrinks ? files : sorted, { ...limits, isUrgent: false });
+}
+
+function chooseByRule<File extends FileStats>(
   files: readonly File[],
   limits: ChoiceLimits,
 ): File[] {

@@ -106,7 +106,7 @@ export class FileStatistics {
       needed === 'some' ? Math.min(deletes, manifestWriter.droppedSince(id) * perDelete) : 0;
     const keepAtMost = live + (needed === 'none' ? 0 : deletes);
     const recordBytes = recordBytesOf(header);
-    const { dictionaryBytes = 0, plainBytes = recordBytes } = header.compressed ?? {};
+    const plainBytes = header.compressed?.plainBytes ?? recordBytes;
     const expansion = plainBytes / Math.max(1, recordBytes);
     return {
       id,
@@ -115,7 +115,7 @@ export class FileStatistics {
       file,
       slot,
       isSpent: live === 0 && deletes === 0,
-      bytes: header.segmentBytes - dictionaryBytes,
+      bytes: kind === 'sorted' ? recordBytes : header.segmentBytes,
       recordBytes,
       keep: keepAtMost - gone,
       keepAtMost: compresses ? keepAtMost : keepAtMost * expansion,

@@ -230,6 +230,23 @@ describe('the choice of files to compact', () => {
   });
 });
 
+describe('on a full disk without dead records', () => {
+  const limits = { ...LIMITS, isUrgent: true };
+  const log = weighed(3, 0, SEGMENT, 1);
+  const sorted = weighed(6, 1, SEGMENT, 1);
+
+  it('many small runs are merged', () => {
+    const runs = Array.from({ length: 20 }, (_, n) => weighed(10 + n, 1 + n, 100, 1));
+    expect(chooseInputs(runs, limits)).toEqual(runs);
+  });
+
+  it('the log is compressed, unless the data is known not to shrink', () => {
+    expect(chooseInputs([log], limits)).toEqual([log]);
+    expect(chooseInputs([log, { ...sorted, work: 2 * SEGMENT }], limits)).toEqual([log]);
+    expect(chooseInputs([log, sorted], limits)).toEqual([]);
+  });
+});
+
 it.each([0, 2, 5])('jobs with page cache for %i log segments reach all limits', (cached) => {
   const limits = { ...LIMITS, maxLogBytes: cached * SEGMENT };
   const segmentsOf = (files: FileStats[]): number =>

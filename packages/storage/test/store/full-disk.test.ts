@@ -2,7 +2,7 @@
 
 import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { LogStore } from '../../src/index.js';
 import { Child } from '../support/child.js';
 import { expectReads } from '../support/read-forms.js';
@@ -148,6 +148,19 @@ describe.runIf(probe)('a store on a full disk (needs root)', () => {
       expect((await again.verify()).damage).toEqual([]);
     },
   );
+
+  it('accepts puts again if the disk is full of log segments that compress well', async () => {
+    // The puts have outrun compaction. Nothing is deleted, so no record is dead.
+    const outrun = await LogStore.open(directory, { ...OPTIONS, compaction: { automatic: false } });
+    const count = await fill(outrun);
+    await outrun.close();
+    await using store = await LogStore.open(directory, OPTIONS);
+    for (let n = count; n < 2 * count; n++) {
+      const put = () => store.put(keyOf(n), contentOf(n));
+      await vi.waitFor(put, { timeout: 60_000, interval: 5 });
+    }
+    await expectAll(store, 2 * count);
+  });
 
   it.each([8, 100])(
     'accepts puts again if deletes need about as much space as they free: values of %i bytes',
