@@ -20,9 +20,9 @@ const TENS = Array.from({ length: 23 }, (_, power) => Number(`1e${power}`));
 const ERROR = 2 ** -9;
 
 /**
- * Whether Grisu2 certainly finds the digits that JavaScript has for a positive double, with `places`
- * of them behind the point. It may not if that decimal is almost as near to another double, or if
- * another decimal is almost as near to this double. That is so for few doubles in a thousand.
+ * Whether Grisu2 certainly finds the digits that JavaScript has for a positive double, with
+ * `places` of them behind the point. It may not if that decimal is almost as near to another
+ * double, or another decimal almost as near to this double. That is so for few in a thousand.
  */
 export function agreesWithGrisu(value: number, places: number): boolean {
   if (places < 0 || places >= TENS.length) return false;
