@@ -9,6 +9,7 @@ import { type Files, type Memory, soakReport } from '../src/soak/soak-report.js'
 import type { World } from '../src/soak/world.js';
 
 const MACHINE = {} as Machine;
+const LEVEL: Memory = { resident: 100, mapped: 90, heap: 30, outside: 20 };
 
 it('plays each scene on three nodes with right results', {
   tags: 'long',
@@ -22,7 +23,7 @@ it('plays each scene on three nodes with right results', {
   expect(report.failures).toEqual([]);
   expect((report.tables[0]!.rows as SceneRow[]).filter(({ right }) => right === 0)).toEqual([]);
   expect(lines[1]).toMatch(
-    /^0\.\d min: node 1\*? \d+ \(\d+\) \d+ files \d+ MB, node 2.* clients .* 0 wrong$/,
+    /^0\.\d min: node 1\*? \d+ \(\d+, [1-9]\d*\) \d+ files \d+ MB, node 2.* clients .* 0 wrong$/,
   );
 });
 
@@ -30,24 +31,28 @@ it('runs for two hours by default', async () => {
   expect(await parseCommandLine(['soak'])).toMatchObject({ seconds: 7_200, pace: 1 });
 });
 
-it.each<[string, (minute: number) => Memory, string[]]>([
-  ['garbage and a warm-up', (at) => ({ resident: at < 9 ? 170 : 115, heap: 30 + (at % 7) }), []],
-  ['a high level', () => ({ resident: 160, heap: 30 }), ['resident memory']],
+it.each<[string, (minute: number) => Partial<Memory>, string[]]>([
+  ['garbage and a warm-up', (at) => ({ resident: at < 9 ? 210 : 115, heap: 30 + (at % 7) }), []],
+  ['a high level', () => ({ resident: 200, heap: 30 }), ['resident memory']],
   [
     'a leak of 1 kB a second',
     (at) => ({ resident: 110, heap: 30 + at * 0.06 }),
     ['growth of the heap'],
   ],
   [
-    'a leak outside the heap',
+    'free memory that is not returned',
     (at) => ({ resident: 80 + at / 4, heap: 30 }),
     ['growth of resident memory'],
   ],
+  ['a leak of buffers', (at) => ({ outside: 20 + at / 8 }), ['growth outside the heap']],
 ])('judges %s', (_, memoryAt, missed) => {
   const samples = Array.from({ length: 120 }, (_, minute) => ({
     minute,
     leader: 1,
-    memory: [minute % 11 === 0 ? undefined : memoryAt(minute), { resident: 200, heap: 40 }],
+    memory: [
+      minute % 11 === 0 ? undefined : { ...LEVEL, ...memoryAt(minute) },
+      { ...LEVEL, resident: 200 },
+    ],
     files: [{ open: 70, diskMb: 60 }],
   }));
   const { targets } = soakReport(MACHINE, samples, []);
@@ -65,7 +70,7 @@ it.each<[string, (minute: number) => Files, string[]]>([
   ],
   ['a log that is never purged', (at) => ({ open: 70, diskMb: at }), ['disk space']],
 ])('judges the files with %s', (_, filesAt, missed) => {
-  const memory = Array<Memory>(2).fill({ resident: 100, heap: 30 });
+  const memory = Array<Memory>(2).fill(LEVEL);
   const samples = Array.from({ length: 120 }, (_, minute) => ({
     minute,
     leader: 1,

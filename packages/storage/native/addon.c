@@ -53,7 +53,9 @@ static napi_status init(napi_env env, napi_value exports) {
       {"seal", dle_seal},
       {"verify", dle_verify},
       {"slab", dle_slab},
+      {"setAllocatorOption", dle_set_allocator_option},
       {"returnFreeMemory", dle_return_free_memory},
+      {"allocatedBytes", dle_allocated_bytes},
       {"crc32", crc32},
       {"bootTime", boot_time},
   };

@@ -1,25 +1,49 @@
-/* Tells the allocator of glibc to return free memory to the system. */
+/* Functions of glibc's allocator. See src/native/native-binding.ts for each. */
 #include "calls.h"
 
 #ifdef __linux__
+/* glibc's struct mallinfo2. */
+typedef struct {
+  size_t arena, ordblks, smblks, hblks, hblkhd, usmblks, fsmblks, uordblks, fordblks, keepcost;
+} allocator_info;
+
 /* These are NULL in a C library that lacks them. */
 extern int malloc_trim(size_t pad) __attribute__((weak));
 extern int mallopt(int parameter, int value) __attribute__((weak));
-
-/* The parameters of glibc's mallopt. */
-enum { TRIM_THRESHOLD = -1, MMAP_THRESHOLD = -3 };
-/* glibc starts both thresholds at this size, and raises them by itself unless they were set. */
-enum { THRESHOLD_BYTES = 128 << 10 };
+extern allocator_info mallinfo2(void) __attribute__((weak));
 #endif
 
-/* returnFreeMemory(), see src/native/native-binding.ts. */
+/* setAllocatorOption(parameter, value) */
+napi_value dle_set_allocator_option(napi_env env, napi_callback_info info) {
+  napi_value arguments[2];
+  size_t count = 2;
+  int32_t parameter, value;
+  if (napi_get_cb_info(env, info, &count, arguments, NULL, NULL) != napi_ok) return NULL;
+  if (napi_get_value_int32(env, arguments[0], &parameter) != napi_ok) return NULL;
+  if (napi_get_value_int32(env, arguments[1], &value) != napi_ok) return NULL;
+#ifdef __linux__
+  if (mallopt != NULL) mallopt(parameter, value);
+#endif
+  return NULL;
+}
+
+/* returnFreeMemory() */
 napi_value dle_return_free_memory(napi_env env, napi_callback_info info) {
   (void)env, (void)info;
 #ifdef __linux__
-  if (malloc_trim == NULL || mallopt == NULL) return NULL;
-  mallopt(MMAP_THRESHOLD, THRESHOLD_BYTES);
-  mallopt(TRIM_THRESHOLD, THRESHOLD_BYTES);
-  malloc_trim(0);
+  if (malloc_trim != NULL) malloc_trim(0);
 #endif
   return NULL;
+}
+
+/* allocatedBytes() */
+napi_value dle_allocated_bytes(napi_env env, napi_callback_info info) {
+  (void)env, (void)info;
+  napi_value result = NULL;
+#ifdef __linux__
+  if (mallinfo2 == NULL) return NULL;
+  allocator_info found = mallinfo2();
+  napi_create_double(env, (double)(found.uordblks + found.hblkhd), &result);
+#endif
+  return result;
 }

@@ -51,7 +51,9 @@ napi_value dle_create_record_compressor(napi_env env, napi_callback_info info);
 napi_value dle_decode_block(napi_env env, napi_callback_info info);
 napi_value dle_seal(napi_env env, napi_callback_info info);
 napi_value dle_verify(napi_env env, napi_callback_info info);
+napi_value dle_set_allocator_option(napi_env env, napi_callback_info info);
 napi_value dle_return_free_memory(napi_env env, napi_callback_info info);
+napi_value dle_allocated_bytes(napi_env env, napi_callback_info info);
 napi_value dle_slab(napi_env env, napi_callback_info info);
 
 /* Adds the functions of files.c to `exports`. */

@@ -9,7 +9,7 @@
 #include <node_api.h>
 
 /* Must be NATIVE_VERSION of src/native/native-binding.ts. Increase both when a function changes. */
-enum { DLE_NATIVE_VERSION = 42 };
+enum { DLE_NATIVE_VERSION = 43 };
 
 typedef struct {
   const char *name;

@@ -12,7 +12,7 @@ import type { Report } from '../report.js';
 import { CLIENT_SCENES } from './client-scenes.js';
 import { REDIS_SCENES } from './redis-scenes.js';
 import { newRow, repeat } from './scene.js';
-import { type Sample, sampleInWords, soakReport } from './soak-report.js';
+import { type Memory, type Sample, sampleInWords, soakReport } from './soak-report.js';
 import { World } from './world.js';
 
 export interface SoakOptions {
@@ -42,7 +42,7 @@ export async function measureSoak(
     const options = { world, pace, signal: end.signal };
     const playing = SCENES.map((scene, at) => repeat(scene, rows[at]!, options));
     const began = performance.now();
-    print('Resident memory (heap) in MB, open files, and disk space. The leader has a star.');
+    print('Resident MB (heap, outside of it), open files, and disk space. The leader has a star.');
     try {
       while (performance.now() - began < seconds * 1_000 || samples.length < MIN_SAMPLES) {
         await untilAborted(signal, sleep(Math.min(SAMPLE_MS, (seconds * 1_000) / MIN_SAMPLES)));
@@ -90,15 +90,13 @@ async function withWorld(
 
 async function takeSample(world: World, minute: number): Promise<Sample> {
   const all = await Promise.all(world.cluster.servers.map((_, at) => metricsOf(world, at)));
-  const { rss, heapUsed } = process.memoryUsage();
-  const nodes = all.map((metric) => {
-    const [resident, heap] = [metric('resident_memory_bytes') / 1e6, metric('heap_bytes') / 1e6];
-    return Number.isNaN(resident) ? undefined : { resident, heap };
-  });
+  const { rss, heapUsed, arrayBuffers } = process.memoryUsage();
+  const nodes = all.map(memoryOf);
+  const own = { resident: rss / 1e6, mapped: 0, heap: heapUsed / 1e6, outside: arrayBuffers / 1e6 };
   return {
     minute,
     leader: all.findIndex((metric) => metric('is_leader') === 1) + 1 || undefined,
-    memory: [...nodes, { resident: rss / 1e6, heap: heapUsed / 1e6 }],
+    memory: [...nodes, own],
     files: all.map(
       (metric, at) =>
         nodes[at] && {
@@ -106,6 +104,19 @@ async function takeSample(world: World, minute: number): Promise<Sample> {
           diskMb: allocatedBytes(join(world.cluster.dataDir, `node-${at + 1}`)) / 1e6,
         },
     ),
+  };
+}
+
+function memoryOf(metric: (name: string) => number): Memory | undefined {
+  const all = metric('resident_memory_bytes') / 1e6;
+  if (Number.isNaN(all)) return undefined;
+  // Some systems do not tell all uses.
+  const use = (name: string): number => (metric(`memory_bytes\\{use="${name}"\\}`) || 0) / 1e6;
+  return {
+    resident: all - use('mapped_files'),
+    mapped: use('mapped_files'),
+    heap: metric('heap_bytes') / 1e6,
+    outside: use('buffers') + use('native') + use('sorted_keys') + use('key_index'),
   };
 }
 

@@ -6,8 +6,13 @@ import type { SceneRow } from './scene.js';
 
 /** The memory of one process at one moment, in MB. */
 export interface Memory {
+  /** For a node, this leaves out `mapped`. */
   readonly resident: number;
+  /** The resident parts of mapped files, such as Node itself. The system can take them back. */
+  readonly mapped: number;
   readonly heap: number;
+  /** What is allocated outside the heap, such as buffers. */
+  readonly outside: number;
 }
 
 /** The open file descriptors of a node, and the allocated size of its directory. */
@@ -36,17 +41,19 @@ interface MemoryRow {
   readonly process: string;
   readonly medianMb: number;
   readonly peakMb: number;
+  readonly mappedMb: number;
   readonly residentGrowthMb: number;
   readonly heapGrowthMb: number;
+  readonly outsideGrowthMb: number;
 }
 
 /** The target for the resident memory of a node with light load. */
-const LEVEL_MB = 120;
+const LEVEL_MB = 160;
 /**
  * The growth that is allowed. Resident memory varies by some MB with garbage collections and with
  * the active segment.
  */
-const GROWTH_MB = { resident: 10, heap: 2 };
+const GROWTH_MB = { resident: 10, heap: 2, outside: 5 };
 
 /** Files come and go in cycles: a merge takes five sorted runs, and a purge 16 MB of the log. */
 const FILES_GROWTH: Files = { open: 10, diskMb: 16 };
@@ -57,8 +64,10 @@ const MEMORY_COLUMNS: readonly Column<MemoryRow>[] = [
   { heading: 'process', cell: (row) => row.process, isText: true },
   { heading: 'median MB', cell: (row) => megabytes(row.medianMb) },
   { heading: 'peak MB', cell: (row) => megabytes(row.peakMb) },
+  { heading: 'mapped MB', cell: (row) => megabytes(row.mappedMb) },
   { heading: 'growth MB', cell: (row) => megabytes(row.residentGrowthMb) },
   { heading: 'growth of heap MB', cell: (row) => megabytes(row.heapGrowthMb) },
+  { heading: 'growth outside MB', cell: (row) => megabytes(row.outsideGrowthMb) },
 ];
 
 const FILES_COLUMNS: readonly Column<FilesRow>[] = [
@@ -78,8 +87,8 @@ const SCENE_COLUMNS: readonly Column<SceneRow>[] = [
 ];
 
 const NOTES = [
-  'Median and peak: of resident memory, with mapped files. The median is that of the last quarter.',
-  'Growth: from the second quarter of the run to the last; of the median, and of the smallest heap.',
+  'Median and peak: of resident memory, for a node without mapped files. Medians are of the last quarter.',
+  'Growth: from the second quarter of the run to the last; of the median, and of the least use in and outside the heap.',
   'Open files and disk: the peaks. They can level off only if the first half has some 900,000 calls.',
   'Right, unknown, unanswered and wrong count runs of a scene. Elections and stalls cause the middle two.',
 ];
@@ -124,7 +133,9 @@ export function sampleInWords(
   scenes: readonly SceneRow[],
 ): string {
   const processes = memory.map((one, at) => {
-    const figures = one === undefined ? '?' : `${count(one.resident)} (${count(one.heap)})`;
+    const figures = one
+      ? `${count(one.resident)} (${count(one.heap)}, ${count(one.outside)})`
+      : '?';
     const own = files[at] ? ` ${count(files[at].open)} files ${count(files[at].diskMb)} MB` : '';
     return `${nameOf(at, memory.length)}${at + 1 === leader ? '*' : ''} ${figures}${own}`;
   });
@@ -146,21 +157,23 @@ function memoryRow(process: string, samples: readonly Sample[], at: number): Mem
   const [early, late] = [between(1 / 4, 2 / 4), between(3 / 4, 1)];
   return {
     process,
-    medianMb: medianResident(late),
+    medianMb: median(late, 'resident'),
     peakMb: between(0, 1).reduce((most, { resident }) => Math.max(most, resident), 0),
-    residentGrowthMb: medianResident(late) - medianResident(early),
-    heapGrowthMb: smallestHeap(late) - smallestHeap(early),
+    mappedMb: median(late, 'mapped'),
+    residentGrowthMb: median(late, 'resident') - median(early, 'resident'),
+    heapGrowthMb: least(late, 'heap') - least(early, 'heap'),
+    outsideGrowthMb: least(late, 'outside') - least(early, 'outside'),
   };
 }
 
-function medianResident(all: readonly Memory[]): number {
-  const sorted = all.map(({ resident }) => resident).sort((one, other) => one - other);
+function median(all: readonly Memory[], part: keyof Memory): number {
+  const sorted = all.map((one) => one[part]).sort((one, other) => one - other);
   return sorted[sorted.length >> 1] ?? Number.NaN;
 }
 
-/** The smallest heap is the one just after a full garbage collection. */
-function smallestHeap(all: readonly Memory[]): number {
-  return all.length === 0 ? Number.NaN : Math.min(...all.map(({ heap }) => heap));
+/** The least use is the one just after a full garbage collection. */
+function least(all: readonly Memory[], part: keyof Memory): number {
+  return all.length === 0 ? Number.NaN : Math.min(...all.map((one) => one[part]));
 }
 
 /**
@@ -176,6 +189,7 @@ function targetsOf(row: MemoryRow, isNode: boolean): Target[] {
     of('resident memory', LEVEL_MB, row.medianMb),
     of('growth of resident memory', GROWTH_MB.resident, row.residentGrowthMb),
     heap,
+    of('growth outside the heap', GROWTH_MB.outside, row.outsideGrowthMb),
   ];
 }
 

@@ -82,8 +82,13 @@ export async function startNode(
     detached: true,
     // Windows would open a window for it.
     windowsHide: true,
-    // `dle status` shows this command if the node is down.
-    env: { ...process.env, DLE_START_COMMAND: startCommand(dataDir) },
+    env: {
+      ...process.env,
+      // Keeps the young generation of V8 small. The user's own size comes later, and so wins.
+      NODE_OPTIONS: `--max-semi-space-size=8 ${process.env.NODE_OPTIONS ?? ''}`,
+      // `dle status` shows this command if the node is down.
+      DLE_START_COMMAND: startCommand(dataDir),
+    },
   });
   closeSync(log);
   if (child.pid === undefined) {

@@ -1,8 +1,5 @@
-import { memoryScale, setV8Flags } from '@dle/common/internal';
-import { nativeBinding } from '@dle/storage/internal';
-
-/** Whether the process has less than about a gigabyte, and so cannot spend memory on speed. */
-const IS_SMALL = memoryScale.share < 0.4;
+import { setV8Flags } from '@dle/common/internal';
+import { tuneAllocator } from './allocator.js';
 
 /**
  * Most code of a node runs once for hundreds of puts, so with V8's thresholds a new leader would
@@ -23,7 +20,10 @@ const FLAGS = [
   ...(EARLY_OPTIMIZATION[Number.parseInt(process.versions.node, 10)] ?? []),
   // The memory limit of Lua scripts needs the function `gc`.
   '--expose-gc',
-  ...(IS_SMALL ? ['--heap-growing-percent=30'] : []),
+  // On a large machine, V8 would let the heap grow to four times its live objects.
+  '--heap-growing-percent=30',
+  // The main thread has its size by now. The flag would override the smaller limits of the others.
+  '--max-semi-space-size=0',
 ];
 
 /**
@@ -31,6 +31,6 @@ const FLAGS = [
  * a thread: V8 can crash if its flags change while it works.
  */
 export function tuneEngine(): void {
-  if (IS_SMALL) nativeBinding()?.returnFreeMemory();
+  tuneAllocator();
   setV8Flags(FLAGS.join(' '));
 }

@@ -1,10 +1,4 @@
-import {
-  createServer,
-  type IncomingHttpHeaders,
-  type IncomingMessage,
-  type Server,
-  type ServerResponse,
-} from 'node:http';
+import type { IncomingHttpHeaders, IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { DleError, type Logger } from '@dle/common';
 import { type Address, formatAddress, type Listening, type MemoryAccount } from '@dle/net';
@@ -70,6 +64,8 @@ export class HttpPort {
       connection.enqueue(request, response, () => void this.#answer(connection, request, response));
     };
     // Node would answer requests without `Host` or with `Expect` itself, outside of their turn.
+    // An `import` would also load Node's WebSocket client, which takes 3 MB.
+    const { createServer } = process.getBuiltinModule('node:http');
     this.#server = createServer({ requireHostHeader: false }, take).on('checkExpectation', take);
   }
 

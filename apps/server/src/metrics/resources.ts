@@ -1,9 +1,10 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
-import { getHeapStatistics } from 'node:v8';
+import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
 import { memoryScale } from '@dle/common/internal';
 import type { Admission } from '@dle/net';
 import { maxDescriptors } from '@dle/net/internal';
 import type { LogStoreStats } from '@dle/storage';
+import { nativeBinding } from '@dle/storage/internal';
 import type { MetricsText } from './instruments.js';
 
 const DESCRIPTORS = '/proc/self/fd';
@@ -38,6 +39,7 @@ export function writeResources(
       'Heap size at which the process runs out of memory.',
       heap.heap_size_limit,
     ],
+    ['heap_young_bytes', 'Resident memory of the young generation of the heap.', youngBytes()],
     ['client_memory_bytes', 'Memory for the requests and responses of clients.', memory.usedBytes],
     ['client_memory_limit_bytes', 'Limit for the memory of all clients.', memory.maxBytes],
   ] as const;
@@ -47,23 +49,38 @@ export function writeResources(
   text.metric('counter', 'client_memory_refusals_total', refusals, memory.refusals);
 }
 
+function youngBytes(): number {
+  return getHeapSpaceStatistics()
+    .filter(({ space_name }) => space_name.startsWith('new_'))
+    .reduce((sum, space) => sum + space.physical_space_size, 0);
+}
+
 function writeMemoryUses(text: MetricsText, heap: number, store: LogStoreStats | undefined): void {
   const { indexBytes = 0, sortedKeyBytes = 0 } = store ?? {};
-  const resident = residentBytes();
-  const uses = {
+  const binding = nativeBinding();
+  const allBuffers = ifKnown(() => process.memoryUsage().arrayBuffers) ?? 0;
+  const allocated = binding?.allocatedBytes();
+  // The addon maps the memory of the index. Without it, the index consists of buffers.
+  const listedBuffers = sortedKeyBytes + (binding === undefined ? indexBytes : 0);
+  const known = {
     key_index: indexBytes,
     sorted_keys: sortedKeyBytes,
     heap,
-    ...(resident && {
-      other: Math.max(0, resident.own - indexBytes - sortedKeyBytes - heap),
-      mapped_files: resident.files,
-    }),
+    buffers: Math.max(0, allBuffers - listedBuffers),
+    ...(allocated !== undefined && { native: Math.max(0, allocated - allBuffers) }),
+  };
+  const knownBytes = Object.values(known).reduce((sum, bytes) => sum + bytes);
+  const resident = residentBytes();
+  const rest = resident && {
+    other: Math.max(0, resident.own - knownBytes),
+    mapped_files: resident.files,
   };
   const help =
-    'Resident memory by use: key_index, sorted_keys, heap, other (buffers, threads, free memory), ' +
-    'and mapped_files, which the system takes back when it needs memory.';
+    'Resident memory by use: key_index, sorted_keys (their cache), heap (with Lua), buffers, ' +
+    'native (other memory from malloc, with glibc), other (heaps of threads, free memory), and ' +
+    'mapped_files, which the system takes back when it needs memory.';
   text.describe('memory_bytes', 'gauge', help);
-  for (const [use, bytes] of Object.entries(uses))
+  for (const [use, bytes] of Object.entries({ ...known, ...rest }))
     text.sample('memory_bytes', bytes, `use="${use}"`);
 }
 

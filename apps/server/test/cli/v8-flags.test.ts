@@ -28,3 +28,19 @@ it('sets no flag with DLE_V8_FLAGS=0, or on a Node that is newer than those test
   expect(tune({ DLE_V8_FLAGS: '0' }).stdout).toBe('false undefined\n');
   expect(tune({}, '99.0.0').stdout).toBe('false undefined\n');
 });
+
+it('keeps the young generation of a thread small, although the flag for the process is larger', () => {
+  const program = `
+    import { once } from 'node:events';
+    import { Worker } from 'node:worker_threads';
+    import { tuneEngine } from '${MODULE}';
+    tuneEngine();
+    const resourceLimits = { maxYoungGenerationSizeMb: 3, maxOldGenerationSizeMb: 100 };
+    const report = 'worker_threads.parentPort.postMessage(v8.getHeapStatistics().heap_size_limit)';
+    const code = "const worker_threads = require('worker_threads'), v8 = require('v8');" + report;
+    const worker = new Worker(code, { eval: true, execArgv: [], resourceLimits });
+    console.log((await once(worker, 'message'))[0] / 2 ** 20);`;
+  const words = ['--max-semi-space-size=8', '--input-type=module', '--eval', program];
+  const { stdout } = spawnSync(process.execPath, words, { encoding: 'utf8', env: {} });
+  expect(Number.parseFloat(stdout)).toBeLessThan(110);
+});

@@ -262,3 +262,14 @@ it('a node reports the jobs of each queue, with any name as one label', async ()
     `dle_queue_workers{${label}} 0`,
   ]);
 });
+
+it.runIf(process.platform === 'linux')('the uses of memory show a large buffer', async () => {
+  const { ask } = await start(1);
+  const held = Buffer.alloc(64e6, 1);
+  const lines = (await ask(0, '/metrics'))[1].matchAll(/^dle_memory_bytes\{use="(\w+)"\} (\S+)/gm);
+  const found = Object.fromEntries(Array.from(lines, ([, use, bytes]) => [use!, Number(bytes)]));
+  expect(Object.keys(found)).toEqual(
+    expect.arrayContaining(['key_index', 'sorted_keys', 'heap', 'other', 'mapped_files']),
+  );
+  expect(found.buffers).toBeGreaterThan(held.length - found.key_index! - found.sorted_keys!);
+});

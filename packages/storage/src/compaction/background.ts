@@ -28,7 +28,7 @@ const ALLOWANCE = { first: 4.5 * MIB, perMs: 2 * 1024, most: 16 * MIB, leastJob:
 /** A byte of a snapshot counts many times, because a chunk is handled without a pause. */
 const SNAPSHOT_WEIGHT = 16;
 /** The thread ends after this time without a job, in milliseconds. That frees its memory. */
-const IDLE_MS = 30_000;
+const IDLE_MS = 3_000;
 
 /** A running job. */
 export interface RunningCompaction {

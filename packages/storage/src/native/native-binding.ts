@@ -4,7 +4,7 @@ import type { LookupBinding } from './lookup.js';
  * Version of the interface between TypeScript and C. Increase it here and in native/dle.h when a
  * function changes.
  */
-export const NATIVE_VERSION = 42;
+export const NATIVE_VERSION = 43;
 
 /** The functions that the addon exports. Functions that return an errno return 0 on success. */
 export interface NativeBinding extends LookupBinding {
@@ -35,11 +35,12 @@ export interface NativeBinding extends LookupBinding {
    * negative errno.
    */
   writeAt(descriptor: number, bytes: Uint8Array, length: number, position: number): number;
-  /**
-   * Makes `malloc` return the free memory of the whole process to the system, now and from now on.
-   * Does nothing without glibc.
-   */
+  /** Calls `mallopt`, which affects the whole process. Does nothing without glibc. */
+  setAllocatorOption(parameter: number, value: number): void;
+  /** Makes `malloc` return its free memory to the system. Does nothing without glibc. */
   returnFreeMemory(): void;
+  /** Returns how much memory of `malloc` is in use. Undefined without glibc 2.33 or newer. */
+  allocatedBytes(): number | undefined;
   /**
    * Returns the milliseconds of a monotonic clock that includes the time while the machine is
    * suspended. `os.uptime` reads a file for that.

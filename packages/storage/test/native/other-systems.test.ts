@@ -103,7 +103,11 @@ describe.runIf(possible)(
       const unknown = wanted.filter(({ name }) => name !== '' && !known.has(name));
       expect(unknown.filter(({ isWeak }) => !isWeak)).toEqual([]);
       // native/allocator.c tests these for NULL before it calls them.
-      expect(unknown.map(({ name }) => name).sort()).toEqual(['malloc_trim', 'mallopt']);
+      expect(unknown.map(({ name }) => name).sort()).toEqual([
+        'mallinfo2',
+        'malloc_trim',
+        'mallopt',
+      ]);
       const { stdout } = await run('readelf', ['--dynamic', binary]);
       expect(stdout).not.toContain('(NEEDED)');
     });
