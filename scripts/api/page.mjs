@@ -11,7 +11,6 @@ const HEAD = `# API
 
 This page lists every name that applications use. \`dle\` itself exports the most common ones, and
 \`dle/client\` also exports the codecs and errors. Your editor shows the full signatures.
-A **space** is a namespace of keys, and a **copy** is a replica of a state machine.
 The guides have examples and options: [store](store.md), [client](client.md),
 [coordination](coordination.md), [jobs](jobs.md), [replicate](replicate.md), [Level](level.md).`;
 

@@ -363,8 +363,8 @@ export class Client implements AsyncDisposable {
   }
 
   /**
-   * Resolves with the keys that begin with `prefix` as a map in memory, which follows all changes.
-   * Calls with the same prefix and codec share one watch and one content.
+   * Resolves with a `Live` map of the keys with `prefix`. Calls with the same prefix and codec
+   * share one watch and one content.
    */
   live<Value>(prefix: string, codec: Codec<Value>, options?: LiveOptions): Promise<Live<Value>> {
     return this.#liveMaps.open(prefix, codec, options);
@@ -477,8 +477,8 @@ export class Client implements AsyncDisposable {
   }
 
   /**
-   * Returns the locks that are held, in the order of their names: who holds each since when, and
-   * how many calls wait for it. Default: all locks.
+   * Returns the locks that are held, sorted by name. Each says who holds it since when, and how
+   * many calls wait for it. Default: all locks.
    */
   locks(range: KeyRange = {}, options?: CallOptions): AsyncGenerator<LockStatus, void, undefined> {
     return listLocks(this.#calls, range, options);
@@ -500,9 +500,8 @@ export class Client implements AsyncDisposable {
   }
 
   /**
-   * Returns a view of the keys that begin with `prefix`. Its keys are strings without the prefix.
-   * The codec converts the values: `utf8`, `bytes`, `json<Value>()`, `msgpack<Value>()` or your
-   * own.
+   * Returns the namespace `prefix`, whose values `codec` converts. Its keys are strings without the
+   * prefix. The codec is `utf8`, `bytes`, `json<Value>()`, `msgpack<Value>()` or your own.
    */
   space<Value>(prefix: string, codec: Codec<Value>): Space<Value> {
     return new Space(this, prefix, codec);
@@ -522,8 +521,8 @@ export class Client implements AsyncDisposable {
   }
 
   /**
-   * Makes `machine` a copy of the replicated state machine `name`: all copies apply the same
-   * commands in the same order. Resolves when the copy has caught up.
+   * Makes `machine` a replica of the state machine `name`. All replicas apply the same commands in
+   * the same order. Resolves when the replica has caught up.
    *
    * @throws DleError `DLE_COPY_STOPPED`
    */
@@ -548,8 +547,8 @@ export class Client implements AsyncDisposable {
   }
 
   /**
-   * Adds the new, empty node at `address` (`host:port`) as a learner: it receives the log and does
-   * not vote. Succeeds without a change if the node is already a member.
+   * Adds the empty node at `address` (`host:port`) as a learner. It receives the log and does not
+   * vote. Succeeds without a change if the node is already a member.
    *
    * @returns `index`: the log index of the configuration with the node
    * @throws DleError `DLE_CHANGE_REFUSED`: nothing was changed, and `details.reason` says why;
@@ -685,16 +684,16 @@ export class Client implements AsyncDisposable {
   }
 
   /**
-   * Calls `listener` when the client connects, finds another leader, loses its last connection or
-   * loses a session. Returns a function that removes the listener. An error of a listener becomes a
-   * warning of the process.
+   * Reports changes of the connection. It calls `listener` when the client connects, finds another
+   * leader, loses its last connection or loses a session. Returns a function that removes the
+   * listener. An error of a listener becomes a warning of the process.
    */
   on(event: 'state', listener: StateListener): () => void {
     return this.#states.on(event, listener);
   }
 
   /**
-   * Closes all copies, workers, sessions and connections. Calls in progress reject, the loops of
+   * Closes all replicas, workers, sessions and connections. Calls in progress reject, the loops of
    * watches end, and the client accepts no more calls.
    *
    * With `timeoutMs`, workers take no more jobs, and the client waits up to that long until no

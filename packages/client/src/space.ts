@@ -20,34 +20,31 @@ import type { PutOptions, WriteOptions } from './sessions/write-options.js';
 import { checkListener, type Live, type LiveOptions } from './watch/live.js';
 import { type Change, WATCH_OPTIONS, type WatchEvent, type WatchOptions } from './watch/watch.js';
 
-/**
- * One key of a space, the keys that begin with `prefix`, or the keys from `gte` up to but not
- * including `lt`.
- */
+/** A `KeyRange` in a namespace. */
 export type SpaceRange =
   | { readonly key: string }
   | { readonly prefix: string }
   | { readonly gte?: string | undefined; readonly lt?: string | undefined };
 
-/** The entry `Found` with its value decoded by the codec of the space. */
+/** The entry `Found` with its value decoded by the codec of the namespace. */
 type Typed<Found, Value> = Omit<Found, 'value'> & { readonly value: Value | undefined };
 
 /** The decoded value of a key with its revision. */
 export type SpaceEntry<Value> = Typed<Entry, Value>;
-/** An entry of a range in a space. */
+/** An entry of a range in a namespace. */
 export interface SpaceKeyEntry<Value> extends Omit<KeyEntry, 'key' | 'value'> {
   readonly key: string;
   readonly value: Value;
 }
 
-/** A transaction in a space. */
+/** A transaction in a namespace. */
 export type SpaceTxn<Value> = Txn<string, Value, SpaceRange>;
-/** The result of an operation in a space. */
+/** The result of an operation in a namespace. */
 export type SpaceTxnResult<Value> = TxnResult<
   Typed<Omit<FoundEntry, 'key'>, Value> & { readonly key?: string }
 >;
 
-/** Options of `watch` in a space. */
+/** Options of `watch` in a namespace. */
 export interface SpaceWatchOptions extends WatchOptions {
   /**
    * Is called for each change that cannot be decoded, which the event leaves out. `key` is
@@ -57,20 +54,20 @@ export interface SpaceWatchOptions extends WatchOptions {
   readonly onError?: ((key: string | undefined, error: DleError) => unknown) | undefined;
 }
 
-/** All changes of one write in a space. */
+/** All changes of one write in a namespace. */
 export interface SpaceWatchEvent<Value> extends Omit<WatchEvent, 'changes'> {
   readonly changes: readonly SpaceChange<Value>[];
 }
 
 /**
- * The keys of a cluster that begin with a prefix, with values of one type. The methods are those of
+ * A namespace in a cluster: the keys with one prefix, and a codec. The methods are those of
  * `Client`, with keys that leave out the prefix.
  *
  * They also throw DleError `DLE_FORMAT` if the codec cannot decode a value, and
  * `DLE_INVALID_ARGUMENT` if it cannot encode one. Both messages name the key.
  */
 export class Space<Value> {
-  /** The prefix of all keys of this space. */
+  /** The prefix of all keys of this namespace. */
   readonly prefix: string;
   readonly #client: KvCalls;
   readonly #records: TypedRecords<Value>;
@@ -84,7 +81,7 @@ export class Space<Value> {
     this.prefix = prefix;
   }
 
-  /** Returns the keys of this space that begin with `prefix`. Default: the codec of this space. */
+  /** Returns a nested namespace. Default: the codec of this namespace. */
   space(prefix: string): Space<Value>;
   space<Other>(prefix: string, codec: Codec<Other>): Space<Other>;
   space(
@@ -146,7 +143,7 @@ export class Space<Value> {
     return mapped(events, (event) => this.#eventOf(event, report));
   }
 
-  /** Resolves with the keys of this space as a map in memory, which follows all changes. */
+  /** Resolves with a `Live` map of this namespace. */
   live(options?: LiveOptions): Promise<Live<Value>> {
     return this.#client.live(this.prefix, this.#records.codec, options);
   }

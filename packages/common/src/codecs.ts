@@ -2,7 +2,7 @@ import { toText } from './bytes.js';
 import { DleError } from './errors.js';
 import { checkStorable } from './storable.js';
 
-/** Converts the values of a space to bytes and back. Both methods may throw. */
+/** Converts the values of a namespace to bytes and back. Both methods may throw. */
 export interface Codec<Value> {
   encode(value: Value): Uint8Array | string;
   decode(bytes: Uint8Array): Value;

@@ -1,4 +1,4 @@
-/** The log of a component. Loggers of pino have this interface. */
+/** A logger, such as pino or `console`. */
 export interface Logger {
   debug(fields: object, message: string): void;
   info(fields: object, message: string): void;

@@ -20,9 +20,8 @@ export type TextEncoding =
   | 'ucs-2';
 
 /**
- * Bytes that a store or a cluster returns: a `Uint8Array` that JavaScript converts to its text, and
- * not to a list of numbers. `String(value)`, `Number(value)` and a template therefore do what they
- * do with a string.
+ * The `Uint8Array` that reads return, which `String()` decodes as UTF-8. `Number(value)` and a
+ * template also treat it as its text.
  *
  * The bytes are in an `ArrayBuffer`, never in shared memory, so they can be the body of a
  * `Response` or part of a `Blob`. TypeScript before 5.7 makes no such distinction.

@@ -41,7 +41,7 @@ export class QueueOperation {
     this.operation = operation;
   }
 
-  /** Tells it from the other operations of a transaction. */
+  /** Marks it as a queue operation. */
   get isQueueOperation(): true {
     return true;
   }

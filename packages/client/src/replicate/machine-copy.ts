@@ -33,15 +33,15 @@ export interface ReplicateOptions<Command = unknown> extends CallOptions {
   readonly codec?: Codec<Command>;
   /**
    * A snapshot is due after this many bytes of commands, or after as many as the last snapshot has
-   * if that is more. Default: 4 MiB. With the default, a copy also takes early snapshots before
+   * if that is more. Default: 4 MiB. With the default, a replica also takes early snapshots before
    * that, so that a faulty `snapshot` or `restore` shows during development.
    */
   readonly snapshotAfterBytes?: number;
-  /** The version of the commands that this copy submits. Default: the version of the machine. */
+  /** The version of the commands that this replica submits. Default: the version of the machine. */
   readonly submitVersion?: number;
   /**
-   * Receives errors after which the copy continues, such as a failed snapshot. Default: a warning
-   * of the process.
+   * Receives errors after which the replica continues, such as a failed snapshot. Default: a
+   * warning of the process.
    */
   readonly onError?: (error: unknown) => unknown;
   /** Called with the new revision after commands or a restore, once `replicate` has resolved. */
@@ -68,7 +68,7 @@ const CLOSE_MS = 5_000;
 export interface CopyComponents {
   readonly client: KvCalls;
   readonly calls: Calls;
-  /** The copies of the client that have not ended. */
+  /** The replicas of the client that have not ended. */
   readonly copies: Set<{ close(): Promise<void> }>;
 }
 
@@ -80,10 +80,10 @@ interface Parts {
   readonly snapshots: SnapshotWriter;
 }
 
-/** One copy of a replicated state machine. It keeps the process running until it is closed. */
+/** One replica of a state machine. It keeps the process running until it is closed. */
 export class MachineCopy<Command = unknown, Result = unknown> implements AsyncDisposable {
   /**
-   * Resolves when the copy is closed. Rejects with the error that has stopped it. If the
+   * Resolves when the replica is closed. Rejects with the error that has stopped it. If the
    * application does not handle that, the process ends, and so serves no outdated state.
    */
   readonly closed: Promise<void>;
@@ -98,16 +98,16 @@ export class MachineCopy<Command = unknown, Result = unknown> implements AsyncDi
   readonly #report: (error: unknown) => void;
   readonly #closed = withResolvers();
   readonly #ending = new AbortController();
-  /** The parts that need the cluster. They are set before the application gets the copy. */
+  /** The parts that need the cluster. They are set before the application gets the replica. */
   #parts: Parts | undefined;
-  /** Resolves when the copy has stopped reading the log. */
+  /** Resolves when the replica has stopped reading the log. */
   #running: Promise<unknown> | undefined;
-  /** If set, the copy refuses all calls with this error. */
+  /** If set, the replica refuses all calls with this error. */
   #refusal: DleError | undefined;
   #closing: Promise<void> | undefined;
   #onChange: ReplicateOptions['onChange'];
 
-  /** Resolves when the copy has caught up. @internal */
+  /** Resolves when the replica has caught up. @internal */
   static async open<Command, Result>(
     components: CopyComponents,
     name: string,
@@ -193,9 +193,9 @@ export class MachineCopy<Command = unknown, Result = unknown> implements AsyncDi
   }
 
   /**
-   * Submits `command`, which every copy then applies exactly once. Resolves with what `apply`
-   * returns in this copy, or rejects with what it throws. The commands of one copy are applied in
-   * the order of the calls.
+   * Submits `command`, which every replica then applies exactly once. Resolves with what `apply`
+   * returns in this replica, or rejects with what it throws. The commands of one replica are
+   * applied in the order of the calls.
    *
    * @throws DleError `DLE_RESULT_LOST`: the command has taken effect; `DLE_OUTCOME_UNKNOWN`: it may
    *   have, or may later; `DLE_VALUE_TOO_LARGE`, `DLE_COPY_STOPPED`
@@ -218,8 +218,8 @@ export class MachineCopy<Command = unknown, Result = unknown> implements AsyncDi
   }
 
   /**
-   * Ends the copy. It waits up to five seconds for commands that were already sent, and for a
-   * snapshot that this copy is writing. After it resolves, the machine is never called again.
+   * Ends the replica. It waits up to five seconds for commands that were already sent, and for a
+   * snapshot that this replica is writing. After it resolves, the machine is never called again.
    * Idempotent.
    */
   close(): Promise<void> {

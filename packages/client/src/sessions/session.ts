@@ -24,9 +24,9 @@ export interface SessionComponents {
 }
 
 /**
- * The presence of a client in the cluster. It owns keys and locks, which are deleted when it ends.
- * Calls of a session take effect once, even if they are sent several times. A session lives as long
- * as the client keeps it alive, and survives lost connections and changes of leader.
+ * A lease that owns keys and locks. They are deleted when it ends. Calls of a session take effect
+ * once, even if they are sent several times. A session lives as long as the client keeps it alive,
+ * and survives lost connections and changes of leader.
  */
 export class Session implements AsyncDisposable {
   /** How long the session lives without a keep-alive from the client, in milliseconds. */

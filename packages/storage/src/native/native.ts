@@ -104,7 +104,7 @@ function load(): NativeLoading {
   return loading;
 }
 
-/** Returns whether this thread uses the native addon, and the reason if it does not. */
+/** Returns whether this thread uses the native addon, or why not. */
 export function nativeStatus(): NativeStatus {
   return load().status;
 }

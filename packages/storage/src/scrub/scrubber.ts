@@ -44,7 +44,7 @@ export interface ScrubReport extends ScrubProgress {
   readonly damage: readonly FoundDamage[];
 }
 
-/** What has been read since the store was opened. */
+/** What the scrub has read since `open`. */
 export interface ScrubCounters {
   /** Complete rounds. */
   rounds: number;

@@ -253,9 +253,9 @@ export class LogStore {
   }
 
   /**
-   * Applies `operations` only if all conditions are met, and resolves with whether they are. The
-   * conditions see all writes that were accepted before, also unfinished ones. No other write comes
-   * between the check and the operations.
+   * Applies `operations` atomically. With `if`, it applies them only if all conditions are met, and
+   * resolves with whether they are. The conditions see all writes that were accepted before, also
+   * unfinished ones. No other write comes between the check and the operations.
    */
   async batch<Values extends readonly unknown[] | []>(
     operations: InSpaces<BatchOperation, Values>,
@@ -264,7 +264,7 @@ export class LogStore {
   /**
    * Applies all `operations` in order and atomically: reads see all of them or none. At most 65,536
    * operations, and 64 MiB including 36 bytes for each. An operation or a condition with the field
-   * `space` has a key and a value of that space. Resolves and rejects as `put` does.
+   * `space` has a key and a value of that namespace. Resolves and rejects as `put` does.
    */
   async batch<Values extends readonly unknown[] | []>(
     operations: InSpaces<BatchOperation, Values>,
@@ -463,8 +463,8 @@ export class LogStore {
   }
 
   /**
-   * Returns the pairs of a range in the order of their keys, from the current state or a snapshot.
-   * Later writes do not change the result. Throws `DLE_CLOSED`, `DLE_INVALID_ARGUMENT`.
+   * Returns the pairs of a range in key order. It reads the current state or a snapshot. Later
+   * writes do not change the result. Throws `DLE_CLOSED`, `DLE_INVALID_ARGUMENT`.
    */
   iterator(options: IteratorOptions = {}): StoreIterator<[StoredBytes, StoredBytes]> {
     return this.#states.orderedReads(options?.snapshot).iterator(options, 'pairs');
@@ -507,9 +507,9 @@ export class LogStore {
   }
 
   /**
-   * Deletes the keys of a range, atomically and as durably as other writes. It deletes what earlier
-   * calls have written, finished or not, and nothing that later calls write. If there are many
-   * keys, it writes a single small record. With `snapshot`, it deletes batches of up to 65,536
+   * Deletes the keys of a range atomically. It is as durable as other writes. It deletes what
+   * earlier calls have written, finished or not, and nothing that later calls write. If there are
+   * many keys, it writes a single small record. With `snapshot`, it deletes batches of up to 65,536
    * keys, and each batch is atomic. The call looks for the keys synchronously: for 1,000 of them,
    * for up to 65,000 on a full disk or after 64 large clears without a compaction, or for all that
    * it deletes with `limit` or `snapshot`. Rejects as `batch` and iterators do, and with the reason
@@ -521,8 +521,7 @@ export class LogStore {
   }
 
   /**
-   * Returns the keys that begin with `prefix`, with values of the type that `codec` reads and
-   * writes. Throws `DLE_INVALID_ARGUMENT`.
+   * Returns the namespace `prefix`, whose values `codec` converts. Throws `DLE_INVALID_ARGUMENT`.
    */
   space<Value>(prefix: string, codec: Codec<Value>): StoreSpace<Value> {
     return new StoreSpace(this, prefix, codec);
@@ -623,8 +622,8 @@ export class LogStore {
   }
 
   /**
-   * Returns all keys and values as they are now, for a dump that reads them synchronously while
-   * writes continue. `iterator` does the same asynchronously.
+   * Returns all current keys and values, for a synchronous dump. Writes can continue meanwhile.
+   * `iterator` does the same asynchronously.
    */
   snapshotKeys(): KeySnapshot {
     return new StoreKeySnapshot(this.iterator(), this.#parts.keys.space);
@@ -644,9 +643,9 @@ export class LogStore {
   }
 
   /**
-   * Reads all flushed data once and verifies all checksums. The store does this in the background
-   * anyway, within a day; this call does it now. It reports damage to `onDamage` as well, and
-   * rebuilds damaged key files and manifests. Rejects with `DLE_IO`, `DLE_CLOSED`, or the reason of
+   * Verifies all flushed data, with a rate limit. The store does this in the background anyway,
+   * within a day; this call does it now. It reports damage to `onDamage` as well, and rebuilds
+   * damaged hint files and manifests. Rejects with `DLE_IO`, `DLE_CLOSED`, or the reason of
    * `signal`.
    */
   async scrub(options?: ScrubOptions): Promise<ScrubReport> {
@@ -668,9 +667,9 @@ export class LogStore {
   }
 
   /**
-   * Rewrites all files that contain dead records, so that the store is one sorted run of live
-   * records. The store also compacts by itself when there is much to gain; this call does all
-   * possible work now. It needs as much disk space as the live data. Rejects with `DLE_DISK_FULL`,
+   * Rewrites the files without their overwritten and deleted records. The store is then one sorted
+   * run. The store also compacts by itself when there is much to gain; this call does all possible
+   * work now. It needs as much disk space as the live data. Rejects with `DLE_DISK_FULL`,
    * `DLE_CORRUPT`, `DLE_IO`, `DLE_STORAGE_POISONED`, `DLE_CLOSED`, or the reason of `signal`;
    * finished work stays and nothing is lost. In a replicated store, the log above the floor does
    * not change.
@@ -683,14 +682,14 @@ export class LogStore {
   }
 
   /**
-   * Copies the current state of the store into `directory` while writes and compaction continue.
-   * The backup is a complete store, which `open` can open. On the same disk, it shares complete
-   * files with the store through hard links: they take no extra space, but damage affects both. On
-   * another disk, all files are copied. The backup is durable when the promise resolves; until
-   * then, `open` refuses the directory. If the directory contains an older or interrupted backup of
-   * this store, it is updated. Rejects with `DLE_INVALID_ARGUMENT` (other files in the directory; a
-   * replicated store), `DLE_LOCKED`, `DLE_DISK_FULL`, `DLE_CORRUPT`, `DLE_IO`,
-   * `DLE_STORAGE_POISONED`, `DLE_CLOSED`, or the reason of `signal`.
+   * Copies the store into `directory` while writes continue. The backup is a complete store, which
+   * `open` can open. On the same disk, it shares complete files with the store through hard links:
+   * they take no extra space, but damage affects both. On another disk, all files are copied. The
+   * backup is durable when the promise resolves; until then, `open` refuses the directory. If the
+   * directory contains an older or interrupted backup of this store, it is updated. Rejects with
+   * `DLE_INVALID_ARGUMENT` (other files in the directory; a replicated store), `DLE_LOCKED`,
+   * `DLE_DISK_FULL`, `DLE_CORRUPT`, `DLE_IO`, `DLE_STORAGE_POISONED`, `DLE_CLOSED`, or the reason
+   * of `signal`.
    */
   async backup(directory: string | URL, options?: TaskOptions): Promise<BackupReport> {
     return this.#paced(async () => {
@@ -700,11 +699,11 @@ export class LogStore {
   }
 
   /**
-   * Lets a read-only store see all writes that another process has finished before the call. Open
-   * snapshots and iterators keep their state. Reads only what was written since the last call, and
-   * concurrent calls share the work. After compaction has removed files, it takes as long as
-   * `open`. Does nothing if the store was opened for writing. Rejects as `open` does; then the
-   * store may show only the first of the new writes.
+   * Lets a read-only store catch up with the writer. It then sees all writes that had finished
+   * before the call. Open snapshots and iterators keep their state. Reads only what was written
+   * since the last call, and concurrent calls share the work. After compaction has removed files,
+   * it takes as long as `open`. Does nothing if the store was opened for writing. Rejects as `open`
+   * does; then the store may show only the first of the new writes.
    */
   async refresh(): Promise<void> {
     return this.#paced(async () => {

@@ -3,9 +3,8 @@ import { msgpackCodec } from '@dle/common/internal';
 import { Packr } from 'msgpackr';
 
 /**
- * Returns the codec that stores values as MessagePack, like that of the client. It is smaller than
- * JSON, and supports bytes, dates and bigints. The codec does not check that a value has the type
- * `Value`.
+ * Returns the codec that stores values as MessagePack. It is smaller than JSON, and supports bytes,
+ * dates and bigints. The codec does not check that a value has the type `Value`.
  */
 export function msgpack<Value = unknown>(): Codec<Value> {
   return msgpackCodec(Packr) as Codec<Value>;

@@ -14,26 +14,26 @@ import type {
   WriteOptions,
 } from './types.js';
 
-/** `Options` with keys of a space in place of whole keys. */
+/** `Options` with keys of a namespace in place of whole keys. */
 type WithRelativeKeys<Options> = {
   readonly [Name in keyof Options]: Name extends 'prefix' | 'gt' | 'gte' | 'lt' | 'lte'
     ? string | undefined
     : Options[Name];
 };
 
-/** A range to iterate over in a space. */
+/** A range to iterate over in a namespace. */
 export type SpaceIteratorOptions = WithRelativeKeys<IteratorOptions>;
-/** Options of `clear` in a space. */
+/** Options of `clear` in a namespace. */
 export type SpaceClearOptions = WithRelativeKeys<ClearOptions>;
 
-/** A put or a delete in a space. */
+/** A put or a delete in a namespace. */
 export type SpaceOperation<Value> =
   | { readonly type: 'put'; readonly key: string; readonly value: Value }
   | { readonly type: 'del'; readonly key: string };
 
 /**
- * The operations of a batch that spans spaces. Each is an `Own`, or names its `space` and has a key
- * and a value of that space. `Values` are the types of those values.
+ * The operations of a batch that spans namespaces. Each is an `Own`, or names its `space` and has a
+ * key and a value of that namespace. `Values` are the types of those values.
  */
 export type InSpaces<Own, Values extends readonly unknown[]> = {
   readonly [At in keyof Values]:
@@ -41,7 +41,7 @@ export type InSpaces<Own, Values extends readonly unknown[]> = {
     | (SpaceOperation<NoInfer<Values[At]>> & { readonly space: StoreSpace<Values[At]> });
 };
 
-/** The conditions of a batch that spans spaces. */
+/** The conditions of a batch that spans namespaces. */
 export interface SpacesConditionalOptions<Own> extends WriteOptions {
   readonly if: ConditionInSpaces<Own> | readonly ConditionInSpaces<Own>[];
 }
@@ -49,17 +49,17 @@ export interface SpacesConditionalOptions<Own> extends WriteOptions {
 type ConditionInSpaces<Own> = Own | (SpaceCondition<unknown> & { readonly space: AnySpace });
 type AnySpace = Pick<StoreSpace<unknown>, 'prefix' | 'has'>;
 
-/** A condition of a batch in a space. It compares the encoded value. */
+/** A condition of a batch in a namespace. It compares the encoded value. */
 export type SpaceCondition<Value> =
   | { readonly key: string; readonly value: Value }
   | { readonly key: string; readonly absent: true };
 
-/** Options of a batch with conditions in a space. */
+/** Options of a batch with conditions in a namespace. */
 export interface SpaceConditionalOptions<Value> extends WriteOptions {
   readonly if: SpaceCondition<Value> | readonly SpaceCondition<Value>[];
 }
 
-/** The calls of a `LogStore` that a space uses. */
+/** The calls of a `LogStore` that a namespace uses. */
 interface SpaceStore {
   get(key: string, options?: ReadOptions): Promise<StoredBytes | undefined>;
   getSync(key: string, options?: ReadOptions): StoredBytes | undefined;
@@ -77,14 +77,14 @@ interface SpaceStore {
 }
 
 /**
- * The keys of a store that begin with a prefix, with values of one type. The methods are those of
+ * A namespace in a store: the keys with one prefix, and a codec. The methods are those of
  * `LogStore`, with keys that leave out the prefix.
  *
  * They also fail with `DLE_FORMAT` if the codec cannot decode a value, and with
  * `DLE_INVALID_ARGUMENT` if it cannot encode one. Both messages name the key.
  */
 export class StoreSpace<Value> {
-  /** The prefix of all keys of this space. */
+  /** The prefix of all keys of this namespace. */
   readonly prefix: string;
   readonly #store: SpaceStore;
   readonly #records: TypedRecords<Value>;
@@ -96,7 +96,7 @@ export class StoreSpace<Value> {
     this.prefix = prefix;
   }
 
-  /** Returns the keys of this space that begin with `prefix`. Default: the codec of this space. */
+  /** Returns a nested namespace. Default: the codec of this namespace. */
   space(prefix: string): StoreSpace<Value>;
   space<Other>(prefix: string, codec: Codec<Other>): StoreSpace<Other>;
   space(
@@ -191,7 +191,7 @@ export class StoreSpace<Value> {
     return this.#store.batch(whole, { ...options, if: checked } as ConditionalWriteOptions);
   }
 
-  /** Returns the pairs of a range in the order of their keys. */
+  /** Returns the pairs of a range in key order. */
   iterator(options: SpaceIteratorOptions = {}): SpaceIterator<[string, Value]> {
     return this.#typed(this.#store.iterator(this.#rangeOf(options)), this.#pairOf);
   }
@@ -250,7 +250,7 @@ export class StoreSpace<Value> {
     return space.#whole(rest as never) as Part;
   }
 
-  /** The store resolves the parts that name a space, and reports invalid ones. */
+  /** The store resolves the parts that name a namespace, and reports invalid ones. */
   #own(part: unknown): unknown {
     const isOwn = typeof part === 'object' && part !== null && !namesSpace(part);
     return isOwn ? this.#whole(part as never) : part;
@@ -270,8 +270,8 @@ export function namesSpace<Part>(part: Part): part is Part & { readonly space: u
 }
 
 /**
- * The type of a `StoreIterator` with the keys and values of a space. A value is decoded when the
- * caller takes it.
+ * The type of a `StoreIterator` with the keys and values of a namespace. A value is decoded when
+ * the caller takes it.
  */
 export declare class SpaceIterator<Item> implements AsyncIterable<Item>, AsyncDisposable {
   private constructor();
@@ -281,7 +281,7 @@ export declare class SpaceIterator<Item> implements AsyncIterable<Item>, AsyncDi
   nextv(count: number): Promise<Item[]>;
   /** As `nextv`, but it blocks the thread while it reads. */
   nextvSync(count: number): Item[];
-  /** Continues at `target`, a key of the space, or at the next key in reading direction. */
+  /** Continues at `target`, or at the next key in reading direction. */
   seek(target: string): void;
   /** Returns all remaining results and closes the iterator. */
   all(): Promise<Item[]>;
