@@ -25,6 +25,8 @@ export interface CommonArguments {
 /** The store that a command works on, and how the command shows its progress. */
 export class Context {
   readonly signal: AbortSignal;
+  /** The flag `--compression`, once the command line is parsed. */
+  compression = true;
   readonly #directory: string | undefined;
 
   /** `directory` contains the store, if given. `signal` aborts when the command is interrupted. */
@@ -70,7 +72,8 @@ export class Context {
   }
 
   async #using<T>(options: LogStoreOptions, work: (store: LogStore) => Promise<T>): Promise<T> {
-    const store = await LogStore.open(this.directory, options);
+    const { compression } = this;
+    const store = await LogStore.open(this.directory, { compression, ...options });
     try {
       return await work(store);
     } finally {

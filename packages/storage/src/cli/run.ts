@@ -67,6 +67,13 @@ function isCommand(word: string, context: Context): boolean {
 
 function parser(words: readonly string[], context: Context) {
   return withCommonOptions(commandLine(`${PROGRAM} DIR`, words))
+    .option('compression', {
+      ...switchOption('Compress the files that compaction writes; false: as for release 0.6.0'),
+      default: true,
+    })
+    .middleware(({ compression }) => {
+      context.compression = compression;
+    })
     .usage('$0 <command>\n\nReads, writes, checks and repairs the store in the directory DIR.')
     .command(COMMANDS.map((command) => command(context)) as CommandModule[])
     .epilogue('Exit codes: 0 (done), 1 (not found, damaged, or failed), 2 (wrong usage).')

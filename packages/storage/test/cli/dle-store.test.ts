@@ -39,6 +39,17 @@ describe('dle-store', () => {
     expect(await run('del', 'a')).toMatchObject({ code: 1, out: 'there was no such key\n' });
   });
 
+  it('compresses when it compacts, and undoes that with --compression=false', async () => {
+    const compressedBytes = async (): Promise<number> =>
+      JSON.parse((await run('stats', '--json')).out).compression.bytes;
+    await run('put', 'key', 'value '.repeat(1_000));
+    await run('compact');
+    expect(await compressedBytes()).toBeGreaterThan(0);
+    expect(await run('compact', '--compression=false')).toMatchObject({ code: 0 });
+    expect(await compressedBytes()).toBe(0);
+    expect((await run('get', 'key')).out).toBe('value '.repeat(1_000));
+  });
+
   it('scans one line a record, and changes no other text', async () => {
     await run('put', 'a\tb', '1\r\n2\n');
     await run('put', 'json', '{"path":"C:\\\\new"}');
