@@ -12,8 +12,8 @@ import type { ScanTask, ScanWait } from './task.js';
 const PIECE_BYTES = 1024 * 1024;
 const MAX_RECORDS: number = mostRecords(PIECE_BYTES);
 
-/** Number of keys that are merged without a pause, which takes a millisecond. */
-const MERGED_AT_ONCE = 16_384;
+/** Number of keys that are merged without a pause, which takes up to a millisecond. */
+const MERGED_AT_ONCE = 4_096;
 /**
  * The initial and the largest size of the buffer that merges reuse for their output. A run with
  * some hundred thousand keys fits.

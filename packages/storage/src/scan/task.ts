@@ -70,15 +70,16 @@ export type ReadFrom = (
 
 /** Highest number of tasks that wait at the same time. */
 const TOGETHER = 32;
-/** Number of tasks that begin without a pause. Reading a block for each takes some milliseconds. */
-const BEGUN_AT_ONCE = 64;
+/** Number of tasks that begin without a pause. Reading a file's fences takes up to 0.3 ms. */
+const BEGUN_AT_ONCE = 8;
 
 /** Runs several tasks, so that they wait at the same time. */
 export function* runAll(works: readonly ScanTask<void>[], pause: ScanWait): ScanTask<void> {
   for (let from = 0; from < works.length; from += TOGETHER) {
-    if (from > 0 && from % BEGUN_AT_ONCE === 0) yield pause;
     const waiting = new Map<ScanTask<void>, ScanWait>();
-    for (const work of works.slice(from, from + TOGETHER)) {
+    for (let at = from; at < Math.min(from + TOGETHER, works.length); at++) {
+      if (at > 0 && at % BEGUN_AT_ONCE === 0) yield pause;
+      const work = works[at]!;
       const step = work.next();
       if (step.done !== true) waiting.set(work, step.value);
     }
