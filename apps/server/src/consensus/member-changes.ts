@@ -49,6 +49,11 @@ export interface MemberChangesOptions {
    * A member that has been silent for longer may be down, in milliseconds. At least two heartbeats.
    */
   readonly silentMs: number;
+  /**
+   * A transfer is refused if a write waits longer for its commit, in milliseconds. The old leader
+   * forwards the writes of its clients afterwards, so this must be below `Waits.forwardMs`.
+   */
+  readonly maxBacklogMs: number;
 }
 
 /** The configuration and membership at one moment. */
@@ -157,7 +162,7 @@ export class MemberChanges {
    */
   transfer(target: number | undefined): Promise<Member> {
     const { raft, clock } = this.#components;
-    const { self, retryMs } = this.#options;
+    const { self, retryMs, maxBacklogMs } = this.#options;
     if (target === self.id) return Promise.resolve(self);
     const deadline = clock.now() + retryMs;
     return new Promise((resolve, reject) => {
@@ -168,7 +173,7 @@ export class MemberChanges {
           clock.setTimer(attempt, RETRY_DELAY_MS);
         } else reject(withoutRetry(error, 'DLE_TRANSFER_FAILED'));
       };
-      const attempt = (): void => raft.transfer(target, settle, { drains: true });
+      const attempt = (): void => raft.transfer(target, settle, { drains: true, maxBacklogMs });
       attempt();
     });
   }

@@ -220,7 +220,12 @@ export class RaftRunner {
     );
     const changes = new MemberChanges(
       { ...this.#components, raft, coordinator },
-      { self, retryMs: electionTimeoutMs, silentMs: electionTimeoutMs / 2 },
+      {
+        self,
+        retryMs: electionTimeoutMs,
+        silentMs: electionTimeoutMs / 2,
+        maxBacklogMs: 0.8 * waits.forwardMs,
+      },
     );
     const consensus = {
       replica,

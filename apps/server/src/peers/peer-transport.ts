@@ -343,6 +343,9 @@ export class PeerTransport implements Transport {
     const message = parseMessage(control);
     checkEnds(message, rpc, this.#options.self.id);
     this.leaderWatch.note(message);
+    // The answers to the lane `log` arrive on another lane, and its pings wait behind the entries.
+    // On a saturated network, it would count as dead, and its entries would be sent again.
+    if (message.type === 'appendResponse') this.#peers.get(message.from)?.rpc('log')?.markAlive();
     this.#receive(message, raw);
     if (rpc.hello.lane === BUSY_HEARTBEAT_LANE) this.#heardBusyHeartbeat(message.from);
   }

@@ -10,13 +10,13 @@ onVirtualTime();
 
 const JOBS = Array.from({ length: 1_000 }, (_, at) => `job ${at}`);
 const VALUE = new Uint8Array(10_000);
+const BYTES_PER_MS = 400;
 
-/** The 50 writers keep a backlog of 2 or of 2.5 seconds at the leader. */
-it.each([
-  ['transfer', 500],
-  ['transfer', 400],
-  ['stop', 400],
-])('a %s at %i kB/s fails no call, repeats no pop and costs no lock', async (how, bytesPerMs) => {
+/**
+ * Hands over while writers keep a backlog of `backlogMs` at the leader, node 1. Checks that no
+ * job is lost or repeated, and that the lock is kept. Returns what else has happened.
+ */
+async function underBacklog(backlogMs: number, how: 'transfer' | 'stop', isSudden = false) {
   const options = { redisRedeliver: ['jobs'], automaticTransfers: false };
   const { cluster } = await startHarmedCluster(3, () => options);
   const redis = await RawConnection.open(2);
@@ -25,34 +25,94 @@ it.each([
   const lock = await holder.lock('lock', { session: await holder.session({ ttlMs: 5_000 }) });
   const { term } = cluster.node(1).status();
   Object.assign(world.network, { plan: { ...world.network.plan, windowBytes: 32_768 } });
-  world.network.holdRules.add(limitedBandwidth(world, [1, 2, 3], bytesPerMs));
+  world.network.holdRules.add(limitedBandwidth(world, [1, 2, 3], BYTES_PER_MS));
+  const count = (backlogMs * BYTES_PER_MS) / (2 * VALUE.length);
+  const startMs = 8_000 + backlogMs;
   let isOver = false;
+  let refusal: unknown;
   const popped: unknown[] = [];
+  const failures: unknown[] = [];
   const write = async (at: number): Promise<void> => {
     await using client = cluster.newClient();
     // The first answer tells the client where the leader is.
     await client.put(`key ${at}`, 'small');
-    for (await world.sleep(80 * at); !isOver; await world.sleep(at)) {
-      await client.put(`key ${at}`, VALUE, { timeoutMs: 20_000 });
+    for (
+      await world.sleep(isSudden ? startMs - 1_000 : (4_000 * at) / count);
+      !isOver;
+      await world.sleep(at % 50)
+    ) {
+      await client
+        .put(`key ${at}`, VALUE, { timeoutMs: 30_000 })
+        .catch((error: unknown) => failures.push(error));
     }
   };
   const pop = async (id: number): Promise<void> => {
     const worker = await RawConnection.open(id);
-    for (; !isOver; await world.sleep(30)) popped.push(await worker.send('LPOP jobs'));
+    for (; !isOver; await world.sleep(30)) {
+      const reply = await worker.send('LPOP jobs');
+      (JOBS.includes(reply as string) ? popped : failures).push(reply);
+    }
   };
   const operate = async (): Promise<void> => {
-    await world.sleep(8_000);
-    await (how === 'stop' ? cluster.stopNode(1) : cluster.client.transferLeadership(2));
-    await world.sleep(4_000);
+    await world.sleep(startMs);
+    if (how === 'stop') await cluster.stopNode(1);
+    if (how === 'transfer') {
+      await cluster.client.transferLeadership(2).catch((error: unknown) => {
+        refusal = error;
+      });
+    }
+    await world.sleep(4_000 + backlogMs);
     isOver = true;
   };
-  const writers = Array.from({ length: 50 }, (_, at) => write(at));
+  const writers = Array.from({ length: count }, (_, at) => write(at));
   const workers = (how === 'stop' ? [2, 3] : [1, 2, 3]).map(pop);
   await Promise.all([operate(), ...writers, ...workers]);
-  await world.sleep(7_000);
+  await world.sleep(7_000 + backlogMs);
   const left = (await redis.send('LRANGE jobs 0 -1')) as string[];
   expect([...popped, ...left].sort()).toEqual(JOBS.toSorted());
   expect(lock.signal.aborted).toBe(false);
-  expect(await cluster.leader()).not.toBe(1);
-  expect(cluster.node(2).status().term).toBe(term + 1);
+  const hasMoved = (await cluster.leader()) !== 1;
+  return { failures, refusal, hasMoved, elections: cluster.node(2).status().term - term };
+}
+
+it.each([
+  ['transfer', 2_000],
+  ['transfer', 2_500],
+  ['transfer', 3_000],
+  ['stop', 2_500],
+  ['stop', 3_000],
+  ['stop', 5_000],
+] as const)(
+  'a %s with a backlog of %i ms fails no call, repeats no pop and costs no lock',
+  async (how, backlogMs) => {
+    expect(await underBacklog(backlogMs, how)).toEqual({
+      failures: [],
+      hasMoved: true,
+      elections: 1,
+    });
+  },
+);
+
+const REFUSED = {
+  refusal: { code: 'DLE_TRANSFER_FAILED', message: expect.stringContaining('reduce the load') },
+  hasMoved: false,
+  elections: 0,
+};
+
+it.each(['lasting', 'sudden'])(
+  'a transfer with a %s backlog of 5 s is refused, and disturbs nothing',
+  async (kind) => {
+    expect(await underBacklog(5_000, 'transfer', kind === 'sudden')).toMatchObject({
+      ...REFUSED,
+      failures: [],
+    });
+  },
+);
+
+// A write waits at most ten seconds for its commit, so some fail here even without a handover.
+it.each([
+  ['transfer', REFUSED],
+  ['stop', { hasMoved: true, elections: 1 }],
+] as const)('a %s with a backlog of 10 s repeats no pop and costs no lock', async (how, result) => {
+  expect(await underBacklog(10_000, how)).toMatchObject(result);
 });

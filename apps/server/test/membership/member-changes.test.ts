@@ -77,7 +77,7 @@ class Leader {
     const components = { raft, ...parts, clock: instantClock(), random: systemRandom };
     return new MemberChanges(
       { ...components, logger: silentLogger } as unknown as MemberChangesComponents,
-      { self: this.self, retryMs: 500, silentMs: 250 },
+      { self: this.self, retryMs: 500, silentMs: 250, maxBacklogMs: 4_000 },
     );
   }
 }

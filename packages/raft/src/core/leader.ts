@@ -217,6 +217,10 @@ export class Leader {
     return this.#transfer.begin(target, drains);
   }
 
+  cancelTransfer(): void {
+    this.#transfer.cancel();
+  }
+
   /** Tells the followers that this node may be silent for `pauseMs` from now on. */
   pause(pauseMs: number): void {
     this.#pausedUntil = this.#state.now + pauseMs;

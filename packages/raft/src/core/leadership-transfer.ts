@@ -101,6 +101,13 @@ export class LeadershipTransfer {
     this.#renewDeadline();
   }
 
+  /** Gives up at once, unless the target may already be campaigning. */
+  cancel(): void {
+    if (this.#target === 0 || this.#isTargetAsked) return;
+    this.#deadline = this.#state.now;
+    this.expire();
+  }
+
   /** Gives up when the transfer has taken too long. */
   expire(): void {
     if (this.#state.now < this.#deadline) return;

@@ -283,6 +283,9 @@ export class RaftCore {
       case 'transfer':
         this.#transfer(event.target, event.drains === true);
         break;
+      case 'cancelTransfer':
+        this.#leader?.cancelTransfer();
+        break;
       case 'campaign':
         if (!this.#election.withholdsVotes) this.#election.startPreVote();
         break;

@@ -159,6 +159,8 @@ export type Event =
       readonly target: NodeId;
       readonly drains?: boolean;
     }
+  /** Ends a transfer with `transferFailed`, unless its target has been asked to campaign. */
+  | { readonly type: 'cancelTransfer'; readonly now: number }
   /**
    * The transfer that `sendSnapshot` started has ended. `index` is the last entry of the state that
    * the member now has, or 0 if the transfer failed.

@@ -13,14 +13,21 @@ export class PendingTransfer {
   readonly #call = new PendingCall();
   /** The target of the transfer, or 0 until the core has started it. */
   #target: NodeId = 0;
+  #maxBacklogMs = Number.POSITIVE_INFINITY;
+
+  /** See `RaftNode.transfer`. It is `Infinity` while no transfer is pending. */
+  get maxBacklogMs(): number {
+    return this.#maxBacklogMs;
+  }
 
   /** Returns an error if another transfer is pending. */
-  start(settle: Settle, now: number): DleError | undefined {
+  start(settle: Settle, now: number, maxBacklogMs: number): DleError | undefined {
     if (this.#call.isPending) {
       return transferFailed('transferUnderWay', 'leadership is already being transferred');
     }
     this.#call.start(settle, now);
     this.#target = 0;
+    this.#maxBacklogMs = maxBacklogMs;
     return undefined;
   }
 
@@ -51,6 +58,7 @@ export class PendingTransfer {
 
   #end(error: DleError | undefined, leader: NodeId): void {
     this.#target = 0;
+    this.#maxBacklogMs = Number.POSITIVE_INFINITY;
     this.#call.end(error, leader);
   }
 }

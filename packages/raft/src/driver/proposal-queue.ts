@@ -47,6 +47,11 @@ export class ProposalQueue<P extends Proposal> {
     return this.#queued.length;
   }
 
+  /** Returns since when the oldest proposal after `commit` is in the log, if there is one. */
+  uncommittedSince(commit: number): number | undefined {
+    return this.#inLog.waitingSince(commit);
+  }
+
   /** Refuses new proposals. The current ones continue. */
   close(): void {
     this.#isClosed = true;

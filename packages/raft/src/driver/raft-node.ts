@@ -16,7 +16,7 @@ import { Applier } from './applier.js';
 import { BatchSubmitter } from './batch-submitter.js';
 import { CoreRunner } from './core-runner.js';
 import { EffectWriter } from './effect-writer.js';
-import { notLeader } from './errors.js';
+import { notLeader, transferFailed } from './errors.js';
 import { FollowerRotation } from './follower-rotation.js';
 import { FullLogPolicy } from './full-log-policy.js';
 import { Gatherer } from './gatherer.js';
@@ -313,13 +313,20 @@ export class RaftNode<P extends Proposal> {
    * With `drains`, the transfer also works if the leader sends entries more slowly than it gets
    * them. The target only has to keep up with the commits (`PeerStatus.keepsUp`). The node refuses
    * proposals until its backlog is committed, and then for at most two election timeouts.
+   *
+   * With `maxBacklogMs`, the transfer fails with the reason `notCaughtUp` as soon as a proposal has
+   * waited longer than that for its commit. No election has begun by then.
    */
   transfer(
     target: NodeId | undefined,
     settle: Settle,
-    options?: { readonly drains?: boolean },
+    options?: { readonly drains?: boolean; readonly maxBacklogMs?: number },
   ): void {
-    const error = this.#leaderError() ?? this.#calls.transfer.start(settle, this.#runner.callTime);
+    const maxBacklogMs = options?.maxBacklogMs ?? Number.POSITIVE_INFINITY;
+    const error =
+      this.#leaderError() ??
+      this.#backlogError(maxBacklogMs) ??
+      this.#calls.transfer.start(settle, this.#runner.callTime, maxBacklogMs);
     if (error !== undefined) {
       settle(error, 0);
       return;
@@ -387,6 +394,23 @@ export class RaftNode<P extends Proposal> {
     return this.isLeader ? undefined : notLeader(this.#core.leader);
   }
 
+  /** Returns the error for a transfer if a proposal has waited more than `maxMs` for its commit. */
+  #backlogError(maxMs: number): DleError | undefined {
+    if (maxMs === Number.POSITIVE_INFINITY || !this.isLeader) return undefined;
+    const since = this.#calls.proposals.uncommittedSince(this.#core.commit);
+    if (since === undefined || this.#runner.callTime - since <= maxMs) return undefined;
+    const message = `writes wait more than ${maxMs} ms for their commit: reduce the load, and try again`;
+    return transferFailed('notCaughtUp', message);
+  }
+
+  /** A backlog that has only just arrived shows its length while the transfer drains it. */
+  #cancelSlowTransfer(): void {
+    const error = this.#backlogError(this.#calls.transfer.maxBacklogMs);
+    if (error === undefined) return;
+    this.#calls.transfer.fail(error);
+    this.#runner.runSoon(() => this.#runner.step({ type: 'cancelTransfer', now: this.#now() }));
+  }
+
   #isCurrent({ term, previousIndex }: AppendRequest): boolean {
     return this.#leadsIn(term) && previousIndex >= this.#core.baseIndex;
   }
@@ -426,6 +450,7 @@ export class RaftNode<P extends Proposal> {
     if (event.type !== 'tick') return;
     const { callTime } = this.#runner;
     this.#calls.expire(callTime - this.#config.requestTimeoutMs);
+    this.#cancelSlowTransfer();
     if (!this.#readWatchdog.tick(callTime)) return;
     const { diskTimeoutMs } = this.#config;
     this.#components.logger.warn(

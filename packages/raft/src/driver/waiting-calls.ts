@@ -58,6 +58,12 @@ export class CallsByIndex {
     this.#add({ settles, index: firstIndex, offsets, bytes, since: now });
   }
 
+  /** Returns since when the first call waits that needs an index above `index`, if there is one. */
+  waitingSince(index: number): number | undefined {
+    const waiting = this.#batches.slice(this.#head);
+    return waiting.find((batch) => batch.index + (batch.offsets?.at(-1) ?? 0) > index)?.since;
+  }
+
   /** Answers all calls that wait for an index up to `applied`. */
   settleUpTo(applied: number): void {
     for (let next = this.#next(); next !== undefined; next = this.#next()) {

@@ -94,6 +94,8 @@ export function describeEvent(event: Event): string {
       return `was blocked for ${event.blockedMs} ms, and held up for ${event.heldUpMs} ms`;
     case 'clockJump':
       return 'notices a jump of its clocks';
+    case 'cancelTransfer':
+      return 'cancels its transfer';
     case 'resign':
       return 'is told to resign';
     case 'transfer':
