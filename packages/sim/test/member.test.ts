@@ -66,6 +66,37 @@ describe('a RaftMember that is closed', () => {
     );
   }
 
+  for (const size of [2, 3]) {
+    it(
+      `commits the commands that a follower has forwarded, as the leader of ${size} with 2 running`,
+      on(size, async (cluster, leader, follower, third) => {
+        third?.stop();
+        follower.device.addedMs = 200;
+        const calls = Array.from({ length: 50 }, () => follower.propose());
+        await cluster.world.sleep(50);
+        await Promise.all([...calls, leader.member!.close()]);
+        expect(follower.items).toHaveLength(51);
+      }),
+    );
+  }
+
+  it(
+    'hands over at once while followers keep proposing',
+    on(3, async (cluster, leader, ...followers) => {
+      let isOver = false;
+      const loops = Array.from({ length: 20 }, async (_, at) => {
+        while (!isOver) await followers[at % 2]!.propose();
+      });
+      await cluster.world.sleep(100);
+      const since = cluster.world.now;
+      await leader.member!.close();
+      expect(cluster.world.now - since).toBeLessThan(200);
+      await cluster.world.sleep(200);
+      isOver = true;
+      await Promise.all(loops);
+    }),
+  );
+
   it(
     'does not wait long for a command that cannot be committed',
     on(3, async (cluster, leader, ...followers) => {

@@ -239,7 +239,8 @@ export class RaftMember<Result = unknown> implements AsyncDisposable {
 
   /**
    * Stops the member. Pending commands get up to two seconds for their results, or an election
-   * timeout if that is longer. Then all calls end, and a leader asks another member to take over.
+   * timeout if that is longer. A leader also commits those of other members in that time. Then all
+   * calls end, and a leader asks another member to take over.
    */
   close(): Promise<void> {
     return this.#stop(new DleError('DLE_CLOSED', 'the member is closed'));
@@ -487,10 +488,23 @@ export class RaftMember<Result = unknown> implements AsyncDisposable {
     return raft.core.leader !== 0 || this.#machine.stateIndex < raft.core.commit;
   }
 
+  /** Commits what other members have forwarded. They may be no quorum without this leader. */
+  async #commitBacklog(end: number): Promise<void> {
+    const { clock } = this.#runtime;
+    const { raft } = this.#require();
+    raft.refuseProposals();
+    // The proposals of this turn of the event loop are not in the log yet.
+    do await sleep(clock, CLOSING_MS);
+    while (raft.isLeader && raft.core.commit < raft.core.lastIndex && clock.now() < end);
+    // This sends heartbeats at once, which tell the followers of the last commit.
+    if (raft.isLeader) raft.announcePause(0);
+  }
+
   async #close(reason: DleError): Promise<void> {
     const { clock } = this.#runtime;
     const end = clock.now() + (reason.code === 'DLE_CLOSED' ? this.#config.diskTimeoutMs : 0);
     while (clock.now() < end && this.#expectsResults()) await sleep(clock, CLOSING_MS);
+    if (this.isLeader && clock.now() < end) await this.#commitBacklog(end);
     const raft = this.#running?.raft;
     this.#running = undefined;
     this.#pause = 'the member has stopped';
