@@ -354,10 +354,12 @@ it(
     await dle('up', '--stop', '--data-dir', dataDir);
     const folder = join(dataDir, 'node-1');
     const names = readdirSync(folder);
-    const { error, code } = await up('--data-dir', folder);
-    expect(error).toContain('is the folder of a node');
-    expect(error).not.toContain('node-1.log');
-    expect([code, readdirSync(folder)]).toEqual([1, names]);
+    for (const inside of [folder, join(folder, 'more/data')]) {
+      const { error, code } = await up('--data-dir', inside);
+      expect(error).toContain(`${folder} is the folder of a node`);
+      expect(error).not.toContain('node-1.log');
+      expect([code, readdirSync(folder)]).toEqual([1, names]);
+    }
     const layout = readFileSync(join(dataDir, 'cluster.json'), 'utf8');
     rmSync(folder, { recursive: true });
     writeFileSync(folder, 'where its directory should be');

@@ -5,7 +5,7 @@ import { decodeManifest, isStoreName, MANIFEST_NAME, NodeVfs } from '@dle/storag
 import { readIdentity } from './identity.js';
 
 /**
- * Refuses to create a node in `directory` if the directory above it is the folder of a node. The
+ * Refuses to create a node in `directory` if any directory above it is the folder of a node. The
  * user wants that data, and would get an empty cluster. A node that already has data in such a
  * place starts with a warning, so that an upgrade does not stop it.
  *
@@ -13,23 +13,29 @@ import { readIdentity } from './identity.js';
  */
 export async function refuseNestedNode(logger: Logger, directory: string): Promise<void> {
   const vfs = new NodeVfs();
-  const dataDir = dirname(directory);
-  // A directory that the node may not read cannot be the folder that the user wants it to open.
-  if (!(await isNodeFolder(vfs, dataDir).catch(() => false))) return;
+  const folder = await nodeFolderAbove(vfs, directory);
+  if (folder === undefined) return;
   if ((await vfs.list(directory)).some(isStoreName)) {
-    const what = `${dataDir} has the files of another node, which this node does not use`;
+    const what = `${folder} has the files of another node, which this node does not use`;
     logger.warn({}, `${what}: its own data is in ${directory}`);
     return;
   }
-  const id = /^node-(\d+)$/.exec(basename(dataDir))?.[1];
+  const id = /^node-(\d+)$/.exec(basename(folder))?.[1];
   const advice =
     id === undefined
-      ? `move its files into ${join(dataDir, 'node-<id>')}, with the id of that node`
-      : `set dataDir to ${dirname(dataDir)} and the id to ${id}`;
+      ? `move its files into ${join(folder, 'node-<id>')}, with the id of that node`
+      : `set dataDir to ${dirname(folder)} and the id to ${id}`;
   throw new DleError(
     'DLE_INVALID_ARGUMENT',
-    `${dataDir} is the folder of a node, but dataDir must be the directory above it: ${advice}`,
+    `${folder} is the folder of a node, but dataDir must be the directory above it: ${advice}`,
   );
+}
+
+async function nodeFolderAbove(vfs: NodeVfs, path: string): Promise<string | undefined> {
+  const above = dirname(path);
+  if (above === path) return undefined;
+  // A directory that the node may not read cannot be the folder that the user wants it to open.
+  return (await isNodeFolder(vfs, above).catch(() => false)) ? above : nodeFolderAbove(vfs, above);
 }
 
 /**

@@ -59,6 +59,11 @@ it.each(Object.entries(ORIGINS))(
         refusal(folder, `set dataDir to ${root} and the id to 2`),
       );
     }
+    for (const below of ['data', 'more/data']) {
+      await expect(count(join(folder, below))).rejects.toMatchObject(
+        refusal(folder, `set dataDir to ${root} and the id to 2`),
+      );
+    }
     expect(readdirSync(folder)).toEqual(files);
   },
 );
