@@ -28,15 +28,15 @@ export function toolEnvironment() {
   };
 }
 
-/** Throws if Node is older than package.json allows. */
+/** Throws unless `engines` in package.json allows this Node. Its form is `^A.B.0 || >=C.D.0`. */
 export function checkNodeVersion(version = process.versions.node) {
   const { node } = readJson(join(REPOSITORY, 'package.json')).engines;
-  const [wanted = ''] = /\d+\.\d+/.exec(node) ?? [];
+  const [oldMajor, oldMinor, , newMajor, newMinor] = node.match(/\d+/g).map(Number);
   const [major, minor] = version.split('.').map(Number);
-  const [wantedMajor, wantedMinor] = wanted.split('.').map(Number);
-  const isNewEnough = major > wantedMajor || (major === wantedMajor && minor >= wantedMinor);
-  if (!isNewEnough)
-    throw new SetupError(`dle needs Node ${wanted} or newer; this is Node ${version}.`);
+  if (major === oldMajor && minor >= oldMinor) return;
+  if (major > newMajor || (major === newMajor && minor >= newMinor)) return;
+  const wanted = `Node ${newMajor}.${newMinor} or newer, or Node ${oldMajor} from ${oldMajor}.${oldMinor} on`;
+  throw new SetupError(`dle needs ${wanted}; this is Node ${version}.`);
 }
 
 /** Installs the dependencies of the lock file, unless they are already installed. */

@@ -40,7 +40,7 @@ step() {
   return 1
 }
 
-command -v node >/dev/null || stop 'test.sh: node was not found; install Node 20.19 or newer.'
+command -v node >/dev/null || stop 'test.sh: node was not found; install Node 22.12 or newer.'
 PATH="$PWD/node_modules/.bin:$PATH"
 export TURBO_TELEMETRY_DISABLED=1 DO_NOT_TRACK=1
 [ -t 1 ] || export NO_COLOR=1
