@@ -1,5 +1,5 @@
 import type { Client, TxnOperation } from '@dle/client';
-import { DleError, isDleError } from '@dle/common';
+import { isDleError } from '@dle/common';
 import type { BatchOperation, BytesLike, StoredBytes } from '@dle/storage';
 import type { Backend, CallOptions, Cursor, Shape } from './backend.js';
 import { ClusterCursor, spanOf, wholeKey } from './cluster-cursor.js';
@@ -68,7 +68,7 @@ export class ClusterBackend implements Backend {
     } catch (cause) {
       if (!isDleError(cause, 'DLE_LIMIT') || cause.effect !== 'none') throw cause;
       const message = `the cluster has refused a batch of ${last.size} keys (${cause.message}): write smaller batches`;
-      throw new DleError('DLE_LIMIT', message, { cause });
+      throw levelError('LEVEL_NOT_SUPPORTED', message, { cause });
     }
   }
 

@@ -53,7 +53,11 @@ it('needs a prefix, and says what it does not support', async () => {
 
 it('a batch has one revision, or is refused as a whole', async () => {
   const db = newDatabase();
-  const refusal = { code: 'DLE_LIMIT', message: expect.stringMatching(/smaller batches/) };
+  const refusal = {
+    code: 'LEVEL_NOT_SUPPORTED',
+    message: expect.stringMatching(/smaller batches/),
+    cause: { code: 'DLE_LIMIT' },
+  };
   await expect(db.batch(putsOf(keysFrom(0, 10_001)))).rejects.toMatchObject(refusal);
   const large = putsOf(keysFrom(0, 13), 'v'.repeat(2 ** 20));
   await expect(db.batch(large)).rejects.toMatchObject(refusal);
