@@ -16,6 +16,8 @@ const holders = new WeakMap<ArrayBufferLike, number>();
 /** The buffers without a holder, the oldest first. */
 const free: ArrayBufferLike[] = [];
 let freeBytes = 0;
+/** Whether `takeLarge` has served a caller since the last `dropIdleLarge`. */
+let isInUse = false;
 
 /**
  * Returns `length` bytes with any content, which the caller holds. Returns undefined if memory of
@@ -23,6 +25,7 @@ let freeBytes = 0;
  */
 export function takeLarge(length: number): Uint8Array | undefined {
   if (length < MIN_BYTES || length > MAX_FREE_BYTES) return undefined;
+  isInUse = true;
   const at = free.findLastIndex(
     ({ byteLength }) => byteLength >= length && byteLength <= 1.5 * length,
   );
@@ -55,6 +58,12 @@ export function releaseLarge({ buffer }: Uint8Array): void {
 /** Excludes the bytes from reuse, for a reader that does not say when it is done. */
 export function keepLarge({ buffer }: Uint8Array): void {
   holders.delete(buffer);
+}
+
+/** Gives up the free buffers, unless one was wanted since the last call. Call it regularly. */
+export function dropIdleLarge(): void {
+  while (!isInUse && free.length > 0) removeFree(0);
+  isInUse = false;
 }
 
 function removeFree(at: number): ArrayBufferLike {

@@ -1,3 +1,4 @@
+import { dropIdleLarge } from '@dle/common/internal';
 import { nativeBinding } from '@dle/storage/internal';
 
 const MIB = 1024 * 1024;
@@ -16,8 +17,9 @@ const OPTIONS = [
 /** The thresholds do not reach free memory between used blocks, so that is returned this often. */
 const RETURN_MS = 5_000;
 
-/** Makes `malloc` keep little free memory. An option that the user has set stays as it is. */
+/** Makes the process keep little free memory. An option that the user has set stays as it is. */
 export function tuneAllocator(): void {
+  setInterval(dropIdleLarge, RETURN_MS).unref();
   const binding = nativeBinding();
   if (binding === undefined) return;
   for (const [name, parameter, value] of OPTIONS) {

@@ -27,8 +27,11 @@ const MIB = 1024 * 1024;
 const ALLOWANCE = { first: 4.5 * MIB, perMs: 2 * 1024, most: 16 * MIB, leastJob: MIB };
 /** A byte of a snapshot counts many times, because a chunk is handled without a pause. */
 const SNAPSHOT_WEIGHT = 16;
-/** The thread ends after this time without a job, in milliseconds. That frees its memory. */
-const IDLE_MS = 3_000;
+/**
+ * The thread ends after this time without a job, in milliseconds. That frees its memory, but the
+ * next thread needs almost half a second of CPU time to load and compile the code again.
+ */
+const IDLE_MS = 10_000;
 
 /** A running job. */
 export interface RunningCompaction {

@@ -6,7 +6,7 @@ import { systemClock } from '@dle/common';
 import { LogStore } from '../../dist/index.js';
 
 const { setTimer } = systemClock;
-systemClock.setTimer = (callback, ms) => setTimer(callback, ms === 3_000 ? ms / 10 : ms);
+systemClock.setTimer = (callback, ms) => setTimer(callback, ms === 10_000 ? 300 : ms);
 const threads = () => readdirSync('/proc/self/task').length;
 const store = await LogStore.open(process.argv[2]);
 await store.put('key', 'first');
