@@ -3,6 +3,7 @@ import { isDleError } from '@dle/common';
 import { corrupt } from '../shared/errors.js';
 import type { Vfs } from '../vfs/vfs.js';
 import { type FoundMark, flushMarkPath, readFlushMark } from './flush-mark.js';
+import { parseSegmentName } from './segment-header.js';
 
 const SUFFIX = '.milestone';
 const NAME = /^([0-9a-f]{16})-([0-9a-f]{8})-([0-9a-f]{32})\.milestone$/;
@@ -30,7 +31,8 @@ function nameOf({ lastSequence, lastChecksum, storeId }: Milestone): string {
 }
 
 /**
- * Throws `DLE_CORRUPT` if the directory, with the files `names`, mixes files of different times.
+ * Throws `DLE_CORRUPT` if the directory, with the files `names`, mixes files of different times,
+ * or has lost its log together with the flush mark.
  */
 export async function checkMilestone(
   vfs: Vfs,
@@ -42,15 +44,21 @@ export async function checkMilestone(
   if (newest === undefined) return;
   const mark = await readFlushMark(vfs, directory);
   const [, sequence, , storeId] = NAME.exec(newest)!;
+  const reached = Number.parseInt(sequence!, 16);
+  const origin = { name: flushMarkPath(directory), offset: 0 };
+  if (mark === 'missing' && reached > 0 && !names.some((name) => parseSegmentName(name))) {
+    // Recovery would take this for a new store.
+    const what = 'the flush mark and the whole log are missing. To start anew, empty the directory';
+    throw corrupt(origin, 0, what);
+  }
   // If the flush mark is unreadable or of another store, recovery decides what that means.
   if (typeof mark === 'string' || mark.storeId !== storeId) return;
-  const reached = Number.parseInt(sequence!, 16);
   if (mark.lastSequence > reached || newest === nameOf(mark)) return;
   const what =
     'older than other files in this directory: files of different times are mixed, for example ' +
     'because an old copy was put over newer files. Nothing was deleted. Use an empty directory ' +
     'for the copy';
-  throw corrupt({ name: flushMarkPath(directory), offset: 0 }, 0, what);
+  throw corrupt(origin, 0, what);
 }
 
 /**

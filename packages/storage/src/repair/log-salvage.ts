@@ -8,6 +8,7 @@ import { clearIn } from '../log/clears.js';
 import type { FoundMark } from '../log/flush-mark.js';
 import { FRAME_HEADER_BYTES } from '../log/frame.js';
 import type { LogGap } from '../log/log-options.js';
+import { isMilestoneName } from '../log/milestone.js';
 import { changesKeys, RECORD_HEADER_BYTES, RecordKind, type RecordView } from '../log/record.js';
 import {
   parseSegmentName,
@@ -289,8 +290,9 @@ export class LogSalvage {
 
   /** The flush mark says where the log ended. If it is lost, more entries may have followed. */
   #end(places: readonly Place[]): void {
-    const { mark, storeId } = this.#contents;
-    const isMarked = places.some(({ header }) => header?.isMarked === true);
+    const { mark, storeId, names } = this.#contents;
+    const isMarked =
+      places.some(({ header }) => header?.isMarked === true) || [...names].some(isMilestoneName);
     const known = trustedMark(mark, { storeId, isMarked });
     if (known === 'lost') this.#losses.addMissingFile(this.#pathOf(places.at(-1)?.id ?? 1));
     if (typeof known === 'object') {

@@ -14,7 +14,9 @@ const FIRST_SEED =
   Number(process.env.DLE_SEED ?? testSeeds(1)[0]) + (IS_NATIVE ? FIRST_MODE_SEEDS : 0);
 
 /** Seeds outside of that range that have found a defect. */
-const KNOWN_SEEDS = [1_651, 2_006_119, 25_001_935, 90_002_870, 271_270_048, 736_910_118];
+const KNOWN_SEEDS = [
+  1_651, 2_006_119, 25_001_935, 90_002_870, 271_270_048, 270_104_454, 736_910_118,
+];
 
 /** The first seed in which a repair reports lost keys. */
 const SEED_WITH_LOST_KEYS = 234;

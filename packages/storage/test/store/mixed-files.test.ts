@@ -121,3 +121,18 @@ it('a copy over a store that has not changed since is the same store', async () 
   await put(copy, data);
   expect(await daysIn(data)).toEqual(['monday']);
 });
+
+it('a store that has lost its only segment and its flush mark is not taken for a new one', async () => {
+  const store = await LogStore.open(data, options);
+  await store.put('job', 'monday');
+  await store.close();
+  for (const name of await readdir(data)) {
+    if (!name.endsWith('.milestone')) await rm(join(data, name));
+  }
+  await expect(LogStore.open(data)).rejects.toMatchObject({
+    code: 'DLE_CORRUPT',
+    message: expect.stringContaining('the whole log are missing'),
+  });
+  expect((await LogStore.repair(data)).lost).toHaveLength(1);
+  expect(await daysIn(data)).toEqual([]);
+});
