@@ -14,12 +14,8 @@ const MAX_RECORDS: number = mostRecords(PIECE_BYTES);
 
 /** Number of keys that are merged without a pause, which takes up to a millisecond. */
 const MERGED_AT_ONCE = 4_096;
-/**
- * The initial and the largest size of the buffer that merges reuse for their output. A run with
- * some hundred thousand keys fits.
- */
-const FIRST_TARGET_BYTES: number = 1024 * 1024;
-const MAX_TARGET_BYTES: number = 16 * 1024 * 1024;
+/** Size of the buffer that small merges reuse for their output. */
+const TARGET_BYTES: number = 1024 * 1024;
 /** Size of the largest entry of a run. */
 const MAX_ENTRY_BYTES: number = entryBytes(MAX_KEY_BYTES) + PLACE_BYTES;
 
@@ -73,12 +69,16 @@ class Memory {
    */
   takeTarget(length: number): Uint8Array {
     const target = this.#target;
+    if (target.length < length) return allocate(Math.max(length, TARGET_BYTES));
     this.#target = EMPTY_BYTES;
-    return target.length < length ? allocate(Math.max(length, FIRST_TARGET_BYTES)) : target;
+    return target;
   }
 
-  giveTarget(target: Uint8Array): void {
-    if (target.length <= MAX_TARGET_BYTES) this.#target = target;
+  /** Returns the first `length` bytes for good. A large buffer is neither copied nor reused. */
+  giveTarget(target: Uint8Array, length: number): Uint8Array {
+    if (target.length > TARGET_BYTES) return target.subarray(0, length);
+    this.#target = target;
+    return target.slice(0, length);
   }
 }
 
@@ -118,7 +118,5 @@ function* merge(
     yield pause;
     length = lookup.stepRunMerge(state, MERGED_AT_ONCE);
   }
-  const run = new MemoryRun(target.slice(0, length), slot);
-  memory.giveTarget(target);
-  return run;
+  return new MemoryRun(memory.giveTarget(target, length), slot);
 }
