@@ -2,7 +2,7 @@ import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { type Clock, DleError, systemClock } from '@dle/common';
-import { KeepAlive, TaskQueue } from '@dle/common/internal';
+import { KeepAlive, sleep, TaskQueue } from '@dle/common/internal';
 import { buildKeyFile } from '../key-files/build-key-file.js';
 import type { KeyFileHeader } from '../key-files/key-file-format.js';
 import type { SegmentInfo } from '../key-files/read-log-segment.js';
@@ -10,6 +10,7 @@ import { sortedName } from '../key-files/sorted-segment.js';
 import { segmentName } from '../log/segment-header.js';
 import { nativeStatus } from '../native/native.js';
 import { fairPause } from '../shared/fair-pause.js';
+import { restingPause } from '../shared/resting-pause.js';
 import type { HeldDirectory } from '../vfs/held-directory.js';
 import { NodeVfs } from '../vfs/node-vfs.js';
 import type { Vfs } from '../vfs/vfs.js';
@@ -53,11 +54,20 @@ export class Background {
   readonly #directory: string;
   readonly #keepAlive = new KeepAlive();
   readonly #chunkJobs = new Set<ChunkJob>();
+  readonly #rests: boolean;
+  /** The number of callers that wait in `hold`. */
+  #waiting = 0;
   #thread: BackgroundShare | undefined;
   #allowance = ALLOWANCE.first;
   #lastJobAt: number;
 
-  constructor({ vfs, clock }: { readonly vfs: Vfs; readonly clock: Clock }, directory: string) {
+  /** With `rests`, small jobs leave most of the main thread to a server's requests. */
+  constructor(
+    { vfs, clock }: { readonly vfs: Vfs; readonly clock: Clock },
+    directory: string,
+    rests: boolean = false,
+  ) {
+    this.#rests = rests;
     this.#vfs = vfs;
     this.#clock = clock;
     this.#directory = directory;
@@ -78,7 +88,7 @@ export class Background {
         this.#giveUpThread(thrown);
       }
     }
-    return buildKeyFile(this.#vfs, this.#directory, segment, this.pause);
+    return buildKeyFile(this.#vfs, this.#directory, segment, this.#pauseOfJob());
   }
 
   compact(order: CompactionOrder, host: Omit<CompactionHost, 'stopped'>): RunningCompaction {
@@ -139,7 +149,9 @@ export class Background {
    * clock do not keep it alive.
    */
   hold<Result>(work: Promise<Result>): Promise<Result> {
-    return this.#vfs instanceof NodeVfs ? this.#keepAlive.hold(work) : work;
+    if (!(this.#vfs instanceof NodeVfs)) return work;
+    this.#waiting++;
+    return this.#keepAlive.hold(work).finally(() => this.#waiting--);
   }
 
   async close(): Promise<void> {
@@ -162,6 +174,18 @@ export class Background {
     return left < 0 ? this.#thread : undefined;
   }
 
+  /**
+   * Returns the pause of a job in the main thread. The job does not rest while a caller waits, or
+   * without a thread, because it may then be large.
+   */
+  #pauseOfJob(): () => Promise<void> {
+    const hurry = fairPause(this.#clock);
+    if (!this.#rests || this.#thread === undefined) return hurry;
+    return restingPause(this.#clock, (ms) =>
+      ms === 0 || this.#waiting > 0 ? hurry() : this.#keepAlive.hold(sleep(this.#clock, ms)),
+    );
+  }
+
   #sizeOf(id: number, isSorted: boolean): number {
     const name = isSorted ? sortedName(id) : segmentName(id);
     try {
@@ -180,7 +204,7 @@ export class Background {
     order: CompactionOrder,
     host: CompactionHost & { stopped: boolean },
   ): RunningCompaction {
-    const components = { vfs: this.#vfs, clock: this.#clock, host };
+    const components = { vfs: this.#vfs, clock: this.#clock, host, pause: this.#pauseOfJob() };
     const stop = (): void => {
       host.stopped = true;
     };

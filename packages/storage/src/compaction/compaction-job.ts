@@ -34,6 +34,8 @@ export interface CompactionComponents {
   readonly vfs: Vfs;
   readonly clock: Clock;
   readonly host: CompactionHost;
+  /** The wait between two steps. The default is `fairPause`. */
+  readonly pause?: () => Promise<void>;
 }
 
 /** A batch of records, with the pending answer of the host on which of them are live. */
@@ -83,10 +85,10 @@ export class CompactionJob {
   #bytesWritten = 0;
   #bytesExamined = 0;
 
-  constructor({ vfs, clock, host }: CompactionComponents, order: CompactionOrder) {
+  constructor({ vfs, clock, host, pause }: CompactionComponents, order: CompactionOrder) {
     this.#vfs = vfs;
     this.#clock = clock;
-    this.#pause = fairPause(clock);
+    this.#pause = pause ?? fairPause(clock);
     this.#host = host;
     this.#order = order;
     this.#inputs = new JobInputs(vfs, order);

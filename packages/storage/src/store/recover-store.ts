@@ -124,7 +124,7 @@ async function createFirstParts(
   const files = new SegmentFiles(vfs, directory);
   const seed = await savedSeed(vfs, directory);
   const keys = createKeyState({ files, random, clock }, segmentSize, seed);
-  const background = new Background({ vfs, clock }, directory);
+  const background = new Background({ vfs, clock }, directory, replicated);
   const { pause } = background;
   const keyFiles = new KeyFiles({ vfs, builder: background }, directory);
   const entryFiles = new EntryFiles({ vfs, keyFiles, pause }, directory);
