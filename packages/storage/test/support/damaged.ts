@@ -2,8 +2,11 @@ import { copyFile, readdir, readFile, rm, truncate, writeFile } from 'node:fs/pr
 import { basename, join } from 'node:path';
 import { randomBelow, SeededRandom } from '@dle/common';
 import { expect } from 'vitest';
+import { dictionariesIn } from '../../src/compression/dictionary.js';
+import { isShort } from '../../src/compression/short-record.js';
+import { StoredRecord } from '../../src/compression/stored-record.js';
 import type { LogStore, Loss, LostKey, RepairReport } from '../../src/index.js';
-import { RECORD_HEADER_BYTES, RECORD_MAGIC, RecordView } from '../../src/log/record.js';
+import { RECORD_MAGIC } from '../../src/log/record.js';
 
 interface Write {
   readonly key: string;
@@ -110,7 +113,10 @@ export async function wholeRecords(
       const record = recordAt(before, at);
       if (record === undefined) continue;
       const { index } = record;
-      const contentEnd = at + RECORD_HEADER_BYTES + record.keyLength + record.valueLength;
+      // The padding of a compressed value is shorter than eight bytes.
+      const contentEnd = record.isCompressed
+        ? record.end - 7
+        : record.keyStart + record.keyLength + record.valueLength;
       const end = Math.min(record.end, Math.max(after.length, contentEnd));
       if (after.length < end || before.compare(after, at, end, at, end) !== 0) continue;
       const isCut = end < record.end;
@@ -122,12 +128,14 @@ export async function wholeRecords(
   return newest;
 }
 
-function recordAt(bytes: Uint8Array, at: number): RecordView | undefined {
-  if (bytes[at] !== RECORD_MAGIC) return undefined;
-  const record = new RecordView(bytes);
+/** Returns the put or delete at `at` of an undamaged file, in the form of the log or a short one. */
+function recordAt(bytes: Uint8Array, at: number): StoredRecord | undefined {
+  if (bytes[at] !== RECORD_MAGIC && !isShort(bytes[at])) return undefined;
+  const record = new StoredRecord(bytes);
+  record.dictionaries = () => dictionariesIn(bytes);
   try {
     record.read(at);
-    return record;
+    return record.isDictionary ? undefined : record;
   } catch {
     return undefined;
   }
