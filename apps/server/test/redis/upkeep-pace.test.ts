@@ -36,7 +36,12 @@ it.each(Object.keys(LOADS))('%s do not pile up in a program with long turns', as
     return cluster.startNode(id, {}, { clock });
   });
   const { store } = cluster.node(1).internals.consensus!.replica;
-  for (let round = 0; round < 100; round++) await LOADS[name]!(redis, round);
-  expect(store.stats().keys).toBeLessThan(1_500);
+  const counts: number[] = [];
+  for (let round = 0; round < 220; round++) {
+    await LOADS[name]!(redis, round);
+    counts.push(store.stats().keys);
+  }
+  // The count rises and falls with each round of deletes, so a single sample says little.
+  expect(Math.max(...counts.slice(-40))).toBeLessThan(1_500);
   await world.until('the end of the upkeep', () => store.stats().keys < 120);
 });
