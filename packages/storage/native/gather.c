@@ -97,7 +97,7 @@ napi_value dle_gather_run(napi_env env, napi_callback_info info) {
   dle_sort sort;
   dle_sort_begin(&sort, bytes + RECORD_HEADER, items, count);
   while (dle_sort_step(&sort)) continue;
-  napi_value run = run_of(env, bytes, (uint64_t)offset, first_index, items, sort.count);
+  napi_value run = run_of(env, bytes, (uint64_t)offset, first_index, items, sort.all.count);
   free(items);
   return run;
 }

@@ -101,7 +101,7 @@ static int grow_items(segment_keys *self) {
 
 /* Returns 0 if there is no memory, or if sorting has begun. */
 static int add(segment_keys *self, key_head head, const uint8_t *key, uint32_t length) {
-  if (self->sort.items != NULL) return 0;
+  if (self->sort.all.items != NULL) return 0;
   size_t start = self->used + sizeof head;
   size_t end = start + ((length + 7) & ~(size_t)7);
   if (end > self->size && !grow_bytes(self, end)) return 0;
@@ -207,18 +207,18 @@ static napi_value begin_sort(napi_env env, napi_callback_info info) {
 static napi_value step_sort(napi_env env, napi_callback_info info) {
   segment_keys *self = dle_begin(env, info, 0, NULL);
   if (self == NULL) return NULL;
-  int goes_on = self->sort.count > 0 && dle_sort_step(&self->sort);
-  return dle_integer(env, goes_on ? -1 : (int32_t)self->sort.count);
+  int goes_on = self->sort.all.count > 0 && dle_sort_step(&self->sort);
+  return dle_integer(env, goes_on ? -1 : (int32_t)self->sort.all.count);
 }
 
 /* Returns 0 if a log index is lower than `first_index`. */
 static int pack_block(segment_keys *self, uint8_t *target, uint32_t place, uint64_t first_index) {
   dle_packer packer;
   dle_pack_begin(&packer, target);
-  for (; place < self->sort.count; place++) {
+  for (; place < self->sort.all.count; place++) {
     const dle_sortable *item = &self->items[place];
     /* The keys lie in the order of writing, so without a prefetch each would be a cache miss. */
-    if (place + AHEAD < self->sort.count) {
+    if (place + AHEAD < self->sort.all.count) {
       dle_prefetch(self->bytes + item[AHEAD].start - sizeof(key_head));
       dle_prefetch(self->bytes + item[AHEAD].start + item[AHEAD].length);
     }

@@ -7,17 +7,23 @@
  */
 enum { MANY_TIES = 256 };
 
-static const uint8_t *key_of(const dle_sort *sort, const dle_sortable *item) {
+/* A step ends once it has handled this many keys. It does not end within a phase of the radix sort. */
+enum { STEP_KEYS = 8192 };
+
+/* The eight phases in between each sort by one byte of the heads. */
+enum { TAKE_HEADS = 0, SORT_TIES = 9 };
+
+static const uint8_t *key_of(const dle_sort_level *sort, const dle_sortable *item) {
   return sort->bytes + item->start;
 }
 
-static int compare_items(const dle_sort *sort, const dle_sortable *a, const dle_sortable *b) {
+static int compare_items(const dle_sort_level *sort, const dle_sortable *a, const dle_sortable *b) {
   if (a->head != b->head) return a->head < b->head ? -1 : 1;
   return compare_keys(key_of(sort, a), a->length, key_of(sort, b), b->length);
 }
 
 /* A merge sort. It is stable, so the records of a key stay in log order. */
-static void sort_keys(const dle_sort *sort, dle_sortable *items, dle_sortable *spare,
+static void sort_keys(const dle_sort_level *sort, dle_sortable *items, dle_sortable *spare,
                       uint32_t count) {
   if (count < 2) return;
   uint32_t middle = count / 2;
@@ -34,7 +40,7 @@ static void sort_keys(const dle_sort *sort, dle_sortable *items, dle_sortable *s
 }
 
 /* Returns the length of the prefix that all keys share. */
-static uint32_t common_prefix(const dle_sort *sort) {
+static uint32_t common_prefix(const dle_sort_level *sort) {
   const dle_sortable *items = sort->items;
   uint32_t common = items[0].length;
   const uint8_t *first = key_of(sort, &items[0]);
@@ -46,7 +52,7 @@ static uint32_t common_prefix(const dle_sort *sort) {
   return common;
 }
 
-static void take_heads(dle_sort *sort) {
+static void take_heads(dle_sort_level *sort) {
   uint32_t common = common_prefix(sort);
   for (uint32_t item = 0; item < sort->count; item++) {
     const uint8_t *key = key_of(sort, &sort->items[item]);
@@ -64,7 +70,7 @@ static void take_heads(dle_sort *sort) {
  * first. This sort is stable and several times as fast as comparisons. Bytes that are equal in all
  * heads are skipped.
  */
-static void sort_by_byte(dle_sort *sort, int shift) {
+static void sort_by_byte(dle_sort_level *sort, int shift) {
   if ((sort->different >> shift & 0xff) == 0) return;
   uint32_t count = sort->count;
   dle_sortable *from = sort->sorted, *to = sort->spare;
@@ -76,57 +82,88 @@ static void sort_by_byte(dle_sort *sort, int shift) {
   sort->spare = from;
 }
 
-static void sort_ties(dle_sort *sort, int may_take_heads);
+static int is_sorted(const dle_sort_level *level) { return level->settled == level->count; }
+
+/* Runs the next phase before `SORT_TIES`, and returns the number of keys that it has handled. */
+static uint32_t sort_by_heads(dle_sort_level *level) {
+  uint32_t phase = level->phase++;
+  if (phase == TAKE_HEADS) take_heads(level);
+  else sort_by_byte(level, (int)(phase - 1) * 8);
+  return level->count;
+}
+
+/* Returns how many of the keys that are not settled have the same head as the first of them. */
+static uint32_t count_ties(const dle_sort_level *level) {
+  const dle_sortable *items = level->sorted;
+  uint32_t end = level->settled + 1;
+  while (end < level->count && items[end].head == items[level->settled].head) end++;
+  return end - level->settled;
+}
+
+static uint32_t settle_by_comparing(dle_sort_level *level, uint32_t count) {
+  sort_keys(level, level->sorted + level->settled, level->spare, count);
+  level->settled += count;
+  return count;
+}
 
 /*
- * Sorts keys with the same head by new heads, taken after the longer prefix that these keys share.
- * The pages of a Redis collection need this: they share a long prefix, but a single other key in
- * the segment makes the common prefix of the first pass empty.
+ * Goes on sorting keys with the same head by new heads, taken after the longer prefix that these
+ * keys share. The pages of a Redis collection need this: they share a long prefix, but a single
+ * other key in the segment makes the common prefix of all keys empty.
  */
-static void sort_by_next_heads(const dle_sort *sort, dle_sortable *items, uint32_t count) {
-  uint64_t head = items[0].head;
-  dle_sort ties = {
-      .bytes = sort->bytes, .items = items, .count = count, .sorted = items, .spare = sort->spare};
-  take_heads(&ties);
-  for (int shift = 0; shift < 64; shift += 8) sort_by_byte(&ties, shift);
-  sort_ties(&ties, 0);
+static uint32_t advance_ties(dle_sort *sort) {
+  dle_sort_level *ties = &sort->ties;
+  if (ties->phase < SORT_TIES) return sort_by_heads(ties);
+  if (!is_sorted(ties)) return settle_by_comparing(ties, count_ties(ties));
+  uint32_t count = ties->count;
   for (uint32_t at = 0; at < count; at++) {
-    items[at] = ties.sorted[at];
-    items[at].head = head;
+    ties->items[at] = ties->sorted[at];
+    ties->items[at].head = sort->tied_head;
   }
+  sort->all.settled += count;
+  ties->count = 0;
+  return count;
 }
 
-/* Sorts the keys with equal heads. */
-static void sort_ties(dle_sort *sort, int may_take_heads) {
-  dle_sortable *items = sort->sorted;
-  uint32_t count = sort->count;
-  for (uint32_t at = 0, end; at < count; at = end) {
-    for (end = at + 1; end < count && items[end].head == items[at].head;) end++;
-    if (may_take_heads && end - at >= MANY_TIES) sort_by_next_heads(sort, items + at, end - at);
-    else sort_keys(sort, items + at, sort->spare, end - at);
-  }
+static dle_sort_level level_of(const uint8_t *bytes, dle_sortable *items, uint32_t count,
+                               dle_sortable *spare) {
+  return (dle_sort_level){
+      .bytes = bytes, .items = items, .count = count, .sorted = items, .spare = spare};
 }
 
-static void keep_newest(dle_sort *sort) {
+/* Does the smallest part of the sort, and returns the number of keys that it has handled. */
+static uint32_t advance(dle_sort *sort) {
+  dle_sort_level *all = &sort->all;
+  if (all->phase < SORT_TIES) return sort_by_heads(all);
+  if (sort->ties.count > 0) return advance_ties(sort);
+  uint32_t count = count_ties(all);
+  if (count < MANY_TIES) return settle_by_comparing(all, count);
+  dle_sortable *first = all->sorted + all->settled;
+  sort->tied_head = first->head;
+  sort->ties = level_of(all->bytes, first, count, all->spare);
+  return count;
+}
+
+static void keep_newest(dle_sort_level *sort) {
   const dle_sortable *items = sort->sorted;
   uint32_t kept = 0;
   for (uint32_t at = 0; at < sort->count; at++) {
     int is_last = at + 1 == sort->count || compare_items(sort, &items[at], &items[at + 1]) != 0;
     if (is_last) sort->items[kept++] = items[at];
   }
-  sort->count = kept;
+  sort->sorted = sort->items;
+  sort->count = sort->settled = kept;
 }
 
 void dle_sort_begin(dle_sort *sort, const uint8_t *bytes, dle_sortable *items, uint32_t count) {
-  *sort = (dle_sort){
-      .bytes = bytes, .items = items, .count = count, .sorted = items, .spare = items + count};
+  *sort = (dle_sort){.all = level_of(bytes, items, count, items + count)};
 }
 
 int dle_sort_step(dle_sort *sort) {
-  uint32_t step = sort->step++;
-  if (step == 0) take_heads(sort);
-  else if (step <= 8) sort_by_byte(sort, (int)(step - 1) * 8);
-  else if (step == 9) sort_ties(sort, 1);
-  else keep_newest(sort);
-  return step < 10;
+  if (is_sorted(&sort->all)) {
+    keep_newest(&sort->all);
+    return 0;
+  }
+  for (uint64_t keys = 0; keys < STEP_KEYS && !is_sorted(&sort->all);) keys += advance(sort);
+  return 1;
 }

@@ -18,11 +18,14 @@ export class SegmentCompressor {
   readonly #compressor = createRecordCompressor();
   /** Undefined once there is a dictionary. */
   #held: Uint8Array[] | undefined = [];
+  /** The size that the held records have if they are compressed without a dictionary. */
+  #bytesWithout = 0;
   #memory: Uint8Array = EMPTY_BYTES;
 
   constructor(output: CompressedOutput, segmentBytes: number) {
     this.#output = output;
     this.#sampledBytes = Math.min(SAMPLED_BYTES, segmentBytes / 2);
+    this.#compressor.begin(EMPTY_BYTES);
   }
 
   /** Adds whole records of the log. */
@@ -33,6 +36,7 @@ export class SegmentCompressor {
     }
     this.#held.push(copyOf(records));
     this.heldBytes += records.length;
+    this.#bytesWithout += this.#compress(records).length;
     if (this.heldBytes >= this.#sampledBytes) this.flush();
   }
 
@@ -44,12 +48,10 @@ export class SegmentCompressor {
     this.heldBytes = 0;
     const dictionary = sampleOf(records);
     let copies = encodeDictionary(dictionary);
-    // The values that are in the dictionary shrink in any case, so only a larger gain counts.
-    this.#compressor.begin(EMPTY_BYTES);
-    const bytesWithout = this.#compress(records).length;
     this.#compressor.begin(dictionary);
     let compressed = this.#compress(records);
-    if (compressed.length + copies.length >= bytesWithout) {
+    // The values that are in the dictionary shrink in any case, so only a larger gain counts.
+    if (compressed.length + copies.length >= this.#bytesWithout) {
       copies = EMPTY_BYTES;
       this.#compressor.begin(EMPTY_BYTES);
       compressed = this.#compress(records);

@@ -22,11 +22,11 @@ const MAX_ENTRY_BYTES: number = entryBytes(MAX_KEY_BYTES) + PLACE_BYTES;
 type NativeCalls = Pick<NativeIndex, 'lookup' | 'results'>;
 
 /** A `KeyGatherer` that uses the addon. */
-export function nativeGatherer(native: NativeCalls): KeyGatherer {
+export function nativeGatherer(native: NativeCalls, pieceBytes: number = PIECE_BYTES): KeyGatherer {
   const { lookup } = native;
   const memory = new Memory();
   return {
-    pieceBytes: PIECE_BYTES,
+    pieceBytes,
     // The addon sorts only records of the log. A sorted segment seldom lacks its key file.
     gather: (piece) =>
       piece.dictionaries ? typescriptGatherer.gather(piece) : gather(native, piece, memory),

@@ -73,7 +73,12 @@ export interface OrderedOptions extends KeyCacheOptions {
   readonly directory: string;
   /** Segments without a key file when the store is opened, except for the active segment. */
   readonly unindexed: readonly UnindexedSegment[];
+  /** Whether a server's requests share the thread, so that keys are sorted in smaller steps. */
+  readonly sharesThread: boolean;
 }
+
+/** The log of a lightly loaded node has many tiny frames, and a MiB of them takes over 10 ms. */
+const SMALL_PIECE_BYTES = 256 * 1024;
 
 /** The name of the public method for each shape, for error messages. */
 const METHODS: Readonly<Record<Shape, string>> = {
@@ -124,7 +129,8 @@ export class OrderedReads implements IteratorHost {
     const { vfs, clock, files, slots, dead, applied, native, damages, live } = components;
     this.#components = components;
     this.slices = new TimeSlices(clock);
-    const gatherer = native === undefined ? typescriptGatherer : nativeGatherer(native);
+    const pieceBytes = options.sharesThread ? SMALL_PIECE_BYTES : undefined;
+    const gatherer = native === undefined ? typescriptGatherer : nativeGatherer(native, pieceBytes);
     const unindexed = {
       files,
       slots,

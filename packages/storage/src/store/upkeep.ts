@@ -55,7 +55,13 @@ export function listSealedFiles(
   });
   const ordered = new OrderedReads(
     { vfs, clock, files, catalog, dead: log.entries.dead, applied: keys.space, damages, ...keys },
-    { directory, unindexed: start.unindexed, keyCacheBytes, cachesPasses: !replicated },
+    {
+      directory,
+      unindexed: start.unindexed,
+      keyCacheBytes,
+      cachesPasses: !replicated,
+      sharesThread: replicated,
+    },
   );
   keys.loader.catalog = catalog;
   keyFiles.onFailed.add((thrown) => noteDamage({ catalog, damages }, thrown));

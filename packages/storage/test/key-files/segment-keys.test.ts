@@ -1,6 +1,6 @@
 import { compareBytes, concatBytes } from '@dle/common';
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { nativeStatus } from '../../src/index.js';
 import { EntryBatch, EntryBatchBuilder, Namespace, RecordKind } from '../../src/internal.js';
 import { createKeyFileEncoder } from '../../src/key-files/create-key-file-encoder.js';
@@ -135,6 +135,28 @@ describe('the key file of a segment', () => {
     expect(
       entriesOf(blocks, next.value, 5).map((one) => [`${Buffer.from(one.key)}`, one.valueLength]),
     ).toEqual([...lengths].sort(([one], [other]) => (one < other ? -1 : 1)));
+    keys.release();
+  });
+
+  it('is sorted in many steps, also if most keys are alike in their first bytes', async () => {
+    const keys = createSegmentKeys();
+    const keyAt = (at: number): string => `${at % 4} shared by a quarter/${(at * 7_919) % 100_003}`;
+    const names = Array.from({ length: 100_000 }, (_, at) => keyAt(at));
+    const builder = new EntryBatchBuilder(5, 1);
+    for (const name of names) {
+      builder.put(Buffer.from(name), new Uint8Array(0));
+      builder.endEntry();
+    }
+    builder.finish().forEachRecord((record) => keys.add(record, 64 + record.offset));
+    const pause = vi.fn(() => undefined);
+    await keys.sort(pause);
+    expect(pause.mock.calls.length).toBeGreaterThan(30);
+    const blocks: Uint8Array[] = [];
+    const generator = keys.blocks(SEGMENT, 5);
+    let next = generator.next();
+    for (; next.done !== true; next = generator.next()) blocks.push(Uint8Array.from(next.value));
+    const found = entriesOf(blocks, next.value, 5).map(({ key }) => `${Buffer.from(key)}`);
+    expect(found.join()).toBe(names.sort().join());
     keys.release();
   });
 
