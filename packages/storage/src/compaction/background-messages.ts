@@ -79,3 +79,9 @@ export interface PlainError {
   readonly message: string;
   readonly details: ErrorDetails | undefined;
 }
+
+/** What the background thread is started with. */
+export interface ThreadSettings {
+  /** Whether it lets other threads have the processor first. */
+  readonly yields: boolean;
+}

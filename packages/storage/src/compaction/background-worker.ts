@@ -2,15 +2,38 @@
  * The background thread. It creates key files, compacts segments, and reads and writes snapshots,
  * which would block the main thread for hundreds of milliseconds.
  */
-import { parentPort } from 'node:worker_threads';
+import { constants, getPriority, setPriority } from 'node:os';
+import { parentPort, workerData } from 'node:worker_threads';
 import { DleError, systemClock } from '@dle/common';
 import { buildKeyFile } from '../key-files/build-key-file.js';
 import { FileModes } from '../vfs/file-system.js';
 import { NodeVfs } from '../vfs/node-vfs.js';
-import type { Answer, PlainError, Question, Report, Request } from './background-messages.js';
+import type {
+  Answer,
+  PlainError,
+  Question,
+  Report,
+  Request,
+  ThreadSettings,
+} from './background-messages.js';
 import { type ChunkJob, createChunkJob } from './chunks/chunk-jobs.js';
 import { CompactionJob } from './compaction-job.js';
 import type { Candidates, CompactionHost, CompactionOutput, Moves } from './compaction-order.js';
+
+/**
+ * Beside a busy thread on the same core, a thread that is this much nicer still gets a quarter of
+ * the time. So compaction goes on, and requests seldom wait for it.
+ */
+const NICER = 5;
+
+// Only Linux has a priority for each thread. Elsewhere, the call would change the whole process.
+if ((workerData as ThreadSettings).yields && process.platform === 'linux') {
+  try {
+    setPriority(Math.min(getPriority() + NICER, constants.priority.PRIORITY_LOW));
+  } catch {
+    // A sandbox may forbid it. The jobs then run at the usual priority.
+  }
+}
 
 /**
  * One instance serves all jobs, because finding the file modes takes a listing of the directory.

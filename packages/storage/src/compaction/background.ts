@@ -14,7 +14,14 @@ import { restingPause } from '../shared/resting-pause.js';
 import type { HeldDirectory } from '../vfs/held-directory.js';
 import { NodeVfs } from '../vfs/node-vfs.js';
 import type { Vfs } from '../vfs/vfs.js';
-import type { Answer, PlainError, Question, Report, Request } from './background-messages.js';
+import type {
+  Answer,
+  PlainError,
+  Question,
+  Report,
+  Request,
+  ThreadSettings,
+} from './background-messages.js';
 import { type ChunkJob, type ChunkOrder, createChunkJob } from './chunks/chunk-jobs.js';
 import { CompactionJob } from './compaction-job.js';
 import type { CompactionHost, CompactionOrder, CompactionOutcome } from './compaction-order.js';
@@ -26,8 +33,10 @@ const MIB = 1024 * 1024;
  * Each job counts with a minimum size, because it creates and flushes files.
  */
 const ALLOWANCE = { first: 4.5 * MIB, perMs: 2 * 1024, most: 16 * MIB, leastJob: MIB };
-/** A byte of a snapshot counts many times, because a chunk is handled without a pause. */
-const SNAPSHOT_WEIGHT = 16;
+/** Jobs that rest disturb less, so they may save more: enough for a segment and its compaction. */
+const MOST_WITH_RESTS = 64 * MIB;
+/** A snapshot of this size counts as the most that jobs may save, because it has no pauses. */
+const SNAPSHOT_BYTES = MIB;
 /**
  * The thread ends after this time without a job, in milliseconds. That frees its memory, but the
  * next thread needs almost half a second of CPU time to load and compile the code again.
@@ -55,19 +64,24 @@ export class Background {
   readonly #keepAlive = new KeepAlive();
   readonly #chunkJobs = new Set<ChunkJob>();
   readonly #rests: boolean;
+  readonly #most: number;
   /** The number of callers that wait in `hold`. */
   #waiting = 0;
   #thread: BackgroundShare | undefined;
   #allowance = ALLOWANCE.first;
   #lastJobAt: number;
 
-  /** With `rests`, small jobs leave most of the main thread to a server's requests. */
+  /**
+   * With `rests`, a server's requests come first: small jobs leave them most of the main thread, and
+   * the background thread has a lower priority.
+   */
   constructor(
     { vfs, clock }: { readonly vfs: Vfs; readonly clock: Clock },
     directory: string,
     rests: boolean = false,
   ) {
     this.#rests = rests;
+    this.#most = rests ? MOST_WITH_RESTS : ALLOWANCE.most;
     this.#vfs = vfs;
     this.#clock = clock;
     this.#directory = directory;
@@ -75,7 +89,7 @@ export class Background {
     this.pause = fairPause(clock);
     // A CommonJS bundle has no `import.meta.url`.
     const isBuilt = import.meta.url?.endsWith('.js') === true;
-    if (isBuilt && vfs instanceof NodeVfs) this.#thread = new BackgroundShare();
+    if (isBuilt && vfs instanceof NodeVfs) this.#thread = new BackgroundShare({ yields: rests });
   }
 
   /** Creates a key file. Rejects with `DLE_CORRUPT`, `DLE_DISK_FULL`, `DLE_IO`. */
@@ -115,7 +129,7 @@ export class Background {
     const calls = new TaskQueue();
     let running: ChunkJob | undefined;
     const start = async (input: Input): Promise<unknown> => {
-      const thread = this.#threadFor(() => bytes * SNAPSHOT_WEIGHT);
+      const thread = this.#threadFor(() => (bytes / SNAPSHOT_BYTES) * this.#most);
       if (thread !== undefined) {
         try {
           running = thread.openChunkJob(this.#held(), order);
@@ -168,7 +182,7 @@ export class Background {
     if (this.#thread === undefined) return undefined;
     const now = this.#clock.now();
     const saved = this.#allowance + (now - this.#lastJobAt) * ALLOWANCE.perMs;
-    const left = Math.min(saved, ALLOWANCE.most) - Math.max(bytesOfJob(), ALLOWANCE.leastJob);
+    const left = Math.min(saved, this.#most) - Math.max(bytesOfJob(), ALLOWANCE.leastJob);
     this.#lastJobAt = now;
     this.#allowance = Math.max(0, left);
     return left < 0 ? this.#thread : undefined;
@@ -246,13 +260,16 @@ class BackgroundThread {
   #jobs = 0;
   #cancelEnd: (() => void) | undefined;
 
-  constructor(onEnd: () => void) {
+  constructor(workerData: ThreadSettings, onEnd: () => void) {
     this.#onEnd = onEnd;
     // The thread needs no loaders or inspectors of the application. It uses the addon in the same
     // mode as this thread, even if the environment has changed since.
     const env = { DLE_NATIVE: nativeStatus().mode };
     const options = { name: 'dle background', execArgv: [], env, resourceLimits: THREAD_LIMITS };
-    this.#worker = new Worker(new URL('./background-worker.js', import.meta.url), options);
+    this.#worker = new Worker(new URL('./background-worker.js', import.meta.url), {
+      ...options,
+      workerData,
+    });
     this.#worker.on('message', (message: Report) => this.#take(message));
     const end = (thrown: unknown): void => {
       this.hasEnded = true;
@@ -338,7 +355,13 @@ let shared: BackgroundThread | undefined;
  * or the last store closes.
  */
 export class BackgroundShare {
+  readonly #settings: ThreadSettings;
   #thread: BackgroundThread | undefined;
+
+  /** The settings apply if this store is the one that starts the thread. */
+  constructor(settings: ThreadSettings) {
+    this.#settings = settings;
+  }
 
   /**
    * Creates a key file. Rejects with the error of the job, or with `DLE_INTERNAL` if the thread
@@ -391,7 +414,7 @@ export class BackgroundShare {
     if (this.#thread?.hasEnded === false) return this.#thread;
     const thread =
       shared ??
-      new BackgroundThread(() => {
+      new BackgroundThread(this.#settings, () => {
         if (shared === thread) shared = undefined;
       });
     shared = thread;

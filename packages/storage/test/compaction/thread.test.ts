@@ -1,7 +1,7 @@
 // @module-tag long
 
 import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { getPriority, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { Child } from '../support/child.js';
@@ -35,4 +35,31 @@ it.each([
   const child = await Child.start('key-file-threads.mjs', directory(), `${seconds}`);
   expect(await child.ends()).toBe(0);
   expect(child.lines).toEqual([`${threads} threads`]);
+});
+
+it.each([
+  ['node', 'rests: true, and while a caller waits: false'],
+  ['store', 'rests: false, and while a caller waits: false'],
+])('a small job of a %s %s', async (kind, line) => {
+  const child = await Child.start('jobs-beside-requests.mjs', directory(), kind, 'rests');
+  expect(await child.ends()).toBe(0);
+  expect(child.lines).toEqual([line]);
+});
+
+it.each([
+  ['node', '0 threads for three jobs of 7 MiB, 1 for a snapshot of 2 MiB'],
+  ['store', '1 threads for three jobs of 7 MiB, 1 for a snapshot of 2 MiB'],
+])('after a quiet minute, a %s starts %s', async (kind, line) => {
+  const child = await Child.start('jobs-beside-requests.mjs', directory(), kind, 'threads');
+  expect(await child.ends()).toBe(0);
+  expect(child.lines).toEqual([line]);
+});
+
+it.runIf(process.platform === 'linux' && getPriority() <= 14).each([
+  ['node', 'nicer threads: [5]'],
+  ['store', 'nicer threads: []'],
+])('a %s that compacts has %s, and its main thread stays as it is', async (kind, line) => {
+  const child = await Child.start('jobs-beside-requests.mjs', directory(), kind, 'priority');
+  expect(await child.ends()).toBe(0);
+  expect(child.lines).toEqual([line]);
 });
