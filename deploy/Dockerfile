@@ -12,8 +12,8 @@ VOLUME /data
 # A settings file (DLE_CONFIG), variables and arguments take precedence over these defaults.
 ENV DLE_DEFAULT_DATA_DIR=/data DLE_DEFAULT_HOST=0.0.0.0 DLE_DEFAULT_HTTP=0.0.0.0:9101
 ENV DLE_DEFAULT_REDIS_PORT=6379
-# Keeps the young generation of V8 small.
-ENV NODE_OPTIONS=--max-semi-space-size=8
+# V8 gets a small young generation, and one thread of its own.
+ENV NODE_OPTIONS="--max-semi-space-size=8 --v8-pool-size=1"
 EXPOSE 9001 9101 6379
 # SIGTERM has to reach the node itself: it transfers leadership before it stops.
 ENTRYPOINT ["dle-server"]

@@ -1,8 +1,8 @@
 import { withCompileCache } from './cli/compile-cache.js';
+import { restartWithStartFlags } from './cli/start-flags.js';
 import { StopSignals } from './cli/stop-signals.js';
-import { restartWithSmallYoungGeneration } from './cli/young-generation.js';
 
-restartWithSmallYoungGeneration();
+restartWithStartFlags();
 // Handles signals before the other modules are loaded, which takes a moment.
 const signals = new StopSignals();
 const { run } = await withCompileCache(() => import('./cli/program.js'));

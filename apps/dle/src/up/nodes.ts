@@ -84,8 +84,8 @@ export async function startNode(
     windowsHide: true,
     env: {
       ...process.env,
-      // Keeps the young generation of V8 small. The user's own size comes later, and so wins.
-      NODE_OPTIONS: `--max-semi-space-size=8 ${process.env.NODE_OPTIONS ?? ''}`,
+      // With these flags, `dle-server` need not restart. The user's own come later, and so win.
+      NODE_OPTIONS: `--max-semi-space-size=8 --v8-pool-size=1 ${process.env.NODE_OPTIONS ?? ''}`,
       // `dle status` shows this command if the node is down.
       DLE_START_COMMAND: startCommand(dataDir),
     },

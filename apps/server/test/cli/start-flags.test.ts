@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
-import { YOUNG_GENERATION_FLAG } from '../../src/cli/young-generation.js';
+import { START_FLAGS } from '../../src/cli/start-flags.js';
 
 const pathOf = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 const folder = mkdtempSync(join(tmpdir(), 'dle-young-'));
@@ -16,8 +16,8 @@ const REPORT =
 /** Runs a program that only restarts itself. Returns the flags of Node that it ends with. */
 function flagsAfterStart(options: SpawnSyncOptions, flags: string[] = [], name = 'dle-server.js') {
   const program = join(folder, name);
-  const module = JSON.stringify(pathOf('../../dist/cli/young-generation.js'));
-  writeFileSync(program, `require(${module}).restartWithSmallYoungGeneration(); ${REPORT}`);
+  const module = JSON.stringify(pathOf('../../dist/cli/start-flags.js'));
+  writeFileSync(program, `require(${module}).restartWithStartFlags(); ${REPORT}`);
   const words = [...flags, program, '--id', 'two words'];
   const ended = spawnSync(process.execPath, words, { env: {}, ...options });
   expect(ended.status, String(ended.stderr)).toBe(0);
@@ -33,16 +33,12 @@ describe.runIf(process.platform === 'linux' && 'execve' in process)('the restart
     const words = ['--require', spy, pathOf('../../bin/dle-server.js'), '--version'];
     const { stdout, stderr } = spawnSync(process.execPath, words, { env: {}, encoding: 'utf8' });
     expect(stderr).toBe('');
-    expect(JSON.parse(stdout.split('\n')[1]!)[1]).toEqual([
-      YOUNG_GENERATION_FLAG,
-      '--require',
-      spy,
-    ]);
+    expect(JSON.parse(stdout.split('\n')[1]!)[1]).toEqual([...START_FLAGS, '--require', spy]);
   });
 
   it('keeps the pid, the arguments and the other flags', () => {
     const flags = ['--max-old-space-size=300'];
-    expect(flagsAfterStart({}, flags)).toEqual([YOUNG_GENERATION_FLAG, ...flags]);
+    expect(flagsAfterStart({}, flags)).toEqual([...START_FLAGS, ...flags]);
   });
 
   it("leaves the user's own size alone", () => {
@@ -50,6 +46,11 @@ describe.runIf(process.platform === 'linux' && 'execve' in process)('the restart
     expect(flagsAfterStart({}, flags)).toEqual(flags);
     expect(flagsAfterStart({ env: { NODE_OPTIONS: '--max-semi-space-size=32' } })).toEqual([]);
     expect(flagsAfterStart({ env: { DLE_V8_FLAGS: '0' } })).toEqual([]);
+  });
+
+  it("leaves the user's own number of threads alone", () => {
+    const env = { NODE_OPTIONS: '--v8-pool-size=3' };
+    expect(flagsAfterStart({ env })).toEqual(['--max-semi-space-size=8']);
   });
 
   it('is left out if it would close an inherited file or socket', () => {
@@ -71,9 +72,9 @@ describe.runIf(process.platform === 'linux' && 'execve' in process)('the restart
 });
 
 it.each(['deploy/Dockerfile', 'deploy/dle.service', 'apps/dle/src/up/nodes.ts'])(
-  '%s starts a node with the same flag',
+  '%s starts a node with the same flags',
   (path) => {
     const text = readFileSync(pathOf(`../../../../${path}`), 'utf8');
-    expect(/NODE_OPTIONS\W+(--\S+)/.exec(text)?.[1]).toBe(YOUNG_GENERATION_FLAG);
+    expect(/NODE_OPTIONS\W+(--\S+ --[\w=-]+)/.exec(text)?.[1]).toBe(START_FLAGS.join(' '));
   },
 );

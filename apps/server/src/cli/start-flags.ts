@@ -2,30 +2,33 @@ import { readdirSync, readFileSync, readlinkSync, realpathSync } from 'node:fs';
 import { basename } from 'node:path';
 
 /**
- * Without this flag, the young generation of Node 24 grows to 128 MiB under any steady load. `dle
- * up` and the files in `deploy/` pass the same flag.
+ * The flags that Node reads only when it starts. `dle up` and the files in `deploy/` pass the same.
+ * Without the first, the young generation of Node 24 grows to 128 MiB under any steady load. Without
+ * the second, four threads of V8 compile and collect at once, and keep requests from the processor.
  */
-export const YOUNG_GENERATION_FLAG = '--max-semi-space-size=8';
+export const START_FLAGS = ['--max-semi-space-size=8', '--v8-pool-size=1'] as const;
 
 /** The flag of an open file that `execve` closes, in /proc/self/fdinfo. */
 const O_CLOEXEC = 0o2000000;
 
 /**
- * Replaces this process by one with `YOUNG_GENERATION_FLAG`, because V8 reads that flag only when
- * it starts. The pid and the standard streams stay. Returns if the user has chosen a size, or if
- * the process cannot be replaced without a loss.
+ * Replaces this process by one with `START_FLAGS`. The pid and the standard streams stay. Returns
+ * if the user has chosen a size of the young generation, or if the process cannot be replaced
+ * without a loss.
  */
-export function restartWithSmallYoungGeneration(): void {
+export function restartWithStartFlags(): void {
   const { execPath, execArgv, argv, env, versions } = process;
   // Node has this function from 22.15 on.
   const { execve } = process as { execve?(file: string, words: string[], env: object): never };
   if (execve === undefined || (versions.bun ?? versions.deno) !== undefined) return;
   if (env.DLE_V8_FLAGS === '0') return;
-  if (/(semi.space|max.heap).size/.test([env.NODE_OPTIONS, ...execArgv].join())) return;
+  const given = [env.NODE_OPTIONS, ...execArgv].join();
+  if (/(semi.space|max.heap).size/.test(given)) return;
+  const flags = /v8.pool.size/.test(given) ? [START_FLAGS[0]] : START_FLAGS;
   try {
     // Another program that has imported this one must not run twice.
     if (basename(realpathSync(argv[1]!)) !== 'dle-server.js' || wouldLoseDescriptor()) return;
-    execve(execPath, [process.argv0, YOUNG_GENERATION_FLAG, ...execArgv, ...argv.slice(1)], env);
+    execve(execPath, [process.argv0, ...flags, ...execArgv, ...argv.slice(1)], env);
   } catch {
     // The system has no /proc, or Node's permission model forbids it.
   }
