@@ -3,8 +3,8 @@ import { basename } from 'node:path';
 
 /**
  * The flags that Node reads only when it starts. `dle up` and the files in `deploy/` pass the same.
- * Without the first, the young generation of Node 24 grows to 128 MiB under any steady load. Without
- * the second, four threads of V8 compile and collect at once, and keep requests from the processor.
+ * Without the first, the young generation of Node 24 grows to 128 MiB under any steady load.
+ * Without the second, four threads of V8 work at once, and keep requests from the processor.
  */
 export const START_FLAGS = ['--max-semi-space-size=8', '--v8-pool-size=1'] as const;
 

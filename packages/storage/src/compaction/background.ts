@@ -72,8 +72,8 @@ export class Background {
   #lastJobAt: number;
 
   /**
-   * With `rests`, a server's requests come first: small jobs leave them most of the main thread, and
-   * the background thread has a lower priority.
+   * With `rests`, a server's requests come first: small jobs leave them most of the main thread,
+   * and the background thread has a lower priority.
    */
   constructor(
     { vfs, clock }: { readonly vfs: Vfs; readonly clock: Clock },

@@ -1,4 +1,4 @@
-// Creates the key file of a segment of 7 MiB as a node or as a store does, and prints one aspect of it.
+// Creates the key file of a segment of 7 MiB as a node or a store does, and prints one aspect.
 import { readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { getPriority } from 'node:os';
 import { join } from 'node:path';
