@@ -7,7 +7,7 @@
  */
 enum { MANY_TIES = 256 };
 
-/* A step ends once it has handled this many keys. It does not end within a phase of the radix sort. */
+/* A step ends once it has handled this many keys, but not within a pass of the radix sort. */
 enum { STEP_KEYS = 8192 };
 
 /* The eight phases in between each sort by one byte of the heads. */
