@@ -51,9 +51,9 @@ interface MemoryRow {
 const LEVEL_MB = 160;
 /**
  * The growth that is allowed. Resident memory varies by some MB with garbage collections and with
- * the active segment.
+ * the active segment. The heap varies by 2 MB, and gains 1.5 MB of code as V8 optimizes rare paths.
  */
-const GROWTH_MB = { resident: 10, heap: 2, outside: 5 };
+const GROWTH_MB = { resident: 10, heap: 3.5, outside: 5 };
 
 /** Files come and go in cycles: a merge takes five sorted runs, and a purge 16 MB of the log. */
 const FILES_GROWTH: Files = { open: 10, diskMb: 16 };
