@@ -383,6 +383,8 @@ const IGNORED = [
   ...['BoundedCache', 'RecentDeletes'],
   // The lists of free buffers have fixed sizes too. The bursts of `settle` slowly fill them.
   'system / Context.free',
+  // This one has at most 64 buffers, and gains one whenever more scans than ever run at once.
+  'system / Context.SPARE',
 ];
 /** A node remembers 65,536 cursors. A round leaves two, and a copy of each. */
 const ALLOWED = { 'Positions.#cursors': 4 * 24, 'Positions.#positions': 4 * 64 };
