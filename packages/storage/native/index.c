@@ -125,15 +125,40 @@ static void set_position(uint32_t *entry, uint32_t signature, uint32_t slot, uin
   entry[1] = signature << HIGH_SLOT_BITS | slot >> LOW_SLOT_BITS;
 }
 
+/* As bringGapCloser in index-page.ts. `gap` and the result count words from `home`. */
+static int bring_gap_closer(uint32_t *home, int gap, int moves) {
+  for (int last = gap / BUCKET_WORDS; last >= DISTANCES; last = gap / BUCKET_WORDS) {
+    int end = last * BUCKET_WORDS, at = end - (DISTANCES - 1) * BUCKET_WORDS;
+    for (; at < end; at += 2) {
+      int distance = (int)(home[at + 1] >> HIGH_SLOT_BITS) % DISTANCES;
+      if (distance + last - at / BUCKET_WORDS < DISTANCES) break;
+    }
+    if (at == end) return -1;
+    if (moves) {
+      home[gap] = home[at];
+      home[gap + 1] = home[at + 1] + ((uint32_t)(last - at / BUCKET_WORDS) << HIGH_SLOT_BITS);
+    }
+    gap = at;
+  }
+  return gap;
+}
+
 int dle_add(dle_index *index, uint32_t hash, uint32_t slot, uint32_t offset) {
-  uint32_t *bucket = dle_home_bucket(index, hash);
+  uint32_t *home = dle_home_bucket(index, hash), *bucket = home;
   uint32_t distance = 0, used = 0;
   for (; dle_is_full(bucket); bucket += BUCKET_WORDS) {
-    if (++distance == DISTANCES) return 0;
+    if (++distance == FULL_RUN) return 0;
+    if ((hash & (HOME_BUCKETS - 1)) + distance == PAGE_WORDS / BUCKET_WORDS) return 0;
   }
 #pragma GCC unroll 7
   for (int at = 0; at < BUCKET_WORDS - 2; at += 2) used += bucket[at] != 0;
-  set_position(bucket + 2 * used, (hash >> (32 - TAG_BITS)) * DISTANCES + distance, slot, offset);
+  int gap = (int)(distance * BUCKET_WORDS + 2 * used);
+  if (distance >= DISTANCES) {
+    if (bring_gap_closer(home, gap, 0) < 0) return 0;
+    gap = bring_gap_closer(home, gap, 1);
+    distance = (uint32_t)gap / BUCKET_WORDS;
+  }
+  set_position(home + gap, (hash >> (32 - TAG_BITS)) * DISTANCES + distance, slot, offset);
   return 1;
 }
 

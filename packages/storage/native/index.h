@@ -15,6 +15,7 @@
 enum {
   TAG_BITS = 18,
   DISTANCES = 8,
+  FULL_RUN = 32,
   HIGH_SLOT_BITS = 11,
   LOW_SLOT_BITS = 5,
   OFFSET_BITS = 27,

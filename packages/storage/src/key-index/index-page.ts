@@ -8,9 +8,8 @@ import { OFFSET_BITS, type Position, SLOT_BITS } from './position.js';
  *          ├ ■■■■■■■■┼ ■■■□□□□□┼ ■■■■■□□□┤ … ┼ ■■■■■■■■┼ ■□… ┤ … ┼ □… ┤
  *
  * An entry is in its home bucket or, if that is full, in one of the next seven buckets. The page
- * therefore ends with seven extra buckets. (With three, a page would have to be split when it is 70
- * % full, and not at nearly 80 %.) An entry stores its distance from the home bucket, so that a
- * page can be split without reading keys. An entry has two words:
+ * therefore ends with seven extra buckets. An entry stores its distance from the home bucket, so
+ * that it can be moved, and a page can be split, without reading keys. An entry has two words:
  *
  *   word 0   slot, low 5 bits │ offset / 8, 27 bits         0 if free: no record has the offset 0
  *   word 1   tag, 18 bits │ distance, 3 bits │ slot, high 11 bits
@@ -22,6 +21,11 @@ export const TAG_BITS = 18;
 const HOME_MASK = 1_023;
 const BUCKETS = 1_024;
 export const MAX_DISTANCE = 7;
+/**
+ * A page is split if this many buckets in a row are full, which happens when it is about 85 % full.
+ * With eight, keys that come and go would in time split every page that is two thirds full.
+ */
+const FULL_RUN = 32;
 const BUCKET_ENTRIES = 8;
 export const BUCKET_WORDS: number = BUCKET_ENTRIES * 2;
 const BUCKET_SHIFT = 4;
@@ -78,16 +82,43 @@ export function insert(
   position: Position,
 ): boolean {
   const bucket = page + home * BUCKET_WORDS;
-  for (let distance = 0; distance <= MAX_DISTANCE; distance++) {
-    const end = bucket + (distance + 1) * BUCKET_WORDS;
-    for (let at = end - BUCKET_WORDS; at < end; at += 2) {
-      if (words[at] !== 0) continue;
-      words[at + 1] = signatureOf(tag, distance) << HIGH_SLOT_BITS;
-      setPosition(words, at, position);
-      return true;
-    }
+  const end = Math.min(bucket + FULL_RUN * BUCKET_WORDS, page + PAGE_WORDS);
+  let at = bucket;
+  while (at < end && words[at] !== 0) at += 2;
+  if (at === end) return false;
+  if ((at - bucket) >>> BUCKET_SHIFT > MAX_DISTANCE) {
+    if (bringGapCloser(words, bucket, at, false) < 0) return false;
+    at = bringGapCloser(words, bucket, at, true);
   }
-  return false;
+  words[at + 1] = signatureOf(tag, (at - bucket) >>> BUCKET_SHIFT) << HIGH_SLOT_BITS;
+  setPosition(words, at, position);
+  return true;
+}
+
+/**
+ * Moves entries away from their home buckets, until the free entry at `free` is within reach of
+ * `bucket` (hopscotch hashing: Herlihy et al., 2008). All buckets in between are full. Returns the
+ * gap, which the caller must fill, or -1. Without `moves`, it only finds out whether that works.
+ */
+function bringGapCloser(words: Uint32Array, bucket: number, free: number, moves: boolean): number {
+  let gap = free;
+  for (let last = (gap - bucket) >>> BUCKET_SHIFT; last > MAX_DISTANCE; ) {
+    const end = bucket + last * BUCKET_WORDS;
+    let at = end - MAX_DISTANCE * BUCKET_WORDS;
+    for (; at < end; at += 2) {
+      if (distanceIn(words[at + 1]!) + last - ((at - bucket) >>> BUCKET_SHIFT) <= MAX_DISTANCE)
+        break;
+    }
+    if (at === end) return -1;
+    const from = (at - bucket) >>> BUCKET_SHIFT;
+    if (moves) {
+      words[gap] = words[at]!;
+      words[gap + 1] = words[at + 1]! + ((last - from) << HIGH_SLOT_BITS);
+    }
+    gap = at;
+    last = from;
+  }
+  return gap;
 }
 
 /**

@@ -218,6 +218,17 @@ describe('the growth of the key index', () => {
     for (let n = keys.length; n < 2 * keys.length; n++) pair.find(smallKey(n));
   });
 
+  it('does not grow while keys come and go in pages that are 72 % full', () => {
+    const pair = new Pair();
+    const count = 2 * 5_900;
+    for (let n = 0; n < 6 * count; n++) {
+      if (n >= count) pair.delete(smallKey(n - count));
+      pair.set(smallKey(n));
+    }
+    expect(pair.pages).toBe(2);
+    pair.checkAll(Array.from({ length: 6 * count }, (_, n) => smallKey(n)));
+  });
+
   it('takes 17 bytes per key for a million keys, and never more than 21', () => {
     const keys = { holds: () => false };
     const index = new KeyIndex({ keys, memory: plainMemory, seed: SEED });

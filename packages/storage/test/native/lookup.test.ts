@@ -201,6 +201,23 @@ describe('a store on a disk', () => {
     },
   );
 
+  it('keeps the size of its index while keys come and go', async () => {
+    const store = await LogStore.open(directory, { durability: 'none' }, { random: seedFirst() });
+    const [count, step] = [24_000, 1_000];
+    const keysFrom = (from: number) => Array.from({ length: step }, (_, n) => `key ${from + n}`);
+    for (let from = 0; from < 5 * count; from += step) {
+      if (from >= count) await Promise.all(keysFrom(from - count).map((key) => store.del(key)));
+      await Promise.all(keysFrom(from).map((key) => store.put(key, key)));
+    }
+    // Four pages of 66 KB hold the keys, and are 73 % full.
+    expect(store.stats().indexBytes).toBeLessThan(300_000);
+    const textOf = (value?: Uint8Array) => value && Buffer.from(value).toString();
+    const isRight = (n: number) =>
+      textOf(store.getSync(`key ${n}`)) === (n < 4 * count ? undefined : `key ${n}`);
+    expect(Array.from({ length: 5 * count }, (_, n) => n).filter((n) => !isRight(n))).toEqual([]);
+    await store.close();
+  });
+
   it('distinguishes keys with equal index entries in full buckets', async () => {
     const groups = confusedKeys(2_000_000, 3);
     const keys = [...groups.flat(), ...crowdedKeys(200, 1_022, 2)];
