@@ -8,7 +8,14 @@ export { closest } from './closest.js';
 export { crc32Between, useFasterCrc32 } from './crc32.js';
 export { FaultLog } from './fault-log.js';
 export { KeepAlive } from './keep-alive.js';
-export { dropIdleLarge, holdLarge, keepLarge, releaseLarge, takeLarge } from './large-buffers.js';
+export {
+  dropIdleLarge,
+  holdLarge,
+  isLarge,
+  keepLarge,
+  releaseLarge,
+  takeLarge,
+} from './large-buffers.js';
 export { isLatin1Of, latin1, latin1Between } from './latin1.js';
 export { Listeners } from './listeners.js';
 export { MemoryScale, memoryBytes, memoryScale } from './memory.js';

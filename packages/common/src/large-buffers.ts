@@ -35,6 +35,11 @@ export function takeLarge(length: number): Uint8Array | undefined {
   return new Uint8Array(buffer, 0, length);
 }
 
+/** Whether memory of this size is worth reusing. */
+export function isLarge({ length }: Uint8Array): boolean {
+  return length >= MIN_BYTES;
+}
+
 /** Adds a holder: the bytes stay as they are until it calls `releaseLarge`. */
 export function holdLarge({ buffer }: Uint8Array): void {
   const count = holders.get(buffer);

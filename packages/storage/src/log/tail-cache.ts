@@ -1,4 +1,4 @@
-import { releaseLarge } from '@dle/common/internal';
+import { isLarge, releaseLarge } from '@dle/common/internal';
 import { EntryBatch } from './entry-batch.js';
 
 /**
@@ -7,6 +7,12 @@ import { EntryBatch } from './entry-batch.js';
  * memory until a full garbage collection.
  */
 const RECENT_BATCHES = 16;
+/**
+ * Beyond this size, it keeps fewer, unless their memory is reused. A node allocates its whole young
+ * generation while it makes 16 batches of 30 KB.
+ */
+const RECENT_BYTES = 128 * 1024;
+const FEW_BATCHES = 4;
 
 /**
  * A batch is copied if its buffer is more than this many times larger. Network buffers are large.
@@ -78,11 +84,7 @@ export class TailCache {
    * written to the files.
    */
   dropOld(index: number): void {
-    for (;;) {
-      const isRecent = this.#batches.length - this.#first <= RECENT_BATCHES;
-      if (isRecent || this.#batches[this.#first]!.lastIndex > index) return;
-      this.#dropWritten();
-    }
+    while (this.#hasOld() && this.#batches[this.#first]!.lastIndex <= index) this.#dropWritten();
   }
 
   /** Returns the batch that contains `index`. */
@@ -98,6 +100,13 @@ export class TailCache {
       parts.push(batch.slice(Math.max(from, batch.firstIndex), Math.min(to, batch.lastIndex)));
       if (batch.lastIndex >= to) return EntryBatch.join(parts);
     }
+  }
+
+  #hasOld(): boolean {
+    const count = this.#batches.length - this.#first;
+    if (count > RECENT_BATCHES) return true;
+    if (count <= FEW_BATCHES || this.#bytes <= RECENT_BYTES) return false;
+    return !isLarge(this.#batches[this.#first]!.bytes);
   }
 
   #dropWritten(): void {

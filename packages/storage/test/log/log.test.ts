@@ -351,6 +351,21 @@ describe('read', () => {
     await log.close();
   });
 
+  it.each([
+    [1_000, 16],
+    [30_000, 4],
+    [70_000, 16],
+  ])('of committed batches of %i bytes, keeps %i in memory', async (bytes, kept) => {
+    const log = await new Machine().open({ segmentSize: 8 * 1024 * 1024 });
+    for (let index = 1; index <= 30; index++) {
+      log.setCommit(index - 1);
+      await log.whenFlushed(log.append(batchOf(index, 1, '.'.repeat(bytes))));
+    }
+    const isInMemory = (last: number) => log.entries.isInMemory(31 - last);
+    expect([isInMemory(kept), isInMemory(kept + 1)]).toEqual([true, false]);
+    await log.close();
+  });
+
   it('returns entries from the tail cache at once, from the files, and from both', async () => {
     const machine = new Machine();
     const log = await machine.open({ tailCacheBytes: 1_500 });
