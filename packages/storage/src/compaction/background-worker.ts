@@ -19,6 +19,7 @@ import type {
 import { type ChunkJob, createChunkJob } from './chunks/chunk-jobs.js';
 import { CompactionJob } from './compaction-job.js';
 import type { Candidates, CompactionHost, CompactionOutput, Moves } from './compaction-order.js';
+import { limitGarbage } from './limit-garbage.js';
 
 /**
  * Beside a busy thread on the same core, a thread that is this much nicer still gets a quarter of
@@ -57,8 +58,8 @@ class RemoteHost implements CompactionHost {
     this.#job = job;
   }
 
-  areLive(candidates: Candidates): Promise<Candidates> {
-    return this.#ask({ about: 'live', candidates }) as Promise<Candidates>;
+  areLive(candidates: Candidates): Promise<Uint8Array> {
+    return this.#ask({ about: 'live', candidates }) as Promise<Uint8Array>;
   }
 
   begin(): Promise<{ id: number; slot: number }> {
@@ -75,6 +76,7 @@ class RemoteHost implements CompactionHost {
 
   progress(bytes: number): void {
     report({ type: 'progress', job: this.#job, bytes });
+    limitGarbage();
   }
 
   answer(number: number, answer: Answer): void {
@@ -124,6 +126,7 @@ async function settle(job: number, work: Promise<unknown>) {
     const error: PlainError = { code, message, details };
     report({ type: 'failed', job, error });
   }
+  limitGarbage();
 }
 
 parentPort?.on('message', (request: Request) => {

@@ -218,7 +218,8 @@ export class Background {
     order: CompactionOrder,
     host: CompactionHost & { stopped: boolean },
   ): RunningCompaction {
-    const components = { vfs: this.#vfs, clock: this.#clock, host, pause: this.#pauseOfJob() };
+    const [vfs, clock, sharesThread] = [this.#vfs, this.#clock, this.#rests];
+    const components = { vfs, clock, host, pause: this.#pauseOfJob(), sharesThread };
     const stop = (): void => {
       host.stopped = true;
     };

@@ -36,8 +36,9 @@ export class CandidateBatch {
   #kinds = new Uint8Array(FIRST_CAPACITY);
   #keyEnds = new Uint32Array(FIRST_CAPACITY);
   #keys: Uint8Array = allocate(FIRST_KEY_BYTES);
-  /** The arrays that are sent to the host, which marks the live records in them. */
-  #shared: Candidates = sharedColumns(FIRST_CAPACITY);
+  #hashes = new Uint32Array(FIRST_CAPACITY);
+  #positions = new Float64Array(FIRST_CAPACITY);
+  #live = new Uint8Array(FIRST_CAPACITY);
   #places = new Uint32Array(FIRST_CAPACITY);
 
   /** Adds the record that a merge of key files has found. */
@@ -54,8 +55,8 @@ export class CandidateBatch {
     this.#lengths[at] = recordBytes(end - start, entry.valueLength);
     this.#storedBytes[at] = entry.storedBytes;
     this.#kinds[at] = entry.kind;
-    this.#shared.hashes[at] = halfSipHash(this.#keys, seed, start, end);
-    this.#shared.positions[at] = positionOf(block.slot, entry.recordOffset);
+    this.#hashes[at] = halfSipHash(this.#keys, seed, start, end);
+    this.#positions[at] = positionOf(block.slot, entry.recordOffset);
   }
 
   /**
@@ -66,11 +67,11 @@ export class CandidateBatch {
     for (;;) {
       this.count = merge.collect(
         this.count,
-        this.#shared.positions,
+        this.#positions,
         this.#lengths,
         this.#indexes,
         this.#keyEnds,
-        this.#shared.hashes,
+        this.#hashes,
         this.#kinds,
         this.#storedBytes,
         this.#keys,
@@ -86,19 +87,19 @@ export class CandidateBatch {
     this.count = 0;
   }
 
-  /** Returns the shared part for the host. The batch cannot be used until `takeBack`. */
-  lend(): Candidates {
-    return { ...this.#shared, count: this.count };
+  /** Returns the question for the host. The batch must not change until `takeAnswer`. */
+  candidates(): Candidates {
+    return { count: this.count, hashes: this.#hashes, positions: this.#positions };
   }
 
-  takeBack(answered: Candidates): void {
-    this.#shared = answered;
+  takeAnswer(live: Uint8Array): void {
+    this.#live.set(live);
   }
 
   /** Lets the addon copy the records at `places`: see `RecordReader.read`. */
   readWith(reader: RecordReader, places: Uint32Array, from: number, target: Uint8Array): number {
     return reader.read(
-      this.#shared.positions,
+      this.#positions,
       this.#lengths,
       this.#indexes,
       this.#keys,
@@ -119,12 +120,12 @@ export class CandidateBatch {
 
   /** Marks a delete as live. The host decides only about puts. */
   setLive(at: number): void {
-    this.#shared.live[at] = 1;
+    this.#live[at] = 1;
   }
 
   /** Returns the places of all live records, valid until the next call. */
   livePlaces(): Uint32Array {
-    const { live } = this.#shared;
+    const live = this.#live;
     let count = 0;
     for (let at = 0; at < this.count; at++) {
       if (live[at] === 1) this.#places[count++] = at;
@@ -200,11 +201,11 @@ export class CandidateBatch {
   }
 
   hashAt(at: number): number {
-    return this.#shared.hashes[at]!;
+    return this.#hashes[at]!;
   }
 
   positionAt(at: number): number {
-    return this.#shared.positions[at]!;
+    return this.#positions[at]!;
   }
 
   #keyStart(at: number): number {
@@ -219,24 +220,14 @@ export class CandidateBatch {
     this.#kinds = copyInto(new Uint8Array(capacity), this.#kinds);
     this.#keyEnds = copyInto(new Uint32Array(capacity), this.#keyEnds);
     this.#places = new Uint32Array(capacity);
-    const shared = sharedColumns(capacity);
-    shared.hashes.set(this.#shared.hashes);
-    shared.positions.set(this.#shared.positions);
-    this.#shared = shared;
+    this.#hashes = copyInto(new Uint32Array(capacity), this.#hashes);
+    this.#positions = copyInto(new Float64Array(capacity), this.#positions);
+    this.#live = new Uint8Array(capacity);
   }
 
   #growKeys(needed: number): void {
     this.#keys = copyInto(allocate(Math.max(needed, this.#keys.length * 2)), this.#keys);
   }
-}
-
-function sharedColumns(capacity: number): Candidates {
-  return {
-    count: 0,
-    hashes: new Uint32Array(capacity),
-    positions: new Float64Array(capacity),
-    live: new Uint8Array(capacity),
-  };
 }
 
 /** Creates a merge of `sources` key files that adds each record to the current batch. */

@@ -6,12 +6,7 @@ import { positionOf } from '../key-index/position.js';
 import { fairPause } from '../shared/fair-pause.js';
 import type { Vfs } from '../vfs/vfs.js';
 import { CandidateBatch, candidateMerge } from './candidate-batch.js';
-import type {
-  Candidates,
-  CompactionHost,
-  CompactionOrder,
-  CompactionOutcome,
-} from './compaction-order.js';
+import type { CompactionHost, CompactionOrder, CompactionOutcome } from './compaction-order.js';
 import { JobInputs } from './job-inputs.js';
 import { MoveList } from './moves.js';
 import { OlderKeys } from './older-keys.js';
@@ -36,12 +31,14 @@ export interface CompactionComponents {
   readonly host: CompactionHost;
   /** The wait between two steps. The default is `fairPause`. */
   readonly pause?: () => Promise<void>;
+  /** Whether requests wait for each step, which is then smaller. */
+  readonly sharesThread?: boolean;
 }
 
 /** A batch of records, with the pending answer of the host on which of them are live. */
 interface AskedBatch {
   readonly batch: CandidateBatch;
-  readonly live: Promise<Candidates>;
+  readonly live: Promise<Uint8Array>;
 }
 
 /** An output file in progress, with the old positions of its records. */
@@ -85,13 +82,14 @@ export class CompactionJob {
   #bytesWritten = 0;
   #bytesExamined = 0;
 
-  constructor({ vfs, clock, host, pause }: CompactionComponents, order: CompactionOrder) {
+  constructor(components: CompactionComponents, order: CompactionOrder) {
+    const { vfs, clock, host, pause, sharesThread = false } = components;
     this.#vfs = vfs;
     this.#clock = clock;
     this.#pause = pause ?? fairPause(clock);
     this.#host = host;
     this.#order = order;
-    this.#inputs = new JobInputs(vfs, order);
+    this.#inputs = new JobInputs(vfs, order, sharesThread);
     this.#older = new OlderKeys(vfs, order.directory, order.others);
     // The limit is an average over the job, because one step can read whole files.
     this.#limit = new RateLimit({ clock }, order.bytesPerSecond, Number.POSITIVE_INFINITY);
@@ -142,7 +140,7 @@ export class CompactionJob {
   #ask(): void {
     const batch = this.#batch;
     if (batch.count === 0) return;
-    const live = this.#host.areLive(batch.lend());
+    const live = this.#host.areLive(batch.candidates());
     // If the job fails before it awaits the answer, this prevents an unhandled rejection.
     live.catch(() => undefined);
     this.#asked.push({ batch, live });
@@ -152,7 +150,7 @@ export class CompactionJob {
   /** Writes the live records of the oldest batch. */
   async #rewriteOldest(): Promise<void> {
     const { batch, live: answer } = this.#asked.shift()!;
-    batch.takeBack(await answer);
+    batch.takeAnswer(await answer);
     await this.#keepNeededDeletes(batch);
     await this.#rewriteAll(batch, batch.livePlaces());
     this.#bytesExamined += batch.bytes;
@@ -188,11 +186,13 @@ export class CompactionJob {
     const inputs = this.#inputs;
     for (let from = 0; from < places.length; ) {
       const end = from + inputs.readGroup(batch, places, from);
-      if (end === from) {
+      const hasGroup = end > from;
+      if (!hasGroup) {
         const at = places[from]!;
         const output = this.#outputFor(batch.bytesAt(at)) ?? (await this.#nextOutput());
         const record = inputs.read(batch.positionAt(at), batch.expectedAt(at));
         this.#rewrite(output, batch, places.subarray(from, from + 1), record);
+        if (output.writer.shouldDrain) await output.writer.drain(this.#pause);
         from++;
       }
       for (let start = 0; from < end; ) {
@@ -201,9 +201,11 @@ export class CompactionJob {
         const fitting = batch.fitting(places.subarray(from, end), room);
         const bytes = batch.bytesOf(fitting);
         this.#rewrite(output, batch, fitting, inputs.group.subarray(start, start + bytes));
+        if (output.writer.shouldDrain) await output.writer.drain(this.#pause);
         from += fitting.length;
         start += bytes;
       }
+      if (hasGroup && end < places.length) await this.#pause();
     }
   }
 
@@ -254,6 +256,7 @@ export class CompactionJob {
     await this.#finishing;
     const output = this.#output;
     if (output === undefined) return;
+    await output.writer.drain(this.#pause);
     this.#output = undefined;
     this.#finishing = this.#finish(output);
     // The next `await` of `#finishing` reports the error.
@@ -263,7 +266,6 @@ export class CompactionJob {
   async #finish({ writer, moves }: Output): Promise<void> {
     let header: KeyFileHeader;
     try {
-      writer.drain();
       moves.flush();
       header = await writer.finish();
     } catch (thrown) {

@@ -38,14 +38,12 @@ export interface CompactionOrder {
   readonly bytesPerSecond: number;
 }
 
-/** A batch of records. The main thread marks those that are the newest of their keys. */
+/** A batch of records. The main thread knows which are the newest of their keys. */
 export interface Candidates {
   readonly count: number;
   /** Hashes of the keys. */
   readonly hashes: Uint32Array;
   readonly positions: Float64Array;
-  /** The answer: 1 for each live record, otherwise 0. */
-  readonly live: Uint8Array;
 }
 
 /** Old and new positions of copied records. */
@@ -74,8 +72,8 @@ export interface CompactionOutput {
  * the first transfer of a buffer makes V8 discard all optimized code that uses typed arrays.
  */
 export interface CompactionHost {
-  /** Fills `live` of the candidates and returns them. */
-  areLive(candidates: Candidates): Promise<Candidates>;
+  /** Returns 1 for each candidate that is live, and 0 for the others. */
+  areLive(candidates: Candidates): Promise<Uint8Array>;
   /** Returns id and slot for the next output. */
   begin(): Promise<{ readonly id: number; readonly slot: number }>;
   /** Reports records of the output in `slot`. The arrays are valid only during the call. */

@@ -20,6 +20,8 @@ import type { CompactionInput, CompactionOrder } from './compaction-order.js';
 
 /** Size of one read or copy. */
 const GROUP_BYTES = 1024 * 1024;
+/** Size of one copy in a thread that serves requests. It takes about half a millisecond. */
+const SMALL_GROUP_BYTES = 64 * 1024;
 
 /** Part of the free memory that mapped files may take. */
 const PART_OF_MEMORY = 0.5;
@@ -52,10 +54,13 @@ export class JobInputs {
   readonly #loaded = new Set<number>();
   /** The records of the last `readGroup`, one after the other. `fill` uses the same memory. */
   readonly group: Uint8Array = allocate(this.#reader === undefined ? 0 : GROUP_BYTES);
+  /** The part of `group` that `readGroup` fills. */
+  readonly #target: Uint8Array;
   #keys = 0;
   #bytesLoaded = 0;
 
-  constructor(vfs: Vfs, { directory, inputs }: CompactionOrder) {
+  constructor(vfs: Vfs, { directory, inputs }: CompactionOrder, sharesThread: boolean) {
+    this.#target = this.group.subarray(0, sharesThread ? SMALL_GROUP_BYTES : GROUP_BYTES);
     this.#files = new SegmentFiles(vfs, directory);
     const runs = runsOf(inputs);
     const fromLog = this.#recordsOf(false);
@@ -71,7 +76,7 @@ export class JobInputs {
     const open = async ({ id }: CompactionInput): Promise<KeyFileReader> => {
       const file = await KeyFileReader.open(vfs, directory, id, runs.length);
       this.#keys += file.header.keys;
-      return file;
+      return file.reusingBlocks();
     };
     this.firstIndex = inputs.reduce((least, input) => Math.min(least, input.firstIndex), Infinity);
     this.count = runs.length;
@@ -101,7 +106,8 @@ export class JobInputs {
    * must be read alone.
    */
   readGroup(batch: CandidateBatch, places: Uint32Array, from: number): number {
-    return this.#reader === undefined ? 0 : batch.readWith(this.#reader, places, from, this.group);
+    if (this.#reader === undefined) return 0;
+    return batch.readWith(this.#reader, places, from, this.#target);
   }
 
   /** Returns the record at `position`, valid until the next call. */

@@ -86,17 +86,17 @@ export class Relocation {
     this.outputBytes = 0;
   }
 
-  #areLive(candidates: Candidates): Candidates {
+  #areLive({ count, hashes, positions }: Candidates): Uint8Array {
     const { index, native } = this.#components;
-    const { count, hashes, positions, live } = candidates;
+    const live = new Uint8Array(count);
     if (native !== undefined) {
       native.lookup.areLive(hashes, positions, live, count);
-      return candidates;
+      return live;
     }
     for (let at = 0; at < count; at++) {
       live[at] = index.leadsTo(hashes[at]!, positions[at]!) ? 1 : 0;
     }
-    return candidates;
+    return live;
   }
 
   #begin(): { id: number; slot: number } {

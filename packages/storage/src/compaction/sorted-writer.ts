@@ -94,6 +94,11 @@ export class SortedWriter {
     return this.#pieceEnd + (this.#compressor?.heldBytes ?? 0) + 2 * PACKED_BLOCK_BYTES;
   }
 
+  /** Whether the caller of `add` should `drain` now. Until then, `size` is too high. */
+  get shouldDrain(): boolean {
+    return this.#compressor?.hasSample === true;
+  }
+
   /** Adds whole records of the log in ascending key order. */
   add(records: Uint8Array): void {
     this.#sizes.plainBytes += records.length;
@@ -101,9 +106,9 @@ export class SortedWriter {
     else this.#compressor.add(records);
   }
 
-  /** Writes the records that were held back for the dictionary. */
-  drain(): void {
-    this.#compressor?.flush();
+  /** Writes the records that were held back for the dictionary, with a pause after each step. */
+  async drain(pause?: () => Promise<void>): Promise<void> {
+    for (const _ of this.#compressor?.flush() ?? []) await pause?.();
   }
 
   /**
@@ -122,7 +127,7 @@ export class SortedWriter {
 
   /** Completes both files. They are durable when the promise resolves. */
   async finish(): Promise<KeyFileHeader> {
-    this.drain();
+    await this.drain();
     this.#writePiece();
     const { id, run, storeId, firstIndex, directory, compresses: isCompressed } = this.#options;
     this.#writeBlocks(this.#keys.finish());

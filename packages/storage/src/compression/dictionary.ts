@@ -25,25 +25,34 @@ export const FIRST_COPY_END: number = FILE_HEADER_BYTES + COPY_BYTES;
 export const SECOND_COPY_END: number = FIRST_COPY_END + COPY_BYTES;
 
 /** Takes a dictionary from values that are spread evenly over these records of the log. */
-export function sampleOf(records: Uint8Array): Uint8Array {
-  const record = new RecordView(records);
-  let total = 0;
-  for (let at = 0; at < records.length; at = record.end) {
-    record.moveTo(at);
-    total += record.valueLength;
-  }
+export function sampleOf(pieces: readonly Uint8Array[]): Uint8Array {
+  const total = pieces.reduce((sum, records) => sum + valueBytesIn(records), 0);
   const sample = allocate(Math.min(Math.floor(total * SAMPLED_PART), MAX_DICTIONARY_BYTES));
   let [seen, used] = [0, 0];
-  for (let at = 0; at < records.length && used < sample.length; at = record.end) {
-    record.moveTo(at);
-    seen += record.valueLength;
-    const owed = Math.floor((seen * sample.length) / total) - used;
-    if (owed <= 0) continue;
-    const length = Math.min(Math.max(owed, PIECE_BYTES), record.valueLength, sample.length - used);
-    sample.set(record.value.subarray(0, length), used);
-    used += length;
+  for (const records of pieces) {
+    const record = new RecordView(records);
+    for (let at = 0; at < records.length && used < sample.length; at = record.end) {
+      record.moveTo(at);
+      const { valueLength } = record;
+      seen += valueLength;
+      const owed = Math.floor((seen * sample.length) / total) - used;
+      if (owed <= 0) continue;
+      const length = Math.min(Math.max(owed, PIECE_BYTES), valueLength, sample.length - used);
+      sample.set(record.value.subarray(0, length), used);
+      used += length;
+    }
   }
   return sample.subarray(0, used);
+}
+
+function valueBytesIn(records: Uint8Array): number {
+  const record = new RecordView(records);
+  let bytes = 0;
+  for (let at = 0; at < records.length; at = record.end) {
+    record.moveTo(at);
+    bytes += record.valueLength;
+  }
+  return bytes;
 }
 
 /** Returns the records of both copies. An empty dictionary has none. */

@@ -1,4 +1,4 @@
-import { concatBytes, EMPTY_BYTES } from '@dle/common';
+import { EMPTY_BYTES } from '@dle/common';
 import { allocate, copyOf } from '../shared/bytes.js';
 import { encodeDictionary, SAMPLED_BYTES, sampleOf } from './dictionary.js';
 import { createRecordCompressor } from './record-compressor.js';
@@ -28,6 +28,11 @@ export class SegmentCompressor {
     this.#compressor.begin(EMPTY_BYTES);
   }
 
+  /** Whether enough records are held back for a dictionary. */
+  get hasSample(): boolean {
+    return this.heldBytes >= this.#sampledBytes;
+  }
+
   /** Adds whole records of the log. */
   add(records: Uint8Array): void {
     if (this.#held === undefined) {
@@ -37,31 +42,40 @@ export class SegmentCompressor {
     this.#held.push(copyOf(records));
     this.heldBytes += records.length;
     this.#bytesWithout += this.#compress(records).length;
-    if (this.heldBytes >= this.#sampledBytes) this.flush();
   }
 
-  /** Passes on the records that are held back. */
-  flush(): void {
-    if (this.#held === undefined) return;
-    const records = concatBytes(this.#held);
+  /**
+   * Passes on the records that are held back. A step handles about as many as one call of `add`.
+   * No records may be added before the last step.
+   */
+  *flush(): Generator<void, void> {
+    const held = this.#held;
+    if (held === undefined) return;
     this.#held = undefined;
-    this.heldBytes = 0;
-    const dictionary = sampleOf(records);
-    let copies = encodeDictionary(dictionary);
+    const dictionary = sampleOf(held);
+    const copies = encodeDictionary(dictionary);
     this.#compressor.begin(dictionary);
-    let compressed = this.#compress(records);
-    // The values that are in the dictionary shrink in any case, so only a larger gain counts.
-    if (compressed.length + copies.length >= this.#bytesWithout) {
-      copies = EMPTY_BYTES;
-      this.#compressor.begin(EMPTY_BYTES);
-      compressed = this.#compress(records);
+    const compressed: Uint8Array[] = [];
+    for (const records of held) {
+      yield;
+      compressed.push(copyOf(this.#compress(records)));
     }
-    this.#output.dictionary(copies);
-    this.#output.records(compressed);
+    // The values that are in the dictionary shrink in any case, so only a larger gain counts.
+    const bytesWith = compressed.reduce((sum, { length }) => sum + length, copies.length);
+    const helps = bytesWith < this.#bytesWithout;
+    if (!helps) this.#compressor.begin(EMPTY_BYTES);
+    this.#output.dictionary(helps ? copies : EMPTY_BYTES);
+    for (const [place, records] of held.entries()) {
+      yield;
+      this.heldBytes -= records.length;
+      this.#output.records(helps ? compressed[place]! : this.#compress(records));
+    }
   }
 
   #compress(records: Uint8Array): Uint8Array {
-    if (this.#memory.length < records.length) this.#memory = allocate(records.length);
+    if (this.#memory.length < records.length) {
+      this.#memory = allocate(Math.max(records.length, 2 * this.#memory.length));
+    }
     return this.#memory.subarray(0, this.#compressor.compress(records, this.#memory));
   }
 }

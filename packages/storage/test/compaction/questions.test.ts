@@ -24,7 +24,7 @@ const SEGMENT = 1024 * 1024;
 
 interface Question {
   readonly candidates: Candidates;
-  readonly resolve: (answer: Candidates) => void;
+  readonly resolve: (live: Uint8Array) => void;
   readonly reject: (error: Error) => void;
 }
 
@@ -38,7 +38,7 @@ class SlowHost implements CompactionHost {
   looked = 0;
   #begun = 0;
 
-  areLive(candidates: Candidates): Promise<Candidates> {
+  areLive(candidates: Candidates): Promise<Uint8Array> {
     this.asked++;
     return new Promise((resolve, reject) => this.open.push({ candidates, resolve, reject }));
   }
@@ -64,8 +64,7 @@ class SlowHost implements CompactionHost {
   /** Answers the open question at `place`: every other record is live. */
   answer(place: number): void {
     const [{ candidates, resolve }] = this.open.splice(place, 1) as [Question];
-    for (let at = 0; at < candidates.count; at++) candidates.live[at] = at % 2;
-    resolve(candidates);
+    resolve(Uint8Array.from({ length: candidates.count }, (_, at) => at % 2));
   }
 
   async settled(): Promise<void> {

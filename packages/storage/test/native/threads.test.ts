@@ -59,6 +59,14 @@ it.runIf(process.platform === 'linux').each([
   expect(said).toBe(`${threads} third\n`);
 });
 
+it('the background thread collects its buffers if the program exposes the collector', () => {
+  const program = fileURLToPath(new URL('../support/old-buffers.mjs', import.meta.url));
+  const options = { encoding: 'utf8', timeout: 60_000 } as const;
+  const mostMib = Number(execFileSync(process.execPath, ['--expose-gc', program], options));
+  expect(mostMib).toBeGreaterThan(4);
+  expect(mostMib).toBeLessThan(24);
+});
+
 describe('stores in worker threads', () => {
   it('can be opened again after their thread was terminated', async () => {
     const places = [1, 2, 3, 4].map((n) => join(directory, `${n}`));

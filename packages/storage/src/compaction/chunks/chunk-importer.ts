@@ -83,6 +83,7 @@ export class ChunkImporter {
       from = offset;
     }
     this.#add(records.subarray(from));
+    if (this.#writer?.shouldDrain) await this.#writer.drain();
     await (next === undefined ? this.#endSegment(last, true) : this.#writer?.flushSome());
     const unwrittenBytes = this.#writer?.unwrittenBytes ?? 0;
     return { progress: this.#progress, after: last, unwrittenBytes };
