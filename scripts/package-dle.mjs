@@ -18,6 +18,7 @@ import {
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { buildCommonJs } from './build-commonjs.mjs';
+import { STALE_CHECK } from './bundle-stamp.mjs';
 import { install } from './setup.mjs';
 import { REPOSITORY, readJson, workspacePackages } from './workspace.mjs';
 
@@ -30,7 +31,6 @@ const ADDON = ['native', 'prebuilds'];
 const BUNDLE = /^[^.].*\.(?:c?js|txt)$/;
 /** Of the `dist` of all packages, only the types are included, without those of test helpers. */
 const DECLARATIONS = /^(?!testing[\\/]).*\.d\.ts$/;
-const STALE_CHECK = /^import '\.\.\/bundle\/refuse-stale\.mjs';\n/m;
 const SISTER_IMPORT = /(\bfrom |\bimport |\bimport\()'(@dle\/[^']+)'/g;
 const SOURCE_MAP_COMMENT = /^\/\/# sourceMappingURL=.*\n?/gm;
 const RELATIVE_IMPORT = /((?:\bfrom |\bimport\()'\.[^']*)\.js'/g;

@@ -3,8 +3,9 @@
  * of the manual and its API reference. pnpm runs this script before it packs.
  */
 import { execFileSync } from 'node:child_process';
-import { appendFileSync, cpSync, existsSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, cpSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
+import { STALE_CHECK, STAMP } from './bundle-stamp.mjs';
 import { writeManual } from './release/manual.mjs';
 import { isPacked } from './tidy/link-rules.mjs';
 import { REPOSITORY, readJson } from './workspace.mjs';
@@ -21,6 +22,13 @@ const { directory, linkDirectory: _, ...publishConfig } = manifest.publishConfig
 rmSync(directory, { force: true, recursive: true });
 for (const part of [...manifest.files, 'LICENSE'].filter(existsSync)) {
   cpSync(part, join(directory, part), { recursive: true });
+}
+if (existsSync(STAMP)) {
+  rmSync(join(directory, STAMP));
+  for (const name of Object.keys(manifest.bin)) {
+    const program = join(directory, `dist/program/${name}.js`);
+    writeFileSync(program, readFileSync(program, 'utf8').replace(STALE_CHECK, ''));
+  }
 }
 const staged = { ...manifest, publishConfig, files: [...manifest.files, 'api', 'manual'] };
 writeFileSync(join(directory, 'package.json'), JSON.stringify(staged));

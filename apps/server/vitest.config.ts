@@ -1,11 +1,13 @@
 import { packageTests } from '../../vitest.shared.ts';
 
 const root = import.meta.dirname;
+/** Brings the bundle of `dle-server` up to date. */
+const BUNDLE = `${root}/bundle/build.mjs`;
 const MEMORY = 'test/memory/*.test.ts';
 
 export default packageTests({
   projects: [
-    packageTests({ name: 'server', root, exclude: [MEMORY] }),
+    packageTests({ name: 'server', root, exclude: [MEMORY], globalSetup: BUNDLE }),
     // A heap snapshot would take long with all that other files have left in the process.
     packageTests({ name: 'memory', root, include: [MEMORY], isolate: true }),
   ],

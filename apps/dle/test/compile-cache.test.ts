@@ -2,15 +2,7 @@
 
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import {
-  chmodSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
+import { chmodSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import Module from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -18,7 +10,7 @@ import { freePorts } from '@dle/server/testing';
 import { beforeEach, expect, it } from 'vitest';
 
 const PROGRAM = join(import.meta.dirname, '../bin/dle-server.js');
-const UNBUNDLED = join(import.meta.dirname, '../../server/bin/dle-server.js');
+const OF_SERVER = join(import.meta.dirname, '../../server/bin/dle-server.js');
 const HAS_CACHE = 'flushCompileCache' in Module;
 let place: string;
 let cache: string;
@@ -40,16 +32,16 @@ async function startAndKill(variables = {}, program = PROGRAM): Promise<boolean>
   node.on('message', () => node.kill('SIGKILL'));
   const [output, [, signal]] = await Promise.all([node.stderr!.toArray(), once(node, 'exit')]);
   expect(signal).toBe('SIGKILL');
-  return /server\.part\.js was accepted/.test(output.join(''));
+  return /program\.part\.js was accepted/.test(output.join(''));
 }
 
 it('a killed node leaves a compile cache for the next start', async () => {
   expect([await startAndKill(), await startAndKill()]).toEqual([false, HAS_CACHE]);
 });
 
-it('the unbundled server has no cache, which would use up its descriptors on a full disk', async () => {
-  await startAndKill({}, UNBUNDLED);
-  expect(existsSync(cache)).toBe(false);
+it('the command of @dle/server leaves a compile cache too', async () => {
+  const twice = [await startAndKill({}, OF_SERVER), await startAndKill({}, OF_SERVER)];
+  expect(twice).toEqual([false, HAS_CACHE]);
 });
 
 it('NODE_COMPILE_CACHE names the folder, and a damaged cache is written again', async () => {

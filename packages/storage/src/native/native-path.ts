@@ -6,9 +6,9 @@ const FILE = 'dle-storage.node';
 
 /**
  * The folder with `native` and `prebuilds`: from `src/native` or `dist/native`, from the bundle in
- * the package `dle`, and from that bundle in a clone.
+ * the package `dle`, from that bundle in a clone, and from the bundle in `@dle/server`.
  */
-const OWN_PACKAGE = ['../..', '../../storage', '../../../packages/storage'];
+const OWN_PACKAGE = ['../..', '../../storage', '../../../packages/storage', '../../../storage'];
 
 /** Returns the path of the addon for this platform, whether it exists or not. */
 export function nativePath(): string {
