@@ -11,6 +11,7 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs';
+import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -24,8 +25,8 @@ const MIB = 1024 * 1024;
 const ADVICE =
   / has 512 MiB of memory, and the call needs at least \d+ MiB; the limit grows up to \d+ with 1920 MiB$/;
 
-/** Creates a cgroup of 512 MiB below that of this process. Undefined without the right to. */
-function createCgroup(): string | undefined {
+/** Creates a cgroup with a limit below that of this process. Undefined without the right to. */
+function createCgroup(mib = 512): string | undefined {
   let folder: string | undefined;
   try {
     const own = readFileSync('/proc/self/cgroup', 'utf8');
@@ -34,7 +35,7 @@ function createCgroup(): string | undefined {
     folder = `/sys/fs/cgroup${parent}/dle-test-${process.pid}`;
     mkdirSync(folder);
     const file = first === undefined ? 'memory.max' : 'memory.limit_in_bytes';
-    writeFileSync(join(folder, file), `${512 * MIB}`, { flag: 'r+' });
+    writeFileSync(join(folder, file), `${mib * MIB}`, { flag: 'r+' });
     return folder;
   } catch {
     if (folder !== undefined && existsSync(folder)) rmdirSync(folder);
@@ -125,4 +126,35 @@ it('a node below a group of 512 MiB refuses the replies and calls that only a la
   await expect(large.set('key', Buffer.alloc(80 * MIB))).rejects.toThrow(
     /DLE_LIMIT .* The leader has 512 MiB of memory, and the call needs at least 620 MiB/,
   );
+});
+
+it('a leader in 256 MiB serves 20 clients that send long pipelines at the same time', {
+  timeout: 180_000,
+}, async (test) => {
+  const cgroup = createCgroup(256);
+  if (cgroup === undefined) return test.skip('needs the right to create a memory cgroup');
+  vi.stubEnv('DLE_ELECTION_TIMEOUT_MS', `${STEADY_ELECTION_MS}`);
+  const cluster = await ProcessCluster.create({ nodes: 3, redis: true });
+  onTestFinished(async () => {
+    vi.unstubAllEnvs();
+    await cluster.destroy();
+    rmdirSync(cgroup);
+  });
+  const enter = `import fs from 'node:fs'; fs.writeFileSync('${cgroup}/cgroup.procs', String(process.pid))`;
+  cluster.server(1).start(undefined, ['--import', `data:text/javascript,${enter}`]);
+  for (const id of [2, 3]) cluster.server(id).start();
+  await cluster.converged();
+  await using client = cluster.client();
+  await client.transferLeadership(1);
+
+  const commands = 8_000;
+  const send = async (sender: number): Promise<string> => {
+    const socket = connect(cluster.redisPorts[0]!, '127.0.0.1');
+    const sets = Array.from({ length: commands }, (_, n) => `SET ${sender}:${n} 1 EX 999\r\n`);
+    socket.write(`${sets.join('')}QUIT\r\n`);
+    return (await socket.toArray()).join('');
+  };
+  const replies = await Promise.all(Array.from({ length: 20 }, (_, sender) => send(sender)));
+  const allOk = '+OK\r\n'.repeat(commands + 1);
+  expect(replies.filter((text) => text !== allOk).length).toBe(0);
 });

@@ -2,6 +2,7 @@
 
 /** A connection has many commands in flight. They take effect in their order, once. */
 import { DleError } from '@dle/common';
+import { Thresholds, thresholds } from '@dle/redis/internal';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { EntryDraft } from '../../src/state/batch.js';
@@ -453,4 +454,36 @@ it('the replies of a group are stored once, although each connection sends a wri
   expect(await Promise.all(replies)).toEqual([0, 0, 1, 1]);
   const slots = putBeside.mock.calls.map(([key, value]) => `${[...key]} ${[...value!]}`);
   expect([slots.length, new Set(slots).size]).toEqual([3, 3]);
+});
+
+it('many connections share the steps that a node has in flight, and one alone gets them back', async () => {
+  // A connection may then have 64 steps in flight, and all together 512.
+  Object.assign(thresholds, { stepsAtOnce: 8, burstsInFlight: 8 });
+  onTestFinished(() => void Object.assign(thresholds, new Thresholds()));
+  const { connection } = await startDistant(1);
+  let [inFlight, most] = [0, 0];
+  interceptSteps((call, settle, run) => {
+    inFlight += call.steps.length;
+    most = Math.max(most, inFlight);
+    run(call, (error, result) => {
+      inFlight -= call.steps.length;
+      settle(error, result);
+    });
+  });
+  const crowd: RawConnection[] = [];
+  while (crowd.length < 64) crowd.push(await RawConnection.open(1));
+  const incrs = (key: string) => times(64, () => `INCR ${key}`);
+  const counts = Array.from({ length: 64 }, (_, at) => at + 1);
+  const all = await Promise.all(crowd.map((one, at) => pipeline(one, incrs(`${at}`))));
+  expect(all).toEqual(crowd.map(() => counts));
+  // Without shares, it would be 4,096. The first connections begin before the others are busy.
+  expect(most).toBeLessThan(2_000);
+
+  for (const one of crowd) one.pipeline(incrs('left'));
+  await world.sleep(ROUND_TRIP_MS / 2);
+  for (const one of crowd) one.close();
+  await world.sleep(20 * ROUND_TRIP_MS);
+  most = 0;
+  expect(await pipeline(connection, incrs('alone'))).toEqual(counts);
+  expect(most).toBe(64);
 });

@@ -37,6 +37,7 @@ import { Outbox, publishAttached } from './pubsub/publishing.js';
 import type { Subscriber, Subscriptions } from './pubsub/subscriptions.js';
 import type { Masters } from './sentinel/masters.js';
 import type { SlicedQueue } from './sliced-queue.js';
+import type { StepShares } from './step-shares.js';
 import type { Flight, Tracker } from './tracking/tracker.js';
 import type { TrackingTable } from './tracking/tracking-table.js';
 
@@ -61,6 +62,7 @@ export interface PortState {
   readonly monitors: Monitors;
   /** Joins the slices of large reads into whole replies, one at a time, to limit the memory. */
   readonly wholeReads: SlicedQueue;
+  readonly stepShares: StepShares;
 }
 
 /** The addresses of a connection, as `CLIENT LIST` shows them. */

@@ -29,6 +29,7 @@ import { Subscriptions } from './pubsub/subscriptions.js';
 import { Masters } from './sentinel/masters.js';
 import { SentinelEvents } from './sentinel/sentinel-events.js';
 import { SlicedQueue } from './sliced-queue.js';
+import { StepShares } from './step-shares.js';
 import { TrackingTable } from './tracking/tracking-table.js';
 
 /** One call of `reviewWaits` checks this many connections. */
@@ -85,6 +86,7 @@ export class RedisPort {
       tracking: new TrackingTable(backend, { clock, turns }),
       slowLog: options.slowLog ?? new SlowLog(backend.node),
       monitors: new Monitors(backend, clock),
+      stepShares: new StepShares(),
       wholeReads: new SlicedQueue({ clock, turns }),
     };
   }

@@ -101,7 +101,8 @@ export class CommandReader {
     try {
       // Port commands that take long either have long words or give long replies.
       let checkAt = parser.position + BYTES_BETWEEN_CHECKS;
-      while (this.work === undefined && burst.isOpen) {
+      const { share } = client.port.stepShares;
+      while (this.work === undefined && burst.isOpen(share)) {
         const words = parser.next();
         if (words === undefined) this.hasInput = false;
         if (words === undefined || words === UNFINISHED) return;

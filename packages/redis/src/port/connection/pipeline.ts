@@ -72,9 +72,9 @@ export class Burst {
     this.beganAt = now;
   }
 
-  /** Whether another command can join the burst. */
-  get isOpen(): boolean {
-    return this.replies.length < thresholds.stepsAtOnce;
+  /** Whether another command can join the burst. See `StepShares` for `share`. */
+  isOpen(share: number): boolean {
+    return this.replies.length < thresholds.stepsAtOnce && this.steps.length < share;
   }
 
   add(answer: Uint8Array | Step | Message): void {
@@ -110,6 +110,8 @@ export class Pipeline implements CallListener<Burst> {
   /** The number of calls in flight, and the newest call if another may be chained to it. */
   #calls = 0;
   #lastCall: QueuedCall | undefined;
+  /** The number of steps in those calls. */
+  #steps = 0;
   /** The sum of `Burst.awaited`. */
   #awaited = 0;
   #isCut = false;
@@ -152,6 +154,7 @@ export class Pipeline implements CallListener<Burst> {
     const { length } = this.#bursts;
     if (length === 0) return true;
     if (length >= thresholds.burstsInFlight || this.#sent < length) return false;
+    if (this.#steps >= this.#client.port.stepShares.share) return false;
     // The commands that arrive during a call that runs alone are left unparsed, to form one burst.
     return this.#takesCall && this.#client.tracker?.hasLoneFlight !== true;
   }
@@ -206,7 +209,8 @@ export class Pipeline implements CallListener<Burst> {
       this.#owner.answered(false);
       return;
     }
-    this.#calls++;
+    if (this.#calls++ === 0) this.#client.port.stepShares.busyConnections++;
+    this.#steps += steps.length;
     const call = this.#client.enqueue(steps, this.#lastCall, this, burst);
     if (this.#calls > 0) this.#lastCall = call;
   }
@@ -220,7 +224,11 @@ export class Pipeline implements CallListener<Burst> {
     }
     burst.firstRun = burst.passed;
     burst.isStuck = length === 0 && !this.#isCut;
-    if (--this.#calls === 0) this.#lastCall = undefined;
+    this.#steps -= steps.length;
+    if (--this.#calls === 0) {
+      this.#lastCall = undefined;
+      this.#client.port.stepShares.busyConnections--;
+    }
     this.#await(burst);
     const isBlocked = hasBlocked(steps, replies);
     if (isBlocked) this.#blocked = steps[length - 1];
