@@ -1,7 +1,7 @@
 import { getHeapStatistics } from 'node:v8';
 
 /** By itself, V8 lets the unused buffers of a thread with a small heap grow to 60 MB. */
-const GARBAGE_BYTES = 8 * 1024 * 1024;
+const GARBAGE_BYTES = 4 * 1024 * 1024;
 
 /** The least size of this thread's buffers since the last collection. */
 let leastBytes = 0;

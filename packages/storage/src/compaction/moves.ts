@@ -77,7 +77,12 @@ export class MoveList {
  */
 export class KeptMoves {
   readonly #bySlot = new Map<number, Moves[]>();
-  readonly #spare: Moves[] = [];
+  readonly #spare: Moves[];
+
+  /** `spare` has the pieces that are not in use, and gets those of drained outputs. */
+  constructor(spare: Moves[]) {
+    this.#spare = spare;
+  }
 
   add(slot: number, { count, hashes, from, to, oldBytes, newBytes }: Moves): void {
     const piece = this.#spare.pop() ?? emptyPiece();

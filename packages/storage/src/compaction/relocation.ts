@@ -36,6 +36,8 @@ export class Relocation {
   readonly #unfinished = new Set<number>();
   /** The index updates. There is one at a time. */
   readonly #updates = new TaskQueue();
+  /** The next job reuses the megabytes of the last one, unless they were collected meanwhile. */
+  #spareMoves: WeakRef<Moves[]> | undefined;
 
   constructor(components: RelocationComponents) {
     this.#components = components;
@@ -51,7 +53,9 @@ export class Relocation {
   }
 
   host(run: number, progress: (bytes: number) => void): Omit<CompactionHost, 'stopped'> {
-    const kept = new KeptMoves();
+    const spare = this.#spareMoves?.deref() ?? [];
+    this.#spareMoves = new WeakRef(spare);
+    const kept = new KeptMoves(spare);
     return {
       areLive: async (candidates) => this.#areLive(candidates),
       begin: async () => this.#begin(),

@@ -63,7 +63,7 @@ it('the background thread collects its buffers if the program exposes the collec
   const program = fileURLToPath(new URL('../support/old-buffers.mjs', import.meta.url));
   const options = { encoding: 'utf8', timeout: 60_000 } as const;
   const mostMib = Number(execFileSync(process.execPath, ['--expose-gc', program], options));
-  expect(mostMib).toBeGreaterThan(4);
+  expect(mostMib).toBeGreaterThan(2);
   expect(mostMib).toBeLessThan(24);
 });
 
