@@ -83,15 +83,17 @@ describe.runIf(existsSync('/proc/self/schedstat'))(
       const real = pathToFileURL(join(CHECKOUT, 'packages/storage/dist/index.js'));
       writeFileSync(
         join(build, 'packages/storage/dist/index.js'),
-        `import { LogStore } from '${real}';
+        `import { openSync, writeSync } from 'node:fs';
+      import { LogStore } from '${real}';
       export { LogStore };
       const { getSync, batch } = LogStore.prototype;
       LogStore.prototype.getSync = function (key) {
         for (let at = 0; at < 100; at++) getSync.call(this, key);
         return getSync.call(this, key);
       };
-      LogStore.prototype.batch = async function (...all) {
-        await batch.apply(this, all);
+      const [sink, waste] = [openSync('/dev/null', 'w'), Buffer.alloc(2 ** 28)];
+      LogStore.prototype.batch = function (...all) {
+        writeSync(sink, waste);
         return batch.apply(this, all);
       };`,
       );
@@ -102,8 +104,8 @@ describe.runIf(existsSync('/proc/self/schedstat'))(
       expect({ exitCode, stderr }).toEqual({ exitCode: 0, stderr: '' });
       const [gets, batches] = json().rows;
       expect(gets.all.value).toBeGreaterThan(3);
-      // Twice the records, and compaction copies some of them again.
-      expect(batches.bytes.value).toBeGreaterThan(1.3);
+      // A busy machine measures few batches, so the waste of one must outweigh a whole compaction.
+      expect(batches.bytes.value).toBeGreaterThan(3);
     });
 
     it('measures the cluster of an old commit, and skips the commands that it lacks', {
