@@ -19,6 +19,9 @@ const LINGER_MS = 1_000;
 /** A frame counts as in transit if some of it has arrived within this time, in milliseconds. */
 const IN_TRANSIT_MS = 1_000;
 
+/** How often a side that is too busy to read shows that it is alive, in milliseconds. */
+const BUSY_PONG_MS = 200;
+
 /** Handles the frames of a connection: first the greeting, then all others. */
 export interface ConnectionUser {
   /**
@@ -76,6 +79,7 @@ export class Connection {
   /** Whether received data waits for a later turn. */
   #isPostponed = false;
   #receivedAt = Number.NEGATIVE_INFINITY;
+  #cancelPongs: (() => void) | undefined;
 
   constructor(components: ConnectionComponents, options: ConnectionOptions) {
     const { clock, socket } = components;
@@ -233,6 +237,19 @@ export class Connection {
     else this.yield();
   }
 
+  /**
+   * Sends pongs until reading resumes. The pings of the other side are not read meanwhile, and it
+   * would take the silence for a process that hangs.
+   */
+  pongUntilReading(): void {
+    if (this.#reading || this.#closedReason !== undefined) return;
+    this.#cancelPongs ??= this.#clock.setTimer(() => {
+      this.#cancelPongs = undefined;
+      if (!this.#reading) this.#pong();
+      this.pongUntilReading();
+    }, BUSY_PONG_MS);
+  }
+
   #resume(): void {
     this.#parse();
     if (this.#reading && !this.#isPostponed) this.#socket.resume();
@@ -292,6 +309,7 @@ export class Connection {
   #close(reason: DleError, refusal?: DleError): void {
     this.#closedReason = reason;
     this.#keepalive.stop();
+    this.#cancelPongs?.();
     // A reference to a closed connection must not keep received data in memory.
     this.#frames.end();
     this.#frames = new FrameParser(0);

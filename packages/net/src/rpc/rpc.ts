@@ -403,6 +403,7 @@ export class Rpc {
     const full = this.#connection.bufferedAnswerBytes > maxAnswerBytes;
     const draining = this.#draining !== undefined;
     this.#connection.setReading(!busy && !full && !draining, busy || draining);
+    if (busy) this.#connection.pongUntilReading();
     if (this.#handlingBytes === 0 && this.bufferedBytes === 0) this.#draining?.();
   }
 

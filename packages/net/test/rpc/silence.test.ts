@@ -1,7 +1,7 @@
 import { DleError } from '@dle/common';
 import { ManualClock } from '@dle/common/testing';
 import { expect, test } from 'vitest';
-import type { Rpc } from '../../src/index.js';
+import { DeferredAnswer, type Rpc } from '../../src/index.js';
 import {
   connectedPair,
   failure,
@@ -28,6 +28,26 @@ test('a side with a slow handler does not count as silent', async () => {
   }
   expect(await answer).toMatchObject({ code: 'DLE_TIMEOUT' });
   expect(silent).toEqual([]);
+});
+
+test('a side that is too busy to read the pings does not count as silent', async () => {
+  const clock = new ManualClock();
+  const slow = new DeferredAnswer();
+  let begun = 0;
+  const request = () => (++begun === 1 ? slow : { control: {} });
+  const { rpc } = await connectedPair(
+    { clock, handler: { request }, maxHandlingBytes: 1 },
+    { clock, handler: { silent: () => {} } },
+  );
+  const answers = [1, 2].map(() => rpc.request({}));
+  await until(() => begun === 1);
+  for (let check = 0; check < 6; check++) {
+    clock.pass(250);
+    await until(() => rpc.silentMs === 0);
+  }
+  expect(begun).toBe(1);
+  slow.answer({ control: {} });
+  await Promise.all(answers);
 });
 
 test('the silence of a side that owes an answer is reported and ends when it responds again', async () => {
