@@ -266,7 +266,7 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
         return this.#coordinate(request, caller, (consensus) => {
           const transactions = readTransactions(request.raw);
           const writer = this.#inOrder(consensus, request.order, caller);
-          const options = { isRetry: request.repeated, caller: writer };
+          const options = { isRetry: request.repeated, caller: writer, encoded: request.raw };
           return this.#responder.defer((settle) =>
             consensus.coordinator.transact(transactions, options, settle),
           );

@@ -12,6 +12,7 @@ import {
   type PutRequest,
   type Puts,
   putResult,
+  readTransactions,
   type Transaction,
   transactionsResult,
 } from '@dle/protocol';
@@ -22,6 +23,7 @@ import { unavailable } from '../shared/errors.js';
 import { type Batch, EntryDraft, type Settle, type Write } from '../state/batch.js';
 import type { LatestState } from '../state/latest-state.js';
 import { BACKUP_KEY, EVENT_FLAGS_KEY, NOOP_KEY } from '../state/system-keys.js';
+import type { EncodedWrites } from '../state/write-queue.js';
 import { lifetimeRecord } from '../time/lifetimes.js';
 import type { Evaluator } from './evaluator.js';
 
@@ -55,6 +57,8 @@ export class TransactionsRequest {
   /** Total size of the outcomes. */
   #bytes = 0;
   #error: DleError | undefined;
+  /** The outcome for the last error. Errors are slow to make, and writes often fail together. */
+  #failure: { readonly error: DleError; readonly outcome: EncodedOutcome } | undefined;
 
   constructor(
     {
@@ -97,7 +101,11 @@ export class TransactionsRequest {
       // An ordered write that a full disk refused must not be retried, because later writes
       // overtake it.
       const isFinal = orderGuard !== undefined && error.code === 'DLE_DISK_FULL';
-      this.#outcomes[place] = isFinal ? refusedOutcome(error) : retryableOutcome(error);
+      if (this.#failure?.error !== error) {
+        const outcome = isFinal ? refusedOutcome(error) : retryableOutcome(error);
+        this.#failure = { error, outcome };
+      }
+      this.#outcomes[place] = this.#failure.outcome;
     }
     if (++this.#settled < this.writes.length) return;
     // If one transaction may have taken effect, the client has to retry the whole request.
@@ -108,6 +116,37 @@ export class TransactionsRequest {
 
   #bytesAt(place: number): number {
     return this.#outcomes[place]?.outcome.length ?? 0;
+  }
+}
+
+interface EncodedRequest {
+  /** Valid transactions. */
+  readonly encoded: Uint8Array;
+  readonly isRetry: boolean;
+  readonly caller: Caller;
+}
+
+/** Becomes a `TransactionsRequest` when its turn comes. */
+export class EncodedTransactions implements EncodedWrites {
+  readonly #request: EncodedRequest;
+  readonly #evaluator: Evaluator;
+  readonly #settle: Settle;
+
+  constructor(request: EncodedRequest, evaluator: Evaluator, settle: Settle) {
+    this.#request = request;
+    this.#evaluator = evaluator;
+    this.#settle = settle;
+  }
+
+  decode(): readonly Write[] {
+    const { encoded, isRetry, caller } = this.#request;
+    const request = { transactions: readTransactions(encoded), isRetry, caller };
+    return new TransactionsRequest(request, this.#evaluator, this.#settle).writes;
+  }
+
+  settle(error: DleError): void {
+    this.#request.caller.orderGuard?.failed(error);
+    this.#settle(error, undefined);
   }
 }
 

@@ -60,6 +60,7 @@ import type { LeaderMoment } from '../time/read-index-time.js';
 import type { LongPolls } from '../waiting/long-polls.js';
 import {
   DeleteWrite,
+  EncodedTransactions,
   type PlainWriteParts,
   PutsWrite,
   settingWrite,
@@ -96,6 +97,14 @@ export interface CoordinatorComponents extends WorkComponents {
   readonly metrics: { returnedElements: number };
   /** The work of other modules that a leader does at each review. */
   readonly leaderTasks: readonly (() => Promise<void>)[];
+}
+
+interface TransactionsOrigin {
+  /** Whether the client may have sent the request before. */
+  readonly isRetry: boolean;
+  readonly caller: Caller;
+  /** The bytes from which the transactions were read. */
+  readonly encoded?: Uint8Array;
 }
 
 /** The parts of the coordinator that writes of other modules, such as Redis steps, need. */
@@ -253,20 +262,21 @@ export class Coordinator {
     this.#writes.push(new DeleteWrite(request, caller, this.#plainParts(), settle));
   }
 
-  /**
-   * Queues the transactions of a request. `isRetry` says that the client may have sent it before.
-   */
-  transact(
-    transactions: readonly Transaction[],
-    { isRetry, caller }: { readonly isRetry: boolean; readonly caller: Caller },
-    settle: Settle,
-  ): void {
+  /** Queues the transactions of a request. Behind a long queue, they wait in their encoded form. */
+  transact(transactions: readonly Transaction[], origin: TransactionsOrigin, settle: Settle): void {
+    const { isRetry, caller, encoded } = origin;
+    const mustPrefetch = transactions.some(needsPrefetch);
+    if (encoded !== undefined && this.#writes.isLong && !mustPrefetch) {
+      const request = { encoded, isRetry, caller };
+      this.#writes.push(new EncodedTransactions(request, this.#evaluator, settle));
+      return;
+    }
     const request = { transactions, isRetry, caller };
     const { writes } = new TransactionsRequest(request, this.#evaluator, settle);
     const push = (): void => {
       for (const write of writes) this.#writes.push(write);
     };
-    if (!transactions.some(needsPrefetch)) push();
+    if (!mustPrefetch) push();
     else {
       this.#prefetch(transactions.flatMap(rangesOf)).then(push, (thrown: unknown) =>
         settle(DleError.from(thrown), undefined),

@@ -14,6 +14,8 @@ interface WriteLane {
  * Other writes overtake a parked write, unless they have the same lane.
  */
 export class ColdWrites {
+  /** The number of parked writes. */
+  count = 0;
   readonly #disk: DiskWaits;
   readonly #resume: (writes: readonly Write[]) => void;
   /** The parked writes, keyed by `Write.lane`, or by the write itself if it has no lane. */
@@ -22,7 +24,7 @@ export class ColdWrites {
   /** The records that the writes of each lane have asked for since the last `load`. */
   readonly #wanted = new Map<unknown, Map<number | KeysRead, boolean>>();
 
-  /** `resume` gets writes that go to the front of the queue. */
+  /** `resume` is called when a lane has ended, with the writes that go to the front of the queue. */
   constructor(disk: DiskWaits, resume: (writes: readonly Write[]) => void) {
     this.#disk = disk;
     this.#resume = resume;
@@ -41,6 +43,7 @@ export class ColdWrites {
     const lane = this.isEmpty ? undefined : this.#lanes.get(write.lane ?? write);
     if (lane !== undefined) {
       lane.writes.push(write);
+      this.count++;
       // The write is rehearsed now, so the disk reads its records along with the earlier writes'.
       if (!this.#rounds.has(write)) this.#rehearse(write);
       return false;
@@ -51,6 +54,7 @@ export class ColdWrites {
     } catch (thrown) {
       if (thrown !== NOT_IN_MEMORY) throw thrown;
       this.#lanes.set(write.lane ?? write, { writes: [write], isLoading: false });
+      this.count++;
       this.#rehearse(write);
       return false;
     }
@@ -80,6 +84,7 @@ export class ColdWrites {
   takeAll(): Write[] {
     const writes = [...this.#lanes.values()].flatMap((lane) => lane.writes);
     this.#lanes.clear();
+    this.count = 0;
     this.#wanted.clear();
     return writes;
   }
@@ -98,7 +103,8 @@ export class ColdWrites {
   #end(name: unknown, lane: WriteLane, error: DleError | undefined): void {
     if (this.#lanes.get(name) !== lane) return;
     this.#lanes.delete(name);
-    if (error === undefined) this.#resume(lane.writes);
-    else for (const write of lane.writes) write.settle(error);
+    this.count -= lane.writes.length;
+    if (error !== undefined) for (const write of lane.writes) write.settle(error);
+    this.#resume(error === undefined ? lane.writes : []);
   }
 }

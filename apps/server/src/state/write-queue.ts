@@ -1,5 +1,5 @@
 import { assert, type Clock, DleError, isDleError } from '@dle/common';
-import { TurnTask } from '@dle/common/internal';
+import { memoryScale, TurnTask } from '@dle/common/internal';
 import type { FairTurns } from '@dle/net';
 import type { LogProposal, RaftNode } from '@dle/raft';
 import type { Busy } from '../shared/busy.js';
@@ -22,6 +22,11 @@ const MIN_SLICE_MS = 10;
  * them.
  */
 const LONG_BATCH_MS = 100;
+/**
+ * The queue waits while the writes of this many full batches have left it and are not settled. Each
+ * write takes about 2 KB of the heap, however small its entry is.
+ */
+const UNSETTLED_BATCHES = memoryScale.ofHeap(32);
 
 export interface WriteQueueComponents {
   readonly clock: Clock;
@@ -40,6 +45,13 @@ export interface WriteQueueComponents {
   readonly isReady: () => boolean;
   /** See `Batch.onAdded`. A write that this callback pushes can join the same batch. */
   readonly added?: Batch['onAdded'];
+}
+
+/** Stands in the queue for writes that are still encoded, because that takes far less memory. */
+export interface EncodedWrites {
+  decode(): readonly Write[];
+  /** Called instead of `decode` if none of the writes is evaluated. */
+  settle(error: DleError): void;
 }
 
 /** Writes without entries. They settle when the state that they have read is applied. */
@@ -64,10 +76,12 @@ export class WriteQueue {
   readonly #components: WriteQueueComponents;
   readonly #cold: ColdWrites;
   readonly #turnEnd: TurnTask;
-  #queue: Write[] = [];
+  #queue: (Write | EncodedWrites)[] = [];
   /** When the queue got its first write, or last made progress. */
   #queuedSince = 0;
   #readOnly: ReadOnlyWrites[] = [];
+  /** The number of writes that wait for the outcome of their batch. */
+  #unsettled = 0;
   /** The backlog of compaction after which the queue is already scheduled. */
   #awaited: Promise<void> | undefined;
   /** Cancels the next look at a transfer of the leadership, which may have failed by then. */
@@ -89,7 +103,7 @@ export class WriteQueue {
     this.#turnEnd = new TurnTask(components.clock, () => this.run());
     this.#cold = new ColdWrites(components.disk, (writes) => {
       if (this.isEmpty) this.#queuedSince = components.patientClock.now();
-      this.#queue = writes.concat(this.#queue);
+      this.#queue = [...writes, ...this.#queue];
       this.schedule();
     });
   }
@@ -104,7 +118,12 @@ export class WriteQueue {
     return this.#heldUntil === 0 && this.isEmpty && this.#cold.isEmpty;
   }
 
-  push(write: Write): void {
+  /** Whether a write that is pushed now has to wait for more than the next batch. */
+  get isLong(): boolean {
+    return this.#queue.length >= thresholds.batchEntries;
+  }
+
+  push(write: Write | EncodedWrites): void {
     if (this.isEmpty) this.#queuedSince = this.#components.patientClock.now();
     this.#queue.push(write);
     this.schedule();
@@ -126,7 +145,7 @@ export class WriteQueue {
       this.schedule();
     }
     while (this.#readOnly.length > 0 && this.#readOnly[0]!.index <= appliedIndex) {
-      for (const write of this.#readOnly.shift()!.writes) write.settle(undefined);
+      this.#settle(this.#readOnly.shift()!.writes, undefined);
     }
   }
 
@@ -135,7 +154,7 @@ export class WriteQueue {
     if (this.#hasGroup || (this.isEmpty && this.#readOnly.length === 0)) return;
     const error = unavailable('the leader could not commit an entry in time; try again');
     while (this.#readOnly.length > 0 && this.#readOnly[0]!.since < before) {
-      for (const write of this.#readOnly.shift()!.writes) write.settle(error);
+      this.#settle(this.#readOnly.shift()!.writes, error);
     }
     if (!this.isEmpty && this.#queuedSince < before) {
       for (const write of this.#queue.splice(0)) write.settle(error);
@@ -147,6 +166,7 @@ export class WriteQueue {
     const answered = this.#readOnly.flatMap(({ writes }) => writes);
     const waiting = [...answered, ...this.#cold.takeAll(), ...this.#queue];
     this.#readOnly = [];
+    this.#unsettled -= answered.length;
     this.#queue = [];
     this.#heldUntil = 0;
     this.#components.state.reset();
@@ -175,7 +195,7 @@ export class WriteQueue {
         }
         try {
           if (this.#heldUntil > 0 || !isReady() || this.#awaitsCompaction()) return;
-          if (this.#awaitsTransfer()) return;
+          if (this.#awaitsTransfer() || this.#awaitsOutcomes) return;
           state.readLogTail();
         } catch (thrown) {
           this.fail(DleError.from(thrown));
@@ -183,7 +203,7 @@ export class WriteQueue {
         }
         const batch = this.#nextBatch();
         this.#propose(batch, clock.now() - this.#sliceEndsAt > LONG_BATCH_MS);
-        if (this.#isTurnOver()) {
+        if (this.#isTurnOver() || this.#awaitsOutcomes) {
           this.#queuedSince = this.#components.patientClock.now();
           this.schedule();
           return;
@@ -193,6 +213,21 @@ export class WriteQueue {
       this.#isEvaluating = false;
       busy.end();
     }
+  }
+
+  get #awaitsOutcomes(): boolean {
+    return this.#unsettled + this.#cold.count >= UNSETTLED_BATCHES * thresholds.batchEntries;
+  }
+
+  /** Notes that `count` writes get their outcome, which makes room for further ones. */
+  #noteOutcomes(count: number): void {
+    if (this.#awaitsOutcomes) this.schedule();
+    this.#unsettled -= count;
+  }
+
+  #settle(writes: readonly Write[], error: DleError | undefined): void {
+    this.#noteOutcomes(writes.length);
+    for (const write of writes) write.settle(error);
   }
 
   #awaitsCompaction(): boolean {
@@ -230,8 +265,14 @@ export class WriteQueue {
     const batch = new Batch(state, raft.core.lastIndex + 1, raft.core.term, isAlone);
     batch.onAdded = this.#components.added;
     let taken = 0;
-    while (taken < this.#queue.length) {
-      const write = this.#queue[taken++]!;
+    // These writes come before the rest of the queue, the last one first.
+    let front: Write[] = [];
+    while (front.length > 0 || taken < this.#queue.length) {
+      const write = front.pop() ?? this.#queue[taken++]!;
+      if ('decode' in write) {
+        front = write.decode().toReversed();
+        continue;
+      }
       const { index } = batch;
       try {
         if (this.#cold.evaluate(write, batch)) batch.noteWrite(write, index);
@@ -239,12 +280,14 @@ export class WriteQueue {
         write.settle(DleError.from(thrown));
       }
       const next = batch.takeNext();
-      if (next.length > 0) this.#queue.splice(taken, 0, ...next);
+      if (next.length > 0) front.push(...next.toReversed());
       const isFull =
         batch.bytes >= thresholds.batchBytes || batch.sizes.length >= thresholds.batchEntries;
-      if (isAlone || isFull || batch.group !== undefined || this.#isTurnOver()) break;
+      if (isAlone || isFull || batch.group !== undefined) break;
+      if (this.#awaitsOutcomes || this.#isTurnOver()) break;
     }
     this.#queue.splice(0, taken);
+    if (front.length > 0) this.#queue = [...front.reverse(), ...this.#queue];
     this.#cold.load();
     return batch;
   }
@@ -255,18 +298,23 @@ export class WriteQueue {
     if (batch.isEmpty) {
       if (batch.writes.length > 0) this.#confirm(batch.writes, isLong && group === undefined);
     } else {
-      const refusal = this.#submit(batch, batch);
+      const settle = (error: DleError | undefined): void => {
+        this.#noteOutcomes(batch.writes.length);
+        batch.settle(error);
+      };
+      const refusal = this.#submit(batch, settle);
       if (refusal !== undefined) {
         state.takeBack(batch.firstIndex);
         const writes = batch.writes.concat(group?.write ?? []);
         const goesAlone = isDleError(refusal, 'DLE_DISK_FULL') && writes.length > 1;
         // The writes are retried one by one. Parked writes are queued again behind them, because a
         // parked write may have to follow one of them.
-        if (goesAlone) this.#queue = writes.concat(this.#cold.takeAll(), this.#queue);
+        if (goesAlone) this.#queue = [...writes, ...this.#cold.takeAll(), ...this.#queue];
         else for (const write of writes) write.settle(refusal);
         return;
       }
       assert(batch.index === raft.core.lastIndex + 1, 'a batch has the indexes that it expected');
+      this.#unsettled += batch.writes.length;
       batch.accepted();
       if (isLong) this.#holdUntil(raft.core.lastIndex);
     }
@@ -288,7 +336,7 @@ export class WriteQueue {
     busy.renew();
     const isNext = proposal.firstIndex === raft.core.lastIndex + 1;
     const refusal = isNext
-      ? (this.#lackOfRoom(proposal) ?? this.#submit(proposal, { settle }))
+      ? (this.#lackOfRoom(proposal) ?? this.#submit(proposal, settle))
       : leaderChanged();
     if (refusal !== undefined) {
       settle(refusal);
@@ -313,16 +361,16 @@ export class WriteQueue {
   }
 
   /**
-   * Proposes the entries, and returns the error if the log refuses them at once. Otherwise `owner`
-   * is settled later.
+   * Proposes the entries, and returns the error if the log refuses them at once. Otherwise `settle`
+   * is called later.
    */
-  #submit(proposal: LogProposal, owner: Pick<Write, 'settle'>): DleError | undefined {
+  #submit(proposal: LogProposal, settle: Write['settle']): DleError | undefined {
     const { raft } = this.#components;
     let refusal: DleError | undefined;
     let isProposing = true;
     raft.propose(proposal, (error) => {
       if (isProposing) refusal = error;
-      else owner.settle(error);
+      else settle(error);
     });
     raft.submit();
     isProposing = false;
@@ -345,11 +393,12 @@ export class WriteQueue {
     const { raft, patientClock } = this.#components;
     const index = raft.core.lastIndex;
     if (isLong) this.#heldUntil = Number.POSITIVE_INFINITY;
+    this.#unsettled += writes.length;
     const level = writes.every(({ isRead }) => isRead === true) ? 'lease' : 'linearizable';
     raft.read((error) => {
       if (isLong && this.#heldUntil === Number.POSITIVE_INFINITY) this.#holdUntil(index);
       if (error !== undefined) {
-        for (const write of writes) write.settle(error);
+        this.#settle(writes, error);
         return;
       }
       this.#readOnly.push({ index, writes, since: patientClock.now() });

@@ -16,7 +16,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Redis } from 'ioredis';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { expect, it, onTestFinished, type TestContext, vi } from 'vitest';
 import { freePorts, ProcessCluster } from '../../src/testing/index.js';
 import { eventually, STEADY_ELECTION_MS } from '../support/eventually.js';
 
@@ -128,9 +128,8 @@ it('a node below a group of 512 MiB refuses the replies and calls that only a la
   );
 });
 
-it('a leader in 256 MiB serves 20 clients that send long pipelines at the same time', {
-  timeout: 180_000,
-}, async (test) => {
+/** Starts three nodes, of which the leader has a cgroup of 256 MiB. */
+async function withSmallLeader(test: TestContext): Promise<ProcessCluster> {
   const cgroup = createCgroup(256);
   if (cgroup === undefined) return test.skip('needs the right to create a memory cgroup');
   vi.stubEnv('DLE_ELECTION_TIMEOUT_MS', `${STEADY_ELECTION_MS}`);
@@ -146,7 +145,13 @@ it('a leader in 256 MiB serves 20 clients that send long pipelines at the same t
   await cluster.converged();
   await using client = cluster.client();
   await client.transferLeadership(1);
+  return cluster;
+}
 
+it('a leader in 256 MiB serves 20 clients that send long pipelines at the same time', {
+  timeout: 180_000,
+}, async (test) => {
+  const cluster = await withSmallLeader(test);
   const commands = 8_000;
   const send = async (sender: number): Promise<string> => {
     const socket = connect(cluster.redisPorts[0]!, '127.0.0.1');
@@ -157,4 +162,19 @@ it('a leader in 256 MiB serves 20 clients that send long pipelines at the same t
   const replies = await Promise.all(Array.from({ length: 20 }, (_, sender) => send(sender)));
   const allOk = '+OK\r\n'.repeat(commands + 1);
   expect(replies.filter((text) => text !== allOk).length).toBe(0);
+});
+
+it('a leader in 256 MiB serves 50 clients that each put 4,000 sessions at once', {
+  timeout: 180_000,
+}, async (test) => {
+  const cluster = await withSmallLeader(test);
+  const load = async (sender: number): Promise<number> => {
+    await using client = cluster.client([cluster.server(1).address]);
+    const options = { ttlMs: 999_000, timeoutMs: 150_000 };
+    const put = (_: unknown, n: number) => client.put(`${sender}:${n}`, 'x'.repeat(100), options);
+    const results = await Promise.allSettled(Array.from({ length: 4_000 }, put));
+    return results.filter(({ status }) => status === 'fulfilled').length;
+  };
+  const written = await Promise.all(Array.from({ length: 50 }, (_, sender) => load(sender)));
+  expect(new Set(written)).toEqual(new Set([4_000]));
 });

@@ -1,7 +1,9 @@
 // @module-tag long
 import type { Lock } from '@dle/client';
 import { onVirtualTime, world } from '@dle/virtual/testing';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { Thresholds, thresholds } from '../../src/shared/thresholds.js';
+import { ColdWrites } from '../../src/state/cold-writes.js';
 import {
   fill,
   KEY_NAMES,
@@ -113,6 +115,30 @@ it('a read at a follower that meets a deadline and a cold tree does not stop the
     MEMBERS,
     0,
   ]);
+});
+
+it('a flood of writes for cold keys waits in the queue once enough of them wait for the disk', async () => {
+  const { cluster, redis, cool } = await startColdCluster();
+  await fill(redis);
+  await cool();
+  // At most 32 writes may then have left the queue.
+  thresholds.batchEntries = 1;
+  const { load } = ColdWrites.prototype;
+  let most = 0;
+  const spy = vi.spyOn(ColdWrites.prototype, 'load').mockImplementation(function (
+    this: ColdWrites,
+  ) {
+    most = Math.max(most, this.count);
+    load.call(this);
+  });
+  onTestFinished(() => {
+    Object.assign(thresholds, new Thresholds());
+    spy.mockRestore();
+  });
+  const renew = (key: string) => cluster.client.put(key, 'renewed', { ttlMs: 600_000 });
+  await Promise.all([...KEY_NAMES, ...KEY_NAMES].map(renew));
+  expect(most).toBe(32);
+  expect(await redis.mget(KEY_NAMES)).toEqual(KEY_NAMES.map(() => 'renewed'));
 });
 
 it('a backup reads cold records together', async () => {

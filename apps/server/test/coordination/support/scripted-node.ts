@@ -10,6 +10,7 @@ import {
 import { type Answer, FairTurns } from '@dle/net';
 import {
   type Condition,
+  encodeTransactions,
   type Lifetime,
   newPut,
   type Operation,
@@ -242,7 +243,8 @@ export class ScriptedNode {
       },
     );
     const reply = new Reply();
-    this.coordinator.transact(transactions, { isRetry, caller }, reply.settle);
+    const encoded = encodeTransactions(transactions);
+    this.coordinator.transact(transactions, { isRetry, caller, encoded }, reply.settle);
     return reply;
   }
 
