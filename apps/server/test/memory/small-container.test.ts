@@ -164,17 +164,23 @@ it('a leader in 256 MiB serves 20 clients that send long pipelines at the same t
   expect(replies.filter((text) => text !== allOk).length).toBe(0);
 });
 
-it('a leader in 256 MiB serves 50 clients that each put 4,000 sessions at once', {
-  timeout: 180_000,
-}, async (test) => {
-  const cluster = await withSmallLeader(test);
-  const load = async (sender: number): Promise<number> => {
-    await using client = cluster.client([cluster.server(1).address]);
-    const options = { ttlMs: 999_000, timeoutMs: 150_000 };
-    const put = (_: unknown, n: number) => client.put(`${sender}:${n}`, 'x'.repeat(100), options);
-    const results = await Promise.allSettled(Array.from({ length: 4_000 }, put));
-    return results.filter(({ status }) => status === 'fulfilled').length;
-  };
-  const written = await Promise.all(Array.from({ length: 50 }, (_, sender) => load(sender)));
-  expect(new Set(written)).toEqual(new Set([4_000]));
-});
+it.for(['put', 'del'] as const)(
+  'a leader in 256 MiB serves 50 clients that each call %s for 4,000 sessions at once',
+  { timeout: 180_000 },
+  async (name, test) => {
+    const cluster = await withSmallLeader(test);
+    const load = async (sender: number): Promise<number> => {
+      await using client = cluster.client([cluster.server(1).address]);
+      const timeoutMs = 150_000;
+      const calls = {
+        put: (key: string) => client.put(key, 'x'.repeat(100), { ttlMs: 999_000, timeoutMs }),
+        del: (key: string) => client.del(key, { timeoutMs }),
+      };
+      const keys = Array.from({ length: 4_000 }, (_, n) => `${sender}:${n}`);
+      const results = await Promise.allSettled(keys.map((key) => calls[name](key)));
+      return results.filter(({ status }) => status === 'fulfilled').length;
+    };
+    const done = await Promise.all(Array.from({ length: 50 }, (_, sender) => load(sender)));
+    expect(new Set(done)).toEqual(new Set([4_000]));
+  },
+);

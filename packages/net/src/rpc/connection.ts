@@ -200,6 +200,7 @@ export class Connection {
     if (this.#isPostponed || this.#turns === undefined || this.#closedReason !== undefined) return;
     this.#isPostponed = true;
     this.#socket.pause();
+    this.pongUntilReading();
     this.#turns.postpone(() => {
       this.#isPostponed = false;
       this.#keepalive.received();
@@ -242,10 +243,10 @@ export class Connection {
    * would take the silence for a process that hangs.
    */
   pongUntilReading(): void {
-    if (this.#reading || this.#closedReason !== undefined) return;
+    if (this.#isTaking() || this.#closedReason !== undefined) return;
     this.#cancelPongs ??= this.#clock.setTimer(() => {
       this.#cancelPongs = undefined;
-      if (!this.#reading) this.#pong();
+      if (!this.#isTaking()) this.#pong();
       this.pongUntilReading();
     }, BUSY_PONG_MS);
   }

@@ -13,6 +13,12 @@ const STALL_MS = 2_000;
  */
 export const ALWAYS_HELD_BYTES: number = 64 * 1024;
 
+/**
+ * Running requests may have this part of the limit before backpressure slows all connections. A
+ * small request takes up to four times the memory that is counted for it.
+ */
+const RUNNING_SHARE = 1 / 4;
+
 /** The connection that uses a `MemoryAccount`. */
 export interface MemoryHolder {
   /** Whether the other side has to send or receive data before memory is freed. */
@@ -42,6 +48,8 @@ export class SharedMemory {
   #isWatching = false;
   /** Only `MemoryAccount` changes this. */
   usedBytes = 0;
+  /** The part of `usedBytes` that belongs to requests in progress, except long polls. */
+  runningBytes = 0;
   /** Requests that were refused and connections that were closed for lack of memory. */
   refusals = 0;
 
@@ -139,6 +147,11 @@ export class MemoryAccount {
     return this.#isOpen && this.#memory.isShort;
   }
 
+  /** Whether so many requests are running that this connection should add only a few. */
+  get isCrowded(): boolean {
+    return this.#isOpen && this.#memory.runningBytes > RUNNING_SHARE * this.#memory.maxBytes;
+  }
+
   /** Adds `bytes` to the used memory. A negative number frees memory. */
   add(bytes: number): void {
     if (!this.#isOpen) return;
@@ -155,6 +168,12 @@ export class MemoryAccount {
     this.#heldBytes += bytes;
     this.#bytes += bytes;
     this.#memory.usedBytes += bytes;
+    this.#memory.runningBytes += bytes;
+  }
+
+  /** Notes that `bytes` of the held memory belong to a long poll. A negative number undoes that. */
+  wait(bytes: number): void {
+    if (this.#heldBytes > 0) this.#memory.runningBytes -= bytes;
   }
 
   /** Whether `bytes` more are available. `isFirst`: the connection uses no other memory. */

@@ -1,7 +1,7 @@
 import { DleError } from '@dle/common';
 import { Dice, rounds, testSeeds } from '@dle/common/testing';
 import { expect, test } from 'vitest';
-import { DeferredAnswer, type Rpc } from '../../src/index.js';
+import { DeferredAnswer, type Rpc, type TcpServerOptions } from '../../src/index.js';
 import { makeClient, startServer, until } from '../support/world.js';
 
 const MIB = 1024 * 1024;
@@ -13,7 +13,7 @@ interface Unanswered {
 }
 
 /** Starts a server that answers only when the test does. */
-async function startSilent(options: { readonly maxHandlingBytes?: number } = {}) {
+async function startSilent(options: Partial<TcpServerOptions> = {}) {
   const unanswered = new Set<Unanswered>();
   let begun = 0;
   const settle = (one: Unanswered): void => {
@@ -74,4 +74,32 @@ test('memory is counted once for each request, until the handler has answered', 
     for (const one of unanswered) settle(one);
     await until(() => server.stats().usedBytes === 0);
   }
+});
+
+test('all connections together run a quarter of the memory in requests, beside long polls', async () => {
+  const { address, server, unanswered, settle } = await startSilent({ maxSharedBytes: 4 * MIB });
+  const rpcs = await Promise.all(Array.from({ length: 10 }, () => makeClient([address]).connect()));
+  const ask = (rpc: Rpc, length: number) =>
+    Array.from({ length }, () => rpc.request({}, request.subarray(0, 1)));
+  const answers = ask(rpcs[0]!, 1_500);
+  await until(() => unanswered.size === 1_500);
+  const polls = [...unanswered];
+  const pollBytes = server.stats().usedBytes;
+  for (const { answer } of polls) answer.wait();
+  unanswered.clear();
+
+  answers.push(...rpcs.flatMap((rpc) => ask(rpc, 1_000)));
+  await until(() => server.stats().usedBytes - pollBytes > MIB);
+  // A client with few requests is still served.
+  await (await makeClient([address]).connect()).request({});
+  let most = 0;
+  for (let left = 10_000; left > 0; ) {
+    await until(() => unanswered.size >= Math.min(left, 1_500));
+    most = Math.max(most, server.stats().usedBytes - pollBytes);
+    left -= unanswered.size;
+    for (const one of [...unanswered]) settle(one);
+  }
+  expect(most).toBeLessThan(1.25 * MIB);
+  for (const one of polls) settle(one);
+  await Promise.all(answers);
 });
