@@ -210,11 +210,18 @@ describe.runIf(probe)('a store on a full disk (needs root)', () => {
     const count = Number.parseInt(said!, 10);
     // The first opening follows a kill, the second a close that could not mark the log.
     for (let times = 0; times < 2; times++) {
-      const store = await LogStore.open(directory, OPTIONS);
+      // Compaction would compress the values, and so make room for the put.
+      const store = await LogStore.open(directory, {
+        ...OPTIONS,
+        compaction: { automatic: false },
+      });
       await expectAll(store, count);
       await expect(store.put('large', new Uint8Array(100_000))).rejects.toEqual(FULL);
       await store.close();
     }
+    const compacting = await LogStore.open(directory, OPTIONS);
+    await expectAll(compacting, count);
+    await compacting.close();
     disk.resize(2 * MEBIBYTES);
     await using store = await LogStore.open(directory, OPTIONS);
     await expectAll(store, count);
