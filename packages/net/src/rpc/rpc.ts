@@ -24,9 +24,6 @@ const DEFAULT_TIMEOUT_MS = 30_000;
 /** The memory of a request in addition to its bytes: a promise, closures and a queue entry. */
 const REQUEST_OVERHEAD_BYTES = 512;
 
-/** What a connection may have in progress while the server is crowded: about 15 small requests. */
-const CROWDED_HANDLING_BYTES = 8 * 1024;
-
 /**
  * After an answer of at least this size, the other requests of the connection wait for a later
  * turn, because such an answer takes milliseconds to prepare.
@@ -125,7 +122,7 @@ export class Rpc {
   #waitingBytes = 0;
   readonly #waitingChanged = (bytes: number): void => {
     this.#waitingBytes += bytes;
-    this.#connection.memory.wait(bytes);
+    this.#connection.memory.run(-bytes);
     if (bytes > 0) this.#applyBackpressure();
   };
   #draining: (() => void) | undefined;
@@ -391,6 +388,7 @@ export class Rpc {
   #hold(bytes: number): void {
     this.#handlingBytes += bytes;
     this.#connection.memory.hold(bytes);
+    this.#connection.memory.run(bytes);
   }
 
   /** Refuses a request that was dropped for lack of memory. */
@@ -401,10 +399,9 @@ export class Rpc {
   /** Backpressure: reads only while there is space for more requests and answers. */
   #applyBackpressure(): void {
     const { isShort, isCrowded } = this.#connection.memory;
-    let maxHandlingBytes = isShort ? ALWAYS_HELD_BYTES : this.#maxHandlingBytes;
-    if (isCrowded) maxHandlingBytes = Math.min(maxHandlingBytes, CROWDED_HANDLING_BYTES);
+    const maxHandlingBytes = isShort ? ALWAYS_HELD_BYTES : this.#maxHandlingBytes;
     const maxAnswerBytes = isShort ? ALWAYS_HELD_BYTES : this.#maxAnswerBytes;
-    const busy = this.#handlingBytes - this.#waitingBytes > maxHandlingBytes;
+    const busy = isCrowded || this.#handlingBytes - this.#waitingBytes > maxHandlingBytes;
     const full = this.#connection.bufferedAnswerBytes > maxAnswerBytes;
     const draining = this.#draining !== undefined;
     this.#connection.setReading(!busy && !full && !draining, busy || draining);

@@ -14,10 +14,17 @@ const STALL_MS = 2_000;
 export const ALWAYS_HELD_BYTES: number = 64 * 1024;
 
 /**
- * Running requests may have this part of the limit before backpressure slows all connections. A
- * small request takes up to four times the memory that is counted for it.
+ * Larger requests are refused when memory is short. Backpressure does not wait for them, because
+ * the keep-alives of their client would wait too. A client's batch of small writes is smaller.
  */
-const RUNNING_SHARE = 1 / 4;
+const SMALL_REQUEST_BYTES = 32 * 1024;
+/**
+ * Small requests may have this part of the limit before backpressure slows their connections. They
+ * take up to four times the memory that is counted for them.
+ */
+const SMALL_SHARE = 1 / 4;
+/** The small requests that a connection may have in progress even then: about 15 of the smallest. */
+const ALWAYS_RUNNING_BYTES = 8 * 1024;
 
 /** The connection that uses a `MemoryAccount`. */
 export interface MemoryHolder {
@@ -48,7 +55,7 @@ export class SharedMemory {
   #isWatching = false;
   /** Only `MemoryAccount` changes this. */
   usedBytes = 0;
-  /** The part of `usedBytes` that belongs to requests in progress, except long polls. */
+  /** The part of `usedBytes` that belongs to small requests in progress, except long polls. */
   runningBytes = 0;
   /** Requests that were refused and connections that were closed for lack of memory. */
   refusals = 0;
@@ -125,6 +132,8 @@ export class MemoryAccount {
   #bytes = 0;
   /** The part of `#bytes` that belongs to requests in progress. */
   #heldBytes = 0;
+  /** See `SharedMemory.runningBytes`. */
+  #runningBytes = 0;
   #isOpen = true;
   /** Whether the other side has sent or received data since the last check. */
   hasMoved = true;
@@ -147,9 +156,10 @@ export class MemoryAccount {
     return this.#isOpen && this.#memory.isShort;
   }
 
-  /** Whether so many requests are running that this connection should add only a few. */
+  /** Whether so many small requests are running that this connection should begin no more. */
   get isCrowded(): boolean {
-    return this.#isOpen && this.#memory.runningBytes > RUNNING_SHARE * this.#memory.maxBytes;
+    const { runningBytes, maxBytes } = this.#memory;
+    return this.#runningBytes > ALWAYS_RUNNING_BYTES && runningBytes > SMALL_SHARE * maxBytes;
   }
 
   /** Adds `bytes` to the used memory. A negative number frees memory. */
@@ -168,12 +178,14 @@ export class MemoryAccount {
     this.#heldBytes += bytes;
     this.#bytes += bytes;
     this.#memory.usedBytes += bytes;
-    this.#memory.runningBytes += bytes;
   }
 
-  /** Notes that `bytes` of the held memory belong to a long poll. A negative number undoes that. */
-  wait(bytes: number): void {
-    if (this.#heldBytes > 0) this.#memory.runningBytes -= bytes;
+  /** Notes that a request of this size runs. A negative size: it has ended, or is a long poll. */
+  run(bytes: number): void {
+    if (Math.abs(bytes) > SMALL_REQUEST_BYTES || (!this.#isOpen && this.#runningBytes === 0))
+      return;
+    this.#runningBytes += bytes;
+    this.#memory.runningBytes += bytes;
   }
 
   /** Whether `bytes` more are available. `isFirst`: the connection uses no other memory. */

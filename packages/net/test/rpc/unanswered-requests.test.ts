@@ -76,7 +76,7 @@ test('memory is counted once for each request, until the handler has answered', 
   }
 });
 
-test('all connections together run a quarter of the memory in requests, beside long polls', async () => {
+test('all connections together run a quarter of the memory in small requests, beside long polls', async () => {
   const { address, server, unanswered, settle } = await startSilent({ maxSharedBytes: 4 * MIB });
   const rpcs = await Promise.all(Array.from({ length: 10 }, () => makeClient([address]).connect()));
   const ask = (rpc: Rpc, length: number) =>
@@ -101,5 +101,15 @@ test('all connections together run a quarter of the memory in requests, beside l
   }
   expect(most).toBeLessThan(1.25 * MIB);
   for (const one of polls) settle(one);
+  await Promise.all(answers);
+});
+
+test('large requests in progress hold up no small one of their connection', async () => {
+  const { address, unanswered, settle } = await startSilent({ maxSharedBytes: 8 * MIB });
+  const rpc = await makeClient([address]).connect();
+  const answers = Array.from({ length: 4 }, () => rpc.request({}, request));
+  await rpc.request({});
+  expect(unanswered.size).toBe(4);
+  for (const one of unanswered) settle(one);
   await Promise.all(answers);
 });
