@@ -14,6 +14,8 @@ const BASE_BYTES = 256 * MIB;
  * call.
  */
 const LEAST_SHARE = 1 / 8;
+/** Below this, a busy node has next to nothing beyond `BASE_BYTES`. */
+const TIGHT_BYTES = 384 * MIB;
 /** The share is rounded to this many steps, so that scaled limits are round numbers. */
 const STEPS = 64;
 /** `BASE_BYTES` and `FULL_BYTES` for the heap, with its young generation. */
@@ -41,6 +43,11 @@ export class MemoryScale {
   constructor(memory: Memory) {
     this.memory = memory;
     this.share = shareOf(memory.bytes, BASE_BYTES, FULL_BYTES);
+  }
+
+  /** Whether the work in progress has to be so little that most of it dies young. */
+  get isTight(): boolean {
+    return this.memory.bytes < TIGHT_BYTES;
   }
 
   /** Returns a limit for buffers. `full` is its value with enough memory. */

@@ -26,7 +26,9 @@ const LONG_BATCH_MS = 100;
  * The queue waits while the writes of this many full batches have left it and are not settled. Each
  * write takes about 2 KB of the heap, however small its entry is.
  */
-const UNSETTLED_BATCHES = memoryScale.ofHeap(32);
+const UNSETTLED_BATCHES = memoryScale.isTight ? 1 / 2 : memoryScale.ofHeap(32);
+/** The queue is long from this part of a full batch on. */
+const LONG_PART = 1 / 8;
 
 export interface WriteQueueComponents {
   readonly clock: Clock;
@@ -118,9 +120,9 @@ export class WriteQueue {
     return this.#heldUntil === 0 && this.isEmpty && this.#cold.isEmpty;
   }
 
-  /** Whether a write that is pushed now has to wait for more than the next batch. */
+  /** Whether a write that is pushed now is likely to outlive V8's young generation. */
   get isLong(): boolean {
-    return this.#queue.length >= thresholds.batchEntries;
+    return this.#queue.length >= LONG_PART * thresholds.batchEntries;
   }
 
   push(write: Write | EncodedWrites): void {

@@ -5,7 +5,7 @@ import { thresholds } from '../thresholds.js';
  * This many connections can have full pipelines at the same time. The steps of one full pipeline
  * outlive V8's young generation, and with their garbage take more than 100 MB.
  */
-const FULL_PIPELINES = memoryScale.memory.bytes < 384 * 1024 * 1024 ? 1 / 4 : memoryScale.ofHeap(8);
+const FULL_PIPELINES = memoryScale.isTight ? 1 / 4 : memoryScale.ofHeap(8);
 /** Every connection may have this part of a full burst in flight. */
 const LEAST_PART = 1 / 64;
 
