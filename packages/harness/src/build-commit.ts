@@ -10,6 +10,8 @@ const CHECKOUT = join(import.meta.dirname, '../../..');
 /** Holds a folder for each built commit. From here, Node finds the packages of the root. */
 const BUILDS = join(CHECKOUT, '.cache/releases');
 
+const BUNDLER = 'apps/server/bundle/build.mjs';
+
 const DRAFT = 'draft-';
 /** A draft of this age was left by an interrupted build. */
 const ABANDONED_MS = 3_600_000;
@@ -60,7 +62,8 @@ async function buildAtomically(commit: string, folder: string): Promise<void> {
 
 async function checkOut(commit: string, folder: string): Promise<void> {
   const archive = join(folder, 'sources.tar');
-  const paths = ['tsconfig.base.json', 'apps/server', 'packages', ':(exclude)*/test/*'];
+  const shared = ['tsconfig.base.json', 'pnpm-lock.yaml', 'scripts'];
+  const paths = [...shared, 'apps/server', 'packages', ':(exclude)*/test/*'];
   await run(CHECKOUT, 'git', 'archive', '--output', archive, commit, '--', ...paths);
   await run(folder, 'tar', 'xf', archive);
   await rm(archive);
@@ -80,6 +83,8 @@ async function build(folder: string): Promise<void> {
     if (existsSync(page)) await run(page, join(CHECKOUT, 'node_modules/.bin/vite'), 'build');
   }
   await run(folder, process.execPath, 'packages/storage/native/build.mjs', '--if-possible');
+  // Up to 0.6.0, the server runs without a bundle.
+  if (existsSync(join(folder, BUNDLER))) await run(folder, process.execPath, BUNDLER);
 }
 
 async function removeAbandonedDrafts(): Promise<void> {
