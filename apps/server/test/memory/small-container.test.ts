@@ -2,52 +2,26 @@
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import {
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  rmdirSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
-import { connect } from 'node:net';
+import { mkdirSync, mkdtempSync, rmdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Redis } from 'ioredis';
-import { expect, it, onTestFinished, type TestContext, vi } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { freePorts, ProcessCluster } from '../../src/testing/index.js';
 import { eventually, STEADY_ELECTION_MS } from '../support/eventually.js';
+import { createCgroup, entering, NO_CGROUP } from './cgroups.js';
 
 const PROGRAM = fileURLToPath(new URL('../../bin/dle-server.js', import.meta.url));
 const MIB = 1024 * 1024;
 const ADVICE =
   / has 512 MiB of memory, and the call needs at least \d+ MiB; the limit grows up to \d+ with 1920 MiB$/;
 
-/** Creates a cgroup with a limit below that of this process. Undefined without the right to. */
-function createCgroup(mib = 512): string | undefined {
-  let folder: string | undefined;
-  try {
-    const own = readFileSync('/proc/self/cgroup', 'utf8');
-    const first = /:memory:(.*)/.exec(own)?.[1];
-    const parent = first === undefined ? /^0::(.*)/m.exec(own)![1] : `/memory${first}`;
-    folder = `/sys/fs/cgroup${parent}/dle-test-${process.pid}`;
-    mkdirSync(folder);
-    const file = first === undefined ? 'memory.max' : 'memory.limit_in_bytes';
-    writeFileSync(join(folder, file), `${mib * MIB}`, { flag: 'r+' });
-    return folder;
-  } catch {
-    if (folder !== undefined && existsSync(folder)) rmdirSync(folder);
-    return undefined;
-  }
-}
-
 it('a node in 512 MiB refuses what does not fit, and goes on', {
   timeout: 300_000,
 }, async (test) => {
-  const cgroup = createCgroup();
-  if (cgroup === undefined) return test.skip('needs the right to create a memory cgroup');
+  const cgroup = createCgroup(512);
+  if (cgroup === undefined) return test.skip(NO_CGROUP);
   const dataDir = mkdtempSync(join(tmpdir(), 'dle-small-'));
   const [port, redisPort] = (await freePorts(2)) as [number, number];
   const flags = { port, 'redis-port': redisPort, 'data-dir': dataDir, 'step-timeout-ms': 120_000 };
@@ -92,8 +66,8 @@ it('a node in 512 MiB refuses what does not fit, and goes on', {
 it('a node below a group of 512 MiB refuses the replies and calls that only a larger member could hold', {
   timeout: 120_000,
 }, async (test) => {
-  const cgroup = createCgroup();
-  if (cgroup === undefined) return test.skip('needs the right to create a memory cgroup');
+  const cgroup = createCgroup(512);
+  if (cgroup === undefined) return test.skip(NO_CGROUP);
   const inner = join(cgroup, 'inner');
   mkdirSync(inner);
   vi.stubEnv('DLE_ELECTION_TIMEOUT_MS', `${STEADY_ELECTION_MS}`);
@@ -103,9 +77,8 @@ it('a node below a group of 512 MiB refuses the replies and calls that only a la
     await cluster.destroy();
     for (const folder of [inner, cgroup]) rmdirSync(folder);
   });
-  const enter = `import fs from 'node:fs'; fs.writeFileSync('${inner}/cgroup.procs', String(process.pid))`;
   cluster.server(1).start();
-  cluster.server(2).start(undefined, ['--import', `data:text/javascript,${enter}`]);
+  cluster.server(2).start(undefined, entering(inner));
   await cluster.converged();
   await using client = cluster.client();
   await client.transferLeadership(1);
@@ -127,60 +100,3 @@ it('a node below a group of 512 MiB refuses the replies and calls that only a la
     /DLE_LIMIT .* The leader has 512 MiB of memory, and the call needs at least 620 MiB/,
   );
 });
-
-/** Starts three nodes, of which the leader has a cgroup of 256 MiB. */
-async function withSmallLeader(test: TestContext): Promise<ProcessCluster> {
-  const cgroup = createCgroup(256);
-  if (cgroup === undefined) return test.skip('needs the right to create a memory cgroup');
-  vi.stubEnv('DLE_ELECTION_TIMEOUT_MS', `${STEADY_ELECTION_MS}`);
-  const cluster = await ProcessCluster.create({ nodes: 3, redis: true });
-  onTestFinished(async () => {
-    vi.unstubAllEnvs();
-    await cluster.destroy();
-    rmdirSync(cgroup);
-  });
-  const enter = `import fs from 'node:fs'; fs.writeFileSync('${cgroup}/cgroup.procs', String(process.pid))`;
-  cluster.server(1).start(undefined, ['--import', `data:text/javascript,${enter}`]);
-  for (const id of [2, 3]) cluster.server(id).start();
-  await cluster.converged();
-  await using client = cluster.client();
-  await client.transferLeadership(1);
-  return cluster;
-}
-
-it('a leader in 256 MiB serves 20 clients that send long pipelines at the same time', {
-  timeout: 180_000,
-}, async (test) => {
-  const cluster = await withSmallLeader(test);
-  const commands = 8_000;
-  const send = async (sender: number): Promise<string> => {
-    const socket = connect(cluster.redisPorts[0]!, '127.0.0.1');
-    const sets = Array.from({ length: commands }, (_, n) => `SET ${sender}:${n} 1 EX 999\r\n`);
-    socket.write(`${sets.join('')}QUIT\r\n`);
-    return (await socket.toArray()).join('');
-  };
-  const replies = await Promise.all(Array.from({ length: 20 }, (_, sender) => send(sender)));
-  const allOk = '+OK\r\n'.repeat(commands + 1);
-  expect(replies.filter((text) => text !== allOk).length).toBe(0);
-});
-
-it.for(['put', 'del'] as const)(
-  'a leader in 256 MiB serves 50 clients that each call %s for 4,000 sessions at once',
-  { timeout: 180_000 },
-  async (name, test) => {
-    const cluster = await withSmallLeader(test);
-    const load = async (sender: number): Promise<number> => {
-      await using client = cluster.client([cluster.server(1).address]);
-      const timeoutMs = 150_000;
-      const calls = {
-        put: (key: string) => client.put(key, 'x'.repeat(100), { ttlMs: 999_000, timeoutMs }),
-        del: (key: string) => client.del(key, { timeoutMs }),
-      };
-      const keys = Array.from({ length: 4_000 }, (_, n) => `${sender}:${n}`);
-      const results = await Promise.allSettled(keys.map((key) => calls[name](key)));
-      return results.filter(({ status }) => status === 'fulfilled').length;
-    };
-    const done = await Promise.all(Array.from({ length: 50 }, (_, sender) => load(sender)));
-    expect(new Set(done)).toEqual(new Set([4_000]));
-  },
-);
