@@ -63,6 +63,12 @@ it.each<[string, (minute: number) => Partial<Memory>, string[]]>([
 
 it.each<[string, (minute: number) => Files, string[]]>([
   ['cycles', (at) => ({ open: Math.min(30 + at, 72) + (at % 12), diskMb: 50 + (at % 16) }), []],
+  ['one sample during a compaction', (at) => ({ open: at === 90 ? 85 : 70, diskMb: 50 }), []],
+  [
+    'inputs that a compaction leaves open',
+    (at) => ({ open: at < 90 ? 70 : 85, diskMb: 50 }),
+    ['open files'],
+  ],
   [
     'a file that stays open each five minutes',
     (at) => ({ open: at / 5, diskMb: 50 }),

@@ -89,7 +89,8 @@ const SCENE_COLUMNS: readonly Column<SceneRow>[] = [
 const NOTES = [
   'Median and peak: of resident memory, for a node without mapped files. Medians are of the last quarter.',
   'Growth: from the second quarter of the run to the last; of the median, and of the least use in and outside the heap.',
-  'Open files and disk: the peaks. They can level off only if the first half has some 900,000 calls.',
+  'Open files and disk: the peaks; for files, of those that last for two samples.',
+  'These peaks can level off only if the first half has some 900,000 calls.',
   'Right, unknown, unanswered and wrong count runs of a scene. Elections and stalls cause the middle two.',
 ];
 
@@ -196,9 +197,12 @@ function targetsOf(row: MemoryRow, isNode: boolean): Target[] {
 function filesRow(process: string, samples: readonly Sample[], at: number): FilesRow {
   const peaksOf = (some: readonly Sample[]): Files => {
     const all = some.flatMap(({ files }) => files[at] ?? []);
-    const peak = (name: keyof Files): number =>
-      all.length === 0 ? Number.NaN : Math.max(...all.map((one) => one[name]));
-    return { open: peak('open'), diskMb: peak('diskMb') };
+    const peak = (values: number[]): number =>
+      values.length === 0 ? Number.NaN : Math.max(...values);
+    // A compaction opens its inputs for about a second, and a sample meets that only by chance.
+    // A file that a node has forgotten is still open at the next sample.
+    const lasting = all.slice(1).map((one, before) => Math.min(one.open, all[before]!.open));
+    return { open: peak(lasting), diskMb: peak(all.map((one) => one.diskMb)) };
   };
   const half = samples.length >> 1;
   return { process, early: peaksOf(samples.slice(0, half)), late: peaksOf(samples.slice(half)) };
