@@ -1,6 +1,6 @@
 // @module-tag long
 
-import { rmdirSync } from 'node:fs';
+import { readFileSync, rmdirSync } from 'node:fs';
 import { connect } from 'node:net';
 import { Redis } from 'ioredis';
 import { expect, it, onTestFinished, type TestContext, vi } from 'vitest';
@@ -79,6 +79,11 @@ const keyOf = (n: number): string => `sess:${(Math.imul(n, 2654435761) >>> 0).to
 const sessionOf = (n: number): string => `{"user":${n},"csrf":"${keyOf(n + 7)}"}`.padEnd(200);
 const numbers = (from: number, count: number) => Array.from({ length: count }, (_, n) => from + n);
 
+/** Returns the resident memory of a process, without mapped files. */
+function memoryMb(pid: number): number {
+  return Number(/RssAnon:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))![1]) / 1024;
+}
+
 it('nodes in 256 MiB hold a million sessions through a backup, a kill and a new node', async (test) => {
   const { cluster, start } = await smallCluster(test);
   const redis = new Redis(cluster.redisPorts[0]!, '127.0.0.1', { retryStrategy: () => null });
@@ -112,4 +117,8 @@ it('nodes in 256 MiB hold a million sessions through a backup, a kill and a new 
     const found = await atNewNode.get(keyOf(n), { level: 'stale' });
     expect(found?.toString()).toBe(sessionOf(n));
   }
+
+  const areSmall = async () =>
+    cluster.servers.every(({ pid }) => memoryMb(pid!) < 150) || undefined;
+  await cluster.eventually('nodes that have returned memory', areSmall, LONG_WAIT_MS);
 });
