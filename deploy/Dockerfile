@@ -13,7 +13,7 @@ VOLUME /data
 ENV DLE_DEFAULT_DATA_DIR=/data DLE_DEFAULT_HOST=0.0.0.0 DLE_DEFAULT_HTTP=0.0.0.0:9101
 ENV DLE_DEFAULT_REDIS_PORT=6379
 # V8 gets a small young generation, and one thread of its own.
-ENV NODE_OPTIONS="--max-semi-space-size=8 --v8-pool-size=1"
+ENV NODE_OPTIONS="--max-semi-space-size=8 --v8-pool-size=1 --expose-gc"
 EXPOSE 9001 9101 6379
 # SIGTERM has to reach the node itself: it transfers leadership before it stops.
 ENTRYPOINT ["dle-server"]

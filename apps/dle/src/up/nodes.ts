@@ -10,6 +10,8 @@ import type { RunningProcess } from './processes.js';
 
 /** The path of `dle-server`. In the bundle, all files are in one folder. */
 const SERVER = fileURLToPath(new URL('./dle-server.js', import.meta.url));
+/** With these flags of Node, `dle-server` need not restart. */
+const START_FLAGS = '--max-semi-space-size=8 --v8-pool-size=1 --expose-gc';
 
 /** The console of a node listens this many ports above the node. */
 const CONSOLE_OFFSET = 100;
@@ -84,8 +86,8 @@ export async function startNode(
     windowsHide: true,
     env: {
       ...process.env,
-      // With these flags, `dle-server` need not restart. The user's own come later, and so win.
-      NODE_OPTIONS: `--max-semi-space-size=8 --v8-pool-size=1 ${process.env.NODE_OPTIONS ?? ''}`,
+      // The user's own flags come later, and so win.
+      NODE_OPTIONS: `${START_FLAGS} ${process.env.NODE_OPTIONS ?? ''}`,
       // `dle status` shows this command if the node is down.
       DLE_START_COMMAND: startCommand(dataDir),
     },

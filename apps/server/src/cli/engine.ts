@@ -18,9 +18,10 @@ const FLAGS = [
   // them then take a third of the time of a busy node.
   '--no-allocation-site-pretenuring',
   ...(EARLY_OPTIMIZATION[Number.parseInt(process.versions.node, 10)] ?? []),
-  // The memory limit of Lua scripts needs the function `gc`.
+  // A process that could not restart with `START_FLAGS` gets the function `gc` here.
   '--expose-gc',
-  // On a large machine, V8 would let the heap grow to four times its live objects.
+  // After a burst such as a snapshot, V8 would put off its next full collection until 60 MB of
+  // unused buffers have gathered. No documented flag prevents that without a smaller heap limit.
   '--heap-growing-percent=30',
   // The main thread has its size by now. The flag would override the smaller limits of the others.
   '--max-semi-space-size=0',

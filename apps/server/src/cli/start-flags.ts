@@ -2,11 +2,18 @@ import { readdirSync, readFileSync, readlinkSync, realpathSync } from 'node:fs';
 import { basename } from 'node:path';
 
 /**
- * The flags that Node reads only when it starts. `dle up` and the files in `deploy/` pass the same.
- * Without the first, the young generation of Node 24 grows to 128 MiB under any steady load.
- * Without the second, four threads of V8 work at once, and keep requests from the processor.
+ * The flags that keep a node small. Node documents all of them. `dle up` and the files in `deploy/`
+ * pass the same.
  */
-export const START_FLAGS = ['--max-semi-space-size=8', '--v8-pool-size=1'] as const;
+export const START_FLAGS = [
+  // The young generation of Node 24 would grow to 128 MiB under any steady load.
+  '--max-semi-space-size=8',
+  // Four threads of V8 would work at once, and keep requests from the processor.
+  '--v8-pool-size=1',
+  // The background thread would keep 50 MB of unused buffers. The memory limit of Lua scripts
+  // needs the function `gc`, too.
+  '--expose-gc',
+] as const;
 
 /** The flag of an open file that `execve` closes, in /proc/self/fdinfo. */
 const O_CLOEXEC = 0o2000000;
@@ -24,7 +31,8 @@ export function restartWithStartFlags(): void {
   if (env.DLE_V8_FLAGS === '0') return;
   const given = [env.NODE_OPTIONS, ...execArgv].join();
   if (/(semi.space|max.heap).size/.test(given)) return;
-  const flags = /v8.pool.size/.test(given) ? [START_FLAGS[0]] : START_FLAGS;
+  const hasPoolSize = /v8.pool.size/.test(given);
+  const flags = START_FLAGS.filter((flag) => !(hasPoolSize && flag.startsWith('--v8-pool-size')));
   try {
     // Another program that has imported this one must not run twice.
     if (basename(realpathSync(argv[1]!)) !== 'dle-server.js' || wouldLoseDescriptor()) return;

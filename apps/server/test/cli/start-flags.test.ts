@@ -50,7 +50,7 @@ describe.runIf(process.platform === 'linux' && 'execve' in process)('the restart
 
   it("leaves the user's own number of threads alone", () => {
     const env = { NODE_OPTIONS: '--v8-pool-size=3' };
-    expect(flagsAfterStart({ env })).toEqual(['--max-semi-space-size=8']);
+    expect(flagsAfterStart({ env })).toEqual(['--max-semi-space-size=8', '--expose-gc']);
   });
 
   it('is left out if it would close an inherited file or socket', () => {
@@ -75,6 +75,8 @@ it.each(['deploy/Dockerfile', 'deploy/dle.service', 'apps/dle/src/up/nodes.ts'])
   '%s starts a node with the same flags',
   (path) => {
     const text = readFileSync(pathOf(`../../../../${path}`), 'utf8');
-    expect(/NODE_OPTIONS\W+(--\S+ --[\w=-]+)/.exec(text)?.[1]).toBe(START_FLAGS.join(' '));
+    expect(/(?:NODE_OPTIONS|START_FLAGS)\W+(--[\w= -]+)/.exec(text)?.[1]).toBe(
+      START_FLAGS.join(' '),
+    );
   },
 );
