@@ -53,12 +53,17 @@ it('nodes in 256 MiB serve 20 clients that send long pipelines at the same time'
   await expectAllWell(cluster);
 });
 
-it.for(['put', 'del'] as const)(
-  'nodes in 256 MiB serve 50 clients that each call %s for 4,000 sessions at once',
-  async (name, test) => {
+it.for([
+  ['put', 'leader'],
+  ['del', 'leader'],
+  ['put', 'follower'],
+  ['del', 'follower'],
+] as const)(
+  'nodes in 256 MiB serve 50 clients that each call %s for 4,000 sessions at once, at a %s',
+  async ([name, role], test) => {
     const { cluster } = await smallCluster(test);
     const load = async (sender: number): Promise<number> => {
-      await using client = cluster.client([cluster.server(1).address]);
+      await using client = cluster.client([cluster.server(role === 'leader' ? 1 : 2).address]);
       const timeoutMs = LONG_WAIT_MS;
       const calls = {
         put: (key: string) => client.put(key, 'x'.repeat(100), { ttlMs: 999_000, timeoutMs }),
