@@ -101,7 +101,8 @@ it('nodes in 256 MiB hold a million sessions through a backup, a kill and a new 
 
   await using client = cluster.client();
   let records = 0;
-  for await (const part of client.backup()) records += part.count;
+  // This is the timeout of `dle backup`.
+  for await (const part of client.backup({ timeoutMs: 60_000 })) records += part.count;
   expect(records).toBeGreaterThanOrEqual(SESSIONS);
 
   await expectAllWell(cluster);
