@@ -1,9 +1,9 @@
 /**
  * Compares the build of each published package with its `api-report.txt` and `api-signatures.txt`.
  * With `--update`, it adds what is new, unless that is internal. With `--compatible` as well, it
- * takes changed signatures. It never takes a name out, and never accepts a break. `--since COMMIT`
- * looks for the breaks since that commit, such as the last release. It also compares or
- * updates `docs/api.md`.
+ * takes changed signatures, and with `--breaking` also breaks and names that are gone.
+ * `--since COMMIT` looks for the breaks since that commit, such as the last release. It also
+ * compares or updates `docs/api.md`.
  */
 import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
@@ -15,6 +15,8 @@ import { pageOf } from './page.mjs';
 import { namesGone, reportOf } from './report.mjs';
 import { compareSignatures, signaturesOf } from './signatures.mjs';
 
+const isBreaking = process.argv.includes('--breaking');
+const IF_INTENDED = 'or run "npx pnpm api --breaking" and give the upgrade step in a changeset';
 const published = workspacePackages().filter(({ manifest }) => !manifest.private);
 const folders = [...published.map(({ folder }) => folder), WHOLE];
 const entries = folders.flatMap(entriesOf);
@@ -30,9 +32,9 @@ function checkNames(folder) {
   const path = `${folder}/api-report.txt`;
   const after = reportOf(program, entriesOf(folder));
   const gone = namesGone(read(path), after).map(
-    (name) => `${name} is gone: bring it back, or delete it from ${path} if no release has it`,
+    (name) => `${name} is gone: bring it back, ${IF_INTENDED}`,
   );
-  return gone.length > 0 ? gone : update(path, after);
+  return gone.length > 0 && !isBreaking ? gone : update(path, after);
 }
 
 /** @param {string} folder */
@@ -42,15 +44,14 @@ function checkSignatures(folder) {
   const after = own.map(({ line }) => line).sort();
   const usable = own.filter(({ isUsable }) => isUsable).map(({ line }) => line);
   const breaks = breaksBetween(readEarlier(path).match(/.+/g) ?? [], usable.sort());
-  if (breaks.length > 0) {
-    const advice = `make the change optional, or edit ${path} if no release has the old form`;
-    return [`${folder} breaks programs: ${advice}`, ...breaks];
+  if (breaks.length > 0 && !isBreaking) {
+    return [`${folder} breaks programs: make the change optional, ${IF_INTENDED}`, ...breaks];
   }
   const { changed, added, leaked } = compareSignatures(read(path).match(/.+/g) ?? [], after);
   if (leaked.length > 0) {
     return [`${folder} shows new internals: make them private, or use "/internal"`, ...leaked];
   }
-  if (changed.length > 0 && !process.argv.includes('--compatible')) {
+  if (changed.length > 0 && !isBreaking && !process.argv.includes('--compatible')) {
     return [
       `Signatures of ${folder} have changed. If each program that compiled before still does, ` +
         'run "npx pnpm api --compatible".',
