@@ -21,7 +21,6 @@ process.on('SIGINT', () => stopping.abort()).on('SIGTERM', () => stopping.abort(
 // For keys in dle, `put(key, value, { whileHeld: lock })` is all that you need.
 const reports = client.space('report/', json<{ text: string; token: number }>());
 async function saveReport(text: string, token: number): Promise<boolean> {
-  // If the function returned nothing, `update` would delete the key.
   const { value } = await reports.update('latest', (stored) =>
     stored !== undefined && stored.token > token ? stored : { text, token },
   );

@@ -26,7 +26,6 @@ app.put<Named & { Body: { url: string } }>(
   { schema: { body } },
   async ({ params: { name }, body: { url } }, reply) => {
     // `update` reads and writes in one step, so only one of two requests gets a name.
-    // If the function returned nothing, `update` would delete the key.
     // The route is idempotent: the same request again gets the same link.
     const link = await links.update(name, (stored) => stored ?? { url, clicks: 0 });
     return link?.url === url ? link : reply.code(409).send({ message: `${name} is taken` });

@@ -25,7 +25,7 @@ export {
   verifyMachine,
   type Worker,
 } from '@dle/client';
-export { DleError, type DleErrorCode, isDleError } from '@dle/common';
+export { DELETE_KEY, DleError, type DleErrorCode, isDleError } from '@dle/common';
 export type { NodeOptions } from '@dle/server';
 export { LogStore, type LogStoreOptions, nativeStatus } from '@dle/storage';
 export { createNode, DleNode } from './node.js';

@@ -409,10 +409,11 @@ export class Client implements AsyncDisposable {
   }
 
   /**
-   * Replaces the value of `key` by the result of `change`, or deletes the key if the result is
-   * `undefined`. If another client changes the key in the meantime, `change` is called again with
-   * the new value. The key keeps its time to live or its session. `timeoutMs` applies to each
-   * request.
+   * Replaces the value of `key` by the result of `change`, or deletes the key for `DELETE_KEY`.
+   * If another client changes the key in the meantime, `change` is called again with the new value.
+   * The key keeps its time to live or its session. `timeoutMs` applies to each request.
+   *
+   * @throws DleError `DLE_INVALID_ARGUMENT`: the key exists, and `change` has returned nothing
    */
   update<Given extends Fields>(
     key: Bytes,

@@ -1,5 +1,14 @@
-import { type Codec, checkOptions, DleError, pooledCopy, prefixEnd, toBytes } from '@dle/common';
-import { TypedRecords } from '@dle/common/internal';
+import {
+  type AsyncUpdater,
+  type Codec,
+  checkOptions,
+  DELETE_KEY,
+  DleError,
+  pooledCopy,
+  prefixEnd,
+  toBytes,
+} from '@dle/common';
+import { TypedRecords, valueAfterUpdate } from '@dle/common/internal';
 import type { FoundEntry, KeyEntry } from '@dle/protocol';
 import { keyOf } from './base/bytes.js';
 import type { ReadOptions } from './base/client-options.js';
@@ -194,20 +203,21 @@ export class Space<Value> {
   /** Replaces the value by the result of `change`. */
   update<Given extends Fields>(
     key: string,
-    change: (value: Value | undefined) => Promise<Value | undefined> | Value | undefined,
+    change: AsyncUpdater<Value>,
     options?: Guarded<Given, UpdateOptions>,
   ): Promise<Written & { value: Value | undefined }>;
   async update(
     key: string,
-    change: (value: Value | undefined) => Promise<Value | undefined> | Value | undefined,
+    change: AsyncUpdater<Value>,
     options?: UpdateOptions,
   ): Promise<Written & { value: Value | undefined }> {
     let next: Value | undefined;
     const written = await this.#client.update(
       this.#records.keyOf(key),
       async (found) => {
-        next = await change(this.#records.decode(key, found));
-        return next === undefined ? undefined : this.#records.encode(key, next);
+        const result = await change(this.#records.decode(key, found));
+        next = valueAfterUpdate<Value>(result, found !== undefined);
+        return next === undefined ? DELETE_KEY : this.#records.encode(key, next);
       },
       options,
     );

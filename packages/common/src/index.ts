@@ -36,3 +36,4 @@ export { type Random, randomBelow, randomId, SeededRandom } from './random.js';
 export { pooledCopy, StoredBytes, storedView, type TextEncoding } from './stored-bytes.js';
 export { systemRandom } from './system-random.js';
 export { untilAborted } from './until-aborted.js';
+export { type AsyncUpdater, DELETE_KEY, type DeleteKey, type Updater } from './update.js';

@@ -42,6 +42,7 @@ export { MAX_TRANSFER_WINDOW, TransferWindow } from './transfer-window.js';
 export { TurnTask } from './turn-task.js';
 export * from './turns.js';
 export { TypedRecords } from './typed-records.js';
+export { valueAfterUpdate } from './update.js';
 export { BUILD_VERSION, compareVersions, VERSION } from './version.js';
 export { type ObserveLine, WaitingLines } from './waiting-lines.js';
 export { type Resolvers, withResolvers } from './with-resolvers.js';

@@ -1,6 +1,7 @@
 export {
   bytes,
   type Codec,
+  DELETE_KEY,
   DleError,
   type DleErrorCode,
   isDleError,

@@ -98,7 +98,7 @@ it('a watch has a change one commit after the put was sent', async () => {
 
 it.each([
   ['throws', () => Promise.reject(new Error('too little'))],
-  ['leaves the key absent', () => undefined],
+  ['leaves the key absent', () => undefined as never],
 ])('an update that %s does not rely on the lease', async (_, refuse) => {
   const { client, other } = await start();
   const seen: (string | undefined)[] = [];

@@ -1,4 +1,4 @@
-import { bytes, type Codec, json, msgpack, type Space, utf8 } from '@dle/client';
+import { bytes, type Codec, DELETE_KEY, json, msgpack, type Space, utf8 } from '@dle/client';
 import { onVirtualTime } from '@dle/virtual/testing';
 import { afterEach, beforeEach, expect, expectTypeOf, it } from 'vitest';
 import { comparedWatch } from '../support/compared-watch.js';
@@ -40,15 +40,28 @@ it('an update gets the current value, and runs again if another update was faste
   let calls = 0;
   const { value, revision } = await jobs.update('3', async (job) => {
     if (calls++ === 0) await jobs.put('3', { state: 'new', by: 'another' });
-    expectTypeOf(job).toEqualTypeOf<Job | undefined>();
+    job satisfies Job | undefined;
     return { ...job, state: 'done' };
   });
   expect([value, calls]).toEqual([{ state: 'done', by: 'another' }, 2]);
   expect(await jobs.entry('3')).toMatchObject({ value, revision });
-  await jobs.update('3', () => undefined, { timeoutMs: 5_000 });
+  await jobs.update('3', async () => DELETE_KEY, { timeoutMs: 5_000 });
   expect(await jobs.get('3')).toBeUndefined();
   await jobs.update('3', () => ({ state: 'new' }), { ttlMs: 60_000 });
   expect((await jobs.entry('3')).ttlMs).toBeGreaterThan(0);
+});
+
+it('an update that returns nothing does not delete the key', async () => {
+  await jobs.put('3', { state: 'new' });
+  const refused = { code: 'DLE_INVALID_ARGUMENT', effect: 'none' };
+  // @ts-expect-error: the function must return a value.
+  await expect(jobs.update('3', async () => {})).rejects.toMatchObject(refused);
+  // @ts-expect-error: also without a codec.
+  await expect(cluster.client.update('jobs/3', () => {})).rejects.toMatchObject(refused);
+  expect(await jobs.get('3')).toEqual({ state: 'new' });
+  expect((await jobs.update('none', (job) => job && { ...job })).value).toBeUndefined();
+  await cluster.client.update('jobs/3', () => DELETE_KEY);
+  expect(await jobs.get('3')).toBeUndefined();
 });
 
 it('a transaction compares and returns values of the type', async () => {

@@ -1,4 +1,12 @@
-import { bytesOf, DleError, isDleError, type OptionNames, StoredBytes } from '@dle/common';
+import {
+  type AsyncUpdater,
+  bytesOf,
+  DleError,
+  isDleError,
+  type OptionNames,
+  StoredBytes,
+} from '@dle/common';
+import { valueAfterUpdate } from '@dle/common/internal';
 import type { Bytes } from '../base/bytes.js';
 import { CALL_OPTIONS } from '../base/client-options.js';
 import { describeDuration } from '../base/duration.js';
@@ -24,9 +32,7 @@ const OPTIONS: OptionNames<UpdateOptions> = {
 /** After a conflict, an update is retried for this many times its timeout. */
 const PATIENCE = 3;
 
-export type Change = (
-  value: StoredBytes | undefined,
-) => Promise<Bytes | undefined> | Bytes | undefined;
+export type Change = AsyncUpdater<StoredBytes, Bytes>;
 
 export interface UpdatesComponents {
   readonly calls: Calls;
@@ -92,7 +98,7 @@ export class Updates {
       !byLease || (await readEntry(calls, key, limits)).revision === revision;
     let next: Bytes | undefined;
     try {
-      next = await change(before);
+      next = valueAfterUpdate(await change(before), before !== undefined);
     } catch (thrown) {
       if (await isCurrent().catch(() => true)) throw thrown;
       return changedMeanwhile();

@@ -1,5 +1,6 @@
 import { types } from 'node:util';
 import { DleError, equalBytes, type StoredBytes, storedView } from '@dle/common';
+import { valueAfterUpdate } from '@dle/common/internal';
 import type { KeyReader } from '../keyspace/key-reader.js';
 import { copyOf, ownBytesOf } from '../shared/bytes.js';
 import type { GroupWriter } from './group-writer.js';
@@ -36,7 +37,7 @@ export class DependentWrites {
     }
     const found = this.#writer.unapplied(key);
     const present = found === undefined ? this.#reader.getSync(key) : copyOrNone(found.value);
-    const changed = change(present);
+    const changed = valueAfterUpdate(change(present), present !== undefined);
     if (types.isPromise(changed)) throw notSynchronous();
     const value = changed === undefined ? undefined : ownBytesOf(changed, 'the new value');
     const now = this.#writer.unapplied(key);

@@ -296,7 +296,8 @@ export class LogStore {
   }
 
   /**
-   * Replaces the value of `key` by the result of `change`, or deletes the key if that is undefined.
+   * Replaces the value of `key` by the result of `change`, or deletes the key for `DELETE_KEY`.
+   * If the key exists and `change` returns nothing, it rejects with `DLE_INVALID_ARGUMENT`.
    * Resolves with the new value. No other write comes between the read and the write, and the read
    * includes unfinished writes, so concurrent updates are applied one after the other. `change` is
    * called once, before this method returns. It must be synchronous and must not write to the

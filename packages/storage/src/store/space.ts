@@ -1,6 +1,6 @@
 import { types } from 'node:util';
-import { type Codec, DleError, json, utf8 } from '@dle/common';
-import { TypedRecords } from '@dle/common/internal';
+import { type Codec, DELETE_KEY, DleError, json, type Updater, utf8 } from '@dle/common';
+import { TypedRecords, valueAfterUpdate } from '@dle/common/internal';
 import { RangeInSpace } from '../scan/range.js';
 import { inSpace, type StoreIterator } from '../scan/store-iterator.js';
 import type { ClearOptions, IteratorOptions, ReadOptions } from '../scan/types.js';
@@ -153,15 +153,16 @@ export class StoreSpace<Value> {
   /** Replaces the value by the result of `change`. */
   async update(
     key: string,
-    change: (value: Value | undefined) => Value | undefined,
+    change: Updater<Value>,
     options?: WriteOptions,
   ): Promise<Value | undefined> {
     let next: Value | undefined;
-    const changed = (found: Uint8Array | undefined): BytesLike | undefined => {
-      next = change(this.#records.decode(key, found));
+    const changed: Change = (found) => {
+      const result = change(this.#records.decode(key, found));
       // The store refuses a promise. A codec could encode it as an empty object.
-      if (next === undefined || types.isPromise(next)) return next as undefined;
-      return this.#records.encode(key, next);
+      if (types.isPromise(result)) return result as never;
+      next = valueAfterUpdate<Value>(result, found !== undefined);
+      return next === undefined ? DELETE_KEY : this.#records.encode(key, next);
     };
     const isFunction = typeof change === 'function';
     await this.#store.update(this.#records.keyOf(key), isFunction ? changed : change, options);

@@ -1,4 +1,4 @@
-import type { Clock, Random } from '@dle/common';
+import type { Clock, Random, Updater } from '@dle/common';
 import type { FoundDamage } from '../files/damage.js';
 import type { KeyFileCounters } from '../key-files/key-files.js';
 import type { KeyCounter } from '../keyspace/key-applier.js';
@@ -127,11 +127,8 @@ export interface ConditionalWriteOptions extends WriteOptions {
   readonly if: Condition | readonly Condition[];
 }
 
-/**
- * Computes the new value of a key from its current one. Undefined means that the key does not
- * exist.
- */
-export type Change = (value: StoredBytes | undefined) => BytesLike | undefined;
+/** Computes the new value of a key from its current one, which is undefined for a missing key. */
+export type Change = Updater<StoredBytes, BytesLike>;
 
 /** A put or a delete in a batch. */
 export type BatchOperation =

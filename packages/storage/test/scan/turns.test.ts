@@ -97,7 +97,7 @@ describe('an awaited loop lets the event loop turn', () => {
       store.batch([], { if: { key: 'none', absent: true } }),
     'a failed if': (store) =>
       store.batch([{ type: 'del', key: 'key' }], { if: { key: 'key', absent: true } }),
-    'an update that changes nothing': (store) => store.update('none', () => undefined),
+    'an update that changes nothing': (store) => store.update('none', (missing) => missing),
     'a refused put': (store) => refused(store.put('key', 1 as never)),
     'a refused del': (store) => refused(store.del(1 as never)),
     'a refused batch': (store) => refused(store.batch(1 as never)),

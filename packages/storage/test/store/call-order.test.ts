@@ -1,7 +1,7 @@
 import { rounds, turns } from '@dle/common/testing';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import type { KeyRange, LogStore } from '../../src/index.js';
+import { DELETE_KEY, type KeyRange, type LogStore } from '../../src/index.js';
 import { Machine } from '../support/logs.js';
 import { SortedModel, shown } from '../support/sorted-model.js';
 import { crashStore, openStore } from '../support/stores.js';
@@ -58,7 +58,7 @@ async function start(store: LogStore, model: SortedModel, call: Call): Promise<b
       apply(call.change);
       await store.update(key, (found) => {
         expect(hex(found)).toBe(expected);
-        return value;
+        return value ?? DELETE_KEY;
       });
       return value !== undefined;
     }

@@ -95,7 +95,7 @@ it('a write without the durability that it names stores nothing', async () => {
   for (const call of [
     store.put('user/1', 'new', lost),
     store.del('user/1', lost),
-    store.update('user/1', () => undefined, lost),
+    store.update('user/1', () => 'new', lost),
     store.batch([{ type: 'del', key: 'user/1' }], lost),
   ]) {
     await expect(call).rejects.toEqual(refusing('durability is undefined'));

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { runInNewContext } from 'node:vm';
 import { afterEach, beforeEach, expect, expectTypeOf, it } from 'vitest';
-import { json, LogStore, msgpack, type StoreSpace, utf8 } from '../../src/index.js';
+import { DELETE_KEY, json, LogStore, msgpack, type StoreSpace, utf8 } from '../../src/index.js';
 
 interface User {
   readonly name: string;
@@ -45,13 +45,26 @@ it('keys leave out the prefix, and values have a type', async () => {
   expect(users.space('2', utf8).getSync('')).toBe('{"name":"Ben"}');
 });
 
+it('an update that changes its argument, or returns early, does not delete the key', async () => {
+  await users.put('1', ANNA);
+  const refused = { code: 'DLE_INVALID_ARGUMENT', message: expect.stringContaining('DELETE_KEY') };
+  // @ts-expect-error: the function must return a value.
+  const changing = users.update('1', (user) => void Object.assign(user!, BEN));
+  await expect(changing).rejects.toMatchObject(refused);
+  // @ts-expect-error: also on each path.
+  const early = users.update('1', (user) => (user ? undefined : BEN));
+  await expect(early).rejects.toMatchObject(refused);
+  expect(await users.get('1')).toEqual(ANNA);
+  expect(await users.update('none', (user) => user && { ...user, visits: 1 })).toBeUndefined();
+});
+
 it('updates are applied one after the other', async () => {
   const visit = (user: User = ANNA) => ({ ...user, visits: (user.visits ?? 0) + 1 });
   const results = await Promise.all(Array.from({ length: 10 }, () => users.update('1', visit)));
   expectTypeOf(results).toEqualTypeOf<(User | undefined)[]>();
   expect(results.at(-1)).toEqual({ name: 'Anna', visits: 10 });
   expect(await users.get('1')).toEqual({ name: 'Anna', visits: 10 });
-  expect(await users.update('1', () => undefined)).toBeUndefined();
+  expect(await users.update('1', () => DELETE_KEY)).toBeUndefined();
   expect(users.has('1')).toBe(false);
   // JSON would make {} of a promise.
   const refused = { code: 'DLE_INVALID_ARGUMENT' };

@@ -2,7 +2,13 @@ import { setImmediate } from 'node:timers/promises';
 import { rounds } from '@dle/common/testing';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { BatchOperation, Change, Condition, LogStore } from '../../src/index.js';
+import {
+  type BatchOperation,
+  type Change,
+  type Condition,
+  DELETE_KEY,
+  type LogStore,
+} from '../../src/index.js';
 import { Machine } from '../support/logs.js';
 import { crashStore, openStore, textOf } from '../support/stores.js';
 
@@ -49,14 +55,25 @@ describe('an update', () => {
     await store.close();
   });
 
-  it('deletes the key, or leaves it absent, if the function returns undefined', async () => {
+  it('deletes the key, or leaves it absent, if the function returns DELETE_KEY', async () => {
     const store = await openStore(new Machine());
     const { lastIndex } = store.stats();
-    expect(await store.update('n', () => undefined)).toBeUndefined();
+    expect(await store.update('n', () => DELETE_KEY)).toBeUndefined();
+    expect(await store.update('n', (missing) => missing)).toBeUndefined();
     expect(store.stats().lastIndex).toBe(lastIndex);
     await store.put('n', '1');
-    expect(await store.update('n', () => undefined)).toBeUndefined();
+    expect(await store.update('n', () => DELETE_KEY)).toBeUndefined();
     expect(store.has('n')).toBe(false);
+    await store.close();
+  });
+
+  it('does not delete the key if the function returns nothing', async () => {
+    const store = await openStore(new Machine());
+    const put = store.put('n', '1');
+    // @ts-expect-error: the function must return a value.
+    await expect(store.update('n', () => {})).rejects.toEqual(INVALID);
+    await put;
+    expect(textOf(store.getSync('n'))).toBe('1');
     await store.close();
   });
 
@@ -265,7 +282,7 @@ class Run {
           write.key,
           (value) => {
             expect(textOf(value)).toBe(before);
-            return after;
+            return after ?? DELETE_KEY;
           },
           { durability },
         );
