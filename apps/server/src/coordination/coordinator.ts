@@ -176,14 +176,15 @@ export class Coordinator {
       added,
     });
     const push = this.#writes.push.bind(this.#writes);
-    this.clock = new ClusterClock(components, maxDriftPercent);
+    const hasRealTimeClock = (): boolean => this.#level >= LEVELS.redis;
+    this.clock = new ClusterClock({ ...components, hasRealTimeClock }, maxDriftPercent);
     const sessions = new Sessions(components, maxDriftPercent);
     this.#sessions = sessions;
     const lifetimes = new Lifetimes({
       keyStats: this.keyStats,
       clock: this.clock,
       sessions,
-      hasRealTimeClock: () => this.#level >= LEVELS.redis,
+      hasRealTimeClock,
       canProlong: () => this.#level >= LEVELS.prolonging,
       deadlineSet: (deadline) => this.#expiry.deadlineSet(deadline),
     });

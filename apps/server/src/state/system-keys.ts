@@ -446,7 +446,7 @@ export type ClockName = (typeof CLOCK_NAMES)[number];
 
 /** A time of the cluster, in milliseconds. */
 export interface Moment extends Readonly<Record<ClockName, number>> {
-  /** The time of day at the leader. Undefined as long as no key has used the real-time clock. */
+  /** The time of day at the leader. Undefined as long as no key has had a deadline. */
   readonly day?: number | undefined;
 }
 

@@ -1,7 +1,7 @@
 import type { Clock } from '@dle/common';
 import { pooledBytes, timeOfDayOn } from '@dle/common/internal';
 import type { LogStore } from '@dle/storage';
-import type { ClockReading, HeardReading } from '../shared/clock-reading.js';
+import type { ClockReading, HeardReading, Stamped } from '../shared/clock-reading.js';
 import type { EntryDraft } from '../state/batch.js';
 import {
   CLOCK_KEY,
@@ -34,15 +34,27 @@ interface SlowTime {
   readonly seenAt: number;
 }
 
+/** The same, with the times in that stamp. */
+interface HeardTime extends SlowTime {
+  readonly stamped: Stamped | undefined;
+}
+
+export interface ClusterClockComponents {
+  readonly clock: Clock;
+  readonly store: LogStore;
+  /** Whether all members can read a stamp with the real-time clock and the time of day. */
+  readonly hasRealTimeClock: () => boolean;
+}
+
 /**
  * The time by which keys expire. The leader writes it into the log as a stamp. Each member
  * continues it by its monotonic clock, so neither a jump of the time of day nor a difference
  * between the members' times of day affects it.
  *
  * It consists of two clocks. `real` is the `RealTimeClock`. The conservative clock (`slow`) never
- * runs faster than real time, and stands still while the cluster is down. It continues from the
- * newest stamp, and not from the highest time, because the leader that wrote the newest stamp has
- * set its deadlines by the same clock.
+ * runs faster than real time. It continues from the newest stamp, and not from the highest time,
+ * because the leader that wrote the newest stamp has set its deadlines by the same clock. Only if
+ * no member has kept running does the time of day tell how old that stamp is.
  */
 export class ClusterClock {
   /** The speed of the conservative clock, relative to real time. */
@@ -51,6 +63,7 @@ export class ClusterClock {
   readonly day: DayClock;
   readonly #clock: Clock;
   readonly #store: LogStore;
+  readonly #mayStampDay: () => boolean;
   readonly #drift: number;
   readonly #real: RealTimeClock;
   #slow: SlowTime;
@@ -58,10 +71,10 @@ export class ClusterClock {
   #stamp: Moment = { slow: 0, real: 0 };
   /** The term that this node has led, until another leader sets the conservative clock. */
   #ownTerm: number | undefined;
-  /** Whether a key has used the real-time clock. Until then, stamps leave that clock out. */
+  /** Whether the stamps have the real-time clock and the time of day. */
   #hasRealTimeClock = false;
   /** The last reading of another member. */
-  #heard: SlowTime | undefined;
+  #heard: HeardTime | undefined;
   /** The conservative time of the last stamp that this node wrote as the leader. */
   #stampedAt = Number.NEGATIVE_INFINITY;
   #stampedReal = 0;
@@ -69,10 +82,8 @@ export class ClusterClock {
   #reviewedIndex = 0;
 
   /** `maxDriftPercent`: how much the clocks of members may differ in speed. */
-  constructor(
-    components: { readonly clock: Clock; readonly store: LogStore },
-    maxDriftPercent: number,
-  ) {
+  constructor(components: ClusterClockComponents, maxDriftPercent: number) {
+    this.#mayStampDay = components.hasRealTimeClock;
     this.#clock = components.clock;
     this.#store = components.store;
     this.day = new DayClock(components.clock);
@@ -138,6 +149,7 @@ export class ClusterClock {
   }
 
   stamp(draft: EntryDraft): void {
+    this.#hasRealTimeClock ||= this.#mayStampDay();
     const { slow, real, day } = this.now();
     const value = pooledBytes(day === undefined ? 8 : 24);
     putNumber(value, 0, Math.floor(slow));
@@ -177,6 +189,7 @@ export class ClusterClock {
     const real = value.length > 8 ? decodeNumber(value, 8) : 0;
     const day = value.length > 16 ? decodeNumber(value, 16) : undefined;
     const [term, seenAt] = [this.#termOf(index), this.#clock.now()];
+    const before = { ...this.#slow, stamped: this.#stamp };
     this.#stamp = { slow, real, day };
     this.#real.noteStamp(this.#stamp, term, seenAt);
     // A stamp of this node can be committed long after it has stopped leading.
@@ -186,6 +199,8 @@ export class ClusterClock {
     }
     this.#hasRealTimeClock = day !== undefined;
     this.#follow(this.#heard?.index === index ? this.#heard : { index, slow, seenAt });
+    this.#catchUpWith(before);
+    if (this.#heard !== undefined) this.#catchUpWith(this.#heard);
   }
 
   /**
@@ -195,7 +210,9 @@ export class ClusterClock {
     const { term } = this.#real;
     if (term === undefined) return undefined;
     const { slow, real } = this.now();
-    return { stamp: this.#slow.index, slow, real, term };
+    const { day } = this.#stamp;
+    const stamped = day === undefined ? undefined : { slow: this.#stamp.slow, day };
+    return { stamp: this.#slow.index, stamped, slow, real, term };
   }
 
   /**
@@ -204,11 +221,12 @@ export class ClusterClock {
    */
   hear({ reading, askedAt, receivedAt }: HeardReading, leaderTerm?: number): void {
     if (reading === undefined) return;
-    const { stamp: index, slow, real } = reading;
+    const { stamp: index, stamped, slow, real } = reading;
     const isOfLeader = leaderTerm !== undefined;
     if (isOfLeader || this.#real.term === undefined) {
-      this.#heard = { index, slow, seenAt: receivedAt };
+      this.#heard = { index, stamped, slow, seenAt: receivedAt };
       if (index === this.#slow.index) this.#follow(this.#heard);
+      else this.#catchUpWith(this.#heard);
     }
     const term = reading.term ?? leaderTerm ?? (index < this.#slow.index ? 0 : this.#termOf(index));
     this.#real.hear({ real, term, askedAt, receivedAt }, isOfLeader);
@@ -219,8 +237,35 @@ export class ClusterClock {
     this.update();
     this.day.startLeading(this.#store.getEntry(TIME_LIMIT_KEY)?.value);
     this.#stampedAt = Number.NEGATIVE_INFINITY;
+    const wasDown = this.#real.term === undefined;
     this.#real.startLeading(term);
     this.#ownTerm = term;
+    if (!wasDown || this.#stamp.day === undefined) return;
+    // The real-time clock has measured the age of the stamp by the time of day.
+    const now = this.#clock.now();
+    this.#advanceTo(this.#stamp.slow + this.#real.at(now) - this.#stamp.real, now);
+  }
+
+  /**
+   * A stamp can be applied long after it was written, as when the cluster has had no majority. A
+   * clock that continues an earlier stamp of the same leader gives its least age.
+   */
+  #catchUpWith({ index, stamped, slow, seenAt }: HeardTime): void {
+    const newest = this.#stamp;
+    if (stamped?.day === undefined || newest.day === undefined) return;
+    if (index >= this.#slow.index || index < this.#store.floor.index) return;
+    if (this.#termOf(index) !== this.#termOf(this.#slow.index)) return;
+    // The leader's clock may have run slowly between the stamps, or have been frozen.
+    const betweenMs = Math.max(
+      (newest.slow - stamped.slow + 1) / this.slowness ** 2,
+      newest.day - stamped.day + 1,
+    );
+    this.#advanceTo(newest.slow + (slow - stamped.slow) - betweenMs, seenAt);
+  }
+
+  /** Sets the conservative clock forward, if it showed less than `slow` at `seenAt`. */
+  #advanceTo(slow: number, seenAt: number): void {
+    if (slow > this.#slowAt(seenAt)) this.#slow = { index: this.#slow.index, slow, seenAt };
   }
 
   #follow(time: SlowTime): void {

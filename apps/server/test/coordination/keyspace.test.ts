@@ -203,7 +203,7 @@ describe('the remaining time', () => {
     expect(await both('k')).toEqual([5_000, 5_000]);
   });
 
-  it('of a Redis key counts the time for which the cluster was down', async () => {
+  it('counts the time for which the cluster was down', async () => {
     await node.redis(['SET short x EX 5', 'SET long x EX 60']);
     await node.txn({ do: [put('native', 'x', 5_000)] });
     node.stop();
@@ -212,7 +212,11 @@ describe('the remaining time', () => {
     // Another leader comes and goes before it has written or told its time.
     await node.loseLead();
     await node.lead();
-    expect(await node.redis(['GET short', 'TTL long', 'TTL native'])).toEqual(['$-1', ':52', ':5']);
+    expect(await node.redis(['GET short', 'TTL long', 'TTL native'])).toEqual([
+      '$-1',
+      ':52',
+      ':-2',
+    ]);
   });
 
   it('does not come back under the next leader while expired keys wait for their delete', async () => {

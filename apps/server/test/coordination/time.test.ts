@@ -1,6 +1,6 @@
 import { DleError, EMPTY_BYTES, toBytes } from '@dle/common';
 import { onVirtualTime } from '@dle/virtual/testing';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { encodeLifetime } from '../../src/state/lifetime-records.js';
 import { CLOCK_KEY, deadlineKey, encodeNumber, lifetimeKey } from '../../src/state/system-keys.js';
 import { del, put, revisionIs, ScriptedNode } from './support/scripted-node.js';
@@ -13,7 +13,10 @@ beforeEach(async () => {
   node = await ScriptedNode.start();
 });
 
-afterEach(() => node.close());
+afterEach(() => {
+  vi.restoreAllMocks();
+  return node.close();
+});
 
 /** Advances the clock until the key is gone, and returns the elapsed time. */
 async function lifeOf(key: string): Promise<number> {
@@ -90,22 +93,21 @@ it('keeps the deadline of a key through many changes of the leader', async () =>
   expect(node.clock.now() - began).toBeLessThan(30_000);
 });
 
-it('each restart delays the end of a key by at most ten seconds and the time without a leader', async () => {
-  const [ttlMs, outageMs, restarts] = [10_000, 2_000, 3];
-  await node.txn({ do: [put('k', '1', ttlMs)] });
+it('restarts do not delay the end of a key', async () => {
+  vi.spyOn(Date, 'now').mockImplementation(() => Math.floor(node.clock.now()));
+  await node.txn({ do: [put('k', '1', 60_000)] });
   const began = node.clock.now();
-  for (let restart = 0; restart < restarts; restart++) {
+  for (let restart = 0; restart < 3; restart++) {
     // The worst moment: the leader is about to write its time into the log, after ten seconds.
     await node.live(9_500);
     node.stop();
-    node.clock.pause(outageMs);
+    node.clock.pause(2_000);
     await node.restart();
     await node.lead();
   }
-  expect(node.text('k')).toBe('1');
-  while (node.text('k') !== undefined) await node.live(250);
-  const lateMs = node.clock.now() - began - ttlMs;
-  expect(lateMs).toBeLessThan(restarts * (10_000 + outageMs) + ttlMs / 10 + 2_000);
+  await lifeOf('k');
+  expect(node.clock.now() - began).toBeGreaterThanOrEqual(60_000);
+  expect(node.clock.now() - began).toBeLessThan(66_000);
 });
 
 it('a new leader counts the time since the last stamp', async () => {

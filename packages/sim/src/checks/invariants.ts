@@ -335,7 +335,9 @@ export class Invariants {
     const other = this.#leaders.get(term) ?? leader;
     check(other === leader, () => `${other} and ${leader} both lead term ${term}`);
     this.#leaders.set(term, leader);
-    this.#members.elected({ name, core: machine.node!.internals.consensus!.raft.core });
+    const { raft, coordinator } = machine.node!.internals.consensus!;
+    this.#members.elected({ name, core: raft.core });
+    if (coordinator.clock.reading === undefined) this.ledger.downtimes.push(raft.core.lastIndex);
     this.#components.coverage.count('leader elected');
     if (term > this.#lastTermLed) {
       if (this.#lastTermLed > 0) this.#components.coverage.count('leader replaced');

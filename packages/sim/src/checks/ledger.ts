@@ -38,6 +38,11 @@ export type Pairs = ReadonlyMap<string, string>;
  * which the answers to clients are compared.
  */
 export class Ledger {
+  /**
+   * The last index of each leader that knew of no node that had kept running. Its wall clock
+   * decides how long the cluster was down, so the keys before that index can expire at any time.
+   */
+  readonly downtimes: number[] = [];
   readonly #writes: Write[] = [];
   readonly #entries: LedgerEntry[] = [];
   readonly #records = new Map<string, Uint8Array>();

@@ -115,6 +115,14 @@ export class Model {
     return this.expiringKeys.filter((key) => this.#keys.get(key)!.endsAt! <= now);
   }
 
+  /** Lets all keys with a time to live expire from `now` on. */
+  endAllBy(now: number): void {
+    for (const key of this.expiringKeys) {
+      const found = this.#keys.get(key)!;
+      this.#keys.set(key, { ...found, endsAt: Math.min(found.endsAt!, now) });
+    }
+  }
+
   /** Returns a model for evaluations in which `keys` are absent. */
   without(keys: readonly string[]): Model {
     if (keys.length === 0) return this;

@@ -34,7 +34,15 @@ interface Step {
  */
 export function replayProblems(ledger: Ledger, calls: readonly RecordedCall[]): string[] {
   const replay = new Replay(calls);
-  for (const entry of ledger.entries) replay.follow(entry);
+  const downtimes = ledger.downtimes.toSorted((one, other) => one - other);
+  const passDowntimes = (index: number): void => {
+    for (; downtimes[0]! <= index; downtimes.shift()) replay.passDowntime();
+  };
+  for (const entry of ledger.entries) {
+    passDowntimes(entry.index);
+    replay.follow(entry);
+  }
+  passDowntimes(ledger.index);
   replay.finish(ledger.index);
   return replay.problems;
 }
@@ -65,6 +73,11 @@ class Replay {
       .filter(({ outcome }) => outcome.kind === 'unknown')
       .sort((a, b) => b.conditions.length - a.conditions.length);
     this.#lateAnswers = new LateAnswers(calls);
+  }
+
+  /** See `Ledger.downtimes`. */
+  passDowntime(): void {
+    this.#model.endAllBy(this.#writtenAt);
   }
 
   follow(entry: LedgerEntry): void {

@@ -1,4 +1,5 @@
 import { Dice } from '@dle/common/testing';
+import { CLUSTER_CLOCK_LAG } from '@dle/protocol';
 import { OF_REDIS } from '../checks/system-records.js';
 import type { Machine } from '../cluster/machine.js';
 import { ScriptedCluster } from './scripted-cluster.js';
@@ -8,6 +9,8 @@ const ROUNDS = 6;
 const HOUR_MS = 3_600_000;
 /** Stamps and wall clocks have whole milliseconds, so each round can add this error. */
 const ROUNDING_MS = 2;
+/** The conservative clock also loses the time that stamps and readings take to arrive. */
+const ROUND_TRIPS_MS = 1_000;
 
 /** A key, and the true times between which it has to expire. */
 interface Token {
@@ -24,6 +27,10 @@ class ExpiryRun {
   readonly #delayMs: number;
   readonly #tokens: Token[] = [];
   readonly #faults: string[] = [];
+  /** A key with a `ttlMs` of an hour. */
+  #native: Token | undefined;
+  /** The time by which the outages so far may have delayed its end. */
+  #uncountedMs = 0;
   #keys = 0;
   #isOver = false;
   #expired = 0;
@@ -45,12 +52,17 @@ class ExpiryRun {
     for (const { id } of machines) network.addedDelays.set(id, () => this.#delayMs);
     return cluster.run(async () => {
       while (this.#tokens.length === 0) await this.#set(machines[0]!, HOUR_MS);
+      await this.#putNative();
       const work = this.#work();
       for (let round = 0; round < ROUNDS; round++) {
         await cluster.sleep(cluster.dice.between(this.#hasCommonDay ? 0 : 1_000, 2_000));
-        await this.#disturb(await cluster.serving());
+        const leader = await cluster.serving();
+        const beganAt = cluster.time.now;
+        const wasDown = await this.#disturb(leader);
         await cluster.serving();
+        if (!wasDown) this.#uncountedMs += cluster.time.now - beganAt;
         await Promise.all(machines.map((machine) => this.#check(machine, this.#tokens[0]!)));
+        await this.#checkNative(await cluster.serving());
       }
       this.#isOver = true;
       await work;
@@ -67,7 +79,8 @@ class ExpiryRun {
     }
   }
 
-  async #disturb(leader: Machine): Promise<void> {
+  /** Returns whether no node has kept running. */
+  async #disturb(leader: Machine): Promise<boolean> {
     const cluster = this.#cluster;
     const { dice, machines } = cluster;
     const count = dice.between(1, machines.length - (this.#hasCommonDay ? 0 : 1));
@@ -87,6 +100,7 @@ class ExpiryRun {
     await cluster.sleep(ms);
     cluster.network.links.heal();
     for (const machine of victims) cluster.start(machine);
+    return count === machines.length && ['crash', 'kill', 'close'].includes(outage);
   }
 
   async #set(machine: Machine, ttlMs: number): Promise<void> {
@@ -97,6 +111,31 @@ class ExpiryRun {
     const expiry = isDate ? ['PXAT', earliest] : ['PX', ttlMs];
     if ((await this.#cluster.ask(machine, ['SET', key, 'valid', ...expiry])) !== 'OK') return;
     this.#tokens.push({ key, earliest, latest: isDate ? earliest : time.now + ttlMs });
+  }
+
+  async #putNative(): Promise<void> {
+    const { time, machines } = this.#cluster;
+    const [key, earliest] = [`${OF_REDIS}native`, time.now + HOUR_MS];
+    const client = this.#cluster.clientOf(machines);
+    await client.put(key, 'valid', { ttlMs: HOUR_MS });
+    this.#native = { key, earliest, latest: time.now + HOUR_MS };
+    await client.close();
+  }
+
+  /** The conservative clock is never early. It lags, and can miss a time without a leader. */
+  async #checkNative(leader: Machine): Promise<void> {
+    const { time, fail } = this.#cluster;
+    const { key, earliest, latest } = this.#native!;
+    const askedAt = time.now;
+    const leftMs = await this.#cluster.ask(leader, ['PTTL', key]);
+    if (typeof leftMs !== 'number') return;
+    const where = `after: ${this.#faults.join('; ')}`;
+    const earlyMs = earliest - time.now - leftMs;
+    if (earlyMs > ROUNDING_MS) fail(`${key} expires ${earlyMs} ms early ${where}`);
+    const lagMs = (askedAt - (earliest - HOUR_MS)) * CLUSTER_CLOCK_LAG;
+    const lateMs = askedAt + leftMs - latest - lagMs;
+    if (lateMs > this.#uncountedMs + ROUND_TRIPS_MS)
+      fail(`${key} expires ${lateMs} ms late ${where}`);
   }
 
   async #check(machine: Machine, { key, earliest, latest }: Token): Promise<void> {
