@@ -2,8 +2,8 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 
 /**
- * A Redis client that takes little CPU time, because it only counts the replies. Replies must not
- * be arrays, and values must not contain a line break.
+ * A Redis client that takes little CPU time, because it only counts the replies. Arrays must not
+ * be nested, and values must not contain a line break.
  */
 export class CountingConnection {
   readonly #socket: Socket;
@@ -52,6 +52,8 @@ export class CountingConnection {
     this.#rest = lines.pop()!;
     for (const line of lines) {
       if (!this.#isInValue && line.startsWith('-')) this.#error ??= line.slice(1);
+      if (!this.#isInValue && line.startsWith('*'))
+        this.#missing += Math.max(0, Number(line.slice(1)));
       this.#isInValue = !this.#isInValue && line.startsWith('$') && line !== '$-1';
       if (!this.#isInValue) this.#missing--;
     }

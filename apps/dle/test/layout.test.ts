@@ -12,6 +12,8 @@ it('dle up keeps the prefixes of --redis-redeliver for as long as it has Redis p
   saveLayout(folder, resolveLayout(folder, { redisPort: 6_379, redisRedeliver }, false));
   expect(membersOf(folder, resolveLayout(folder, {}, true))[2]).toMatchObject({ redisRedeliver });
   expect(() => resolveLayout(folder, { redisRedeliver: ['x'] }, true)).toThrow('cannot change');
+  const stock = { redisAtMostOnce: ['stock:'] };
+  expect(membersOf(folder, resolveLayout(folder, stock, false))[0]).toMatchObject(stock);
   expect(resolveLayout(folder, { redisPort: 0 }, false).redisRedeliver).toBeUndefined();
 });
 

@@ -38,7 +38,6 @@ const PAGES = [
   'packages/protocol/README.md',
   'packages/storage/README.md',
   'apps/server/README.md',
-  ...(hasRedis() ? ['docs/redis-jobs.md'] : []),
   'docs/secure.md',
   'docs/monitor.md',
   'docs/recover.md',

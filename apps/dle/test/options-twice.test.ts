@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
 
 const ADDING =
-  / --redis-(redeliver|master-names)$|^dle (?:(?:im|ex)port-redis --(?:match|database)|role set --(?:read|write|database))$/;
+  / --redis-(redeliver|at-most-once|master-names)$|^dle (?:(?:im|ex)port-redis --(?:match|database)|role set --(?:read|write|database))$/;
 
 interface Command {
   /** The words in front of the operands. */

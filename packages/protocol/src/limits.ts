@@ -55,4 +55,4 @@ export const CLUSTER_CLOCK_LAG = 0.1;
  */
 export const FIRST_LEVEL = 1;
 /** The highest level that this release supports. */
-export const NEWEST_LEVEL = 8;
+export const NEWEST_LEVEL = 9;

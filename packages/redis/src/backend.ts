@@ -43,17 +43,26 @@ export interface Step {
 /** Names the record in which a backend keeps what a pop has taken, until its client has it. */
 export interface Receipt {
   readonly id: string;
-  /** There is a record only if the key that the pop takes from has one of these prefixes. */
-  prefixes: readonly Uint8Array[];
+  /** There is a record only if this covers the key that the pop takes from. */
+  cover: Cover | undefined;
   /** Set for a script or transaction. There is a record only if the step turns out to be a pop. */
   readonly isConditional?: boolean | undefined;
   /** The port sets this if a note of the reply says that such a step was a pop. */
   isWritten?: boolean | undefined;
+  /** The port sets this if the reply counts as delivered only when the client has gone on. */
+  awaitsClient?: boolean | undefined;
   /** When the port began to write the reply, on its clock. */
   sentAt?: number | undefined;
 }
 
-/** A prefix of the keys whose pops get receipts. */
+/** Says which pops get receipts, by the prefixes of their keys. See `covers`. */
+export interface Cover {
+  readonly redeliver: readonly Uint8Array[];
+  /** If this is set, pops from all other lists and sorted sets get receipts too. */
+  readonly atMostOnce: readonly Uint8Array[] | undefined;
+}
+
+/** A prefix of `Cover.redeliver`. */
 export interface CoveredPops {
   readonly prefix: string;
   /** The prefix in UTF-8. */
@@ -217,8 +226,10 @@ export interface Backend {
   readonly receipts:
     | {
         readonly covered?: readonly CoveredPops[];
-        open(pop: Step): Receipt | undefined;
+        open(pop: Step, isConditional: boolean): Receipt | undefined;
         close(receipt: Receipt, isDelivered: boolean): void;
+        /** Called as soon as the receipts of the replies that were written together are closed. */
+        announce?(): void;
         /** Returns when the event loop last went on after standing still, on the port's clock. */
         stalledAt?(): number;
         /** Does the same for a stall that was so long that clients give up. */

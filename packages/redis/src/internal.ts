@@ -1,8 +1,8 @@
 /** Tools for the other packages of this repository. They may change in any release. */
-export type { Backend, CoveredPops, DatabaseSize, Receipt, TopicKind } from './backend.js';
+export type { Backend, Cover, CoveredPops, DatabaseSize, Receipt, TopicKind } from './backend.js';
 export type { ReadAhead, Subtree } from './collections/pages.js';
 export { keysOf } from './commands/command-keys.js';
-export { giveBackOf, hasPrefix, isPop } from './commands/give-back.js';
+export { giveBackOf, isPop, mayCover } from './commands/give-back.js';
 export { matchesGlob } from './commands/glob.js';
 export { isListing, type KeyListing, listingOf } from './commands/key-listing.js';
 export { isFlush } from './commands/keys.js';

@@ -12,7 +12,7 @@ it.each([true, false])(
     const closed: boolean[] = [];
     const port = await startPort({
       receipts: {
-        open: () => ({ id: 'pop', prefixes: [] }),
+        open: () => ({ id: 'pop', cover: { redeliver: [], atMostOnce: [] } }),
         close: (_receipt, isDelivered) => void closed.push(isDelivered),
       },
     });

@@ -24,7 +24,13 @@ function script(source: string): Step {
 /** Runs a step, and returns its reply and what undoes it. */
 function record({ keyspace }: Store, step: Step, protocol: 2 | 3 = 2) {
   const view = withDefaults(keyspace);
-  const removals = new Removals(view, [Buffer.from('jobs:')]);
+  const keys = {
+    get database() {
+      return view.database;
+    },
+    peek: (key: Uint8Array) => view.get(key),
+  };
+  const removals = new Removals(keys, { redeliver: [Buffer.from('jobs:')], atMostOnce: undefined });
   // Only the keyspace of a node has this member, and each step gets a new view.
   const shared = Object.assign(Object.getPrototypeOf(view), { removals });
   const reply = keyspace.run(step, protocol);

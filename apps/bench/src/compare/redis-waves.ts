@@ -32,6 +32,8 @@ export async function redisWaves(port: number): Promise<Record<RedisRow, Waves>>
       return waves * used.length * pipeline;
     };
   const single = (words: () => readonly string[]) => row(words, 1, connections.slice(0, 1));
+  /** Half of the connections wait for jobs, and the others add one each. */
+  let sent = 0;
   const set = () => ['SET', `string:${key()}`, VALUE];
   const get = () => ['GET', `string:${key()}`];
   const fill = Array.from({ length: CLUSTER_RECORDS }, (_, at) => [
@@ -49,6 +51,7 @@ export async function redisWaves(port: number): Promise<Record<RedisRow, Waves>>
     'GET-pipelined': row(get, PIPELINE),
     HSET: row(() => ['HSET', 'hash', number(), MEMBER]),
     LPUSH: row(() => ['LPUSH', 'list', MEMBER]),
+    'LPUSH-BRPOP': row(() => (++sent % 2 ? ['BRPOP', 'jobs', '0'] : ['LPUSH', 'jobs', VALUE])),
     SADD: row(() => ['SADD', 'set', `member:${number()}`]),
     ZADD: row(() => ['ZADD', 'sorted', number(), `member:${number()}`]),
     XADD: row(() => ['XADD', 'stream', '*', 'field', MEMBER]),

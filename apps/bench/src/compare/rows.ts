@@ -20,6 +20,7 @@ const REDIS_ROWS = [
   'GET-pipelined',
   'HSET',
   'LPUSH',
+  'LPUSH-BRPOP',
   'SADD',
   'ZADD',
   'XADD',

@@ -34,7 +34,8 @@ export const upCommand: FurtherCommand = {
           requiresArg: true,
           coerce: wholeNumber('--redis-port', MAX_PORT - MAX_NODES + 1, 0),
         },
-        'redis-redeliver': listOption('Pops from Redis keys with this prefix are at least once'),
+        'redis-redeliver': listOption('A crash also undoes recent pops from keys with this prefix'),
+        'redis-at-most-once': listOption('A crash undoes no pop from keys with this prefix'),
         compression: {
           describe: 'Compress the data on disk; --compression=false turns it off  [default: true]',
           type: 'boolean',
@@ -54,6 +55,7 @@ export const upCommand: FurtherCommand = {
         'base-port',
         'redis-port',
         'redis-redeliver',
+        'redis-at-most-once',
         'compression',
         'detach',
       ])

@@ -15,6 +15,7 @@ export interface Member {
   /** Its port for Redis clients, if it has one. */
   readonly redisPort: number | undefined;
   readonly redisRedeliver: readonly string[];
+  readonly redisAtMostOnce: readonly string[];
   readonly compression: boolean;
   readonly logFile: string;
 }
@@ -26,6 +27,8 @@ export interface Layout {
   readonly redisPort?: number | undefined;
   /** The values of `--redis-redeliver`. They are kept for as long as there are Redis ports. */
   readonly redisRedeliver?: readonly string[] | undefined;
+  /** Likewise for `--redis-at-most-once`. */
+  readonly redisAtMostOnce?: readonly string[] | undefined;
   /** The value of `--compression`, if it was ever given. */
   readonly compression?: boolean | undefined;
 }
@@ -58,22 +61,25 @@ export function resolveLayout(
     const own = `the nodes need the ports ${basePort} to ${basePort + nodes - 1} themselves`;
     throw new DleError('DLE_INVALID_ARGUMENT', `${own}: choose another --redis-port`);
   }
-  if (redisPort === undefined && requested.redisRedeliver !== undefined) {
-    throw new DleError('DLE_INVALID_ARGUMENT', '--redis-redeliver needs --redis-port');
-  }
-  const redisRedeliver = redisPort
-    ? (requested.redisRedeliver ?? before.redisRedeliver)
-    : undefined;
-  if (isRunning && `${redisRedeliver}` !== `${before.redisRedeliver}`) {
-    const message = '--redis-redeliver cannot change while nodes run: "dle up --stop" stops them';
-    throw new DleError('DLE_INVALID_ARGUMENT', message);
-  }
+  const prefixesOf = (name: 'redisRedeliver' | 'redisAtMostOnce', flag: string) => {
+    if (redisPort === undefined && requested[name] !== undefined) {
+      throw new DleError('DLE_INVALID_ARGUMENT', `${flag} needs --redis-port`);
+    }
+    const prefixes = redisPort ? (requested[name] ?? before[name]) : undefined;
+    if (isRunning && `${prefixes}` !== `${before[name]}`) {
+      const message = `${flag} cannot change while nodes run: "dle up --stop" stops them`;
+      throw new DleError('DLE_INVALID_ARGUMENT', message);
+    }
+    return prefixes;
+  };
+  const redisRedeliver = prefixesOf('redisRedeliver', '--redis-redeliver');
+  const redisAtMostOnce = prefixesOf('redisAtMostOnce', '--redis-at-most-once');
   const compression = requested.compression ?? before.compression;
   if (isRunning && (compression ?? true) !== (before.compression ?? true)) {
     const message = '--compression cannot change while nodes run: "dle up --stop" stops them';
     throw new DleError('DLE_INVALID_ARGUMENT', message);
   }
-  return { nodes, basePort, redisPort, redisRedeliver, compression };
+  return { nodes, basePort, redisPort, redisRedeliver, redisAtMostOnce, compression };
 }
 
 /** Whether `dle up` has used the directory before. */
@@ -87,7 +93,14 @@ export function saveLayout(dataDir: string, layout: Layout): void {
 
 export function membersOf(
   dataDir: string,
-  { nodes, basePort, redisPort, redisRedeliver = [], compression = true }: Layout,
+  {
+    nodes,
+    basePort,
+    redisPort,
+    redisRedeliver = [],
+    redisAtMostOnce = [],
+    compression = true,
+  }: Layout,
 ): Member[] {
   return Array.from({ length: nodes }, (_, index) => ({
     id: index + 1,
@@ -95,6 +108,7 @@ export function membersOf(
     address: `${HOST}:${basePort + index}`,
     redisPort: redisPort ? redisPort + index : undefined,
     redisRedeliver,
+    redisAtMostOnce,
     compression,
     logFile: join(dataDir, `node-${index + 1}.log`),
   }));

@@ -43,7 +43,7 @@ export function quoted(path: string): string {
 async function serverArguments(
   dataDir: string,
   members: readonly Member[],
-  { id, port, redisPort, redisRedeliver, compression }: Member,
+  { id, port, redisPort, redisRedeliver, redisAtMostOnce, compression }: Member,
 ): Promise<string[]> {
   const peers = members.filter((other) => other.id !== id).map(({ address }) => address);
   return [
@@ -53,6 +53,7 @@ async function serverArguments(
     ...['--http', String(await consolePort(port, members))],
     ...(redisPort === undefined ? [] : ['--redis-port', String(redisPort)]),
     ...redisRedeliver.flatMap((prefix) => ['--redis-redeliver', prefix]),
+    ...redisAtMostOnce.flatMap((prefix) => ['--redis-at-most-once', prefix]),
     ...(compression ? [] : ['--compression=false']),
   ];
 }

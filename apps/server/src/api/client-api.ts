@@ -104,6 +104,8 @@ export interface MemberCommands {
   answer(request: CommandsRequest, caller: Caller, rpc: Rpc): DeferredAnswer;
   /** Handles the Redis requests that only members send. Returns undefined for other requests. */
   hear(control: Control, raw: Uint8Array, rpc: Rpc): Answer | undefined;
+  /** Does the same for messages, which get no answer. */
+  hearMessage(control: Control): void;
   answerMember(request: QuestionRequest): Answer | Promise<Answer>;
 }
 
@@ -214,6 +216,7 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
   /** Handles a message of another member that is not for Raft. */
   handleMessage(control: Control, rpc: Rpc): void {
     if (control.op === LEASE) this.#leases.hear(control, rpc);
+    else this.commands.hearMessage(control);
   }
 
   #toClientError(thrown: unknown): DleError {

@@ -70,10 +70,14 @@ const DESCRIBED: Readonly<Record<SettingName, Described>> = {
   },
   redisVersion: { describe: 'the version of Redis that the node reports; it adds no command' },
   redisRedeliver: {
-    describe: 'pops from keys with these prefixes are at least once; separated by commas',
+    describe: 'a crash also undoes pops just after their replies, for keys with these prefixes',
     isRepeated: true,
-    // As in roles, the empty prefix covers all keys.
-    parse: (text) => (text === '' ? [''] : parseList(text).map((prefix) => prefix.trim())),
+    parse: parsePrefixes,
+  },
+  redisAtMostOnce: {
+    describe: 'a crash undoes no pop, for keys with these prefixes',
+    isRepeated: true,
+    parse: parsePrefixes,
   },
   redisMasterNames: {
     describe: 'names of the master that the sentinels list besides dle, separated by commas',
@@ -179,4 +183,9 @@ export function flagOf(name: string): string {
 /** Returns `DLE_DATA_DIR` for `dataDir`. */
 export function variableOf(name: string): string {
   return `DLE_${name.replaceAll(/[A-Z]/g, (letter) => `_${letter}`).toUpperCase()}`;
+}
+
+/** As in roles, the empty prefix covers all keys. */
+function parsePrefixes(text: string): string[] {
+  return text === '' ? [''] : parseList(text).map((prefix) => prefix.trim());
 }

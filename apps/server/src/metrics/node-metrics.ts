@@ -125,7 +125,7 @@ export class NodeMetrics {
     text.metric('counter', 'leader_changes_total', changes, this.#leaderChanges);
     const failures = 'Requests refused because of a missing or invalid token, or its role.';
     text.metric('counter', 'auth_failures_total', failures, authFailures);
-    const returned = 'Popped elements that this node has put back as leader for --redis-redeliver.';
+    const returned = 'Popped elements that this node has put back as leader, for lack of a reply.';
     text.metric('counter', 'redis_returned_elements_total', returned, this.returnedElements);
     const covered = "Pops of this node's clients that a prefix of --redis-redeliver has matched.";
     text.describe('redis_matched_pops_total', 'counter', covered);

@@ -158,10 +158,15 @@ export interface NodeOptions {
    */
   readonly redisVersion?: string;
   /**
-   * Pops at this node from keys with these prefixes are at least once: if the node is lost before
-   * its reply, the elements go back. Default: none, so that all pops are at most once.
+   * Pops at this node from keys with these prefixes, also from sets, are undone if the node is lost
+   * shortly after its reply, and not only before it. Default: none.
    */
   readonly redisRedeliver?: readonly string[];
+  /**
+   * Pops at this node from keys with these prefixes are never undone after a crash, which can then
+   * lose their elements. Default: none.
+   */
+  readonly redisAtMostOnce?: readonly string[];
   /** Names of the master that `SENTINEL MASTERS` lists besides `dle`. Default: none. */
   readonly redisMasterNames?: readonly string[];
 }
@@ -244,6 +249,11 @@ const VERSION_PART = '(25[0-5]|2[0-4]\\d|1\\d\\d|[1-9]?\\d)';
 const VERSION_PATTERN = new RegExp(`^${VERSION_PART}(\\.${VERSION_PART}){2}$`);
 
 /** Each message completes the sentence "<option> must be". */
+const PREFIX_LIST = z
+  .array(z.string(PREFIXES).max(256, PREFIXES), PREFIXES)
+  .max(64, PREFIXES)
+  .default([]);
+
 const schema = z.object({
   id: integerBetween(1, MAX_NODE_ID).default(1),
   host: z.string('a name or an address').min(1, 'a name or an address').default('127.0.0.1'),
@@ -282,10 +292,8 @@ const schema = z.object({
   redisPort: integerBetween(0, 65_535).optional(),
   redisAdvertise: z.string("an address, such as 'my-host:6379'").optional(),
   redisVersion: z.string(VERSION).regex(VERSION_PATTERN, VERSION).default(REDIS_VERSION),
-  redisRedeliver: z
-    .array(z.string(PREFIXES).max(256, PREFIXES), PREFIXES)
-    .max(64, PREFIXES)
-    .default([]),
+  redisRedeliver: PREFIX_LIST,
+  redisAtMostOnce: PREFIX_LIST,
   redisMasterNames: z
     .array(
       z

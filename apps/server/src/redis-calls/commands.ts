@@ -58,9 +58,18 @@ import { RedisListings } from './listings.js';
 import { RUNNING, RunningSteps } from './running-steps.js';
 import { SharedSubscribers, SUBSCRIBERS } from './shared-subscribers.js';
 import { SlicedRead } from './sliced-read.js';
+import { DELIVERED, Witness } from './witnesses.js';
 
-/** The request by which a leader asks a member which receipts it may still deliver or confirm. */
+/** The request by which a leader asks a member what it knows of receipts. */
 export const HELD = 'held';
+
+/** The answer to `HELD`, with one item for each receipt. */
+export type Known = {
+  /** Whether the member may still deliver or confirm it. */
+  readonly held: readonly boolean[];
+  /** Whether the member has heard that its reply was written. */
+  readonly witnessed: readonly boolean[];
+};
 
 /**
  * A read index that was requested in advance. The read runs when the index is confirmed and the
@@ -75,7 +84,7 @@ export interface ReadRound {
 export class Commands implements MemberCommands {
   /** Undefined if this node has no port for Redis clients. */
   port: Pick<RedisPort, 'answerInTurns'> | undefined;
-  /** Undefined if the pops of this node have no receipts. */
+  /** Undefined if this node has no port for Redis clients. */
   receipts: { holds(id: string): boolean } | undefined;
   readonly electionTimeoutMs: number;
   readonly running: RunningSteps;
@@ -87,6 +96,7 @@ export class Commands implements MemberCommands {
   readonly #forwarded = new PendingSet<StepsCall>();
   readonly #listings: RedisListings;
   readonly #chunkedTransfers: ChunkedTransfers;
+  readonly #witness = new Witness();
 
   constructor(components: ApiParts) {
     this.#components = components;
@@ -137,8 +147,11 @@ export class Commands implements MemberCommands {
   }
 
   /** See `HELD`. */
-  heldAmong(ids: readonly string[]): boolean[] {
-    return ids.map((id) => this.receipts?.holds(id) === true);
+  knownOf(ids: readonly string[]): Known {
+    return {
+      held: ids.map((id) => this.receipts?.holds(id) === true),
+      witnessed: ids.map((id) => this.#witness.knows(id)),
+    };
   }
 
   /** Requests a read index in advance, for a read that has to wait for earlier calls. */
@@ -211,9 +224,13 @@ export class Commands implements MemberCommands {
   hear(control: Control, raw: Uint8Array, rpc: Rpc): Answer | undefined {
     if (control.op === RUNNING) return this.running.hear(control);
     if (control.op === GONE) return answerGone(this.#forwarded, control);
-    if (control.op === HELD) return { control: { held: this.heldAmong(control.ids as string[]) } };
+    if (control.op === HELD) return { control: this.knownOf(control.ids as string[]) };
     if (control.op === SUBSCRIBERS) return this.subscribers.hear(control, raw, rpc);
     return this.#chunkedTransfers.answer(control, raw, rpc);
+  }
+
+  hearMessage(control: Control): void {
+    if (control.op === DELIVERED) this.#witness.hear(control);
   }
 
   /** Answers the port of another member. */

@@ -1,17 +1,17 @@
 import { type Logger, type Random, toBytes } from '@dle/common';
 import { type Resolvers, withResolvers } from '@dle/common/internal';
 import type { Step } from '@dle/redis';
-import { type CoveredPops, hasPrefix, isPop, type Receipt } from '@dle/redis/internal';
+import { type Cover, type CoveredPops, mayCover, type Receipt } from '@dle/redis/internal';
 import type { Availability } from '../consensus/availability.js';
 import type { Consensus } from '../consensus/raft-runner.js';
 import { LEVELS, levelOf } from '../shared/level.js';
 import type { Commands } from './commands.js';
 import { Stalls, type StallsComponents } from './stalls.js';
+import { partsOfId, tellWitnesses } from './witnesses.js';
 
 /** A confirmation waits this long for a call whose entry it can share, in milliseconds. */
 const SHARE_MS = 50;
 const CONFIRMED_AT_ONCE = 4_096;
-const NO_PREFIXES: readonly Uint8Array[] = [];
 
 export interface OwnReceiptsComponents extends StallsComponents {
   readonly availability: Pick<Availability, 'isCutOff'>;
@@ -21,69 +21,94 @@ export interface OwnReceiptsComponents extends StallsComponents {
   readonly consensus: () => Consensus | undefined;
 }
 
-/** Returns the node in the id of a receipt, and the place of its pop among those of the process. */
-export function originOf(id: string): { readonly node: number; readonly place: number } {
-  const [node, , place] = id.split('.');
-  return { node: Number(node), place: Number(place) };
+export interface OwnReceiptsOptions {
+  readonly id: number;
+  readonly redisRedeliver: readonly string[];
+  readonly redisAtMostOnce: readonly string[];
+}
+
+interface OwnReceipt extends Receipt {
+  /** The place of the pop among those of this process. The id ends with it. */
+  readonly place: number;
 }
 
 /**
  * The receipts of the pops of this node's clients. The node **holds** a receipt from before its pop
  * until the cluster has deleted it, or until it is certain that the client gets no reply.
- * `Redelivery` puts back the elements of the receipts that no node holds.
+ * `Redelivery` puts back the elements of the receipts that no node holds and no witness knows.
  *
- * A node that hangs or is cut off gives up the receipts in flight, as if it had crashed. Their
- * clients may have the replies, but have failed to store the jobs elsewhere, and dropped them.
+ * A node that hangs or is cut off gives up the receipts with `awaitsClient`, as if it had crashed.
+ * Their clients may have the replies, but have failed to store the jobs elsewhere, and dropped them.
  */
 export class OwnReceipts {
   readonly covered: readonly CoveredPops[];
   readonly #components: OwnReceiptsComponents;
-  readonly #prefixes: readonly Uint8Array[];
+  /** What the settings cover. The cluster version may allow less. */
+  readonly #cover: Cover;
   /** The beginning of each id. Its random part keeps apart the processes of a node. */
   readonly #origin: string;
   readonly #stalls: Stalls;
-  /** For each receipt, the time at which its reply was sent, once that is delivered. */
-  readonly #held = new Map<string, number | undefined>();
+  /** The receipts by their places. A delivered one with `awaitsClient` has its `sentAt`. */
+  readonly #held = new Map<number, number | undefined>();
   /** The receipts that are delivered, and that no call in flight confirms. */
   readonly #delivered: string[] = [];
+  /** The places of the delivered receipts that the witnesses are yet to hear of. */
+  #untold: number[] = [];
   #pops = 0;
-  #isAllowed = false;
+  #isUpgraded = false;
   #hasWarned = false;
   #isStopped = false;
   #cancelTimer: (() => void) | undefined;
   #finished: Resolvers<void> | undefined;
 
-  constructor(
-    components: OwnReceiptsComponents,
-    { id, redisRedeliver }: { readonly id: number; readonly redisRedeliver: readonly string[] },
-  ) {
+  constructor(components: OwnReceiptsComponents, options: OwnReceiptsOptions) {
+    const { id, redisRedeliver, redisAtMostOnce } = options;
     const digits = (): string => components.random.nextUint32().toString(36);
     this.#components = components;
     this.#stalls = new Stalls(components);
     const counterOf = (prefix: string) => ({ prefix, bytes: toBytes(prefix), pops: 0 });
     this.covered = Array.from(new Set(redisRedeliver), counterOf);
-    this.#prefixes = this.covered.map(({ bytes }) => bytes);
+    this.#cover = {
+      redeliver: this.covered.map(({ bytes }) => bytes),
+      atMostOnce: redisAtMostOnce.map((prefix) => toBytes(prefix)),
+    };
     this.#origin = `${id}.${digits()}${digits()}.`;
   }
 
   /** See `Backend.receipts`. Only the leader knows from which of its keys a pop takes. */
-  open(step: Step): Receipt | undefined {
-    const isCovered = (word: Uint8Array, at: number): boolean =>
-      at > 0 && hasPrefix(word, this.#prefixes);
+  open(step: Step, isConditional: boolean): OwnReceipt | undefined {
     // A script can use keys that are not among its words.
-    const isConditional = !isPop(step);
-    if (!isConditional && !step.commands[0]!.some(isCovered)) return undefined;
-    const id = this.#origin + ++this.#pops;
-    this.#held.set(id, undefined);
-    return { id, prefixes: NO_PREFIXES, isConditional, isWritten: false, sentAt: undefined };
+    if (!isConditional && !mayCover(this.#cover, step.commands[0]!)) return undefined;
+    const place = ++this.#pops;
+    this.#held.set(place, undefined);
+    return {
+      id: this.#origin + place,
+      place,
+      cover: undefined,
+      isConditional,
+      isWritten: false,
+      awaitsClient: false,
+      sentAt: undefined,
+    };
   }
 
-  close({ id, prefixes, sentAt }: Receipt, isDelivered: boolean): void {
-    if (isDelivered && prefixes !== NO_PREFIXES) {
-      this.#held.set(id, sentAt);
+  close({ id, place, cover, awaitsClient, sentAt }: OwnReceipt, isDelivered: boolean): void {
+    if (isDelivered && cover !== undefined) {
       this.#delivered.push(id);
-    } else this.#held.delete(id);
+      if (awaitsClient) this.#held.set(place, sentAt);
+      else this.#untold.push(place);
+    } else this.#held.delete(place);
     this.#proceed();
+  }
+
+  /** Without a witness, as in a cluster of one node, only the log can remember the replies. */
+  announce(): void {
+    if (this.#untold.length === 0 || this.#isStopped) return;
+    const places = this.#untold;
+    this.#untold = [];
+    const consensus = this.#components.consensus();
+    if (!consensus || !tellWitnesses(consensus, this.#origin, places))
+      queueMicrotask(this.#confirm);
   }
 
   stalledAt(): number {
@@ -95,7 +120,8 @@ export class OwnReceipts {
   }
 
   holds(id: string): boolean {
-    return this.#held.has(id);
+    const { origin, place } = partsOfId(id);
+    return origin === this.#origin && this.#held.has(place);
   }
 
   /**
@@ -105,16 +131,16 @@ export class OwnReceipts {
   attach(steps: readonly Step[], mayConfirm: boolean): readonly string[] | undefined {
     let hasReceipts = false;
     for (const { receipt } of steps) {
-      if (receipt === undefined || !this.#checkLevel()) continue;
-      receipt.prefixes = this.#prefixes;
-      hasReceipts = true;
+      if (receipt === undefined) continue;
+      receipt.cover = this.#allowedCover();
+      hasReceipts ||= receipt.cover !== undefined;
     }
     if (mayConfirm && this.#delivered.length > 0) return this.#takeDelivered();
     return hasReceipts ? [] : undefined;
   }
 
   reported(ids: readonly string[], isCommitted: boolean): void {
-    if (isCommitted) for (const id of ids) this.#held.delete(id);
+    if (isCommitted) for (const id of ids) this.#held.delete(this.#placeOf(id));
     else this.#delivered.push(...ids);
     this.#proceed();
   }
@@ -122,7 +148,7 @@ export class OwnReceipts {
   /** For a node that stops: confirms at once, and resolves when it holds no receipt. */
   finish(): Promise<void> {
     this.#finished ??= withResolvers();
-    if (this.#delivered.length > 0) this.#confirm();
+    this.#confirm();
     this.#proceed();
     return this.#finished.promise;
   }
@@ -140,6 +166,7 @@ export class OwnReceipts {
   }
 
   readonly #confirm = (): void => {
+    if (this.#delivered.length === 0) return;
     const ids = this.#takeDelivered();
     this.#components.commands.settleReceipts([], ids).then(
       () => this.reported(ids, true),
@@ -153,22 +180,32 @@ export class OwnReceipts {
     const { isCutOff } = this.#components.availability;
     const hungAt = this.#stalls.hungAt();
     return this.#delivered.splice(0, CONFIRMED_AT_ONCE).filter((id) => {
-      const isInDoubt = isCutOff || this.#held.get(id)! < hungAt;
-      if (isInDoubt) this.#held.delete(id);
+      const place = this.#placeOf(id);
+      const sentAt = this.#held.get(place);
+      const isInDoubt = sentAt !== undefined && (isCutOff || sentAt < hungAt);
+      if (isInDoubt) this.#held.delete(place);
       return !isInDoubt;
     });
   }
 
-  /** Whether the cluster version allows receipts. It never falls. */
-  #checkLevel(): boolean {
-    if (this.#isAllowed) return true;
+  #placeOf(id: string): number {
+    return Number(id.slice(this.#origin.length));
+  }
+
+  /** Returns what the cluster version allows to cover. That version never falls. */
+  #allowedCover(): Cover | undefined {
+    if (this.#isUpgraded) return this.#cover;
     const { consensus, logger } = this.#components;
     const configuration = consensus()?.raft.core.configuration?.configuration;
-    this.#isAllowed = levelOf(configuration) >= LEVELS.receipts;
-    if (!this.#isAllowed && configuration !== undefined && !this.#hasWarned) {
+    const level = levelOf(configuration);
+    this.#isUpgraded = level >= LEVELS.witnesses;
+    if (this.#isUpgraded) return this.#cover;
+    if (configuration !== undefined && !this.#hasWarned) {
       this.#hasWarned = true;
-      logger.warn({}, "--redis-redeliver has no effect until 'dle upgrade finish' has run");
+      logger.warn({}, "a crash can lose popped jobs until 'dle upgrade finish' has run");
     }
-    return this.#isAllowed;
+    const { redeliver } = this.#cover;
+    const isAllowed = level >= LEVELS.receipts && redeliver.length > 0;
+    return isAllowed ? { redeliver, atMostOnce: undefined } : undefined;
   }
 }

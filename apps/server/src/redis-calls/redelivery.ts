@@ -5,8 +5,8 @@ import { failureOf, isError, splitArray } from '@dle/redis/internal';
 import { askMember } from '../consensus/operator-choice.js';
 import type { Consensus } from '../consensus/raft-runner.js';
 import { readReceipt } from '../redis-steps/receipts.js';
-import { type Commands, HELD } from './commands.js';
-import { originOf } from './own-receipts.js';
+import { type Commands, HELD, type Known } from './commands.js';
+import { partsOfId } from './witnesses.js';
 
 /**
  * A node counts as lost if it has not answered for its receipts in so many reviews, which take five
@@ -22,13 +22,14 @@ export interface RedeliveryComponents {
   readonly clock: Clock;
   readonly turns: TimeBudget;
   readonly logger: Logger;
-  readonly commands: Pick<Commands, 'settleReceipts' | 'heldAmong'>;
+  readonly commands: Pick<Commands, 'settleReceipts' | 'knownOf'>;
   readonly consensus: () => Consensus | undefined;
 }
 
 /**
- * Lets the leader put back the elements of the receipts that no node holds. It asks a node only for
- * those that two reviews have seen, and a healthy node confirms a receipt sooner.
+ * Lets the leader put back the elements of the receipts that no node holds, unless a witness knows
+ * that the reply was written. It asks a node only for those that two reviews have seen, and a
+ * healthy node confirms a receipt sooner.
  */
 export class Redelivery {
   readonly #components: RedeliveryComponents;
@@ -53,7 +54,7 @@ export class Redelivery {
     this.#reviews = new Map();
     const byNode = new Map<number, string[]>();
     for (const id of replica.counts.receipts) {
-      const { node } = originOf(id);
+      const { node } = partsOfId(id);
       this.#reviews.set(id, transport.peer(node)?.isBusy ? 0 : (before?.get(id) ?? -1) + 1);
       if (!byNode.has(node)) byNode.set(node, []);
       byNode.get(node)!.push(id);
@@ -64,9 +65,9 @@ export class Redelivery {
     this.#isReturning = true;
     try {
       // After a failure, the next review or the next leader finds the receipts that are left.
-      await this.#putBack(await this.#read(consensus, lost)).catch((thrown: unknown) =>
-        this.#logFailure(DleError.from(thrown)),
-      );
+      const logFailure = (thrown: unknown): void => this.#logFailure(DleError.from(thrown));
+      const undelivered = await this.#dropDelivered(consensus, lost).catch(logFailure);
+      await this.#putBack(await this.#read(consensus, undelivered ?? [])).catch(logFailure);
     } finally {
       this.#isReturning = false;
     }
@@ -86,21 +87,38 @@ export class Redelivery {
     const doubted = ids.filter((id) => reviewsOf(id) > 0 && reviewsOf(id) !== DISOWNED);
     const isLost = doubted.some((id) => reviewsOf(id) >= LOST_REVIEWS);
     for (let at = 0; at < doubted.length; at += AT_ONCE)
-      void this.#ask(consensus, node, doubted.slice(at, at + AT_ONCE));
+      void this.#askHolder(consensus, node, doubted.slice(at, at + AT_ONCE));
     // All pops of a lost node go back together, which keeps their order.
     return isLost ? disowned.concat(doubted) : disowned;
   }
 
-  async #ask(consensus: Consensus, node: number, ids: readonly string[]): Promise<void> {
-    const { raft, transport } = consensus;
-    const ask = (): Promise<unknown> =>
-      askMember(consensus, transport.peer(node), { op: HELD, ids }).then(
-        ({ held }) => held,
-        () => undefined,
-      );
-    const held = node === raft.core.id ? this.#components.commands.heldAmong(ids) : await ask();
-    if (!Array.isArray(held)) return;
+  async #askHolder(consensus: Consensus, node: number, ids: readonly string[]): Promise<void> {
+    const { held } = await this.#ask(consensus, node, ids);
+    if (held === undefined) return;
     for (const [at, id] of ids.entries()) this.#reviews.set(id, held[at] ? 0 : DISOWNED);
+  }
+
+  /** Deletes the receipts whose replies a witness knows of, and returns the others. */
+  async #dropDelivered(consensus: Consensus, all: readonly string[]): Promise<string[]> {
+    const undelivered: string[] = [];
+    for (let from = 0; from < all.length; from += AT_ONCE) {
+      const ids = all.slice(from, from + AT_ONCE);
+      const peers = [...consensus.transport.peers].filter(({ isAnswering }) => isAnswering);
+      const nodes = [consensus.raft.core.id, ...peers.map(({ member }) => member.id)];
+      const answers = await Promise.all(nodes.map((node) => this.#ask(consensus, node, ids)));
+      const delivered = ids.filter((_, at) => answers.some(({ witnessed }) => witnessed?.[at]));
+      undelivered.push(...ids.filter((id) => !delivered.includes(id)));
+      if (delivered.length > 0) await this.#components.commands.settleReceipts([], delivered);
+    }
+    return undelivered;
+  }
+
+  /** The answer is empty if the node gives none. */
+  async #ask(consensus: Consensus, node: number, ids: readonly string[]): Promise<Partial<Known>> {
+    if (node === consensus.raft.core.id) return this.#components.commands.knownOf(ids);
+    return askMember(consensus, consensus.transport.peer(node), { op: HELD, ids }).catch(
+      () => ({}),
+    );
   }
 
   /** Returns the steps that undo the pops, the last pop first, so that a list regains its order. */
@@ -112,7 +130,7 @@ export class Redelivery {
         () => {},
         (disk) => disk.attempt(() => readReceipt(replica.state, id)),
       );
-      if (pop !== undefined) pops.push({ ...pop, ...originOf(id) });
+      if (pop !== undefined) pops.push({ ...pop, ...partsOfId(id) });
     }
     pops.sort((one, other) => other.index - one.index || other.place - one.place);
     return pops.map(({ step }) => step);

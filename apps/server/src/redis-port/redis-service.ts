@@ -2,7 +2,7 @@ import type { Clock, Random } from '@dle/common';
 import { type Address, formatAddress, type Listening, parseAddress } from '@dle/net';
 import { RedisPort, type SlowLog } from '@dle/redis';
 import { isOlder } from '../consensus/leader-choice.js';
-import { OwnReceipts } from '../redis-calls/own-receipts.js';
+import { OwnReceipts, type OwnReceiptsOptions } from '../redis-calls/own-receipts.js';
 import type { StallsComponents } from '../redis-calls/stalls.js';
 import type { Sentinel } from '../shared/named-master.js';
 import type { Waits } from '../shared/waits.js';
@@ -10,9 +10,8 @@ import { keySpaceEvents } from './key-space-events.js';
 import { NodeBackend, type NodeBackendComponents } from './node-backend.js';
 import { listenForRedis, type RedisListenerComponents } from './redis-listener.js';
 
-export interface RedisServiceOptions {
+export interface RedisServiceOptions extends OwnReceiptsOptions {
   readonly electionTimeoutMs: number;
-  readonly id: number;
   /** Where the node listens for Redis clients. */
   readonly address: Address;
   /** `host:port` at which others reach the node. */
@@ -21,7 +20,6 @@ export interface RedisServiceOptions {
   readonly redisAdvertise?: string | undefined;
   readonly redisVersion: string;
   readonly redisMasterNames: readonly string[];
-  readonly redisRedeliver: readonly string[];
   readonly stepTimeoutMs: number;
 }
 
@@ -39,7 +37,7 @@ export class RedisService implements Sentinel {
   readonly #clock: Clock;
   readonly #backend: NodeBackend;
   readonly #waits: Waits;
-  readonly #receipts: OwnReceipts | undefined;
+  readonly #receipts: OwnReceipts;
   #finishing: Promise<void> | undefined;
   /** Resolves when the port does not listen, and has no connections. */
   #closed: Promise<void> | undefined;
@@ -58,7 +56,7 @@ export class RedisService implements Sentinel {
 
   private constructor(components: Components, options: RedisServiceOptions, listening: Listening) {
     const { clock, commands, admission } = components;
-    const { advertised, redisAdvertise, redisRedeliver, electionTimeoutMs } = options;
+    const { advertised, redisAdvertise, electionTimeoutMs } = options;
     this.port = listening.port;
     this.#clock = clock;
     this.#waits = components.waits;
@@ -68,10 +66,10 @@ export class RedisService implements Sentinel {
         ? { host: parseAddress(advertised).host, port: listening.port }
         : parseAddress(redisAdvertise);
     const events = keySpaceEvents({ ...components, port: () => this.#port });
-    const receipts = redisRedeliver.length > 0 ? new OwnReceipts(components, options) : undefined;
+    const receipts = new OwnReceipts(components, options);
     this.#receipts = receipts;
     commands.receipts = receipts;
-    components.metrics.coveredPops = receipts?.covered ?? [];
+    components.metrics.coveredPops = receipts.covered;
     const backend = new NodeBackend({ ...components, receipts }, { ...options, own, events });
     const port = new RedisPort(backend, {
       clock,
@@ -118,7 +116,7 @@ export class RedisService implements Sentinel {
     await this.finish();
     this.#cancelTimer();
     this.#backend.close();
-    this.#receipts?.stop();
+    this.#receipts.stop();
     await this.#within(this.#waits.forwardMs, this.#closed!);
     this.#port.close();
     await this.#closed;
@@ -130,7 +128,7 @@ export class RedisService implements Sentinel {
     this.#closed = this.#listening.close();
     // Commands finish before the handover, because some clients disconnect when the master changes.
     await this.#within(maxBusyMs + leaderMs, port.finish());
-    const confirmed = this.#receipts?.finish();
+    const confirmed = this.#receipts.finish();
     const backend = this.#backend;
     if (backend.master?.node === backend.node) {
       const named = backend.askForMaster({ leaving: backend.node });

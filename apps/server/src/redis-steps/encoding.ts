@@ -17,6 +17,11 @@ const MAX_JOINED_BYTES = 256;
 
 /** Added to the number of watched keys if receipts follow them. */
 const HAS_RECEIPTS = 2 ** 31;
+/**
+ * Begins the last id if pops have receipts by default. The number of prefixes of `Cover.redeliver`
+ * follows it, and the other prefixes are those of `atMostOnce`.
+ */
+const BY_DEFAULT = '*';
 
 /** Returns the steps as bytes. See `StepsCall.delivered`. */
 export function writeSteps(steps: readonly Step[], delivered?: readonly string[]): Uint8Array {
@@ -41,8 +46,9 @@ export function writeSteps(steps: readonly Step[], delivered?: readonly string[]
     const ids = steps
       .map(({ receipt }) => (receipt === undefined || receipt.isConditional ? '' : receipt.id))
       .concat(delivered, conditional);
-    const { prefixes = [] } = steps.find(({ receipt }) => receipt)?.receipt ?? {};
-    const words = encodeWords([Buffer.from(ids.join()), ...prefixes]);
+    const { redeliver = [], atMostOnce } = steps.find((one) => one.receipt)?.receipt?.cover ?? {};
+    if (atMostOnce !== undefined) ids.push(`${BY_DEFAULT}${redeliver.length}`);
+    const words = encodeWords([Buffer.from(ids.join()), ...redeliver, ...(atMostOnce ?? [])]);
     writer.uint32(words.length);
     writer.bytes(words);
   }
@@ -75,13 +81,16 @@ export function readSteps(raw: Uint8Array): { steps: Step[]; delivered: string[]
 function attachReceipts(steps: readonly Step[], bytes: Uint8Array): string[] {
   const [list = EMPTY_BYTES, ...prefixes] = decodeWords(bytes);
   const ids = latin1(list).split(',');
-  for (const [at, step] of steps.entries()) if (ids[at]) step.receipt = { id: ids[at], prefixes };
+  const isByDefault = ids.at(-1)!.startsWith(BY_DEFAULT);
+  const atMostOnce = isByDefault ? prefixes.splice(Number(ids.pop()!.slice(1))) : undefined;
+  const cover = { redeliver: prefixes, atMostOnce };
+  for (const [at, step] of steps.entries()) if (ids[at]) step.receipt = { id: ids[at], cover };
   return ids.slice(steps.length).filter((word) => {
     const [at, id] = word.split('=');
     if (id === undefined) return true;
     const step = steps[Number(at)];
     if (step === undefined) throw invalid(`there is no step ${at} for a receipt`);
-    step.receipt = { id, prefixes, isConditional: true };
+    step.receipt = { id, cover, isConditional: true };
     return false;
   });
 }

@@ -90,7 +90,7 @@ export function readReceipt(
   const parts = partsOf(state, id);
   if (parts.length === 0) return undefined;
   const [step] = decodeSteps(concatBytes(parts.map(({ value }) => value)).subarray(COUNT_BYTES));
-  const receipt = { id, prefixes: [] };
+  const receipt = { id, cover: undefined };
   return { step: { ...step!, usesReserve: true, receipt }, index: parts[0]!.index };
 }
 

@@ -175,7 +175,8 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
     this.#touched = this.#reports & REPORTS_KEYS ? [] : undefined;
     const { version } = this.keys;
     const { receipt } = step;
-    this.removals = receipt?.isConditional ? new Removals(this, receipt.prefixes) : undefined;
+    this.removals =
+      receipt?.isConditional && receipt.cover ? new Removals(this, receipt.cover) : undefined;
     const reply = runStep(step, this, protocol);
     const undo = this.removals?.undo(reply);
     if (undo !== undefined) {
@@ -206,6 +207,15 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
     if (unread) return Object.assign(new UnreadString(unread), { lifetime, ttlMs, expiresAt });
     const value = paged === undefined ? entry.value : EMPTY_BYTES;
     return { value, collection, paged, lifetime, ttlMs, expiresAt };
+  }
+
+  /** See `RemovedFrom`. */
+  peek(key: Uint8Array): Pick<StoredString, 'collection' | 'expiresAt'> | undefined {
+    const entry = this.keys.get(databaseKey(this.database, key));
+    if (entry === undefined) return undefined;
+    const ttlMs = this.keys.ttlMs(entry);
+    const expiresAt = ttlMs === undefined ? undefined : this.#expiryOf(entry.lifetime, ttlMs);
+    return { collection: entry.collection, expiresAt };
   }
 
   /** Returns the time of day at which a key expires. */

@@ -36,6 +36,8 @@ export const LEVELS = {
   compression: 8,
   /** The log is a small part of the data. An older member lets a quiet watch fall behind that. */
   smallLog: 8,
+  /** Pops have receipts by default. An older leader would not ask the witnesses of their replies. */
+  witnesses: 9,
 } as const;
 
 /**

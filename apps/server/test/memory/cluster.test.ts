@@ -397,7 +397,6 @@ async function expectNoGrowth(
   const cluster = new VirtualCluster(3, {
     redisPort: REDIS_PORT,
     adminToken,
-    redisRedeliver: ['jobs'],
   });
   // These rounds would not fill a cache of key blocks. Without one, a block that stays is a leak.
   const parts = { logger: silentLogger, tuning: { store: { keyCacheBytes: 0 } } };

@@ -4,7 +4,7 @@ import type { Client } from '@dle/client';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import type { Redis } from 'ioredis';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { VirtualCluster } from '../support/virtual-cluster.js';
+import type { ClusterOptions, VirtualCluster } from '../support/virtual-cluster.js';
 import { interceptSteps, startRedisCluster } from './redis-cluster.js';
 
 const LONG = { tags: 'long' };
@@ -39,156 +39,170 @@ async function heal(cluster: VirtualCluster): Promise<void> {
   await world.sleep(5_000);
 }
 
-describe('a pop that has run and failed goes back, and its key keeps the expiry', () => {
-  it.each([
-    'PING',
-    'CLIENT TRACKING ON NOLOOP',
-    'CLIENT TRACKING ON BCAST NOLOOP',
-    'CLIENT TRACKING ON OPTIN',
-    'SELECT 3',
-  ])('for each kind of pop, after %s', async (setting) => {
-    const { cluster, connect, redis } = await startRedisCluster(3);
-    if (setting.startsWith('SELECT')) await send(redis, setting);
-    for (const pop of POPS) {
-      // A node that is cut off closes its connections.
-      const worker = connect(2);
-      await send(worker, setting);
-      await worker.incr('session');
-      const key = /\b[lzs]\b/.exec(pop)![0] as keyof typeof FILL;
-      await redis.del(key);
-      await send(redis, FILL[key]);
-      await redis.pexpire(key, HOUR_MS);
-      const show = () => Promise.all([send(redis, SHOW[key]), redis.pexpiretime(key)]);
-      const before = await show();
-      await failPop(cluster, worker, pop);
-      expect(await show(), pop).not.toEqual(before);
-      await heal(cluster);
-      expect(await show(), pop).toEqual(before);
-    }
-  });
+/** Without a receipt, only the node of the client can put a pop back. With one, the leader may be first. */
+const SETTINGS: [string, ClusterOptions][] = [
+  ['with receipts', {}],
+  ['without receipts', { redisAtMostOnce: [''] }],
+];
 
-  it('for a role that has only its own keys', async () => {
-    const adminToken = 'a-token-of-the-administrator-for-this-test';
-    const { cluster, connect, redis } = await startRedisCluster(3, { adminToken });
-    await using admin = cluster.newClient({ token: adminToken });
-    await admin.access.setRole('worker', { read: ['jobs/'], write: ['jobs/'] });
-    const worker = connect(2, (await admin.access.createToken({ role: 'worker' })).token);
-    await worker.multi().rpush('jobs/l', 'a').pexpire('jobs/l', HOUR_MS).exec();
-    await failPop(cluster, worker, 'LPOP jobs/l');
-    expect(await redis.exists('jobs/l')).toBe(0);
-    await heal(cluster);
-    expect(await redis.lrange('jobs/l', 0, -1)).toEqual(['a']);
-    expect(await redis.pttl('jobs/l')).toBeGreaterThan(0);
-  });
-
-  describe.each([
-    ['its token is revoked', (admin: Client, id: string) => admin.access.revokeToken(id)],
-    ['its role may only read', (admin: Client) => admin.access.setRole('worker', { read: [''] })],
-    ['its role has other keys', (admin: Client) => admin.access.setRole('worker', { read: ['x'] })],
-  ])('if %s meanwhile', LONG, (_, withdraw) => {
-    async function start() {
-      const adminToken = 'a-token-of-the-administrator-for-this-test';
-      const started = await startRedisCluster(3, { adminToken });
-      const admin = started.cluster.newClient({ token: adminToken });
-      onTestFinished(() => admin.close());
-      await admin.access.setRole('worker', { read: ['l'], write: ['l'] });
-      const { token, id } = await admin.access.createToken({ role: 'worker' });
-      return { ...started, token, withdraw: () => withdraw(admin, id) };
-    }
+describe.each(SETTINGS)(
+  '%s, a pop that has run and failed goes back with its expiry',
+  (_, settings) => {
+    const isOwnTask = settings.redisAtMostOnce !== undefined;
 
     it.each([
-      ['with an expiry', true, 0],
-      ['without an expiry', false, 0],
-      ['when the node needs a new session', true, 40_000],
-    ])('%s', async (_, expires, pauseMs) => {
-      const { cluster, connect, redis, token, withdraw } = await start();
-      const worker = connect(2, token);
-      await worker.rpush('l', 'a', 'b');
-      if (expires) await redis.pexpire('l', HOUR_MS);
-      const expiresAt = await redis.pexpiretime('l');
-      await world.sleep(pauseMs);
-      await failPop(cluster, worker, 'LPOP l 2');
-      await withdraw();
-      await world.sleep(pauseMs);
-      expect(await redis.exists('l')).toBe(0);
-      await heal(cluster);
-      expect(await redis.lrange('l', 0, -1)).toEqual(['a', 'b']);
-      expect(await redis.pexpiretime('l')).toBe(expiresAt);
-      await send(
-        connect(2, token).on('error', () => {}),
-        'LPOP l',
-      );
-      expect(await redis.llen('l')).toBe(2);
+      'PING',
+      'CLIENT TRACKING ON NOLOOP',
+      'CLIENT TRACKING ON BCAST NOLOOP',
+      'CLIENT TRACKING ON OPTIN',
+      'SELECT 3',
+    ])('for each kind of pop, after %s', async (setting) => {
+      const { cluster, connect, redis } = await startRedisCluster(3, settings);
+      if (setting.startsWith('SELECT')) await send(redis, setting);
+      for (const pop of POPS) {
+        // A node that is cut off closes its connections.
+        const worker = connect(2);
+        await send(worker, setting);
+        await worker.incr('session');
+        const key = /\b[lzs]\b/.exec(pop)![0] as keyof typeof FILL;
+        await redis.del(key);
+        await send(redis, FILL[key]);
+        await redis.pexpire(key, HOUR_MS);
+        const show = () => Promise.all([send(redis, SHOW[key]), redis.pexpiretime(key)]);
+        const before = await show();
+        await failPop(cluster, worker, pop);
+        if (isOwnTask) expect(await show(), pop).not.toEqual(before);
+        await heal(cluster);
+        expect(await show(), pop).toEqual(before);
+      }
     });
 
-    it('and a pop that has not run is not logged as lost', async () => {
-      const { cluster, connect, token, withdraw } = await start();
-      const worker = connect(2, token);
-      await worker.rpush('l', 'a');
-      const spy = interceptSteps(() => {
-        spy.mockRestore();
-        cluster.partition(2);
+    it('for a role that has only its own keys', async () => {
+      const adminToken = 'a-token-of-the-administrator-for-this-test';
+      const { cluster, connect, redis } = await startRedisCluster(3, { ...settings, adminToken });
+      await using admin = cluster.newClient({ token: adminToken });
+      await admin.access.setRole('worker', { read: ['jobs/'], write: ['jobs/'] });
+      const worker = connect(2, (await admin.access.createToken({ role: 'worker' })).token);
+      await worker.multi().rpush('jobs/l', 'a').pexpire('jobs/l', HOUR_MS).exec();
+      await failPop(cluster, worker, 'LPOP jobs/l');
+      expect(await redis.exists('jobs/l')).toBe(0);
+      await heal(cluster);
+      expect(await redis.lrange('jobs/l', 0, -1)).toEqual(['a']);
+      expect(await redis.pttl('jobs/l')).toBeGreaterThan(0);
+    });
+
+    describe.each([
+      ['its token is revoked', (admin: Client, id: string) => admin.access.revokeToken(id)],
+      ['its role may only read', (admin: Client) => admin.access.setRole('worker', { read: [''] })],
+      [
+        'its role has other keys',
+        (admin: Client) => admin.access.setRole('worker', { read: ['x'] }),
+      ],
+    ])('if %s meanwhile', LONG, (_, withdraw) => {
+      async function start() {
+        const adminToken = 'a-token-of-the-administrator-for-this-test';
+        const started = await startRedisCluster(3, { ...settings, adminToken });
+        const admin = started.cluster.newClient({ token: adminToken });
+        onTestFinished(() => admin.close());
+        await admin.access.setRole('worker', { read: ['l'], write: ['l'] });
+        const { token, id } = await admin.access.createToken({ role: 'worker' });
+        return { ...started, token, withdraw: () => withdraw(admin, id) };
+      }
+
+      it.each([
+        ['with an expiry', true, 0],
+        ['without an expiry', false, 0],
+        ['when the node needs a new session', true, 40_000],
+      ])('%s', async (_, expires, pauseMs) => {
+        const { cluster, connect, redis, token, withdraw } = await start();
+        const worker = connect(2, token);
+        await worker.rpush('l', 'a', 'b');
+        if (expires) await redis.pexpire('l', HOUR_MS);
+        const expiresAt = await redis.pexpiretime('l');
+        await world.sleep(pauseMs);
+        await failPop(cluster, worker, 'LPOP l 2');
+        await withdraw();
+        await world.sleep(pauseMs);
+        if (isOwnTask) expect(await redis.exists('l')).toBe(0);
+        await heal(cluster);
+        expect(await redis.lrange('l', 0, -1)).toEqual(['a', 'b']);
+        expect(await redis.pexpiretime('l')).toBe(expiresAt);
+        await send(
+          connect(2, token).on('error', () => {}),
+          'LPOP l',
+        );
+        expect(await redis.llen('l')).toBe(2);
       });
-      expect(await send(worker, 'LPOP l')).toContain('DLE_OUTCOME_UNKNOWN');
-      await withdraw();
-      await heal(cluster);
-      expect(JSON.stringify(cluster.logOf(2))).not.toContain('could not be put back');
+
+      it('and a pop that has not run is not logged as lost', async () => {
+        const { cluster, connect, token, withdraw } = await start();
+        const worker = connect(2, token);
+        await worker.rpush('l', 'a');
+        const spy = interceptSteps(() => {
+          spy.mockRestore();
+          cluster.partition(2);
+        });
+        expect(await send(worker, 'LPOP l')).toContain('DLE_OUTCOME_UNKNOWN');
+        await withdraw();
+        await heal(cluster);
+        expect(JSON.stringify(cluster.logOf(2))).not.toContain('could not be put back');
+      });
+
+      it('at the leader, if the client has left', async () => {
+        const { connect, redis, token, withdraw } = await start();
+        const worker = connect(1, token);
+        await worker.rpush('l', 'a');
+        const spy = interceptSteps((call, settle, run) => {
+          spy.mockRestore();
+          worker.disconnect();
+          run(call, (...outcome) => void withdraw().then(() => settle(...outcome)));
+        });
+        await send(worker, 'BLPOP l 0');
+        await world.sleep(1_000);
+        expect(await redis.lrange('l', 0, -1)).toEqual(['a']);
+      });
     });
 
-    it('at the leader, if the client has left', async () => {
-      const { connect, redis, token, withdraw } = await start();
-      const worker = connect(1, token);
-      await worker.rpush('l', 'a');
-      const spy = interceptSteps((call, settle, run) => {
-        spy.mockRestore();
+    it('if it was blocked, and its client has left', async () => {
+      const { connect, redis } = await startRedisCluster(3, settings);
+      const worker = connect(2);
+      void send(worker, 'BLPOP l 0');
+      await world.sleep(100);
+      interceptSteps((call, settle, run) => {
+        if (!call.steps[0]!.isWoken) return run(call, settle);
         worker.disconnect();
-        run(call, (...outcome) => void withdraw().then(() => settle(...outcome)));
+        run(call, (...outcome) => void world.sleep(100).then(() => settle(...outcome)));
       });
-      await send(worker, 'BLPOP l 0');
+      await redis.multi().rpush('l', 'a').pexpire('l', HOUR_MS).exec();
+      await world.sleep(50);
+      expect(await redis.exists('l')).toBe(0);
       await world.sleep(1_000);
       expect(await redis.lrange('l', 0, -1)).toEqual(['a']);
+      expect(await redis.pttl('l')).toBeGreaterThan(HOUR_MS - 2_000);
     });
-  });
 
-  it('if it was blocked, and its client has left', async () => {
-    const { connect, redis } = await startRedisCluster(3);
-    const worker = connect(2);
-    void send(worker, 'BLPOP l 0');
-    await world.sleep(100);
-    interceptSteps((call, settle, run) => {
-      if (!call.steps[0]!.isWoken) return run(call, settle);
-      worker.disconnect();
-      run(call, (...outcome) => void world.sleep(100).then(() => settle(...outcome)));
+    it.each([
+      ['many members', 2_501, 8],
+      ['a reply that is too large for a slot', 3, 3_500_000],
+    ])('with %s', LONG, async (_, count, bytes) => {
+      const { cluster, connect, redis } = await startRedisCluster(3, settings);
+      const worker = connect(2);
+      await worker.incr('session');
+      const members = Array.from({ length: count }, (_, at) => `${at}`.padEnd(bytes, 'x'));
+      await redis.rpush('l', ...members);
+      await redis.pexpire('l', HOUR_MS);
+      await failPop(cluster, worker, `LPOP l ${count}`);
+      expect(await redis.exists('l')).toBe(0);
+      await heal(cluster);
+      expect((await redis.lrange('l', 0, -1)).join() === members.join()).toBe(true);
+      expect(await redis.pttl('l')).toBeGreaterThan(0);
     });
-    await redis.multi().rpush('l', 'a').pexpire('l', HOUR_MS).exec();
-    await world.sleep(50);
-    expect(await redis.exists('l')).toBe(0);
-    await world.sleep(1_000);
-    expect(await redis.lrange('l', 0, -1)).toEqual(['a']);
-    expect(await redis.pttl('l')).toBeGreaterThan(HOUR_MS - 2_000);
-  });
+  },
+);
 
-  it.each([
-    ['many members', 2_501, 8],
-    ['a reply that is too large for a slot', 3, 3_500_000],
-  ])('with %s', LONG, async (_, count, bytes) => {
-    const { cluster, connect, redis } = await startRedisCluster(3);
-    const worker = connect(2);
-    await worker.incr('session');
-    const members = Array.from({ length: count }, (_, at) => `${at}`.padEnd(bytes, 'x'));
-    await redis.rpush('l', ...members);
-    await redis.pexpire('l', HOUR_MS);
-    await failPop(cluster, worker, `LPOP l ${count}`);
-    expect(await redis.exists('l')).toBe(0);
-    await heal(cluster);
-    expect((await redis.lrange('l', 0, -1)).join() === members.join()).toBe(true);
-    expect(await redis.pttl('l')).toBeGreaterThan(0);
-  });
-});
-
-describe('what goes back', () => {
+describe.each(SETTINGS)('%s, what goes back', (_, settings) => {
   async function start(ttlMs: number) {
-    const started = await startRedisCluster(3);
+    const started = await startRedisCluster(3, settings);
     const worker = started.connect(2);
     await worker.multi().rpush('l', 'a').pexpire('l', ttlMs).exec();
     await failPop(started.cluster, worker, 'LPOP l');
@@ -218,7 +232,7 @@ describe('what goes back', () => {
     });
     cluster.heal();
     await world.sleep(15_000);
-    expect(await redis.llen('l')).toBe(isRun ? 1 : 0);
+    expect(await redis.llen('l')).toBe(isRun || !settings.redisAtMostOnce ? 1 : 0);
     await heal(cluster);
     expect(await redis.lrange('l', 0, -1)).toEqual(['a']);
   });

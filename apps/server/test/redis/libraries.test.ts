@@ -69,7 +69,7 @@ function repeat(work: (round: number) => Promise<unknown>): () => Promise<number
 
 it('BullMQ, redlock and a rate limiter lose nothing when leaders are killed', async () => {
   // None of their scripts may count as a pop.
-  await startCluster('--redis-redeliver', '');
+  await startCluster();
   const connection = addressOf(STEADY);
   const queue = new Queue('steady', { connection });
   const runs = new Map<string, number>();

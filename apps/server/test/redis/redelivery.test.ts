@@ -1,63 +1,32 @@
 /** The simulator checks both bounds under load. These tests aim at single moments. */
 import { DleError } from '@dle/common';
 import { onVirtualTime, world } from '@dle/virtual/testing';
-import { describe, expect, it, vi } from 'vitest';
+import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { Commands } from '../../src/redis-calls/commands.js';
-import type { ClusterOptions, VirtualCluster } from '../support/virtual-cluster.js';
+import type { ClusterOptions } from '../support/virtual-cluster.js';
+import { consensusOf, JOBS, loseReplies, POLL, receiptsAt, returnedIn } from './lost-replies.js';
 import { RawConnection } from './raw-connection.js';
 import { interceptSteps, type RedisCluster, startRedisCluster } from './redis-cluster.js';
 
 onVirtualTime();
 
 const LONG = { tags: 'long' };
-const JOBS = ['a', 'b', 'c', 'd'];
-/** Takes the first member of a sorted set, as the poller of Sidekiq does. */
-const POLL = [
-  'EVAL',
-  "local\tdue=redis.call('zrange',KEYS[1],0,0)[1];redis.call('zrem',KEYS[1],due);return(due)",
-  '1',
-  'jobs:later',
-];
+const REDELIVER = { redisRedeliver: ['other', 'jobs'] };
+
+/** The tests of a `describe` can change these. */
+let settings: ClusterOptions = {};
+beforeEach(() => {
+  settings = {};
+});
 
 async function start(options: ClusterOptions = {}, size = 3): Promise<RedisCluster> {
-  const started = await startRedisCluster(size, { redisRedeliver: ['other', 'jobs'], ...options });
+  const started = await startRedisCluster(size, { ...settings, ...options });
   await started.redis.rpush('jobs', ...JOBS);
   return started;
 }
 
-const consensusOf = (cluster: VirtualCluster, id: number) => cluster.node(id).internals.consensus!;
-const receiptsAt = (cluster: VirtualCluster, id: number): number =>
-  consensusOf(cluster, id).replica.counts.receipts.size;
-const returnedIn = ({ nodes }: VirtualCluster): number =>
-  nodes.reduce(
-    (sum, node) =>
-      sum + (node?.internals.consensus?.coordinator.writeParts.metrics.returnedElements ?? 0),
-    0,
-  );
-
-/** Sends commands, and causes the fault between their commit and their replies. */
-async function loseReplies(
-  worker: RawConnection,
-  commands: string[],
-  fault: () => void,
-): Promise<void> {
-  await new Promise<void>((resolve, reject) => {
-    const spy = interceptSteps((call, settle, run) =>
-      run(call, (...outcome) => {
-        if (outcome[0] !== undefined) return settle(...outcome);
-        spy.mockRestore();
-        fault();
-        void world.sleep(2_000).then(() => settle(...outcome));
-        resolve();
-      }),
-    );
-    worker.pipeline(commands);
-    world.clock.setTimer(() => reject(new Error(`no commit: ${worker.heard}`)), 10_000);
-  });
-}
-
 it('the pops of a master that crashes before their replies go back in their order', async () => {
-  const { cluster, connect } = await start();
+  const { cluster, connect } = await start({ redisAtMostOnce: ['plain'] });
   const worker = await RawConnection.open(1, 'RPUSH plain x', 'EXPIRE jobs 1000');
   const pops = ['LPOP jobs', 'BLPOP plain jobs 0', 'BRPOP none jobs 0', 'LPOP jobs 2'];
   await loseReplies(worker, pops, () => cluster.killNode(1));
@@ -151,14 +120,21 @@ it.each([
 });
 
 it('a node keeps its counts of pops when the leader changes', async () => {
-  const { cluster } = await start();
+  const { cluster } = await start(REDELIVER);
   const worker = await RawConnection.open(2, 'LPOP jobs');
   cluster.killNode(1);
   expect(await worker.send('LPOP jobs')).toBe('b');
   expect(await matchesAt(2)).toEqual(['prefix=other,pops=0', 'prefix=jobs,pops=2']);
 });
 
-describe('with --redis-redeliver', LONG, () => {
+describe.each([
+  ['by default', {}],
+  ['with --redis-redeliver', REDELIVER],
+])('%s', LONG, (_, given) => {
+  beforeEach(() => {
+    settings = given;
+  });
+
   it.each([1, 2])(
     'a client that waits through a stall of node %d gets its job once',
     async (id) => {
@@ -201,14 +177,6 @@ describe('with --redis-redeliver', LONG, () => {
     worker.close();
     await world.sleep(10_000);
     expect(await connect(2).lrange('jobs', 0, -1)).toEqual(left);
-  });
-
-  it('a task goes back that its worker got just before the master hung', async () => {
-    const { cluster, connect } = await start();
-    expect(await connect(1).brpop('jobs', 0)).toEqual(['jobs', 'd']);
-    cluster.processOf(1).pause(3_000);
-    await world.sleep(12_000);
-    expect(await connect(2).lrange('jobs', 0, -1)).toEqual(JOBS);
   });
 
   it.each([
@@ -368,15 +336,6 @@ describe('with --redis-redeliver', LONG, () => {
     expect(await redis.lrange('jobs', 0, -1)).toEqual(JOBS);
   });
 
-  it('a task goes back that its worker could not store, although others kept writing', async () => {
-    const { cluster, redis, connect } = await start();
-    expect(await connect(1).brpop('jobs', 0)).toEqual(['jobs', 'd']);
-    await redis.incr('results');
-    cluster.killNode(1);
-    await world.sleep(8_000);
-    expect(await connect(2).lrange('jobs', 0, -1)).toEqual(JOBS);
-  });
-
   it.each([1, 2])('a busy worker at node %d causes one entry for each pop', async (id) => {
     const { cluster, redis } = await start();
     await redis.rpush('jobs', ...Array<string>(100).fill('job'));
@@ -399,11 +358,4 @@ describe('with --redis-redeliver', LONG, () => {
     await world.sleep(8_000);
     expect(await connect(2).llen('jobs')).toBe(3);
   });
-});
-
-it('without the setting, a pop is at most once', LONG, async () => {
-  const { cluster, connect } = await start({ redisRedeliver: [] });
-  await loseReplies(await RawConnection.open(1), ['RPOP jobs'], () => cluster.killNode(1));
-  await world.sleep(12_000);
-  expect(await connect(2).llen('jobs')).toBe(3);
 });

@@ -125,15 +125,22 @@ it('a node does not start if its cluster needs a newer release', async () => {
   });
 });
 
-it('pops get receipts only when the upgrade is finished', async () => {
-  const [redisPort] = (await freePorts(1)) as [number];
-  const { node, client } = await startAt(6, { redisPort, redisRedeliver: [''] });
-  const redis = new Redis(redisPort, '127.0.0.1');
-  onTestFinished(() => redis.disconnect());
-  await redis.rpush('jobs', 'a', 'b');
-  const added = vi.spyOn(node.internals.consensus!.replica.counts.receipts as Set<string>, 'add');
-  expect([await redis.lpop('jobs'), added.mock.calls.length]).toEqual(['a', 0]);
-  await client.finishUpgrade();
-  expect([await redis.lpop('jobs'), added.mock.calls.length]).toEqual(['b', 1]);
-  expect(await redis.info('stats')).toContain('dle_redeliver0:prefix=,pops=1\r\n');
-});
+it.each([
+  [6, ['']],
+  [8, ['other']],
+])(
+  'at version %d, pops under %j get receipts only after the upgrade',
+  async (level, redisRedeliver) => {
+    const [redisPort] = (await freePorts(1)) as [number];
+    const { node, client } = await startAt(level, { redisPort, redisRedeliver });
+    const redis = new Redis(redisPort, '127.0.0.1');
+    onTestFinished(() => redis.disconnect());
+    await redis.rpush('jobs', 'a', 'b');
+    const added = vi.spyOn(node.internals.consensus!.replica.counts.receipts as Set<string>, 'add');
+    expect([await redis.lpop('jobs'), added.mock.calls.length]).toEqual(['a', 0]);
+    await client.finishUpgrade();
+    expect([await redis.lpop('jobs'), added.mock.calls.length]).toEqual(['b', 1]);
+    const pops = level === 6 ? 'prefix=,pops=1' : 'prefix=other,pops=0';
+    expect(await redis.info('stats')).toContain(`dle_redeliver0:${pops}\r\n`);
+  },
+);

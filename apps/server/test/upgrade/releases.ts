@@ -15,6 +15,7 @@ export const RELEASES = [
   'c970f60',
   'cbb4cdc',
   'c86c1dd',
+  '93060cf8',
 ] as const;
 export const FIRST_RELEASE = '2d7d81b';
 /** The oldest release beside which the current one runs. */
@@ -32,6 +33,7 @@ const COMMITS: Readonly<Record<ReleaseName, string>> = {
   c970f60: 'c970f607faf1001aaa55b889f91ce6f19849458c',
   cbb4cdc: 'cbb4cdce82fcc6b3950003709304e5fd280068b7',
   c86c1dd: 'c86c1ddc4007909b466d64e31e809c74dd92a323',
+  '93060cf8': '93060cf821b3b3c6e620351a18e0081ce93cb511',
 };
 
 export interface Release {

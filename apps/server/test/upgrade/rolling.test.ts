@@ -81,7 +81,7 @@ describe('a cluster of the previous release, under load', { timeout: TIMEOUT_MS 
   });
 
   it('refuses an old node after the upgrade, which logs the reason', async () => {
-    const reason = /upgraded to (cluster )?version 8/;
+    const reason = /upgraded to (cluster )?version 9/;
     expect(cluster.server(3).log()).not.toMatch(reason);
     await cluster.server(3).stop();
     cluster.server(3).start(mixed.old.server);

@@ -17,6 +17,7 @@ const PEERS = [
   ['0.4.0', 6, 'c970f60'],
   ['0.5.0', 6, 'cbb4cdc'],
   ['0.6.0', 7, 'c86c1dd'],
+  ['0.7.0', 8, '93060cf8'],
 ] as const;
 
 for (const [version, level, release] of PEERS) {

@@ -1,8 +1,9 @@
-import type { Command, Receipt, Step } from '../backend.js';
+import type { Command, Cover, Receipt, Step } from '../backend.js';
 import type { Adding } from '../keyspace.js';
 import { detachMessages } from '../protocol/messages.js';
 import { stringsIn } from '../protocol/split-array.js';
 import { isWord } from '../protocol/words.js';
+import { covers } from './cover.js';
 import { CommandTable } from './table.js';
 
 interface Pop {
@@ -98,8 +99,11 @@ export interface Undo {
   readonly receipt: Receipt | undefined;
 }
 
-export function hasPrefix(key: Uint8Array, prefixes: readonly Uint8Array[]): boolean {
-  return prefixes.some((prefix) => prefix.every((byte, at) => key[at] === byte));
+/** Whether a pop command names a key that is covered. Other words can be mistaken for one. */
+export function mayCover(cover: Cover, words: Command): boolean {
+  const { namesKey, adding = 'lpush' } = POPS.find(words[0]!)!;
+  if (!namesKey) return covers(cover, words[1]!, adding);
+  return words.some((word, at) => at > 0 && covers(cover, word, adding));
 }
 
 /**
@@ -119,6 +123,6 @@ export function giveBackOf(step: Step, reply: Uint8Array): Undo | undefined {
   return {
     words: addBack(key, adding, items, expiresAt),
     elements: adding === 'zadd' ? items.length / 2 : items.length,
-    receipt: receipt && hasPrefix(key, receipt.prefixes) ? receipt : undefined,
+    receipt: receipt?.cover && covers(receipt.cover, key, adding) ? receipt : undefined,
   };
 }

@@ -1,11 +1,12 @@
 import { latin1 } from '@dle/common/internal';
-import type { Command, Step } from '../backend.js';
+import type { Command, Cover, Step } from '../backend.js';
 import type { Collection } from '../collections/collection.js';
-import type { Adding, Keyspace, RemovalLog } from '../keyspace.js';
+import type { Adding, RemovalLog, StoredString } from '../keyspace.js';
 import type { StepMessages } from '../protocol/messages.js';
 import { stringsIn } from '../protocol/split-array.js';
 import { isWord } from '../protocol/words.js';
-import { addBack, hasPrefix, isPopCommand } from './give-back.js';
+import { covers } from './cover.js';
+import { addBack, isPopCommand } from './give-back.js';
 import { memberOf } from './sets/member-keys.js';
 import { memberIn, scoreIn } from './sorted-sets/members.js';
 import { CommandTable } from './table.js';
@@ -30,6 +31,13 @@ export function mayPop({ commands, isTransaction }: Step): boolean {
   return commands.some(isScript) || (isTransaction && commands.some(isRemoval));
 }
 
+/** The keys on which a step runs. */
+export interface RemovedFrom {
+  readonly database: number;
+  /** Unlike a read of the client, this needs no permission, and counts in no statistics. */
+  peek(key: Uint8Array): Pick<StoredString, 'collection' | 'expiresAt'> | undefined;
+}
+
 /** Elements that have left a key one after the other, and that one command can add back. */
 interface Run {
   readonly database: number;
@@ -43,20 +51,20 @@ interface Run {
 
 /**
  * Records what the commands of a script or transaction remove. Such a step counts as a pop if its
- * only writes remove elements from lists, sets and sorted sets with one of the prefixes, and if its
+ * only writes remove elements from covered lists, sets and sorted sets, and if its
  * reply holds all of those elements.
  */
 export class Removals implements RemovalLog {
-  readonly #keyspace: Keyspace;
-  readonly #prefixes: readonly Uint8Array[];
+  readonly #keyspace: RemovedFrom;
+  readonly #cover: Cover;
   /** Undefined once the step cannot be a pop. */
   #runs: Run[] | undefined = [];
   /** The size of what the commands of the step have returned, less that of the removed ranges. */
   #readBytes = 0;
 
-  constructor(keyspace: Keyspace, prefixes: readonly Uint8Array[]) {
+  constructor(keyspace: RemovedFrom, cover: Cover) {
     this.#keyspace = keyspace;
-    this.#prefixes = prefixes;
+    this.#cover = cover;
   }
 
   begin(words: Command, isWrite: boolean): void {
@@ -100,7 +108,7 @@ export class Removals implements RemovalLog {
   }
 
   whole(key: Uint8Array): void {
-    const stored = this.#runs && this.#keyspace.get(key);
+    const stored = this.#runs && this.#keyspace.peek(key);
     if (stored === undefined) return;
     const { collection } = stored;
     if (collection === undefined || collection.type === 'hash' || collection.type === 'stream')
@@ -130,6 +138,9 @@ export class Removals implements RemovalLog {
   /** Notes the keys from which a step with an `undo` has taken elements. */
   noteKeys(messages: StepMessages): void {
     for (const { key } of this.#runs!) messages.addReceipt(key);
+    // A port that covers only prefixes may be too old for this note, and has no use for it.
+    if (this.#cover.atMostOnce && this.#runs!.some(({ adding }) => adding === 'zadd'))
+      messages.addScheduled();
   }
 
   #runOf(key: Uint8Array, adding: Adding): Run | undefined {
@@ -139,9 +150,9 @@ export class Removals implements RemovalLog {
     if (last?.adding === adding && last.database === database) {
       if (last.key === key || Buffer.compare(last.key, key) === 0) return last;
     }
-    if (!hasPrefix(key, this.#prefixes)) this.#runs = undefined;
+    if (!covers(this.#cover, key, adding)) this.#runs = undefined;
     if (this.#runs === undefined) return undefined;
-    const { expiresAt } = keyspace.get(key)!;
+    const { expiresAt } = keyspace.peek(key)!;
     // The words of a script may be reused after its command.
     const run = { database, key: new Uint8Array(key), adding, expiresAt, elements: [], scores: [] };
     this.#runs.push(run);

@@ -405,7 +405,7 @@ export class PortClient implements Subscriber, Popper {
     let isPlain = tracker === undefined;
     for (const step of steps) {
       const pops = isPop(step);
-      if (pops || (backend.receipts !== undefined && mayPop(step))) this.#beginPop(step);
+      if (pops || (backend.receipts !== undefined && mayPop(step))) this.#beginPop(step, !pops);
       // The flags in `reports` are set only if the leader is new enough to know them.
       if (pops && backend.supportsLevel5) step.reports = REPORTS_EXPIRY;
       else if (monitors.isOn && backend.supportsLevel5 && hasScript(step))
@@ -431,12 +431,12 @@ export class PortClient implements Subscriber, Popper {
     return undefined;
   }
 
-  #beginPop(step: Step): void {
+  #beginPop(step: Step, isConditional: boolean): void {
     const { backend, clock } = this.port;
     const { receipts } = backend;
     step.popNumber = ++this.#pops;
     if (receipts === undefined) return;
-    step.receipt = receipts.open(step);
+    step.receipt = receipts.open(step, isConditional);
     if (step.receipt === undefined) return;
     this.deliveries ??= new Deliveries(receipts, clock, this.connectedAt);
   }
@@ -485,6 +485,7 @@ export class PortClient implements Subscriber, Popper {
       if (note.kind === 'flush') this.#logFlush(note.word, caller);
       else if (note.kind === 'expiry') steps[note.step]!.expiresAt = note.word;
       else if (note.kind === 'receipt') this.deliveries!.noted(steps[note.step]!, note.word);
+      else if (note.kind === 'scheduled') steps[note.step]!.receipt!.awaitsClient = true;
       else if (note.kind !== 'call') notes.push(note);
       else {
         const [database, ...words] = decodeWords(note.word);

@@ -31,6 +31,7 @@ const NOTES = {
   tooManyKeys: 111,
   expiry: 101,
   receipt: 104,
+  scheduled: 100,
 } as const;
 const KINDS = new Map(
   Object.entries(NOTES).map(([kind, letter]) => [letter as number, kind as NoteKind]),
@@ -94,6 +95,11 @@ export class StepMessages {
   /** Notes that a script or transaction is a pop from this key, and gets a receipt. */
   addReceipt(key: Uint8Array): void {
     this.#noteOnce('receipt', key);
+  }
+
+  /** Notes that such a pop has taken from a sorted set, as schedulers of delayed jobs do. */
+  addScheduled(): void {
+    this.#noteOnce('scheduled', EMPTY_BYTES);
   }
 
   /** Notes a key for `REPORTS_KEYS`. See `StepNote.isInEntry`. */

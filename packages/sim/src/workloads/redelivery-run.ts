@@ -1,3 +1,4 @@
+import { latin1 } from '@dle/common/internal';
 import type { VirtualSocket } from '@dle/virtual';
 import { OF_REDIS } from '../checks/system-records.js';
 import { leaderOf } from '../cluster/at-rest.js';
@@ -8,7 +9,10 @@ import { ScriptedCluster } from './scripted-cluster.js';
 const HOST = 401;
 const PREFIX = `${OF_REDIS}jobs/`;
 const [LIST, SET, SORTED] = [`${PREFIX}list`, `${PREFIX}set`, `${PREFIX}sorted`];
-/** The prefix does not cover this list, so its pops are at most once. */
+/** No setting names these keys. */
+const USUAL = `${OF_REDIS}usual/`;
+const [USUAL_LIST, USUAL_SET, USUAL_SORTED] = [`${USUAL}list`, `${USUAL}set`, `${USUAL}sorted`];
+/** `redisAtMostOnce` names this list. */
 const PLAIN = `${OF_REDIS}plain`;
 const TAKE_FIRST = `
   local first = redis.call('zrange', KEYS[1], 0, 0)[1]
@@ -26,18 +30,26 @@ const POPS: readonly Words[] = [
   ['BZPOPMAX', SORTED, 0.05],
   ['ZMPOP', 1, SORTED, 'MIN', 'COUNT', 2],
   ['EVAL', TAKE_FIRST, 1, SORTED],
+  ['LPOP', USUAL_LIST],
+  ['BRPOP', PLAIN, USUAL_LIST, 0.05],
+  ['BRPOP', USUAL_LIST, 0.05],
+  ['SPOP', USUAL_SET],
+  ['ZPOPMAX', USUAL_SORTED, 2],
 ];
 const TRANSACTIONS: readonly (readonly Words[])[] = [
   [['MULTI'], ['LRANGE', LIST, 0, 1], ['LTRIM', LIST, 2, -1], ['EXEC']],
   [['MULTI'], ['SPOP', SET], ['RPOP', LIST], ['EXEC']],
+  [['MULTI'], ['LPOP', USUAL_LIST], ['RPOP', USUAL_LIST], ['EXEC']],
 ];
 const ELEMENTS = 120;
 const HARMLESS = ['transfer', 'roll', 'election', 'step', 'idle'] as const;
 const LOSSES = ['kill', 'crash', 'restart', 'all', 'isolate', 'pause', 'hang'] as const;
+/** These faults also drop the packets that are on their way. */
+const POWER_LOSSES: readonly Fault[] = ['crash', 'restart', 'all'];
 type Fault = (typeof HARMLESS | typeof LOSSES)[number];
 /** The elements are back within this time of a leader. */
 const RETURN_MS = 10_000;
-/** A pop counts as in flight for this time after its reply. */
+/** A pop under `redisRedeliver` counts as in flight for this time after its reply. */
 const FLIGHT_MS = 250;
 
 interface Delivery {
@@ -45,18 +57,25 @@ interface Delivery {
   readonly at: number;
 }
 
-/** Checks both bounds of `redisRedeliver`, with one fault at a time under busy workers. */
+function isAtMostOnce(element: string): boolean {
+  return element.includes(PLAIN) || element.includes(USUAL_SET);
+}
+
+/** Checks which pops are lost and which are repeated, with one fault at a time under busy workers. */
 class RedeliveryRun {
   readonly cluster: ScriptedCluster;
   readonly #deliveries = new Map<string, Delivery[]>();
   /** The workers that wait for the rest of a pipeline, for example at a paused node. */
   readonly #waiting = new Set<Connection>();
+  /** All that the nodes have written to the sockets of the workers in this round. */
+  #written = '';
   #rounds = 0;
   #isWorking = false;
 
   constructor(seed: number) {
     const nodes = seed % 8 === 0 ? 5 : 3;
-    this.cluster = new ScriptedCluster(seed, { nodes, spares: 0 }, { redisRedeliver: [PREFIX] });
+    const settings = { redisRedeliver: [PREFIX], redisAtMostOnce: [PLAIN] };
+    this.cluster = new ScriptedCluster(seed, { nodes, spares: 0 }, settings);
   }
 
   /** Returns how many elements were delivered twice. */
@@ -74,7 +93,7 @@ class RedeliveryRun {
     await cluster.sleep(2 * FLIGHT_MS);
     for (const machine of [victim, victim, victim, ...machines]) void this.#work(machine, 25);
     await cluster.sleep(dice.within(5, 30));
-    const since = time.now - FLIGHT_MS;
+    const faultAt = time.now;
     await this.#cause(fault, victim, leader);
     const others = machines.filter(
       (one) => !lost.includes(one) || ['all', 'restart', 'hang'].includes(fault),
@@ -86,15 +105,19 @@ class RedeliveryRun {
     const received = [...this.#waiting].map(({ replies }) => replies).join();
     for (const [element, { length }] of this.#deliveries) {
       if (received.includes(element)) continue;
-      if (length === 0 && !element.includes(PLAIN)) throw new Error(`${element} is lost: ${fault}`);
+      const mayBeDropped = POWER_LOSSES.includes(fault) && element.includes(USUAL);
+      if (mayBeDropped && this.#written.includes(element)) continue;
+      if (length === 0 && !isAtMostOnce(element)) throw new Error(`${element} is lost: ${fault}`);
     }
     cluster.calmDown();
     await cluster.serving();
     await cluster.sleep(2_000);
     await this.#drain(await cluster.serving());
-    const isExcused = ({ machine, at }: Delivery): boolean => lost.includes(machine) && at >= since;
     for (const [element, all] of this.#deliveries) {
-      const most = !element.includes(PLAIN) && all.some(isExcused) ? 2 : 1;
+      // A witness knows of each reply that a client had before the fault, unless it is lost too.
+      const since = element.includes(USUAL) && fault !== 'all' ? faultAt : faultAt - FLIGHT_MS;
+      const isExcused = all.some(({ machine, at }) => lost.includes(machine) && at >= since);
+      const most = isExcused && !isAtMostOnce(element) ? 2 : 1;
       if (all.length > most) throw new Error(`${element} came ${all.length} times: ${fault}`);
     }
     await cluster.sleep(2 * FLIGHT_MS);
@@ -162,6 +185,7 @@ class RedeliveryRun {
   async #fill(leader: Machine): Promise<void> {
     const round = ++this.#rounds;
     this.#deliveries.clear();
+    this.#written = '';
     const elementsOf = (key: string, length = ELEMENTS): string[] => {
       const elements = Array.from({ length }, (_, at) => `<${key} ${round}.${at}>`);
       for (const element of elements) this.#deliveries.set(element, []);
@@ -172,6 +196,9 @@ class RedeliveryRun {
       ['RPUSH', PLAIN, ...elementsOf(PLAIN)],
       ['SADD', SET, ...elementsOf(SET)],
       ['ZADD', SORTED, ...elementsOf(SORTED).flatMap((element, at) => [at, element])],
+      ['RPUSH', USUAL_LIST, ...elementsOf(USUAL_LIST)],
+      ['SADD', USUAL_SET, ...elementsOf(USUAL_SET)],
+      ['ZADD', USUAL_SORTED, ...elementsOf(USUAL_SORTED).flatMap((element, at) => [at, element])],
       ['EXPIRE', this.cluster.dice.pick([LIST, SET, SORTED, PLAIN]), 3_600],
     ]);
   }
@@ -182,7 +209,10 @@ class RedeliveryRun {
       ['LRANGE', PLAIN, 0, -1],
       ['SMEMBERS', SET],
       ['ZRANGE', SORTED, 0, -1],
-      ['DEL', LIST, PLAIN, SET, SORTED],
+      ['LRANGE', USUAL_LIST, 0, -1],
+      ['SMEMBERS', USUAL_SET],
+      ['ZRANGE', USUAL_SORTED, 0, -1],
+      ['DEL', LIST, PLAIN, SET, SORTED, USUAL_LIST, USUAL_SET, USUAL_SORTED],
     ]);
   }
 
@@ -197,6 +227,7 @@ class RedeliveryRun {
   async #work(machine: Machine, pops: number): Promise<void> {
     const { dice, life, time } = this.cluster;
     const connection = new Connection(this.cluster, life, HOST, machine);
+    connection.socket.once('connect', () => this.#noteWrites(connection.socket.peer!));
     for (let left = pops; left > 0 && this.#isWorking && !connection.isClosed; ) {
       const length = dice.pick([0, 1, 1, 1, 3]);
       const commands =
@@ -209,6 +240,14 @@ class RedeliveryRun {
       await this.cluster.sleep(dice.pick([0, 0, 10]));
     }
     connection.close();
+  }
+
+  #noteWrites(socket: VirtualSocket): void {
+    const write = socket.write.bind(socket);
+    socket.write = (bytes, taken) => {
+      this.#written += latin1(bytes);
+      return write(bytes, taken);
+    };
   }
 
   #note(reply: Reply, delivery: Delivery): void {

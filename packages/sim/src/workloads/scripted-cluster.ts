@@ -24,7 +24,7 @@ export class ScriptedCluster extends SimCluster {
   constructor(
     seed: number,
     changes: Partial<Plan>,
-    settings: Pick<NodeOptions, 'redisRedeliver'> = {},
+    settings: Pick<NodeOptions, 'redisRedeliver' | 'redisAtMostOnce'> = {},
   ) {
     const plan = planOf(seed, true);
     const options = {

@@ -1,6 +1,7 @@
 import type { Clock } from '@dle/common';
-import type { Backend, Receipt, Step } from '../../backend.js';
+import type { Backend, Command, Receipt, Step } from '../../backend.js';
 import { isError, isNull } from '../../protocol/replies.js';
+import { isWord } from '../../protocol/words.js';
 import { countKey, countPop } from './covered-pops.js';
 
 /** A client that sends no further step has its reply after this time, in milliseconds. */
@@ -9,15 +10,20 @@ const ARRIVAL_MS = 100;
 const BACKLOG_MS = 100;
 /** For this long after a hang, clients may still be giving up their connections. */
 const DOUBT_MS = 5_000;
+/** The length of `*0\r\n`. A reply with an element is longer. */
+const EMPTY_ARRAY_BYTES = 4;
+const [ZERO, NINE] = [48, 57];
 
 type Receipts = NonNullable<Backend['receipts']>;
 
 /**
  * Follows the pops of one connection that have receipts, from their replies to the client.
  *
- * A reply counts as delivered when the operating system has accepted it, and the client has then
- * sent its next step or had a moment for that. The first alone is too early: Celery stores a task
- * under another key when it has got it, and drops the task if that write fails.
+ * A reply counts as delivered when the operating system has accepted it. That is too early for a
+ * client that stores the job under another key, and drops it if that write fails: a Celery worker,
+ * or a script that takes delayed jobs from a sorted set. Their receipts have `awaitsClient`, as
+ * have those of `Cover.redeliver`: the client must also have sent its next step, or had a moment
+ * for that.
  *
  * The operating system also accepts a reply for a client that has left, if the node has not read
  * the end of the connection yet. So after a stall of the node, the next reply needs a probe. After
@@ -43,26 +49,34 @@ export class Deliveries {
 
   /** To be called for each key from which a script or transaction with a receipt has popped. */
   noted(step: Step, key: Uint8Array): void {
+    const { covered = [] } = this.#receipts;
     step.receipt!.isWritten = true;
-    const { covered } = this.#receipts;
-    if (covered !== undefined) countKey(covered, key);
+    if (countKey(covered, key)) step.receipt!.awaitsClient = true;
   }
 
   /** To be called when a call has ended, with the very replies that will be written. */
   answered(steps: readonly Step[], replies: readonly Uint8Array[]): void {
-    const { covered } = this.#receipts;
-    for (const [at, { receipt }] of steps.entries()) {
+    for (let at = 0; at < steps.length; at++) {
+      const step = steps[at]!;
+      const { receipt } = step;
       if (receipt === undefined) continue;
       const reply = replies[at];
-      // Only replies without elements are shared, so a second receipt for one is not needed.
-      const isEmpty = !reply || isNull(reply) || isError(reply) || this.#unsent.has(reply);
-      if (isEmpty || (receipt.isConditional && !receipt.isWritten))
+      const mayHaveRecord = receipt.cover && (!receipt.isConditional || receipt.isWritten);
+      if (!mayHaveRecord || !this.#hasElements(reply)) {
         this.#receipts.close(receipt, false);
-      else this.#unsent.set(reply, receipt);
-      // A receipt has no prefixes while the cluster version does not allow it.
-      if (covered && !isEmpty && !receipt.isConditional && receipt.prefixes.length > 0)
-        countPop(covered, steps[at]!, reply);
+        continue;
+      }
+      this.#unsent.set(reply, receipt);
+      if (receipt.isConditional) continue;
+      const { covered = [] } = this.#receipts;
+      receipt.awaitsClient = countPop(covered, step, reply) || isOfCelery(step.commands[0]!);
     }
+  }
+
+  #hasElements(reply: Uint8Array | undefined): reply is Uint8Array {
+    if (reply === undefined || reply.length <= EMPTY_ARRAY_BYTES) return false;
+    // Only replies without elements are shared, so a second receipt for one is not needed.
+    return !isNull(reply) && !isError(reply) && !this.#unsent.has(reply);
   }
 
   /** To be called when `reply` will be written as a part of `whole`. */
@@ -101,10 +115,15 @@ export class Deliveries {
     for (const reply of replies) {
       const receipt = this.#take(reply);
       if (receipt === undefined) continue;
+      if (!receipt.awaitsClient && !this.#isInDoubt) {
+        this.#receipts.close(receipt, true);
+        continue;
+      }
       this.#sent.push(receipt);
       const waitMs = this.#isInDoubt ? DOUBT_MS : ARRIVAL_MS;
       this.#cancelTimer ??= this.#clock.setTimer(() => this.confirm(), waitMs);
     }
+    this.#receipts.announce?.();
   }
 
   /** Counts all replies that are sent as delivered. */
@@ -127,10 +146,12 @@ export class Deliveries {
   }
 
   #settle(isDelivered: boolean): void {
+    if (this.#sent.length === 0) return;
     this.#cancelTimer?.();
     this.#cancelTimer = undefined;
-    if (this.#sent.length > 0) this.#isInDoubt = false;
+    this.#isInDoubt = false;
     for (const receipt of this.#sent.splice(0)) this.#receipts.close(receipt, isDelivered);
+    this.#receipts.announce?.();
   }
 
   #take(reply: Uint8Array): Receipt | undefined {
@@ -138,4 +159,17 @@ export class Deliveries {
     this.#unsent.delete(reply);
     return receipt;
   }
+}
+
+/**
+ * Whether a pop is that of a Celery worker. It names each queue once for each priority: first by
+ * its name alone, and then with a separator and the number.
+ */
+function isOfCelery(words: Command): boolean {
+  if (words.length < 4 || !isWord(words[0]!, 'brpop')) return false;
+  const last = words.at(-2)!;
+  if (!(last.at(-1)! >= ZERO && last.at(-1)! <= NINE)) return false;
+  const isItsQueue = (key: Uint8Array): boolean =>
+    key.length < last.length - 1 && key.every((byte, at) => last[at] === byte);
+  return words.slice(1, -2).some(isItsQueue);
 }

@@ -81,7 +81,7 @@ export class Returns {
     const pops: Pop[] = [];
     for (const { steps, caller, outcome } of all) {
       const replies = await outcome;
-      if (replies === undefined && steps.some((one) => isPop(one) && !one.receipt?.prefixes.length))
+      if (replies === undefined && steps.some((one) => isPop(one) && !one.receipt?.cover))
         client.logLoss('no leader has told in time whether the pop has run');
       for (const [at, reply] of replies?.entries() ?? []) {
         pops.push({ step: steps[at]!, caller, reply });
