@@ -201,13 +201,13 @@ export class Client implements AsyncDisposable {
     this.#liveMaps = new LiveMaps({
       calls: background,
       keepAlive: components.keepAlive,
-      entry: (key, options) => this.entry(key, options),
       range: (range, options) => readRange(background, range, options),
       watch: (range, options) => watches.watch(range, options),
     });
     this.#queues = new Queues({
       client: this,
       runtime: components,
+      readPrefixes: (prefix, prefixes, options) => readRange(calls, { prefix }, options, prefixes),
       openSession: (sessionOptions) => this.#sessions.open(sessionOptions),
       txnIn: async (session, txn, txnOptions) => this.#writes.txn(txn, txnOptions, session),
     });
@@ -302,7 +302,7 @@ export class Client implements AsyncDisposable {
    * endpoint can answer reads of the levels `follower` and `stale`, and a `stale` read needs no
    * leader. See `ReadLevel`.
    *
-   * @throws DleError `DLE_KEY_TOO_LARGE`
+   * @throws DleError `DLE_KEY_TOO_LARGE`; `DLE_WRONG_TYPE`: only a Redis client can read the key
    */
   get(key: Bytes, options?: ReadOptions): Promise<StoredBytes | undefined> {
     if (!areCallsTraced()) return this.#get(key, options);
@@ -352,7 +352,7 @@ export class Client implements AsyncDisposable {
 
   /**
    * Returns the changes of a range: one event for each revision, in order, without gaps or
-   * duplicates. The watch starts when the loop starts. It continues after lost connections, failed
+   * duplicates. The watch starts at this call. It continues after lost connections, failed
    * nodes and changes of leader. While nothing changes, an event without changes arrives every 30
    * seconds. The loop ends when the client is closed.
    *
@@ -459,6 +459,8 @@ export class Client implements AsyncDisposable {
   /**
    * Holds the lock while `work` runs, and releases it afterwards. With `timeoutMs: 0`, the call
    * fails with `DLE_TIMEOUT` if the lock is not free.
+   *
+   * @throws DleError `DLE_LOCK_LOST`: `work` has ended, but another holder may have run beside it
    */
   withLock<Result>(
     key: Bytes,
@@ -466,14 +468,9 @@ export class Client implements AsyncDisposable {
     options?: LockOptions,
   ): Promise<Result> {
     return quietly(() =>
-      this.#calls.run('withLock', key, async () => {
-        const lock = await this.lock(key, options);
-        try {
-          return await work(lock);
-        } finally {
-          await lock.release();
-        }
-      }),
+      this.#calls.run('withLock', key, async () =>
+        this.#locks.runUnder(await this.lock(key, options), work),
+      ),
     );
   }
 

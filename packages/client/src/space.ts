@@ -9,7 +9,7 @@ import {
   toBytes,
 } from '@dle/common';
 import { TypedRecords, valueAfterUpdate } from '@dle/common/internal';
-import type { FoundEntry, KeyEntry } from '@dle/protocol';
+import { type FoundEntry, type KeyEntry, notAValue } from '@dle/protocol';
 import { keyOf } from './base/bytes.js';
 import type { ReadOptions } from './base/client-options.js';
 import { inThisContext } from './base/context.js';
@@ -41,7 +41,7 @@ type Typed<Found, Value> = Omit<Found, 'value'> & { readonly value: Value | unde
 /** The decoded value of a key with its revision. */
 export type SpaceEntry<Value> = Typed<Entry, Value>;
 /** An entry of a range in a namespace. */
-export interface SpaceKeyEntry<Value> extends Omit<KeyEntry, 'key' | 'value'> {
+export interface SpaceKeyEntry<Value> extends Omit<KeyEntry, 'key' | 'value' | 'label'> {
   readonly key: string;
   readonly value: Value;
 }
@@ -134,7 +134,7 @@ export class Space<Value> {
   ): AsyncGenerator<SpaceKeyEntry<Value | undefined>, void, undefined> {
     return mapped(this.#client.range(this.#rangeOf(range), options), (entry) => {
       const key = this.#records.relative(entry.key);
-      return { ...entry, key, value: this.#records.decode(key, entry.value) };
+      return { ...entry, key, value: this.#valueOf(key, entry) };
     });
   }
 
@@ -362,7 +362,12 @@ export class Space<Value> {
   #changeOf(change: Change): SpaceChange<Value> {
     const key = this.#records.relative(change.key);
     if (change.type === 'del') return { ...change, key };
-    return { ...change, key, value: this.#records.decode(key, change.value)! };
+    return { ...change, key, value: this.#valueOf(key, change)! };
+  }
+
+  #valueOf(key: string, found: KeyEntry | Change): Value | undefined {
+    if (found.label !== undefined) throw notAValue(key, found.label);
+    return this.#records.decode(key, found.value);
   }
 
   #typed<Found extends { readonly value: Uint8Array | undefined }>(

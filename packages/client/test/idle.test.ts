@@ -3,7 +3,7 @@
 import { spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
-import { startNode } from './support/cluster.js';
+import { deadAddress, startNode } from './support/cluster.js';
 import { eventually, startCoordinating } from './support/coordinating-node.js';
 
 const CLIENT = new URL('../dist/index.js', import.meta.url).href;
@@ -41,6 +41,11 @@ it('an application ends without closing its client', async () => {
   );
   expect(await ended).toEqual({ code: 0, output: 'done\n' });
   expect(coordination.sessions.size).toBe(2);
+});
+
+it('a watch without a loop keeps no application alive, even if no node answers', async () => {
+  const { ended } = run(await deadAddress(), `client.watch({ prefix: '' });`);
+  expect(await ended).toEqual({ code: 0, output: '' });
 });
 
 it('a live map keeps an application alive only while it has a listener', async () => {

@@ -7,6 +7,7 @@ export * from './commands.js';
 export * from './dumps.js';
 export * from './held-locks.js';
 export { writeUint32 } from './integers.js';
+export * from './labels.js';
 export * from './limits.js';
 export * from './members.js';
 export {

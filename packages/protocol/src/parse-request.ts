@@ -22,6 +22,9 @@ import type { ClientRequest } from './requests.js';
 import { readCall } from './transactions.js';
 import type { DelRequest } from './writes.js';
 
+/** Maximum number of prefixes in a range. */
+const MAX_PREFIXES = 8;
+
 /** Maximum length of the flags for keyspace events. Each flag is one letter. */
 const MAX_EVENT_FLAGS = 16;
 
@@ -75,6 +78,7 @@ const FIELDS: Readonly<Record<MappedOp, ReadonlySet<string>>> = {
     'reverse',
     'keysOnly',
     'omitsLabels',
+    'prefixes',
   ]),
   watch: new Set(['op', 'after', 'waitMs']),
   del: new Set(['op', 'keyLength', 'checksum', 'order', 'forwarded', 'caller']),
@@ -254,8 +258,17 @@ function parseRange(fields: FieldReader, raw: Uint8Array): RangeRequest {
     reverse: fields.flag('reverse'),
     keysOnly: fields.flag('keysOnly'),
     ...(fields.optionalFlag('omitsLabels') && { omitsLabels: true }),
+    ...(fields.has('prefixes') && { prefixes: readPrefixes(fields) }),
     level: fields.oneOf('level', READ_LEVELS),
   };
+}
+
+function readPrefixes(fields: FieldReader): readonly string[] {
+  return fields.list('prefixes', MAX_PREFIXES).map((prefix) => {
+    if (typeof prefix !== 'string') throw badRequest('a prefix must be text');
+    checkKeyLength(Buffer.byteLength(prefix));
+    return prefix;
+  });
 }
 
 function parseBounds(raw: Uint8Array): KeyBounds {

@@ -1,8 +1,9 @@
 import { EMPTY_BYTES, StoredBytes, untransferable } from '@dle/common';
-import { PackedReader } from '@dle/common/internal';
+import { latin1, PackedReader } from '@dle/common/internal';
 import type { ByteReader } from './byte-reader.js';
 import { ByteWriter } from './byte-writer.js';
 import { badAnswer, FieldReader } from './field-reader.js';
+import { withLabel } from './labels.js';
 import { MAX_CURSOR_LENGTH } from './limits.js';
 import type { Envelope } from './message.js';
 import { checkKeyLength, readKey } from './payload.js';
@@ -32,6 +33,8 @@ export interface RangeRequest {
   readonly keysOnly: boolean;
   /** Leaves out Redis collections, whose key holds only a label as its value, as a dump does. */
   readonly omitsLabels?: boolean | undefined;
+  /** Reads only the keys of `range` with these prefixes, one prefix after the other. */
+  readonly prefixes?: readonly string[] | undefined;
   /** Only used for the first page. */
   readonly level: ReadLevel;
 }
@@ -39,8 +42,10 @@ export interface RangeRequest {
 /** An entry of a range. */
 export interface KeyEntry {
   readonly key: StoredBytes;
-  /** Undefined if only keys were requested. */
+  /** Undefined if only keys were requested. Reading it throws if the entry has a `label`. */
   readonly value: StoredBytes | undefined;
+  /** Set if only a Redis client can read the key. It names the type, as in `(Redis list)`. */
+  readonly label?: string;
   /** The revision of the write that stored the entry. */
   readonly revision: number;
   /** The revision at which the range was read. Later writes are not visible. */
@@ -56,6 +61,8 @@ export interface RangePage {
   readonly entries: Uint8Array;
   /** How many keys `omitsLabels` has left out so far. */
   readonly collections?: number | undefined;
+  /** The places of the entries whose value is a label, counted from 0, in order. */
+  readonly labels?: readonly number[] | undefined;
 }
 
 /** Approximate size of the memory blocks that small entries share at the client, in bytes. */
@@ -80,8 +87,11 @@ export class RangeEntries {
   #piece: ArrayBufferLike = EMPTY_BYTES.buffer;
   #from = 0;
   #to = 0;
+  readonly #labels: ReadonlySet<number> | undefined;
+  #place = 0;
 
-  constructor({ index, entries }: RangePage) {
+  constructor({ index, entries, labels }: RangePage) {
+    this.#labels = labels && new Set(labels);
     this.#asOf = index;
     this.#page = entries;
     this.#reader = new PackedReader(entries);
@@ -101,7 +111,9 @@ export class RangeEntries {
     const value = hasValue
       ? new StoredBytes(this.#piece, valueStart - this.#from, end - valueStart)
       : undefined;
-    return { key, value, revision: index, asOf: this.#asOf };
+    const asOf = this.#asOf;
+    if (this.#labels?.has(this.#place++) !== true) return { key, value, revision: index, asOf };
+    return withLabel({ key, revision: index, asOf }, latin1(value ?? EMPTY_BYTES));
   }
 }
 
@@ -122,13 +134,11 @@ function copyOf(page: Uint8Array, from: number, to: number): Uint8Array {
 
 /** `entries`: packed entries, in several parts. */
 export function rangeResult(
-  { cursor, index, collections }: Omit<RangePage, 'entries'>,
+  { cursor, index, collections, labels }: Omit<RangePage, 'entries'>,
   entries: readonly Uint8Array[],
 ): Envelope {
-  return {
-    control: collections ? { cursor, index, collections } : { cursor, index },
-    raw: entries,
-  };
+  const control = collections ? { cursor, index, collections } : { cursor, index };
+  return { control: labels?.length ? { ...control, labels } : control, raw: entries };
 }
 
 /** @throws DleError `DLE_FORMAT` */
@@ -136,6 +146,9 @@ export function parseRangePage(control: unknown, raw: Uint8Array): RangePage {
   const fields = new FieldReader(control, badAnswer);
   const cursor = fields.optionalText('cursor', MAX_CURSOR_LENGTH);
   const page = { cursor, index: fields.integer('index'), entries: raw };
+  if (fields.has('labels')) {
+    return { ...page, labels: fields.list('labels', raw.length) as readonly number[] };
+  }
   return fields.has('collections') ? { ...page, collections: fields.integer('collections') } : page;
 }
 

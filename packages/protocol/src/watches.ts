@@ -20,7 +20,12 @@ export interface WrittenChange {
   readonly revision: number;
   readonly key: Uint8Array;
   readonly value: Uint8Array | undefined;
+  /** Whether `value` is a label. */
+  readonly isLabel?: boolean;
 }
+
+/** The byte before the value of a change. */
+const [NO_VALUE, VALUE, LABEL] = [0, 1, 2];
 
 /** The revisions of an atomic entry group, which have taken effect together: a large Redis step. */
 export interface RevisionGroup {
@@ -74,10 +79,11 @@ export function parseWatchPage(control: unknown, raw: Uint8Array): WatchPage {
   return { ...page, groups };
 }
 
-export function writeChange(writer: ByteWriter, { revision, key, value }: WrittenChange): void {
+export function writeChange(writer: ByteWriter, change: WrittenChange): void {
+  const { revision, key, value, isLabel } = change;
   writer.uint64(revision);
   writer.key(key);
-  writer.uint8(value === undefined ? 0 : 1);
+  writer.uint8(value === undefined ? NO_VALUE : isLabel === true ? LABEL : VALUE);
   if (value !== undefined) writer.value(value);
 }
 
@@ -87,7 +93,9 @@ function readChanges(changes: Uint8Array): WrittenChange[] {
   while (!reader.isAtEnd) {
     const revision = reader.uint64();
     const key = reader.key();
-    found.push({ revision, key, value: reader.uint8() === 0 ? undefined : reader.value() });
+    const kind = reader.uint8();
+    const change = { revision, key, value: kind === NO_VALUE ? undefined : reader.value() };
+    found.push(kind === LABEL ? { ...change, isLabel: true } : change);
   }
   return found;
 }

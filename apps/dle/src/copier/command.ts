@@ -34,7 +34,7 @@ type Side = 'source' | 'target';
 type Flags = ClusterArguments & {
   readonly [name in Side]: string;
 } & { readonly [name in `${Side}-${'ca' | 'cert' | 'key' | 'name'}`]?: string } & {
-  readonly [name in 'replace' | 'delete' | 'follow' | 'verify' | 'quiet']: boolean;
+  readonly [name in 'replace' | 'delete' | 'follow' | 'verify' | 'partial' | 'quiet']: boolean;
 } & {
   readonly database?: readonly string[];
   readonly match?: readonly string[];
@@ -47,8 +47,7 @@ const NODE = 'URL of the --redis-port of a node';
 const EPILOGUE =
   'The exit code is 1 if a key was left out or has changed meanwhile. With --delete, --verify or ' +
   '--follow, it is 0 only if the target equals the source; expiries may differ by 5 seconds. ' +
-  'Without them, the summary only names the keys that the source lacks, and for an import those ' +
-  'that the target has kept.\n\n' +
+  'Without them, the summary only names the keys that the source lacks.\n\n' +
   'A source that is Redis needs +@read +@connection +@transaction +info, and for replication ' +
   '+psync +replconf. Replication keeps what it has not yet written in the temporary folder. ' +
   '--follow waits two minutes for a server that is lost.';
@@ -104,6 +103,11 @@ function copyCommand(
           delete: switchOption('Also delete keys that only the target has; implies --replace'),
           follow: switchOption('Keep up with the writers, until Ctrl-C or SIGTERM'),
           verify: switchOption('Write nothing, and name the keys that differ'),
+          partial: switchOption(
+            dle === 'target'
+              ? 'Exit with 0 even if functions, or keys that the target has, are left out'
+              : 'Exit with 0 even if queues, machines, or keys that the target has, are left out',
+          ),
           database: listOption('Only these databases, such as 0,3; several add up'),
           match: listOption('Only keys that match this pattern of SCAN; several add up'),
           ...(dle === 'source' ? { 'for-redis-6': forFile } : {}),
@@ -150,6 +154,7 @@ async function copy(dle: Side, flags: Flags): Promise<void> {
   const report = new Report({
     target: dle === 'target' ? 'dle' : 'Redis',
     verifies: flags.verify,
+    isPartial: flags.partial,
     isStrict: flags.delete || flags.verify || flags.follow,
   });
   const out = typeof target === 'string' && !isFile(target) ? process.stderr : process.stdout;

@@ -48,6 +48,8 @@ export class Report {
   otherKeys = 0;
   /** If the source is dle, the number of keys of its queues and machines, which are not copied. */
   nativeKeys = 0;
+  /** Whether the source has functions, which dle lacks. */
+  hasFunctions = false;
   /** The number of hashes in the source that have fields with their own expiry. */
   expiringFields = 0;
   /**
@@ -68,13 +70,16 @@ export class Report {
 
   /** Whether the exit code is 0. */
   get isComplete(): boolean {
-    const { isStrict, target } = this.#kind;
-    // An import without `--replace` is meant to leave the keys of the target as they are.
-    const fails = (text: string): boolean => {
-      if (isStrict) return true;
-      return text !== ONLY_IN_TARGET && (text !== KEPT_DIFFERS || target !== 'dle');
-    };
-    return ![...this.#faults.keys()].some(fails) && this.problems.size + this.expiringFields === 0;
+    const fails = (text: string): boolean =>
+      this.#kind.isStrict || (text !== ONLY_IN_TARGET && text !== KEPT_DIFFERS);
+    if ([...this.#faults.keys()].some(fails) || this.#needsPartial) return false;
+    return this.problems.size + this.expiringFields === 0;
+  }
+
+  /** Whether the copy has left something out on purpose, and the user has not asked for that. */
+  get #needsPartial(): boolean {
+    const hasLeftOut = this.hasFunctions || this.nativeKeys > 0 || this.#faults.has(KEPT_DIFFERS);
+    return hasLeftOut && !this.#kind.isPartial;
   }
 
   /** Resets the outcomes when the copy starts over. */
@@ -139,6 +144,8 @@ export class Report {
       const names = this.missingCommands.toSorted().join(', ');
       lines.push(`Clients of the source use commands that dle does not have: ${names}`);
     }
+    if (this.hasFunctions) lines.push('The functions of the source are not copied: dle has none');
+    if (this.#needsPartial) lines.push('If you want to leave that out, pass --partial');
     return `${[...lines, ...this.problems, ...this.notes].join('\n')}\n`;
   }
 }
@@ -148,6 +155,8 @@ interface ReportKind {
   /** Whether the target must equal the source, and have no other keys. */
   readonly isStrict: boolean;
   readonly verifies: boolean;
+  /** Whether the user accepts that the copy leaves out what it is not meant to write. */
+  readonly isPartial: boolean;
 }
 
 /**

@@ -15,9 +15,10 @@ describe.skipIf(!hasRedis())('the summary and the exit code of a copy (needs red
     expect(await copy(source.url, target.url)).toMatchObject({ copied: 2, kept: 2 });
     expect(await target.send('TYPE a', 'GET b')).toEqual(['+set\r\n', '$3\r\nold\r\n']);
     expect(await dle([source.url, target.url])).toMatchObject({
-      code: 0,
-      out: expect.stringMatching(/4 keys already in dle.*2 keys of those with another value/s),
+      code: 1,
+      out: expect.stringMatching(/4 keys already in dle.*2 keys of those with another.*--partial/s),
     });
+    expect(await dle([source.url, target.url, '--partial'])).toMatchObject({ code: 0 });
     expect(await copy(source.url, target.url, { replaces: true })).toMatchObject({ copied: 4 });
     await expectSame(source, target, ['GET a', 'LRANGE b 0 -1', 'TTL b', 'LLEN c', 'LLEN list']);
     const { code, out } = await dle([source.url, target.url, '--replace']);

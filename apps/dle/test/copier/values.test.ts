@@ -172,7 +172,7 @@ describe.skipIf(!hasRedis())('what the copier copies (needs redis-server)', () =
     expect(await copy(node.url, path, { dle: 'source' })).toMatchObject({
       copied: 3,
       nativeKeys: 1,
-      isComplete: true,
+      isComplete: false,
     });
     await expectEqual((await startSource('--dir', folder)).url, node.url);
     const bytes = readFileSync(path);

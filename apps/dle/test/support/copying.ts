@@ -28,7 +28,7 @@ export async function copy(
   const options = { source: source!, target: target!, ...usual, ...more };
   const { deletes, verifies, finish } = options;
   const isStrict = deletes || verifies || finish !== undefined;
-  const report = new Report({ verifies, isStrict, target: 'dle' });
+  const report = new Report({ verifies, isStrict, isPartial: false, target: 'dle' });
   await runCopy(options, report);
   return report;
 }

@@ -142,7 +142,9 @@ export class PagedReads {
     authorize();
     const range = pagedRangeOf(request, levelOf(configuration?.configuration));
     const isExport = request.op === 'dump' || request.omitsLabels === true;
-    const omitsCollections = isExport && range.hasSystemKeys && counts.mayHaveLifetimes;
+    const mayHaveLabels = range.hasSystemKeys && counts.mayHaveLifetimes;
+    const omitsCollections = isExport && mayHaveLabels;
+    const hasLabels = mayHaveLabels && !isExport && !request.keysOnly && !query.database;
     const hasDeadlines = request.op === 'dump' && omitsCollections;
     const hasPagedStrings =
       query.database === undefined && range.hasSystemKeys && counts.mayHavePagedStrings;
@@ -151,6 +153,7 @@ export class PagedReads {
       omitsCollections,
       hasDeadlines,
       hasPagedStrings,
+      hasLabels,
       authorize,
     });
     return ranges.first(all, request.maxBytes, rpc);

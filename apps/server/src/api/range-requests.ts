@@ -1,7 +1,13 @@
-import { DleError } from '@dle/common';
+import { compareBytes, DleError, prefixEnd, toBytes } from '@dle/common';
 import { PackedReader } from '@dle/common/internal';
 import type { Answer } from '@dle/net';
-import { dumpResult, PairsWriter, type RangeRequest, rangeResult } from '@dle/protocol';
+import {
+  dumpResult,
+  type KeyBounds,
+  PairsWriter,
+  type RangeRequest,
+  rangeResult,
+} from '@dle/protocol';
 import { FAILURE_CODE } from '../repair/error-mapper.js';
 import type { PagedRange, UndoablePage } from '../replica/range-cursors.js';
 import { LEVELS } from '../shared/level.js';
@@ -13,7 +19,17 @@ const MAX_RANGE_MS = 600_000;
 export function pagedRangeOf(request: RangeRequest, level: number): PagedRange {
   const { op, range, reverse, keysOnly, limit = Number.POSITIVE_INFINITY } = request;
   const maxMs = op === 'dump' ? Number.POSITIVE_INFINITY : MAX_RANGE_MS;
-  return { range, reverse, keysOnly, limit, hasSystemKeys: level >= LEVELS.coordination, maxMs };
+  const parts = request.prefixes?.map((prefix) => partOf(range, toBytes(prefix)));
+  const hasSystemKeys = level >= LEVELS.coordination;
+  return { range, parts, reverse, keysOnly, limit, hasSystemKeys, maxMs };
+}
+
+/** A prefix must lie within the range, because only the range is checked against the role. */
+function partOf({ gte, lt }: KeyBounds, prefix: Uint8Array): KeyBounds {
+  const end = prefixEnd(prefix);
+  const endsWithin = lt === undefined || (end !== undefined && compareBytes(end, lt) <= 0);
+  if (endsWithin && compareBytes(gte, prefix) <= 0) return { gte: prefix, lt: end };
+  throw new DleError('DLE_INVALID_ARGUMENT', 'each prefix must lie within the range');
 }
 
 /** The facts that the answer to a dump needs in addition to its page. */
@@ -26,11 +42,11 @@ export interface PageFacts {
 
 export function pageAnswer(
   { op, maxBytes }: RangeRequest,
-  { entries, undo, collections, deadlines, cursor, index }: UndoablePage,
+  { entries, undo, collections, deadlines, labels, cursor, index }: UndoablePage,
   { otherKeys, timesOf }: PageFacts,
 ): Answer {
   if (op === 'range') {
-    const { control } = rangeResult({ cursor, index, collections }, entries);
+    const { control } = rangeResult({ cursor, index, collections, labels }, entries);
     return { control, raw: entries, undo };
   }
   const pairs = new PairsWriter(maxBytes);

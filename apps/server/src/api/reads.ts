@@ -31,6 +31,7 @@ import { ABSENT } from '../keyspace/stored-keys.js';
 import { isNodeFailure } from '../repair/error-mapper.js';
 import type { Replica } from '../replica/replica.js';
 import { unavailable } from '../shared/errors.js';
+import { refuseLabel } from '../state/labels.js';
 import { type Located, locate, locateAll, wholeOf } from '../state/located.js';
 import { mayHavePages, pagedValueOf } from '../state/string-records.js';
 import { isSystemKey, lifetimeKey, NOOP_KEY } from '../state/system-keys.js';
@@ -309,7 +310,8 @@ function readAnswer(
   }
   const entries: FoundEntry[] = [];
   let bytes = 0;
-  const add = (entry: FoundEntry): void => {
+  const add = (entry: FoundEntry, key: Uint8Array): void => {
+    refuseLabel(consensus.replica.store, key, entry.value, entry.ttlMs);
     bytes += entry.value?.length ?? 0;
     if (bytes > MAX_CALL_BYTES) throw tooManyBytes();
     entries.push(entry);
@@ -322,8 +324,12 @@ function readAnswer(
 }
 
 function valueOfKey(replica: Replica, key: Uint8Array): Uint8Array | undefined {
-  if (!replica.counts.mayHavePagedStrings) return replica.store.getSync(key);
-  return entryOf(replica, key, locate(replica.store, key)).value;
+  const { store, counts } = replica;
+  const value = counts.mayHavePagedStrings
+    ? entryOf(replica, key, locate(store, key)).value
+    : store.getSync(key);
+  refuseLabel(store, key, value);
+  return value;
 }
 
 /** Returns what clients get for the record of a key, if no key has a deadline. */
@@ -339,11 +345,12 @@ function readEntries(
   replica: Replica,
   keys: RequestKeys | undefined,
   asked: readonly Uint8Array[],
-  add: (entry: FoundEntry) => void,
+  add: (entry: FoundEntry, key: Uint8Array) => void,
 ): void {
   if (keys === undefined) {
     const found = locateAll(replica.store, asked);
-    for (let at = 0; at < asked.length; at++) add(entryOf(replica, asked[at]!, found[at]));
+    for (let at = 0; at < asked.length; at++)
+      add(entryOf(replica, asked[at]!, found[at]), asked[at]!);
     return;
   }
   const lifetimeKeys = asked.map((key) =>
@@ -353,6 +360,6 @@ function readEntries(
   for (let at = 0; at < asked.length; at++) {
     const lifetime = found[asked.length + at];
     const record = lifetime && { value: wholeOf(lifetime.value), index: lifetime.index };
-    add(keys.entryOf(asked[at]!, found[at], record));
+    add(keys.entryOf(asked[at]!, found[at], record), asked[at]!);
   }
 }

@@ -1,6 +1,7 @@
 import { equalBytes } from '@dle/common';
 import type { Condition, FailedCondition, KeyBounds } from '@dle/protocol';
 import type { StoredValue } from '@dle/storage';
+import { hasLabel, type KeyEntry } from '../keyspace/key-state.js';
 import type { RequestKeys } from '../keyspace/request-keys.js';
 import { LIST_WORK } from '../shared/work-meter.js';
 import type { LatestState } from '../state/latest-state.js';
@@ -37,7 +38,7 @@ export function canStillBeMet(condition: Condition): boolean {
   return condition.type !== 'held';
 }
 
-function isMet(condition: KeyCondition, found: StoredValue | undefined): boolean {
+function isMet(condition: KeyCondition, found: StoredValue | KeyEntry | undefined): boolean {
   switch (condition.type) {
     case 'revision':
       return condition.revision === (found?.index ?? 0);
@@ -46,7 +47,8 @@ function isMet(condition: KeyCondition, found: StoredValue | undefined): boolean
     case 'held':
       return condition.token === found?.index;
     case 'value':
-      return found !== undefined && equalBytes(found.value, condition.value);
+      if (found === undefined || ('collection' in found && hasLabel(found))) return false;
+      return equalBytes(found.value, condition.value);
   }
 }
 

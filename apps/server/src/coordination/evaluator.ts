@@ -19,6 +19,7 @@ import {
   MAX_CALL_KEYS,
   MAX_SESSION_TTL_MS,
   MIN_SESSION_TTL_MS,
+  notAValue,
   type Operation,
   type OperationResult,
   type Outcome,
@@ -32,6 +33,7 @@ import type { Caller } from '../access/access.js';
 import { authorizeTransaction } from '../access/permissions.js';
 import { noteIfSlow } from '../access/slow-calls.js';
 import type { Jobs, JobsEvaluation } from '../jobs/jobs.js';
+import { hasLabel } from '../keyspace/key-state.js';
 import type { RehearseOnKeys } from '../keyspace/rehearsal.js';
 import type { RequestKeys, RequestKeysOf } from '../keyspace/request-keys.js';
 import type { Locks } from '../sessions/locks.js';
@@ -56,6 +58,7 @@ const REFUSALS = [
   'DLE_INVALID_ARGUMENT',
   'DLE_KEY_TOO_LARGE',
   'DLE_LIMIT',
+  'DLE_WRONG_TYPE',
   'DLE_UNAUTHENTICATED',
   'DLE_FORBIDDEN',
 ] as const;
@@ -338,7 +341,9 @@ export class Evaluator {
   }
 
   #get(key: Uint8Array, evaluation: Evaluation, keys: RequestKeys = evaluation.keys): FoundEntry {
-    const found = keys.describe(keys.stored(key));
+    const stored = keys.stored(key);
+    if (stored !== undefined && hasLabel(stored)) throw notAValue(key, toText(stored.value)!);
+    const found = keys.describe(stored);
     countRead(evaluation, found.value);
     return found;
   }
@@ -351,14 +356,13 @@ export class Evaluator {
     const first = firstKeyIn(batch.state, keys, { gte: from, lt: prefixEnd(from) });
     if (first === undefined) return undefined;
     const entry = this.#get(first, evaluation);
-    const { collection, paged } = keys.stored(first)!;
+    const { paged } = keys.stored(first)!;
     const key = Buffer.concat([to, first.subarray(from.length)]);
     refuseRepeat(keys, first);
     keys.deleteListed(first);
     refuseRepeat(keys, key);
     if (paged !== undefined) keys.putString(key, paged);
-    else if (collection === undefined) keys.put(key, entry.value!);
-    else keys.putCollection(key, collection);
+    else keys.put(key, entry.value!);
     return { ...entry, key };
   }
 

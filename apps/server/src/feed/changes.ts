@@ -14,14 +14,16 @@ import {
 export const ChangeKind = {
   put: 0,
   delete: 1,
+  /** A Redis collection has changed. The value is its label. */
+  collection: 2,
   /** A paged string has changed. The value is its lifetime record. */
-  string: 2,
+  string: 3,
   /** The value names the key-space events of the entry. */
-  events: 3,
+  events: 4,
   /** The entry belongs to an atomic entry group, and is not its last entry. */
-  piece: 4,
+  piece: 5,
   /** The entry is a `FLUSHDB` or `FLUSHALL`, or a part of one. */
-  flush: 5,
+  flush: 6,
 } as const;
 
 /** The numbers in a row: revision, size of the entry, kind, key start, key length, value length. */
@@ -64,8 +66,13 @@ function addRow(rows: number[], batch: EntryBatch, record: RecordView): void {
   const { bytes, index, keyStart, keyLength, valueLength } = record;
   const kind = changeKindOf(record);
   if (kind === undefined) return;
-  const skipped = kind === ChangeKind.string ? TAG_BYTES : 0;
   const last = rows.length - ROW;
+  if (kind === ChangeKind.collection) {
+    // The head of a collection follows the put of its label.
+    if (rows[last] === index && rows[last + 2] === ChangeKind.put) rows[last + 2] = kind;
+    return;
+  }
+  const skipped = kind === ChangeKind.string ? TAG_BYTES : 0;
   if (skipped > 0 && rows[last] === index) {
     // The put of the label just before the head is dropped: it is not the value of the string.
     const before = bytes.subarray(rows[last + 3], rows[last + 3]! + rows[last + 4]!);
@@ -92,8 +99,9 @@ function changeKindOf(record: RecordView): number | undefined {
   }
   if (!isPut) return record.hasKey(FLUSH_KEY) ? ChangeKind.flush : undefined;
   if (record.hasKey(EVENTS_KEY)) return ChangeKind.events;
-  const isLifetime = kindOf(bytes, keyStart) === KINDS.lifetime;
-  return isLifetime && kindOfLifetime(record.value) === 'string' ? ChangeKind.string : undefined;
+  if (kindOf(bytes, keyStart) !== KINDS.lifetime) return undefined;
+  const holds = kindOfLifetime(record.value);
+  return holds === 'string' || holds === 'collection' ? ChangeKind[holds] : undefined;
 }
 
 /** Iterates over changes. Keys are in their stored form: see `databaseKey`. */

@@ -5,12 +5,11 @@
 import { isDleError } from '@dle/common';
 import type { CellView, CollectionType, MembersView } from '@dle/console';
 import { type KeyReader, lacksCommands, type Reply, type Words } from './key-reader.js';
-import { bufferOf, cellOf, hexIn, invalid, type Query } from './query.js';
+import { cellOf, hexIn, invalid, type Query } from './query.js';
 
 const ROWS_PER_PAGE = 100;
 /** A page gets no further members once it has this many bytes. */
 const PAGE_BYTES: number = 1024 * 1024;
-const LABEL_START = Buffer.from('(Redis ');
 /** How many fields of an entry of a stream the console shows. */
 const MAX_FIELDS = 20;
 
@@ -76,11 +75,6 @@ function ranked(length: string, name: string, ...options: string[]): Kind {
 function rowsOf(cells: readonly Buffer[], width: number): Buffer[][] {
   const length = cells.length / width;
   return Array.from({ length }, (_, at) => cells.slice(at * width, (at + 1) * width));
-}
-
-/** Whether a value looks like the label of a collection. A string can have the same text. */
-export function mayBeLabel(value: Uint8Array): boolean {
-  return value.length < 32 && bufferOf(value).indexOf(LABEL_START) === 0;
 }
 
 /**

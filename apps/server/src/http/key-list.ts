@@ -1,7 +1,6 @@
 /** Lists keys as a tree or by a pattern, and counts them. Each request does a bounded part. */
 import { concatBytes, MAX_KEY_BYTES, prefixEnd } from '@dle/common';
 import type { KeysView, KeyView, SizeView } from '@dle/console';
-import { mayBeLabel } from './collection-view.js';
 import { type KeyReader, lacksCommands } from './key-reader.js';
 import { bufferOf, fromHex, hexIn, type Query, toHex } from './query.js';
 
@@ -179,10 +178,11 @@ export async function measureKeys(reader: KeyReader, query: Query): Promise<Size
   const until = clock.now() + WORK_MS;
   const labelled: Uint8Array[] = [];
   const range = { gte, lt: prefixEnd(prefix) };
-  for await (const { key, value } of client.range(range, { limit: MAX_COUNTED })) {
+  for await (const entry of client.range(range, { limit: MAX_COUNTED })) {
+    const { key } = entry;
     size.keys++;
-    if (mayBeLabel(value!)) labelled.push(key);
-    else size.bytes += key.length + value!.length;
+    if (entry.label !== undefined) labelled.push(key);
+    else size.bytes += key.length + entry.value!.length;
     const isFull = size.keys === MAX_COUNTED || labelled.length === MAX_COUNTED / 10;
     if (isFull || size.bytes > MAX_READ_BYTES || clock.now() > until) {
       size.last = toHex(key);

@@ -1,7 +1,8 @@
 import type { Client } from '@dle/client';
-import { type Clock, isDleError, timeOfDay } from '@dle/common';
+import { type Clock, isDleError, timeOfDay, toBytes } from '@dle/common';
 import type { KeyChangesView, KeyChangeView, ValueView, WrittenView } from '@dle/console';
-import { collectionType, mayBeLabel } from './collection-view.js';
+import type { FoundEntry } from '@dle/protocol';
+import { collectionType } from './collection-view.js';
 import type { KeyReader } from './key-reader.js';
 import { fieldsIn, hexIn, invalid, type Query, toHex } from './query.js';
 
@@ -24,12 +25,30 @@ export async function viewValue(reader: KeyReader, query: Query): Promise<ValueV
   for await (const { revision } of client.range({ key }, { keysOnly: true })) {
     if (revision === known) return { revision };
   }
-  const { value, revision, ttlMs } = await client.entry(key);
+  const { value, revision, ttlMs, isLabel } = await shownEntry(client, key);
   if (value === undefined) return { revision };
   const start = Buffer.from(value.subarray(0, SHOWN_BYTES)).toString('base64');
   const expiresAt = ttlMs === undefined ? undefined : timeOfDay() + ttlMs;
-  const collection = mayBeLabel(value) ? await collectionType(reader, key) : undefined;
+  const collection = isLabel ? await collectionType(reader, key) : undefined;
   return { revision, value: { bytes: value.length, start, expiresAt, ttlMs, collection } };
+}
+
+/** Reads a key. The console shows a label in place of the value. */
+async function shownEntry(
+  client: Client,
+  key: Uint8Array,
+): Promise<FoundEntry & { readonly isLabel?: true }> {
+  try {
+    return await client.entry(key);
+  } catch (thrown) {
+    if (!isDleError(thrown, 'DLE_WRONG_TYPE')) throw thrown;
+    const { label, revision, ttlMs } = thrown.details as {
+      label: string;
+      revision: number;
+      ttlMs?: number;
+    };
+    return { value: toBytes(label), revision, ttlMs, isLabel: true };
+  }
 }
 
 export async function readValue(client: Client, query: Query): Promise<Uint8Array> {
@@ -59,7 +78,9 @@ export async function listChanges(
   const read = async (from: number, isEnough: () => boolean): Promise<number> => {
     for await (const event of client.watch({ prefix }, { after: from, until: applied, signal })) {
       if (event.changes.length > MAX_CHANGES) hasGap = true;
-      for (const { key, value, revision } of event.changes.slice(-MAX_CHANGES)) {
+      for (const change of event.changes.slice(-MAX_CHANGES)) {
+        const { key, label, revision } = change;
+        const value = label === undefined ? change.value : toBytes(label);
         changes.push({
           key: toHex(key),
           revision,

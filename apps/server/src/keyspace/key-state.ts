@@ -1,3 +1,4 @@
+import { MAX_VALUE_BYTES } from '@dle/common';
 import type { KeyBounds } from '@dle/protocol';
 import type { Collection } from '@dle/redis';
 import type { PagedString, Ranges } from '@dle/redis/internal';
@@ -54,4 +55,9 @@ export interface KeyEntry {
   readonly paged?: PagedString | undefined;
   /** Set if the key has a large value without pages. Reading `value` then copies it. */
   readonly unread?: Ranges;
+}
+
+/** Whether native clients get a label in place of the value of a key. */
+export function hasLabel({ collection, paged }: KeyEntry): boolean {
+  return collection !== undefined || (paged?.length ?? 0) > MAX_VALUE_BYTES;
 }

@@ -47,7 +47,7 @@ function eventsIn(change: ChangeCursor, after: number): readonly KeyChange[] {
     const { kind, revision } = change;
     if (revision <= done || kind === ChangeKind.string || kind === ChangeKind.flush) continue;
     if (change.isOfKey) {
-      add(kind === ChangeKind.put ? 'set' : 'del', change.key.slice());
+      add(kind === ChangeKind.delete ? 'del' : 'set', change.key.slice());
       continue;
     }
     // This entry, or the last entries of its step, has explicit events, which replace the derived

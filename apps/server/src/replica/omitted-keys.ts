@@ -1,13 +1,8 @@
-import { concatBytes, MAX_VALUE_BYTES } from '@dle/common';
+import { concatBytes } from '@dle/common';
 import { latin1, type PackedPage, PackedReader } from '@dle/common/internal';
 import type { LogStore, Snapshot } from '@dle/storage';
-import {
-  collectionIn,
-  decodeLifetime,
-  isDue,
-  keyIndexOf,
-  stringIn,
-} from '../state/lifetime-records.js';
+import { isRecordOfLabel } from '../state/labels.js';
+import { decodeLifetime, isDue, keyIndexOf } from '../state/lifetime-records.js';
 import { type Deadline, keyInLifetime, lifetimeKey, type Moment } from '../state/system-keys.js';
 import { boundsOf } from './range-strings.js';
 
@@ -102,8 +97,7 @@ export class OmittedKeys {
     const { expiredAt, omitsCollections, hasDeadlines } = this.#omissions;
     const lifetime = decodeLifetime(record);
     if (expiredAt !== undefined && isDue(lifetime, expiredAt)) return 'expired';
-    const isLong = (stringIn(record)?.head.length ?? 0) > MAX_VALUE_BYTES;
-    if (omitsCollections && (isLong || collectionIn(record) !== undefined)) return 'collection';
+    if (omitsCollections && isRecordOfLabel(record)) return 'collection';
     return hasDeadlines && lifetime !== undefined && 'due' in lifetime ? lifetime : undefined;
   }
 

@@ -37,6 +37,7 @@ export interface ReadPage {
   readonly index: number;
   readonly entries: ReadEntries['entries'];
   readonly deadlines?: ReadEntries['deadlines'];
+  readonly labels?: ReadEntries['labels'];
   /** How many Redis collections were left out so far. */
   readonly collections: number;
 }
@@ -89,11 +90,11 @@ export class RangeCursors {
       if (this.#closed) throw storeClosed();
       if (owner.closedReason !== undefined) throw owner.closedReason;
       reader = new RangeReader(this.#store, range);
-      const { hasMore, entries, deadlines } = await reader.next(maxBytes);
+      const { hasMore, entries, deadlines, labels } = await reader.next(maxBytes);
       const { index, collections } = reader;
       if (!hasMore) {
         reader.close();
-        return { index, entries, deadlines, collections, undo: nothing };
+        return { index, entries, deadlines, labels, collections, undo: nothing };
       }
       if (this.#closed) throw storeClosed();
       const id = this.#cursors.newId();
@@ -106,7 +107,7 @@ export class RangeCursors {
       const { authorize } = range;
       this.#cursors.set(id, { reader, authorize, owner, ...times, unsent: undefined, page: 1 });
       const undo = (): void => this.#cursors.close(id);
-      return { index, entries, deadlines, collections, cursor: `${id}.1`, undo };
+      return { index, entries, deadlines, labels, collections, cursor: `${id}.1`, undo };
     } catch (thrown) {
       reader?.close();
       throw this.#closed ? storeClosed() : thrown;

@@ -5,10 +5,13 @@ import type { LogStore, StoredKey, StoreIterator } from '@dle/storage';
 import { longReadsOf } from '@dle/storage/internal';
 import { type Deadline, databaseRanges } from '../state/system-keys.js';
 import { type Omissions, OmittedKeys } from './omitted-keys.js';
+import { RangeLabels } from './range-labels.js';
 import { type RangePage, RangeStrings } from './range-strings.js';
 
 export interface RangeQuery extends Omissions {
   readonly range: KeyBounds;
+  /** The parts of `range` to read, in this order. Default: all of it. */
+  readonly parts?: readonly KeyBounds[] | undefined;
   readonly reverse: boolean;
   readonly keysOnly: boolean;
   /** Maximum number of entries in all pages together. */
@@ -17,6 +20,8 @@ export interface RangeQuery extends Omissions {
   readonly hasSystemKeys: boolean;
   /** Whether a key may be a paged string. */
   readonly hasPagedStrings?: boolean;
+  /** Whether a value may be a label. */
+  readonly hasLabels?: boolean;
   /** The Redis database of the range. The entries have stored keys. Default: 0. */
   readonly database?: number | undefined;
 }
@@ -27,6 +32,8 @@ export interface ReadEntries {
   readonly hasMore: boolean;
   /** One for each entry, if the query asks for them and any has one. */
   readonly deadlines?: readonly (Deadline | undefined)[] | undefined;
+  /** The places of the entries whose value is a label. */
+  readonly labels?: readonly number[] | undefined;
 }
 
 /** Maximum number of entries in one read of the store. */
@@ -47,6 +54,7 @@ export class RangeReader {
   /** Entries that were read and not returned yet. */
   #read: RangePage[] = [];
   readonly #strings: RangeStrings | undefined;
+  readonly #labels: RangeLabels | undefined;
   readonly #omitted: OmittedKeys | undefined;
   /** Whether a page may be empty. Otherwise the reader continues until it finds a key to return. */
   readonly #mayBeEmpty: boolean;
@@ -60,7 +68,9 @@ export class RangeReader {
 
   constructor(store: LogStore, query: RangeQuery) {
     const { range, reverse, keysOnly, limit, hasSystemKeys, expiredAt, database = 0 } = query;
-    const parts = hasSystemKeys ? databaseRanges(database, range) : [range];
+    const parts = (query.parts ?? [range]).flatMap((part) =>
+      hasSystemKeys ? databaseRanges(database, part) : [part],
+    );
     if (reverse) parts.reverse();
     this.#parts = parts.map(({ gte, lt }) => {
       const options = { gte, lt, reverse };
@@ -72,6 +82,7 @@ export class RangeReader {
     this.#mayBeEmpty = query.omitsCollections === true;
     if (expiredAt !== undefined || this.#mayBeEmpty) this.#omitted = new OmittedKeys(store, query);
     if (query.hasPagedStrings === true) this.#strings = new RangeStrings(store);
+    if (query.hasLabels === true) this.#labels = new RangeLabels(store);
     this.#store = store;
     this.#pinsFiles = longReadsOf(store).watchPins();
   }
@@ -98,8 +109,10 @@ export class RangeReader {
       const { entries, hasMore } = await this.#next(
         this.#hasDeadlines ? Math.min(maxBytes, MAX_DEADLINE_PAGE) : maxBytes,
       );
+      const mayHaveLabels = this.#labels !== undefined && RangeLabels.mayBeIn(entries);
+      const labels = mayHaveLabels ? await this.#labels.placesIn(entries) : undefined;
       if (hasMore) this.#leave ??= this.#beginLongRead();
-      return { entries, hasMore, deadlines: this.#omitted?.takeDeadlines(entries) };
+      return { entries, hasMore, labels, deadlines: this.#omitted?.takeDeadlines(entries) };
     } finally {
       this.#isReading = false;
       if (this.#failure !== undefined) this.close();
@@ -145,6 +158,7 @@ export class RangeReader {
     for (const part of this.#parts) void part.close();
     this.#omitted?.close();
     this.#strings?.close();
+    this.#labels?.close();
     this.#leave?.();
   }
 

@@ -70,7 +70,8 @@ export class PollSet {
       if (start < 0) {
         start = changes.length;
         const value = kind === ChangeKind.delete ? undefined : change.value;
-        writeChange(changes, { revision, key: change.key, value });
+        const isLabel = kind === ChangeKind.collection;
+        writeChange(changes, { revision, key: change.key, value, isLabel });
       }
       if (!poll.hasChanges) changed.push(poll);
       poll.add(start, changes.length);
@@ -111,7 +112,8 @@ export class PollSet {
     const { key, revision, entryBytes } = change;
     const stored = stringIn(change.value)!;
     const { length } = stored.head;
-    const bytes = entryBytes + (length > MAX_VALUE_BYTES ? 0 : length);
+    const isLabel = length > MAX_VALUE_BYTES;
+    const bytes = entryBytes + (isLabel ? 0 : length);
     const polls: Poll[] = [];
     this.#ranges.find(change, (poll) => {
       if (poll.accepts(revision, bytes)) polls.push(poll);
@@ -121,7 +123,7 @@ export class PollSet {
     // This revision has not changed the value, and the one that has ended it is still to come.
     if (value === undefined && isOnlyBase(stored)) return;
     const start = changes.length;
-    if (value !== undefined) writeChange(changes, { revision, key, value });
+    if (value !== undefined) writeChange(changes, { revision, key, value, isLabel });
     for (const poll of polls) {
       if (!this.#nodes.has(poll)) continue;
       if (value === undefined) poll.fail(stringGone(revision));

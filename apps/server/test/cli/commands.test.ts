@@ -1,19 +1,23 @@
 // @module-tag long
 
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { run } from '@dle/client/cli';
+import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { createNode, type DleNode } from '../../src/index.js';
+import { freePorts } from '../../src/testing/process-cluster.js';
 import { dle, startDle } from '../support/dle-command.js';
 
 const dataDir = mkdtempSync(join(tmpdir(), 'dle-commands-'));
 let node: DleNode;
+let redisPort: number;
 
 beforeAll(async () => {
-  node = await createNode({ port: 0, dataDir });
+  [redisPort] = (await freePorts(1)) as [number];
+  node = await createNode({ port: 0, redisPort, dataDir });
 });
 afterAll(async () => {
   await node.close();
@@ -91,6 +95,24 @@ it('dle del --prefix deletes the keys that begin with a text, and says how many'
   expect(await seen('del', '--prefix', 'tmp/')).toBe('deleted 0 keys\nexit code 0');
   expect(await jsonOf('del', '--prefix', 'tmq')).toMatchObject({ deleted: 1 });
   expect(await seen('get', 'tmp')).toBe('xexit code 0');
+});
+
+it('no command prints a label as a value, or succeeds without a collection', async () => {
+  const redis = new Redis(redisPort, '127.0.0.1');
+  await redis.multi().rpush('mixed/list', 'one').set('mixed/text', '(Redis list)').exec();
+  expect(await seen('get', 'mixed/list')).toMatch(/DLE_WRONG_TYPE.*exit code 1$/s);
+  for (const words of [['dump'], ['range', 'mixed/']]) {
+    const out = join(dataDir, 'out.tsv');
+    expect(await seen(...words, '--out', out)).toMatch(/pass --partial.*exit code 1$/s);
+    expect(readFileSync(out, 'utf8').match(/^mixed.*/gm)).toEqual(['mixed/text\t(Redis list)']);
+    expect(await seen(...words, '--out', out, '--partial')).toMatch(/leaves out.*exit code 0$/s);
+  }
+  const watch = ['watch', 'mixed/', '--initial', '--limit', '2'];
+  expect(await seen(...watch)).toMatch(/\tredis\tmixed\/list\t.*\tput\tmixed\/text\t/s);
+  const [list] = (await jsonOf(...watch)).changes as object[];
+  expect(Object.keys(list!)).toEqual(['type', 'key', 'label', 'revision']);
+  await redis.del('mixed/list');
+  await redis.quit();
 });
 
 it('dle txn refuses the empty prefix of a variable that is not set', async () => {

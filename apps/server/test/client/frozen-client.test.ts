@@ -1,4 +1,4 @@
-import { type Client, json } from '@dle/client';
+import { type Client, json, type Lock } from '@dle/client';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { beforeEach, expect, it } from 'vitest';
 import { VirtualCluster } from '../support/virtual-cluster.js';
@@ -68,4 +68,32 @@ it.each([3_000, 4_800, 7_000])('a session that took %i ms to open stays alive', 
   await world.sleep(10_000);
   expect(session.signal.aborted).toBe(false);
   expect(await client.get('owned')).toBeDefined();
+});
+
+it.each([
+  ['at once', () => {}],
+  ['after its timers', () => world.sleep(1_000)],
+  ['after its own release', (lock: Lock) => lock.release()],
+])('withLock does not succeed if another had the lock, and its work ends %s', async (_, end) => {
+  const { client, freeze } = freezable();
+  const session = await client.session({ ttlMs: 5_000 });
+  const work = async (lock: Lock): Promise<void> => {
+    await Promise.all([freeze(8_000), cluster.client.withLock('lock', async () => {})]);
+    await end(lock);
+  };
+  await expect(client.withLock('lock', work, { session })).rejects.toMatchObject({
+    code: 'DLE_LOCK_LOST',
+    effect: 'unknown',
+  });
+});
+
+it('withLock succeeds after a short freeze, and if its work releases the lock', async () => {
+  const { client, freeze } = freezable();
+  const work = async (lock: Lock): Promise<string> => {
+    await freeze(8_000);
+    await lock.release();
+    await freeze(40_000);
+    return 'done';
+  };
+  expect(await client.withLock('lock', work)).toBe('done');
 });

@@ -14,7 +14,7 @@ import { rounds } from '@dle/common/testing';
 import { CLUSTER_CLOCK_LAG } from '@dle/protocol';
 import { DEFAULT_RAFT_CONFIG } from '@dle/raft';
 import { onVirtualTime, world } from '@dle/virtual/testing';
-import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { VirtualCluster } from '../support/virtual-cluster.js';
 
 onVirtualTime();
@@ -304,7 +304,7 @@ it('lists the jobs behind one that cannot be decoded, and names that one', async
   expect(() => bad!.job).toThrow(/bad/);
 });
 
-it('warns about changes that a handler passes after it has ended', async () => {
+it('throws for changes that a handler passes after it has ended', async () => {
   const [queue] = queueOf(newClient());
   await queue.add({ n: 1 }, { id: 'hasty' });
   let run: JobRun | undefined;
@@ -313,10 +313,16 @@ it('warns about changes that a handler passes after it has ended', async () => {
   });
   const { done } = await world.until('the job', () => run);
   await worker.close();
-  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  onTestFinished(() => warn.mockRestore());
-  done({ increment: 'too late' });
-  expect(warn).toHaveBeenCalledWith(expect.stringMatching(/job hasty .* not stored/));
+  expect(() => done({ increment: 'too late' })).toThrow(/job hasty: .* not stored/);
+});
+
+it('throws for changes that a handler passes after its time limit', async () => {
+  const [queue] = queueOf(newClient());
+  await queue.add({ n: 1 }, { jobTimeoutMs: 1_000 });
+  const late = vi.fn((run: JobRun) => run.done({ increment: 'too late' }));
+  await queue.work((_job, run) => world.sleep(1_500).then(() => late(run)), { onError: () => {} });
+  const { value } = await world.until('the call', () => late.mock.results[0]);
+  expect(value).toMatchObject({ code: 'DLE_CLOSED', cause: { code: 'DLE_TIMEOUT' } });
 });
 
 it('a job with changes that the cluster refuses fails with the reason', async () => {

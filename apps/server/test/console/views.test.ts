@@ -121,7 +121,7 @@ describe('a Redis collection', () => {
       expect(value?.collection).toBe(key);
       const refused = await post('write', { key: hex(key), value: `(Redis ${key})`, revision });
       expect(refused.body).toContain('is a Redis collection');
-      expect((await cluster.client.entry(key)).revision).toBe(revision);
+      expect((await cluster.client.range({ key }).next()).value?.revision).toBe(revision);
     },
   );
 

@@ -230,3 +230,15 @@ it('with keepMs: 0, a job can add its successor under its own id', async () => {
   expect(started).toEqual([0, 1, 2]);
   expect(await queue.get('tick')).toMatchObject({ state: 'later', job: 3 });
 });
+
+it('list misses no job, and repeats none, while jobs change their state', async () => {
+  const { queue } = application(await VirtualCluster.start(1));
+  await queue.add('due soon', { delayMs: 1_000 });
+  for (const job of ['first', 'second']) await queue.add(job);
+  const seen: string[] = [];
+  for await (const { state, job } of queue.list()) {
+    if (seen.push(`${state} ${job}`) === 1) await queue.work(forever);
+    await world.sleep(3_000);
+  }
+  expect(seen).toEqual(['ready first', 'ready second', 'later due soon']);
+});

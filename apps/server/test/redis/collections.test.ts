@@ -1,5 +1,6 @@
 // @module-tag long
 
+import type { Client } from '@dle/client';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import type { Redis } from 'ioredis';
 import { describe, expect, it, vi } from 'vitest';
@@ -26,6 +27,10 @@ function noRecordsAt(cluster: VirtualCluster, id: number): Promise<unknown> {
   });
 }
 
+async function revisionOfList(client: Client): Promise<number> {
+  return (await client.range({ key: 'list' }).next()).value!.revision;
+}
+
 type End = (redis: Redis, cluster: VirtualCluster) => Promise<unknown>;
 const ENDS: Record<string, End> = {
   DEL: (redis) => redis.del('list'),
@@ -44,7 +49,7 @@ const ENDS: Record<string, End> = {
   'MOVE and FLUSHDB': (redis) => redis.multi().move('list', 3).select(3).flushdb().select(0).exec(),
   put: (_, { client }) => client.put('list', 'text'),
   'put with a condition': async (_, { client }) =>
-    client.put('list', 'text', { ifRevision: (await client.entry('list')).revision }),
+    client.put('list', 'text', { ifRevision: await revisionOfList(client) }),
   del: (_, { client }) => client.del('list'),
   deleteRange: (_, { client }) => client.deleteRange({ prefix: 'li' }),
 };
@@ -153,12 +158,12 @@ it('pushes of many connections to one list share an entry', async () => {
   const { cluster, connect } = await startRedisCluster(1);
   const connections = Array.from({ length: 20 }, () => connect(1));
   for (const redis of connections) await redis.rpush('list', 'first');
-  const { revision } = await cluster.client.entry('list');
+  const revision = await revisionOfList(cluster.client);
   // The commands then arrive in one turn of the event loop.
   cluster.processOf(1).pause(5);
   const lengths = await Promise.all(connections.map((redis) => redis.rpush('list', 'next')));
   expect(lengths.toSorted()).toEqual(connections.map((_, at) => 21 + at));
-  expect((await cluster.client.entry('list')).revision).toBeLessThan(revision + 4);
+  expect(await revisionOfList(cluster.client)).toBeLessThan(revision + 4);
 });
 
 describe('clients of dle', () => {
@@ -166,9 +171,9 @@ describe('clients of dle', () => {
     const { cluster, redis } = await startRedisCluster(1);
     const { client } = cluster;
     await redis.rpush('list', 'a');
-    const { revision } = await client.entry('list');
+    const { revision, label } = (await client.range({ key: 'list' }).next()).value!;
     await redis.rpush('list', 'b');
-    expect(String(await client.get('list'))).toBe('(Redis list)');
+    expect(label).toBe('(Redis list)');
     await expect(client.put('list', 'x', { ifRevision: revision })).rejects.toMatchObject({
       code: 'DLE_CONFLICT',
     });

@@ -35,7 +35,9 @@ async function writtenBy(cluster: VirtualCluster, action: () => Promise<unknown>
 async function changesOf(client: Client, after: number, until: number): Promise<string[]> {
   const seen: string[] = [];
   for await (const { changes } of client.watch({ prefix: 'k' }, { after, until })) {
-    for (const { key, value, revision } of changes) {
+    for (const change of changes) {
+      const { key, label, revision } = change;
+      const value = label === undefined ? change.value : Buffer.from(label);
       if (revision <= until) seen.push(`${revision} ${textOf(key)} ${hashOf(value)}`);
     }
   }
@@ -239,7 +241,7 @@ it('a string above 8 MiB is a label to native calls, and its earlier values stay
   await redis.setrange('k', 0, 'A');
   await redis.setbit('k', LONG_BIT, 1);
   await redis.setrange('k', 0, 'B');
-  expect(textOf(await client.get('k'))).toBe(LABEL);
+  await expect(client.get('k')).rejects.toMatchObject({ details: { label: LABEL } });
   expect(await redis.getrange('k', 0, 3)).toBe('Bext');
   await redis.setbit('sparse', 200_000, 1);
   const onOmitted = vi.fn();

@@ -31,7 +31,8 @@ it('no node and no new leader says NOSCRIPT, until SCRIPT FLUSH', async () => {
 it('the writes of a script are one entry, and a script that only reads makes none', async () => {
   const { cluster, redis } = await startRedisCluster(1);
   await redis.eval("redis.call('set', 'a', 1) redis.call('rpush', 'b', 1) return 1", 0);
-  const [a, b] = await Promise.all(['a', 'b'].map((key) => cluster.client.entry(key)));
+  const entries = cluster.client.range({}, { keysOnly: true });
+  const [a, b] = [(await entries.next()).value, (await entries.next()).value];
   expect(a!.revision).toBe(b!.revision);
   const reading = "return redis.call('lrange', 'b', 0, -1)";
   await redis.script('LOAD', reading);

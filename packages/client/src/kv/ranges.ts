@@ -43,19 +43,24 @@ const OPTIONS: OptionNames<RangeOptions> = {
   ...READ_OPTIONS,
 };
 
-/** Returns the entries of a range in key order, all read at one revision. */
+/**
+ * Returns the entries of a range in key order, all read at one revision. With `prefixes`, it
+ * returns only the keys with these, one prefix after the other.
+ */
 export function readRange(
   calls: Calls,
   range: KeyRange,
   options: RangeOptions | undefined,
+  prefixes?: readonly string[],
 ): AsyncGenerator<KeyEntry, void, undefined> {
-  return oneByOne(readPages(calls, range, options));
+  return oneByOne(readPages(calls, range, options, prefixes));
 }
 
 async function* readPages(
   calls: Calls,
   range: KeyRange,
   options: RangeOptions | undefined,
+  prefixes: readonly string[] | undefined,
 ): AsyncGenerator<Chunk<KeyEntry>, void, undefined> {
   checkOptions(options, OPTIONS, 'range');
   const { level = 'linearizable', limit, reverse = false, keysOnly = false } = options ?? {};
@@ -68,7 +73,7 @@ async function* readPages(
     route: calls.route(level),
     timeoutMs: calls.timeout(options),
     signal,
-    request: (cursor) => rangeRequest({ ...common, cursor, maxBytes: PAGE_BYTES }),
+    request: (cursor) => rangeRequest({ ...common, prefixes, cursor, maxBytes: PAGE_BYTES }),
     parse: ({ control, raw }) => parseRangePage(control, raw),
   });
   for await (const page of pages) {

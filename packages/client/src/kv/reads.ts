@@ -7,7 +7,7 @@ import {
   readRequest,
 } from '@dle/protocol';
 import { copyBytes } from '../base/bytes.js';
-import { READ_OPTIONS, type ReadOptions } from '../base/client-options.js';
+import { type CallOptions, READ_OPTIONS, type ReadOptions } from '../base/client-options.js';
 import type { Calls, Request } from '../transport/calls.js';
 
 /** The value of a key with its revision. */
@@ -16,6 +16,16 @@ export interface Entry extends FoundEntry {
   readonly value: StoredBytes | undefined;
   /** The revision at which the key was read. Later writes are not visible. */
   readonly asOf: number;
+}
+
+/** Returns a revision that includes every write that was acknowledged before this call. */
+export async function readRevision(
+  calls: Calls,
+  name: string,
+  options: CallOptions,
+): Promise<number> {
+  const request = { name, envelope: readRequest([], 'linearizable'), idempotent: true };
+  return (await calls.askLeader(request, parseReadResult, options)).index;
 }
 
 export async function readEntry(

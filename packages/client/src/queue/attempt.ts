@@ -16,7 +16,11 @@ export interface JobRun {
    * abort, even if the handler returns without an error.
    */
   readonly signal: AbortSignal;
-  /** Adds changes to the transaction that marks the job as done. */
+  /**
+   * Adds changes to the transaction that marks the job as done.
+   *
+   * @throws DleError `DLE_CLOSED`: the attempt is over, so the changes cannot be stored
+   */
   readonly done: (...changes: readonly TxnOperation[]) => void;
 }
 
@@ -48,7 +52,6 @@ const MAX_GRACE_MS = 3_000;
 
 interface AttemptComponents {
   readonly clock: Clock;
-  readonly warn: (text: string) => void;
 }
 
 /** Calls a handler once. Never rejects. */
@@ -68,7 +71,7 @@ export function runAttempt(
 }
 
 async function callHandler(
-  { clock, warn }: AttemptComponents,
+  { clock }: AttemptComponents,
   { id, tries, stalls, timeoutMs, controller }: Attempt,
   handler: (run: JobRun) => unknown,
 ): Promise<AttemptOutcome> {
@@ -83,17 +86,17 @@ async function callHandler(
       return controller.signal;
     },
     done: (...more) => {
-      if (!hasEnded) changes.push(...more);
-      else warn(`job ${id} has called done after its handler: these changes are not stored`);
+      if (hasEnded || isCut()) throw lateDoneError(id, controller.signal);
+      changes.push(...more);
     },
   };
+  // A handler that has read the signal may return because of the abort, with its work half done.
+  const isCut = (): boolean =>
+    limit?.error !== undefined || (hasSignal && controller.signal.aborted);
   const limit = timeoutMs === undefined ? undefined : new TimeLimit(clock, timeoutMs, controller);
   try {
     await (limit === undefined ? handler(run) : Promise.race([handler(run), limit.over]));
-    // A handler that has read the signal may have returned because of the abort, with its work half
-    // done.
-    const isCut = limit?.error !== undefined || (hasSignal && controller.signal.aborted);
-    if (!isCut) return { type: 'done', changes };
+    if (!isCut()) return { type: 'done', changes };
   } catch (error) {
     if (!controller.signal.aborted) return { type: 'failed', error };
   } finally {
@@ -101,6 +104,14 @@ async function callHandler(
     limit?.cancel();
   }
   return limit?.error === undefined ? { type: 'stopped' } : { type: 'failed', error: limit.error };
+}
+
+function lateDoneError(id: string, { aborted, reason }: AbortSignal): DleError {
+  const why = aborted
+    ? 'its attempt was aborted'
+    : 'its handler had returned: await all work in the handler';
+  const message = `job ${id}: the changes are not stored, because done was called after ${why}`;
+  return new DleError('DLE_CLOSED', message, { cause: reason });
 }
 
 /** Aborts an attempt when its time is over. */

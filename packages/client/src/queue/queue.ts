@@ -211,13 +211,13 @@ export class Queue<Job> {
     return found && this.#listed(found);
   }
 
-  /** Returns the jobs in `state`, or by default all jobs that are not done. */
+  /** Returns the jobs in `state`, or by default all jobs that are not done, as of one moment. */
   async *list(state?: JobState): AsyncGenerator<QueuedJob<Job>, void, undefined> {
-    for (const one of state === undefined ? JOB_STATES : [checkState(state)]) {
-      for await (const entry of this.#client.range({ prefix: this.#keys[one] })) {
-        yield this.#listed(storedOf(entry));
-      }
-    }
+    const entries =
+      state === undefined
+        ? this.#allJobs(undefined)
+        : this.#client.range({ prefix: this.#keys[checkState(state)] });
+    for await (const entry of entries) yield this.#listed(storedOf(entry));
   }
 
   /** Makes a failed job ready again, or by default all of them. Returns their number. */
@@ -283,12 +283,27 @@ export class Queue<Job> {
     if (found !== false) return found && storedOf(found);
     // Fall back to a scan. The leader runs an earlier release, or the job comes from the dump of
     // one.
-    for await (const entry of this.#client.range({ prefix: this.#keys.start }, options)) {
-      const key = entry.key.toString();
-      if (!JOB_STATES.some((state) => key.startsWith(this.#keys[state]))) continue;
-      if (idOf(decodeJob(entry.value!), positionIn(key)) === id) return storedOf(entry);
+    for await (const entry of this.#allJobs(options)) {
+      const stored = storedOf(entry);
+      if (idOf(stored.record, positionIn(stored.key)) === id) return stored;
     }
     return undefined;
+  }
+
+  /** Reads the jobs of all states at one revision, because a job can move between two reads. */
+  async *#allJobs(options: CallOptions | undefined): AsyncGenerator<KeyEntry, void, undefined> {
+    const { start } = this.#keys;
+    const prefixes = JOB_STATES.map((state) => this.#keys[state]);
+    try {
+      yield* this.#queues.components.readPrefixes(start, prefixes, options);
+    } catch (thrown) {
+      // A node of an earlier release refuses the first request. Read all keys of the queue.
+      if (!`${thrown}`.includes('unknown field: prefixes')) throw thrown;
+      for await (const entry of this.#client.range({ prefix: start }, options)) {
+        const key = entry.key.toString();
+        if (prefixes.some((prefix) => key.startsWith(prefix))) yield entry;
+      }
+    }
   }
 
   async #retryAll(jobs: readonly Stored[]): Promise<number> {

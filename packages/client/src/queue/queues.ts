@@ -1,5 +1,5 @@
 import { type Clock, checkOptions, type Random } from '@dle/common';
-import type { QueueCounts } from '@dle/protocol';
+import type { KeyEntry, QueueCounts } from '@dle/protocol';
 import { CALL_OPTIONS, type CallOptions } from '../base/client-options.js';
 import type { Warn } from '../base/logging.js';
 import type { RetryComponents } from '../base/retry.js';
@@ -12,6 +12,12 @@ import { JobGate } from './job-gate.js';
 
 export interface QueuesComponents {
   readonly client: KvCalls;
+  /** Reads the keys with `prefixes`, which all begin with `start`, in this order at one revision. */
+  readonly readPrefixes: (
+    start: string,
+    prefixes: readonly string[],
+    options: CallOptions | undefined,
+  ) => AsyncIterable<KeyEntry>;
   readonly openSession: (options: SessionOptions) => Promise<Session>;
   /** Runs a transaction in `session`, and not in the client's own one. */
   readonly txnIn: (session: Session, txn: Txn, options: TxnOptions) => Promise<TxnAnswer>;

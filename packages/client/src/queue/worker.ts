@@ -392,11 +392,11 @@ export class Worker<Job> implements AsyncDisposable {
   }
 
   async #attempt(epoch: WorkerEpoch, taken: Taken): Promise<Taken | undefined> {
-    const { decode, handler, warn, keys, runtime } = this.#components;
+    const { decode, handler, keys, runtime } = this.#components;
     const { id, record, controller } = taken;
     const { tries = 0, stalls = 0, timeoutMs = this.#options.jobTimeoutMs } = record;
     let outcome = await runAttempt(
-      { clock: runtime.clock, warn },
+      { clock: runtime.clock },
       { queue: keys.name, id, tries, stalls, timeoutMs, controller },
       (run: JobRun) => handler(decode(id, record.job), run),
     );

@@ -123,6 +123,8 @@ export class Locks {
   readonly #queue: LockQueue;
   /** The locks that this client holds, by name. */
   readonly #held = new Map<string, Lock>();
+  /** The error for each lock that may have been lost before its release. */
+  readonly #losses = new WeakMap<Lock, DleError>();
   #hasWarned = false;
 
   constructor(components: LocksComponents) {
@@ -149,6 +151,23 @@ export class Locks {
   /** Takes the lock if it is free, and resolves with `undefined` otherwise. */
   takeIfFree(key: Uint8Array, options: LockOptions | undefined): Promise<Lock | undefined> {
     return this.#take(key, undefined, options, true);
+  }
+
+  /**
+   * Calls `work`, and then releases `lock`.
+   *
+   * @throws DleError `DLE_LOCK_LOST`, unless `work` throws an error of its own
+   */
+  async runUnder<Result>(lock: Lock, work: (lock: Lock) => Promise<Result>): Promise<Result> {
+    let result: Result;
+    try {
+      result = await work(lock);
+    } finally {
+      await lock.release();
+    }
+    const loss = this.#losses.get(lock);
+    if (loss === undefined) return result;
+    throw loss;
   }
 
   /** Resolves with `undefined` if the lock is still taken at the deadline. */
@@ -215,10 +234,13 @@ export class Locks {
     try {
       const wait = (either: AbortSignal) => this.#wait(lockSlot, call, either);
       const token = await withSignals([session.signal, signal], wait);
-      if (token !== undefined)
-        return this.#hold(
-          new Lock(call.key, token, session, () => calls.run('release', call.key, release)),
-        );
+      if (token !== undefined) {
+        const lock = new Lock(call.key, token, session, () => {
+          this.#noteLoss(lock, session, owner);
+          return calls.run('release', call.key, release);
+        });
+        return this.#hold(lock);
+      }
     } catch (thrown) {
       // The leader may still grant the lock to this request. Release it in that case, too.
       void release();
@@ -233,6 +255,17 @@ export class Locks {
     }
     void release();
     return undefined;
+  }
+
+  /** Also reads the clock: after a pause of the process, no timer has ended the session yet. */
+  #noteLoss(lock: Lock, { signal, renewedAt, ttlMs }: Session, owner: Session): void {
+    const quietMs = this.#components.calls.components.clock.now() - renewedAt;
+    if (!signal.aborted && quietMs < ttlMs) return;
+    const cause = signal.reason as DleError | undefined;
+    const why = cause?.message ?? 'this process was paused or busy for longer than its session';
+    const message = `the work has ended, but its lock "${lock.key}" may have been lost before: ${why}`;
+    const error = new DleError('DLE_LOCK_LOST', message, { cause, effect: 'unknown' });
+    this.#losses.set(lock, owner.isClosing ? endedByApplication(error) : error);
   }
 
   /** A held lock counts as a pending call, so that `close` can wait for the work under it. */

@@ -13,7 +13,7 @@ import { Notifier } from '../base/notifier.js';
 import { endedByApplication } from '../base/quiet-end.js';
 import { BACKOFFS, backOff } from '../base/retry.js';
 import type { SpaceChange } from '../base/space-change.js';
-import type { Entry } from '../kv/reads.js';
+import { readRevision } from '../kv/reads.js';
 import { closedError } from '../sessions/shared-session.js';
 import { hasCode } from '../transport/call-errors.js';
 import type { Calls } from '../transport/calls.js';
@@ -35,7 +35,6 @@ export interface LiveComponents {
   readonly calls: Calls;
   /** Keeps the process running while a call waits for a map. */
   readonly keepAlive: KeepAlive;
-  entry(key: string, options: CallOptions): Promise<Entry>;
   range(range: Prefix, options: CallOptions): AsyncIterable<KeyEntry>;
   watch(range: Prefix, options: WatchOptions): AsyncGenerator<WatchEvent, void>;
 }
@@ -137,9 +136,9 @@ export class LiveSource<Value> {
   }
 
   async #catchUp(revision: number | undefined, signal: AbortSignal): Promise<void> {
-    const client = this.#components;
+    const { calls } = this.#components;
     // The leader has every write that was acknowledged before this call.
-    const wanted = revision ?? (await client.entry(this.records.prefix, { signal })).asOf;
+    const wanted = revision ?? (await readRevision(calls, 'read', { signal }));
     if (this.#revision >= wanted) return;
     const last = await this.#lastChange(wanted, signal);
     while (this.#revision < last) {

@@ -1,5 +1,6 @@
 import { DleError, pooledCopy } from '@dle/common';
 import { latin1, type TypedRecords } from '@dle/common/internal';
+import { notAValue } from '@dle/protocol';
 import { copyBytes } from '../base/bytes.js';
 import type { SpaceChange } from '../base/space-change.js';
 import { freeze } from './freeze.js';
@@ -24,6 +25,7 @@ export interface Unreadable {
 interface Written {
   readonly key: Uint8Array;
   readonly value: Uint8Array | undefined;
+  readonly label?: string;
   readonly revision: number;
 }
 
@@ -39,11 +41,14 @@ export class LiveState<Value> {
   }
 
   /** Stores or deletes a key. Returns the change if readers can see it. */
-  take({ key, value, revision }: Written, failures?: Unreadable[]): SpaceChange<Value> | undefined {
+  take(written: Written, failures?: Unreadable[]): SpaceChange<Value> | undefined {
+    const { key, label, revision } = written;
+    const value = label === undefined ? written.value : undefined;
     if (this.unreadable.size > 0) this.unreadable.delete(latin1(key));
     let name: string | undefined;
     try {
       name = this.#records.relative(key);
+      if (label !== undefined) throw notAValue(name, label);
       if (value !== undefined) {
         const kept = this.#keep(name, value, revision);
         this.values.set(name, kept);
@@ -51,7 +56,7 @@ export class LiveState<Value> {
       }
     } catch (thrown) {
       // Deleting a key that cannot be decoded is not reported as a failure.
-      if (value === undefined) return undefined;
+      if ((label ?? value) === undefined) return undefined;
       const unreadable = { key: name, error: DleError.from(thrown) };
       this.unreadable.set(latin1(key), unreadable);
       failures?.push(unreadable);

@@ -6,17 +6,16 @@ import {
   pooledCopy,
   type StoredBytes,
 } from '@dle/common';
-import { type KeepAlive, linkSignal } from '@dle/common/internal';
+import { type KeepAlive, latin1, linkSignal, withSignals } from '@dle/common/internal';
 import {
   type KeyBounds,
   MAX_WAIT_MS,
   parseRangePage,
-  parseReadResult,
   rangeRequest,
   readRangeEntries,
-  readRequest,
   type WatchPage,
   type WrittenChange,
+  withLabel,
 } from '@dle/protocol';
 import { checkSignal } from '../base/client-options.js';
 import { NO_TIMEOUT_MS } from '../base/duration.js';
@@ -24,6 +23,7 @@ import { boundsOf, type KeyRange } from '../base/key-range.js';
 import { type Chunk, oneByOne } from '../base/one-by-one.js';
 import { BACKOFFS, retry } from '../base/retry.js';
 import { PAGE_BYTES, pagesOf } from '../kv/pages.js';
+import { readRevision } from '../kv/reads.js';
 import { closedError } from '../sessions/shared-session.js';
 import type { Calls } from '../transport/calls.js';
 import { PollTurns } from './poll-turns.js';
@@ -35,7 +35,7 @@ import { FIRST_WAIT_MS, WatchPolls } from './watch-polls.js';
 export interface WatchOptions {
   /**
    * Returns all changes after this revision. 0 returns all changes since the cluster was formed.
-   * Default: only changes from now on.
+   * Default: the changes after the call of `watch`.
    */
   readonly after?: number | undefined;
   /**
@@ -57,6 +57,11 @@ export interface WatchOptions {
 export type Change = {
   readonly key: StoredBytes;
   readonly revision: number;
+  /**
+   * Set if only a Redis client can read the key. It names the type, as in `(Redis list)`. Reading
+   * `value` then throws.
+   */
+  readonly label?: string;
 } & (
   | { readonly type: 'put'; readonly value: StoredBytes }
   | { readonly type: 'del'; readonly value: undefined }
@@ -92,7 +97,9 @@ const OVERHEAD_BYTES = 250;
 
 interface WatchState {
   readonly range: KeyBounds;
-  readonly after: number | undefined;
+  /** Undefined if the watch begins with the state. */
+  readonly start: number | Promise<number> | undefined;
+  readonly wasClosed: boolean;
   readonly initial: boolean;
   readonly until: number | undefined;
   readonly signal: AbortSignal;
@@ -136,7 +143,10 @@ export class Watches {
     }
     const signal = checkSignal(options?.signal);
     const left = new AbortController();
-    const request = { range: boundsOf(range, 'watch'), after, initial, until };
+    const bounds = boundsOf(range, 'watch');
+    const start = after ?? (initial ? undefined : this.#start([left.signal, signal]));
+    const wasClosed = this.#calls.components.pool.closed;
+    const request = { range: bounds, start, wasClosed, initial, until };
     const events = oneByOne(this.#chunks(request, left, signal));
     const end = events.return.bind(events);
     // Without this, `return` would wait for the next event.
@@ -175,12 +185,11 @@ export class Watches {
    * left the loop, which aborts `left`, or has closed the client.
    */
   async *#events(
-    { range, initial, until, signal, ...request }: WatchState,
+    { range, start, wasClosed, initial, until, signal }: WatchState,
     left: AbortSignal,
   ): AsyncGenerator<WatchEvent[], void, undefined> {
     const { clock, pool } = this.#calls.components;
-    const wasClosed = pool.closed;
-    let { after } = request;
+    let after: number | undefined;
     let isResumed = false;
     let progressAt = clock.now() + PROGRESS_MS;
     // With `until`, the first poll does not wait, because the cluster usually has that revision.
@@ -190,12 +199,15 @@ export class Watches {
       until !== undefined && after !== undefined && after >= until && unfinished.length === 0;
     const polls = new WatchPolls(this.#calls, this.#nodes, range, signal);
     try {
-      while (!isOver()) {
+      after = start instanceof Promise ? await start : start;
+      // The first step reports the progress, even if the watch has begun after `until`.
+      let hasStep = start instanceof Promise;
+      while (hasStep || !isOver()) {
+        hasStep = false;
         let found: Found;
-        if (after === undefined && initial) {
+        if (after === undefined) {
           found = await this.#state(range, signal, isResumed);
         } else {
-          after ??= await this.#start(signal);
           // Round up: a wait of less than 1 ms would repeat the request many times.
           const remainingMs = Math.ceil(Math.max(0, progressAt - clock.now()));
           const waitMs = Math.min(maxMs, MAX_WAIT_MS, remainingMs);
@@ -255,19 +267,28 @@ export class Watches {
     for await (const page of pages) {
       bytes += page.entries.length;
       if (bytes > MAX_STATE_BYTES) throw stateTooLarge();
-      for (const entry of readRangeEntries(page)) changes.push(copyChange(entry));
+      for (const entry of readRangeEntries(page)) {
+        const { key, revision, label } = entry;
+        changes.push(
+          label === undefined ? copyChange(entry) : labelledChange(key, revision, label),
+        );
+      }
       revision = page.index;
     }
     return { revision, reset: true, changes };
   }
 
-  /** Returns the revision after which a watch starts that begins now. */
-  async #start(signal: AbortSignal): Promise<number> {
-    const request = { name: 'watch', envelope: readRequest([], 'linearizable'), idempotent: true };
-    const limits = { timeoutMs: NO_TIMEOUT_MS, signal };
-    return this.#calls.components.watchStarts.decide(async () => {
-      return (await this.#calls.askLeader(request, parseReadResult, limits)).index;
-    });
+  /**
+   * Returns the revision after which a watch starts that begins now. This is all that a watch does
+   * before its loop starts, so one without a loop holds nothing.
+   */
+  #start(signals: readonly (AbortSignal | undefined)[]): Promise<number> {
+    const ask = (signal: AbortSignal) =>
+      readRevision(this.#calls, 'watch', { timeoutMs: NO_TIMEOUT_MS, signal });
+    const start = this.#calls.components.watchStarts.decide(() => withSignals(signals, ask));
+    // The loop gets the error, if there is a loop.
+    start.catch(() => {});
+    return start;
   }
 }
 
@@ -293,8 +314,8 @@ async function changesOf(
 function bytesOf(events: readonly WatchEvent[]): number {
   let bytes = events.length * OVERHEAD_BYTES;
   for (const { changes } of events) {
-    for (const { key, value } of changes)
-      bytes += OVERHEAD_BYTES + key.length + (value?.length ?? 0);
+    for (const change of changes)
+      bytes += OVERHEAD_BYTES + change.key.length + ((change.label ?? change.value)?.length ?? 0);
   }
   return bytes;
 }
@@ -329,9 +350,14 @@ function eventsOf({ changes, through, groups }: WatchPage, unfinished: Change[])
 }
 
 /** Copies the change, so that it does not keep the whole answer in memory. */
-function copyChange({ revision, key, value }: WrittenChange): Change {
+function copyChange({ revision, key, value, isLabel }: WrittenChange): Change {
   if (value === undefined) return { revision, key: pooledCopy(key), type: 'del', value };
+  if (isLabel === true) return labelledChange(key, revision, latin1(value));
   return { revision, key: pooledCopy(key), type: 'put', value: pooledCopy(value) };
+}
+
+function labelledChange(key: Uint8Array, revision: number, label: string): Change {
+  return withLabel({ revision, key: pooledCopy(key), type: 'put' as const }, label);
 }
 
 function isRevision(value: number | undefined): boolean {

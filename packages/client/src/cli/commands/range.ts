@@ -1,5 +1,12 @@
-import { type DumpFlags, dumpFlags, dumpRecords, switchOption } from '@dle/cli-kit';
-import type { KeyEntry, Omitted } from '@dle/protocol';
+import {
+  complain,
+  type DumpFlags,
+  dumpFlags,
+  dumpRecords,
+  EXIT_FAILED,
+  switchOption,
+} from '@dle/cli-kit';
+import type { Omitted } from '@dle/protocol';
 import type { Argv, CommandModule } from 'yargs';
 import type { KeyRange } from '../../base/key-range.js';
 import type { Client } from '../../client.js';
@@ -7,6 +14,7 @@ import type { RangeOptions } from '../../kv/ranges.js';
 import { type ClusterArguments, withClient } from '../cluster-options.js';
 import { interruptible } from '../interruption.js';
 import { parseLimit, type RangeArguments, rangeOf, withRange } from '../key-range.js';
+import { shown } from '../labels.js';
 import { type ReadLevelArguments, readLevelOf, withReadLevel } from '../read-level.js';
 
 interface RangeCommandArguments
@@ -17,7 +25,10 @@ interface RangeCommandArguments
   readonly limit: number | undefined;
   readonly reverse: boolean;
   readonly 'keys-only': boolean;
+  readonly partial: boolean;
 }
+
+const PARTIAL = switchOption('Exit with 0 even if data of Redis clients is left out');
 
 /** The default format. `--format` and the name of the file can change it. */
 const FORMAT = 'tsv';
@@ -36,6 +47,7 @@ export const rangeCommand: CommandModule<ClusterArguments, RangeCommandArguments
       .option('reverse', switchOption('Begin at the last key'))
       .option('keys-only', switchOption('Print no values'))
       .options(dumpFlags(FORMAT))
+      .option('partial', PARTIAL)
       .example([
         ['$0 range jobs/', ''],
         ['$0 range --from 2026-01 --to 2026-07 --limit 10', ''],
@@ -48,7 +60,11 @@ export const rangeCommand: CommandModule<ClusterArguments, RangeCommandArguments
       const rangeOptions = { level: readLevelOf(options), limit, reverse, keysOnly, signal };
       const isExport = !keysOnly && (options.out !== undefined || !process.stdout.isTTY);
       return withClient(options, (client) =>
-        dumpRecords(entriesOf(client, range, rangeOptions, isExport), options, FORMAT),
+        dumpRecords(
+          entriesOf(client, range, rangeOptions, isExport, options.partial),
+          options,
+          FORMAT,
+        ),
       );
     }),
 };
@@ -62,13 +78,18 @@ async function* entriesOf(
   range: KeyRange,
   options: RangeOptions,
   isExport: boolean,
-): AsyncGenerator<KeyEntry> {
+  isPartial: boolean,
+): AsyncGenerator<{ key: Uint8Array; value: Uint8Array | undefined }> {
   const onOmitted = ({ collections }: Omitted): void => {
     const what = `${collections} Redis collections, which have no value to export`;
-    process.stderr.write(`dle: this leaves out ${what}. --keys-only shows their keys\n`);
+    reportOmission(`this leaves out ${what}. --keys-only shows their keys`, isPartial);
   };
+  if (!isExport) {
+    for await (const entry of client.range(range, options)) yield shown(entry);
+    return;
+  }
   try {
-    yield* client.range(range, isExport ? { ...options, onOmitted } : options);
+    yield* client.range(range, { ...options, onOmitted });
   } catch (thrown) {
     // Older nodes refuse the option `omitsLabels` in the first request. Read the range without it.
     if (!`${thrown}`.includes('unknown field: omitsLabels')) throw thrown;
@@ -76,7 +97,9 @@ async function* entriesOf(
   }
 }
 
-interface DumpArguments extends ClusterArguments, ReadLevelArguments, DumpFlags {}
+interface DumpArguments extends ClusterArguments, ReadLevelArguments, DumpFlags {
+  readonly partial: boolean;
+}
 
 export const dumpCommand: CommandModule<ClusterArguments, DumpArguments> = {
   command: 'dump',
@@ -84,6 +107,7 @@ export const dumpCommand: CommandModule<ClusterArguments, DumpArguments> = {
   builder: (yargs) =>
     withReadLevel(yargs)
       .options(dumpFlags(FORMAT))
+      .option('partial', PARTIAL)
       .example([
         ['$0 dump --out backup.jsonl', ''],
         ['$0 dump | head', ''],
@@ -92,15 +116,21 @@ export const dumpCommand: CommandModule<ClusterArguments, DumpArguments> = {
   handler: (options) =>
     interruptible(({ stop: signal }) => {
       const level = readLevelOf(options);
+      const onOmitted = (omitted: Omitted) => reportOmission(describe(omitted), options.partial);
       return withClient(options, (client) =>
         dumpRecords(client.dump({ level, signal, onOmitted }), options, FORMAT),
       );
     }),
 };
 
-function onOmitted({ collections, otherKeys }: Omitted): void {
-  process.stderr.write(
-    `dle: the dump leaves out data of Redis clients (hashes, lists, sets, sorted sets and streams: ${collections}; ` +
-      `keys in the databases 1 to 15: ${otherKeys}). 'dle backup' saves everything\n`,
+function describe({ collections, otherKeys }: Omitted): string {
+  return (
+    `the dump leaves out data of Redis clients (hashes, lists, sets, sorted sets and streams: ${collections}; ` +
+    `keys in the databases 1 to 15: ${otherKeys}). 'dle backup' saves everything`
   );
+}
+
+function reportOmission(text: string, isPartial: boolean): void {
+  complain('dle', isPartial ? text : `${text}. If that is intended, pass --partial`);
+  if (!isPartial) process.exitCode = EXIT_FAILED;
 }

@@ -6,6 +6,7 @@ import { type ClusterArguments, withClient } from '../cluster-options.js';
 import { revisionOf } from '../conditions.js';
 import { interruptible } from '../interruption.js';
 import { parseLimit, type RangeArguments, rangeOf, withRange } from '../key-range.js';
+import { shown } from '../labels.js';
 
 interface WatchArguments extends ClusterArguments, RangeArguments {
   readonly after: number | undefined;
@@ -65,8 +66,10 @@ export const watchCommand: CommandModule<ClusterArguments, WatchArguments> = {
 /** Formats changes as `revision<TAB>put<TAB>key<TAB>value`, with the escapes of `dle dump`. */
 function textOf({ revision, reset, changes }: WatchEvent): string {
   const lines = changes.map((change) => {
-    const record = Buffer.from(tsvWriter.format(change));
-    return `${change.revision}\t${change.type}\t${record}`;
+    const record = Buffer.from(tsvWriter.format(shown(change)));
+    // A script must not take the label for a value that was put.
+    const type = change.label === undefined ? change.type : 'redis';
+    return `${change.revision}\t${type}\t${record}`;
   });
   return (reset ? `${revision}\treset\n` : '') + lines.join('');
 }
@@ -75,6 +78,8 @@ function jsonOf({ revision, reset, changes }: WatchEvent): string {
   return `${JSON.stringify({ revision, reset, changes: changes.map(fieldsOf) })}\n`;
 }
 
-function fieldsOf({ type, key, value, revision }: Change): object {
-  return { type, key: bytesToJson(key), value: value && bytesToJson(value), revision };
+function fieldsOf(change: Change): object {
+  const { type, key, label, revision } = change;
+  const value = label === undefined ? change.value : undefined;
+  return { type, key: bytesToJson(key), value: value && bytesToJson(value), label, revision };
 }
