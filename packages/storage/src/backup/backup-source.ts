@@ -216,23 +216,19 @@ interface SegmentPart {
   readonly isCut: boolean;
 }
 
-/**
- * A file that the backup can share with the store through a hard link. The store never changes the
- * content of a sealed file. Recovery may write the same bytes again.
- */
+/** The store never changes the content of a sealed file. Recovery may write the same bytes again. */
 function sealedFile(name: string, bytes: number): FileToCopy {
-  return { name, bytes, canBeLinked: true };
+  return { name, bytes };
 }
 
 /** A file that has other content in the backup than in the store. */
 function newFile(name: string, content: Uint8Array): FileToCopy {
-  return { name, bytes: 0, tail: content, canBeLinked: false };
+  return { name, bytes: 0, tail: content };
 }
 
 /**
- * Returns the last segment and the flush mark of the backup. The segment is always copied, because
- * the store still writes to it. The copy ends with the frame that marks a clean close, so that a
- * restore can detect a missing end.
+ * Returns the last segment and the flush mark of the backup. The copy of the segment ends with the
+ * frame that marks a clean close, so that a restore can detect a missing end.
  */
 function closedLog(
   { id, end, sequence, checksum, commit }: SegmentPart,
@@ -249,7 +245,7 @@ function closedLog(
     replacesFrom: 0,
     previousChecksum: checksum,
   });
-  const segment = { name: segmentName(id), bytes: end, tail, canBeLinked: false };
+  const segment = { name: segmentName(id), bytes: end, tail };
   if (marked === undefined) return [segment];
   const mark = encodeFlushMark({
     ...marked,

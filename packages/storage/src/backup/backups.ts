@@ -1,12 +1,14 @@
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { DleError } from '@dle/common';
 import { linkSignal } from '@dle/common/internal';
 import { isLockName, isStoreName, isVolumeName, storeIdOf } from '../files/store-names.js';
 import { isMarker, readMarker, Unfinished } from '../files/unfinished.js';
+import { parseKeyFileName } from '../key-files/key-file-format.js';
+import type { Scrubber } from '../scrub/scrubber.js';
 import type { TaskOptions } from '../shared/types.js';
 import type { Vfs } from '../vfs/vfs.js';
 import { BackupSource, type BackupSourceComponents } from './backup-source.js';
-import { type CopyReport, copyStore } from './file-copier.js';
+import { type CopyReport, copyStore, type FileToCopy } from './file-copier.js';
 
 /** Content of the marker file of an unfinished backup. */
 interface BackupMarker {
@@ -20,14 +22,18 @@ export interface BackupReport extends CopyReport {
   readonly index: number;
 }
 
+interface BackupComponents extends BackupSourceComponents {
+  readonly scrubber: Scrubber;
+}
+
 /** Makes backups of an open store. */
 export class Backups {
-  readonly #components: BackupSourceComponents;
+  readonly #components: BackupComponents;
   readonly #directory: string;
   readonly #running = new Set<Promise<unknown>>();
   readonly #closing = new AbortController();
 
-  constructor(components: BackupSourceComponents, directory: string) {
+  constructor(components: BackupComponents, directory: string) {
     this.#components = components;
     this.#directory = directory;
   }
@@ -68,12 +74,28 @@ export class Backups {
     try {
       await refuseOtherContent(vfs, target, storeId);
       const { index, files } = await source.content();
+      await this.#refuseDamage(files, options);
       const content: BackupMarker = { what: 'an unfinished backup of a store of dle', storeId };
       const marker = { name: Unfinished.backup, content };
       const paths = { from: this.#directory, to: target };
       return { index, ...(await copyStore(vfs, paths, files, marker, options)) };
     } finally {
       await lock.release();
+    }
+  }
+
+  /**
+   * A restore would refuse the copy of a damaged file, which may replace the last intact one. Key
+   * files do not count, because a restore leaves out damaged ones.
+   */
+  async #refuseDamage(files: readonly FileToCopy[], { signal }: TaskOptions): Promise<void> {
+    const { damage } = await this.#components.scrubber.verify(signal && { signal });
+    const copied = new Set(files.filter(({ bytes }) => bytes > 0).map(({ name }) => name));
+    for (const { file, offset, message } of damage) {
+      const name = basename(file);
+      if (!copied.has(name) || parseKeyFileName(name) !== undefined) continue;
+      const advice = 'No backup was changed: restore one, or repair the store';
+      throw new DleError('DLE_CORRUPT', `${message}. ${advice}`, { details: { file, offset } });
     }
   }
 }

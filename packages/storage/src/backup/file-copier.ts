@@ -16,15 +16,13 @@ export interface FileToCopy {
   readonly bytes: number;
   /** Written after the copied bytes. */
   readonly tail?: Uint8Array;
-  /** Whether the content never changes, so that a hard link can replace the copy. */
-  readonly canBeLinked: boolean;
 }
 
 export interface CopyReport {
   readonly files: number;
   /** Total size of the files. */
   readonly bytes: number;
-  /** Files that share their disk space with the source. */
+  /** @deprecated Always 0, because a backup shares no file with its store. */
   readonly linkedFiles: number;
   readonly copiedFiles: number;
   /** Files that were already there and identical. */
@@ -39,6 +37,7 @@ export interface CopyReport {
  * 3. Copy the others, except those that an earlier copy has left and that are identical.
  * 4. Flush the directory and remove the marker.
  *
+ * It writes every byte, because a link or a clone would share its blocks with the source.
  * Safe to retry after an interruption. Rejects with `DLE_CORRUPT`, `DLE_DISK_FULL`, `DLE_IO` or
  * the reason of the signal.
  */
@@ -60,11 +59,11 @@ export async function copyStore(
   await vfs.syncDirectory(to);
   options.signal?.throwIfAborted();
   await removeMarker(vfs, to, marker.name);
-  return { files: files.length, bytes, ...copier.counters };
+  return { files: files.length, bytes, linkedFiles: 0, ...copier.counters };
 }
 
 class FileCopier {
-  readonly counters = { linkedFiles: 0, copiedFiles: 0, keptFiles: 0 };
+  readonly counters = { copiedFiles: 0, keptFiles: 0 };
   readonly #vfs: Vfs;
   readonly #from: string;
   readonly #to: string;
@@ -91,7 +90,6 @@ class FileCopier {
    */
   async copy(file: FileToCopy, exists: boolean): Promise<void> {
     this.#options.signal?.throwIfAborted();
-    const source = join(this.#from, file.name);
     const target = join(this.#to, file.name);
     if (exists) {
       if (await this.#withBoth(file, (from, to) => this.#isIdentical(file, from, to))) {
@@ -100,10 +98,6 @@ class FileCopier {
       }
       await this.#vfs.unlink(target);
     }
-    if (file.canBeLinked && (await this.#vfs.link(source, target))) {
-      this.counters.linkedFiles++;
-      return this.#addProgress(sizeOf(file));
-    }
     await this.#vfs.createSync(target).close();
     await this.#withBoth(file, (from, to) => this.#write(file, from, to));
     this.counters.copiedFiles++;
@@ -111,7 +105,8 @@ class FileCopier {
 
   async #isIdentical(file: FileToCopy, from: VfsFile, to: VfsFile): Promise<boolean> {
     if (to.size() !== sizeOf(file)) return false;
-    if (from.identity() === to.identity()) return file.canBeLinked;
+    // A link is no copy: damage to the source would be in it too.
+    if (from.identity() === to.identity()) return false;
     if ((await this.#findDifference(file, from, to)) !== undefined) return false;
     // The interrupted backup that has written this file may not have flushed it.
     await to.datasync();

@@ -53,7 +53,7 @@ export async function restore(
       const path = join(backup, name);
       if (damaged.has(path)) continue;
       const bytes = await withFile(vfs, path, (file) => file.size());
-      files.push({ name, bytes, canBeLinked: false });
+      files.push({ name, bytes });
     }
     const content = { what: 'an unfinished restore', from: backup };
     const marker = { name: Unfinished.restore, content };

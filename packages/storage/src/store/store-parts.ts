@@ -99,7 +99,6 @@ async function connectParts(
     const listed = { ...recovered, ...listSealedFiles(recovered, options) };
     const parts = { ...listed, ...(await startCompaction(listed, floor, options)) };
     await settleClears(parts);
-    const standalone = floor ? undefined : connectStandalone(parts, options);
     const replicated = floor && (await connectReplicated(parts, floor));
     const withoutKeyFile = () => {
       const waiting = options.readOnly ? log.withoutCheckpoint : (replicated?.sealed.waiting ?? []);
@@ -107,6 +106,7 @@ async function connectParts(
     };
     const { directory, ...place } = parts.place;
     const scrubber = new Scrubber({ ...parts, ...place, withoutKeyFile }, { directory, ...scrub });
+    const standalone = floor ? undefined : connectStandalone(parts, scrubber, options);
     log.onSealed(() => indexFile.remove());
     log.onFailed(() => keyFiles.abandon());
     return { ...parts, scrubber, standalone, replicated };
@@ -116,11 +116,15 @@ async function connectParts(
   }
 }
 
-function connectStandalone(parts: CommonParts, { readOnly }: LogStoreOptions): StandaloneParts {
+function connectStandalone(
+  parts: CommonParts,
+  scrubber: Scrubber,
+  { readOnly }: LogStoreOptions,
+): StandaloneParts {
   const { place, log, keys, keyFiles, catalog, manifestWriter, backlog, compactor } = parts;
   const { vfs, directory } = place;
   const applied = keys.space;
-  const backups = new Backups({ vfs, log, catalog, manifestWriter, applied }, directory);
+  const backups = new Backups({ vfs, log, catalog, manifestWriter, applied, scrubber }, directory);
   const writer = new GroupWriter(
     { log, backlog, diskSpace: compactor.diskSpace },
     { prepare: (batch) => applied.prepare(batch), apply: (batch) => apply(keys, log, batch) },

@@ -1,8 +1,8 @@
 import { constants } from 'node:os';
 import { basename, dirname } from 'node:path';
 import { assert } from '@dle/common';
-import { errorOf, fromSystemError, isMissing } from './system-error.js';
-import { type Vfs, type VfsFile, type VfsLock, withFile } from './vfs.js';
+import { errorOf, fromSystemError } from './system-error.js';
+import type { Vfs, VfsFile, VfsLock } from './vfs.js';
 
 /** Open files of a directory, which stay readable when they are deleted. */
 export interface HeldFiles {
@@ -74,18 +74,7 @@ export class ReadOnlyVfs implements Vfs {
   }
 
   async link(from: string, to: string): Promise<boolean> {
-    if (this.#isProtected(to)) return false;
-    const held = this.#held?.files.get(basename(from));
-    if (held === undefined) return this.#vfs.link(from, to);
-    // Meanwhile the name may have been deleted, or given to another file.
-    const isLinked = await this.#vfs.link(from, to).catch((thrown) => {
-      if (isMissing(thrown)) return false;
-      throw thrown;
-    });
-    if (!isLinked) return false;
-    const isSame = await withFile(this.#vfs, to, (file) => file.identity() === held.identity());
-    if (!isSame) await this.#vfs.unlink(to);
-    return isSame;
+    return !this.#isProtected(to) && this.#vfs.link(from, to);
   }
 
   /** The caller that examines a store already holds the lock, and a read-only store needs none. */

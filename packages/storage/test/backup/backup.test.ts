@@ -1,7 +1,7 @@
 // @module-tag long
 
 import { existsSync, statSync } from 'node:fs';
-import { mkdtemp, rm, stat, writeFile } from 'node:fs/promises';
+import { link, mkdtemp, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { isDleError } from '@dle/common';
@@ -18,13 +18,6 @@ const OTHER_DISK = [DISK, '/dev/shm'].find(
   (path) => existsSync(path) && statSync(path).dev !== statSync(tmpdir()).dev,
 );
 
-/** A file system without hard links. */
-class DiskWithoutLinks extends NodeVfs {
-  override async link(): Promise<boolean> {
-    return false;
-  }
-}
-
 let root = '';
 let model: Map<string, string>;
 
@@ -36,13 +29,9 @@ afterEach(() => rm(root, { recursive: true }));
 
 const place = (name: string): string => join(root, name);
 
-function open(
-  name: string,
-  options: LogStoreOptions = {},
-  components: { vfs?: NodeVfs } = {},
-): Promise<LogStore> {
+function open(name: string, options: LogStoreOptions = {}): Promise<LogStore> {
   const quiet = { ...OPTIONS, idleFlushMs: 60_000 };
-  return LogStore.open(place(name), { ...quiet, ...options }, components);
+  return LogStore.open(place(name), { ...quiet, ...options });
 }
 
 /** Does the writes `from` to `to` and notes each in `model` when it is acknowledged. */
@@ -86,13 +75,13 @@ describe('a backup', () => {
       const report = await making;
       expect(report.index).toBe(index);
       expect(report.keptFiles).toBe(0);
-      expect(report.linkedFiles).toBeGreaterThan(1);
+      expect(report.copiedFiles).toBe(report.files);
       expect(await contentOf(`backup ${round}`)).toEqual(expected);
     }
     await store.close();
   });
 
-  it('links sealed files, and keeps them at the next backup', async () => {
+  it('keeps the sealed files at the next backup', async () => {
     const store = await open('store');
     await write(store, 0, 400);
     await store.compact();
@@ -100,29 +89,16 @@ describe('a backup', () => {
     // Wait for the key files.
     await store.verify();
     const first = await store.backup(place('backup'));
-    const { linkedFiles, copiedFiles, files } = first;
-    expect(linkedFiles + copiedFiles).toBe(files);
-    // The active segment, the flush mark and the manifest.
-    expect(copiedFiles).toBe(3);
-    const names = await new NodeVfs().list(place('backup'));
-    expect(names).toHaveLength(files);
-    const shared = await Promise.all(
-      names.map(async (name) => {
-        const [mine, its] = await Promise.all([
-          stat(join(place('store'), name)),
-          stat(join(place('backup'), name)),
-        ]);
-        return mine.ino === its.ino;
-      }),
-    );
-    expect(shared.filter(Boolean)).toHaveLength(linkedFiles);
+    const { copiedFiles, files } = first;
+    expect(copiedFiles).toBe(files);
+    expect(await new NodeVfs().list(place('backup'))).toHaveLength(files);
     const again = await store.backup(place('backup'));
     expect(again).toMatchObject({ files, linkedFiles: 0, copiedFiles: 0, keptFiles: files });
     await write(store, 800, 1_000);
     const expected = new Map(model);
     const third = await store.backup(place('backup'));
     expect(third.keptFiles).toBeGreaterThan(5);
-    expect(third.linkedFiles).toBeGreaterThan(1);
+    expect(third.copiedFiles).toBeGreaterThan(1);
     await store.compact();
     expect(await contentOf('backup')).toEqual(expected);
     // Opening the backup has created new files in it. The next backup deletes them.
@@ -133,16 +109,48 @@ describe('a backup', () => {
     expect(await contentOf('store')).toEqual(model);
   });
 
-  it('copies all files if the file system has no hard links', async () => {
-    const store = await open('store', {}, { vfs: new DiskWithoutLinks() });
-    await write(store, 0, 600);
-    await store.verify();
-    const first = await store.backup(place('backup'));
-    expect(first).toMatchObject({ linkedFiles: 0, keptFiles: 0, copiedFiles: first.files });
-    const again = await store.backup(place('backup'));
-    expect(again).toMatchObject({ copiedFiles: 0, keptFiles: first.files });
+  /** Backs up a store with a sorted table, and returns the name of that table. */
+  async function backedUp(store: LogStore): Promise<string> {
+    await write(store, 0, 400);
+    await store.compact();
+    await store.backup(place('backup'));
+    return (await readdir(place('backup'))).find((name) => name.endsWith('.sorted'))!;
+  }
+
+  async function damage(path: string): Promise<void> {
+    const bytes = await readFile(path);
+    await writeFile(path, bytes.fill(0xa5, 100, 300), { flag: 'r+' });
+  }
+
+  it.each([
+    ['its own files', undefined],
+    ['hard links', link],
+    ['symbolic links', symlink],
+  ])('that had %s is not damaged together with its store', async (_, makeLink) => {
+    const store = await open('store');
+    const table = await backedUp(store);
+    if (makeLink !== undefined) {
+      await rm(join(place('backup'), table));
+      await makeLink(join(place('store'), table), join(place('backup'), table));
+      expect((await store.backup(place('backup'))).copiedFiles).toBeGreaterThan(0);
+    }
     await store.close();
-    expect(await contentOf('backup')).toEqual(model);
+    await damage(join(place('store'), table));
+    await LogStore.restore(place('backup'), place('restored'));
+    expect(await contentOf('restored')).toEqual(model);
+  });
+
+  it('is not overwritten with the damage of its store', async () => {
+    const store = await open('store');
+    const table = await backedUp(store);
+    await damage(join(place('store'), table));
+    await expect(store.backup(place('backup'))).rejects.toMatchObject({
+      code: 'DLE_CORRUPT',
+      details: { file: join(place('store'), table) },
+    });
+    await store.close();
+    await LogStore.restore(place('backup'), place('restored'));
+    expect(await contentOf('restored')).toEqual(model);
   });
 
   it.skipIf(OTHER_DISK === undefined)(
@@ -179,7 +187,6 @@ describe('a backup', () => {
     await store.compact();
     await write(store, 60, 120);
     await store.verify();
-    machine.vfs.link = async () => false;
     let refused = 0;
     for (let room = 0; ; room += 500) {
       machine.vfs.capacityBytes = machine.vfs.usedBytes + room;
@@ -233,7 +240,7 @@ describe('a backup', () => {
   });
 
   it('cannot be opened after an abort, and continues at the next call', async () => {
-    const store = await open('store', {}, { vfs: new DiskWithoutLinks() });
+    const store = await open('store');
     await write(store, 0, 900);
     const controller = new AbortController();
     const onProgress = ({ doneBytes, totalBytes }: { doneBytes: number; totalBytes: number }) => {
@@ -253,7 +260,7 @@ describe('a backup', () => {
   });
 
   it('is aborted when the store is closed', async () => {
-    const store = await open('store', {}, { vfs: new DiskWithoutLinks() });
+    const store = await open('store');
     await write(store, 0, 400);
     const making = store.backup(place('backup'));
     const outcome = expect(making).rejects.toMatchObject({ code: 'DLE_CLOSED' });

@@ -135,7 +135,6 @@ describe('a crash in any operation', () => {
     await history.write(store, 30);
     await store.compact();
     await store.close();
-    // These files are not linked with each other, so the backup replaces them by links.
     const files = new Map([...filesOf(first, DIRECTORY), ...filesOf(first, BACKUP)]);
     const times = await crashEverywhere(
       files,
@@ -156,41 +155,36 @@ describe('a crash in any operation', () => {
     expect(times).toBeGreaterThan(30);
   });
 
-  it.each([true, false])(
-    'of a backup leaves one that can continue after more writes; hard links: %s',
-    async (links) => {
-      const history = new History();
-      const first = new Machine();
-      await makeStore(first, history);
-      const files = filesOf(first, DIRECTORY);
-      const times = await crashEverywhere(
-        files,
-        async (machine, begin) => {
-          if (!links) machine.vfs.link = async () => false;
-          const store = await LogStore.open(DIRECTORY, QUIET, machine);
-          begin();
-          await store.backup(BACKUP);
-          machine.vfs.plan({});
-          await store.close();
-        },
-        async (machine, at) => {
-          const values = new Map(history.values);
-          const store = await LogStore.open(DIRECTORY, QUIET, machine);
-          await store.del([...values.keys()][0]!);
-          values.delete([...values.keys()][0]!);
-          await store.put('since', `${at}`, { durability: 'flush' });
-          values.set('since', `${at}`);
-          if (at % 2 === 0) await store.compact();
-          const { linkedFiles } = await store.backup(BACKUP);
-          if (!links) expect(linkedFiles).toBe(0);
-          machine.vfs.restart();
-          expect(await contentOf(machine, BACKUP)).toEqual(values);
-          expect(await contentOf(machine, DIRECTORY)).toEqual(values);
-        },
-      );
-      expect(times).toBeGreaterThan(30);
-    },
-  );
+  it('of a backup leaves one that can continue after more writes', async () => {
+    const history = new History();
+    const first = new Machine();
+    await makeStore(first, history);
+    const files = filesOf(first, DIRECTORY);
+    const times = await crashEverywhere(
+      files,
+      async (machine, begin) => {
+        const store = await LogStore.open(DIRECTORY, QUIET, machine);
+        begin();
+        await store.backup(BACKUP);
+        machine.vfs.plan({});
+        await store.close();
+      },
+      async (machine, at) => {
+        const values = new Map(history.values);
+        const store = await LogStore.open(DIRECTORY, QUIET, machine);
+        await store.del([...values.keys()][0]!);
+        values.delete([...values.keys()][0]!);
+        await store.put('since', `${at}`, { durability: 'flush' });
+        values.set('since', `${at}`);
+        if (at % 2 === 0) await store.compact();
+        await store.backup(BACKUP);
+        machine.vfs.restart();
+        expect(await contentOf(machine, BACKUP)).toEqual(values);
+        expect(await contentOf(machine, DIRECTORY)).toEqual(values);
+      },
+    );
+    expect(times).toBeGreaterThan(30);
+  });
 
   it('of a restore leaves a complete store or an unfinished one that can continue', async () => {
     const history = new History();

@@ -80,13 +80,9 @@ export class Backups {
     if (this.#broken !== undefined) throw this.#broken;
   }
 
-  #made(
-    { files, linkedFiles, copiedFiles, keptFiles }: BackupReport,
-    held: Model,
-    to: number,
-  ): void {
+  #made({ files, copiedFiles, keptFiles }: BackupReport, held: Model, to: number): void {
     const { history, coverage, model, backup, vfs } = this.#world;
-    history.add(`backed up: ${linkedFiles} links, ${copiedFiles} copies, ${keptFiles} kept`);
+    history.add(`backed up: ${copiedFiles} copies, ${keptFiles} kept`);
     coverage.count('backup completed');
     if (keptFiles > 0) coverage.count('backup updated');
     backup.made = held;
@@ -94,7 +90,7 @@ export class Backups {
     // The backup flushes all acknowledged writes, in the store as well.
     model.flushed(to);
     const found = vfs.paths.filter((path) => dirname(path) === BACKUP);
-    if (files === found.length && files === linkedFiles + copiedFiles + keptFiles) return;
+    if (files === found.length && files === copiedFiles + keptFiles) return;
     throw new Broken(`a backup of ${files} files consists of ${found.join(', ')}`);
   }
 
