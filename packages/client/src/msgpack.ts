@@ -9,9 +9,8 @@ let shared: Codec<unknown> | undefined;
  * dates and bigints. The codec does not check that a value has the type `Value`.
  *
  * It writes only types that every MessagePack library knows: as in JSON, an undefined field is left
- * out, and an undefined element is null. A bigint is an int 64, and an int 64 is read as a bigint.
- * A `Set` is read as an array, and a `Map` as a plain object. It refuses all other built-in
- * types, such as a `Float32Array` or an `Error`.
+ * out. A bigint is an int 64, and an int 64 is read as a bigint. It refuses what would come back as
+ * another type, such as a `Set`, a `Map`, a `Float32Array` or an object of a class.
  *
  * All calls return the same object, so that live maps can share their content.
  */

@@ -54,23 +54,13 @@ const { value: anyValue } = fc.letrec((tie) => ({
 }));
 
 /** Applies the conversions that the manual lists, and no others. */
-function documented(value: unknown, isJson: boolean): unknown {
-  const inner = (part: unknown) => documented(part, isJson);
-  const objectOf = (pairs: [unknown, unknown][]) =>
-    Object.fromEntries(pairs.map(([key, part]) => [key, inner(part)]));
-  if (typeof value !== 'object' || value === null) return value === 0 ? 0 : (value ?? null);
-  if (isJson && [Number, String, Boolean].some((Box) => value instanceof Box))
-    return value.valueOf();
-  if (value instanceof Uint8ClampedArray) return Buffer.from(value);
-  if (value instanceof URL) return value.href;
-  if (isJson && (value instanceof Date || value instanceof Buffer)) return value.toJSON() ?? value;
-  if (Array.isArray(value) || (!isJson && value instanceof Set)) return Array.from(value, inner);
-  if (value instanceof Uint8Array || value instanceof ArrayBuffer)
-    return Buffer.from(value as Uint8Array);
-  if (!isJson && value instanceof Map && [...value.keys()].every((key) => typeof key === 'string'))
-    return objectOf([...value]);
+function documented(value: unknown): unknown {
+  if (typeof value !== 'object' || value === null) return value === 0 ? 0 : value;
+  if (Array.isArray(value)) return value.map(documented);
+  if (value instanceof Uint8Array) return Buffer.from(value);
   if (Object.getPrototypeOf(value) !== Object.prototype) return value;
-  return objectOf(Object.entries(value).filter(([, part]) => part !== undefined));
+  const fields = Object.entries(value).filter(([, part]) => part !== undefined);
+  return Object.fromEntries(fields.map(([key, part]) => [key, documented(part)]));
 }
 
 const store = (codec: Codec<unknown>, value: unknown) =>
@@ -78,16 +68,12 @@ const store = (codec: Codec<unknown>, value: unknown) =>
 // Vitest's comparison takes a field named `constructor` for the type.
 const shown = (value: unknown) => inspect(value, { depth: null });
 
-it.each<[string, Codec<unknown>, (value: unknown) => unknown]>([
-  ['json()', json(), (value) => documented(value, true)],
-  ['msgpack()', msgpack(), (value) => documented(value, false)],
-  ['utf8', utf8, (value) => value],
-  [
-    'bytes',
-    bytes,
-    (value) => (typeof value === 'string' ? Buffer.from(value) : documented(value, false)),
-  ],
-])('%s returns each built-in type as the manual says, or refuses it', (_, codec, expected) => {
+it.each<[string, Codec<unknown>]>([
+  ['json()', json()],
+  ['msgpack()', msgpack()],
+  ['utf8', utf8],
+  ['bytes', bytes],
+])('%s returns each built-in type as the manual says, or refuses it', (_, codec) => {
   const property = fc.property(anyValue, (value) => {
     let stored: Uint8Array;
     try {
@@ -95,7 +81,7 @@ it.each<[string, Codec<unknown>, (value: unknown) => unknown]>([
     } catch {
       return;
     }
-    expect(shown(codec.decode(stored))).toBe(shown(expected(value)));
+    expect(shown(codec.decode(stored))).toBe(shown(documented(value)));
   });
   const examples = BUILT_IN.flatMap((one): [unknown][] => [[one], [{ list: [one] }]]);
   fc.assert(property, { numRuns: 3_000, examples });

@@ -17,17 +17,14 @@ describe('msgpack', () => {
   });
 
   it('writes only types that other libraries know', () => {
-    // As in JSON, an undefined field is left out, and an undefined element is null.
+    // As in JSON, an undefined field is left out.
     expect(encode({ a: 1, b: undefined })).toBe('81a16101');
-    expect(encode([1, undefined])).toBe('9201c0');
-    expect(encode(undefined)).toBe('c0');
   });
 
-  it('reads a Set as an array and a Map as an object, as the manual says', () => {
-    const map = new Map([[7, new Set(['a'])]]);
-    expect(codec.decode(codec.encode(map) as Uint8Array)).toStrictEqual({ 7: ['a'] });
-    expect(codec.decode(codec.encode([...map]) as Uint8Array)).toStrictEqual([[7, ['a']]]);
-  });
+  it.each([[new Map([[7, 1]])], [new Set(['a'])], [[undefined]], [undefined]])(
+    'refuses %o, which it would read as another type',
+    (value) => expect(() => encode(value)).toThrow('MessagePack cannot hold'),
+  );
 
   it('reads what it has written, and what earlier releases have written', () => {
     const released = new Packr({ useRecords: false });

@@ -9,7 +9,13 @@ export interface Codec<Value> {
 }
 
 /** The codec that leaves bytes unchanged. */
-export const bytes: Codec<Uint8Array> = { encode: (value) => value, decode: (value) => value };
+export const bytes: Codec<Uint8Array> = {
+  encode: (value) => {
+    if (typeof value !== 'string') return value;
+    throw new TypeError('it is a string, and would come back as bytes: use the codec utf8');
+  },
+  decode: (value) => value,
+};
 
 /** The codec that stores strings as UTF-8. */
 export const utf8: Codec<string> = {
@@ -31,9 +37,9 @@ const JSON_CODEC: Codec<unknown> = {
 };
 
 /**
- * Returns the codec that stores values as JSON. It refuses what JSON would lose, such as a `Map` or
- * `NaN`. The codec does not check that a value has the type `Value`. All calls return the same
- * object, so that live maps can share their content.
+ * Returns the codec that stores values as JSON. It refuses what JSON would lose or change, such as
+ * a `Date`, an object of a class, or `NaN`. The codec does not check that a value has the type
+ * `Value`. All calls return the same object, so that live maps can share their content.
  */
 export function json<Value = unknown>(): Codec<Value> {
   return JSON_CODEC as Codec<Value>;

@@ -1,6 +1,6 @@
 import { runInNewContext } from 'node:vm';
-import { expect, it, vi } from 'vitest';
-import { DleError, isDleError, json } from '../src/index.js';
+import { describe, expect, it, vi } from 'vitest';
+import { bytes, DleError, isDleError, json } from '../src/index.js';
 import { checkStorable } from '../src/storable.js';
 
 class Account {
@@ -24,12 +24,10 @@ it.each([
   expect(() => json().encode([{ inner: value }])).toThrow(`the ${type} in the field "0.inner"`);
 });
 
-it('json() stores objects that are really empty, and those with toJSON', () => {
-  const converted = Object.assign(new Map(), { toJSON: () => ({}) });
-  const empty = [{}, Object.create(null), runInNewContext('({})'), new (class {})(), converted];
-  expect(json().encode([...empty, [], '{}', new Date(0)])).toBe(
-    '[{},{},{},{},{},[],"{}","1970-01-01T00:00:00.000Z"]',
-  );
+it('json() stores plain data without a prototype, of another realm, or with hidden notes', () => {
+  const noted = Object.defineProperty({}, Symbol('note'), { value: 1 });
+  const empty = [{ gone: undefined }, Object.create(null), runInNewContext('[{}]'), noted];
+  expect(json().encode([...empty, { constructor: 1 }])).toBe('[{},{},[{}],{},{"constructor":1}]');
 });
 
 it('an error of another copy of the module is a DleError, but not one of a subclass', async () => {
@@ -43,30 +41,46 @@ it('an error of another copy of the module is a DleError, but not one of a subcl
   expect(new Special('DLE_IO', 'failed')).toBeInstanceOf(Special);
 });
 
-it('json stores the fields of a class with a tag, unless it extends a built-in type', () => {
-  class Money {
-    readonly cents = 5;
-    readonly [Symbol.toStringTag] = 'Money';
+class User {
+  readonly name = 'Ada';
+  readonly #password = 'secret';
+  knows(password: string): boolean {
+    return password === this.#password;
   }
-  class Prices extends Map {
-    readonly currency = 'CHF';
-    override readonly [Symbol.toStringTag] = 'Prices';
-  }
-  expect(json().encode(new Money())).toBe('{"cents":5}');
-  for (const value of [new Prices(), runInNewContext('new Float32Array(1)')])
-    expect(() => json().encode(value)).toThrow('cannot hold');
+}
+
+describe.each(['JSON', 'MessagePack'] as const)('%s does not change the type', (format) => {
+  it.each<[string, unknown]>([
+    ['the Set', new Set([1])],
+    ['the Map', new Map([['a', 1]])],
+    ['the User', new User()],
+    ['the URL', new URL('file:///a')],
+    ['the Rows', new (class Rows extends Array {})()],
+    ['the Day', new (class Day extends Date {})()],
+    ['the invalid Date', new Date(Number.NaN)],
+    ['the Number', Object(1)],
+    ['the ArrayBuffer', new ArrayBuffer(1)],
+    ['the Uint8ClampedArray', new Uint8ClampedArray(1)],
+    ['the key Symbol(id)', { [Symbol('id')]: 1 }],
+    ['the inherited field "a"', Object.create({ a: 1 })],
+    ['undefined', undefined],
+  ])('of %s', (what, value) => {
+    expect(() => checkStorable(value, format)).toThrow(`cannot hold ${what}:`);
+    expect(() => checkStorable({ a: [value] }, format)).toThrow(`${what} in the field "a.0"`);
+  });
+
+  it('of an object with a toJSON', () => {
+    expect(() => checkStorable({ toJSON: () => 1 }, format)).toThrow('in the field "toJSON"');
+  });
 });
 
-it('json() does not call the toJSON of what toJSON has returned', () => {
-  const user = {
-    name: 'Ada',
-    toJSON(): object {
-      return { ...this };
-    },
-  };
-  expect(json().encode(user)).toBe('{"name":"Ada"}');
-  // JSON would store this date as {}.
-  expect(() => json().encode({ toJSON: () => new Date(0) })).toThrow('cannot hold the Date');
+it.each([new Date(0), Buffer.of(1), Number.NaN])('only MessagePack holds %o', (value) => {
+  expect(() => json().encode({ value })).toThrow('JSON cannot hold');
+  expect(() => checkStorable({ value }, 'MessagePack')).not.toThrow();
+});
+
+it('the codec bytes does not turn a string into bytes', () => {
+  expect(() => bytes.encode('text' as never)).toThrow('use the codec utf8');
 });
 
 it.each(['JSON', 'MessagePack'] as const)('the check for %s does not limit the depth', (format) => {

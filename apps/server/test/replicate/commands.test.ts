@@ -95,7 +95,8 @@ it('the sender applies what the others apply: the command as it was, and the sam
   const [sender, other] = await Promise.all(
     seen.map((list) => {
       const apply = (command: unknown, context: CommandContext) => list.push([command, context]);
-      return cluster.newClient().replicate('m', { ...STATELESS, apply }, { codec: json() });
+      const codec = { encode: JSON.stringify, decode: json().decode };
+      return cluster.newClient().replicate('m', { ...STATELESS, apply }, { codec });
     }),
   );
   const command = { at: new Date(0), list: [1] };

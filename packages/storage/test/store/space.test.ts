@@ -210,7 +210,7 @@ it('stores dates and bytes with msgpack(), and refuses what it would lose', asyn
   const packed = store.space('user.packed/', msgpack<typeof value>());
   await packed.put('a', value);
   const any = store.space('user.packed/', msgpack());
-  await any.put('b', [{}, new Date(), new Set([1]), new Map([[1, {}]])]);
+  await expect(any.put('b', [new Set([1])])).rejects.toThrow('the Set');
   await expect(any.put('c', [Float32Array.of(0.5)])).rejects.toThrow('the Float32Array');
   await expect(any.put('c', new Error('lost'))).rejects.toThrow('the Error');
   await expect(any.put('c', { user: Promise.resolve(ANNA) })).rejects.toThrow('the Promise');
