@@ -28,7 +28,9 @@ let collector: (() => void) | undefined;
 export function garbageCollector(): (() => void) | undefined {
   const find = () => process.getBuiltinModule('node:vm').runInNewContext('globalThis.gc');
   collector ??= globalThis.gc ?? find();
-  if (collector === undefined && setV8Flags('--expose-gc')) {
+  const isRefused = () =>
+    /-no[-_]?expose[-_]gc/.test(`${process.env.NODE_OPTIONS} ${process.execArgv}`);
+  if (collector === undefined && !isRefused() && setV8Flags('--expose-gc')) {
     collector = find();
     setV8Flags('--no-expose-gc');
   }

@@ -1,5 +1,6 @@
 import { setV8Flags } from '@dle/common/internal';
 import { tuneAllocator } from './allocator.js';
+import { isFlagGiven } from './start-flags.js';
 
 /**
  * Most code of a node runs once for hundreds of puts, so with V8's thresholds a new leader would
@@ -23,9 +24,10 @@ const FLAGS = [
   // After a burst such as a snapshot, V8 would put off its next full collection until 60 MB of
   // unused buffers have gathered. No documented flag prevents that without a smaller heap limit.
   '--heap-growing-percent=30',
-  // The main thread has its size by now. The flag would override the smaller limits of the others.
-  '--max-semi-space-size=0',
 ];
+
+/** The main thread has its size by now. The flag would override the smaller limits of the others. */
+const OWN_SIZE_FOR_THREADS = '--max-semi-space-size=0';
 
 /**
  * Prepares a process that runs only a node. Call it once, before the node opens its data or starts
@@ -33,5 +35,5 @@ const FLAGS = [
  */
 export function tuneEngine(): void {
   tuneAllocator();
-  setV8Flags(FLAGS.join(' '));
+  setV8Flags([...FLAGS.filter((flag) => !isFlagGiven(flag)), OWN_SIZE_FOR_THREADS].join(' '));
 }

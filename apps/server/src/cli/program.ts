@@ -26,6 +26,7 @@ import { describeLimits } from './memory-limits.js';
 import { withOwner } from './owner.js';
 import { recoverNode } from './recover-node.js';
 import { SETTING_NAMES, SETTINGS } from './settings.js';
+import { missingStartFlags } from './start-flags.js';
 import type { StopSignals } from './stop-signals.js';
 import { formatLog, greeting, isTerminal } from './terminal.js';
 
@@ -106,6 +107,11 @@ async function runNode(
     `the data is in ${directory}; ${describeLimits(options)}`,
   );
   for (const warning of warnings) logger.warn({}, warning);
+  const missing = missingStartFlags().join(' ');
+  if (missing !== '') {
+    const advice = `to save memory, add "${missing}" to NODE_OPTIONS`;
+    logger.info({}, `the restart with flags of V8 was skipped: ${advice}`);
+  }
 
   // Opening the store may take long. Ending the process meanwhile is as safe as a crash.
   signals.onStop((signal) => {

@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync, readlinkSync, realpathSync } from 'node:fs';
+import { readdirSync, readFileSync, readlinkSync, realpathSync, statSync } from 'node:fs';
 import { basename } from 'node:path';
 
 /**
@@ -18,28 +18,74 @@ export const START_FLAGS = [
 /** The flag of an open file that `execve` closes, in /proc/self/fdinfo. */
 const O_CLOEXEC = 0o2000000;
 
+/** Variables that name a file which Node reads when it starts. */
+const START_FILES = ['NODE_EXTRA_CA_CERTS', 'OPENSSL_CONF', 'SSL_CERT_FILE'];
+
+/** Timeout of the trial start, which takes a few milliseconds. */
+const TRIAL_MS = 5_000;
+
+/** Returns the flags that Node was started with, as single words and in one spelling. */
+function givenFlags(): string[] {
+  const words = [...(process.env.NODE_OPTIONS ?? '').split(/\s+/), ...process.execArgv];
+  return words.filter(Boolean).map((word) => word.replaceAll('"', '').replaceAll('_', '-'));
+}
+
+/** Whether Node was started with this flag, with any value, or with its negation. */
+export function isFlagGiven(flag: string): boolean {
+  const nameOf = (word: string): string => word.replace(/^--?(no-?)?|=.*/g, '');
+  return givenFlags().some((word) => nameOf(word) === nameOf(flag));
+}
+
+/** Returns those of `START_FLAGS` that the process lacks, and that the user has left to it. */
+export function missingStartFlags(): string[] {
+  const { env, versions } = process;
+  if (env.DLE_V8_FLAGS === '0' || (versions.bun ?? versions.deno) !== undefined) return [];
+  const hasYoungSize = ['--min-semi-space-size', '--max-heap-size'].some(isFlagGiven);
+  return START_FLAGS.filter((flag) => !isFlagGiven(flag) && !(hasYoungSize && /semi/.test(flag)));
+}
+
 /**
- * Replaces this process by one with `START_FLAGS`. The pid and the standard streams stay. Returns
- * if the user has chosen a size of the young generation, or if the process cannot be replaced
- * without a loss.
+ * Replaces this process by one that also has the missing flags. The pid and the standard streams
+ * stay. The flags only save memory, so this returns in any doubt that the new process would start
+ * as this one has.
  */
 export function restartWithStartFlags(): void {
-  const { execPath, execArgv, argv, env, versions } = process;
+  const { execPath, execArgv, argv, env } = process;
   // Node has this function from 22.15 on.
   const { execve } = process as { execve?(file: string, words: string[], env: object): never };
-  if (execve === undefined || (versions.bun ?? versions.deno) !== undefined) return;
-  if (env.DLE_V8_FLAGS === '0') return;
-  const given = [env.NODE_OPTIONS, ...execArgv].join();
-  if (/(semi.space|max.heap).size/.test(given)) return;
-  const hasPoolSize = /v8.pool.size/.test(given);
-  const flags = START_FLAGS.filter((flag) => !(hasPoolSize && flag.startsWith('--v8-pool-size')));
+  const flags = missingStartFlags();
+  if (execve === undefined || flags.length === 0) return;
   try {
     // Another program that has imported this one must not run twice.
-    if (basename(realpathSync(argv[1]!)) !== 'dle-server.js' || wouldLoseDescriptor()) return;
-    execve(execPath, [process.argv0, ...flags, ...execArgv, ...argv.slice(1)], env);
+    if (basename(realpathSync(argv[1]!)) !== 'dle-server.js') return;
+    const words = [...flags, ...execArgv, ...argv.slice(1)];
+    if (mayRepeatInput() || wouldLoseDescriptor() || !canStartNode(words)) return;
+    execve(execPath, [process.argv0, ...words], env);
   } catch {
     // The system has no /proc, or Node's permission model forbids it.
   }
+}
+
+/**
+ * Whether a second start of Node may read a pipe again, or run a preloaded module again. Only
+ * switches and flags with a number name neither, apart from those that find their own file.
+ */
+function mayRepeatInput(): boolean {
+  const isPlain = (word: string) =>
+    /^--[a-z\d-]+(=[\d.]+)?$/.test(word) && !/config|env/.test(word);
+  const isOnce = (path = '') => statSync(path, { throwIfNoEntry: false })?.isFile() === false;
+  return !givenFlags().every(isPlain) || START_FILES.some((name) => isOnce(process.env[name]));
+}
+
+/**
+ * Tries the start in a child, because Node 22 and 24 abort if the system refuses `execve`. The file
+ * may also be another program: the dynamic loader, or a Node that was installed meanwhile.
+ */
+function canStartNode(words: readonly string[]): boolean {
+  const { spawnSync } = process.getBuiltinModule('node:child_process');
+  const options = { encoding: 'utf8', timeout: TRIAL_MS, killSignal: 'SIGKILL' } as const;
+  const { status, stdout } = spawnSync(process.execPath, ['--version', ...words], options);
+  return status === 0 && stdout === `${process.version}\n`;
 }
 
 /**

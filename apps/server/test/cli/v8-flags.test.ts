@@ -29,6 +29,20 @@ it('sets no flag with DLE_V8_FLAGS=0, or on a Node that is newer than those test
   expect(tune({}, '99.0.0').stdout).toBe('false undefined\n');
 });
 
+it('does not override the flags of the user', () => {
+  const program = `
+    import v8 from 'node:v8';
+    v8.setFlagsFromString = console.log;
+    (await import('${MODULE}')).tuneEngine();
+    (await import('@dle/common/internal')).garbageCollector();`;
+  const own = ['--heap_growing_percent=50', '--allocation-site-pretenuring', '--no-expose-gc'];
+  const words = [...own, '--input-type=module', '--eval', program];
+  const options = { encoding: 'utf8', env: {}, cwd: import.meta.dirname } as const;
+  const { stdout } = spawnSync(process.execPath, words, options);
+  expect(stdout).toContain('--max-semi-space-size=0');
+  expect(stdout).not.toMatch(/growing|pretenuring|expose/);
+});
+
 it('keeps the young generation of a thread small, although the flag for the process is larger', () => {
   const program = `
     import { once } from 'node:events';
