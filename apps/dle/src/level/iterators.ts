@@ -16,18 +16,20 @@ type LevelIterator = new (db: object, backend: Backend, options: CallOptions) =>
 /** The three kinds of iterators have no common base class that abstract-level exports. */
 function iteratorClass(base: unknown, shape: Shape, convert: Convert): LevelIterator {
   return class DleIterator extends (base as Base) {
-    readonly #cursor: Cursor;
+    #cursor: Cursor;
     readonly #options: CallOptions;
     #ahead = NOTHING;
     #taken = 0;
     #aheadSize = FIRST_AHEAD;
 
     constructor(db: object, backend: Backend, options: CallOptions) {
-      // If this throws, the database has no iterator to close.
-      const cursor = backend.cursor(shape, options);
       super(db, options);
-      this.#cursor = cursor;
       this.#options = options;
+      try {
+        this.#cursor = backend.cursor(shape, options);
+      } catch (thrown) {
+        this.#cursor = refusing(thrown);
+      }
     }
 
     async _next(): Promise<unknown> {
@@ -48,7 +50,11 @@ function iteratorClass(base: unknown, shape: Shape, convert: Convert): LevelIter
     }
 
     _seek(target: BytesLike): void {
-      this.#cursor.seek(target);
+      try {
+        this.#cursor.seek(target);
+      } catch (thrown) {
+        this.#cursor = refusing(thrown, this.#cursor);
+      }
       this.#ahead = NOTHING;
       this.#taken = 0;
       this.#aheadSize = FIRST_AHEAD;
@@ -71,6 +77,18 @@ function iteratorClass(base: unknown, shape: Shape, convert: Convert): LevelIter
         rethrow(thrown);
       }
     }
+  };
+}
+
+/**
+ * Returns a cursor whose reads fail. The constructor and `_seek` must not throw: abstract-level
+ * defers them while the database opens, and would drop all calls that wait behind them.
+ */
+function refusing(refusal: unknown, replaced?: Cursor): Cursor {
+  return {
+    nextv: () => Promise.reject(refusal),
+    seek: () => {},
+    close: async () => replaced?.close(),
   };
 }
 

@@ -80,7 +80,8 @@ export class StoreBackend implements Backend {
 
   cursor(shape: Shape, options: CallOptions): Cursor {
     // abstract-level applies the limit. The store would also count results that a `seek` drops.
-    const { gt, gte, lt, lte, reverse } = options;
+    const { gte, lte, reverse } = options;
+    const [gt, lt] = [gtOf(options), ltOf(options)];
     const [signal, snapshot] = [options.signal ?? undefined, options.snapshot?.inStore];
     return this.#store[shape]({ gt, gte, lt, lte, reverse, signal, snapshot });
   }
@@ -118,8 +119,13 @@ function withoutOtherFields(one: BatchOperation): BatchOperation {
   return one.type === 'put' ? { type: 'put', key, value: one.value } : { type: 'del', key };
 }
 
+/** In Level, `gte` overrides `gt`, and `lte` overrides `lt`. The store would obey both. */
+const gtOf = ({ gt, gte }: CallOptions) => (gte === undefined ? gt : undefined);
+const ltOf = ({ lt, lte }: CallOptions) => (lte === undefined ? lt : undefined);
+
 /** Returns the bounds that are set. `clear` of the store refuses others, also if undefined. */
-function boundsOf({ gt, gte, lt, lte }: CallOptions): object {
-  const named = Object.entries({ gt, gte, lt, lte });
+function boundsOf(options: CallOptions): object {
+  const { gte, lte } = options;
+  const named = Object.entries({ gt: gtOf(options), gte, lt: ltOf(options), lte });
   return Object.fromEntries(named.filter(([, bound]) => bound !== undefined));
 }

@@ -153,3 +153,25 @@ it('refuses a place that is neither a directory nor a client', () => {
     expect(() => new DleLevel(wrong as string)).toThrow(/directory, or the result of await/);
   }
 });
+
+it('gte overrides gt, and lte overrides lt, as in Level', async () => {
+  const db = await opened();
+  await db.batch([...'abcde'].map((key) => ({ type: 'put', key, value: '' })));
+  const range = { gte: 'b', gt: 'c', lt: 'c', lte: 'd' };
+  expect(await db.keys(range).all()).toEqual([...'bcd']);
+  await db.clear(range);
+  expect(await db.keys().all()).toEqual([...'ae']);
+});
+
+it('a refused bound or target does not hang a database that is still opening', async () => {
+  const db = new DleLevel(newFolder());
+  const sought = db.keys();
+  sought.seek('\ud83d');
+  const refused = [db.keys({ gte: '\ud83d' }).all(), sought.next(), db.clear({ lt: '\ud83d' })];
+  const outcomes = Promise.allSettled(refused);
+  await db.put('a', '1');
+  const failed = { status: 'rejected', reason: { code: 'DLE_INVALID_ARGUMENT' } };
+  expect(await outcomes).toMatchObject([failed, failed, failed]);
+  expect(await db.keys().all()).toEqual(['a']);
+  await db.close();
+});

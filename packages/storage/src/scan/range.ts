@@ -89,8 +89,8 @@ export function rangeOf(
     );
   }
   const first = boundOf(prefix, true, keyOf);
-  const lower = boundOf(gte, true, keyOf) ?? boundOf(gt, false, keyOf);
-  const upper = boundOf(lte, true, keyOf) ?? boundOf(lt, false, keyOf);
+  const lower = inner(boundOf(gte, true, keyOf), boundOf(gt, false, keyOf), 1);
+  const upper = inner(boundOf(lte, true, keyOf), boundOf(lt, false, keyOf), -1);
   return {
     lower: inner(lower, first, 1),
     upper: inner(upper, first && endOf(first.key), -1),

@@ -1,8 +1,7 @@
 import type { BytesLike } from '../shared/types.js';
 
 /**
- * A range of keys in bytewise order. Omitted bounds do not limit the range. `gte` takes precedence
- * over `gt`, and `lte` over `lt`.
+ * A range of keys in bytewise order. A key is in it if it meets all bounds that are given.
  */
 export interface KeyRange {
   /** Only keys with this prefix. The other bounds apply as well. */

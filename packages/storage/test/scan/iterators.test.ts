@@ -22,6 +22,15 @@ beforeEach(async () => {
 
 afterEach(() => store.close());
 
+it('gte and lte do not override a stricter gt and lt', async () => {
+  await fill(9);
+  const range = { gte: keyOf(1), gt: keyOf(2), lt: keyOf(5), lte: keyOf(7) };
+  expect(texts(await store.keys(range).all())).toEqual([3, 4].map(keyOf));
+  expect(await store.count({ gte: keyOf(2), gt: keyOf(2), lt: keyOf(5), lte: keyOf(5) })).toBe(2);
+  await store.clear(range);
+  expect(texts(await store.keys().all())).toEqual([0, 1, 2, 5, 6, 7, 8].map(keyOf));
+});
+
 describe('an iterator', () => {
   it('does not see later writes', async () => {
     await fill(100, 'old');

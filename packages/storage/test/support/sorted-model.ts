@@ -39,11 +39,9 @@ export class SortedModel {
       const head = bytes(prefix);
       pairs = pairs.filter(([key]) => compareBytes(key.subarray(0, head.length), head) === 0);
     }
-    if (gt !== undefined && gte === undefined)
-      pairs = pairs.filter(([key]) => compareBytes(key, bytes(gt)) > 0);
+    if (gt !== undefined) pairs = pairs.filter(([key]) => compareBytes(key, bytes(gt)) > 0);
     if (gte !== undefined) pairs = pairs.filter(([key]) => compareBytes(key, bytes(gte)) >= 0);
-    if (lt !== undefined && lte === undefined)
-      pairs = pairs.filter(([key]) => compareBytes(key, bytes(lt)) < 0);
+    if (lt !== undefined) pairs = pairs.filter(([key]) => compareBytes(key, bytes(lt)) < 0);
     if (lte !== undefined) pairs = pairs.filter(([key]) => compareBytes(key, bytes(lte)) <= 0);
     if (reverse) pairs.reverse();
     return limit < 0 ? pairs : pairs.slice(0, limit);
