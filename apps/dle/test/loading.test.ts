@@ -159,3 +159,19 @@ it('the bundle comes with the licences of the libraries in it', () => {
     expect(licences).toMatch(new RegExp(`^${name} \\d.*\\n\\n[^]*?Copyright`, 'm'));
   }
 });
+
+it('any abstract-level may be installed, and dle/level says when it is too old', async () => {
+  const manifest = JSON.parse(readFileSync(join(PACKAGE, '../../package.json'), 'utf8'));
+  expect(manifest.peerDependencies).toEqual({ 'abstract-level': '*' });
+  const old = ['Level', 'ChainedBatch', 'Iterator', 'KeyIterator', 'ValueIterator']
+    .map((name) => `export class Abstract${name} {}`)
+    .join('');
+  const url = (code: string) => JSON.stringify(`data:text/javascript,${encodeURIComponent(code)}`);
+  const hook = `export const resolve = (name, context, next) =>
+    next(name === 'abstract-level' ? ${url(old)} : name, context)`;
+  const program = `(await import('node:module')).register(${url(hook)});
+    await import('${new URL('../dist/level.js', import.meta.url)}')`;
+  await expect(node(['--input-type=module', '--eval', program])).rejects.toThrow(
+    'dle/level needs abstract-level 3.1 or newer',
+  );
+});

@@ -1,7 +1,7 @@
 import type { Client } from '@dle/client';
 import { bytesOf, DleError } from '@dle/common';
 import type { BatchOperation, BytesLike, Snapshot } from '@dle/storage';
-import { AbstractChainedBatch, AbstractLevel, AbstractSnapshot } from 'abstract-level';
+import * as level from 'abstract-level';
 import type { Backend, CallOptions, Opening } from './backend.js';
 import { ClusterBackend } from './cluster-backend.js';
 import { rethrow } from './errors.js';
@@ -9,8 +9,15 @@ import { inFormat, ownCopy } from './formats.js';
 import { EntryIterator, KeyEntryIterator, KeyIterator, ValueIterator } from './iterators.js';
 import { StoreBackend } from './store-backend.js';
 
+// The package accepts any version as its peer. Otherwise npm would refuse to install dle in an
+// application that has an older one, even if it does not use this module.
+if (!Object.hasOwn(level.AbstractLevel.prototype, 'getSync')) {
+  const message = 'dle/level needs abstract-level 3.1 or newer: run "npm install abstract-level@3"';
+  throw new DleError('DLE_INVALID_ARGUMENT', message);
+}
+
 /** Implements the private API of abstract-level on a `Backend`. */
-export class DleLevel extends AbstractLevel<BytesLike> {
+export class DleLevel extends level.AbstractLevel<BytesLike> {
   readonly location: string;
   readonly #backend: Backend;
 
@@ -125,7 +132,7 @@ function backendOf(place: string | Client, prefix: unknown, sync: unknown): Back
 /** The types of abstract-level lack the parameters of these constructors. */
 type Base = new (...parameters: object[]) => object;
 
-class LevelSnapshot extends (AbstractSnapshot as Base) {
+class LevelSnapshot extends (level.AbstractSnapshot as Base) {
   readonly inStore: Snapshot;
 
   constructor(inStore: Snapshot, options: object) {
@@ -139,7 +146,7 @@ class LevelSnapshot extends (AbstractSnapshot as Base) {
 }
 
 /** Unlike the default of abstract-level, it copies the bytes that it keeps until `write`. */
-class ChainedBatch extends (AbstractChainedBatch as Base) {
+class ChainedBatch extends (level.AbstractChainedBatch as Base) {
   readonly #backend: Backend;
   #operations: BatchOperation[] = [];
 
