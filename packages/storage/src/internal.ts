@@ -1,4 +1,5 @@
 export { decodeManifest, isGone, MANIFEST_NAME, type Manifest } from './files/manifest.js';
+export { refuseOtherDatabase } from './files/other-database.js';
 export { isStoreName } from './files/store-names.js';
 export { sortedName } from './key-files/sorted-segment.js';
 export {

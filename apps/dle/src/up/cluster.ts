@@ -4,7 +4,7 @@ import { relative } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client, type NodeStatus } from '@dle/client';
 import { DleError } from '@dle/common';
-import { NodeVfs } from '@dle/storage/internal';
+import { NodeVfs, refuseOtherDatabase } from '@dle/storage/internal';
 import {
   HOST,
   hasLayout,
@@ -75,6 +75,7 @@ export async function startCluster(options: UpOptions): Promise<void> {
     output.removeAllListeners('error').on('error', () => {});
   }
   const { dataDir, detach } = options;
+  await refuseOtherDatabase(dataDir, 'node');
   const running = hasLayout(dataDir) ? await runningNodes(dataDir) : [];
   const isPartlyUp = running.length > 0;
   const removeFolder = makeFolder(dataDir);

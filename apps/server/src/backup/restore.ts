@@ -8,7 +8,7 @@ import {
   type LogStoreComponents,
   type SnapshotExport,
 } from '@dle/storage';
-import { NodeVfs, RecordView } from '@dle/storage/internal';
+import { NodeVfs, RecordView, refuseOtherDatabase } from '@dle/storage/internal';
 import { firstConfiguration, type ReplacedCluster } from '../membership/membership.js';
 import { mayCompress } from '../shared/level.js';
 import { isAccessKey } from '../state/system-keys.js';
@@ -165,6 +165,7 @@ export async function restoreBackup(
   progress: (doneBytes: number, totalBytes: number) => void = () => {},
   signal?: AbortSignal,
 ): Promise<Restored> {
+  await refuseOtherDatabase(dirname(directory), 'node');
   const reader = await BackupReader.open(path);
   async function* chunks(): AsyncGenerator<CountedChunk, void, undefined> {
     for await (const part of reader.parts()) {

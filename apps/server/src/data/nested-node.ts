@@ -1,20 +1,30 @@
 import { readFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { DleError, type Logger, silentLogger } from '@dle/common';
-import { decodeManifest, isStoreName, MANIFEST_NAME, NodeVfs } from '@dle/storage/internal';
+import {
+  decodeManifest,
+  isStoreName,
+  MANIFEST_NAME,
+  NodeVfs,
+  refuseOtherDatabase,
+} from '@dle/storage/internal';
 import { readIdentity } from './identity.js';
 
 /**
  * Refuses to create a node in `directory` if any directory above it is the folder of a node. The
  * user wants that data, and would get an empty cluster. A node that already has data in such a
- * place starts with a warning, so that an upgrade does not stop it.
+ * place starts with a warning, so that an upgrade does not stop it. Also refuses the directory of
+ * another kind of database.
  *
  * @throws DleError `DLE_INVALID_ARGUMENT`
  */
 export async function refuseNestedNode(logger: Logger, directory: string): Promise<void> {
   const vfs = new NodeVfs();
   const folder = await nodeFolderAbove(vfs, directory);
-  if (folder === undefined) return;
+  if (folder === undefined) {
+    await refuseOtherDatabase(dirname(directory), 'node');
+    return refuseOtherDatabase(directory, 'store');
+  }
   if ((await vfs.list(directory)).some(isStoreName)) {
     const what = `${folder} has the files of another node, which this node does not use`;
     logger.warn({}, `${what}: its own data is in ${directory}`);
@@ -40,7 +50,8 @@ async function nodeFolderAbove(vfs: NodeVfs, path: string): Promise<string | und
 
 /**
  * A node that has run has an identity. A restored node has none yet, but its manifest has a floor,
- * unlike that of an embedded store, which may share its directory with the folders of nodes.
+ * unlike that of an embedded store, which an older release has let share its directory with
+ * the folders of nodes.
  */
 async function isNodeFolder(vfs: NodeVfs, path: string): Promise<boolean> {
   const names = await vfs.list(path);

@@ -113,13 +113,18 @@ it('a node that already has data inside the folder of another starts with a warn
   );
 });
 
-it('a data directory may be named like the folder of a node, and hold an embedded store', async () => {
+it('a directory that has both a node and an embedded store still opens as both', async () => {
   const dataDir = join(root, 'node-1');
-  await using store = await LogStore.open(dataDir);
-  for (const value of ['old', 'new']) await store.put('key', value);
-  await store.compact();
+  await count(join(root, 'other'));
+  const old = await LogStore.open(dataDir);
+  for (const value of ['old', 'new']) await old.put('key', value);
+  await old.compact();
+  await old.close();
   expect(readdirSync(dataDir)).toContain('manifest');
+  renameSync(join(root, 'other/node-1'), join(dataDir, 'node-1'));
+  await using store = await LogStore.open(dataDir);
+  expect(String(await store.get('key'))).toBe('new');
   const { value, warnings } = await count(dataDir);
-  expect(value).toBe(1);
+  expect(value).toBe(2);
   expect(warnings.join()).not.toContain('another node');
 });

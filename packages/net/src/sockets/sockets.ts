@@ -156,7 +156,8 @@ export const nodeSockets: Sockets = {
         arrivals.arrived(withDirectIo(endInTurn(socket))),
       );
       server.once('error', reject);
-      server.listen({ host, port, backlog: BACKLOG }, () => {
+      // Workers of node:cluster would share the port, and their databases would answer in turn.
+      server.listen({ host, port, backlog: BACKLOG, exclusive: true }, () => {
         server.off('error', reject);
         server.on('error', (error) => arrivals.failed(error));
         resolve({

@@ -9,7 +9,13 @@ import {
 } from '@dle/common';
 import { FaultLog, sleep } from '@dle/common/internal';
 import { type Contact, type Control, MemberTransport } from '@dle/net';
-import { absolutePath, backlogOf, NodeVfs, type VfsFile } from '@dle/storage/internal';
+import {
+  absolutePath,
+  backlogOf,
+  NodeVfs,
+  refuseOtherDatabase,
+  type VfsFile,
+} from '@dle/storage/internal';
 import { parseMessage } from '../core/message-validation.js';
 import { outcomeUnknown } from '../driver/errors.js';
 import type { RaftConfig } from '../driver/raft-config.js';
@@ -105,6 +111,7 @@ export class RaftMember<Result = unknown> implements AsyncDisposable {
   static async start<Result>(options: RaftMemberOptions<Result>): Promise<RaftMember<Result>> {
     const config = configOf(options);
     const { address, logger = stderrLogger(address) } = options;
+    await refuseOtherDatabase(absolutePath(options.directory, 'RaftMember.start'), 'member');
     return RaftMember.#start(systemRuntime(logger), options, config);
   }
 

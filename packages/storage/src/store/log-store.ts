@@ -6,6 +6,7 @@ import type { CompactOptions } from '../compaction/compactor.js';
 import type { FoundDamage } from '../files/damage.js';
 import { takeSpace, withReserve } from '../files/disk-reserve.js';
 import type { Floor } from '../files/log-floor.js';
+import { refuseOtherDatabase } from '../files/other-database.js';
 import { isStoreName } from '../files/store-names.js';
 import type { ColdReads } from '../keyspace/cold-reads.js';
 import type { OnCounted, OnFound } from '../keyspace/key-applier.js';
@@ -91,7 +92,7 @@ export class LogStore {
   /**
    * Opens the store in `directory`, a path or a `file:` URL, or creates it. Rejects with
    * `DLE_LOCKED`, `DLE_CORRUPT` and `DLE_FORMAT` (naming file and offset), `DLE_DISK_FULL` (only
-   * for a new store), `DLE_IO`, `DLE_INVALID_ARGUMENT`.
+   * for a new store), `DLE_IO`, `DLE_INVALID_ARGUMENT` (also for the directory of a node).
    */
   static async open(
     directory: string | URL,
@@ -105,6 +106,8 @@ export class LogStore {
     const { counter } = components;
     const open = () => openParts({ ...componentsOf(components), counter }, place, checked);
     const create = async (): Promise<LogStore> => {
+      // An injected file system has no directories that people could confuse.
+      if (components.vfs === undefined) await refuseOtherDatabase(place, 'store');
       const parts = await waitForLock(open, componentsOf(components).clock, checked.lockTimeoutMs);
       return new LogStore(new StoreStates(parts, open), durability);
     };
@@ -684,9 +687,9 @@ export class LogStore {
 
   /**
    * Copies the store into `directory` while writes continue. The backup is a complete store, which
-   * `open` can open. On the same disk, it shares complete files with the store through hard links:
-   * they take no extra space, but damage affects both. On another disk, all files are copied. The
-   * backup is durable when the promise resolves; until then, `open` refuses the directory. If the
+   * `open` can open. It shares no block with the store, and so needs as much space. The store is
+   * verified first, so that damage never replaces an intact backup. The backup is durable when the
+   * promise resolves; until then, `open` refuses the directory. If the
    * directory contains an older or interrupted backup of this store, it is updated. Rejects with
    * `DLE_INVALID_ARGUMENT` (other files in the directory; a replicated store), `DLE_LOCKED`,
    * `DLE_DISK_FULL`, `DLE_CORRUPT`, `DLE_IO`, `DLE_STORAGE_POISONED`, `DLE_CLOSED`, or the reason
