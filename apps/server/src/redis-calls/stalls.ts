@@ -1,4 +1,5 @@
 import type { Clock } from '@dle/common';
+import { timeOfDayOn } from '@dle/common/internal';
 import type { PatientClock } from '../shared/patient-clock.js';
 
 const CHECK_MS = 100;
@@ -17,7 +18,8 @@ export class Stalls {
   readonly #components: StallsComponents;
   #checkedAt: number;
   #blockedMs: number;
-  #jumps: number | undefined;
+  /** The time of day at the last check. A frozen machine may show its stall only there. */
+  #checkedDay: number;
   #stalledAt = Number.NEGATIVE_INFINITY;
   #hungAt = Number.NEGATIVE_INFINITY;
   #cancelTimer: () => void;
@@ -27,7 +29,7 @@ export class Stalls {
     this.#components = components;
     this.#checkedAt = clock.now();
     this.#blockedMs = patientClock.blockedMs;
-    this.#jumps = clock.jumps?.();
+    this.#checkedDay = timeOfDayOn(clock);
     this.#cancelTimer = clock.setTimer(this.#tick, CHECK_MS);
   }
 
@@ -55,13 +57,13 @@ export class Stalls {
   #check(): void {
     const { clock, patientClock } = this.#components;
     const { blockedMs } = patientClock;
-    const jumps = clock.jumps?.();
+    const day = timeOfDayOn(clock);
     const now = clock.now();
     const passedMs = now - this.#checkedAt;
-    if (passedMs >= STALL_MS || jumps !== this.#jumps) this.#stalledAt = now;
+    if (Math.max(passedMs, day - this.#checkedDay) >= STALL_MS) this.#stalledAt = now;
     if (passedMs - (blockedMs - this.#blockedMs) >= HANG_MS) this.#hungAt = now;
     this.#checkedAt = now;
     this.#blockedMs = blockedMs;
-    this.#jumps = jumps;
+    this.#checkedDay = day;
   }
 }

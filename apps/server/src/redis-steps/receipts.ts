@@ -1,10 +1,11 @@
 import { concatBytes } from '@dle/common';
+import { pooledBytes } from '@dle/common/internal';
 import { decodeSteps, encodeSteps, type Step } from '@dle/redis';
 import { giveBackOf, isError, isPop } from '@dle/redis/internal';
 import type { StoredValue } from '@dle/storage';
 import type { EntryDraft } from '../state/batch.js';
 import type { LatestState } from '../state/latest-state.js';
-import { decodeNumber, encodeNumber, receiptKey } from '../state/system-keys.js';
+import { decodeNumber, putNumber, receiptKey } from '../state/system-keys.js';
 
 /*
  * A **receipt** holds the step that undoes a pop. The entry of the pop writes it. It is deleted
@@ -67,7 +68,10 @@ function undoOf(pop: Step, reply: Uint8Array): StepUndo | undefined {
 }
 
 function putReceipt(draft: EntryDraft, id: string, { step, elements }: StepUndo): void {
-  const bytes = concatBytes([encodeNumber(elements), encodeSteps([step])]);
+  const encoded = encodeSteps([step]);
+  const bytes = pooledBytes(COUNT_BYTES + encoded.length);
+  putNumber(bytes, 0, elements);
+  bytes.set(encoded, COUNT_BYTES);
   for (let part = 0; part * PART_BYTES <= bytes.length; part++) {
     const value = bytes.subarray(part * PART_BYTES, (part + 1) * PART_BYTES);
     // A full disk accepts the receipt, because workers free space by their pops.

@@ -44,9 +44,17 @@ export function contentOf(reply: Uint8Array): Uint8Array {
 
 /** Returns the strings and scores in a reply, whatever arrays, sets and maps they are in. */
 export function stringsIn(reply: Uint8Array): Uint8Array[] {
-  if (isNull(reply)) return [];
-  if (ARRAYS.has(reply[0]!)) return itemsOf(reply).flatMap(stringsIn);
-  return STRINGS.has(reply[0]!) || reply[0] === COMMA ? [contentOf(reply)] : [];
+  const strings: Uint8Array[] = [];
+  // The head of an array is a line like any other, and its items follow it.
+  for (let start = 0, end = 0; start < reply.length; start = end) {
+    end = nextLine(reply, start) || reply.length;
+    if (reply[start] === COMMA) strings.push(reply.subarray(start + 1, end - 2));
+    const length = STRINGS.has(reply[start]!) ? lengthAt(reply, start) : -1;
+    if (length < 0) continue;
+    strings.push(reply.subarray(end, end + length));
+    end += length + 2;
+  }
+  return strings;
 }
 
 /** Returns the position after the reply that begins at `start`, or -1 if it is not complete. */
