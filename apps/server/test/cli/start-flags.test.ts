@@ -101,7 +101,7 @@ describe.runIf(process.platform === 'linux' && 'execve' in process)('the restart
 
   it('does not wait for a pipe that was read already', () => {
     const pipe = join(folder, 'pipe');
-    spawnSync('mkfifo', [pipe]);
+    spawnSync('sh', ['-c', 'mkfifo "$0"', pipe]);
     const writer = spawn('sh', ['-c', 'echo A=1 > "$0"', pipe]);
     onTestFinished(() => void writer.kill());
     const flags = [`--env-file=${pipe}`];
