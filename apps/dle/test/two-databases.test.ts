@@ -63,7 +63,9 @@ it.each([
 ] as const)('a folder node-1 with the data of a %s is refused by a %s', async (kind, other) => {
   const placeOf = (one: string) => (one === 'node' ? root : join(root, 'node-1'));
   await USES[kind](placeOf(kind));
-  await expect(USES[other](placeOf(other))).rejects.toThrow(/store|RaftMember|member of a cluster/);
+  await expect(USES[other](placeOf(other))).rejects.toThrow(
+    /store|RaftMember|member of a cluster|folder of a node/,
+  );
   if (kind !== 'RaftMember') await USES[kind](placeOf(kind));
 });
 

@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { DleError } from '@dle/common';
 import { isMilestoneName } from '../log/milestone.js';
 import { NodeVfs } from '../vfs/node-vfs.js';
@@ -8,6 +8,8 @@ import { isStoreName } from './store-names.js';
 
 /** The kinds of databases that a user gives a directory to. */
 type Kind = 'store' | 'node' | 'member';
+
+const NODE_FOLDER = /^node-\d+$/;
 
 const KINDS: Readonly<Record<Kind, string>> = {
   store:
@@ -28,12 +30,16 @@ export async function refuseOtherDatabase(directory: string, own: Kind): Promise
   const found = new Set<Kind>(names.some(isStoreName) ? ['store'] : []);
   for (const name of names) {
     if (found.has(own)) return;
-    const kind = name === 'log' ? 'member' : /^node-\d+$/.test(name) ? 'node' : undefined;
+    const kind = name === 'log' ? 'member' : NODE_FOLDER.test(name) ? 'node' : undefined;
     if (kind !== undefined && (await holdsReplica(join(directory, name)))) found.add(kind);
   }
   const [other] = found;
   if (other === undefined || found.has(own)) return;
-  throw new DleError('DLE_INVALID_ARGUMENT', `${directory} holds ${KINDS[other]}`);
+  const isNodeFolder = NODE_FOLDER.test(basename(directory)) && (await holdsReplica(directory));
+  const what = isNodeFolder
+    ? `is the folder of a node: start that node on ${dirname(directory)}, or choose another directory`
+    : `holds ${KINDS[other]}`;
+  throw new DleError('DLE_INVALID_ARGUMENT', `${directory} ${what}`);
 }
 
 /** Only an embedded store has a milestone, or a manifest without a floor. */
