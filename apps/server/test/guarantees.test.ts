@@ -96,7 +96,7 @@ it('a power failure of all nodes loses no acknowledged write', async () => {
 it('a leader in the minority acknowledges no write and answers only stale reads', async () => {
   cluster = await VirtualCluster.start(3);
   const leader = await cluster.leader();
-  const [minority, majority] = [cluster.clientOf(leader), clientWithout(leader)];
+  const [minority, majority] = [cluster.clientBeside(leader), clientWithout(leader)];
   await minority.put('key', 'old');
   cluster.partition(leader);
   // The node still takes itself for the leader.
@@ -135,7 +135,7 @@ it.each(FRESH_LEVELS)('a leader that wakes up returns no old value: %s', async (
       }, delayMs),
   }));
   const leader = await cluster.leader();
-  const reader = cluster.clientOf(leader);
+  const reader = cluster.clientBeside(leader);
   await reader.put('key', 'old');
   // It has a lease, and never hears of the next leader.
   cluster.processOf(leader).pause();

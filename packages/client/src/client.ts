@@ -182,7 +182,7 @@ export class Client implements AsyncDisposable {
     this.#states = states;
     this.#writeBatcher = new Batcher(clock);
     const transactions = new Transactions(components, this.#writeBatcher);
-    const gate = new WriteGate({ clock });
+    const gate = new WriteGate({ clock, lateError: components.pool.lateError });
     this.#gate = gate;
     const sessions = new Sessions({ calls, transactions, gate, openConnections, states });
     this.#sessions = sessions;

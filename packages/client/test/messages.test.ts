@@ -152,7 +152,8 @@ exit code 1`);
     const words = ['get', 'greeting', '--endpoints', node.address, '--timeout', '2s'];
     expect(await seenHere(...words)).toBe(
       'dle: the cluster has no leader; trying for 2 s\n' +
-        'dle: DLE_TIMEOUT: the get did not succeed within 2 s (DLE_UNAVAILABLE: no leader); ' +
+        `dle: DLE_TIMEOUT: the get did not succeed within 2 s at ${node.address} ` +
+        '(DLE_UNAVAILABLE: no leader); ' +
         'check the cluster with "dle status", or set a longer --timeout\n' +
         'exit code 1',
     );

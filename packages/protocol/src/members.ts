@@ -98,3 +98,31 @@ export function parseTransferResult(control: unknown): TransferResult {
   const fields = new FieldReader(control, badAnswer);
   return { node: fields.integer('node'), leader: readHint(fields) };
 }
+
+/** The message in which a node tells a client the members of its cluster. */
+export interface MembersNotice {
+  readonly cluster: string;
+  /** The log index of the configuration, or 0 if the node has none yet. */
+  readonly index: number;
+  readonly addresses: readonly string[];
+  /** Whether the node itself is one of the members. */
+  readonly isMember: boolean;
+}
+
+const MEMBERS_NOTICE = 'members';
+
+export function membersNotice(notice: MembersNotice): Envelope['control'] {
+  return { op: MEMBERS_NOTICE, ...notice };
+}
+
+/** Returns undefined for another message. @throws DleError `DLE_FORMAT` */
+export function parseMembersNotice(control: Envelope['control']): MembersNotice | undefined {
+  if (control.op !== MEMBERS_NOTICE) return undefined;
+  const fields = new FieldReader(control, badAnswer);
+  return {
+    cluster: fields.text('cluster'),
+    index: fields.integer('index'),
+    addresses: fields.list('addresses', Number.MAX_SAFE_INTEGER).map(String),
+    isMember: fields.flag('isMember'),
+  };
+}

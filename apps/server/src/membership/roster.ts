@@ -53,6 +53,11 @@ export class Roster {
     return this.#known.at(-1)?.membership;
   }
 
+  /** The log index of the newest configuration, or 0 if there is none. */
+  get index(): number {
+    return this.#known.at(-1)?.index ?? 0;
+  }
+
   /** The clusters that the cluster of this node has replaced. */
   get replaced(): readonly ReplacedCluster[] {
     return this.membership?.replaced ?? [];

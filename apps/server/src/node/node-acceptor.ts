@@ -33,6 +33,7 @@ import { afterReleaseCheck } from '../peers/release-check.js';
 import { REPAIR_PERMIT } from '../repair/repair-permits.js';
 import type { Credentials } from '../security/credentials.js';
 import { OLDEST_PEER, outdated } from '../shared/level.js';
+import { MemberNotices } from './member-notices.js';
 import type { NodeState } from './node-state.js';
 
 /** Maximum number of addresses of other members in a welcome, which has to be small. */
@@ -55,9 +56,11 @@ export class NodeAcceptor implements Acceptor {
   readonly #components: NodeAcceptorComponents;
   /** Connections from members. */
   readonly #members = new Set<Rpc>();
+  readonly #notices: MemberNotices;
 
   constructor(components: NodeAcceptorComponents) {
     this.#components = components;
+    this.#notices = new MemberNotices(components);
   }
 
   hello(hello: Hello, _remote = '', tls?: PeerTls): Welcome {
@@ -86,21 +89,12 @@ export class NodeAcceptor implements Acceptor {
     return { ...welcome, cluster, ...(others.length > 0 && { others }) };
   }
 
-  /**
-   * Returns the addresses of members that a client can ask while this node is busy. As for the
-   * status, the client needs a valid token if the cluster requires tokens.
-   */
+  /** Returns the addresses of members that a client can ask while this node is busy. */
   #othersFor({ level, token }: Hello): readonly string[] {
-    const { node, access } = this.#components;
+    const { node } = this.#components;
     if (level === undefined || node.parts.member?.transport.busyHeartbeats.isNeeded !== true)
       return [];
-    try {
-      const { hash } = access.callerWith(token);
-      if (access.isOn && !access.knows(hash, node.completeReplica.state)) return [];
-    } catch {
-      // The tokens cannot be read at the moment.
-      return [];
-    }
+    if (!this.#notices.mayKnowMembers(token)) return [];
     const others = node.roster.members.filter(({ id }) => id !== node.self.id);
     return others.slice(0, MAX_OTHERS).map(({ address }) => address);
   }
@@ -120,11 +114,13 @@ export class NodeAcceptor implements Acceptor {
     if (role === 'client') {
       const caller = access.callerWith(rpc.hello.token);
       caller.address = rpc.remote;
+      if (rpc.hello.level !== undefined) this.#notices.add(rpc);
       return {
         request: (control, raw, rpc) => {
           availability.notifyIfUnfit(rpc);
           return api.handle(control, raw, rpc, caller);
         },
+        closed: () => this.#notices.remove(rpc),
       };
     }
     if (lane === FORMING_LANE) {
@@ -193,6 +189,7 @@ export class NodeAcceptor implements Acceptor {
    * changed since they were accepted.
    */
   review(): void {
+    this.#notices.review();
     const { member: self } = this.#components.node.parts;
     if (self === undefined) return;
     for (const member of this.#members) {

@@ -194,7 +194,7 @@ describe('a cluster of five that shrinks', () => {
     await client.removeMember(id);
     await becomes(id, 'removed');
     expect(cluster.node(id).status().reason).toContain('has been removed');
-    const read = cluster.clientOf(id).get('key', { timeoutMs: 500 });
+    const read = cluster.clientBeside(id).get('key', { timeoutMs: 500 });
     await expect(read).rejects.toThrow('DLE_MEMBER_REMOVED');
     expect(Object.keys(await members())).toHaveLength(4);
 

@@ -67,7 +67,7 @@ it('a leader without a successor completes or refuses each write before it close
     for (;;) await client.put(key, 'value', { signal: closed.signal });
   };
   // So many clients retry that some of their requests meet the closing connections.
-  const clients = Array.from({ length: 20 }, () => cluster.clientOf(leader));
+  const clients = Array.from({ length: 20 }, () => cluster.clientBeside(leader));
   await Promise.all(clients.map((client) => client.put('key', 'value')));
   const effects = clients.map((client, at) => write(client, `${at}`).catch(({ effect }) => effect));
   await cluster.stopNode(leader);

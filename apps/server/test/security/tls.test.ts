@@ -436,3 +436,11 @@ it('a wrong private key is reported', async () => {
   await expect(starts('renewed.key')).rejects.toThrow('does not match the first certificate');
   await expect(starts('node.crt')).rejects.toThrow('no private key in PEM form');
 });
+
+it('a client reaches the other members with TLS if its endpoint stops', async () => {
+  const { nodes, endpoints } = await cluster([1, 2, 3].map(() => tlsOf('node')));
+  await using client = newClient({ endpoints: endpoints[0]!, tls: { ca: read('ca.crt') } });
+  await client.put('key', 'value', { exactlyOnce: true });
+  await nodes[0]!.close();
+  expect(`${await client.get('key', { level: 'follower' })}`).toBe('value');
+});

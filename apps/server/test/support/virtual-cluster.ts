@@ -182,9 +182,17 @@ export class VirtualCluster {
     return new Client(process.components, { endpoints: this.addresses, ...options });
   }
 
-  /** Returns a client that only knows node `id`. */
+  /** Returns a client whose only endpoint is node `id`. */
   clientOf(id: number): Client {
     return this.newClient({ endpoints: [endpointOf(id)] });
+  }
+
+  /** Returns a client that cannot reach any node but `id`, until `heal`. */
+  clientBeside(id: number): Client {
+    const process = world.process();
+    const others = this.addresses.map((_, at) => at + 1).filter((other) => other !== id);
+    world.network.links.split([process.host], others);
+    return this.newClient({ endpoints: [endpointOf(id)] }, process);
   }
 
   /** Opens a connection to node `id`, on which the test sends requests itself. */

@@ -44,7 +44,7 @@ export function describeFailure(
   if (isLocal && isDleError(thrown, 'DLE_DISK_FULL')) return failureLine('dle', thrown);
   const check = CHECKS.get(command) ?? 'dle get';
   const unknown = `check with "${check}" before you try again`;
-  const error = isDleError(thrown, 'DLE_TIMEOUT') ? shorten(thrown) : thrown;
+  const error = isDleError(thrown, 'DLE_TIMEOUT') ? shorten(thrown, endpoints) : thrown;
   return failureLine('dle', error, { ...ADVICE, DLE_OUTCOME_UNKNOWN: unknown });
 }
 
@@ -52,9 +52,10 @@ export function describeFailure(
  * Shortens the message of a timeout. The errors of the single endpoints were already reported while
  * the command was running. The answer of a node is kept, without its details.
  */
-function shorten({ message, cause }: DleError): DleError {
+function shorten({ message, cause }: DleError, endpoints?: readonly string[]): DleError {
   const [what = ''] = message.split(': ');
+  const where = endpoints === undefined ? '' : ` at ${endpoints.join(', ')}`;
   const isAnswer = isDleError(cause) && cause.code !== 'DLE_CONNECTION_LOST';
   const answer = isAnswer ? ` (${cause.code}: ${cause.message.split(/[;.] /)[0]})` : '';
-  return new DleError('DLE_TIMEOUT', what + answer);
+  return new DleError('DLE_TIMEOUT', what + where + answer);
 }

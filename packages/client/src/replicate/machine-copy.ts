@@ -17,7 +17,7 @@ import type { Calls } from '../transport/calls.js';
 import { AnswerCheck } from './answer-check.js';
 import { Applier } from './applier.js';
 import { CommandFeed } from './command-feed.js';
-import { invalid, lateError, messageOf } from './copy-errors.js';
+import { invalid, messageOf } from './copy-errors.js';
 import { MachineKeys, revisionOf } from './layout.js';
 import { adapterOf, checkMachine, codecFor, isVersion, type StateMachine } from './machine.js';
 import { MachineLog } from './machine-log.js';
@@ -256,6 +256,7 @@ export class MachineCopy<Command = unknown, Result = unknown> implements AsyncDi
     );
     const sender = new Sender({
       ...shared,
+      lateError: pool.lateError,
       version: this.#submitVersion,
       reach: (place) => follower.reach(place, signal),
       // A snapshot does not belong to the caller whose command has made it due.
@@ -302,13 +303,13 @@ export class MachineCopy<Command = unknown, Result = unknown> implements AsyncDi
 
   async #sync({ timeoutMs, signal }: CallLimits): Promise<void> {
     const { log, follower } = this.#parts!;
-    const { clock } = this.#components.calls.components;
+    const { clock, pool } = this.#components.calls.components;
     const ending = this.#ending.signal;
     const began = clock.now();
     const stop = new AbortController();
     const end = (): void => stop.abort(ending.reason);
     const abort = (): void => stop.abort(closedError(false, signal));
-    const expire = (): void => stop.abort(lateError('the copy has not caught up', timeoutMs));
+    const expire = (): void => stop.abort(pool.lateError('the copy has not caught up', timeoutMs));
     let cancelTimer: (() => void) | undefined;
     ending.throwIfAborted();
     onAbort(ending, end);

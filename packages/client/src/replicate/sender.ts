@@ -2,9 +2,9 @@ import { type Clock, type DleError, isDleError, type Random } from '@dle/common'
 import { endOfTurn, offAbort, onAbort, timeOfDayOn } from '@dle/common/internal';
 import type { CallLimits } from '../base/client-options.js';
 import { closedError } from '../sessions/shared-session.js';
-import { outcomeUnknown } from '../transport/call-errors.js';
+import { type LateError, outcomeUnknown } from '../transport/call-errors.js';
 import { Thrown } from './applier.js';
-import { changedKeysError, lateError, resultLostError } from './copy-errors.js';
+import { changedKeysError, resultLostError } from './copy-errors.js';
 import { type CommandGroup, encodeGroup, type Place } from './layout.js';
 import type { MachineLog } from './machine-log.js';
 
@@ -20,6 +20,7 @@ const GRACE_MS = 250;
 export interface SenderComponents {
   readonly clock: Clock;
   readonly random: Random;
+  readonly lateError: LateError;
   readonly log: MachineLog;
   readonly version: number;
   /** Aborts when the copy ends. */
@@ -193,7 +194,7 @@ export class Sender {
    * only while the queue does not move.
    */
   #checkTimeout(call: Call): void {
-    const { clock } = this.#components;
+    const { clock, lateError } = this.#components;
     const { state } = call.group;
     const since = state === 'queued' ? Math.max(call.since, this.#appendedAt) : call.since;
     const leftMs = since + call.timeoutMs + (state === 'queued' ? 0 : GRACE_MS) - clock.now();

@@ -1,6 +1,5 @@
 import { keepAliveRequest } from '@dle/protocol';
 import { type CallComponents, perform } from '../transport/call.js';
-import type { NodeConnection } from '../transport/node-connection.js';
 
 /**
  * The number of keep-alive requests within the time to live of a session, after the time for an
@@ -26,7 +25,7 @@ export function keepAliveMs({ ttlMs }: Pick<KeptSession, 'ttlMs'>): number {
 
 /**
  * Renews a session, and resolves with the time from which its time to live counts. While the leader
- * is busy, another member (a witness) can accept the keep-alive.
+ * is busy, another member can accept the keep-alive.
  */
 export function sendKeepAlive(
   connections: CallComponents,
@@ -34,30 +33,17 @@ export function sendKeepAlive(
   timeoutMs: number,
 ): Promise<number> {
   const { clock, pool } = connections;
+  const envelope = keepAliveRequest(id);
   let sentAt = 0;
-  let witness: NodeConnection | undefined;
-  const asked = new Set<NodeConnection>();
-  const pick = (now: number): NodeConnection | undefined => {
-    const usual = pool.leaderRoute.pick(now);
-    // A witness accepts a keep-alive only while the leader is busy, so the usual route to the
-    // leader gets another attempt when all witnesses have refused.
-    witness = usual?.isHealthy(now) === true ? undefined : pool.witnesses.find(asked);
-    if (witness === undefined) {
-      asked.clear();
-      if (usual === undefined) witness = pool.witnesses.find();
-    } else asked.add(witness);
-    return witness ?? usual;
-  };
   return perform(connections, {
     name: 'keep-alive of a session',
-    envelope: keepAliveRequest(id),
+    envelope,
     renewed: () => {
       sentAt = clock.now();
-      // A client that reaches only witnesses could not release its locks, so it must lose them.
-      return keepAliveRequest(id, witness !== undefined);
+      return envelope;
     },
     idempotent: true,
-    route: { ...pool.leaderRoute, pick },
+    route: pool.leaderRoute,
     parse: ({ control: { leader, busy } }, connection) => {
       const hint = typeof leader === 'string' ? leader : undefined;
       if (busy !== true) pool.followLeader(connection, hint);

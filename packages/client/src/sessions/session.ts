@@ -3,6 +3,7 @@ import { allowListeners } from '@dle/common/internal';
 import { MAX_SLOTS, type SessionCall } from '@dle/protocol';
 import type { CallLimits } from '../base/client-options.js';
 import { inThisContext } from '../base/context.js';
+import type { LateError } from '../transport/call-errors.js';
 import { Slots } from './slots.js';
 
 /** Slots from this number on are for locks. The lower slots are for all other calls. */
@@ -19,6 +20,7 @@ const BRAND: symbol = Symbol.for('dle.session.1');
 export interface SessionComponents {
   readonly clock: Clock;
   readonly random: Random;
+  readonly lateError: LateError;
   /** Ends the session in the cluster. */
   readonly end: (session: Session) => Promise<void>;
 }
@@ -59,7 +61,7 @@ export class Session implements AsyncDisposable {
   /** @internal */
   constructor(components: SessionComponents, id: Uint8Array, ttlMs: number, openedAt: number) {
     this.#components = components;
-    this.#forCalls = new Slots(components.clock, 0, FIRST_LOCK_SLOT);
+    this.#forCalls = new Slots(components, 0, FIRST_LOCK_SLOT);
     for (let slot = LAST_SLOT - 1; slot >= FIRST_LOCK_SLOT; slot--) this.#freeLockSlots.push(slot);
     this.id = id;
     this.ttlMs = ttlMs;

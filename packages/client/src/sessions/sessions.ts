@@ -6,7 +6,7 @@ import type { CallComponents } from '../transport/call.js';
 import type { Calls } from '../transport/calls.js';
 import { keepAliveMs, sendKeepAlive } from './keep-alive.js';
 import { Session, sessionEndedError } from './session.js';
-import { closedError, notOpenedError, SharedSession } from './shared-session.js';
+import { closedError, NOT_OPENED, SharedSession } from './shared-session.js';
 import type { StateEvents } from './state-events.js';
 import type { SendOptions, TransactionContent, Transactions } from './transactions.js';
 import type { WriteGate } from './write-gate.js';
@@ -240,13 +240,13 @@ export class Sessions {
         if (!isBytes(id)) throw new DleError('DLE_FORMAT', 'bad answer: no session');
         const renewedAt = await this.#confirm(id, ttlMs, sentAt, { deadline, signal });
         if (renewedAt !== undefined) return this.#addSession(id, ttlMs, renewedAt);
-        if (clock.now() >= deadline) throw notOpenedError(timeoutMs);
+        if (clock.now() >= deadline) throw pool.lateError(NOT_OPENED, timeoutMs);
       } catch (thrown) {
         // If the cluster has opened the session after all, the session expires by itself.
         if (isDleError(thrown, 'DLE_ABORTED')) throw closedError(false, signal);
         if (!isDleError(thrown, 'DLE_OUTCOME_UNKNOWN')) throw thrown;
         if (pool.closed) throw closedError(true, signal);
-        if (clock.now() >= deadline) throw notOpenedError(timeoutMs, thrown);
+        if (clock.now() >= deadline) throw pool.lateError(NOT_OPENED, timeoutMs);
       }
     }
   }
@@ -298,8 +298,13 @@ export class Sessions {
   }
 
   #addSession(id: Uint8Array, ttlMs: number, sentAt: number): Session {
-    const { clock, random, pending } = this.#components.calls.components;
-    const parts = { clock, random, end: (one: Session) => pending.add(this.#end(one)) };
+    const { clock, random, pending, pool } = this.#components.calls.components;
+    const parts = {
+      clock,
+      random,
+      lateError: pool.lateError,
+      end: (one: Session) => pending.add(this.#end(one)),
+    };
     // Copied, because the bytes are a view of the whole answer.
     const session = new Session(parts, new Uint8Array(id), ttlMs, sentAt);
     session.signal.addEventListener('abort', () => {

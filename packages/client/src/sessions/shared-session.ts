@@ -1,13 +1,19 @@
 import { type Clock, DleError, isDleError } from '@dle/common';
 import { linkSignal } from '@dle/common/internal';
 import type { CallLimits } from '../base/client-options.js';
-import { describeDuration } from '../base/duration.js';
 import type { Notifier } from '../base/notifier.js';
+import type { LateError } from '../transport/call-errors.js';
 import type { Session } from './session.js';
+
+export const NOT_OPENED = 'no session was opened';
 
 export interface SharedSessionComponents {
   readonly clock: Clock;
-  readonly pool: { readonly closed: boolean; readonly closing: Notifier };
+  readonly pool: {
+    readonly closed: boolean;
+    readonly closing: Notifier;
+    readonly lateError: LateError;
+  };
   readonly open: (limits: CallLimits) => Promise<Session>;
 }
 
@@ -55,7 +61,8 @@ export class SharedSession {
       // The call that started to open the session may have had less time, or was aborted.
       const isFinal = failure && !isDleError(failure, 'DLE_TIMEOUT', 'DLE_ABORTED');
       if (signal?.aborted === true || pool.closed) throw closedError(pool.closed, signal);
-      if (isFinal || clock.now() >= deadline) throw failure ?? notOpenedError(timeoutMs);
+      if (isFinal || clock.now() >= deadline)
+        throw failure ?? pool.lateError(NOT_OPENED, timeoutMs);
     }
   }
 }
@@ -63,10 +70,4 @@ export class SharedSession {
 export function closedError(isClosed: boolean, signal: AbortSignal | undefined): DleError {
   if (isClosed) return new DleError('DLE_CLOSED', 'the client is closed');
   return new DleError('DLE_ABORTED', 'the call was aborted', { cause: signal?.reason });
-}
-
-export function notOpenedError(timeoutMs: number, cause?: DleError): DleError {
-  const why = cause === undefined ? '' : ` (${cause.message})`;
-  const message = `no session was opened within ${describeDuration(timeoutMs)}${why}`;
-  return new DleError('DLE_TIMEOUT', message, { cause, retryable: true });
 }

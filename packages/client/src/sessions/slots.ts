@@ -1,16 +1,22 @@
 import { type Clock, DleError } from '@dle/common';
 import type { CallLimits } from '../base/client-options.js';
-import { describeDuration } from '../base/duration.js';
+import type { LateError } from '../transport/call-errors.js';
 import { CallQueue, ONE_CALL } from '../transport/call-queue.js';
 
 /** A range of the slots of a session. If no slot is free, calls wait in order. */
 export class Slots {
   readonly #free: number[];
   readonly #queue: CallQueue;
+  readonly #lateError: LateError;
   #ended: DleError | undefined;
 
   /** Covers the slots with `from <= slot < to`. */
-  constructor(clock: Clock, from: number, to: number) {
+  constructor(
+    { clock, lateError }: { clock: Clock; lateError: LateError },
+    from: number,
+    to: number,
+  ) {
+    this.#lateError = lateError;
     this.#free = Array.from({ length: to - from }, (_, at) => to - 1 - at);
     this.#queue = new CallQueue({ clock }, to - from);
   }
@@ -30,7 +36,7 @@ export class Slots {
         signal,
         queuedAt: 0,
         run: () => resolve(this.#free.pop()!),
-        expire: () => reject(this.#ended ?? noSlotError(timeoutMs, signal)),
+        expire: () => reject(this.#ended ?? noSlotError(this.#lateError, { timeoutMs, signal })),
       });
     });
   }
@@ -51,12 +57,12 @@ export class Slots {
   }
 }
 
-function noSlotError(timeoutMs: number, signal: AbortSignal | undefined): DleError {
+function noSlotError(lateError: LateError, { timeoutMs, signal }: CallLimits): DleError {
   if (signal?.aborted === true) {
     return new DleError('DLE_ABORTED', 'the call was aborted', { cause: signal.reason });
   }
-  const message =
-    `the call was not sent within ${describeDuration(timeoutMs)}: ` +
-    'the session has its maximum number of calls in progress, and none was answered';
-  return new DleError('DLE_TIMEOUT', message, { retryable: true });
+  return lateError(
+    'the call was not sent, because none of the many calls of its session was answered',
+    timeoutMs,
+  );
 }

@@ -1,9 +1,11 @@
-import { type Clock, DleError } from '@dle/common';
+import type { Clock } from '@dle/common';
 import type { CallLimits } from '../base/client-options.js';
-import { describeDuration } from '../base/duration.js';
+import type { LateError } from '../transport/call-errors.js';
 import { CallQueue, ONE_CALL } from '../transport/call-queue.js';
 import type { Session } from './session.js';
 import { closedError } from './shared-session.js';
+
+const NOT_SENT = 'the write was not sent, because an earlier write of this client did not succeed';
 
 /** Lets the next write into the gate. `session`: the session in which this write will be sent. */
 export type Leave = (session?: Session) => void;
@@ -14,6 +16,7 @@ export type Leave = (session?: Session) => void;
  */
 export class WriteGate {
   readonly #clock: Clock;
+  readonly #lateError: LateError;
   readonly #queue: CallQueue;
   /** The number of calls that are in the gate or wait for it. */
   #calls = 0;
@@ -30,7 +33,8 @@ export class WriteGate {
   #leftAt = 0;
   #isClosed = false;
 
-  constructor(components: { readonly clock: Clock }) {
+  constructor(components: { readonly clock: Clock; readonly lateError: LateError }) {
+    this.#lateError = components.lateError;
     this.#clock = components.clock;
     this.#queue = new CallQueue(components, 1);
   }
@@ -86,7 +90,9 @@ export class WriteGate {
       const expire = (): void => {
         this.#calls--;
         const isStopped = this.#isClosed || signal?.aborted === true;
-        reject(isStopped ? closedError(this.#isClosed, signal) : notSentError(timeoutMs));
+        reject(
+          isStopped ? closedError(this.#isClosed, signal) : this.#lateError(NOT_SENT, timeoutMs),
+        );
       };
       this.#queue.tryStart({ ...ONE_CALL, timeoutMs, signal, run, expire });
     });
@@ -139,11 +145,4 @@ export class WriteGate {
     }
     this.#newest = Math.max(this.#newest, number);
   }
-}
-
-function notSentError(timeoutMs: number): DleError {
-  const message =
-    `the write was not sent within ${describeDuration(timeoutMs)}: ` +
-    'an earlier write of this client still waits for the cluster';
-  return new DleError('DLE_TIMEOUT', message, { retryable: true });
 }

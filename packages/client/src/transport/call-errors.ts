@@ -72,15 +72,27 @@ export function timeoutError(
   // The reason for a refused change tells the user more than the timeout.
   const refusal = [...failures.values()].find((error) => hasCode(error, 'DLE_CHANGE_REFUSED'));
   if (refusal !== undefined) return refusal;
-  const tried = [...new Set([...call.route.connections(), ...failures.keys()])];
-  const errors = tried.map((connection) => failures.get(connection) ?? connection.lastError);
+  return timeoutAt(call.route, `the ${call.name} did not succeed`, call.timeoutMs, failures);
+}
+
+/** Returns the error of a wait for the cluster. `what`: what has not happened in time. */
+export type LateError = (what: string, timeoutMs: number) => DleError;
+
+/** Returns a timeout that lists the nodes of `route`, each with what has gone wrong there. */
+export function timeoutAt(
+  route: Route,
+  what: string,
+  timeoutMs: number,
+  failures: ReadonlyMap<NodeConnection, DleError> = new Map(),
+): DleError {
+  const tried = [...new Set([...route.connections(), ...failures.keys()])];
+  const errors = tried.map((one) => failures.get(one) ?? one.lastError ?? one.lastFailure);
   // An error that a node has sent is a more useful cause than a failed connection.
   const answer = errors.find((error) => error && !hasCode(error, 'DLE_CONNECTION_LOST'));
   const cause = answer ?? errors.find((error) => error !== undefined);
   const isAnswered = answer !== undefined || tried.some(({ rpc }) => rpc !== undefined);
-  const what = isAnswered ? `the ${call.name} did not succeed` : 'no node answered';
   const reports = describeAll(tried, errors).join('; ');
-  const message = `${what} within ${describeDuration(call.timeoutMs)}: ${reports}`;
+  const message = `${isAnswered ? what : 'no node answered'} within ${describeDuration(timeoutMs)}: ${reports}`;
   const details = isAnswered ? {} : { details: { answered: false } };
   return new DleError('DLE_TIMEOUT', message, { cause, retryable: true, ...details });
 }

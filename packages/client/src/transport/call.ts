@@ -355,10 +355,9 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
     // The first such failure is always retried: only now does the client connect to other
     // endpoints.
     if (!isOld(connection)) return true;
-    const { pool } = this.#components;
     return this.#call.route
       .connections()
-      .some((one) => !isOld(one) && pool.mayUse(one) && (one.isOpen || one.isConnecting));
+      .some((one) => !isOld(one) && (one.isOpen || one.isConnecting));
   }
 
   #retry(connection: NodeConnection, error: DleError): void {

@@ -3,11 +3,11 @@ import type { KeepAlive } from '@dle/common/internal';
 import { parseAddress } from '@dle/net';
 import { isAddress } from '@dle/net/internal';
 import { Notifier } from '../base/notifier.js';
+import { type LateError, timeoutAt } from './call-errors.js';
 import { ExpectedCluster, mixedEndpoints } from './expected-cluster.js';
 import { type ConnectionComponents, NodeConnection } from './node-connection.js';
 import type { Route } from './route.js';
 import { ASK_LEADER_MS, abandonIfReplaced } from './silent-node.js';
-import { Witnesses } from './witnesses.js';
 
 /** The events of `Client.on` that are about connections. */
 export type ConnectionState =
@@ -68,7 +68,8 @@ export interface PoolComponents extends ConnectionComponents {
 /**
  * All connections of a client. The client connects to one endpoint first, then to the leader. It
  * connects to the other endpoints a little later, to check that all are in one cluster, and after
- * every failure. It closes connections that it does not use.
+ * every failure. While no endpoint is of use, it turns to the other members of the cluster. It
+ * closes connections that it does not use.
  */
 export class ConnectionPool {
   readonly #components: PoolComponents;
@@ -76,16 +77,15 @@ export class ConnectionPool {
   readonly #discovered = new Map<string, NodeConnection>();
   readonly #acquired = new Set<NodeConnection>();
   readonly expectedCluster: ExpectedCluster;
-  readonly witnesses: Witnesses;
   /** Set if the endpoints belong to two clusters, so that the intended one is unknown. */
   #mixedClusters: DleError | undefined;
   /** Notifies at every new connection, and when the client closes. */
   readonly connected: Notifier;
   /** Notifies when the client closes. */
   readonly closing: Notifier;
-  /** Routes to any endpoint. */
+  /** Routes to any endpoint, or to another member if no endpoint is of use. */
   readonly endpointRoute: Route;
-  /** Routes to the leader if it is known, otherwise to an endpoint, which forwards the request. */
+  /** Routes to the leader if it is known, otherwise to another node, which forwards the request. */
   readonly leaderRoute: Route;
   #leader: NodeConnection | undefined;
   /**
@@ -96,6 +96,8 @@ export class ConnectionPool {
   #first: number;
   #closed = false;
   #isStarted = false;
+  /** Whether the client waits for its endpoints before it turns to the other members. */
+  #isTurning = false;
   /** Until this time, calls wait for connections that are being opened. */
   #connectingUntil = 0;
   #cancelTimer: () => void = () => {};
@@ -105,13 +107,10 @@ export class ConnectionPool {
     this.expectedCluster = components.expectedCluster ?? new ExpectedCluster();
     this.connected = new Notifier(components.clock);
     this.closing = new Notifier(components.clock);
-    const { expectedCluster, connected } = this;
-    const isKnown = (address: string): boolean => this.#find(address) !== undefined;
-    this.witnesses = new Witnesses({ ...components, expectedCluster, connected, isKnown });
     this.#endpoints = endpoints.map((address) => this.#open(address, this.expectedCluster));
     this.#first = first;
     this.endpointRoute = {
-      connections: () => this.#endpoints,
+      connections: () => this.leaderRoute.connections(),
       start: () => this.#start(),
       pick: (now) => this.#pickEndpoint(now),
       refusal: () => this.#refusal(),
@@ -124,20 +123,15 @@ export class ConnectionPool {
     };
   }
 
+  /** For calls that run out of time while they wait for other calls. */
+  readonly lateError: LateError = (what, timeoutMs) => timeoutAt(this.leaderRoute, what, timeoutMs);
+
   get closed(): boolean {
     return this.#closed;
   }
 
   get isConnected(): boolean {
     return this.leaderRoute.connections().some((connection) => connection.isOpen);
-  }
-
-  /**
-   * Whether requests to the leader may use `connection`. Learned addresses serve only while they
-   * lead.
-   */
-  mayUse(connection: NodeConnection): boolean {
-    return connection === this.#leader || !this.#discovered.has(connection.address);
   }
 
   /**
@@ -203,11 +197,13 @@ export class ConnectionPool {
    */
   avoid(connection: NodeConnection): void {
     if (this.#leader === connection) this.#leader = undefined;
+    connection.markUseless();
     this.#preferOthers(connection);
   }
 
   #preferOthers(connection: NodeConnection): void {
     this.#connectAll();
+    this.#turnToMembers();
     const best = this.#bestEndpoint(this.#components.clock.now());
     if (best === undefined) return;
     // The order of the endpoints changes permanently, so that calls do not return to this node
@@ -227,7 +223,7 @@ export class ConnectionPool {
     this.closing.notify();
     this.connected.notify();
     const connections = [...this.leaderRoute.connections(), ...this.#acquired];
-    await Promise.all([...connections, this.witnesses].map((one) => one.close()));
+    await Promise.all(connections.map((one) => one.close()));
   }
 
   #start(): void {
@@ -242,7 +238,6 @@ export class ConnectionPool {
     this.#afterDelay(NEXT_ENDPOINT_MS, () => {
       const isSilent = !this.#isResponsive();
       if (isSilent) this.#endpoints[(this.#first + offset) % length]!.start();
-      if (this.#endpoints[this.#first]!.isConnecting) this.#callWitnesses();
       if (isSilent && offset + 1 < length) {
         this.#connectNext(offset + 1);
         return;
@@ -273,9 +268,31 @@ export class ConnectionPool {
     return !this.#closed && this.#endpoints.filter((connection) => connection.start()).length > 0;
   }
 
-  /** Connects to witnesses if there is only one endpoint. With several, the client asks those. */
-  #callWitnesses(): void {
-    if (this.#endpoints.length === 1 && !this.#closed) this.witnesses.connect();
+  /** Connects to the other members if no endpoint is of use. One that is connecting gets a moment. */
+  #turnToMembers(): void {
+    const { clock } = this.#components;
+    if (this.expectedCluster.members.length === 0 || this.#hasUsefulEndpoint(clock.now())) return;
+    if (!this.#endpoints.some((one) => one.isConnecting)) {
+      this.#connectMembers();
+      return;
+    }
+    if (this.#isTurning) return;
+    this.#isTurning = true;
+    clock.setTimer(() => {
+      this.#isTurning = false;
+      if (!this.#hasUsefulEndpoint(clock.now())) this.#connectMembers();
+    }, NEXT_ENDPOINT_MS);
+  }
+
+  #connectMembers(): void {
+    if (this.#closed) return;
+    const members = this.expectedCluster.members.slice(0, MAX_DISCOVERED);
+    const started = members.filter((one) => (this.#find(one) ?? this.#discover(one))?.start());
+    if (started.length > 0) this.#waitForConnecting();
+  }
+
+  #hasUsefulEndpoint(now: number): boolean {
+    return this.#endpoints.some((connection) => isUseful(connection, now));
   }
 
   /** Closes unneeded connections at regular intervals. */
@@ -285,7 +302,6 @@ export class ConnectionPool {
     const now = clock.now();
     const needed = this.#bestForLeader(now);
     if (needed?.isHealthy(now) !== true) return;
-    this.witnesses.closeIdle(IDLE_MS);
     for (const connection of this.leaderRoute.connections()) {
       if (connection !== needed && connection.isIdle(now, IDLE_MS)) connection.disconnect();
     }
@@ -297,15 +313,26 @@ export class ConnectionPool {
   }
 
   /**
-   * Returns `connection`, or `undefined` if it does not respond and other connections are being
+   * Returns `connection`, or `undefined` if it is of no use and other connections are being
    * opened.
    */
   #unlessConnecting(
     connection: NodeConnection | undefined,
     now: number,
   ): NodeConnection | undefined {
-    if (connection === undefined || connection.isHealthy(now)) return connection;
+    if (connection === undefined) {
+      this.#turnToMembers();
+      return undefined;
+    }
+    if (connection.isHealthy(now)) {
+      if (now >= this.#connectingUntil || connection === this.#leader) return connection;
+      const mayImprove =
+        !isUseful(connection, now) &&
+        [...this.#discovered.values()].some((one) => one.isConnecting);
+      return mayImprove ? undefined : connection;
+    }
     if (this.#connectAll()) this.#waitForConnecting();
+    this.#turnToMembers();
     return now < this.#connectingUntil ? undefined : connection;
   }
 
@@ -322,7 +349,10 @@ export class ConnectionPool {
         if (this.#reportedLeader === undefined) void this.#findLeader(address);
       },
       failed: () => {
-        if (!this.#isResponsive()) this.#connectAll();
+        if (!this.#isResponsive()) {
+          this.#connectAll();
+          this.#turnToMembers();
+        }
         this.connected.notify();
         const isConnecting = this.leaderRoute
           .connections()
@@ -332,9 +362,10 @@ export class ConnectionPool {
       },
       refused: (reason, isFirst) => this.#refused(address, reason, isFirst),
       degraded: (connection) => this.#preferOthers(connection),
+      removed: (connection) => this.avoid(connection),
       silent: (connection, rpc) => {
         this.#connectAll();
-        this.#callWitnesses();
+        this.#turnToMembers();
         void abandonIfReplaced(this, connection, rpc, connection === this.#leader);
       },
     });
@@ -387,7 +418,9 @@ export class ConnectionPool {
   #refusal(): DleError | undefined {
     if (this.#mixedClusters !== undefined) return this.#mixedClusters;
     const refusals = this.#endpoints.map((connection) => connection.refusal);
-    return refusals.includes(undefined) ? undefined : refusals[0];
+    if (refusals.includes(undefined)) return undefined;
+    const hasMember = [...this.#discovered.values()].some((one) => one.isOpen || one.isConnecting);
+    return hasMember ? undefined : refusals[0];
   }
 
   /** Returns the connection to an endpoint or a learned address. */
@@ -399,12 +432,16 @@ export class ConnectionPool {
   }
 
   #pickEndpoint(now: number): NodeConnection | undefined {
-    const best = this.#bestEndpoint(now);
+    const endpoint = this.#bestEndpoint(now);
     // No endpoint may be connected: the pool closes idle endpoints while it only needs a leader
     // that is not one of them.
-    const isConnecting = best === undefined && this.#endpoints.some((one) => one.isConnecting);
-    if (best === undefined && !isConnecting) this.#connectAll();
-    return this.#unlessConnecting(best, now);
+    if (endpoint === undefined) {
+      if (!this.#endpoints.some((one) => one.isConnecting) && this.#connectAll())
+        this.#waitForConnecting();
+      const mayCome = this.#endpoints.some((one) => one.isConnecting && !one.wasDown);
+      if (mayCome && now < this.#connectingUntil) return undefined;
+    }
+    return this.#unlessConnecting(this.#orMember(endpoint, now), now);
   }
 
   #pickLeader(now: number): NodeConnection | undefined {
@@ -416,7 +453,24 @@ export class ConnectionPool {
     if (this.#mixedClusters !== undefined) return undefined;
     const leader = this.#leader;
     if (leader?.isHealthy(now) === true) return leader;
-    return this.#bestEndpoint(now) ?? (leader?.isOpen === true ? leader : undefined);
+    return (
+      this.#orMember(this.#bestEndpoint(now), now) ?? (leader?.isOpen === true ? leader : undefined)
+    );
+  }
+
+  /**
+   * Returns `endpoint`, unless another member is of more use. If all nodes have failed of late, it
+   * returns the one whose failure is the oldest, so they take turns.
+   */
+  #orMember(endpoint: NodeConnection | undefined, now: number): NodeConnection | undefined {
+    if (this.#mixedClusters !== undefined || (endpoint && isUseful(endpoint, now))) return endpoint;
+    let best = endpoint?.isHealthy(now) === true ? endpoint : undefined;
+    for (const other of this.leaderRoute.connections()) {
+      if (isUseful(other, now)) return other;
+      const isBetter = best === undefined || other.uselessUntil < best.uselessUntil;
+      if (isBetter && this.#discovered.has(other.address) && other.isHealthy(now)) best = other;
+    }
+    return best ?? endpoint;
   }
 
   #bestEndpoint(now: number): NodeConnection | undefined {
@@ -441,12 +495,18 @@ export class ConnectionPool {
 
   /** Forgets the oldest learned address that is not in use. Returns whether there was one. */
   #forgetUnused(): boolean {
+    const { members } = this.expectedCluster;
     for (const [address, connection] of this.#discovered) {
       if (connection === this.#leader || connection.isOpen) continue;
+      if (members.length < MAX_DISCOVERED && members.includes(address)) continue;
       this.#discovered.delete(address);
       void connection.close();
       return true;
     }
     return false;
   }
+}
+
+function isUseful(connection: NodeConnection, now: number): boolean {
+  return connection.isHealthy(now) && now >= connection.uselessUntil;
 }

@@ -7,8 +7,8 @@ import { DleError } from '@dle/common';
  * cluster.
  */
 export class ExpectedCluster {
-  /** The addresses of some members, from the newest welcome. Empty if no member can be busy. */
-  members: readonly string[] = [];
+  #members: readonly string[] = [];
+  #membersIndex = -1;
   #cluster: string | undefined;
   #address = '';
 
@@ -20,6 +20,18 @@ export class ExpectedCluster {
   /** Address of the first node. */
   get address(): string {
     return this.#address;
+  }
+
+  /** The addresses of the members, as far as the client knows them. */
+  get members(): readonly string[] {
+    return this.#members;
+  }
+
+  /** Notes the members of the configuration at `index`, unless a newer one is known. */
+  learn(index: number, addresses: readonly string[]): void {
+    if (index < this.#membersIndex) return;
+    this.#membersIndex = index;
+    this.#members = addresses;
   }
 
   /** Returns an error if the node at `address` is in another cluster. */

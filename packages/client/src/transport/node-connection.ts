@@ -11,8 +11,10 @@ import {
 import {
   DEGRADED_NOTICE,
   type Envelope,
+  type MembersNotice,
   NEWEST_LEVEL,
   type NodeStatus,
+  parseMembersNotice,
   parseStatus,
   statusRequest,
 } from '@dle/protocol';
@@ -67,6 +69,8 @@ export interface ConnectionEvents {
   readonly silent?: (connection: NodeConnection, rpc: Rpc) => void;
   /** The node has said that it is degraded. */
   readonly degraded?: (connection: NodeConnection) => void;
+  /** The node has said that it is no member. */
+  readonly removed?: (connection: NodeConnection) => void;
 }
 
 /**
@@ -93,6 +97,7 @@ export class NodeConnection {
    */
   #finalError: DleError | undefined;
   #wasConnected = false;
+  #wasDown = false;
   /** Whether the last attempt failed with an error that will occur again. */
   #isLastFinal = false;
   #identifying: Promise<void> | undefined;
@@ -108,6 +113,10 @@ export class NodeConnection {
   #avoidUntil = Number.NEGATIVE_INFINITY;
   #isRechecking = false;
   #degradedUntil = Number.NEGATIVE_INFINITY;
+  #uselessUntil = Number.NEGATIVE_INFINITY;
+  #lastFailure: DleError | undefined;
+  /** The newest notice of the members. It may arrive before the cluster of the node is checked. */
+  #notice: MembersNotice | undefined;
 
   constructor(components: ConnectionComponents, address: string, events: ConnectionEvents) {
     this.address = address;
@@ -137,9 +146,19 @@ export class NodeConnection {
     return this.refusal ?? this.#client.lastError;
   }
 
+  /** Why the last request failed, if another attempt might have succeeded. */
+  get lastFailure(): DleError | undefined {
+    return this.#lastFailure;
+  }
+
   /** Whether the first attempt to connect is in progress. */
   get isConnecting(): boolean {
     return this.#started && this.rpc === undefined && this.#client.lastError === undefined;
+  }
+
+  /** Whether the node was out of reach at the last `disconnect`. */
+  get wasDown(): boolean {
+    return this.#wasDown;
   }
 
   /** Whether the connection is open and the node responds. */
@@ -152,6 +171,19 @@ export class NodeConnection {
   /** Whether the node has recently said that it is degraded. */
   isDegraded(now: number): boolean {
     return now < this.#degradedUntil;
+  }
+
+  /**
+   * Until this time, other members are preferred although the node responds: it could not serve a
+   * request, is degraded, or is no member.
+   */
+  get uselessUntil(): number {
+    if (this.#notice?.isMember === false) return Number.POSITIVE_INFINITY;
+    return Math.max(this.#uselessUntil, this.#degradedUntil);
+  }
+
+  markUseless(): void {
+    this.#uselessUntil = this.#clock.now() + AVOID_MS;
   }
 
   /** Whether this connection was started, and has not been used for `ms` milliseconds. */
@@ -214,8 +246,9 @@ export class NodeConnection {
    */
   ended(waits: boolean, error?: DleError): void {
     this.withdrawn(waits);
-    if (isDleError(error, 'DLE_ABORTED')) return;
+    if (error?.code === 'DLE_ABORTED') return;
     const now = this.#clock.now();
+    this.#lastFailure = error?.retryable === true ? error : undefined;
     if (isDleError(error, 'DLE_TIMEOUT')) {
       this.#avoidUntil = now + AVOID_MS;
     } else {
@@ -261,8 +294,10 @@ export class NodeConnection {
   /** Closes the connection until the next `start`. */
   disconnect(): void {
     const client = this.#client;
+    this.#wasDown = !this.isOpen;
     this.#started = false;
     this.#refusal = undefined;
+    this.#notice = undefined;
     this.#client = this.#newClient();
     this.#closing = Promise.all([this.#closing, client.close()]).then(() => {});
   }
@@ -274,8 +309,13 @@ export class NodeConnection {
   #newClient(): TcpClient {
     const handler: RpcHandler = {
       silent: (rpc) => this.#events.silent?.(this, rpc),
-      message: ({ op }) => {
-        if (op !== DEGRADED_NOTICE) return;
+      message: (control) => {
+        const notice = parseMembersNotice(control);
+        if (notice !== undefined) {
+          this.#notice = notice;
+          this.#learnMembers();
+        }
+        if (control.op !== DEGRADED_NOTICE) return;
         this.#degradedUntil = this.#clock.now() + AVOID_MS;
         this.#events.degraded?.(this);
       },
@@ -299,7 +339,9 @@ export class NodeConnection {
       },
     );
     const failed = (): void => {
-      if (client === this.#client) this.#events.failed();
+      if (client !== this.#client) return;
+      this.#notice = undefined;
+      this.#events.failed();
     };
     client.onConnected((rpc) => {
       this.#wasConnected = true;
@@ -351,15 +393,22 @@ export class NodeConnection {
     return new DleError('DLE_CONNECTION_LOST', `no connection to ${this.address}`, details);
   }
 
+  #learnMembers(): void {
+    const [notice, { expectedCluster }] = [this.#notice, this.#components];
+    if (notice === undefined || notice.cluster !== expectedCluster?.id) return;
+    expectedCluster.learn(notice.index, notice.addresses);
+    if (!notice.isMember) this.#events.removed?.(this);
+  }
+
   #checkCluster(rpc: Rpc, cluster: string): void {
     this.#refusal = this.#components.expectedCluster?.check(this.address, cluster);
     if (this.#refusal === undefined) {
       this.#member = rpc;
-      const { expectedCluster } = this.#components;
+      // Nodes of earlier releases send no notice, but may name some members in their welcome.
       const { others } = rpc.welcome;
-      if (expectedCluster !== undefined && others !== undefined) {
-        expectedCluster.members = [this.address, ...others];
-      }
+      if (others !== undefined)
+        this.#components.expectedCluster?.learn(-1, [this.address, ...others]);
+      this.#learnMembers();
       return;
     }
     this.#components.logger.warn({ address: this.address }, this.#refusal.message);

@@ -2,7 +2,6 @@ import { DleError } from '@dle/common';
 import type { Rpc } from '@dle/net';
 import type { Notifier } from '../base/notifier.js';
 import type { NodeConnection } from './node-connection.js';
-import type { Witnesses } from './witnesses.js';
 
 /** Interval for looking for a new leader while a node is silent, in milliseconds. */
 const CHECK_MS = 100;
@@ -24,7 +23,6 @@ interface Connections {
   readonly closed: boolean;
   /** Notifies when the client closes. */
   readonly closing: Notifier;
-  readonly witnesses: Witnesses;
   findOther(connection: NodeConnection): NodeConnection | undefined;
   followLeader(connection: NodeConnection, hint: string | undefined): void;
 }
@@ -40,12 +38,12 @@ export async function abandonIfReplaced(
   rpc: Rpc,
   wasLeader: boolean,
 ): Promise<void> {
-  // One "not busy" is not enough to abandon the node: the witness may have been busy itself, and
+  // One "not busy" is not enough to abandon the node: the other node may have been busy itself, and
   // not have read the first busy heartbeats yet.
   let wasDenied = false;
   while (!pool.closed && rpc.closedReason === undefined && rpc.silentMs > 0) {
     const other = pool.findOther(connection);
-    const verdict = await askAbout(rpc, other ?? pool.witnesses.find());
+    const verdict = await askAbout(rpc, other);
     if (verdict?.isBusy === true) rpc.markAlive();
     if (other !== undefined && verdict !== undefined) {
       const { isReplaced, isBusy, leader } = verdict;

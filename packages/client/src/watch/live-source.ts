@@ -8,7 +8,6 @@ import {
 } from '@dle/common/internal';
 import type { KeyEntry } from '@dle/protocol';
 import type { CallOptions } from '../base/client-options.js';
-import { describeDuration } from '../base/duration.js';
 import { Notifier } from '../base/notifier.js';
 import { endedByApplication } from '../base/quiet-end.js';
 import { BACKOFFS, backOff } from '../base/retry.js';
@@ -114,7 +113,8 @@ export class LiveSource<Value> {
     if (this.hasEnded) throw endedError();
     const stop = new AbortController();
     const cancel = calls.components.clock.setTimer(
-      () => stop.abort(lateError(timeoutMs)),
+      () =>
+        stop.abort(calls.components.pool.lateError('the live map has not caught up', timeoutMs)),
       timeoutMs,
     );
     // `AbortSignal.any` is avoided, because it leaks a little memory on a long-lived signal.
@@ -273,9 +273,4 @@ export class LiveSource<Value> {
 
 function endedError(): DleError {
   return new DleError('DLE_CLOSED', 'the live map is closed');
-}
-
-function lateError(timeoutMs: number): DleError {
-  const message = `the live map was not brought up to date within ${describeDuration(timeoutMs)}`;
-  return new DleError('DLE_TIMEOUT', message, { retryable: true });
 }
