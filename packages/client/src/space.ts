@@ -14,7 +14,7 @@ import { keyOf } from './base/bytes.js';
 import type { ReadOptions } from './base/client-options.js';
 import { inThisContext } from './base/context.js';
 import type { Fields, Guarded } from './base/guards.js';
-import { deletedBoundsOf, type KeyRange } from './base/key-range.js';
+import { guardedBoundsOf, type KeyRange } from './base/key-range.js';
 import { quietly } from './base/quiet-end.js';
 import type { SpaceChange } from './base/space-change.js';
 import { type Written, writtenWith } from './base/written.js';
@@ -185,7 +185,7 @@ export class Space<Value> {
     range: SpaceRange,
     options?: RangeWriteOptions,
   ): Promise<Written & { deleted: number }> {
-    return this.#client.deleteRange(this.#deletedRangeOf(range), options);
+    return this.#client.deleteRange(this.#guardedRangeOf(range, 'deleteRange'), options);
   }
 
   /**
@@ -291,9 +291,9 @@ export class Space<Value> {
     return { ...range, gte: this.#records.keyOf(gte), ...(end !== undefined && { lt: end }) };
   }
 
-  #deletedRangeOf(range: SpaceRange): KeyRange {
+  #guardedRangeOf(range: SpaceRange, call: 'deleteRange' | 'txn'): KeyRange {
     // Without this check, an undefined bound would become the beginning or the end of the space.
-    deletedBoundsOf(range);
+    guardedBoundsOf(range, call);
     return this.#rangeOf(range);
   }
 
@@ -310,7 +310,7 @@ export class Space<Value> {
 
   #testOf(test: Test<string, Value, SpaceRange>): Test {
     if (typeof test !== 'object' || test === null || 'held' in test) return test;
-    if ('range' in test) return { ...test, range: this.#rangeOf(test.range) };
+    if ('range' in test) return { ...test, range: this.#guardedRangeOf(test.range, 'txn') };
     const key = this.#records.keyOf(test.key);
     return 'value' in test
       ? { ...test, key, value: this.#records.encode(test.key, test.value) }
@@ -337,7 +337,10 @@ export class Space<Value> {
       return { ...operation, increment: this.#counterKeyOf(operation.increment) };
     }
     if (!('deleteRange' in operation)) return operation;
-    return { ...operation, deleteRange: this.#deletedRangeOf(operation.deleteRange) };
+    return {
+      ...operation,
+      deleteRange: this.#guardedRangeOf(operation.deleteRange, 'deleteRange'),
+    };
   }
 
   async #eventOf(

@@ -38,7 +38,9 @@ export class TypedRecords<Value> {
   /** @throws DleError `DLE_INVALID_ARGUMENT`, naming the key */
   encode(key: string, value: Value): Uint8Array | string {
     try {
-      return this.codec.encode(value);
+      const encoded = this.codec.encode(value);
+      if (encoded === undefined) throw new Error('the codec has returned nothing');
+      return encoded;
     } catch (cause) {
       throw this.#unfit(
         'DLE_INVALID_ARGUMENT',

@@ -55,6 +55,12 @@ describe('a guard that is named and undefined', () => {
     'txn: revision': () => client.txn({ if: [{ key: 'a', revision: lost }], do: [{ del: 'a' }] }),
     'txn: exists': () => client.txn({ if: [{ key: 'a', exists: lost }], do: [{ del: 'a' }] }),
     'txn: held': () => client.txn({ if: [{ held: lost }], do: [{ del: 'a' }] }),
+    'txn: range': () =>
+      client.txn({ if: [{ range: { prefix: lost }, exists: true }], do: [{ del: 'a' }] }),
+    'space: txn: range': () =>
+      client
+        .space('', json())
+        .txn({ if: [{ range: { key: lost }, exists: true }], do: [{ del: 'a' }] }),
     'txn: deleteRange': () => client.txn({ do: [{ deleteRange: { prefix: lost } }] }),
     'space: deleteRange': () => client.space('', json()).deleteRange({ gte: lost }),
     'space: txn: if': () => client.space('', json()).txn({ if: lost, do: [{ del: 'a' }] }),

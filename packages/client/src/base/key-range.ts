@@ -29,14 +29,14 @@ interface AnyRange {
 const NAMES: OptionNames<AnyRange> = { key: true, prefix: true, gte: true, lt: true };
 
 /**
- * Returns the bounds of a range whose keys are deleted. Refuses a bound that is named but
+ * Returns the bounds of a range that decides what a write does. Refuses a bound that is named but
  * undefined: only `{}` means all keys.
  *
  * @throws DleError `DLE_INVALID_ARGUMENT`
  */
-export function deletedBoundsOf(range: KeyRange): KeyBounds {
-  checkGuarded(range as AnyRange, NAMES, 'deleteRange');
-  return boundsOf(range, 'deleteRange');
+export function guardedBoundsOf(range: KeyRange, call: 'deleteRange' | 'txn'): KeyBounds {
+  checkGuarded(range as AnyRange, NAMES, call);
+  return boundsOf(range, call);
 }
 
 /** @throws DleError `DLE_INVALID_ARGUMENT` */

@@ -8,7 +8,7 @@ import {
 } from '@dle/protocol';
 import { type Bytes, keyOf } from '../base/bytes.js';
 import { checkGuarded } from '../base/guards.js';
-import { boundsOf, deletedBoundsOf, type KeyRange } from '../base/key-range.js';
+import { guardedBoundsOf, type KeyRange } from '../base/key-range.js';
 import {
   checkRevision,
   checkTtl,
@@ -111,7 +111,7 @@ export function conditionOf(test: Test): Condition {
   checkKind(test, TESTS, kinds);
   if ('held' in test) return heldOf(test.held, 'held');
   if ('range' in test) {
-    return { type: isAbsent(test) ? 'none' : 'some', range: boundsOf(test.range, 'txn') };
+    return { type: isAbsent(test) ? 'none' : 'some', range: guardedBoundsOf(test.range, 'txn') };
   }
   const key = keyOf(test.key);
   if ('value' in test) return { type: 'value', key, value: bytesOf(test.value, 'value') };
@@ -161,7 +161,7 @@ export function operationOf(operation: TxnOperation, usual: UsualLifetime): Oper
   if ('increment' in operation) {
     return incrementOf(keyOf(operation.increment), operation.by ?? 1, operation.ttlMs);
   }
-  return { type: 'deleteRange', range: deletedBoundsOf(operation.deleteRange) };
+  return { type: 'deleteRange', range: guardedBoundsOf(operation.deleteRange, 'deleteRange') };
 }
 
 /**

@@ -20,7 +20,7 @@ import { type Bytes, copyBytes } from '../base/bytes.js';
 import { CALL_OPTIONS, type CallLimits, type CallOptions } from '../base/client-options.js';
 import { NO_TIMEOUT_MS } from '../base/duration.js';
 import { checkGuarded } from '../base/guards.js';
-import { deletedBoundsOf, type KeyRange } from '../base/key-range.js';
+import { guardedBoundsOf, type KeyRange } from '../base/key-range.js';
 import { type Written, written, writtenWith } from '../base/written.js';
 import type { Lock } from '../sessions/locks.js';
 import type { Session } from '../sessions/session.js';
@@ -153,7 +153,7 @@ export class Writes {
     options: RangeWriteOptions | undefined,
   ): Promise<Written & { deleted: number }> {
     checkGuarded(options, RANGE_WRITE_OPTIONS, 'deleteRange');
-    const bounds = deletedBoundsOf(range);
+    const bounds = guardedBoundsOf(range, 'deleteRange');
     const held = conditionsOf(bounds.gte, options);
     const { inParts = false, onProgress } = options ?? {};
     checkFlag(inParts, 'inParts');

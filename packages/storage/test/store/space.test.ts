@@ -58,6 +58,11 @@ it('an update that changes its argument, or returns early, does not delete the k
   expect(await users.update('none', (user) => user && { ...user, visits: 1 })).toBeUndefined();
 });
 
+it('an update does not succeed if its codec returns nothing', async () => {
+  const forgetful = users.space('', { ...utf8, encode: () => undefined as never });
+  await expect(forgetful.update('none', () => 'new')).rejects.toThrow('has returned nothing');
+});
+
 it('updates are applied one after the other', async () => {
   const visit = (user: User = ANNA) => ({ ...user, visits: (user.visits ?? 0) + 1 });
   const results = await Promise.all(Array.from({ length: 10 }, () => users.update('1', visit)));
