@@ -38,7 +38,7 @@ interface OwnReceipt extends Receipt {
  * `Redelivery` puts back the elements of the receipts that no node holds and no witness knows.
  *
  * A node that hangs or is cut off gives up the receipts with `awaitsClient`, as if it had crashed.
- * Their clients may have the replies, but have failed to store the jobs elsewhere, and dropped them.
+ * Their clients may have got the jobs, and have dropped them because their next command failed.
  */
 export class OwnReceipts {
   readonly covered: readonly CoveredPops[];

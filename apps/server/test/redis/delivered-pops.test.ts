@@ -130,6 +130,19 @@ describe.each([
   });
 });
 
+it.each([
+  ['Huey', 'BRPOP huey.redis.shop 1'],
+  ['RQ', 'BLPOP rq:queue:high rq:queue:default 405'],
+])('a job goes back if the master crashes just after %s has got it', async (_, pop) => {
+  const { cluster, redis, connect } = await start();
+  const queue = pop.split(' ').at(-2)!;
+  await redis.rpush(queue, 'job');
+  expect(await (await RawConnection.open(1)).send(pop)).toEqual([queue, 'job']);
+  cluster.killNode(1);
+  await world.sleep(12_000);
+  expect(await connect(2).lrange(queue, 0, -1)).toEqual(['job']);
+});
+
 it('a script can delete a key that its role may write but not read', async () => {
   const adminToken = 'a-token-of-the-administrator-for-this-test';
   const { cluster, connect } = await start({ adminToken });

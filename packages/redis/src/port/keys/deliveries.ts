@@ -1,8 +1,8 @@
 import type { Clock } from '@dle/common';
-import type { Backend, Command, Receipt, Step } from '../../backend.js';
+import type { Backend, Receipt, Step } from '../../backend.js';
 import { isError, isNull } from '../../protocol/replies.js';
-import { isWord } from '../../protocol/words.js';
 import { countKey, countPop } from './covered-pops.js';
+import { needsAnotherCommand } from './job-libraries.js';
 
 /** A client that sends no further step has its reply after this time, in milliseconds. */
 const ARRIVAL_MS = 100;
@@ -12,7 +12,6 @@ const BACKLOG_MS = 100;
 const DOUBT_MS = 5_000;
 /** The length of `*0\r\n`. A reply with an element is longer. */
 const EMPTY_ARRAY_BYTES = 4;
-const [ZERO, NINE] = [48, 57];
 
 type Receipts = NonNullable<Backend['receipts']>;
 
@@ -20,10 +19,9 @@ type Receipts = NonNullable<Backend['receipts']>;
  * Follows the pops of one connection that have receipts, from their replies to the client.
  *
  * A reply counts as delivered when the operating system has accepted it. That is too early for a
- * client that stores the job under another key, and drops it if that write fails: a Celery worker,
- * or a script that takes delayed jobs from a sorted set. Their receipts have `awaitsClient`, as
- * have those of `Cover.redeliver`: the client must also have sent its next step, or had a moment
- * for that.
+ * client that drops the job if its next command fails: the worker of some libraries, or a script
+ * that takes delayed jobs from a sorted set. Their receipts have `awaitsClient`, as have those of
+ * `Cover.redeliver`: the client must also have sent its next step, or had a moment for that.
  *
  * The operating system also accepts a reply for a client that has left, if the node has not read
  * the end of the connection yet. So after a stall of the node, the next reply needs a probe. After
@@ -69,7 +67,8 @@ export class Deliveries {
       this.#unsent.set(reply, receipt);
       if (receipt.isConditional) continue;
       const { covered = [] } = this.#receipts;
-      receipt.awaitsClient = countPop(covered, step, reply) || isOfCelery(step.commands[0]!);
+      receipt.awaitsClient =
+        countPop(covered, step, reply) || needsAnotherCommand(step.commands[0]!);
     }
   }
 
@@ -159,17 +158,4 @@ export class Deliveries {
     this.#unsent.delete(reply);
     return receipt;
   }
-}
-
-/**
- * Whether a pop is that of a Celery worker. It names each queue once for each priority: first by
- * its name alone, and then with a separator and the number.
- */
-function isOfCelery(words: Command): boolean {
-  if (words.length < 4 || !isWord(words[0]!, 'brpop')) return false;
-  const last = words.at(-2)!;
-  if (!(last.at(-1)! >= ZERO && last.at(-1)! <= NINE)) return false;
-  const isItsQueue = (key: Uint8Array): boolean =>
-    key.length < last.length - 1 && key.every((byte, at) => last[at] === byte);
-  return words.slice(1, -2).some(isItsQueue);
 }
