@@ -180,14 +180,24 @@ export class Reader {
     const { ledger } = this.#cluster.invariants;
     const { key } = this.#dice.pick([...ledger.writes.slice(-10), { key: 'k1' }]);
     const least = this.#appliedAt(source.machine);
-    const { control, raw } = await this.#ask(source, getRequest(toBytes(key), 'stale'));
-    const { value } = parseGetResult(control, raw);
+    const value = await this.#valueOrLabel(source, key);
     const name = value && nameOf(key, value);
     const what = `stale get ${key}: ${name}`;
     if (ledger.hasHeld(key, name, least())) return what;
     // The node leaves out a key that has expired by its own clock.
     if (name === undefined && ledger.hasHadDeadline(key, least())) return what;
     return this.#complain(`${what}, which it was not at ${least()} or later`);
+  }
+
+  /** The ledger has the label as the value of a collection. A node refuses to return it as one. */
+  async #valueOrLabel(source: Source, key: string): Promise<Uint8Array | undefined> {
+    try {
+      const { control, raw } = await this.#ask(source, getRequest(toBytes(key), 'stale'));
+      return parseGetResult(control, raw).value;
+    } catch (thrown) {
+      if (!isDleError(thrown, 'DLE_WRONG_TYPE')) throw thrown;
+      return toBytes(`${thrown.details?.label}`);
+    }
   }
 
   async #dump(source: Source): Promise<string> {
