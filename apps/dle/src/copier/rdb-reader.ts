@@ -185,7 +185,7 @@ export class RdbReader extends Input {
       this.#report.notes.add('The file is from a cluster, and has only the keys of one node');
     } else if (code === OPCODES.function) {
       this.blob();
-      this.#report.hasFunctions = true;
+      this.#report.leaveFunctions(this.#scope);
     } else if (code === OPCODES.fact) {
       const [name, value] = [this.string(), this.string()];
       if (name === 'repl-stream-db') this.streamDatabase = Number(value);

@@ -48,8 +48,6 @@ export class Report {
   otherKeys = 0;
   /** If the source is dle, the number of keys of its queues and machines, which are not copied. */
   nativeKeys = 0;
-  /** Whether the source has functions, which dle lacks. */
-  hasFunctions = false;
   /** The number of hashes in the source that have fields with their own expiry. */
   expiringFields = 0;
   /**
@@ -61,6 +59,7 @@ export class Report {
   /** Sentences for the summary. `notes` leave the exit code at 0, and `problems` do not. */
   readonly notes: Set<string> = new Set();
   readonly problems: Set<string> = new Set();
+  #hasFunctions = false;
   readonly #kind: ReportKind;
   readonly #faults = new Map<string, { count: number; readonly keys: string[] }>();
 
@@ -78,7 +77,7 @@ export class Report {
 
   /** Whether the copy has left something out on purpose, and the user has not asked for that. */
   get #needsPartial(): boolean {
-    const hasLeftOut = this.hasFunctions || this.nativeKeys > 0 || this.#faults.has(KEPT_DIFFERS);
+    const hasLeftOut = this.#hasFunctions || this.nativeKeys > 0 || this.#faults.has(KEPT_DIFFERS);
     return hasLeftOut && !this.#kind.isPartial;
   }
 
@@ -109,6 +108,11 @@ export class Report {
     const advice = `copy it with --database ${database}, and end the target's URL with a free one`;
     if (databases !== undefined) this.otherKeys += count;
     else this.fault(`NOT copied: dle has no database ${database}: ${advice}`, count, database);
+  }
+
+  /** Notes that the source has functions. A user who has selected keys does not expect them. */
+  leaveFunctions({ databases, match }: Scope): void {
+    this.#hasFunctions = databases === undefined && match === undefined;
   }
 
   /** Counts keys that have a problem. In the summary, `text` follows their number. */
@@ -144,7 +148,7 @@ export class Report {
       const names = this.missingCommands.toSorted().join(', ');
       lines.push(`Clients of the source use commands that dle does not have: ${names}`);
     }
-    if (this.hasFunctions) lines.push('The functions of the source are not copied: dle has none');
+    if (this.#hasFunctions) lines.push('The functions of the source are not copied: dle has none');
     if (this.#needsPartial) lines.push('If you want to leave that out, pass --partial');
     return `${[...lines, ...this.problems, ...this.notes].join('\n')}\n`;
   }

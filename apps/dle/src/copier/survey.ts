@@ -86,6 +86,7 @@ export async function isOneCluster(source: Connection, target: Connection): Prom
  * keys, because no snapshot will do that.
  */
 export function survey(facts: Facts, scope: Scope, report: Report, countsKeys: boolean): void {
+  if (Number(facts.get('number_of_functions')) > 0) report.leaveFunctions(scope);
   for (const [name, line] of facts) {
     const command = MISSING_COMMAND.exec(name)?.[1];
     if (command !== undefined) report.missingCommands.push(command.toUpperCase());

@@ -33,6 +33,19 @@ describe.skipIf(!hasRedis())('the summary and the exit code of a copy (needs red
     expect(await copy(source.url, target.url)).toMatchObject({ kept: 4, isComplete: true });
   });
 
+  test('an import that leaves out functions succeeds only on request', async () => {
+    const [source, target] = [await startSource(), await startTarget()];
+    const library = "#!lua name=own\nredis.register_function('one', function() return 1 end)";
+    await source.send('SET a 1', ['FUNCTION', 'LOAD', library]);
+    expect(await dle([source.url, target.url])).toMatchObject({
+      code: 1,
+      out: expect.stringMatching(/functions of the source are not copied.*--partial/s),
+    });
+    for (const words of [['--partial'], ['--match', 'a']]) {
+      expect(await dle([source.url, target.url, ...words])).toMatchObject({ code: 0 });
+    }
+  });
+
   test.for([false, true])('a writer fails an import, with --delete: %s', async (deletes) => {
     const [source, target] = [await startSource(), await startTarget()];
     await source.send('RPUSH a 1');
