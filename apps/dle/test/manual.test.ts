@@ -163,7 +163,7 @@ afterAll(() => cluster.destroy());
 
 async function emptyCluster(): Promise<void> {
   const client = cluster.client();
-  for await (const { key } of client.dump()) await client.del(key);
+  for await (const { key } of client.range({}, { keysOnly: true })) await client.del(key);
   await client.close();
 }
 
