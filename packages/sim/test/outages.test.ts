@@ -7,6 +7,7 @@ import { runHangingRead } from '../src/workloads/hanging-read-run.js';
 import { runPoison } from '../src/workloads/poison-run.js';
 import { runRecovery } from '../src/workloads/recovery-run.js';
 import { runRedelivery } from '../src/workloads/redelivery-run.js';
+import { runStore } from '../src/workloads/store-run.js';
 
 const LONG = { tags: 'long', timeout: 1_800_000 };
 
@@ -49,6 +50,10 @@ it('a planned handover fails no call, repeats no pop and costs no lock', LONG, a
 
 it('nodes compress only after a committed upgrade, and repair compressed files', LONG, async () => {
   await runAll(3, runCompression, [(dictionaries) => dictionaries > 0]);
+});
+
+it('a store gets over a lack of space, bad blocks and a clean-up job', LONG, async () => {
+  await runAll(2, runStore, []);
 });
 
 it('a leader whose disk hangs in a read is replaced', LONG, async () => {

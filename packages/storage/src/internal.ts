@@ -32,11 +32,11 @@ export { nativeBinding } from './native/native.js';
 export {
   MAX_BATCH_BYTES,
   MAX_ENTRY_RECORDS,
+  segmentBytesFor,
 } from './shared/limits.js';
 export { abandonSnapshot, discardImport } from './snapshot/staging.js';
 export { IndexComparison } from './store/index-comparison.js';
 export { backlogOf, longReadsOf, readersOf } from './store/node-parts.js';
-export { segmentBytesFor } from './store/store-sizes.js';
 export { absolutePath } from './vfs/absolute-path.js';
 export { isRunning } from './vfs/lock-holder.js';
 export { holderOf } from './vfs/node-lock.js';

@@ -406,7 +406,9 @@ describe('compaction', () => {
 
   it('writes a compressed segment as two copies of a dictionary, and short records', async () => {
     const vfs = new MemVfs({ random: new SeededRandom(1), clock: systemClock });
-    await using store = await LogStore.open('/store', { compaction: COMPACTION }, { vfs });
+    // Only such small segments have dictionaries of less than 4 KiB.
+    const options = { compaction: COMPACTION, segmentSize: 8_192 };
+    await using store = await LogStore.open('/store', options, { vfs });
     const value = 'The quick brown fox jumps over us';
     const keys = Array.from({ length: 32 }, (_, at) => `${10 + at}`);
     await store.batch(keys.map((key) => ({ type: 'put', key, value })));

@@ -32,6 +32,8 @@ export interface ChoiceLimits {
   readonly maxLogBytes: number;
   /** Whether the disk is full. Then dead records come first, and any gain is welcome. */
   readonly isUrgent: boolean;
+  /** Whether even deletes fail, so that no more dead records will come. */
+  readonly isStuck?: boolean;
 }
 
 /** The files may become this many times as large as their live records. */
@@ -110,7 +112,10 @@ export function takesTooMuchSpace(
 }
 
 /** Whether compaction is so far behind that a process should not end without doing its share. */
-export function isOverdue(files: readonly FileStats[], limits: ChoiceLimits): boolean {
+export function isOverdue(
+  files: readonly FileStats[],
+  limits: Pick<ChoiceLimits, 'segmentBytes'>,
+): boolean {
   return takesTooMuchSpace(files, limits) || sourcesOf(files).size > 2 * FEW_RUNS;
 }
 
@@ -207,10 +212,10 @@ function addSimilarRuns<File extends FileStats>(files: readonly File[], job: Job
   if (own > 0 || group.length > 1) for (const run of group) if (!job.take(run)) return;
 }
 
-function freesSpace(files: readonly FileStats[], { isUrgent }: ChoiceLimits): boolean {
+function freesSpace(files: readonly FileStats[], { isUrgent, isStuck }: ChoiceLimits): boolean {
   const [bytes, keep] = [sum(files, 'bytes'), sum(files, 'keep')];
   if (!isUrgent) return keep <= bytes * MAX_KEPT_SHARE;
-  const part = Math.min(bytes * LEAST_FREED_PART, ENOUGH_FREED_BYTES);
+  const part = isStuck ? 0 : Math.min(bytes * LEAST_FREED_PART, ENOUGH_FREED_BYTES);
   return bytes - keep >= Math.max(part, LEAST_FREED_BYTES);
 }
 

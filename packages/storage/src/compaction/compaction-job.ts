@@ -1,16 +1,16 @@
-import { type Clock, isDleError } from '@dle/common';
+import { type Clock, DleError, isDleError } from '@dle/common';
 import { RateLimit, sleep } from '@dle/common/internal';
-import type { KeyFileHeader } from '../key-files/key-file-format.js';
 import { DONE } from '../key-files/key-merge.js';
 import { positionOf } from '../key-index/position.js';
 import { fairPause } from '../shared/fair-pause.js';
 import type { Vfs } from '../vfs/vfs.js';
 import { CandidateBatch, candidateMerge } from './candidate-batch.js';
 import type { CompactionHost, CompactionOrder, CompactionOutcome } from './compaction-order.js';
-import { JobInputs } from './job-inputs.js';
+import { JobInputs, SMALL_GROUP_BYTES } from './job-inputs.js';
 import { MoveList } from './moves.js';
 import { OlderKeys } from './older-keys.js';
-import { SortedWriter } from './sorted-writer.js';
+import { RunWriter } from './run-writer.js';
+import type { SortedWriter } from './sorted-writer.js';
 
 /** Shorter waits for the rate limit are not worth a timer. */
 const MIN_WAIT_MS = 5;
@@ -41,12 +41,6 @@ interface AskedBatch {
   readonly live: Promise<Uint8Array>;
 }
 
-/** An output file in progress, with the old positions of its records. */
-interface Output {
-  readonly writer: SortedWriter;
-  readonly moves: MoveList;
-}
-
 /**
  * Copies the live records of some sealed files into sorted segments with disjoint keys. It runs in
  * the background thread or, in small steps, in the main thread. The host decides which records are
@@ -59,7 +53,6 @@ interface Output {
  * job.
  */
 export class CompactionJob {
-  readonly #vfs: Vfs;
   readonly #clock: Clock;
   readonly #pause: () => Promise<void>;
   readonly #host: CompactionHost;
@@ -75,7 +68,10 @@ export class CompactionJob {
   readonly #limit: RateLimit;
   /** The bytes that were added to `#limit`. */
   #limitedBytes = 0;
-  #output: Output | undefined;
+  readonly #outputs: RunWriter;
+  readonly #moves = new MoveList((piece) => this.#host.copied(this.#slot, piece));
+  /** The slot of the output that is being written. */
+  #slot = 0;
   /** Flushes the previous output while the next one is written. */
   #finishing: Promise<void> | undefined;
   #kept = 0;
@@ -84,13 +80,24 @@ export class CompactionJob {
 
   constructor(components: CompactionComponents, order: CompactionOrder) {
     const { vfs, clock, host, pause, sharesThread = false } = components;
-    this.#vfs = vfs;
     this.#clock = clock;
     this.#pause = pause ?? fairPause(clock);
     this.#host = host;
     this.#order = order;
     this.#inputs = new JobInputs(vfs, order, sharesThread);
     this.#older = new OlderKeys(vfs, order.directory, order.others);
+    this.#outputs = new RunWriter(vfs, {
+      ...order,
+      firstIndex: this.#inputs.firstIndex,
+      stepBytes: sharesThread ? SMALL_GROUP_BYTES : undefined,
+      pause: this.#pause,
+      nextId: () => this.#beginOutput(),
+      onWritten: (records, offset) => {
+        this.#moves.place(records, positionOf(this.#slot, offset));
+        this.#bytesWritten += records.length;
+      },
+      onFull: (writer) => this.#finishOutput(writer),
+    });
     // The limit is an average over the job, because one step can read whole files.
     this.#limit = new RateLimit({ clock }, order.bytesPerSecond, Number.POSITIVE_INFINITY);
   }
@@ -103,7 +110,7 @@ export class CompactionJob {
       return { complete, dropped, bytesRead, bytesWritten: this.#bytesWritten };
     } finally {
       await this.#finishing?.catch(() => undefined);
-      await this.#output?.writer.discard();
+      await this.#outputs.discard();
       await this.#inputs.close();
       await this.#older.close();
     }
@@ -131,7 +138,7 @@ export class CompactionJob {
       if (this.#host.stopped) return false;
       await this.#rewriteOldest();
     }
-    await this.#finishOutput();
+    await this.#outputs.end();
     await this.#finishing;
     return !this.#host.stopped;
   }
@@ -157,7 +164,7 @@ export class CompactionJob {
     this.#host.progress(this.#bytesExamined);
     batch.clear();
     this.#spare.push(batch);
-    await this.#output?.writer.flushSome();
+    await this.#outputs.flushSome();
     await this.#keepPace();
     await this.#pause();
   }
@@ -184,96 +191,62 @@ export class CompactionJob {
   /** Writes the records at `places` of the batch, as many at a time as can be read together. */
   async #rewriteAll(batch: CandidateBatch, places: Uint32Array): Promise<void> {
     const inputs = this.#inputs;
+    const dictionary = this.#order.keepsEncoding ? inputs.dictionary() : undefined;
+    this.#kept += places.length;
+    this.#moves.add(batch, places);
     for (let from = 0; from < places.length; ) {
-      const end = from + inputs.readGroup(batch, places, from);
-      const hasGroup = end > from;
-      if (!hasGroup) {
-        const at = places[from]!;
-        const output = this.#outputFor(batch.bytesAt(at)) ?? (await this.#nextOutput());
-        const record = inputs.read(batch.positionAt(at), batch.expectedAt(at));
-        this.#rewrite(output, batch, places.subarray(from, from + 1), record);
-        if (output.writer.shouldDrain) await output.writer.drain(this.#pause);
-        from++;
+      const count = dictionary === undefined ? inputs.readGroup(batch, places, from) : 0;
+      if (count > 0) {
+        const bytes = batch.bytesOf(places.subarray(from, from + count));
+        await this.#outputs.add(inputs.group.subarray(0, bytes));
+        from += count;
+        if (from < places.length) await this.#pause();
+        continue;
       }
-      for (let start = 0; from < end; ) {
-        const output = this.#outputFor(batch.bytesAt(places[from]!)) ?? (await this.#nextOutput());
-        const room = Math.max(0, this.#order.segmentBytes - output.writer.size);
-        const fitting = batch.fitting(places.subarray(from, end), room);
-        const bytes = batch.bytesOf(fitting);
-        this.#rewrite(output, batch, fitting, inputs.group.subarray(start, start + bytes));
-        if (output.writer.shouldDrain) await output.writer.drain(this.#pause);
-        from += fitting.length;
-        start += bytes;
-      }
-      if (hasGroup && end < places.length) await this.#pause();
+      const at = places[from++]!;
+      const record = this.#read(batch, at, dictionary !== undefined);
+      if (dictionary === undefined) await this.#outputs.add(record);
+      else await this.#outputs.copy(record, batch.bytesAt(at), dictionary);
     }
   }
 
-  /** Returns the current output if it has space for `bytes` bytes. */
-  #outputFor(bytes: number): Output | undefined {
-    const output = this.#output;
-    const isFull = output !== undefined && output.writer.size + bytes > this.#order.segmentBytes;
-    return isFull ? undefined : output;
+  /** The error for a damaged put names its entry in the key index, which a write can replace. */
+  #read(batch: CandidateBatch, at: number, asStored: boolean): Uint8Array {
+    const position = batch.positionAt(at);
+    try {
+      return this.#inputs.read(position, batch.expectedAt(at), asStored);
+    } catch (thrown) {
+      if (!isDleError(thrown, 'DLE_CORRUPT') || batch.isDelete(at)) throw thrown;
+      const details = { ...thrown.details, keyHash: batch.hashAt(at), position };
+      throw new DleError('DLE_CORRUPT', thrown.message, { details });
+    }
   }
 
-  async #nextOutput(): Promise<Output> {
-    await this.#finishOutput();
-    this.#output = await this.#beginOutput();
-    return this.#output;
-  }
-
-  /** Writes `records`, the encoded records at `places` of the batch. */
-  #rewrite(
-    { writer, moves }: Output,
-    batch: CandidateBatch,
-    places: Uint32Array,
-    records: Uint8Array,
-  ): void {
-    moves.add(batch, places);
-    writer.add(records);
-    this.#kept += places.length;
-  }
-
-  async #beginOutput(): Promise<Output> {
-    const { directory, storeId, run, compresses, segmentBytes } = this.#order;
+  async #beginOutput(): Promise<number> {
     const { id, slot } = await this.#host.begin();
-    const { firstIndex } = this.#inputs;
-    const moves = new MoveList((piece) => this.#host.copied(slot, piece));
-    const onWritten = (records: Uint8Array, offset: number): void => {
-      moves.place(records, positionOf(slot, offset));
-      this.#bytesWritten += records.length;
-    };
-    const file = { directory, storeId, id, run, firstIndex };
-    const writer = new SortedWriter(this.#vfs, { ...file, compresses, segmentBytes, onWritten });
-    return { writer, moves };
+    this.#slot = slot;
+    return id;
   }
 
   /**
-   * Starts to flush and report the current output while the job continues. It first waits for the
-   * previous output.
+   * Starts to flush and report an output while the job continues. It first waits for the previous
+   * output.
    */
-  async #finishOutput(): Promise<void> {
-    await this.#finishing;
-    const output = this.#output;
-    if (output === undefined) return;
-    await output.writer.drain(this.#pause);
-    this.#output = undefined;
-    this.#finishing = this.#finish(output);
-    // The next `await` of `#finishing` reports the error.
-    this.#finishing.catch(() => undefined);
-  }
-
-  async #finish({ writer, moves }: Output): Promise<void> {
-    let header: KeyFileHeader;
+  async #finishOutput(writer: SortedWriter): Promise<void> {
     try {
-      moves.flush();
-      header = await writer.finish();
+      await this.#finishing;
     } catch (thrown) {
       await writer.discard();
       throw thrown;
     }
+    this.#finishing = this.#finish(writer, this.#moves.endOutput());
+    // The next `await` of `#finishing` reports the error.
+    this.#finishing.catch(() => undefined);
+  }
+
+  async #finish(writer: SortedWriter, tombstoneBytes: number): Promise<void> {
+    const header = await writer.finish();
     this.#bytesWritten += header.compressed?.dictionaryBytes ?? 0;
-    const { tombstoneBytes } = moves;
     await this.#host.finished({ id: header.segment, header, tombstoneBytes });
   }
 }

@@ -32,6 +32,8 @@ export interface CompactionOrder {
   /** Size of an output, unless a single record is larger. */
   readonly segmentBytes: number;
   readonly compresses: boolean;
+  /** Whether the only input is compressed, and its records are copied as they are. */
+  readonly keepsEncoding?: boolean;
   /** Hash seed of the key index. */
   readonly seed: HashSeed;
   /** Limit for reads and writes together; 0 for no limit. */

@@ -1,10 +1,12 @@
+import type { ErrorDetails } from '@dle/common';
 import type { Catalog, SealedFile } from '../files/catalog.js';
+import { keyFileFactor } from '../files/disk-reserve.js';
 import type { CompactionScope } from '../files/log-floor.js';
 import type { ManifestWriter } from '../files/manifest-writer.js';
 import type { KeyFiles } from '../key-files/key-files.js';
 import { recordBytesOf } from '../key-files/sorted-segment.js';
 import type { KeyApplier } from '../keyspace/key-applier.js';
-import type { FileStats } from './choose-inputs.js';
+import type { PlannedFile } from './plan-job.js';
 import type { Relocation } from './relocation.js';
 
 export interface FileStatisticsComponents {
@@ -16,7 +18,7 @@ export interface FileStatisticsComponents {
   readonly retention: CompactionScope;
 }
 
-export interface SealedFileStats extends FileStats {
+export interface SealedFileStats extends PlannedFile {
   readonly file: SealedFile;
   readonly slot: number;
   /** Size of its puts and deletes. */
@@ -26,17 +28,20 @@ export interface SealedFileStats extends FileStats {
 /** Computes how much of each sealed file is live, and how much a rewrite would have to keep. */
 export class FileStatistics {
   readonly #components: FileStatisticsComponents;
-  /** Damaged files, which are not rewritten. */
-  readonly #damaged = new Set<number>();
+  /** Damaged files, which are not rewritten, each with a check whether that is still so. */
+  readonly #damaged = new Map<number, () => boolean>();
 
   constructor(components: FileStatisticsComponents) {
     this.#components = components;
   }
 
-  /** Marks the file at `path` as damaged. */
-  noteDamage(path: string): void {
-    for (const { id } of this.#components.catalog.files) {
-      if (path.includes(id.toString(16).padStart(16, '0'))) this.#damaged.add(id);
+  /** Marks the file that a job's error names, until its damaged put is overwritten or deleted. */
+  noteDamage({ file, keyHash, position }: ErrorDetails = {}): void {
+    const { catalog, relocation } = this.#components;
+    const matters = (): boolean =>
+      keyHash === undefined || relocation.isLive(Number(keyHash), Number(position));
+    for (const { id } of catalog.files) {
+      if (String(file).includes(id.toString(16).padStart(16, '0'))) this.#damaged.set(id, matters);
     }
   }
 
@@ -68,6 +73,7 @@ export class FileStatistics {
   /** Returns the statistics of all files that a job may rewrite, with or without compression. */
   collect(compresses: boolean): SealedFileStats[] {
     const { catalog, retention, keys } = this.#components;
+    for (const [id, matters] of this.#damaged) if (!matters()) this.#damaged.delete(id);
     // Skip the files that have records from after a pending clear. Their outputs would mix these
     // with cleared records that are still in the key index.
     const before = keys.clears.pending[0]?.index ?? Number.POSITIVE_INFINITY;
@@ -118,7 +124,9 @@ export class FileStatistics {
       bytes: kind === 'sorted' ? recordBytes : header.segmentBytes,
       recordBytes,
       keep: keepAtMost - gone,
-      keepAtMost: compresses ? keepAtMost : keepAtMost * expansion,
+      keepAtMost: keepAtMost * (compresses ? 1 : expansion) * keyFileFactor(header),
+      isCompressed: header.compressed !== undefined,
+      hasDictionary: (header.compressed?.dictionaryBytes ?? 0) > 0,
       work: (keepAtMost - gone) * expansion,
     };
   }

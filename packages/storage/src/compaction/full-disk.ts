@@ -1,4 +1,9 @@
-import { type DiskReserve, type DiskSpace, FILE_OVERHEAD_BYTES } from '../files/disk-reserve.js';
+import {
+  type DiskReserve,
+  type DiskSpace,
+  FILE_OVERHEAD_BYTES,
+  KEY_FILE_PART,
+} from '../files/disk-reserve.js';
 import type { CompactionScope } from '../files/log-floor.js';
 import type { KeyFiles } from '../key-files/key-files.js';
 import type { Log } from '../log/log.js';
@@ -8,9 +13,6 @@ import type { Relocation } from './relocation.js';
 /** Delay between two attempts to free space on a full disk. The first one starts almost at once. */
 export const RETRY_FULL_MS = 1_000;
 const FIRST_FULL_MS = 5;
-
-/** Largest size of a key file, relative to its segment. */
-const KEY_FILE_PART = 1 / 3;
 
 export interface FullDiskComponents {
   readonly log: Log;
@@ -199,7 +201,9 @@ export class FullDisk implements DiskSpace {
     const slot = relocation.slotOf(log.lastSegment);
     const kept = relocation.live.liveOf(slot) + relocation.live.tombstonesOf(slot);
     const cost = stepBytes(this.#segmentBytes()) + FILE_OVERHEAD_BYTES;
-    if (activeBytes - kept <= cost || !this.#jobs.canRewrite(kept, cost)) return false;
+    // No other file has dead records left, so these deletes hide none, and a rewrite drops them.
+    const freed = activeBytes - relocation.live.liveOf(slot);
+    if (freed <= cost || !this.#jobs.canRewrite(kept, cost)) return false;
     if (!reserve.hasSpaceForKeyFile(true, cost)) return false;
     await log.rollOver();
     await keyFiles.idle();

@@ -8,6 +8,7 @@ import { KeyFileReader } from '../key-files/key-file-reader.js';
 import type { KeyFileMerge } from '../key-files/key-merge.js';
 import { sortedName } from '../key-files/sorted-segment.js';
 import { slotOf } from '../key-index/position.js';
+import { recordBytes } from '../log/record.js';
 import { SegmentFiles } from '../log/segment-files.js';
 import { nativeBinding } from '../native/native.js';
 import type { RecordReader } from '../native/native-binding.js';
@@ -21,7 +22,7 @@ import type { CompactionInput, CompactionOrder } from './compaction-order.js';
 /** Size of one read or copy. */
 const GROUP_BYTES = 1024 * 1024;
 /** Size of one copy in a thread that serves requests. It takes about half a millisecond. */
-const SMALL_GROUP_BYTES = 64 * 1024;
+export const SMALL_GROUP_BYTES: number = 64 * 1024;
 
 /** Part of the free memory that mapped files may take. */
 const PART_OF_MEMORY = 0.5;
@@ -110,10 +111,17 @@ export class JobInputs {
     return batch.readWith(this.#reader, places, from, this.#target);
   }
 
-  /** Returns the record at `position`, valid until the next call. */
-  read(position: number, expected: ExpectedRecord): Uint8Array {
+  /** Returns the dictionary of the first input. Undefined if it is damaged. Throws `DLE_IO`. */
+  dictionary(): Uint8Array | undefined {
+    const [source] = this.#bySlot.values();
+    const copies = source!.records.dictionariesOf(source!.id);
+    return copies.length === 1 ? copies[0] : undefined;
+  }
+
+  /** As `InputRecords.read`, for the record at `position`. */
+  read(position: number, expected: ExpectedRecord, asStored: boolean): Uint8Array {
     const { id, records } = this.#bySlot.get(slotOf(position))!;
-    return records.read(id, expected);
+    return records.read(id, expected, asStored);
   }
 
   /**
@@ -158,8 +166,10 @@ export class JobInputs {
 /**
  * Returns the sources, the newest first. The files of a source are ordered by id, and so by key.
  */
-function runsOf(inputs: readonly CompactionInput[]): CompactionInput[][] {
-  const runs = new Map<string, CompactionInput[]>();
+export function runsOf<File extends Pick<CompactionInput, 'id' | 'kind' | 'run'>>(
+  inputs: readonly File[],
+): File[][] {
+  const runs = new Map<string, File[]>();
   for (const input of [...inputs].sort((a, b) => a.id - b.id)) {
     const name = input.kind === 'sorted' ? `run ${input.run}` : `segment ${input.id}`;
     const files = runs.get(name);
@@ -203,10 +213,10 @@ export class InputRecords {
   }
 
   /**
-   * Returns the record in the format of the log, valid until the next call. Throws `DLE_CORRUPT`,
-   * `DLE_IO`.
+   * Returns the record in the format of the log, or as it is stored, valid until the next call.
+   * Throws `DLE_CORRUPT`, `DLE_IO`.
    */
-  read(segment: number, expected: ExpectedRecord): Uint8Array {
+  read(segment: number, expected: ExpectedRecord, asStored: boolean = false): Uint8Array {
     const { offset, bytes } = expected;
     const isHere = segment === this.#segment && offset >= this.#start;
     if (!isHere || offset + bytes > this.#end) this.#fill(segment, offset, bytes);
@@ -214,16 +224,20 @@ export class InputRecords {
     const view = this.#view;
     view.read(at);
     const isRight = view.index === expected.index && equalBytes(view.key, expected.key);
-    const record = view.expanded();
-    if (!isRight || view.end - at !== bytes || record.length !== expected.plainBytes) {
+    const plainBytes = recordBytes(view.keyLength, view.valueLength);
+    if (!isRight || view.end - at !== bytes || plainBytes !== expected.plainBytes) {
       throw corrupt(view.origin, at, 'the record does not match its key file');
     }
-    return record;
+    return asStored ? this.#window.subarray(at, view.end) : view.expanded();
+  }
+
+  dictionariesOf(segment: number): readonly Uint8Array[] {
+    return this.#dictionaries.of(this.#files.get(segment));
   }
 
   #viewOfWindow(): StoredRecord {
     const view = new StoredRecord(this.#window);
-    view.dictionaries = () => this.#dictionaries.of(this.#files.get(this.#segment));
+    view.dictionaries = () => this.dictionariesOf(this.#segment);
     return view;
   }
 

@@ -10,12 +10,12 @@ import type { Moves } from './compaction-order.js';
 const PIECE = 2_048;
 
 /**
- * Reports the old and new positions of the records in one output, in pieces. The writer holds some
+ * Reports the old and new positions of the records of a job, in pieces. The writer holds some
  * records back, so their new positions come later.
  */
 export class MoveList {
-  /** Size of the deletes, which need no entry in the index. */
-  tombstoneBytes = 0;
+  /** Size of the deletes in the current output, which need no entry in the index. */
+  #tombstoneBytes = 0;
   /** The pieces that are not reported yet, the oldest first. */
   readonly #pieces: Moves[] = [];
   #spare: Moves | undefined;
@@ -51,22 +51,36 @@ export class MoveList {
     for (let at = 0; at < records.length; at = record.end) {
       record.moveTo(at);
       if (record.kind === RecordKind.delete) {
-        this.tombstoneBytes += record.end - at;
+        this.#tombstoneBytes += record.end - at;
         continue;
       }
+      if (this.#placed === this.#pieces[0]!.count) this.#reportOldest();
       const { to, newBytes } = this.#pieces[0]!;
       to[this.#placed] = positionBehind(position, at);
-      newBytes[this.#placed] = record.end - at;
-      if (++this.#placed === PIECE) this.flush();
+      newBytes[this.#placed++] = record.end - at;
     }
   }
 
-  /** Reports the oldest piece, all of whose records must be written. */
-  flush(): void {
-    this.#spare = this.#pieces.shift();
-    if (this.#spare === undefined) return;
-    this.#report(this.#spare);
-    this.#spare.count = this.#placed = 0;
+  /** Reports the rest of the current output. Returns the size of its deletes. */
+  endOutput(): number {
+    if (this.#placed > 0) this.#reportOldest();
+    const bytes = this.#tombstoneBytes;
+    this.#tombstoneBytes = 0;
+    return bytes;
+  }
+
+  /** Reports the moves of the oldest piece that have their new positions. The others stay. */
+  #reportOldest(): void {
+    const piece = this.#pieces[0]!;
+    const [placed, count] = [this.#placed, piece.count];
+    piece.count = placed;
+    this.#report(piece);
+    for (const column of [piece.hashes, piece.from, piece.oldBytes]) {
+      column.copyWithin(0, placed, count);
+    }
+    piece.count = count - placed;
+    this.#placed = 0;
+    if (piece.count === 0) this.#spare = this.#pieces.shift();
   }
 }
 

@@ -1,17 +1,20 @@
 import { TaskQueue } from '@dle/common/internal';
-import type { Catalog } from '../files/catalog.js';
+import type { Catalog, SealedFile } from '../files/catalog.js';
 import type { LiveBytes } from '../files/live-bytes.js';
 import type { NativeIndex } from '../files/segment-maps.js';
 import { sortedName } from '../key-files/sorted-segment.js';
-import type { HashSeed } from '../key-index/half-sip-hash.js';
+import { type HashSeed, halfSipHash } from '../key-index/half-sip-hash.js';
 import type { KeyIndex } from '../key-index/key-index.js';
-import { type SegmentSlots, slotOf } from '../key-index/position.js';
+import { type Position, positionOf, type SegmentSlots, slotOf } from '../key-index/position.js';
 import type { Log } from '../log/log.js';
 import type { SegmentFiles } from '../log/segment-files.js';
+import type { Vfs } from '../vfs/vfs.js';
 import type { Candidates, CompactionHost, CompactionOutput, Moves } from './compaction-order.js';
+import { forEachCopy } from './copied-records.js';
 import { KeptMoves } from './moves.js';
 
 export interface RelocationComponents {
+  readonly vfs: Vfs;
   readonly pause: () => Promise<void>;
   readonly log: Log;
   readonly catalog: Catalog;
@@ -29,7 +32,8 @@ export interface RelocationComponents {
  */
 export class Relocation {
   readonly live: LiveBytes;
-  /** The size of the finished outputs of the running job. */
+  /** The finished outputs of the running job, and their size. */
+  outputs: SealedFile[] = [];
   outputBytes = 0;
   readonly #components: RelocationComponents;
   /** Outputs of the running job that are not finished. */
@@ -87,7 +91,36 @@ export class Relocation {
       log.space.adjust(-1, 0);
     }
     this.#unfinished.clear();
+    this.outputs = [];
     this.outputBytes = 0;
+  }
+
+  /** Whether the key with this hash has its newest record at `position`. */
+  isLive(hash: number, position: Position): boolean {
+    return this.#components.index.leadsTo(hash, position);
+  }
+
+  /**
+   * Points the index back to the inputs of the job that has just ended. Its outputs then count as
+   * empty. Rejects with `DLE_CORRUPT`, `DLE_IO`.
+   */
+  undo(inputs: readonly SealedFile[]): Promise<void> {
+    const { index, files } = this.#components;
+    const place = { ...this.#components, directory: files.directory };
+    return this.#updates.run(async () => {
+      await forEachCopy(place, inputs, this.outputs, (copy, original) => {
+        const { bytes, keyStart, keyEnd, recordOffset, storedBytes } = copy.entry;
+        const hash = halfSipHash(bytes, index.seed, keyStart, keyEnd);
+        const to = positionOf(original.block.slot, original.entry.recordOffset);
+        if (!index.move(hash, positionOf(copy.block.slot, recordOffset), to)) return;
+        this.live.subtract(copy.block.slot, storedBytes);
+        this.live.add(original.block.slot, original.entry.storedBytes);
+      });
+      // The inputs have the same deletes.
+      for (const slot of this.outputs.map(({ id }) => this.slotOf(id))) {
+        this.live.addTombstone(slot, -this.live.tombstonesOf(slot));
+      }
+    });
   }
 
   #areLive({ count, hashes, positions }: Candidates): Uint8Array {
@@ -119,7 +152,9 @@ export class Relocation {
     log.space.adjust(0, header.segmentBytes);
     this.outputBytes += header.segmentBytes;
     this.live.addTombstone(this.slotOf(id), tombstoneBytes);
-    catalog.addCopy({ id, kind: 'sorted', run, header });
+    const file: SealedFile = { id, kind: 'sorted', run, header };
+    this.outputs.push(file);
+    catalog.addCopy(file);
     // If prefaulting fails, the first reads are only slower.
     await native?.maps.prefault(this.slotOf(id)).catch(() => undefined);
     await kept.drain(this.slotOf(id), (moves) => {

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { SegmentCompressor } from '../compression/segment-compressor.js';
+import { encodeDictionary } from '../compression/dictionary.js';
 import {
   createKeyFileEncoder,
   type RecordKeyEncoder,
@@ -35,11 +35,10 @@ export interface SortedOptions {
   readonly run: number;
   /** The lowest index that a record may have. */
   readonly firstIndex: number;
-  readonly compresses: boolean;
-  /** The size that the caller aims at. */
-  readonly segmentBytes: number;
+  /** Undefined if the segment is not compressed. */
+  readonly dictionary: Uint8Array | undefined;
   /** Gets the records as they are written, with the offset of the first one. */
-  readonly onWritten?: (records: Uint8Array, offset: number) => void;
+  readonly onWritten?: ((records: Uint8Array, offset: number) => void) | undefined;
 }
 
 /**
@@ -53,8 +52,9 @@ export class SortedWriter {
   readonly #keyFile: VfsFile;
   readonly #keys: RecordKeyEncoder;
   readonly #piece: Uint8Array = allocate(PIECE_BYTES);
-  readonly #compressor: SegmentCompressor | undefined;
   readonly #sizes = { dictionaryBytes: 0, plainBytes: 0 };
+  /** The records of the dictionary, until they are written. */
+  #copies: Uint8Array | undefined;
   #pieceEnd = 0;
   /** Bytes of the segment written so far. */
   #written: number = SORTED_HEADER_BYTES;
@@ -70,45 +70,37 @@ export class SortedWriter {
     this.#file = vfs.createSync(join(directory, sortedName(id)));
     this.#keyFile = vfs.createSync(join(directory, keyFileName(id)));
     this.#keys = createKeyFileEncoder(id, options.firstIndex);
-    const output = {
-      dictionary: (copies: Uint8Array): void => {
-        this.#sizes.dictionaryBytes = copies.length;
-        this.#append(copies);
-      },
-      records: (records: Uint8Array) => this.#addStored(records),
-    };
-    if (options.compresses) this.#compressor = new SegmentCompressor(output, options.segmentBytes);
+    if (options.dictionary === undefined) return;
+    this.#copies = encodeDictionary(options.dictionary);
+    this.#sizes.dictionaryBytes = this.#copies.length;
   }
 
   /**
-   * The size of the segment so far, at most. A compressed segment counts with its key file, which
-   * can be just as large. The reserve must have room for both.
+   * The size of the segment so far. A compressed segment counts with its key file, which can be
+   * just as large. The reserve must have room for both.
    */
   get size(): number {
-    const held = this.#compressor?.heldBytes;
-    return this.#end() + (held === undefined ? 0 : held + this.#blocks * PACKED_BLOCK_BYTES);
+    const isCompressed = this.#options.dictionary !== undefined;
+    return this.#end() + (isCompressed ? this.#blocks * PACKED_BLOCK_BYTES : 0);
   }
 
   /** Estimated bytes that are not written yet: records, and the last blocks of the key file. */
   get unwrittenBytes(): number {
-    return this.#pieceEnd + (this.#compressor?.heldBytes ?? 0) + 2 * PACKED_BLOCK_BYTES;
+    return this.#pieceEnd + 2 * PACKED_BLOCK_BYTES;
   }
 
-  /** Whether the caller of `add` should `drain` now. Until then, `size` is too high. */
-  get shouldDrain(): boolean {
-    return this.#compressor?.hasSample === true;
-  }
-
-  /** Adds whole records of the log in ascending key order. */
-  add(records: Uint8Array): void {
-    this.#sizes.plainBytes += records.length;
-    if (this.#compressor === undefined) this.#addStored(records);
-    else this.#compressor.add(records);
-  }
-
-  /** Writes the records that were held back for the dictionary, with a pause after each step. */
-  async drain(pause?: () => Promise<void>): Promise<void> {
-    for (const _ of this.#compressor?.flush() ?? []) await pause?.();
+  /**
+   * Adds whole records in ascending key order: short ones if the segment is compressed.
+   * `plainBytes` is their size as records of the log.
+   */
+  add(records: Uint8Array, plainBytes: number): void {
+    if (this.#copies !== undefined) this.#append(this.#copies);
+    this.#copies = undefined;
+    this.#sizes.plainBytes += plainBytes;
+    const offset = this.#end();
+    this.#append(records);
+    this.#writeBlocks(this.#keys.addRecords(records, offset));
+    this.#options.onWritten?.(records, offset);
   }
 
   /**
@@ -125,11 +117,20 @@ export class SortedWriter {
     this.#flushing = flushing;
   }
 
-  /** Completes both files. They are durable when the promise resolves. */
+  /** Completes both files. They are durable if the promise resolves, and else deleted. */
   async finish(): Promise<KeyFileHeader> {
-    await this.drain();
+    try {
+      return await this.#finish();
+    } catch (thrown) {
+      await this.discard();
+      throw thrown;
+    }
+  }
+
+  async #finish(): Promise<KeyFileHeader> {
     this.#writePiece();
-    const { id, run, storeId, firstIndex, directory, compresses: isCompressed } = this.#options;
+    const { id, run, storeId, firstIndex, directory, dictionary } = this.#options;
+    const isCompressed = dictionary !== undefined;
     this.#writeBlocks(this.#keys.finish());
     const { counts, highestIndex } = this.#keys;
     const head = encodeSortedHeader({
@@ -169,13 +170,6 @@ export class SortedWriter {
 
   #end(): number {
     return this.#written + this.#pieceEnd;
-  }
-
-  #addStored(records: Uint8Array): void {
-    const offset = this.#end();
-    this.#append(records);
-    this.#writeBlocks(this.#keys.addRecords(records, offset));
-    this.#options.onWritten?.(records, offset);
   }
 
   #append(bytes: Uint8Array): void {

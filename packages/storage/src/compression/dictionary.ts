@@ -1,6 +1,5 @@
 import { concatBytes, crc32, EMPTY_BYTES, isDleError } from '@dle/common';
 import { FILE_HEADER_BYTES } from '../log/header.js';
-import { RecordView } from '../log/record.js';
 import { allocate, copyOf } from '../shared/bytes.js';
 import type { VfsFile } from '../vfs/vfs.js';
 import { MAX_DICTIONARY_BYTES } from './lz4-format.js';
@@ -12,48 +11,13 @@ import { NO_DICTIONARY, StoredRecord } from './stored-record.js';
  * record needs it, so the file begins with two copies, each in a short record.
  */
 
-/** A dictionary is this part of the values that it is taken from. */
-const SAMPLED_PART = 1 / 32;
-/** The records for a dictionary of the largest size. */
-export const SAMPLED_BYTES: number = MAX_DICTIONARY_BYTES / SAMPLED_PART;
-/** A longer value gives only its beginning, unless there are few values. */
-const PIECE_BYTES = 1024;
+/** A disk loses no less than a sector. */
+const SECTOR_BYTES = 512;
 
 const COPY_BYTES = MAX_DICTIONARY_BYTES + 16;
 /** The start of a file up to the end of the first copy, and of the second one, at most. */
 export const FIRST_COPY_END: number = FILE_HEADER_BYTES + COPY_BYTES;
 export const SECOND_COPY_END: number = FIRST_COPY_END + COPY_BYTES;
-
-/** Takes a dictionary from values that are spread evenly over these records of the log. */
-export function sampleOf(pieces: readonly Uint8Array[]): Uint8Array {
-  const total = pieces.reduce((sum, records) => sum + valueBytesIn(records), 0);
-  const sample = allocate(Math.min(Math.floor(total * SAMPLED_PART), MAX_DICTIONARY_BYTES));
-  let [seen, used] = [0, 0];
-  for (const records of pieces) {
-    const record = new RecordView(records);
-    for (let at = 0; at < records.length && used < sample.length; at = record.end) {
-      record.moveTo(at);
-      const { valueLength } = record;
-      seen += valueLength;
-      const owed = Math.floor((seen * sample.length) / total) - used;
-      if (owed <= 0) continue;
-      const length = Math.min(Math.max(owed, PIECE_BYTES), valueLength, sample.length - used);
-      sample.set(record.value.subarray(0, length), used);
-      used += length;
-    }
-  }
-  return sample.subarray(0, used);
-}
-
-function valueBytesIn(records: Uint8Array): number {
-  const record = new RecordView(records);
-  let bytes = 0;
-  for (let at = 0; at < records.length; at = record.end) {
-    record.moveTo(at);
-    bytes += record.valueLength;
-  }
-  return bytes;
-}
 
 /** Returns the records of both copies. An empty dictionary has none. */
 export function encodeDictionary(dictionary: Uint8Array): Uint8Array {
@@ -66,19 +30,42 @@ export function encodeDictionary(dictionary: Uint8Array): Uint8Array {
 }
 
 /**
- * Returns the first copy in the start of a file if it is intact. Otherwise returns whatever may be
- * a copy, even if it is damaged: the checksum of each record shows whether one of them serves it.
+ * Returns the dictionary in the start of a file, if its copies make an intact one. Otherwise
+ * returns whatever may be a copy: the checksum of each record shows whether one serves it.
  */
 export function dictionariesIn(start: Uint8Array): readonly Uint8Array[] {
   const sure = firstCopyIn(start);
   if (sure !== undefined) return sure;
   const record = new StoredRecord(start);
-  const found = [...NO_DICTIONARY];
-  for (let at = FILE_HEADER_BYTES; at < start.length && found.length <= 3; at += 8) {
+  for (let at = FILE_HEADER_BYTES; at < start.length; at += 8) {
     const isCandidate = isShort(start[at]) && formOf(start[at]!) === Form.dictionary;
-    if (isCandidate && succeeds(() => record.readHeader(at))) found.push(copyOf(record.value));
+    if (!isCandidate || !succeeds(() => record.readHeader(at))) continue;
+    // One header is enough to find both copies.
+    const [bytes, head] = [record.end - at, record.keyStart - at];
+    if (at !== FILE_HEADER_BYTES && at !== FILE_HEADER_BYTES + bytes) continue;
+    const offsets = [FILE_HEADER_BYTES + head, FILE_HEADER_BYTES + bytes + head];
+    const copies = offsets.map((from) => copyOf(start.subarray(from, from + record.valueLength)));
+    const whole = splice(copies, offsets[0]!, record.payloadChecksum);
+    return whole === undefined ? [...NO_DICTIONARY, ...copies] : [whole];
   }
-  return found;
+  return NO_DICTIONARY;
+}
+
+/**
+ * Joins the start of the first copy, which begins at `offset`, with the end of the second one. The
+ * copies are adjacent, so one bad block may have hit both.
+ */
+function splice(
+  [first, second]: readonly Uint8Array[],
+  offset: number,
+  checksum: number,
+): Uint8Array | undefined {
+  for (let sector = 0; sector < offset + first!.length; sector += SECTOR_BYTES) {
+    const at = Math.max(0, sector - offset);
+    const whole = concatBytes([first!.subarray(0, at), second!.subarray(at)]);
+    if (crc32(whole) === checksum) return whole;
+  }
+  return undefined;
 }
 
 function firstCopyIn(start: Uint8Array): readonly Uint8Array[] | undefined {

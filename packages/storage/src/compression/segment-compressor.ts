@@ -1,81 +1,59 @@
 import { EMPTY_BYTES } from '@dle/common';
-import { allocate, copyOf } from '../shared/bytes.js';
-import { encodeDictionary, SAMPLED_BYTES, sampleOf } from './dictionary.js';
+import type { RecordCompressor } from '../native/native-binding.js';
+import { allocate } from '../shared/bytes.js';
+import { BLOCK_BYTES } from '../vfs/vfs.js';
 import { createRecordCompressor } from './record-compressor.js';
+import { sampleOf } from './sample.js';
 
-/** Gets the bytes of a compressed segment in order. They are valid during the call. */
-export interface CompressedOutput {
-  dictionary(copies: Uint8Array): void;
-  records(records: Uint8Array): void;
-}
-
-/** Compresses the records of one segment. It holds the first ones back to take a dictionary. */
+/** Compresses the records of one sorted segment after the other, and chooses their dictionaries. */
 export class SegmentCompressor {
-  /** The size of the records that are held back. */
-  heldBytes = 0;
-  readonly #output: CompressedOutput;
-  readonly #sampledBytes: number;
-  readonly #compressor = createRecordCompressor();
-  /** Undefined once there is a dictionary. */
-  #held: Uint8Array[] | undefined = [];
-  /** The size that the held records have if they are compressed without a dictionary. */
-  #bytesWithout = 0;
+  readonly #current = createRecordCompressor();
+  readonly #other = createRecordCompressor();
+  readonly #leastBytes: number;
   #memory: Uint8Array = EMPTY_BYTES;
 
-  constructor(output: CompressedOutput, segmentBytes: number) {
-    this.#output = output;
-    this.#sampledBytes = Math.min(SAMPLED_BYTES, segmentBytes / 2);
-    this.#compressor.begin(EMPTY_BYTES);
+  constructor(segmentBytes: number) {
+    // One block of the disk could hold the same bytes of both copies of a smaller dictionary. That
+    // is no matter only if the whole file is hardly larger.
+    this.#leastBytes = segmentBytes > 2 * BLOCK_BYTES ? BLOCK_BYTES : 0;
   }
 
-  /** Whether enough records are held back for a dictionary. */
-  get hasSample(): boolean {
-    return this.heldBytes >= this.#sampledBytes;
+  /** Begins a segment with these records of the log, and returns its dictionary. */
+  begin(records: Uint8Array): Uint8Array {
+    this.#current.begin(EMPTY_BYTES);
+    // The values in a dictionary shrink to nothing, which pays for one of its two copies.
+    const dictionary = this.#dictionaryThatSaves(records, (bytes) => bytes) ?? EMPTY_BYTES;
+    this.#current.begin(dictionary);
+    return dictionary;
   }
 
-  /** Adds whole records of the log. */
-  add(records: Uint8Array): void {
-    if (this.#held === undefined) {
-      this.#output.records(this.#compress(records));
-      return;
-    }
-    this.#held.push(copyOf(records));
-    this.heldBytes += records.length;
-    this.#bytesWithout += this.#compress(records).length;
+  /** Whether these records take less space in this segment than in a new one of `fileBytes`. */
+  suits(records: Uint8Array, fileBytes: number): boolean {
+    return this.#dictionaryThatSaves(records, (bytes) => 2 * bytes + fileBytes) === undefined;
   }
 
-  /**
-   * Passes on the records that are held back. A step handles about as many as one call of `add`.
-   * No records may be added before the last step.
-   */
-  *flush(): Generator<void, void> {
-    const held = this.#held;
-    if (held === undefined) return;
-    this.#held = undefined;
-    const dictionary = sampleOf(held);
-    const copies = encodeDictionary(dictionary);
-    this.#compressor.begin(dictionary);
-    const compressed: Uint8Array[] = [];
-    for (const records of held) {
-      yield;
-      compressed.push(copyOf(this.#compress(records)));
-    }
-    // The values that are in the dictionary shrink in any case, so only a larger gain counts.
-    const bytesWith = compressed.reduce((sum, { length }) => sum + length, copies.length);
-    const helps = bytesWith < this.#bytesWithout;
-    if (!helps) this.#compressor.begin(EMPTY_BYTES);
-    this.#output.dictionary(helps ? copies : EMPTY_BYTES);
-    for (const [place, records] of held.entries()) {
-      yield;
-      this.heldBytes -= records.length;
-      this.#output.records(helps ? compressed[place]! : this.#compress(records));
-    }
+  /** Returns the short records, which are valid until the next call. */
+  compress(records: Uint8Array): Uint8Array {
+    return this.#compress(this.#current, records);
   }
 
-  #compress(records: Uint8Array): Uint8Array {
+  /** Returns a dictionary from `records` if it saves more than it costs. */
+  #dictionaryThatSaves(
+    records: Uint8Array,
+    costOf: (bytes: number) => number,
+  ): Uint8Array | undefined {
+    const sample = sampleOf(records, this.#leastBytes);
+    if (sample === undefined) return undefined;
+    const { dictionary, trial, weight } = sample;
+    this.#other.begin(dictionary);
+    const saved = this.compress(trial).length - this.#compress(this.#other, trial).length;
+    return saved * weight > costOf(dictionary.length) ? dictionary : undefined;
+  }
+
+  #compress(compressor: RecordCompressor, records: Uint8Array): Uint8Array {
     if (this.#memory.length < records.length) {
       this.#memory = allocate(Math.max(records.length, 2 * this.#memory.length));
     }
-    return this.#memory.subarray(0, this.#compressor.compress(records, this.#memory));
+    return this.#memory.subarray(0, compressor.compress(records, this.#memory));
   }
 }

@@ -1,5 +1,7 @@
 import { join } from 'node:path';
 import { DleError, isDleError } from '@dle/common';
+import type { KeyFileHeader } from '../key-files/key-file-format.js';
+import { PACKED_BLOCK_BYTES } from '../key-files/packed-block.js';
 import type { WriteNeed } from '../shared/types.js';
 import type { Vfs } from '../vfs/vfs.js';
 
@@ -13,6 +15,16 @@ export const RESERVED_SEGMENTS = 2;
 
 /** Extra space that a file and its key file take, since the file system allocates whole blocks. */
 export const FILE_OVERHEAD_BYTES: number = 12 * 1024;
+
+/** The usual limit for the size of a key file, relative to its segment. */
+export const KEY_FILE_PART: number = 1 / 3;
+
+/** Returns how many times the usual space a rewrite needs, because the key file is larger. */
+export function keyFileFactor({ blocks, fences, end }: KeyFileHeader): number {
+  // The last block of each kind counts as the overhead of a file.
+  const bytes = Math.max(0, blocks + fences - 2) * PACKED_BLOCK_BYTES;
+  return Math.max(1, (1 + bytes / end) / (1 + KEY_FILE_PART));
+}
 
 /** Bytes allocated at a time. Other work can run between two steps. */
 const STEP_BYTES = 4 * 1024 * 1024;

@@ -6,6 +6,7 @@ import type { LogGap, SegmentEnd } from '../log/log-options.js';
 import type { SegmentFiles } from '../log/segment-files.js';
 import { readSegmentHeader, SEGMENT_HEADER_BYTES } from '../log/segment-header.js';
 import { copyOf } from '../shared/bytes.js';
+import { corrupt } from '../shared/errors.js';
 import type { CompactionCounters } from '../shared/types.js';
 import type { Vfs } from '../vfs/vfs.js';
 import type { Catalog, SealedFile } from './catalog.js';
@@ -63,6 +64,8 @@ export class ManifestWriter {
   /** For each file, the value of `#dropped` when the file was created. */
   readonly #droppedBefore = new Map<number, number>();
   #dropped: number;
+  /** The highest id of a sorted segment that a manifest may list, also one whose write failed. */
+  #lastListed = 0;
   /** Manifests are written one after the other. */
   #writing: Promise<void> = Promise.resolve();
 
@@ -148,14 +151,31 @@ export class ManifestWriter {
    */
   async install(gone: readonly SealedFile[], dropped: number): Promise<void> {
     await this.#alone(() => this.#install(gone, dropped));
+    for (const { header } of gone) this.counters.bytesFreed += header.segmentBytes;
+  }
+
+  /**
+   * Removes the outputs of a job that was undone. That needs no disk space, unless a manifest was
+   * written during the job. Rejects as `install` does.
+   */
+  async discard(outputs: readonly SealedFile[]): Promise<void> {
+    await this.#alone(async () => {
+      if (outputs.some(({ id }) => id <= this.#lastListed)) return this.#install(outputs, 0);
+      this.#checkDead(outputs);
+      this.#components.catalog.change([], new Set(outputs));
+    });
+  }
+
+  #checkDead(files: readonly SealedFile[]): void {
+    for (const { id } of files) {
+      const live = this.#components.liveBytesOf(id);
+      assert(live === 0, `cannot remove file ${id}: ${live} bytes are live`);
+    }
   }
 
   async #install(gone: readonly SealedFile[], dropped: number): Promise<void> {
-    const { log, liveBytesOf } = this.#components;
-    for (const { id } of gone) {
-      const live = liveBytesOf(id);
-      assert(live === 0, `cannot remove file ${id}: ${live} bytes are live`);
-    }
+    const { log } = this.#components;
+    this.#checkDead(gone);
     const state = this.#state();
     // An overwritten record is needed until the newer record is flushed.
     await log.whenFlushed(log.accepted);
@@ -163,10 +183,7 @@ export class ManifestWriter {
     for (const file of gone) if (file.kind === 'log') gaps.push(await this.#gapOf(file));
     await this.#write(state, gone, gaps, dropped);
     this.counters.dropped += dropped;
-    for (const { id, header } of gone) {
-      this.#droppedBefore.delete(id);
-      this.counters.bytesFreed += header.segmentBytes;
-    }
+    for (const { id } of gone) this.#droppedBefore.delete(id);
   }
 
   /** Returns what was applied so far. Flush the log before you write it. */
@@ -203,6 +220,7 @@ export class ManifestWriter {
       clears: needed.filter((clear) => applied.includes(clear)),
       floor,
     };
+    this.#lastListed = Math.max(this.#lastListed, manifest.sorted.at(-1)?.id ?? 0);
     await writeManifest(vfs, this.#directory, manifest);
     log.noteChange();
     this.#manifest = manifest;
@@ -232,7 +250,7 @@ export class ManifestWriter {
     const origin = { name: files.pathOf(id), offset: 0 };
     const count = await files.get(id).read(bytes, 0);
     const read = readSegmentHeader(bytes.subarray(0, count), id, origin);
-    assert(read !== undefined, `the header of segment ${id} cannot be read`);
+    if (read === undefined) throw corrupt(origin, 0, 'the segment header is damaged');
     return { firstSegment: id, header: read, end: header };
   }
 }

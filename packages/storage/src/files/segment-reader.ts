@@ -9,6 +9,7 @@ import { allEnded } from '../shared/all-ended.js';
 import { allocate } from '../shared/bytes.js';
 import type { Origin } from '../shared/errors.js';
 import { lacksBytes } from '../vfs/vfs.js';
+import { listedBytes } from './listed-record.js';
 
 /**
  * Size of the first read: a header with a key and value of up to 192 bytes. A larger read would
@@ -56,7 +57,7 @@ export class SegmentReader {
   }
 
   /** Returns the record at `position`, valid until the next call. */
-  readSync(position: Position): RecordView {
+  readSync(position: Position): StoredRecord {
     const first = this.#first;
     if (isWhole(first, this.#readFirst(position))) return first;
     const whole = this.#view(first.end, position);
@@ -115,20 +116,28 @@ export class SegmentReader {
   /** Size of the record for which `holds` last returned true. */
   heldBytes = 0;
 
-  /** Number of records whose key `holds` could not read. */
+  /** Number of records whose key `holds` could not learn. */
   unreadable = 0;
 
+  /** Whether `holds` has met a damaged record. */
+  hasMetDamage = false;
+
   /**
-   * Whether the record at `position` belongs to `key`. Does not read the value. Returns false for a
-   * damaged record; reading it reports the damage. Throws `DLE_IO`, `DLE_CLOSED`.
+   * Whether the record at `position` belongs to `key`. Does not read the value. For a damaged
+   * record, the key file tells. Without one, it returns false, and reading the record reports the
+   * damage. Throws `DLE_IO`, `DLE_CLOSED`.
    */
   holds(position: Position, key: Uint8Array): boolean {
     try {
       return this.#holds(position, key);
     } catch (thrown) {
       if (!isDleError(thrown, 'DLE_CORRUPT', 'DLE_FORMAT')) throw thrown;
-      this.unreadable++;
-      return false;
+      this.hasMetDamage = true;
+      const segment = this.#slots.segmentAt(slotOf(position));
+      const bytes = listedBytes(this.#files, segment, offsetOf(position), key);
+      if (bytes === undefined) this.unreadable++;
+      else this.heldBytes = bytes;
+      return bytes !== undefined;
     }
   }
 
@@ -216,7 +225,7 @@ function* spansOf(positions: readonly Position[]): Generator<Span> {
   }
 }
 
-function verified(record: RecordView, count: number): RecordView {
+function verified(record: StoredRecord, count: number): StoredRecord {
   record.bytes.fill(0, count);
   record.read(0);
   return record;

@@ -125,6 +125,10 @@ export class KeyApplier {
     return this.#unfinished === 0 && this.#segments.unreadable === 0 && !this.clears.isPending;
   }
 
+  get hasMetDamage(): boolean {
+    return this.#segments.hasMetDamage;
+  }
+
   get end(): AppliedEnd {
     return this.#end;
   }

@@ -16,7 +16,7 @@ interface OpenFile {
  * The files of all segments, opened for reading on demand. The least recently used ones are closed.
  */
 export class SegmentFiles {
-  readonly #vfs: Vfs;
+  readonly vfs: Vfs;
   readonly directory: string;
   readonly #nameOf: (segment: number) => string;
   readonly #open = new Map<number, OpenFile>();
@@ -27,7 +27,7 @@ export class SegmentFiles {
 
   /** `nameOf` returns the default name of a file. */
   constructor(vfs: Vfs, directory: string, nameOf: (segment: number) => string = segmentName) {
-    this.#vfs = vfs;
+    this.vfs = vfs;
     this.directory = directory;
     this.#nameOf = nameOf;
   }
@@ -74,7 +74,7 @@ export class SegmentFiles {
 
   /** Opens a separate handle, which the caller must close. Throws `DLE_IO`. */
   open(segment: number): VfsFile {
-    return this.#vfs.openSync(this.pathOf(segment), { readOnly: true });
+    return this.vfs.openSync(this.pathOf(segment), { readOnly: true });
   }
 
   /** Closes the file of a segment that is about to be deleted. */

@@ -1,3 +1,4 @@
+import { FRAME_HEADER_BYTES } from '../log/frame.js';
 import { RECORD_HEADER_BYTES } from '../log/record.js';
 import type { Loss } from './report.js';
 
@@ -124,7 +125,10 @@ export class LossTracker {
 
   /** Reports all damaged ranges. `last` is the last index that they may have held, if known. */
   #reportRest(last: number | undefined): void {
-    for (const range of this.#damaged) this.#reportLoss(range, last);
+    for (const range of this.#damaged) {
+      const isEmptyFrame = !range.mayHoldRecord && range.to - range.from === FRAME_HEADER_BYTES;
+      if (!isEmptyFrame || last !== undefined) this.#reportLoss(range, last);
+    }
     this.#damaged = [];
   }
 

@@ -1,5 +1,5 @@
 import { basename, join } from 'node:path';
-import { type Clock, DleError, isDleError, type Random } from '@dle/common';
+import { type Clock, DleError, isDleError, type Random, randomId } from '@dle/common';
 import { MANIFEST_NAME, type Manifest, readManifest } from '../files/manifest.js';
 import { isStoreName, storeIdIn, storeIdOf } from '../files/store-names.js';
 import { refuseUnfinished, Unfinished } from '../files/unfinished.js';
@@ -10,9 +10,9 @@ import { encodeFlushMark, FLUSH_MARK_NAME, readFlushMark } from '../log/flush-ma
 import { removeMilestones } from '../log/milestone.js';
 import { parseSegmentName, segmentName } from '../log/segment-header.js';
 import { examine, inTwoPasses } from '../scrub/examine.js';
-
-import { copyOf } from '../shared/bytes.js';
-import type { Damage, Durability, TaskOptions, VerifyReport } from '../shared/types.js';
+import { fairPause } from '../shared/fair-pause.js';
+import { DEFAULT_SEGMENT_BYTES, segmentBytesFor } from '../shared/limits.js';
+import type { Damage, TaskOptions } from '../shared/types.js';
 import { replaceFile } from '../vfs/replace-file.js';
 import { describeLostLink } from '../vfs/system-error.js';
 import type { Vfs } from '../vfs/vfs.js';
@@ -27,31 +27,12 @@ import {
 import type { Repaired, RepairReport } from './report.js';
 import { Salvage } from './salvage.js';
 import { type SortedPlace, salvageSorted } from './sorted-salvage.js';
-
-/** Limits of one batch that is written to the new store. */
-const BATCH_BYTES = 1024 * 1024;
-const BATCH_KEYS = 1_000;
-
-/** The part of `LogStore` that a repair needs to write the new store. */
-interface DraftStore {
-  batch(
-    operations: readonly {
-      readonly type: 'put';
-      readonly key: Uint8Array;
-      readonly value: Uint8Array;
-    }[],
-    options: { readonly durability: Durability },
-  ): Promise<void>;
-  verify(): Promise<VerifyReport>;
-  close(): Promise<void>;
-}
+import { writeSaved } from './write-saved.js';
 
 export interface RepairComponents {
   readonly vfs: Vfs;
   readonly clock: Clock;
   readonly random: Random;
-  /** Creates a standalone store. */
-  readonly open: (directory: string) => Promise<DraftStore>;
 }
 
 /** Implements `LogStore.repair`. */
@@ -234,32 +215,21 @@ class Repair {
 
   /** Writes all saved values into a new store, and verifies it. Returns the number of keys. */
   async #write(salvage: Salvage): Promise<number> {
-    const store = await this.#components.open(this.#draft);
-    try {
-      let records = 0;
-      let batch: { type: 'put'; key: Uint8Array; value: Uint8Array }[] = [];
-      let bytes = 0;
-      const flush = async (durability: Durability): Promise<void> => {
-        this.#options.signal?.throwIfAborted();
-        await store.batch(batch, { durability });
+    const { vfs, clock, random } = this.#components;
+    const pause = fairPause(clock);
+    const records = await writeSaved(vfs, salvage, {
+      directory: this.#draft,
+      storeId: randomId(random),
+      segmentBytes: segmentBytesFor(this.#totalBytes / 2, DEFAULT_SEGMENT_BYTES),
+      onDone: (bytes) => {
         this.#addDone(bytes);
-        batch = [];
-        bytes = 0;
-      };
-      for (const { key, value } of salvage.values()) {
-        batch.push({ type: 'put', key: copyOf(key), value: copyOf(value) });
-        records++;
-        bytes += key.length + value.length;
-        if (bytes >= BATCH_BYTES || batch.length >= BATCH_KEYS) await flush('none');
-      }
-      await flush('flush');
-      const { damage } = await store.verify();
-      if (damage.length === 0) return records;
-      const message = `the repaired store was not written correctly: ${damage[0]!.message}`;
-      throw new DleError('DLE_IO', message);
-    } finally {
-      await store.close();
-    }
+        return pause();
+      },
+    });
+    const { damage } = await examine(this.#components, this.#draft);
+    if (damage.length === 0) return records;
+    const message = `the repaired store was not written correctly: ${damage[0]!.message}`;
+    throw new DleError('DLE_IO', message);
   }
 
   #addDone(bytes = 0): void {

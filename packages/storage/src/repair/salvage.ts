@@ -1,5 +1,6 @@
 import type { Random } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
+import { StoredRecord } from '../compression/stored-record.js';
 import { SegmentReader } from '../files/segment-reader.js';
 import { undefinedIfDamaged } from '../key-files/intact-records.js';
 import { BLOCK_HEADER_BYTES, KeyEntryView } from '../key-files/key-block.js';
@@ -41,6 +42,8 @@ interface LostRecord extends LostKey {
  * key, and the known losses. The key index is outside the JavaScript heap.
  */
 export class Salvage {
+  /** Whether any record is from a compressed segment. */
+  hasCompressed = false;
   readonly #slots = new SegmentSlots();
   readonly #files: SegmentFiles;
   readonly #reader: SegmentReader;
@@ -71,6 +74,7 @@ export class Salvage {
 
   /** Takes a valid record at `offset` of a file. Ignores it if a newer one of its key is known. */
   take(source: number, record: RecordView, offset: number): void {
+    this.hasCompressed ||= record instanceof StoredRecord && record.isShort;
     if (changesKey(record)) this.#add(this.#positionOf(source, offset), record.key, record.index);
   }
 
@@ -111,13 +115,23 @@ export class Salvage {
     }
   }
 
-  /** Returns the newest values in the order of their positions. Each is valid until the next. */
-  *values(): Generator<RecordView, void> {
-    for (const position of this.#index.positions().sort()) {
-      const record = this.#reader.readSync(position);
-      const isPut = record.kind === RecordKind.put;
-      if (isPut && record.index > this.#deletedAt(record.key)) yield record;
+  /** Returns the positions of the newest values, file by file, each in the order of its keys. */
+  *valuesByFile(): Generator<Position[], void> {
+    let found: { readonly key: string; readonly position: Position }[] = [];
+    const positions = this.#index.positions().sort();
+    for (const [at, position] of positions.entries()) {
+      const { kind, index, key } = this.read(position);
+      const isValue = kind === RecordKind.put && index > this.#deletedAt(key);
+      if (isValue) found.push({ key: latin1(key), position });
+      if (slotOf(positions[at + 1] ?? NO_POSITION) === slotOf(position)) continue;
+      yield found.sort((a, b) => (a.key < b.key ? -1 : 1)).map((value) => value.position);
+      found = [];
     }
+  }
+
+  /** Returns a record that was taken. It is valid until the next call. */
+  read(position: Position): StoredRecord {
+    return this.#reader.readSync(position);
   }
 
   /** Returns all losses. Call this after all records have been taken. */

@@ -63,6 +63,7 @@ export interface OrderedComponents {
     ClearedKeys & {
       readonly appliedIndex: number;
       readonly size: number;
+      readonly isExact: boolean;
       readonly clears: ClearList;
     };
   /** Receives damaged key files. */
@@ -255,8 +256,8 @@ export class OrderedReads implements IteratorHost {
     const { applied } = this.#components;
     const span = spanOf(range);
     // The size of the key index is exact only for the current state, and only when no cleared keys
-    // are left in it.
-    const isExact = options.snapshot === undefined && !applied.clears.isPending;
+    // and no unknown ones are left in it.
+    const isExact = options.snapshot === undefined && applied.isExact;
     options.signal?.throwIfAborted();
     if (isExact && span !== undefined && isWhole(span)) return Math.min(applied.size, range.limit);
     return await this.#count(range, options);

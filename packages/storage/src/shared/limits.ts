@@ -22,6 +22,19 @@ export const MIN_SEGMENT_BYTES = 4_096;
 export const MAX_SEGMENT_BYTES: number = 1024 * 1024 * 1024;
 export const DEFAULT_SEGMENT_BYTES: number = 64 * 1024 * 1024;
 
+/**
+ * A segment is a small part of the stored live data. So the active segment, which is neither
+ * compressed nor sorted, and the reserve for rewriting the largest segment are small too.
+ */
+const PART_OF_STORE = 64;
+/** Each new segment costs a few flushes, so very small ones would be slow. */
+const LEAST_SEGMENT_BYTES: number = 2 * 1024 * 1024;
+
+/** Returns the size of a new segment in a store of `liveBytes`, at most `segmentSize`. */
+export function segmentBytesFor(liveBytes: number, segmentSize: number): number {
+  return Math.min(segmentSize, Math.max(LEAST_SEGMENT_BYTES, Math.ceil(liveBytes / PART_OF_STORE)));
+}
+
 /** Most segments of a store. A position in the key index has 16 bits for the segment. */
 export const MAX_SEGMENTS = 65_536;
 

@@ -9,11 +9,11 @@ import {
 } from '../compaction/chunks/chunk-importer.js';
 import type { ChunkJob } from '../compaction/chunks/chunk-jobs.js';
 import type { Floor } from '../files/log-floor.js';
+import { completeStore, FIRST_SORTED_SEGMENT } from '../files/sorted-store.js';
 import { encodeLocalState, LocalState } from '../log/local-state.js';
 import { copyOf } from '../shared/bytes.js';
 import { DEFAULT_SEGMENT_BYTES, MAX_FLOOR_STATE_BYTES } from '../shared/limits.js';
 import type { Vfs, VfsLock } from '../vfs/vfs.js';
-import { FIRST_SORTED_SEGMENT, SNAPSHOT_RUN, writeSnapshotFiles } from './snapshot-files.js';
 import {
   awaitsInstall,
   beginInstall,
@@ -211,7 +211,7 @@ export class SnapshotImporter {
     await clearStaging(this.#vfs, staging, progress);
     const order = {
       firstId: FIRST_SORTED_SEGMENT,
-      run: SNAPSHOT_RUN,
+      run: 1,
       staging,
       progress,
       segmentSize: this.#options.segmentSize,
@@ -246,8 +246,8 @@ export class SnapshotImporter {
     try {
       // An earlier call may have failed and left files.
       await clearStaging(this.#vfs, this.#staging, this.#progress);
-      const files = { storeId, floor, segments, localState };
-      await writeSnapshotFiles(this.#vfs, this.#staging, files);
+      const files = { storeId, last: floor, segments, localState };
+      await completeStore(this.#vfs, this.#staging, files);
       await beginInstall(this.#vfs, this.#directory);
       this.#closed = true;
       await this.#lock.release();

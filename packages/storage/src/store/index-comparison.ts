@@ -80,7 +80,7 @@ export class IndexComparison {
     const store = await opening.catch((thrown) => DleError.from(thrown));
     if (store instanceof DleError) return { state: store.message, wasLoaded: false };
     const parts = partsOf(store) as StoreParts;
-    const hasMetDamage = parts.keys.segments.unreadable > 0;
+    const { hasMetDamage } = parts.keys.segments;
     const state = { ...stateOf(parts), counter: { ...counter } };
     await store.close();
     return { state, hasMetDamage, wasLoaded: parts.indexFile.wasLoaded };

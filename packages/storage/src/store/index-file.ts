@@ -112,7 +112,7 @@ export class IndexFile {
     if (this.#exists && space.appliedBytes * APPLY_COST < index.bytes) return;
     this.remove();
     if (index.size < LEAST_SAVED.keys || catalog.files.length === 0) return;
-    if (!space.isExact || damages.all.length > 0) return;
+    if (!space.isExact || space.hasMetDamage || damages.all.length > 0) return;
     // The file must leave space for the next writes, and for a reserve that is in use.
     if (reserve.freeBytes < 2 * index.bytes + (reserve.isHeld ? 0 : reserve.bytes)) return;
     await this.#write(parts).catch((thrown: unknown) => {

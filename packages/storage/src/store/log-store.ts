@@ -163,21 +163,18 @@ export class LogStore {
   /**
    * Repairs a damaged store, which must not be open. A new store with the newest undamaged record
    * of each key replaces the damaged one. The damaged files are moved to the subdirectory
-   * `damaged`. This needs as much disk space as the live data. The report lists what was lost. An
-   * undamaged store stays as it is. Run an interrupted repair again; until then, `open` may refuse
-   * the store. Rejects with `DLE_INVALID_ARGUMENT` (no store), `DLE_LOCKED`, `DLE_FORMAT`,
-   * `DLE_DISK_FULL`, `DLE_IO`, or the reason of `signal`.
+   * `damaged`. This needs as much disk space as the live data and its hint files. The report lists
+   * what was lost. An undamaged store stays as it is. Run an interrupted repair again; until then,
+   * `open` may refuse the store. Rejects with `DLE_INVALID_ARGUMENT` (no store), `DLE_LOCKED`,
+   * `DLE_FORMAT`, `DLE_DISK_FULL`, `DLE_IO`, or the reason of `signal`.
    */
   static async repair(
     directory: string | URL,
     options?: TaskOptions,
     components: LogStoreComponents = {},
   ): Promise<RepairReport> {
-    const parts = componentsOf(components);
-    const open = (draft: string) =>
-      LogStore.open(draft, { compaction: { automatic: false } }, parts);
     const checked = givenToTask(options, TASK_OPTIONS, 'repair');
-    return repair({ ...parts, open }, absolutePath(directory, 'repair'), checked);
+    return repair(componentsOf(components), absolutePath(directory, 'repair'), checked);
   }
 
   /**
@@ -675,8 +672,8 @@ export class LogStore {
    * run. The store also compacts by itself when there is much to gain; this call does all possible
    * work now. It needs as much disk space as the live data. Rejects with `DLE_DISK_FULL`,
    * `DLE_CORRUPT`, `DLE_IO`, `DLE_STORAGE_POISONED`, `DLE_CLOSED`, or the reason of `signal`;
-   * finished work stays and nothing is lost. In a replicated store, the log above the floor does
-   * not change.
+   * nothing is lost then. With too little space, it frees that of dead records first. In a
+   * replicated store, the log above the floor does not change.
    */
   async compact(options?: CompactOptions): Promise<void> {
     return this.#paced(async () => {

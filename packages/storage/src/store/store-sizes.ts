@@ -1,21 +1,9 @@
 import type { SealedFile } from '../files/catalog.js';
-import { FILE_OVERHEAD_BYTES, type ReserveSizes } from '../files/disk-reserve.js';
+import { FILE_OVERHEAD_BYTES, keyFileFactor, type ReserveSizes } from '../files/disk-reserve.js';
 import type { LiveBytes } from '../files/live-bytes.js';
 import type { Log } from '../log/log.js';
 import { stepBytes } from '../log/segment.js';
-
-/**
- * A segment is a small part of the stored live data. So the active segment, which is neither
- * compressed nor sorted, and the reserve for rewriting the largest segment are small too.
- */
-const PART_OF_STORE = 64;
-/** Each new segment costs a few flushes, so very small ones would be slow. */
-const LEAST_SEGMENT_BYTES: number = 2 * 1024 * 1024;
-
-/** Returns the size of a new segment in a store of `liveBytes`, at most `segmentSize`. */
-export function segmentBytesFor(liveBytes: number, segmentSize: number): number {
-  return Math.min(segmentSize, Math.max(LEAST_SEGMENT_BYTES, Math.ceil(liveBytes / PART_OF_STORE)));
-}
+import { segmentBytesFor } from '../shared/limits.js';
 
 /** Gives the sizes of new segments and of the reserve, which follow the size of a store. */
 export class SegmentSizes {
@@ -50,7 +38,10 @@ export class SegmentSizes {
   /** The reserve is large enough for the existing segments and for new ones. */
   reserve(files: readonly SealedFile[]): ReserveSizes {
     const { space, counters } = this.log!;
-    const largest = files.reduce((most, { header }) => Math.max(most, header.segmentBytes), 0);
+    const largest = files.reduce(
+      (most, { header }) => Math.max(most, Math.ceil(header.segmentBytes * keyFileFactor(header))),
+      0,
+    );
     const segment = Math.max(
       this.next(),
       Math.min(this.most, Math.max(space.activeBytes, largest)),

@@ -85,7 +85,7 @@ export async function startCompaction(
   const { compression = floor === undefined } = options;
   const reserve = new DiskReserve({ vfs, pause }, directory, () => sizes.reserve(catalog.files));
   await reserve.open(log.counters.segments >= RESERVED_SEGMENTS);
-  const relocation = new Relocation({ ...keys, pause, log, catalog, files });
+  const relocation = new Relocation({ ...keys, vfs, pause, log, catalog, files });
   const liveBytesOf = (id: number): number => keys.live.liveOf(relocation.slotOf(id));
   const manifestWriter = new ManifestWriter(
     { vfs, log, catalog, files, keyFiles, clears: keys.space.clears, liveBytesOf, floor },

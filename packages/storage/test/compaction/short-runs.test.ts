@@ -64,6 +64,29 @@ it('a program pays in proportion to its own writes, and one that only reads pays
   expect([rewritten > 0, rewritten < length / 2]).toEqual([true, true]);
 });
 
+it('a program whose few deletes leave much garbage frees it at close', async () => {
+  const machine = new Machine();
+  await shortRun(machine, async (store) => {
+    for (let n = 0; n < 100; n++) await store.put(keyOf(n), NOISE.subarray(n, n + 3_000));
+    await store.compact();
+  });
+  const { bytes, liveBytes } = await shortRun(machine, async (store) => {
+    for (let n = 0; n < 100; n++) if (n % 5 > 0) await store.del(keyOf(n));
+  });
+  expect(bytes).toBeLessThan(1.4 * liveBytes + 2 * OPTIONS.segmentSize);
+});
+
+it('deletes that are all that is left of a store do not stay in its active segment', async () => {
+  const machine = new Machine();
+  await shortRun(machine, async (store) => {
+    await putAll(store, 0, 200);
+    await store.compact();
+    await Promise.all(Array.from({ length: 200 }, (_, n) => store.del(keyOf(n))));
+  });
+  const hasKey = (path: string) => Buffer.from(machine.vfs.contentOf(path)).includes(keyOf(199));
+  expect(machine.vfs.paths.filter(hasKey)).toEqual([]);
+});
+
 it('programs that end without close pay with their writes', { tags: 'long' }, async () => {
   const machine = new Machine();
   for (let run = 0; run < 50; run++) {

@@ -1,16 +1,19 @@
 import { DleError, equalBytes } from '@dle/common';
+import { StoredRecord } from '../../compression/stored-record.js';
 import { compareRanges } from '../../key-files/key-block.js';
-import { SORTED_HEADER_BYTES } from '../../key-files/sorted-segment.js';
 import { RecordKind, RecordView } from '../../log/record.js';
 import { nativeBinding } from '../../native/native.js';
 import { corrupt } from '../../shared/errors.js';
 import { MAX_SEGMENTS } from '../../shared/limits.js';
 import type { Vfs } from '../../vfs/vfs.js';
-import { SortedWriter } from '../sorted-writer.js';
+import { RunWriter } from '../run-writer.js';
+import type { SortedWriter } from '../sorted-writer.js';
 import type { SnapshotChunk } from './chunk.js';
 
 /** The lowest index of a record. */
 const FIRST_INDEX = 1;
+/** Records of the size of a segment fill no more than this many, even if these end early. */
+const MOST_FILES_PER_SIZE = 16;
 const CHUNK_ORIGIN = { name: 'a chunk of a snapshot', offset: 0 };
 
 /** The part of a snapshot that is durable. A marker in the staging directory stores it. */
@@ -51,16 +54,29 @@ export interface ImportState {
  * an import does for each record, and it can run in the background thread.
  */
 export class ChunkImporter {
-  readonly #vfs: Vfs;
   readonly #order: ImportOrder;
   #progress: StagingProgress;
-  /** Writes the segment after the durable ones. */
-  #writer: SortedWriter | undefined;
+  /** Writes the segments after the durable ones. */
+  readonly #run: RunWriter;
+  /** The last key that was written to a segment, in base64. */
+  #written = '';
 
   constructor({ vfs }: { readonly vfs: Vfs }, order: ImportOrder) {
-    this.#vfs = vfs;
     this.#order = order;
     this.#progress = order.progress;
+    this.#run = new RunWriter(vfs, {
+      directory: order.staging,
+      storeId: order.progress.storeId,
+      run: order.run,
+      firstIndex: FIRST_INDEX,
+      compresses: order.compresses,
+      segmentBytes: order.segmentSize,
+      nextId: () => order.firstId + this.#progress.segments,
+      onWritten: (records) => {
+        this.#written = Buffer.from(lastKeyIn(records)).toString('base64');
+      },
+      onFull: (writer) => this.#finish(writer),
+    });
   }
 
   /**
@@ -69,45 +85,37 @@ export class ChunkImporter {
    */
   async call(chunk: SnapshotChunk): Promise<ImportState> {
     const { records, next } = chunk;
-    const { last, cuts } = this.#verify(chunk);
+    const last = this.#verify(chunk);
     if (next !== undefined && (records.length === 0 || !equalBytes(next, last!))) {
       throw refused('the last key of the chunk is not its `next`');
     }
-    if (this.#order.firstId + this.#progress.segments + cuts.length >= MAX_SEGMENTS) {
+    const { firstId, segmentSize } = this.#order;
+    const more = ((this.#run.unwrittenBytes + records.length) / segmentSize) * MOST_FILES_PER_SIZE;
+    if (firstId + this.#progress.segments + more + 1 >= MAX_SEGMENTS) {
       throw refused('the snapshot needs too many segments: use larger ones');
     }
-    let from = 0;
-    for (const { offset, after } of cuts) {
-      this.#add(records.subarray(from, offset));
-      await this.#endSegment(after, false);
-      from = offset;
-    }
-    this.#add(records.subarray(from));
-    if (this.#writer?.shouldDrain) await this.#writer.drain();
-    await (next === undefined ? this.#endSegment(last, true) : this.#writer?.flushSome());
-    const unwrittenBytes = this.#writer?.unwrittenBytes ?? 0;
-    return { progress: this.#progress, after: last, unwrittenBytes };
+    await this.#run.add(records);
+    await (next === undefined ? this.#run.end() : this.#run.flushSome());
+    if (next === undefined) this.#progress = { ...this.#progress, complete: true };
+    return { progress: this.#progress, after: last, unwrittenBytes: this.#run.unwrittenBytes };
   }
 
   /** Deletes the segment that is not complete. */
-  async close(): Promise<void> {
-    await this.#writer?.discard();
+  close(): Promise<void> {
+    return this.#run.discard();
   }
 
-  /** Returns the last key so far, and the offsets in the chunk at which new segments begin. */
-  #verify({ after, records }: SnapshotChunk) {
+  /** Returns the last key so far. */
+  #verify({ after, records }: SnapshotChunk): Uint8Array | undefined {
     const { floor } = this.#progress;
-    const { segmentSize } = this.#order;
     const record = new RecordView(records, CHUNK_ORIGIN);
     const intactBytes = records.length === 0 ? 0 : (nativeBinding()?.verify(records) ?? 0);
-    const cuts: { readonly offset: number; readonly after: Uint8Array }[] = [];
-    let size = this.#writer?.size ?? SORTED_HEADER_BYTES;
     // The previous key is a range of `keys`.
     let [keys, start, length] = [after, 0, after?.length ?? 0];
     while (record.end < records.length) {
       if (record.end < intactBytes) record.moveTo(record.end);
       else record.read(record.end);
-      const { offset, end, keyStart, keyLength, index } = record;
+      const { offset, keyStart, keyLength, index } = record;
       const isPut = record.kind === RecordKind.put && index >= FIRST_INDEX;
       if (!(isPut && index <= floor.index && record.term <= floor.term)) {
         throw corrupt(CHUNK_ORIGIN, offset, 'the record does not belong to the snapshot');
@@ -115,44 +123,24 @@ export class ChunkImporter {
       if (keys && compareRanges(keys, start, length, records, keyStart, keyLength) >= 0) {
         throw refused('the keys of the chunk are not in order');
       }
-      if (size > SORTED_HEADER_BYTES && size + end - offset > segmentSize) {
-        cuts.push({ offset, after: keys!.subarray(start, start + length) });
-        size = SORTED_HEADER_BYTES;
-      }
-      size += end - offset;
       keys = records;
       start = keyStart;
       length = keyLength;
     }
-    return { last: keys && new Uint8Array(keys.subarray(start, start + length)), cuts };
+    return keys && new Uint8Array(keys.subarray(start, start + length));
   }
 
-  #add(records: Uint8Array): void {
-    if (records.length === 0) return;
-    this.#writer ??= new SortedWriter(this.#vfs, {
-      directory: this.#order.staging,
-      storeId: this.#progress.storeId,
-      id: this.#order.firstId + this.#progress.segments,
-      run: this.#order.run,
-      firstIndex: FIRST_INDEX,
-      compresses: this.#order.compresses,
-      segmentBytes: this.#order.segmentSize,
-    });
-    this.#writer.add(records);
+  async #finish(writer: SortedWriter): Promise<void> {
+    await writer.finish();
+    const segments = this.#progress.segments + 1;
+    this.#progress = { ...this.#progress, segments, after: this.#written };
   }
+}
 
-  /** Makes everything durable that was added so far. `after` is its last key. */
-  async #endSegment(after: Uint8Array | undefined, complete: boolean): Promise<void> {
-    const ended = this.#writer === undefined ? 0 : 1;
-    await this.#writer?.finish();
-    this.#writer = undefined;
-    this.#progress = {
-      ...this.#progress,
-      segments: this.#progress.segments + ended,
-      ...(after !== undefined && { after: Buffer.from(after).toString('base64') }),
-      complete,
-    };
-  }
+function lastKeyIn(records: Uint8Array): Uint8Array {
+  const record = new StoredRecord(records);
+  while (record.end < records.length) record.moveTo(record.end);
+  return record.key;
 }
 
 export function refused(message: string): DleError {

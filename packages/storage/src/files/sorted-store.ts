@@ -1,30 +1,29 @@
 import { join } from 'node:path';
-import type { Floor } from '../files/log-floor.js';
-import { type SortedEntry, writeManifest } from '../files/manifest.js';
 import { readSortedHeader, SORTED_HEADER_BYTES, sortedName } from '../key-files/sorted-segment.js';
 import { TransientFile } from '../log/chunk-reader.js';
 import { encodeFrameHeader, FRAME_HEADER_BYTES, frameChecksum } from '../log/frame.js';
 import type { LocalState } from '../log/local-state.js';
 import { encodeSegmentHeader, SEGMENT_HEADER_BYTES, segmentName } from '../log/segment-header.js';
 import type { Vfs } from '../vfs/vfs.js';
+import type { Floor } from './log-floor.js';
+import { type SortedEntry, writeManifest } from './manifest.js';
 
 /*
- * Segment 1 is a gap in the log: it stands for all entries up to the floor, which this store never
+ * Segment 1 is a gap in the log: it stands for all entries up to an index, which this store never
  * had. The sorted segments 2 to n hold the keys that these entries have left. The log begins with
  * segment n + 1: a frame with the local state, and the frame of a clean close.
  */
 const GAP_SEGMENT = 1;
 export const FIRST_SORTED_SEGMENT: number = GAP_SEGMENT + 1;
-/** All sorted segments of a snapshot are one run. */
-export const SNAPSHOT_RUN = 1;
 
 /** The log treats the gap as one frame. */
 const GAP_SEQUENCE = 1;
 const GAP_CHECKSUM = 0;
 
-export interface SnapshotFiles {
+export interface SortedStore {
   readonly storeId: string;
-  readonly floor: Floor;
+  /** The last entry that the sorted segments stand for. With a state, it is the floor of a node. */
+  readonly last: Floor | { readonly index: number; readonly term: 0 };
   /** Number of sorted segments. They must be durable. */
   readonly segments: number;
   readonly localState: LocalState;
@@ -35,20 +34,21 @@ export interface SnapshotFiles {
  * store. It is durable when the promise resolves. Idempotent. Rejects with `DLE_DISK_FULL`,
  * `DLE_IO`.
  */
-export async function writeSnapshotFiles(
+export async function completeStore(
   vfs: Vfs,
   directory: string,
-  { storeId, floor, segments, localState }: SnapshotFiles,
+  { storeId, last, segments, localState }: SortedStore,
 ): Promise<void> {
   const logSegment = FIRST_SORTED_SEGMENT + segments;
-  await writeLog(vfs, directory, { id: logSegment, storeId, commit: floor.index }, localState);
+  await writeLog(vfs, directory, { id: logSegment, storeId, commit: last.index }, localState);
   const sorted: SortedEntry[] = [];
   for (let id = FIRST_SORTED_SEGMENT; id < logSegment; id++) {
     const file = new TransientFile(vfs, join(directory, sortedName(id)));
     const head = new Uint8Array(SORTED_HEADER_BYTES);
     await file.read(head, 0);
-    const isCompressed = readSortedHeader(head, id, { name: file.path, offset: 0 })?.isCompressed;
-    sorted.push({ id, bytes: file.size(), run: SNAPSHOT_RUN, dropped: 0, isCompressed });
+    const header = readSortedHeader(head, id, { name: file.path, offset: 0 });
+    const { run = 1, isCompressed } = header ?? {};
+    sorted.push({ id, bytes: file.size(), run, dropped: 0, isCompressed });
   }
   const gap = {
     firstSegment: GAP_SEGMENT,
@@ -62,9 +62,9 @@ export async function writeSnapshotFiles(
       segment: GAP_SEGMENT,
       lastSequence: GAP_SEQUENCE,
       lastChecksum: GAP_CHECKSUM,
-      lastIndex: floor.index,
-      lastTerm: floor.term,
-      commit: floor.index,
+      lastIndex: last.index,
+      lastTerm: last.term,
+      commit: last.index,
       end: 0,
       segmentBytes: 0,
       storeId,
@@ -76,7 +76,10 @@ export async function writeSnapshotFiles(
     dropped: 0,
     sorted,
     gaps: [gap],
-    floor: { ...floor, segment: logSegment - 1, applied: floor.index, dead: [] },
+    floor:
+      'state' in last
+        ? { ...last, segment: logSegment - 1, applied: last.index, dead: [] }
+        : undefined,
   });
 }
 
