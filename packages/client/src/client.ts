@@ -654,7 +654,8 @@ export class Client implements AsyncDisposable {
    * that node. `timeoutMs` applies to each page.
    *
    * @throws DleError `DLE_CURSOR_LOST`: the node has failed or released the snapshot; start the
-   *   dump again
+   *   dump again. `DLE_WRONG_TYPE`, after the last entry: data of Redis clients was left out, and
+   *   there is no `onOmitted`
    */
   dump(options?: DumpOptions): AsyncGenerator<DumpedPair, void, undefined> {
     return readDump(this.#calls, options);

@@ -291,7 +291,9 @@ const AT_THE_OWN_PORT: Record<string, Use> = {
     await putKeys(users, 3, 10);
     return async (n) => {
       const all =
-        n % 2 === 0 ? client.range({ prefix: 'key/' }, { signal }) : client.dump({ signal });
+        n % 2 === 0
+          ? client.range({ prefix: 'key/' }, { signal })
+          : client.dump({ signal, onOmitted() {} });
       for await (const _ of all) if (n % 4 < 2) break;
     };
   },

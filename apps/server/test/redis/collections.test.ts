@@ -196,6 +196,25 @@ describe('clients of dle', () => {
     expect(onOmitted.mock.calls).toEqual([[{ collections: 40, otherKeys: 1 }]]);
   });
 
+  it.each([
+    ['a collection', [['rpush', 'list', 'a']], '1 Redis collections and 0 keys'],
+    [
+      'another database',
+      [
+        ['select', 4],
+        ['set', 'b', 1],
+      ],
+      '0 Redis collections and 1 keys',
+    ],
+  ])('get no dump that lacks %s in silence', async (_, commands, text) => {
+    const { cluster, redis } = await startRedisCluster(1);
+    await redis.pipeline([['set', 'a', 1], ...commands]).exec();
+    const dump = cluster.client.dump();
+    expect(`${(await dump.next()).value?.key}`).toBe('a');
+    const message = expect.stringContaining(text);
+    await expect(dump.next()).rejects.toMatchObject({ code: 'DLE_WRONG_TYPE', message });
+  });
+
   it('cannot forge a collection, or reach another database', async () => {
     const { cluster, redis, connect } = await startRedisCluster(1);
     await cluster.client.put('forged', '(Redis list)', { ttlMs: 60_000 });

@@ -140,7 +140,7 @@ it('a dump has the expiry of each key, and a range can leave out labels', async 
   await redis.multi().hset('key a', 'b', 'c').expire('key a', 5).sadd('key b', 'c').exec();
   const now = timeOfDayOn(cluster.processOf(1).components.clock);
   const minutes: Record<string, number> = {};
-  for await (const { key, expiresAt } of client.dump()) {
+  for await (const { key, expiresAt } of client.dump({ onOmitted: () => {} })) {
     if (expiresAt !== undefined)
       minutes[`${key}`.slice(4)] = Math.round((expiresAt - now) / 60_000);
   }

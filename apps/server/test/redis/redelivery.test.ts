@@ -295,7 +295,8 @@ describe.each([
     cluster.killNode(3);
     await loseReplies(await RawConnection.open(2), ['RPOP jobs'], () => cluster.killNode(2));
     const dumped: string[] = [];
-    for await (const { key } of cluster.client.dump()) dumped.push(`${Buffer.from(key)}`);
+    const dump = cluster.client.dump({ onOmitted: () => {} });
+    for await (const { key } of dump) dumped.push(`${Buffer.from(key)}`);
     // A dump leaves out collections.
     expect([dumped, await redis.keys('*'), await redis.dbsize()]).toEqual([[], ['jobs'], 1]);
     for (let left = 40; left > 0; left--) await redis.set('filler', 'x'.repeat(5_000));

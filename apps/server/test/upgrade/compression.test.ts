@@ -140,7 +140,11 @@ describe('a cluster of 0.6.0', OPTIONS, () => {
     await mixed.restart(3, 'new');
     const endpoint = server.address;
     const found: string[] = [];
-    for await (const { key, value } of mixed.client.dump({ endpoint, level: 'stale' })) {
+    for await (const { key, value } of mixed.client.dump({
+      endpoint,
+      level: 'stale',
+      onOmitted() {},
+    })) {
       if (`${value}` === orderOf(`${key}`)) found.push(`${key}`);
     }
     expect(found.sort()).toEqual(KEYS.toSorted());

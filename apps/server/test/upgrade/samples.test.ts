@@ -43,7 +43,7 @@ it.each(readdirSync(SAMPLES))('each node serves the stored sample of %s', async 
     ]);
   for (const endpoint of cluster.addresses) {
     const found: string[][] = [];
-    for await (const { key, value } of client.dump({ endpoint, level: 'stale' })) {
+    for await (const { key, value } of client.dump({ endpoint, level: 'stale', onOmitted() {} })) {
       found.push([`${key}`, sha1(value)]);
     }
     expect(found.sort()).toEqual(expected.sort());

@@ -53,7 +53,10 @@ export interface ReadOptions extends CallOptions {
 export interface DumpOptions extends ReadOptions {
   /** Address (`host:port`) of the node to ask. Default: any node. */
   readonly endpoint?: string;
-  /** Called at the end if the cluster has data of Redis clients that only a backup contains. */
+  /**
+   * Called at the end if the cluster has data of Redis clients that only a backup contains. Without
+   * it, such a dump fails with `DLE_WRONG_TYPE` after its last entry.
+   */
   readonly onOmitted?: (omitted: {
     readonly collections: number;
     readonly otherKeys: number;

@@ -2,6 +2,7 @@ import { checkOptions, DleError, type OptionNames, pooledCopy, storedView } from
 import {
   dumpRequest,
   type KeyEntry,
+  type Omitted,
   type Pair,
   parseDumpPage,
   parseRangePage,
@@ -101,8 +102,8 @@ export async function* readDump(
   options: DumpOptions | undefined,
 ): AsyncGenerator<DumpedPair, void, undefined> {
   checkOptions(options, DUMP_OPTIONS, 'dump');
-  const { level = 'linearizable', endpoint, onOmitted } = options ?? {};
-  if (onOmitted !== undefined && typeof onOmitted !== 'function') {
+  const { level = 'linearizable', endpoint, onOmitted = refuseOmission } = options ?? {};
+  if (typeof onOmitted !== 'function') {
     throw new DleError('DLE_INVALID_ARGUMENT', 'onOmitted must be a function');
   }
   const { pool } = calls.components;
@@ -128,11 +129,18 @@ export async function* readDump(
         const expiresAt = expiry?.[place++];
         yield expiresAt ? { ...pair, expiresAt } : pair;
       }
-      if (omitted !== undefined) onOmitted?.(omitted);
+      if (omitted !== undefined) onOmitted(omitted);
     }
   } finally {
     await acquired?.release();
   }
+}
+
+function refuseOmission({ collections, otherKeys }: Omitted): never {
+  const message =
+    `the dump lacks ${collections} Redis collections and ${otherKeys} keys of other Redis ` +
+    'databases: make a backup to get all data, or pass onOmitted to leave these out';
+  throw new DleError('DLE_WRONG_TYPE', message);
 }
 
 function checkLimit(limit: number | undefined): void {
