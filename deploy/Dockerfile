@@ -9,7 +9,8 @@ RUN npm install --global /tmp/dle-*.tgz \
 # The user "node". Kubernetes needs the number to see that it is not root.
 USER 1000:1000
 VOLUME /data
-# A settings file (DLE_CONFIG), variables and arguments take precedence over these defaults.
+# A settings file (DLE_CONFIG), variables and arguments take precedence over these defaults. With
+# them, a node needs --tls required and --admin-token-file, or --insecure.
 ENV DLE_DEFAULT_DATA_DIR=/data DLE_DEFAULT_HOST=0.0.0.0 DLE_DEFAULT_HTTP=0.0.0.0:9101
 ENV DLE_DEFAULT_REDIS_PORT=6379
 # V8 gets a small young generation, and one thread of its own.

@@ -6,6 +6,7 @@
 export { maxDescriptors } from './admission/max-connections.js';
 export { checkEnds, laneOf, laneTiming, newestFrom, sendOrDrop } from './members/lanes.js';
 export { isAddress } from './sockets/address.js';
+export { canonicalHost, isLoopback, isWildcard } from './sockets/hosts.js';
 export { certificatesIn, chainOf, textIn } from './tls/pem.js';
 export { FrameKind } from './wire/frame.js';
 export { FrameParser } from './wire/frame-parser.js';

@@ -4,14 +4,13 @@ import { complain, EXIT_FAILED, EXIT_USAGE, failureLine, UsageError } from '@dle
 import { DleError, isDleError, silentLogger, systemClock } from '@dle/common';
 import { BUILD_VERSION } from '@dle/common/internal';
 import { preloadLua } from '@dle/redis/internal';
-import { NodeVfs } from '@dle/storage/internal';
 import { type Logger, pino } from 'pino';
 import { refuseNestedNode } from '../data/nested-node.js';
 import type { DleNode } from '../node/node.js';
 import { createNode } from '../node/node.js';
-import { refuseOpenAccess } from '../node/node-services.js';
 import { resolveOptions } from '../node/options.js';
 import { Credentials } from '../security/credentials.js';
+import { refuseOpenAccess } from '../security/open-access.js';
 import { changeId, forgetLost, offeredId } from './auto-id.js';
 import {
   type Configuration,
@@ -72,13 +71,13 @@ export async function run(args: readonly string[], signals: StopSignals): Promis
 async function check(configuration: Configuration): Promise<void> {
   const warnings = [...configuration.warnings];
   const logger = { ...silentLogger, warn: (_: object, text: string) => void warnings.push(text) };
-  const components = { clock: systemClock, logger, vfs: new NodeVfs() };
+  const components = { clock: systemClock, logger };
   const options = resolveOptions(optionsIn(configuration));
   try {
     (await Credentials.load(components, options, () => {})).close();
     const directory = resolve(options.dataDir, `node-${options.id}`);
     await refuseNestedNode(logger, directory);
-    await refuseOpenAccess(components, options, directory);
+    refuseOpenAccess(options);
   } catch (thrown) {
     throw withNames(thrown, configuration);
   }

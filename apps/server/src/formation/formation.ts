@@ -1,6 +1,7 @@
 import { DleError, isDleError, randomBelow } from '@dle/common';
 import { doubledDelay, sleep } from '@dle/common/internal';
 import { type Address, parseAddress, type Rpc } from '@dle/net';
+import { isWildcard } from '@dle/net/internal';
 import { askNode, askNodes } from '../peers/ask-nodes.js';
 import {
   IDENTIFY_TIMEOUT_MS,
@@ -8,7 +9,6 @@ import {
   identify,
   type NodeInfo,
 } from '../peers/identify.js';
-import { isWildcard } from '../security/hosts.js';
 import type { Member, PeerHint } from '../shared/member.js';
 import { Acquaintances, type DirectAnswer, type HintAnswer } from './acquaintances.js';
 import { type Answer, type Decision, decide } from './decide.js';

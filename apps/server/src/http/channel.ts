@@ -1,5 +1,5 @@
 import { toText } from '@dle/common';
-import { canonicalHost, isLoopback } from '../security/hosts.js';
+import { canonicalHost, isLoopback } from '@dle/net/internal';
 import type { HttpRequest } from './http-port.js';
 
 /** The parts of a request that show how it has reached the node. */

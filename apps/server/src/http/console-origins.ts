@@ -1,6 +1,6 @@
 import { isIP } from 'node:net';
 import { formatAddress, parseAddress } from '@dle/net';
-import { canonicalHost, isLoopback, isWildcard } from '../security/hosts.js';
+import { canonicalHost, isLoopback, isWildcard } from '@dle/net/internal';
 import { type Channel, farEndOf, type Origin, PAGE_HEADER, targetOf } from './channel.js';
 
 /** Where a member serves its console. */

@@ -11,7 +11,6 @@ import type { NodeStatus } from '@dle/protocol';
 import type { Backend, SlowLog } from '@dle/redis';
 import type { Permissions } from '../access/permissions.js';
 import type { CredentialOptions } from '../security/credentials.js';
-import { isLoopback } from '../security/hosts.js';
 import { farEndOf, isPrivate, NEEDS_TLS } from './channel.js';
 import { type ClusterHealth, viewCluster } from './cluster-view.js';
 import { listMembers } from './collection-view.js';
@@ -61,8 +60,6 @@ const READS_VALUES: ReadonlySet<string> = new Set([
 
 /** The options of a node that concern its console. */
 export interface ConsoleOptions extends Pick<CredentialOptions, 'tls' | 'tlsClientCa'> {
-  readonly host: string;
-  readonly insecure: boolean;
   readonly httpNames: readonly string[];
 }
 
@@ -137,7 +134,7 @@ export class Console {
   }
 
   async #serve(request: HttpRequest, name: string): Promise<HttpAnswer> {
-    const { tls, tlsClientCa, host, insecure } = this.#node.options;
+    const { tls, tlsClientCa } = this.#node.options;
     if (tlsClientCa !== undefined) {
       const message = 'clients of this cluster need a certificate: use the command dle';
       throw new DleError('DLE_FORBIDDEN', message);
@@ -161,14 +158,6 @@ export class Console {
     if (what === 'GET latency') {
       visitor.caller.check(this.#logins.state, (permissions) => permissions.require('metrics'));
       return json({ ...this.#node.latency(), node: this.#node.status().node });
-    }
-    // If the node listens only on loopback, an HTTP port that is public for health checks must not
-    // expose its keys.
-    if (visitor.login === undefined && !request.isLocal && isLoopback(host) && !insecure) {
-      const message =
-        'without tokens, only the machine of this node may use its keys: ' +
-        'open the console there, create a token, or start the node with --insecure';
-      throw new DleError('DLE_FORBIDDEN', message);
     }
     if (what === 'GET slow') return json(await this.#slowCalls(visitor));
     const text = await body();

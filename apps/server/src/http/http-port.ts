@@ -2,8 +2,7 @@ import type { IncomingHttpHeaders, IncomingMessage, Server, ServerResponse } fro
 import type { Socket } from 'node:net';
 import { DleError, type Logger } from '@dle/common';
 import { type Address, formatAddress, type Listening, type MemoryAccount } from '@dle/net';
-import { ALWAYS_HELD_BYTES } from '@dle/net/internal';
-import { isLoopback } from '../security/hosts.js';
+import { ALWAYS_HELD_BYTES, isLoopback } from '@dle/net/internal';
 import { HttpConnection, type HttpConnectionComponents } from './http-connection.js';
 
 export interface HttpRequest {

@@ -9,7 +9,7 @@ import type { Usage } from '../metrics/usage.js';
 import type { IdentifyComponents } from '../peers/identify.js';
 import type { Peer } from '../peers/peer.js';
 import type { Replica } from '../replica/replica.js';
-import { isLoopback } from '../security/hosts.js';
+import { isLoopback } from '@dle/net/internal';
 import type { PatientClock } from '../shared/patient-clock.js';
 import { bearerIn, isPrivate, NEEDS_TLS } from './channel.js';
 import { Console, type ConsoleNode, type ConsoleOptions } from './console.js';

@@ -1,7 +1,6 @@
-import { DleError, type Logger, type Random } from '@dle/common';
+import type { Random } from '@dle/common';
 import { Admission, type FairTurns } from '@dle/net';
 import { SlowLog } from '@dle/redis';
-import type { Vfs } from '@dle/storage/internal';
 import { Access } from '../access/access.js';
 import { ChangeFeed } from '../feed/change-feed.js';
 import { ObservedKeys } from '../feed/observed-keys.js';
@@ -9,7 +8,6 @@ import { Monitoring } from '../http/monitoring.js';
 import { NodeMetrics } from '../metrics/node-metrics.js';
 import type { IdentifyComponents } from '../peers/identify.js';
 import { Credentials } from '../security/credentials.js';
-import { isLoopback } from '../security/hosts.js';
 import { BusySections } from '../shared/busy.js';
 import { PatientClock } from '../shared/patient-clock.js';
 import { type Waits, waitsOf } from '../shared/waits.js';
@@ -100,32 +98,4 @@ export async function openServices(
     monitoring,
     close,
   };
-}
-
-/**
- * Refuses to start a new node that would serve every client on the network: without credentials, a
- * node may listen on this machine only. A node that already has data starts with a warning, so that
- * an upgrade does not stop it.
- *
- * @throws DleError `DLE_INVALID_ARGUMENT`
- */
-export async function refuseOpenAccess(
-  { vfs, logger }: { readonly vfs: Vfs; readonly logger: Logger },
-  options: ResolvedOptions,
-  directory: string,
-): Promise<void> {
-  const { host, tls, adminToken, adminTokenFile, tlsClientCa, insecure } = options;
-  const hasSecret = (adminToken ?? adminTokenFile ?? tlsClientCa) !== undefined;
-  if (insecure || isLoopback(host) || (tls !== 'off' && hasSecret)) return;
-  const what = `every client that reaches ${host}:${options.port} could read and change all data`;
-  const advice =
-    'set certificates (tls, tlsCert) and a token of an administrator (adminTokenFile), listen on ' +
-    '127.0.0.1, or set insecure if the network is protected';
-  const files = await vfs.list(directory).catch((thrown: unknown) => {
-    const cause = DleError.from(thrown).cause as NodeJS.ErrnoException | undefined;
-    if (cause?.code === 'ENOENT') return [];
-    throw thrown;
-  });
-  if (files.length === 0) throw new DleError('DLE_INVALID_ARGUMENT', `${what}: ${advice}`);
-  logger.warn({}, `${what}: ${advice}`);
 }

@@ -24,12 +24,13 @@ import { Redelivery } from '../redis-calls/redelivery.js';
 import { PeerQuestions } from '../redis-port/peer-questions.js';
 import { RedisService } from '../redis-port/redis-service.js';
 import { ErrorMapper } from '../repair/error-mapper.js';
+import { refuseOpenAccess } from '../security/open-access.js';
 import { unavailable } from '../shared/errors.js';
 import { ClusterMember } from './cluster-member.js';
 import { CLOSING_STEPS, type ClosingStep, Life } from './life.js';
 import { NodeAcceptor } from './node-acceptor.js';
 import { type NodeData, openData } from './node-data.js';
-import { type NodeServices, openServices, refuseOpenAccess } from './node-services.js';
+import { type NodeServices, openServices } from './node-services.js';
 import { type NodeInternals, NodeState } from './node-state.js';
 import {
   type LowerLimits,
@@ -98,7 +99,7 @@ export class DleNode {
     const directory = resolve(options.dataDir, `node-${id}`);
     // An injected file system has no folders that people have restored or moved.
     if (components.vfs === undefined) await refuseNestedNode(components.logger, directory);
-    await refuseOpenAccess({ ...components, vfs }, options, directory);
+    refuseOpenAccess(options);
     const roster = new Roster();
     const services = await openServices(components, options, () => roster.wantsTokens);
     const { sockets = services.credentials.sockets } = components;

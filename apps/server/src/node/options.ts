@@ -8,6 +8,7 @@ import {
   type Random,
 } from '@dle/common';
 import { type AdmissionOptions, parseAddress, type Sockets } from '@dle/net';
+import { isWildcard } from '@dle/net/internal';
 import { MAX_NODE_ID } from '@dle/protocol';
 import { REDIS_VERSION } from '@dle/redis/internal';
 import type { LogStoreOptions } from '@dle/storage';
@@ -16,7 +17,6 @@ import { z } from 'zod';
 import type { CoreTuning } from '../consensus/raft-runner.js';
 import type { StartBeatThread } from '../peers/busy-heartbeats/heartbeat-thread.js';
 import { type CredentialOptions, type TlsMode, TOKEN_PATTERN } from '../security/credentials.js';
-import { isWildcard } from '../security/hosts.js';
 import type { PeerHint } from '../shared/member.js';
 import { DEFAULT_STEP_LIMITS } from '../shared/step-limits.js';
 
@@ -135,7 +135,10 @@ export interface NodeOptions {
   readonly adminToken?: string | undefined;
   /** File with tokens of administrators, one per line. */
   readonly adminTokenFile?: string | undefined;
-  /** Listen on other addresses than localhost without credentials. Default false. */
+  /**
+   * Lets `host` and `http` be other addresses than localhost without `tls: 'required'` and a token
+   * of an administrator. Default false.
+   */
   readonly insecure?: boolean;
   /** Port for health and metrics over HTTP, on 127.0.0.1, or `host:port`. Default: no such port. */
   readonly http?: number | string | undefined;

@@ -1,8 +1,7 @@
 import { createPrivateKey, type X509Certificate } from 'node:crypto';
 import { DleError, timeOfDay } from '@dle/common';
 import { mismatchOf, type PeerCertificate } from '@dle/net';
-import { certificatesIn } from '@dle/net/internal';
-import { isWildcard } from './hosts.js';
+import { certificatesIn, isWildcard } from '@dle/net/internal';
 import { hasSigned, isCurrent, isSignedBy } from './trust.js';
 
 /** The extended key usage of server certificates. */

@@ -241,8 +241,9 @@ function checked(...words: readonly string[]): string {
 
 it('--check finds settings that prevent a start, and names the flags', () => {
   expect(checked('--host', '0.0.0.0')).toMatch(
-    /every client that reaches 0\.0\.0\.0:9001 .*\(--tls, --tls-cert\).*set --insecure .*\n2$/,
+    /every client that reaches 0\.0\.0\.0:9001 .*set --tls to required.*\(--admin-token-file\).*set --insecure .*\n2$/,
   );
+  expect(checked('--http', '0.0.0.0:9101')).toMatch(/reaches 0\.0\.0\.0:9101 .*\n2$/);
   expect(checked('--host', '0.0.0.0', '--insecure')).toMatch(/0$/);
   expect(checked('--tls', 'required')).toMatch(/TLS needs the options --tls-cert, .*\n2$/);
   expect(checked('--admin-token-file', file)).toMatch(/ --admin-token-file: ENOENT.*\n2$/);

@@ -67,7 +67,7 @@ it.each([
   ['its address', ['--host', '192.0.2.1', '--insecure'], "'192.0.2.1' is not an address of this"],
   [
     'its address for health checks',
-    ['--http', '192.0.2.1:9101'],
+    ['--http', '192.0.2.1:9101', '--insecure'],
     "'192.0.2.1' is not an address of",
   ],
   ['a file of secrets', ['--admin-token-file', 'none'], '--admin-token-file: ENOENT'],

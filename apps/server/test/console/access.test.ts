@@ -4,16 +4,15 @@ import { Client } from '@dle/client';
 import { silentLogger, systemClock, systemRandom } from '@dle/common';
 import { ManualClock } from '@dle/common/testing';
 import { findAsset, type KeysView } from '@dle/console';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { ConcurrencyLimit } from '../../src/http/concurrency-limit.js';
-import { Console } from '../../src/http/console.js';
 import { fileAnswer } from '../../src/http/console-files.js';
 import type { HttpRequest } from '../../src/http/http-port.js';
 import { listChanges, SEARCH_MS } from '../../src/http/keys-view.js';
 import { openServices } from '../../src/node/node-services.js';
 import { resolveOptions } from '../../src/node/options.js';
 import { freePorts } from '../../src/testing/index.js';
-import { ask, type ConsoleCluster, logIn, startConsoles } from './console-cluster.js';
+import { ask, type ConsoleCluster, startConsoles } from './console-cluster.js';
 
 const ADMIN = 'a-token-of-an-administrator';
 
@@ -40,26 +39,6 @@ it('foreign web pages cannot use the console, whatever name they give the node',
     expect(answer.status).toBe(status);
     expect(await client.get('k')).toEqual(status === 200 ? expect.anything() : undefined);
   }
-});
-
-it.each([
-  ['no keys', {}, 403],
-  ['keys with --insecure', { insecure: true }, 200],
-  ['keys with a token', { adminToken: ADMIN }, 200],
-])('a node that listens on its own machine shows other machines %s', async (_, more, status) => {
-  const own = await start(1, more);
-  const { answer } = Console.prototype;
-  const spy = vi.spyOn(Console.prototype, 'answer');
-  onTestFinished(() => spy.mockRestore());
-  spy.mockImplementation(function (this: Console, request) {
-    return answer.call(this, { ...request, isLocal: false });
-  });
-  const url = own.urls[0]!;
-  const as = 'adminToken' in more ? await logIn(url, more.adminToken) : {};
-  const write = JSON.stringify({ key: '61', value: '', revision: 0 });
-  expect((await ask(`${url}console/write`, as, write)).status).toBe(status);
-  expect((await ask(`${url}console/keys`, as)).status).toBe(status);
-  expect((await ask(`${url}console/cluster`, as)).status).toBe(200);
 });
 
 it('looking changes nothing', async () => {

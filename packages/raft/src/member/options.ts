@@ -8,6 +8,7 @@ import {
   silentLogger,
 } from '@dle/common';
 import { parseAddress, type Sockets, type TlsMaterial } from '@dle/net';
+import { isLoopback } from '@dle/net/internal';
 import type { Vfs } from '@dle/storage/internal';
 import { MAX_MEMBERS } from '../core/configuration.js';
 import { DEFAULT_RAFT_CONFIG, type RaftConfig, validateRaftConfig } from '../driver/raft-config.js';
@@ -75,6 +76,8 @@ export interface RaftMemberOptions<Result = unknown> {
   readonly listen?: string | undefined;
   /** `cert`, `key` and `ca`, for TLS with certificates on both sides. */
   readonly tls?: TlsMaterial | undefined;
+  /** Lets the member listen on other addresses than localhost without `tls`. Default false. */
+  readonly insecure?: boolean | undefined;
   /** Default: warnings and errors go to stderr. */
   readonly logger?: Logger | undefined;
   /**
@@ -105,6 +108,7 @@ const NAMES: OptionNames<RaftMemberOptions> = {
   onFailure: true,
   listen: true,
   tls: true,
+  insecure: true,
   logger: true,
   logRetentionBytes: true,
   electionTimeoutMs: true,
@@ -126,6 +130,7 @@ export function configOf(options: RaftMemberOptions): Omit<RaftConfig, 'id'> {
     if (typeof machine?.[name] !== 'function') throw invalid(`machine.${name} must be a function`);
   }
   if (typeof onFailure !== 'function') throw invalid('onFailure must be a function');
+  refuseOpenAccess(options);
   const defaults = DEFAULT_RAFT_CONFIG;
   const {
     logRetentionBytes = 16 * 1024 * 1024,
@@ -144,6 +149,14 @@ export function configOf(options: RaftMemberOptions): Omit<RaftConfig, 'id'> {
   };
   validateRaftConfig({ ...config, id: 1 });
   return config;
+}
+
+function refuseOpenAccess({ address, listen = address, tls, insecure }: RaftMemberOptions): void {
+  if (tls !== undefined || insecure === true || isLoopback(parseAddress(listen).host)) return;
+  throw invalid(
+    `everyone who reaches ${listen} could read and change the state: set tls, listen on ` +
+      '127.0.0.1, or set insecure to true if the network is protected',
+  );
 }
 
 /** @throws DleError `DLE_INVALID_ARGUMENT` */

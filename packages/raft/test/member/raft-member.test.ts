@@ -269,6 +269,16 @@ it('the survivor of a lost quorum is recovered, and takes new members', async ()
   expect(await items(1)).toHaveLength(100);
 });
 
+it('a member without TLS does not listen beyond its machine, unless it is insecure', async () => {
+  const { start } = await cluster(1);
+  // No machine has this address, so nothing listens even if the member tries.
+  const address = '192.0.2.1:7001';
+  for (const place of [{ listen: address }, { address, peers: [address] }]) {
+    await expect(start(0, place)).rejects.toThrow(`everyone who reaches ${address} could read`);
+  }
+  await expect(start(0, { listen: address, insecure: true })).rejects.toThrow('is not an address');
+});
+
 it('members with TLS refuse one with a foreign certificate or none (needs openssl)', async () => {
   const { startAll, start, folder, fill } = await cluster(3);
   const [tls, foreign] = ['own', 'foreign'].map((name) => {

@@ -108,7 +108,8 @@ export class MemberHost {
     cluster.say(this, 'starts');
     const peers = cluster.hosts.map((host) => host.address);
     const options = { address, peers, directory: DIRECTORY, machine: this.#newState(), onFailure };
-    this.#member = await startMember(runtime, { ...cluster.options, ...options }).catch(onFailure);
+    const all = { ...cluster.options, ...options, insecure: true };
+    this.#member = await startMember(runtime, all).catch(onFailure);
   }
 
   /** Kills the process, or cuts the power, of which the other hosts get no notice. */

@@ -1,0 +1,40 @@
+import { onVirtualTime } from '@dle/virtual/testing';
+import { expect, it, onTestFinished } from 'vitest';
+import { type NodeOptions, resolveOptions } from '../../src/node/options.js';
+import { refuseOpenAccess } from '../../src/security/open-access.js';
+import { VirtualCluster } from '../support/virtual-cluster.js';
+
+onVirtualTime();
+
+const adminToken = 'the-token-of-an-administrator';
+const check = (options: NodeOptions) => () => refuseOpenAccess(resolveOptions(options));
+
+it.each<NodeOptions>([{ host: '0.0.0.0' }, { host: '::' }, { host: 'db' }, { http: '[::]:9101' }])(
+  'a node with %j needs both TLS and a token, or insecure',
+  (place) => {
+    expect(check(place)).toThrow(/^every client that reaches .* tls to required.* and a token/);
+    expect(check({ ...place, adminToken })).toThrow('set tls to required');
+    expect(check({ ...place, adminToken, tls: 'optional' })).toThrow('set tls to required');
+    expect(check({ ...place, tls: 'required' })).toThrow('set a token');
+    expect(check({ ...place, tls: 'required', tlsClientCa: 'ca' })).toThrow('set a token');
+    expect(check({ ...place, tls: 'required', adminToken })).not.toThrow();
+    expect(check({ ...place, tls: 'required', adminTokenFile: 'file' })).not.toThrow();
+    expect(check({ ...place, insecure: true })).not.toThrow();
+  },
+);
+
+it.each(['127.0.0.2', '::1', 'localhost'])('a node on %s needs neither', (host) => {
+  expect(check({ host, http: 9101 })).not.toThrow();
+});
+
+it('a node that has data does not start open to other machines', async () => {
+  const cluster = new VirtualCluster(1);
+  onTestFinished(() => cluster.close());
+  await cluster.startNode(1);
+  await cluster.client.put('card', 'private');
+  await cluster.stopNode(1);
+  await expect(cluster.startNode(1, { insecure: false })).rejects.toMatchObject({
+    code: 'DLE_INVALID_ARGUMENT',
+    message: expect.stringContaining('could read and change all data'),
+  });
+});
