@@ -9,6 +9,7 @@ interface RestoreFlags {
   readonly 'data-dir': string;
   readonly id: string;
   readonly advertise: string;
+  readonly 'without-tokens': boolean;
   readonly 'with-tokens': boolean;
   readonly quiet: boolean;
 }
@@ -33,9 +34,8 @@ export const restoreCommand: FurtherCommand = {
           requiresArg: true,
           default: '127.0.0.1:9001',
         },
-        'with-tokens': switchOption(
-          'Keep roles and tokens; without them, clients need no token at first',
-        ),
+        'without-tokens': switchOption('Leave out roles and tokens; clients then need no token'),
+        'with-tokens': { ...switchOption('Keep roles and tokens, as by default'), hidden: true },
         verify: switchOption('Only test whether the file can be restored'),
         quiet: switchOption('Show no progress'),
       })
@@ -54,6 +54,9 @@ export const restoreCommand: FurtherCommand = {
     if (port === undefined) {
       throw new UsageError(`--advertise takes host:port, such as 127.0.0.1:9001, not '${address}'`);
     }
+    if (flags['with-tokens'] && flags['without-tokens']) {
+      throw new UsageError('use either --with-tokens or --without-tokens');
+    }
     const directory = join(resolve(flags['data-dir']), `node-${id}`);
     let done = { records: 0, bytes: 0, totalBytes: 0 };
     const hide = flags.quiet ? () => {} : showProgress(() => done);
@@ -61,7 +64,7 @@ export const restoreCommand: FurtherCommand = {
       done = { records: 0, bytes, totalBytes };
     };
     const { restoreBackup, verifyBackup } = await import('@dle/server/internal');
-    const node = { id, address, keepsTokens: flags['with-tokens'] };
+    const node = { id, address, keepsTokens: !flags['without-tokens'] };
     const restored = await interruptible(({ stop }) =>
       verify
         ? verifyBackup(file, progress, stop)
@@ -75,6 +78,11 @@ export const restoreCommand: FurtherCommand = {
     process.stdout.write(
       `${restored.records} records are in ${directory}, a new cluster of one node. Start it with ` +
         `"dle-server --id ${id} --port ${port} --data-dir ${where}", and others with --join\n`,
+    );
+    process.stdout.write(
+      restored.wantsTokens
+        ? 'Clients need a token. If the old nodes had --admin-token-file, pass it to this one too\n'
+        : 'Clients need no token, unless you start the node with --admin-token-file\n',
     );
     if (restored.level < NEWEST_LEVEL) {
       process.stdout.write(

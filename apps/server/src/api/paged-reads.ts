@@ -101,7 +101,9 @@ export class PagedReads {
     if (membership === undefined) {
       throw unavailable('this node does not know its cluster yet; try again');
     }
-    const part = await backups.read(request, membership, rpc);
+    // Tokens may be required only by the settings of this node, which a restored node lacks.
+    const source = { ...membership, wantsTokens: caller.isChecked };
+    const part = await backups.read(request, source, rpc);
     await this.#components.transferLimit()?.take(part.records.length, MAX_PART_WAIT_MS);
     // A client that has left before the first part has no cursor with which it could continue.
     if (request.cursor === undefined && rpc.closedReason) backups.release(part.cursor);

@@ -58,6 +58,8 @@ export interface Restored {
    * one.
    */
   readonly level: number;
+  /** Whether clients of the new cluster need a token. */
+  readonly wantsTokens: boolean;
 }
 
 /**
@@ -147,7 +149,7 @@ export async function createStore(
     const restored = await LogStore.open(directory, options, components);
     const { keys } = restored.stats();
     await restored.close();
-    if (keys === records) return { cluster, index, records, level: state.level };
+    if (keys === records) return { cluster, index, records, level: state.level, wantsTokens };
     throw new DleError(
       'DLE_CORRUPT',
       `the restored store has ${keys} records instead of ${records}`,

@@ -9,7 +9,6 @@ import type { Usage } from '../metrics/usage.js';
 import type { IdentifyComponents } from '../peers/identify.js';
 import type { Peer } from '../peers/peer.js';
 import type { Replica } from '../replica/replica.js';
-import { isLoopback } from '@dle/net/internal';
 import type { PatientClock } from '../shared/patient-clock.js';
 import { bearerIn, isPrivate, NEEDS_TLS } from './channel.js';
 import { Console, type ConsoleNode, type ConsoleOptions } from './console.js';
@@ -35,7 +34,10 @@ export interface MonitoringComponents extends IdentifyComponents, HttpPortCompon
 
 /** The parts of a node that monitoring reads. */
 export interface MonitoredNode {
-  readonly node: NodeView & { readonly openReplica: Replica | undefined };
+  readonly node: NodeView & {
+    readonly openReplica: Replica | undefined;
+    readonly isOpening: boolean;
+  };
   readonly status: () => NodeStatus;
   readonly usage: Usage;
   readonly availability: Availability;
@@ -165,14 +167,15 @@ export class Monitoring {
   }
 
   /**
-   * Returns the answer that refuses a request for metrics, if it lacks the permission. No token is
-   * needed if the port is reachable only from this machine.
+   * Returns the answer that refuses a request for metrics, if it lacks the permission. One from
+   * this machine is checked too, because a proxy may have passed it on without any sign.
    */
   #refusal(request: HttpRequest): HttpAnswer | undefined {
     const { access } = this.#components;
     const token = bearerIn(request);
-    if (isLoopback(this.#address.host)) return undefined;
-    if (this.#node === undefined) return verdict('it is opening its data');
+    if (this.#node === undefined || this.#node.node.isOpening) {
+      return verdict('it is opening its data');
+    }
     const usesToken = access.isOn || token !== undefined;
     // Answer with 403, because 401 would ask the client to send a token over plain text.
     if (usesToken && this.#node.options.tls === 'required' && !isPrivate(request)) {

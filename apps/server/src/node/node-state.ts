@@ -118,6 +118,11 @@ export class NodeState {
     return member?.raftRunner.replica ?? opened?.replica;
   }
 
+  /** Whether the node has yet to read its configuration, which says if clients need a token. */
+  get isOpening(): boolean {
+    return this.life.state.name === 'opened';
+  }
+
   /** The newest replica, unless it is closed. */
   get openReplica(): Replica | undefined {
     return this.replica?.isClosed === false ? this.replica : undefined;
@@ -131,6 +136,7 @@ export class NodeState {
   get completeReplica(): Replica {
     const { refusal, consensus, opened } = this.parts;
     if (refusal !== undefined) throw refusal;
+    if (this.isOpening) throw unavailable('this node is opening its data; try again');
     // Before Raft runs, a member cannot tell whether it lacks data.
     const isBeforeRaft = opened !== undefined && opened.damage === undefined;
     const isComplete = consensus === undefined ? isBeforeRaft : !consensus.raft.core.lostData;

@@ -17,7 +17,7 @@ import { Availability, type NodeView } from '../../src/consensus/availability.js
 import { viewCluster } from '../../src/http/cluster-view.js';
 import { createNode, type DleNode, type NodeOptions } from '../../src/index.js';
 import { waitsOf } from '../../src/shared/waits.js';
-import { Certificates, freePorts } from '../../src/testing/index.js';
+import { freePorts } from '../../src/testing/index.js';
 import { put } from '../support/content.js';
 import { eventually, PATIENCE_MS } from '../support/eventually.js';
 
@@ -215,15 +215,10 @@ it('metrics count the requests of clients by outcome', async () => {
   expect(text).not.toContain('127.0.0.1');
 });
 
-it('on a public address, metrics need a token with that permission and health checks need none', async () => {
+it('metrics need a token even from this machine, where a proxy may ask; health checks need none', async () => {
   const adminToken = 'a-token-of-an-administrator';
-  const root = mkdtempSync(join(tmpdir(), 'dle-certificates-'));
-  onTestFinished(() => rmSync(root, { recursive: true }));
-  const files = new Certificates(root);
-  files.authority();
-  files.make('node');
   const [port] = (await freePorts(1)) as [number];
-  const { client, nodes } = await start(1, { adminToken, http: `0.0.0.0:${port}` });
+  const { client, nodes } = await start(1, { adminToken, http: port });
   await eventually('a leader', () => nodes[0]!.status().leader);
   await client.access.setRole('monitor', { metrics: true });
   await client.access.setRole('reader', { read: [''] });

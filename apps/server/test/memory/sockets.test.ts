@@ -73,7 +73,9 @@ async function usesOfNode(hasTls: boolean): Promise<Round[]> {
     expect(await get(token)).toBe(isKnown ? undefined : 'DLE_UNAUTHENTICATED');
     const replies = await ask(redisPort, `AUTH ${token}\r\nGET key\r\nQUIT\r\n`);
     expect(replies).toContain(isKnown ? '$-1' : 'WRONGPASS');
-    expect(await askHttp('GET /metrics')).toContain('200 OK');
+    expect(await askHttp('GET /metrics', `Authorization: Bearer ${adminToken}`)).toContain(
+      '200 OK',
+    );
   };
   const useConsole: Round = async (n) => {
     const login = await askHttp('POST /console/login', undefined, adminToken);

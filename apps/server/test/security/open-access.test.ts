@@ -1,5 +1,7 @@
-import { onVirtualTime } from '@dle/virtual/testing';
-import { expect, it, onTestFinished } from 'vitest';
+import { dumpRequest } from '@dle/protocol';
+import { onVirtualTime, world } from '@dle/virtual/testing';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import * as storedMembership from '../../src/data/stored-membership.js';
 import { type NodeOptions, resolveOptions } from '../../src/node/options.js';
 import { refuseOpenAccess } from '../../src/security/open-access.js';
 import { VirtualCluster } from '../support/virtual-cluster.js';
@@ -37,4 +39,25 @@ it('a node that has data does not start open to other machines', async () => {
     code: 'DLE_INVALID_ARGUMENT',
     message: expect.stringContaining('could read and change all data'),
   });
+});
+
+it('a restarting node serves nobody before it has read that clients need a token', async () => {
+  const cluster = new VirtualCluster(1);
+  onTestFinished(() => cluster.close());
+  await cluster.startNode(1);
+  await cluster.client.put('card', 'private');
+  await cluster.client.access.createToken();
+  await cluster.stopNode(1);
+  const { readStoredMembership } = storedMembership;
+  const slow = vi.spyOn(storedMembership, 'readStoredMembership');
+  onTestFinished(() => slow.mockRestore());
+  slow.mockImplementation((...given) =>
+    world.sleep(1_500).then(() => readStoredMembership(...given)),
+  );
+  await cluster.startNode(1);
+  const rpc = await cluster.connect(1);
+  const { control, raw } = dumpRequest(1_000, 'stale', undefined);
+  await expect(rpc.request(control, raw)).rejects.toMatchObject({ code: 'DLE_UNAVAILABLE' });
+  await cluster.leader();
+  await expect(rpc.request(control, raw)).rejects.toMatchObject({ code: 'DLE_UNAUTHENTICATED' });
 });

@@ -72,12 +72,15 @@ export class ThreePorts {
   readonly log: string[] = [];
   readonly ports: Readonly<Record<PortName, number>>;
 
-  private constructor([dle, redis, http]: readonly number[]) {
+  readonly #adminToken: string | undefined;
+
+  private constructor([dle, redis, http]: readonly number[], { adminToken }: NodeOptions) {
+    this.#adminToken = adminToken;
     this.ports = { dle: dle!, redis: redis!, http: http! };
   }
 
   static async start(more: NodeOptions = {}, limits: AdmissionOptions = {}): Promise<ThreePorts> {
-    const own = new ThreePorts(await freePorts(3));
+    const own = new ThreePorts(await freePorts(3), more);
     const { clock, dataDir, ports } = own;
     const note = (...said: unknown[]): void => void own.log.push(JSON.stringify(said));
     const logger = { debug: note, info: note, warn: note, error: note } as unknown as Logger;
@@ -133,7 +136,8 @@ export class ThreePorts {
 
   /** Returns the sum of the samples whose names and labels match. */
   async metric(pattern: RegExp): Promise<number> {
-    const response = await fetch(`http://127.0.0.1:${this.ports.http}/metrics`);
+    const headers = this.#adminToken ? { authorization: `Bearer ${this.#adminToken}` } : {};
+    const response = await fetch(`http://127.0.0.1:${this.ports.http}/metrics`, { headers });
     const samples = (await response.text()).split('\n').filter((line) => line.startsWith('dle_'));
     return samples
       .filter((line) => pattern.test(line))

@@ -122,8 +122,8 @@ export class Access {
   }
 
   /**
-   * Revokes all tokens. Clients then need no token, unless the nodes were started with an
-   * administrator's token. Returns whether clients need a token.
+   * Deletes all tokens, and lets every client do everything. Nodes that were started with an
+   * administrator's token still require it. Returns whether clients need a token.
    */
   async turnOff(options?: CallOptions): Promise<boolean> {
     const { isOn } = await this.#ask({ action: 'off' }, options);
@@ -158,6 +158,10 @@ export class Access {
 /** Returns the SHA-256 of a token in hexadecimal digits. */
 function hashOfToken(token: string): string {
   return createHash('sha256').update(toBytes(token)).digest('hex');
+}
+
+export function idOfToken(token: string): string {
+  return idOf(hashOfToken(token));
 }
 
 function idOf(hash: string): string {

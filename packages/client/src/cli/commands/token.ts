@@ -1,12 +1,15 @@
 import { switchOption, UsageError } from '@dle/cli-kit';
+import { isDleError } from '@dle/common';
 import { ADMIN_ROLE } from '@dle/protocol';
 import type { CommandModule } from 'yargs';
+import { type Access, idOfToken, type KnownAccess, type KnownToken } from '../../admin/access.js';
 import { type ClusterArguments, withClient } from '../cluster-options.js';
 import { type JsonArguments, printResult, withJson } from '../common-options.js';
+import { credentialsOf } from '../credentials.js';
 import { table } from '../table.js';
 
 interface CreateArguments extends ClusterArguments, JsonArguments {
-  readonly role: string;
+  readonly role: string | undefined;
   readonly note: string;
 }
 
@@ -20,7 +23,7 @@ const createCommand: CommandModule<ClusterArguments, CreateArguments> = {
           describe: 'What the token may do; "dle role list" shows the roles',
           type: 'string',
           requiresArg: true,
-          default: ADMIN_ROLE,
+          defaultDescription: 'admin, while clients need no token',
         })
         .option('note', {
           describe: 'A description of the token',
@@ -34,8 +37,15 @@ const createCommand: CommandModule<ClusterArguments, CreateArguments> = {
       ['$0 token create --role app --note "shop, blue" > shop.token', ''],
     ]),
   async handler(options) {
-    const { role, note, json } = options;
-    const made = await withClient(options, (client) => client.access.createToken({ role, note }));
+    const { role = ADMIN_ROLE, note, json } = options;
+    const made = await withClient(options, async ({ access }) => {
+      if (options.role === undefined && (await access.list()).isOn) {
+        throw new UsageError(
+          'say what the token may do: --role NAME, or --role admin for everything',
+        );
+      }
+      return access.createToken({ role, note });
+    });
     printResult(json, made, made.token);
     if (!json) process.stderr.write(`token ${made.id} of the role ${role}\n`);
   },
@@ -75,22 +85,60 @@ const revokeCommand: CommandModule<ClusterArguments, RevokeArguments> = {
     withJson(
       yargs
         .positional('id', { describe: 'As "dle token list" shows it', type: 'string' })
-        .option('all', switchOption('Revoke all tokens; clients then need none')),
+        .option('all', switchOption('Revoke all tokens, except the one that this command uses')),
       '{"revoked":…}',
     ),
   async handler(options) {
     const { id, all, json } = options;
     if ((id === undefined) !== all) throw new UsageError('name one token, or use --all');
-    const isOn = await withClient(options, async ({ access }) => {
-      if (id === undefined) return access.turnOff();
-      await access.revokeToken(id);
-      return true;
-    });
+    if (id !== undefined) {
+      await withClient(options, ({ access }) => access.revokeToken(id));
+      printResult(json, { revoked: id }, `token ${id} is revoked`);
+      return;
+    }
+    const { token } = credentialsOf(options);
+    const own = token === undefined ? undefined : idOfToken(token);
+    const { isOn, tokens } = await withClient(options, ({ access }) => revokeOthers(access, own));
+    const kept = tokens[0]?.id;
+    const except = kept === undefined ? '' : ` except ${kept}, which this command has used`;
+    const state = isOn ? 'clients still need a token' : 'clients need no token';
+    printResult(json, { revoked: 'all', kept }, `all tokens are revoked${except}; ${state}`);
+  },
+};
+
+/**
+ * Revokes all tokens but `own`, so that the administrator is not locked out. It repeats that, because
+ * another administrator may create tokens meanwhile. Returns what is left.
+ */
+async function revokeOthers(access: Access, own: string | undefined): Promise<KnownAccess> {
+  const failed = new Set<string>();
+  for (;;) {
+    const known = await access.list();
+    const others = known.tokens.filter(({ id }) => id !== own);
+    if (others.length === 0) return known;
+    // Administrators go first, because they can create further tokens.
+    const isAdmin = ({ role }: KnownToken): number => Number(role === ADMIN_ROLE);
+    for (const { id } of others.sort((one, other) => isAdmin(other) - isAdmin(one))) {
+      await access.revokeToken(id).catch((thrown: unknown) => {
+        // The token may be gone already, which the next list shows.
+        const mayBeGone = isDleError(thrown, 'DLE_INVALID_ARGUMENT', 'DLE_OUTCOME_UNKNOWN');
+        if (!mayBeGone || failed.has(id)) throw thrown;
+        failed.add(id);
+      });
+    }
+  }
+}
+
+const offCommand: CommandModule<ClusterArguments, ClusterArguments & JsonArguments> = {
+  command: 'off',
+  describe: 'Delete all tokens, and let every client do everything',
+  builder: (yargs) => withJson(yargs, '{"isOn":…}'),
+  async handler(options) {
+    const isOn = await withClient(options, ({ access }) => access.turnOff());
     const rest = isOn
       ? 'clients need the token with which the nodes were started'
       : 'clients need none';
-    const sentence = all ? `all tokens are revoked; ${rest}` : `token ${id} is revoked`;
-    printResult(json, { revoked: id ?? 'all' }, sentence);
+    printResult(options.json, { isOn }, `all tokens are deleted; ${rest}`);
   },
 };
 
@@ -102,6 +150,7 @@ export const tokenCommand: CommandModule<ClusterArguments, ClusterArguments> = {
       .command(createCommand)
       .command(listCommand)
       .command(revokeCommand)
+      .command(offCommand)
       .demandCommand(1)
       .epilogue(
         'Give a token to a command with --token-file or DLE_TOKEN. Without TLS, the token can ' +
