@@ -301,6 +301,11 @@ export interface Backend {
    * `database`. If `database` is undefined, the database is not checked.
    */
   mayRead(caller: Caller, key?: Uint8Array, database?: number): boolean;
+  /**
+   * Returns the prefixes of the channels on which the caller may get messages (`read`) or publish
+   * them (`write`). Default: the empty prefix, as long as `mayRead` accepts the caller.
+   */
+  channelsOf(caller: Caller, access: 'read' | 'write'): readonly Uint8Array[];
   /** @throws DleError if the caller may not end the connections and waits of other clients */
   requireAdmin(caller: Caller): void;
   /** Whether `requireAdmin` would accept the caller. Default: true. */

@@ -1,4 +1,4 @@
-import { DleError } from '@dle/common';
+import { DleError, EMPTY_BYTES } from '@dle/common';
 import type {
   Backend,
   Caller,
@@ -50,6 +50,7 @@ export interface MinimalBackend
   whenEventsAreDue?(channel: Uint8Array, isSharded: boolean): Promise<unknown> | undefined;
 }
 
+const ALL_CHANNELS = [EMPTY_BYTES];
 const NO_CHANGES: Following = { close: () => {}, caughtUp: () => Promise.resolve() };
 
 /** Wraps a `MinimalBackend`, and supplies a default for each member that it lacks. */
@@ -134,6 +135,10 @@ export class BackendWithDefaults implements Backend {
 
   mayRead(caller: Caller, key?: Uint8Array, database?: number): boolean {
     return this.#own.mayRead(caller, key, database);
+  }
+
+  channelsOf(caller: Caller, access: 'read' | 'write'): readonly Uint8Array[] {
+    return this.#own.channelsOf?.(caller, access) ?? (this.mayRead(caller) ? ALL_CHANNELS : []);
   }
 
   requireAdmin(caller: Caller): void {

@@ -41,14 +41,17 @@ async function startCluster() {
     (await send(await nodes.get(id)!.connect(), line))[0]!;
   const listener = await nodes.get(3)!.connect();
   await send(listener, 'SUBSCRIBE +switch-master');
+  await send(listener, 'SUBSCRIBE marks');
   /** Returns what a client has heard at node 3 during so many reviews. */
   const review = async (count: number): Promise<string[]> => {
     for (let round = 0; round < count; round++) {
       for (const [id, { port }] of nodes) if (!old.has(id)) await port.reviewNodes();
     }
-    nodes.get(3)!.port.answer(words('publish +switch-master end'));
+    // A node of an earlier release passes on what its clients forge.
+    nodes.get(3)!.port.answer(words('publish +switch-master forged'));
+    nodes.get(3)!.port.answer(words('publish marks end'));
     const heard: string[] = [];
-    while (heard.at(-1) !== 'end') {
+    while (heard.at(-1) !== 'message marks end') {
       heard.push((await receive(listener, 1))[0]!.replace('message +switch-master ', ''));
     }
     return heard.slice(0, -1);

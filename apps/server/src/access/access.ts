@@ -161,6 +161,8 @@ export class Caller {
   readonly orderGuard: OrderGuard | undefined;
   /** The `host:port` of the client, if it is connected to the native port of this node. */
   address = '';
+  /** The last result of `roleIn`. */
+  lastRole: Permissions | undefined;
   readonly #access: Access;
   readonly #hasLease: (() => boolean) | undefined;
 
@@ -216,6 +218,19 @@ export class Caller {
   authorize(state: ReadableState, request: ClientRequest, database: number = 0): void {
     if (!this.isChecked) return;
     this.check(state, (permissions) => authorize(permissions.in(database), request));
+  }
+
+  /** Returns what the caller may do according to `state`, or undefined without a valid token. */
+  roleIn(state: ReadableState): Permissions | undefined {
+    this.lastRole = undefined;
+    try {
+      this.check(state, (permissions) => {
+        this.lastRole = permissions;
+      });
+    } catch {
+      // The token is revoked, or its record cannot be read.
+    }
+    return this.lastRole;
   }
 
   /**

@@ -28,6 +28,7 @@ const ACTIONS: Readonly<Record<NodeVerb, string>> = {
 export class Permissions {
   readonly #grants: Grants;
   readonly #prefixes: Readonly<Record<KeyVerb, readonly Uint8Array[]>>;
+  readonly #channels: Readonly<Record<KeyVerb, readonly Uint8Array[]>>;
 
   /** Two cached variants of these permissions: for an allowed database, and for a forbidden one. */
   #variants: readonly [Permissions, Permissions] | undefined;
@@ -38,9 +39,12 @@ export class Permissions {
     this.#grants = grants;
     this.#isShutOut = isShutOut;
     const all = grants.admin === true ? [''] : [];
-    const prefixesOf = (verb: KeyVerb): Uint8Array[] =>
-      isShutOut ? [] : [...all, ...(grants[verb] ?? [])].map(toBytes);
-    this.#prefixes = { read: prefixesOf('read'), write: prefixesOf('write') };
+    const prefixesOf = (verb: KeyVerb) => [...all, ...(grants[verb] ?? [])].map(toBytes);
+    const [read, write] = [prefixesOf('read'), prefixesOf('write')];
+    this.#prefixes = isShutOut ? { read: [], write: [] } : { read, write };
+    // All databases share the channels, so all keys of one database do not stand for all channels.
+    const isChannel = ({ length }: Uint8Array): boolean => length > 0 || usesAllDatabases(grants);
+    this.#channels = { read: read.filter(isChannel), write: write.filter(isChannel) };
   }
 
   /**
@@ -64,11 +68,12 @@ export class Permissions {
    * @throws DleError `DLE_FORBIDDEN`
    */
   requireFlush(isOfAll: boolean): void {
-    const { admin, noFlush, databases } = this.#grants;
+    const { admin, noFlush } = this.#grants;
     if (admin === true) return;
     if (noFlush === true) throw forbidden('flush');
-    const isLimited = databases !== undefined && new Set(databases).size < DATABASES;
-    if (isOfAll && isLimited) throw forbidden('flush what belongs to all databases');
+    if (isOfAll && !usesAllDatabases(this.#grants)) {
+      throw forbidden('flush what belongs to all databases');
+    }
     this.requireRange('write', { gte: EMPTY_BYTES, lt: undefined });
   }
 
@@ -117,6 +122,17 @@ export class Permissions {
   /** Returns the prefixes of the keys that the caller may access. */
   prefixes(verb: KeyVerb): readonly Uint8Array[] {
     return this.#prefixes[verb];
+  }
+
+  /** Returns the prefixes of the channels that the caller may access. */
+  channels(verb: KeyVerb): readonly Uint8Array[] {
+    return this.#channels[verb];
+  }
+
+  /** @throws DleError `DLE_FORBIDDEN` */
+  requireChannel(verb: KeyVerb, channel: Uint8Array): void {
+    if (this.#channels[verb].some((prefix) => isAt(channel, 0, prefix))) return;
+    throw forbidden(`${verb} this channel`);
   }
 
   /** Whether the caller may access every key, so that single keys need no check. */
@@ -276,6 +292,10 @@ function authorizeJob(
 
 function usesDatabase({ admin, databases }: Grants, database: number): boolean {
   return admin === true || databases === undefined || databases.includes(database);
+}
+
+function usesAllDatabases({ admin, databases }: Grants): boolean {
+  return admin === true || databases === undefined || new Set(databases).size >= DATABASES;
 }
 
 function forbidden(what: string): DleError {

@@ -1,4 +1,4 @@
-import { type Clock, DleError, type Logger } from '@dle/common';
+import { type Clock, DleError, EMPTY_BYTES, type Logger } from '@dle/common';
 import type { Address, Admission } from '@dle/net';
 import type { Command, Following, QueuedCall, TopicKind, Watch } from '@dle/redis';
 import { errorReply } from '@dle/redis';
@@ -25,6 +25,7 @@ import { PeerQuestions } from './peer-questions.js';
 
 /** A restarted node looks for the master only this long, because the other sentinels know it. */
 const RETURNING_SENTINEL_MS = 150;
+const ALL_CHANNELS = [EMPTY_BYTES];
 
 export interface NodeBackendComponents extends CommandRunnerComponents, SubscriptionComponents {
   readonly clock: Clock;
@@ -209,18 +210,21 @@ export class NodeBackend implements Omit<Backend, 'provides'> {
     });
   }
 
+  channelsOf(caller: object, verb: 'read' | 'write'): readonly Uint8Array[] {
+    const { access, state } = this.#components;
+    if (!access.isOn) return ALL_CHANNELS;
+    const applied = state();
+    // Messages need no store, and go on while the node replaces it.
+    const role = applied ? (caller as Caller).roleIn(applied) : (caller as Caller).lastRole;
+    return role?.channels(verb) ?? [];
+  }
+
   #allows(caller: object, test: (permissions: Permissions) => boolean): boolean {
-    const applied = this.#components.state();
-    let allows = !this.#components.access.isOn;
-    try {
-      if (applied === undefined) return allows;
-      (caller as Caller).check(applied, (permissions) => {
-        allows = test(permissions);
-      });
-    } catch {
-      // The token is revoked, or its record cannot be read.
-    }
-    return allows;
+    const { access, state } = this.#components;
+    if (!access.isOn) return true;
+    const applied = state();
+    const role = applied && (caller as Caller).roleIn(applied);
+    return role !== undefined && test(role);
   }
 
   get supportsLevel5(): boolean {
@@ -302,7 +306,9 @@ export class NodeBackend implements Omit<Backend, 'provides'> {
     if (isBehind) await this.catchUp();
     const applied = state();
     if (applied === undefined) throw unavailable('the node is opening its data; try again');
-    caller.check(applied, () => {});
+    caller.check(applied, (permissions) => {
+      caller.lastRole = permissions;
+    });
     return caller;
   }
 

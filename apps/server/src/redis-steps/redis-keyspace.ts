@@ -353,11 +353,13 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
   }
 
   publish(channel: Uint8Array, message: Uint8Array, isSharded: boolean): number {
+    this.#role?.requireChannel('write', channel);
     this.#notes().add(channel, message, isSharded);
     return this.#leaderParts().countSubscribers(channel, isSharded, (work) => this.spend(work));
   }
 
   subscribersOf(channel: Uint8Array, isSharded: boolean): number {
+    this.#role?.requireChannel('read', channel);
     this.spend(channel.length);
     return this.#leaderParts().countSubscribers(channel, isSharded);
   }

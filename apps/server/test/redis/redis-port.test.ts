@@ -185,7 +185,7 @@ it('CONFIG SET accepts a time for scripts up to the limit of the node', async ()
 
 it('a token hears only of keys that it may read, and nothing after it is revoked', async () => {
   const { client, connect } = await start(1, { adminToken });
-  await client.access.setRole('reader', { read: ['public/'] });
+  await client.access.setRole('reader', { read: ['public/'], write: ['public/'] });
   const { id, token } = await client.access.createToken({ role: 'reader' });
   const [admin, subscriber, publisher] = [
     connect(1, adminToken),
@@ -200,10 +200,10 @@ it('a token hears only of keys that it may read, and nothing after it is revoked
   await admin.set('public/a', 'x');
   await world.until('the events', () => heard.length >= 2);
   expect(heard).toEqual(['__keyspace@0__:public/a set', '__keyevent@0__:set public/a']);
-  expect(await publisher.publish('news', 'hello')).toBe(1);
+  expect(await publisher.publish('public/news', 'hello')).toBe(1);
   await client.access.revokeToken(id);
-  expect(await admin.publish('news', 'hello')).toBe(0);
-  await expect(publisher.publish('news', 'hello')).rejects.toThrow('NOAUTH');
+  expect(await admin.publish('public/news', 'hello')).toBe(0);
+  await expect(publisher.publish('public/news', 'hello')).rejects.toThrow('NOAUTH');
 });
 
 it('a pipeline with writes gets more replies than one message of the leader holds', async () => {

@@ -88,7 +88,7 @@ it(
         const [replies, expected]: [Promise<unknown>[], unknown[]] = [[], []];
         for (let left = 20; left > 0; left--) {
           const refused = redis.get('other').catch(({ message }: Error) => message.split(' ')[0]);
-          replies.push(refused, redis.incr(key), redis.get(key), redis.publish('news', key));
+          replies.push(refused, redis.incr(key), redis.get(key), redis.publish('own/news', key));
           expected.push('NOPERM', ++count, `${count}`, 0);
           await sleep(1);
         }

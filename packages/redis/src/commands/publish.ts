@@ -1,5 +1,6 @@
 import type { Command } from '../backend.js';
 import type { Keyspace } from '../keyspace.js';
+import { isServerChannel, NOT_FOR_CLIENTS } from '../protocol/channels.js';
 import type { Receiver, Replied } from '../protocol/receiver.js';
 import { type KeyCommand, NO_KEYS, write } from './command.js';
 
@@ -13,5 +14,6 @@ export const PUBLISH_COMMANDS: readonly KeyCommand[] = [
 ];
 
 function publish(words: Command, keyspace: Keyspace, to: Receiver, isSharded: boolean): Replied {
+  if (isServerChannel(words[1]!)) throw NOT_FOR_CLIENTS;
   return to.integer(keyspace.publish(words[1]!, words[2]!, isSharded));
 }

@@ -33,6 +33,7 @@ import type { ScanCursors } from './keys/scan-cursors.js';
 import type { TransactionQueue } from './keys/transaction-queue.js';
 import type { Waiter, Waiters } from './keys/waiters.js';
 import { Names } from './names.js';
+import { mayUse } from './pubsub/channel-access.js';
 import { Outbox, publishAttached } from './pubsub/publishing.js';
 import type { Subscriber, Subscriptions } from './pubsub/subscriptions.js';
 import type { Masters } from './sentinel/masters.js';
@@ -279,7 +280,11 @@ export class PortClient implements Subscriber, Popper {
     return this.caller !== undefined && this.port.backend.mayRead(this.caller, key, database);
   }
 
-  /** Counts a command that is refused for a missing or wrong password. Returns `error`. */
+  mayHear(channel: Uint8Array): boolean {
+    return mayUse(this, 'read', channel);
+  }
+
+  /** Counts a command that is refused for its password, or for a channel. Returns `error`. */
   unauthenticated(error: Uint8Array): Uint8Array {
     this.link.host.countAuthFailure();
     return error;

@@ -9,6 +9,8 @@ import type { PortClient } from './client.js';
 /** A command that the port itself answers. */
 export interface PortCommand extends CommandFacts {
   readonly run: (words: Command, client: PortClient) => Answer;
+  /** Returns the error with which `run` would refuse the client. It aborts a transaction. */
+  readonly refusal?: (words: Command, client: PortClient) => Uint8Array | undefined;
   readonly subcommands?: CommandTable<PortCommand>;
 }
 

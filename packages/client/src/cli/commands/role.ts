@@ -30,8 +30,11 @@ const setCommand: CommandModule<ClusterArguments, SetArguments> = {
     withJson(
       yargs
         .positional('name', operand('Letters, digits, . - _'))
-        .option('read', grantOption('Read keys that begin with this text; "" for all'))
-        .option('write', grantOption('Write keys that begin with this text: put, delete, lock'))
+        .option('read', grantOption('Read keys and channels that begin with this text; "" for all'))
+        .option(
+          'write',
+          grantOption('Put, delete, lock and publish where names begin with this text'),
+        )
         .option(
           'database',
           grantOption('Use only this Redis database; clients of dle use 0', 'all'),

@@ -158,6 +158,8 @@ function* afterPause(command: PortCommand, words: Command, client: PortClient): 
 function queue(command: AnyCommand, words: Command, client: PortClient): Uint8Array {
   const transaction = client.transaction!;
   const isForBackend = isKeyCommand(command);
+  const forbidden = isForBackend ? undefined : command.refusal?.(words, client);
+  if (forbidden !== undefined) return refuse(client, forbidden);
   const database = command.name === 'select' ? parseInteger(words[1]!) : Number.NaN;
   const selects = Number.isNaN(database) ? undefined : database;
   if (selects !== undefined) {

@@ -1,6 +1,7 @@
 import { DleError } from '@dle/common';
 import { nextTurn, type TimeBudget } from '@dle/common/internal';
 import type { Backend } from '../../backend.js';
+import { isServerChannel } from '../../protocol/channels.js';
 import { errorReply } from '../../protocol/errors.js';
 import { detachMessages, type StepMessage, type StepNote } from '../../protocol/messages.js';
 import { thresholds } from '../../thresholds.js';
@@ -100,7 +101,10 @@ export async function publishAttached(
       bare[at] = detached.reply;
       detached.notes.forEach(noted);
       // Channels above the limit cannot have subscribers, and would be slow to match with patterns.
-      const messages = detached.messages.filter((one) => one.channel.length <= MAX_BYTES.channels);
+      // A leader of an earlier release lets scripts publish on the channels of the server.
+      const messages = detached.messages.filter(
+        ({ channel }) => channel.length <= MAX_BYTES.channels && !isServerChannel(channel),
+      );
       const fail = (thrown: unknown): void => {
         const { code, message } = DleError.from(thrown);
         bare[at] = errorReply(new DleError(code, message, { effect: 'unknown' }));

@@ -3,6 +3,7 @@ import { latin1 } from '@dle/common/internal';
 import type { Command } from '../../backend.js';
 import { GlobMatch, matchInSlices } from '../../commands/glob.js';
 import { CommandTable } from '../../commands/table.js';
+import { isServerChannel } from '../../protocol/channels.js';
 import { wrongArity } from '../../protocol/errors.js';
 import {
   arrayReply,
@@ -20,6 +21,7 @@ import { NAMES_AT_ONCE, type PortClient } from '../client.js';
 import { bytesOf, numberIn, peerRequest } from '../peer-request-words.js';
 import { askAll } from '../peer-requests.js';
 import { NOT_IN_TRANSACTION, type PortCommand, portCommand } from '../port-command.js';
+import { refusePublishing, refuseTopics } from './channel-access.js';
 import { unpackTopics } from './packed-topics.js';
 import { hasEvents, type Kind, MAX_BYTES, refuseLong } from './subscriptions.js';
 
@@ -40,8 +42,8 @@ export const PUBSUB_COMMANDS: readonly PortCommand[] = [
     unsubscribeFrom('shardChannels', 'sunsubscribe'),
     NOT_IN_TRANSACTION,
   ),
-  portCommand('publish', 3, (words, client) => publish(words, client, false)),
-  portCommand('spublish', 3, (words, client) => publish(words, client, true)),
+  publishCommand('publish', false),
+  publishCommand('spublish', true),
   {
     ...portCommand('pubsub', -2, listOf('channels')),
     subcommands: new CommandTable([
@@ -91,7 +93,9 @@ function subscribeTo(kind: Kind, name: string): PortCommand['run'] {
   }
   return (words, client) => {
     const topics = words.slice(1);
-    return refuseLong(kind, topics) ?? subscribe(topics, client);
+    return (
+      refuseLong(kind, topics) ?? refuseTopics(client, kind, topics) ?? subscribe(topics, client)
+    );
   };
 }
 
@@ -157,6 +161,13 @@ function subscriptionReply(
   return pushReply([textReply(name), topic, count], client.protocol);
 }
 
+function publishCommand(name: string, isSharded: boolean): PortCommand {
+  const refusal: PortCommand['refusal'] = (words, client) => refusePublishing(client, words[1]!);
+  const run: PortCommand['run'] = (words, client) =>
+    refusal(words, client) ?? publish(words, client, isSharded);
+  return { ...portCommand(name, 3, run), refusal };
+}
+
 function publish(words: Command, client: PortClient, isSharded: boolean): Answer {
   const [channel, message] = [words[1]!, words[2]!];
   if (channel.length > MAX_BYTES.channels) return refuseLong('channels', [channel])!;
@@ -170,7 +181,10 @@ function publish(words: Command, client: PortClient, isSharded: boolean): Answer
   };
 }
 
-/** Replies with the channels or patterns of all nodes that match `pattern`, each once. */
+/**
+ * Replies with the channels or patterns of all nodes that match `pattern`, each once. It leaves out
+ * the channels that the client may not read. Patterns are only counted.
+ */
 function* listTopics(
   client: PortClient,
   kind: Kind,
@@ -186,6 +200,7 @@ function* listTopics(
       const name = latin1(topic);
       if (seen.has(name)) continue;
       seen.add(name);
+      if (kind !== 'patterns' && !client.mayHear(topic) && !isServerChannel(topic)) continue;
       if (yield* matchInSlices(match, pattern, topic)) found.push(bulkReply(topic));
     }
   }
@@ -207,6 +222,8 @@ function countPatterns(_words: Command, client: PortClient): Answer {
 function countOf(request: 'subscribers' | 'shardSubscribers'): PortCommand['run'] {
   return (words, client) => async () => {
     const channels = words.slice(2);
+    const refusal = refuseTopics(client, 'channels', channels);
+    if (refusal !== undefined) return refusal;
     const all = await askAll(client.port, peerRequest(request, channels));
     const counts = channels.map((_, at) =>
       all.reduce((sum, answer) => sum + numberIn(answer[at]), 0),

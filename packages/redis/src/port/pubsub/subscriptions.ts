@@ -1,6 +1,7 @@
 import { latin1, memoryScale, type Sliced, type TurnComponents } from '@dle/common/internal';
 import { DATABASES, type KeyChange, type Protocol, type TopicKind } from '../../backend.js';
 import { GlobMatch, globPrefix, matchInSlices, STEPS_PER_SLICE } from '../../commands/glob.js';
+import { isServerChannel } from '../../protocol/channels.js';
 import { bulkReply, errorMessage, pushReply, textReply } from '../../protocol/replies.js';
 import { bytesOf } from '../peer-request-words.js';
 import { SlicedQueue } from '../sliced-queue.js';
@@ -36,6 +37,8 @@ export interface Subscriber {
   readonly push: (message: Uint8Array) => void;
   /** Whether it may still get messages, and hear of `key`. */
   mayRead(key?: Uint8Array, database?: number): boolean;
+  /** Whether it may get what clients publish on `channel`. */
+  mayHear(channel: Uint8Array): boolean;
 }
 
 interface Topic {
@@ -145,7 +148,8 @@ export class Subscriptions {
 
   /** Publishes a message of another node. Its sender may not wait, so the backlog has a limit. */
   relay(channel: Uint8Array, message: Uint8Array, isSharded: boolean): number | Promise<number> {
-    if (this.isEmpty) return 0;
+    // A node of an earlier release lets its clients publish on the channels of the server.
+    if (this.isEmpty || isServerChannel(channel)) return 0;
     const bytes = channel.length + message.length + MESSAGE_OVERHEAD;
     if (this.#backlogBytes + bytes > MAX_BACKLOG_BYTES) {
       this.#overflow();
@@ -216,13 +220,17 @@ export class Subscriptions {
   *#send({ since }: Topic, head: readonly Uint8Array[], delivery: Delivery): Sliced<number> {
     const { channel, message, last, change } = delivery;
     const items = [...head, bulkReply(channel), bulkReply(message)];
+    const isOfClient = change === undefined && !isServerChannel(channel);
     const encoded: Partial<Record<Protocol, Uint8Array>> = {};
     let count = 0;
     let steps = 0;
     for (const [subscriber, number] of since) {
       if (number > last) break;
       const isOld = change !== undefined && change.revision <= this.eventsAfter.get(subscriber)!;
-      if (!isOld && subscriber.mayRead(change?.key, change && (change.database ?? 0))) {
+      const isDue = isOfClient
+        ? subscriber.mayHear(channel)
+        : !isOld && subscriber.mayRead(change?.key, change && (change.database ?? 0));
+      if (isDue) {
         const { protocol, push } = subscriber;
         count++;
         encoded[protocol] ??= pushReply(items, protocol);
