@@ -20,8 +20,7 @@ export async function openFile(path: string): Promise<Target> {
   if (existing === undefined) {
     const target = await linkedPath(path);
     const directory = dirname(target);
-    // The mode that a shell would use.
-    const temporary = await openTemporary(directory, target, 0o666).catch((cause) => {
+    const temporary = await openTemporary(directory, target).catch((cause) => {
       if (cause.code !== 'ENOENT') throw cause;
       throw new DleError('DLE_IO', `there is no directory ${directory}`, { cause });
     });
@@ -32,8 +31,8 @@ export async function openFile(path: string): Promise<Target> {
   const target = await open(path, constants.O_WRONLY);
   try {
     // The user may be allowed to write the file, but not to create another one in its directory.
-    const beside = realpath(path).then((real) => openTemporary(dirname(real), path, 0o600));
-    return new ExistingFile(await beside.catch(() => openTemporary(tmpdir(), path, 0o600)), target);
+    const beside = realpath(path).then((real) => openTemporary(dirname(real), path));
+    return new ExistingFile(await beside.catch(() => openTemporary(tmpdir(), path)), target);
   } catch (error) {
     await target.close();
     throw error;
@@ -54,9 +53,10 @@ interface Temporary {
   readonly path: string;
 }
 
-async function openTemporary(directory: string, name: string, mode: number): Promise<Temporary> {
+/** Only its owner can read the file, like the data that it is a copy of. */
+async function openTemporary(directory: string, name: string): Promise<Temporary> {
   const path = join(directory, `.${basename(name)}.${randomId(systemRandom)}.tmp`);
-  return { handle: await open(path, 'wx+', mode), path };
+  return { handle: await open(path, 'wx+', 0o600), path };
 }
 
 class DirectFile implements Target {

@@ -1,4 +1,3 @@
-import { execFileSync } from 'node:child_process';
 import {
   chmodSync,
   linkSync,
@@ -67,14 +66,13 @@ describe('an existing file', () => {
 });
 
 describe('a new file', () => {
-  it('has the default mode and appears when it is complete', async () => {
-    execFileSync('sh', ['-c', ': > "$0"', join(directory, 'shell')]);
+  it('is not readable by others, and appears when it is complete', async () => {
     const output = await openOutput(file);
     await output.write(Buffer.from('new'));
     expect(readdirSync(directory)).not.toContain('file');
     await output.finish();
     expect(readFileSync(file, 'utf8')).toBe('new');
-    expect(modeOf(file)).toBe(modeOf(join(directory, 'shell')));
+    expect(modeOf(file)).toBe('600');
   });
 
   it('is created at the target of a dangling link', async () => {

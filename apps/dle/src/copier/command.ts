@@ -60,7 +60,7 @@ export const importRedisCommand: FurtherCommand = copyCommand('target', {
   target: NODE,
   examples: [
     ['$0 import-redis redis://old redis://node-1', 'copy all databases'],
-    ['$0 import-redis rediss://user:secret@old/20 redis://node-1/3', 'copy one database'],
+    ['$0 import-redis rediss://user:@old/20 redis://node-1/3', 'copy one database, as a user'],
     ['$0 import-redis "unix:///run/redis.sock?db=3" redis://node-1', 'the same, by a socket'],
     ['$0 import-redis dump.rdb.gz redis://node-1 --match "bull:*"', 'copy some keys of a file'],
   ],
@@ -133,6 +133,10 @@ function copyCommand(
 }
 
 async function copy(dle: Side, flags: Flags): Promise<void> {
+  // A URL may hold a password. The title replaces the arguments that `ps` shows to every user.
+  if (`${flags.source}${flags.target}`.includes('@')) {
+    process.title = `dle ${dle === 'target' ? 'import' : 'export'}-redis`;
+  }
   const [source, target] = (['source', 'target'] as const).map((side) =>
     side === dle ? nodeOf(side, flags) : otherOf(side, flags),
   ) as [Server | string, Server | string];

@@ -76,6 +76,8 @@ export class Connection {
   #idle: NodeJS.Timeout | undefined;
   /** Whether the next reply answers a keep-alive, and is dropped. */
   #skipsReply = false;
+  /** Whether an error such as `NOAUTH` leaves the connection open. */
+  #expectsError = false;
 
   constructor(side: string, server: Server, timeoutMs: number) {
     this.#side = side;
@@ -157,14 +159,25 @@ export class Connection {
   }
 
   async #logIn(): Promise<void> {
-    const { user, password } = this.#server;
+    const { user, password, isTls, path } = this.#server;
     if (password === undefined) return;
+    if (!isTls && path === undefined) await this.#tryPlainText();
     const words = [user ?? 'default', password].map((text) => Buffer.from(text).toString('latin1'));
     let [reply] = await this.send([['AUTH', ...words]]);
     // Redis before version 6 has no users, and takes only the password.
     if (reply instanceof Refused) [reply] = await this.send([['AUTH', words[1]!]]);
     if (!(reply instanceof Refused)) return;
     throw new DleError('DLE_UNAUTHENTICATED', `${this.name} refuses the password`);
+  }
+
+  /** Asks without the password first, which must not reach a server that requires TLS. */
+  async #tryPlainText(): Promise<void> {
+    this.#expectsError = true;
+    const [reply] = await this.send([NOTHING]).finally(() => {
+      this.#expectsError = false;
+    });
+    if (!(reply instanceof Refused) || !reply.message.includes('DLE_HELLO_REFUSED')) return;
+    throw new DleError('DLE_HELLO_REFUSED', `${this.name} requires TLS: use rediss://`);
   }
 
   /** Sends `SELECT` only if it is needed, because proxies refuse it. @throws DleError */
@@ -259,7 +272,7 @@ export class Connection {
         this.#skipsReply = false;
         continue;
       }
-      if (reply instanceof Refused && !ABOUT_A_KEY.test(reply.message)) {
+      if (reply instanceof Refused && !this.#expectsError && !ABOUT_A_KEY.test(reply.message)) {
         this.drop(this.#errorOf(reply, ''));
       }
       const waiting = this.#waiting;

@@ -4,7 +4,7 @@ import { Connection } from '../rpc/connection.js';
 import { Rpc, type RpcHandler } from '../rpc/rpc.js';
 import { type Address, formatAddress } from '../sockets/address.js';
 import { openSocket } from '../sockets/open-socket.js';
-import type { Sockets } from '../sockets/sockets.js';
+import type { Socket, Sockets } from '../sockets/sockets.js';
 import { FrameKind } from '../wire/frame.js';
 import { type FrameParser, isDamagedFrame } from '../wire/frame-parser.js';
 import { readWelcome } from '../wire/greeting.js';
@@ -36,8 +36,23 @@ export interface DialOptions {
  * DLE_HELLO_REFUSED, whose cause is the refusal of the other side or a TLS error.
  */
 export async function dial(components: DialComponents, options: DialOptions): Promise<Rpc> {
-  const socket = await openSocket(components, options.address, options.signal);
-  options.opened();
+  const open = async (): Promise<Socket> => {
+    const socket = await openSocket(components, options.address, options.signal);
+    options.opened();
+    return socket;
+  };
+  const socket = await open();
+  const { token, protocol, role, lane } = options.hello;
+  if (token === undefined || 'encrypted' in socket) return greet(components, options, socket);
+  // A node that requires TLS says so only after the hello, so the first one has no token. Nodes
+  // read a token only in a hello, which therefore takes a second connection.
+  const anonymous = { ...options, hello: { protocol, role, lane } };
+  const trial = await greet({ ...components, handlerOf: () => ({}) }, anonymous, socket);
+  trial.abandon(new DleError('DLE_CLOSED', 'the node accepts connections without TLS'));
+  return greet(components, options, await open());
+}
+
+function greet(components: DialComponents, options: DialOptions, socket: Socket): Promise<Rpc> {
   return new Promise((resolve, reject) => {
     const { clock, logger, faults } = components;
     const { hello, signal, opened, ...limits } = options;
