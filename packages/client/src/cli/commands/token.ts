@@ -107,8 +107,8 @@ const revokeCommand: CommandModule<ClusterArguments, RevokeArguments> = {
 };
 
 /**
- * Revokes all tokens but `own`, so that the administrator is not locked out. It repeats that, because
- * another administrator may create tokens meanwhile. Returns what is left.
+ * Revokes all tokens but `own`, so that the administrator is not locked out. It repeats that,
+ * because another administrator may create tokens meanwhile. Returns what is left.
  */
 async function revokeOthers(access: Access, own: string | undefined): Promise<KnownAccess> {
   const failed = new Set<string>();

@@ -1,11 +1,18 @@
 import { latin1 } from '@dle/common/internal';
+import type { Backend, Caller } from '../../backend.js';
 import { globPrefix } from '../../commands/glob.js';
 import { isServerChannel, NOT_FOR_CLIENTS } from '../../protocol/channels.js';
 import { errorMessage } from '../../protocol/replies.js';
-import type { PortClient } from '../client.js';
 import { hasEvents, type Kind } from './subscriptions.js';
 
 type Access = 'read' | 'write';
+
+/** The parts of a `PortClient` that these checks need. */
+interface ChannelUser {
+  readonly caller: Caller | undefined;
+  readonly port: { readonly backend: Backend };
+  unauthenticated(error: Uint8Array): Uint8Array;
+}
 
 /** How the channels of the server begin. A pattern that can match one of them is for everyone. */
 const SERVER_PREFIXES = ['+', '-', '__redis__:', '__sentinel__:'].map((one) => Buffer.from(one));
@@ -13,13 +20,13 @@ const SERVER_PREFIXES = ['+', '-', '__redis__:', '__sentinel__:'].map((one) => B
 const SHOWN_BYTES = 128;
 
 /** Whether the role of the client covers the channel. */
-export function mayUse(client: PortClient, access: Access, channel: Uint8Array): boolean {
+export function mayUse(client: ChannelUser, access: Access, channel: Uint8Array): boolean {
   for (const prefix of prefixesOf(client, access)) if (begins(channel, prefix)) return true;
   return false;
 }
 
 /** Returns an error reply if the client may not publish on the channel. */
-export function refusePublishing(client: PortClient, channel: Uint8Array): Uint8Array | undefined {
+export function refusePublishing(client: ChannelUser, channel: Uint8Array): Uint8Array | undefined {
   if (isServerChannel(channel)) return NOT_FOR_CLIENTS.reply;
   return mayUse(client, 'write', channel) ? undefined : forbidden(client, 'write', channel);
 }
@@ -29,7 +36,7 @@ export function refusePublishing(client: PortClient, channel: Uint8Array): Uint8
  * may match more than the role covers, because each message is checked when it is delivered.
  */
 export function refuseTopics(
-  client: PortClient,
+  client: ChannelUser,
   kind: Kind,
   topics: readonly Uint8Array[],
 ): Uint8Array | undefined {
@@ -46,7 +53,7 @@ export function refuseTopics(
   return useless && forbidden(client, 'read', useless);
 }
 
-function prefixesOf({ caller, port }: PortClient, access: Access): readonly Uint8Array[] {
+function prefixesOf({ caller, port }: ChannelUser, access: Access): readonly Uint8Array[] {
   return caller === undefined ? [] : port.backend.channelsOf(caller, access);
 }
 
@@ -55,7 +62,7 @@ function begins(bytes: Uint8Array, prefix: Uint8Array): boolean {
   return true;
 }
 
-function forbidden(client: PortClient, access: Access, channel: Uint8Array): Uint8Array {
+function forbidden(client: ChannelUser, access: Access, channel: Uint8Array): Uint8Array {
   const shown = latin1(channel.subarray(0, SHOWN_BYTES));
   const text = `NOPERM the role of this token has no prefix to ${access} the channel '${shown}'`;
   return client.unauthenticated(errorMessage(text));
