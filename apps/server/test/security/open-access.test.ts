@@ -1,4 +1,4 @@
-import { dumpRequest } from '@dle/protocol';
+import { getRequest } from '@dle/protocol';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import * as storedMembership from '../../src/data/stored-membership.js';
@@ -56,7 +56,7 @@ it('a restarting node serves nobody before it has read that clients need a token
   );
   await cluster.startNode(1);
   const rpc = await cluster.connect(1);
-  const { control, raw } = dumpRequest(1_000, 'stale', undefined);
+  const { control, raw } = getRequest(Buffer.from('card'), 'stale');
   await expect(rpc.request(control, raw)).rejects.toMatchObject({ code: 'DLE_UNAVAILABLE' });
   await cluster.leader();
   await expect(rpc.request(control, raw)).rejects.toMatchObject({ code: 'DLE_UNAUTHENTICATED' });
