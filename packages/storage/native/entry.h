@@ -7,7 +7,7 @@
 
 /* An unpacked block of keys and its entries (src/key-files/key-block.ts has the layout). */
 enum {
-  BLOCK = 16384,
+  BLOCK = 36864,
   BLOCK_HEADER = 40,
   BLOCK_COUNT = 20,
   BLOCK_LENGTH = 24,
@@ -24,13 +24,19 @@ enum {
 
 static inline size_t key_length(const uint8_t *entry) { return read16(entry + ENTRY_KEY_LENGTH); }
 
-static inline uint32_t value_length(const uint8_t *entry) {
-  return read32(entry + ENTRY_VALUE_LENGTH) & 0xffffff;
-}
-
 /* Returns the size of the record in its file. */
 static inline uint32_t stored_bytes(const uint8_t *entry) {
   return read32(entry + ENTRY_STORED_BYTES);
+}
+
+/* An entry has the low 24 bits. A longer value is not compressed, so its size has the others. */
+static inline uint32_t value_length(const uint8_t *entry) {
+  uint32_t low = read32(entry + ENTRY_VALUE_LENGTH) & 0xffffff, stored = stored_bytes(entry);
+  return stored > 0xffffff ? low + ((stored - low) & ~0xffffffu) : low;
+}
+
+static inline uint32_t length_and_kind_of(uint32_t value_length, uint32_t kind) {
+  return (value_length & 0xffffff) | kind << 24;
 }
 
 /* Returns the log index minus the first index of the block. */

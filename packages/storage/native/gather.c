@@ -50,7 +50,7 @@ static napi_value run_of(napi_env env, const uint8_t *bytes, uint64_t offset, ui
           .key_length = items[at].length,
           .index = record_index(record),
           .place_of_record = (uint32_t)((offset + items[at].start) / OFFSET_STEP),
-          .length_and_kind = read32(record + 8) | (uint32_t)record[3] << 24,
+          .length_and_kind = length_and_kind_of(read32(record + 8), record[3]),
           .stored_bytes = (uint32_t)record_bytes(items[at].length, read32(record + 8)),
       };
       if (!dle_run_add(&writer, &entry)) return NULL;

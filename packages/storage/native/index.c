@@ -70,7 +70,7 @@ static const uint8_t *entry_head(dle_index *index, const uint32_t *entry, dle_re
   if (at != NULL) return dle_read_put(at, available, record) ? at : NULL;
   int fd = descriptor_of(index, entry);
   if (fd < 0) return NULL;
-  for (size_t wanted = FIRST_READ;; wanted = sizeof index->head) {
+  for (size_t wanted = FIRST_READ;; wanted = (size_t)(record->value - index->head)) {
     ssize_t count = pread(fd, index->head, wanted, (off_t)dle_entry_offset(entry));
     /* Only the key is needed, so the value may be longer than `head`. */
     if (count <= 0 || !dle_parse_record(index->head, (size_t)count, record)) return NULL;

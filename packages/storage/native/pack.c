@@ -11,7 +11,7 @@ enum {
   TAG_LONG_KEY = 32,
   TAG_SIZE_OF_1 = 64,
   TAG_SIZE_OF_3 = 128,
-  TAG_SIZES = 192,
+  TAG_SIZE_OF_4 = 192,
   LEAST_INDEX = 3,
   /* The unpacked length of a block leaves out this many bytes of each entry. */
   UNCOUNTED = 4,
@@ -24,10 +24,11 @@ static uint32_t usual_size(size_t key, uint32_t length_and_kind) {
   return (uint32_t)(record_bytes(key, length_and_kind & 0xffffff) / OFFSET_STEP);
 }
 
-void dle_pack_begin(dle_packer *packer, uint8_t *target) {
-  memset(target, 0, PACKED_BLOCK);
+void dle_pack_begin(dle_packer *packer, uint8_t *target, size_t size) {
+  memset(target, 0, size);
   *packer = (dle_packer){
       .target = target,
+      .size = size,
       .used = BLOCK_HEADER,
       .unpacked = BLOCK_HEADER,
       .length_and_kind = FIRST_LENGTH_AND_KIND,
@@ -57,13 +58,15 @@ int dle_pack_add(dle_packer *packer, const dle_run_entry *entry) {
   while (entry->index >> (8 * index_bytes) != 0) index_bytes++;
   uint32_t says = length_and_kind != packer->length_and_kind;
   uint32_t length_bytes = entry->key_length < 256 ? 1 : 2;
-  uint32_t size = entry->stored_bytes / OFFSET_STEP, size_bytes = size < 256 ? 1 : 3;
+  uint32_t size = entry->stored_bytes / OFFSET_STEP;
+  uint32_t size_bytes = size < 256 ? 1 : size < 1u << 21 ? 3 : 4;
   if (size == usual_size(entry->key_length, length_and_kind)) size_bytes = 0;
   size_t head = 1 + place_bytes + index_bytes + (says ? 4 : 0) + size_bytes + 2 * length_bytes;
-  if (packer->used + head + rest > PACKED_BLOCK) return 0;
+  if (packer->used + head + rest > packer->size) return 0;
   uint32_t tag = (place_bytes == 0 ? 0 : place_bytes - 2) +
                  (index_bytes - LEAST_INDEX) * TAG_INDEX + (says ? TAG_LENGTH_AND_KIND : 0) +
-                 (length_bytes == 1 ? 0 : TAG_LONG_KEY) + (size_bytes + 1) / 2 * TAG_SIZE_OF_1;
+                 (length_bytes == 1 ? 0 : TAG_LONG_KEY) +
+                 (size_bytes < 3 ? size_bytes : size_bytes - 1) * TAG_SIZE_OF_1;
   put(packer, tag, 1);
   put(packer, place, place_bytes);
   put(packer, entry->index, index_bytes);
@@ -129,11 +132,11 @@ static int unpack(const uint8_t *at, const uint8_t *end, uint8_t *target, size_t
   for (uint32_t entry = 0; entry < count; entry++) {
     if (at == end) return 0;
     uint32_t tag = *at++, place_bytes = tag & TAG_PLACES;
-    if (tag >= TAG_SIZES || place_bytes == TAG_PLACES) return 0;
+    if (place_bytes == TAG_PLACES) return 0;
     if (place_bytes != 0) place_bytes += 2;
     uint32_t index_bytes = LEAST_INDEX + (tag & TAG_INDEXES) / TAG_INDEX;
     uint32_t says = tag & TAG_LENGTH_AND_KIND, length_bytes = tag & TAG_LONG_KEY ? 2 : 1;
-    uint32_t size_bytes = tag & TAG_SIZE_OF_3 ? 3 : (tag & TAG_SIZE_OF_1) != 0;
+    uint32_t size_bytes = tag >= TAG_SIZE_OF_4 ? 4 : tag >= TAG_SIZE_OF_3 ? 3 : tag / TAG_SIZE_OF_1;
     uint32_t head = place_bytes + index_bytes + (says ? 4 : 0) + size_bytes + 2 * length_bytes;
     if ((size_t)(end - at) < head) return 0;
     if (place_bytes != 0) place = (uint32_t)take(&at, end, place_bytes);

@@ -9,6 +9,7 @@ enum { PACKED_BLOCK = 8192, MAX_UNPACKED = 64 * 1024 };
 /* Packs entries in ascending key order into a block. */
 typedef struct {
   uint8_t *target;
+  size_t size;
   size_t used;
   /* Length of the same entries in an unpacked block. */
   size_t unpacked;
@@ -24,8 +25,8 @@ typedef struct {
   size_t key_length;
 } dle_packer;
 
-/* `target` must have PACKED_BLOCK bytes. */
-void dle_pack_begin(dle_packer *packer, uint8_t *target);
+/* `size` is that of the block, at least PACKED_BLOCK. */
+void dle_pack_begin(dle_packer *packer, uint8_t *target, size_t size);
 
 /*
  * Adds an entry with a relative log index. Its key must stay in memory until the next one is added.

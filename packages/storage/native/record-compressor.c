@@ -89,7 +89,7 @@ static napi_value compress(napi_env env, napi_callback_info info) {
   if (!dle_bytes_of(env, arguments[1], &target, &room)) return NULL;
   for (dle_record record; room >= length && length - at >= RECORD_HEADER; at += record.bytes) {
     dle_parse_log_record(records + at, &record);
-    if (record.value_length > MAX_VALUE || record.bytes > length - at) break;
+    if (record.value_length > MAX_NODE_VALUE || record.bytes > length - at) break;
     if (record.kind != RECORD_PUT && record.kind != RECORD_DELETE) break;
     used += shorten(self, &record, target + used);
   }

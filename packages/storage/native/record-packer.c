@@ -33,7 +33,7 @@ static size_t add_records(record_packer *self, const uint8_t *records, size_t at
         .key_length = record.key_length,
         .index = record.index - first_index,
         .place_of_record = (uint32_t)((offset + at) / OFFSET_STEP),
-        .length_and_kind = record.value_length | record.kind << 24,
+        .length_and_kind = length_and_kind_of(record.value_length, record.kind),
         .stored_bytes = record.bytes,
     };
     if (!dle_pack_add(&self->packer, &entry)) break;
@@ -61,8 +61,9 @@ static napi_value add(napi_env env, napi_callback_info info) {
     return NULL;
   }
   dle_packer *packer = &self->packer;
-  if (packer->count == 0) dle_pack_begin(packer, target);
+  if (packer->count == 0) dle_pack_begin(packer, target, size);
   packer->target = target;
+  packer->size = size;
   size_t end = add_records(self, records, from, length, offset, (uint64_t)first_index);
   if (packer->count > 0 && packer->key != self->last_key) {
     memcpy(self->last_key, packer->key, packer->key_length);

@@ -15,9 +15,12 @@ enum {
   RECORD_DELETE = 2,
   RECORD_OPAQUE = 3,
   MAX_NAMESPACE = 2,
-  MAX_KEY = 4096,
-  MAX_VALUE = 8 * 1024 * 1024,
-  MAX_ENTRY_RECORDS = 65536,
+  /* The limits of a standalone store, and those of a node (src/shared/limits.ts). */
+  MAX_KEY = 32 * 1024,
+  MAX_VALUE = 128 * 1024 * 1024,
+  MAX_ENTRY_RECORDS = 1024 * 1024,
+  MAX_NODE_KEY = 4096,
+  MAX_NODE_VALUE = 8 * 1024 * 1024,
 };
 
 /* The highest integer that JavaScript can represent exactly. */

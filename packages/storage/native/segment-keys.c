@@ -21,7 +21,7 @@ static const size_t MAX_BYTES = (size_t)1 << 31;
 typedef struct {
   uint64_t index;
   uint32_t place;
-  uint32_t length_and_kind;
+  uint32_t value_length : 28, kind : 4;
 } key_head;
 
 typedef struct {
@@ -119,7 +119,8 @@ static int add_record(segment_keys *self, const uint8_t *at, const dle_record *r
   key_head head = {
       .index = record_index(at),
       .place = (uint32_t)(offset / OFFSET_STEP),
-      .length_and_kind = record->value_length | (uint32_t)at[3] << 24,
+      .value_length = record->value_length,
+      .kind = at[3],
   };
   return add(self, head, record->key, record->key_length);
 }
@@ -136,7 +137,8 @@ static uint32_t add_entries(segment_keys *self, const uint8_t *bytes, size_t len
     dle_record record;
     const uint8_t *at = bytes + from;
     if (!dle_read_log_header(at, length - from, &record)) return 0;
-    if (!dle_payload_is_intact(at, &record)) return 0;
+    /* TypeScript has to see a long key, for which it chooses wide blocks. */
+    if (record.key_length > MAX_NODE_KEY || !dle_payload_is_intact(at, &record)) return 0;
     int begins = entry_records == 0;
     if (records == 0) self->results[FIRST_INDEX] = (double)record_index(at);
     else if (record_index(at) != index + (uint64_t)begins) return 0;
@@ -188,7 +190,8 @@ static napi_value add_key(napi_env env, napi_callback_info info) {
   key_head head = {
       .index = (uint64_t)index,
       .place = offset / OFFSET_STEP,
-      .length_and_kind = (value_length & 0xffffff) | kind << 24,
+      .value_length = value_length,
+      .kind = kind,
   };
   if (length > MAX_KEY || !add(self, head, key, (uint32_t)length)) {
     napi_throw_error(env, NULL, "the key is too long, sorting has begun, or out of memory");
@@ -212,9 +215,10 @@ static napi_value step_sort(napi_env env, napi_callback_info info) {
 }
 
 /* Returns 0 if a log index is lower than `first_index`. */
-static int pack_block(segment_keys *self, uint8_t *target, uint32_t place, uint64_t first_index) {
+static int pack_block(segment_keys *self, uint8_t *target, size_t size, uint32_t place,
+                      uint64_t first_index) {
   dle_packer packer;
-  dle_pack_begin(&packer, target);
+  dle_pack_begin(&packer, target, size);
   for (; place < self->sort.all.count; place++) {
     const dle_sortable *item = &self->items[place];
     /* The keys lie in the order of writing, so without a prefetch each would be a cache miss. */
@@ -230,8 +234,8 @@ static int pack_block(segment_keys *self, uint8_t *target, uint32_t place, uint6
         .key_length = item->length,
         .index = head.index - first_index,
         .place_of_record = head.place,
-        .length_and_kind = head.length_and_kind,
-        .stored_bytes = (uint32_t)record_bytes(item->length, head.length_and_kind & 0xffffff),
+        .length_and_kind = length_and_kind_of(head.value_length, head.kind),
+        .stored_bytes = (uint32_t)record_bytes(item->length, head.value_length),
     };
     if (!dle_pack_add(&packer, &entry)) break;
   }
@@ -250,7 +254,7 @@ static napi_value fill_block(napi_env env, napi_callback_info info) {
   if (self == NULL || !dle_bytes_of(env, arguments[0], &target, &length)) return NULL;
   if (!dle_number_of(env, arguments[1], &place)) return NULL;
   if (napi_get_value_int64(env, arguments[2], &first_index) != napi_ok) return NULL;
-  if (length < PACKED_BLOCK || !pack_block(self, target, place, (uint64_t)first_index)) {
+  if (length < PACKED_BLOCK || !pack_block(self, target, length, place, (uint64_t)first_index)) {
     napi_throw_range_error(env, NULL, "the block is too short, or an index is too low");
   }
   return NULL;

@@ -36,7 +36,7 @@ int dle_read_short_header(const uint8_t *at, size_t available, dle_record *recor
   if (!dle_parse_record(at, available, record)) return 0;
   const size_t header = (size_t)(record->key - at);
   if ((uint16_t)dle_crc32(0, at, header - 2) != read16(record->key - 2)) return 0;
-  if (record->key_length > MAX_KEY || record->value_length > MAX_VALUE) return 0;
+  if (record->key_length > MAX_KEY || record->value_length > MAX_NODE_VALUE) return 0;
   if (record->bytes < header + record->key_length || record->bytes > available) return 0;
   if (record->index == 0 || record->index > MAX_SAFE_INTEGER) return 0;
   return record->kind == RECORD_PUT || (record->kind == RECORD_DELETE && record->value_length == 0);

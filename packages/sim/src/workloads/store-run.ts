@@ -147,9 +147,21 @@ async function purge(run: StoreRun): Promise<void> {
   check(bytes < 2 * liveBytes, `close has left ${bytes} bytes, of which ${liveBytes} are live`);
 }
 
-/** The workload `store`: one store meets a lack of space, bad blocks and a clean-up job. */
+/** Records beyond the limits of a node reach a table. */
+async function exceedNodeLimits(run: StoreRun): Promise<void> {
+  await using store = await run.open({});
+  const keys = [toBytes('a'), toBytes('b'.repeat(9 * KIB)), toBytes('c')];
+  await store.put(keys[1]!, 'long');
+  await store.put(keys[0]!, 'short');
+  await store.put(keys[2]!, new Uint8Array(17 * KIB * KIB));
+  await store.compact();
+  const lengths = keys.map((key) => store.getSync(key)?.length).join();
+  check(lengths === `5,4,${17 * KIB * KIB}`, `large records have the lengths ${lengths}`);
+}
+
+/** The workload `store`: one store meets a lack of space, bad blocks and large records. */
 export async function runStore(seed: number): Promise<void> {
-  for (const part of [runOutOfSpace, changeTables, damageBlocks, purge]) {
+  for (const part of [runOutOfSpace, changeTables, damageBlocks, purge, exceedNodeLimits]) {
     await part(new StoreRun(seed));
   }
 }

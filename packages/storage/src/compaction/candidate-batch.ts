@@ -1,4 +1,3 @@
-import { MAX_KEY_BYTES } from '@dle/common';
 import type { KeyBlock } from '../key-files/key-block.js';
 import { type KeyFileMerge, type KeyMerge, TypescriptMerge } from '../key-files/key-merge.js';
 import { type HashSeed, halfSipHash } from '../key-index/half-sip-hash.js';
@@ -7,6 +6,7 @@ import { RecordKind, recordBytes } from '../log/record.js';
 import { nativeBinding } from '../native/native.js';
 import { BATCH_FULL, type CandidateMerge, type RecordReader } from '../native/native-binding.js';
 import { allocate, copyInto, copyRange } from '../shared/bytes.js';
+import { MAX_STORE_KEY_BYTES } from '../shared/limits.js';
 import type { Candidates } from './compaction-order.js';
 
 const FIRST_CAPACITY = 4_096;
@@ -79,7 +79,7 @@ export class CandidateBatch {
       const stop = merge.stop();
       if (stop !== BATCH_FULL) return stop;
       if (this.count === this.#indexes.length) this.#grow();
-      else this.#growKeys(this.#keyStart(this.count) + MAX_KEY_BYTES);
+      else this.#growKeys(this.#keyStart(this.count) + MAX_STORE_KEY_BYTES);
     }
   }
 

@@ -1,4 +1,4 @@
-import type { ErrorDetails } from '@dle/common';
+import { type ErrorDetails, MAX_VALUE_BYTES } from '@dle/common';
 import type { Catalog, SealedFile } from '../files/catalog.js';
 import { keyFileFactor } from '../files/disk-reserve.js';
 import type { CompactionScope } from '../files/log-floor.js';
@@ -126,6 +126,7 @@ export class FileStatistics {
       keep: keepAtMost - gone,
       keepAtMost: keepAtMost * (compresses ? 1 : expansion) * keyFileFactor(header),
       isCompressed: header.compressed !== undefined,
+      hasLargeValues: recordBytes > header.keys * MAX_VALUE_BYTES,
       hasDictionary: (header.compressed?.dictionaryBytes ?? 0) > 0,
       work: (keepAtMost - gone) * expansion,
     };

@@ -55,6 +55,8 @@ export function hasManyDeletes(bytes: number, liveBytes: number, segmentBytes: n
 export interface PlannedFile extends FileStats {
   readonly isCompressed: boolean;
   readonly hasDictionary: boolean;
+  /** Whether its values are too long to be compressed. */
+  readonly hasLargeValues?: boolean;
 }
 
 /** The state of a store, and its options. */
@@ -157,8 +159,8 @@ export function limitsOf(
 function isTidy({ files, compresses }: Situation): boolean {
   // A file that has kept its encoding is a run of its own. Its dictionary may have deleted values.
   if (files.length === 1 && files[0]!.hasDictionary) return false;
-  return files.every(({ kind, run, keep, bytes, isCompressed }) => {
-    const isWanted = isCompressed === compresses;
+  return files.every(({ kind, run, keep, bytes, isCompressed, hasLargeValues }) => {
+    const isWanted = isCompressed === (compresses && !hasLargeValues);
     return kind === 'sorted' && run === files[0]!.run && keep === bytes && isWanted;
   });
 }

@@ -1,7 +1,9 @@
-import { EMPTY_BYTES } from '@dle/common';
+import { EMPTY_BYTES, MAX_VALUE_BYTES } from '@dle/common';
 import { SAMPLED_BYTES } from '../compression/sample.js';
 import { SegmentCompressor } from '../compression/segment-compressor.js';
+import { StoredRecord } from '../compression/stored-record.js';
 import { FILE_OVERHEAD_BYTES } from '../files/disk-reserve.js';
+import { blockBytesFor } from '../key-files/packed-block.js';
 import { RecordView } from '../log/record.js';
 import { allocate } from '../shared/bytes.js';
 import type { Vfs } from '../vfs/vfs.js';
@@ -12,10 +14,11 @@ import { type SortedOptions, SortedWriter } from './sorted-writer.js';
  * does not get too many files.
  */
 const WINDOW_PART = 1 / 8;
+const MAX_WINDOW_BYTES = 8 * 1024 * 1024;
 /** The records that are compressed and written between two pauses, unless the caller says less. */
 const STEP_BYTES = 256 * 1024;
 
-export interface RunOptions extends Omit<SortedOptions, 'id' | 'dictionary'> {
+export interface RunOptions extends Omit<SortedOptions, 'id' | 'dictionary' | 'blockBytes'> {
   readonly compresses: boolean;
   /** Size of a segment, unless a single record is larger. */
   readonly segmentBytes: number;
@@ -31,6 +34,10 @@ export interface RunOptions extends Omit<SortedOptions, 'id' | 'dictionary'> {
  * Writes records to the segments of a sorted run. With compression, it holds them back in a window,
  * and samples each window before it writes any of it. A segment takes its dictionary from its first
  * window, and ends in front of a window that would be smaller with a dictionary of its own.
+ *
+ * The first record of a segment decides its format. A long key gives it wide blocks of keys, and a
+ * value that is too long for a short record leaves it uncompressed.
+ *
  * Calls throw `DLE_DISK_FULL`, `DLE_IO`; then only `discard` may follow.
  */
 export class RunWriter {
@@ -48,7 +55,7 @@ export class RunWriter {
     if (!compresses) return;
     this.#compressor = new SegmentCompressor(segmentBytes);
     const bytes = Math.min(Math.max(SAMPLED_BYTES, segmentBytes * WINDOW_PART), segmentBytes / 2);
-    this.#window = allocate(Math.floor(bytes));
+    this.#window = allocate(Math.min(Math.floor(bytes), MAX_WINDOW_BYTES));
   }
 
   /** Estimated bytes that were added and still need disk space. */
@@ -71,11 +78,14 @@ export class RunWriter {
   }
 
   /**
-   * Adds a short record as it is, in place of `add`. All go to one segment, which has the
-   * dictionary that they were compressed with.
+   * Adds a short record as it is, in place of `add`. Its segment gets the dictionary that it was
+   * compressed with, and has no limit for its size.
    */
   async copy(record: Uint8Array, plainBytes: number, dictionary: Uint8Array): Promise<void> {
-    this.#writer ??= await this.#begin(dictionary);
+    const short = new StoredRecord(record);
+    short.moveTo(0);
+    if (this.#writer?.takes(short.keyLength, true) === false) await this.#endSegment();
+    this.#writer ??= await this.#begin(short.keyLength, dictionary);
     this.#writer.add(record, plainBytes);
   }
 
@@ -102,20 +112,30 @@ export class RunWriter {
     this.#heldBytes -= written;
   }
 
-  /** Writes records until their segment is full. Returns their size. */
-  async #write(records: Uint8Array): Promise<number> {
+  /** Writes records until their segment is full, or lacks the format. Returns their size. */
+  async #write(all: Uint8Array): Promise<number> {
     const { segmentBytes, stepBytes = STEP_BYTES, pause } = this.#options;
-    const compressor = this.#compressor;
-    if (this.#writer && compressor?.suits(records, FILE_OVERHEAD_BYTES) === false) {
-      await this.#endSegment();
+    const record = new RecordView(all);
+    record.moveTo(0);
+    const { keyLength, valueLength } = record;
+    // Such a value is larger than a window, and so comes alone.
+    const compressor = valueLength > MAX_VALUE_BYTES ? undefined : this.#compressor;
+    const goesOn =
+      this.#writer?.takes(keyLength, compressor !== undefined) === true &&
+      compressor?.suits(all, FILE_OVERHEAD_BYTES) !== false;
+    if (!goesOn) await this.#endSegment();
+    const blockBytes = this.#writer?.blockBytes ?? blockBytesFor(keyLength);
+    while (record.end < all.length && blockBytesFor(record.keyLength) <= blockBytes) {
+      record.moveTo(record.end);
     }
-    const isNew = this.#writer === undefined;
-    this.#writer ??= await this.#begin(compressor?.begin(records));
+    const records =
+      blockBytesFor(record.keyLength) > blockBytes ? all.subarray(0, record.offset) : all;
+    this.#writer ??= await this.#begin(keyLength, compressor?.begin(records));
     const writer = this.#writer;
     for (let at = 0; at < records.length; ) {
       const rest = records.subarray(at);
       const [first, room] = [firstOf(rest).length, segmentBytes - writer.size];
-      if (first > room && (at > 0 || !isNew)) {
+      if (first > room && (at > 0 || goesOn)) {
         await this.#endSegment();
         return at;
       }
@@ -127,9 +147,10 @@ export class RunWriter {
     return records.length;
   }
 
-  async #begin(dictionary: Uint8Array | undefined): Promise<SortedWriter> {
+  async #begin(keyLength: number, dictionary: Uint8Array | undefined): Promise<SortedWriter> {
     const id = await this.#options.nextId();
-    return new SortedWriter(this.#vfs, { ...this.#options, id, dictionary });
+    const blockBytes = blockBytesFor(keyLength);
+    return new SortedWriter(this.#vfs, { ...this.#options, id, dictionary, blockBytes });
   }
 
   async #endSegment(): Promise<void> {

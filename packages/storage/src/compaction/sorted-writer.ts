@@ -10,7 +10,7 @@ import {
   type KeyFileHeader,
   keyFileName,
 } from '../key-files/key-file-format.js';
-import { PACKED_BLOCK_BYTES } from '../key-files/packed-block.js';
+import { blockBytesFor } from '../key-files/packed-block.js';
 import {
   encodeSortedHeader,
   SORTED_HEADER_BYTES,
@@ -37,6 +37,8 @@ export interface SortedOptions {
   readonly firstIndex: number;
   /** Undefined if the segment is not compressed. */
   readonly dictionary: Uint8Array | undefined;
+  /** The size of the blocks of the key file. */
+  readonly blockBytes: number;
   /** Gets the records as they are written, with the offset of the first one. */
   readonly onWritten?: ((records: Uint8Array, offset: number) => void) | undefined;
 }
@@ -69,7 +71,7 @@ export class SortedWriter {
     const { directory, id } = options;
     this.#file = vfs.createSync(join(directory, sortedName(id)));
     this.#keyFile = vfs.createSync(join(directory, keyFileName(id)));
-    this.#keys = createKeyFileEncoder(id, options.firstIndex);
+    this.#keys = createKeyFileEncoder(id, options.firstIndex, options.blockBytes);
     if (options.dictionary === undefined) return;
     this.#copies = encodeDictionary(options.dictionary);
     this.#sizes.dictionaryBytes = this.#copies.length;
@@ -81,12 +83,22 @@ export class SortedWriter {
    */
   get size(): number {
     const isCompressed = this.#options.dictionary !== undefined;
-    return this.#end() + (isCompressed ? this.#blocks * PACKED_BLOCK_BYTES : 0);
+    return this.#end() + (isCompressed ? this.#blocks * this.#options.blockBytes : 0);
+  }
+
+  get blockBytes(): number {
+    return this.#options.blockBytes;
+  }
+
+  /** Whether the segment has the format for a record. */
+  takes(keyLength: number, isCompressed: boolean): boolean {
+    const { dictionary, blockBytes } = this.#options;
+    return blockBytesFor(keyLength) <= blockBytes && isCompressed === (dictionary !== undefined);
   }
 
   /** Estimated bytes that are not written yet: records, and the last blocks of the key file. */
   get unwrittenBytes(): number {
-    return this.#pieceEnd + 2 * PACKED_BLOCK_BYTES;
+    return this.#pieceEnd + 2 * this.#options.blockBytes;
   }
 
   /**
@@ -185,7 +197,9 @@ export class SortedWriter {
   }
 
   #writeBlocks(blocks: Iterable<Uint8Array>): void {
-    for (const block of blocks) this.#keyFile.writeSync([block], blockOffset(this.#blocks++));
+    for (const block of blocks) {
+      this.#keyFile.writeSync([block], blockOffset(this.#blocks++, block.length));
+    }
   }
 
   #writePiece(): void {

@@ -1,4 +1,4 @@
-import { crc32, EMPTY_BYTES, MAX_KEY_BYTES, MAX_VALUE_BYTES } from '@dle/common';
+import { crc32, EMPTY_BYTES, MAX_VALUE_BYTES } from '@dle/common';
 import { crc32Between } from '@dle/common/internal';
 import {
   Namespace,
@@ -12,6 +12,7 @@ import {
 import { nativeBinding } from '../native/native.js';
 import { allocate } from '../shared/bytes.js';
 import { corrupt } from '../shared/errors.js';
+import { MAX_STORE_KEY_BYTES } from '../shared/limits.js';
 import { decodeBlock } from './lz4-decode.js';
 import {
   Form,
@@ -63,7 +64,7 @@ export class StoredRecord extends RecordView {
     this.#readShort();
     const { keyLength, valueLength, index } = this;
     const isPossible =
-      keyLength <= MAX_KEY_BYTES &&
+      keyLength <= MAX_STORE_KEY_BYTES &&
       valueLength <= (this.kind === RecordKind.delete ? 0 : MAX_VALUE_BYTES) &&
       keyStart + keyLength <= this.end &&
       (this.isDictionary ? index + keyLength === 0 : index > 0 && Number.isSafeInteger(index));

@@ -1,7 +1,6 @@
 import { join } from 'node:path';
 import { DleError, isDleError } from '@dle/common';
 import type { KeyFileHeader } from '../key-files/key-file-format.js';
-import { PACKED_BLOCK_BYTES } from '../key-files/packed-block.js';
 import type { WriteNeed } from '../shared/types.js';
 import type { Vfs } from '../vfs/vfs.js';
 
@@ -20,9 +19,9 @@ export const FILE_OVERHEAD_BYTES: number = 12 * 1024;
 export const KEY_FILE_PART: number = 1 / 3;
 
 /** Returns how many times the usual space a rewrite needs, because the key file is larger. */
-export function keyFileFactor({ blocks, fences, end }: KeyFileHeader): number {
+export function keyFileFactor({ blocks, fences, blockBytes, end }: KeyFileHeader): number {
   // The last block of each kind counts as the overhead of a file.
-  const bytes = Math.max(0, blocks + fences - 2) * PACKED_BLOCK_BYTES;
+  const bytes = Math.max(0, blocks + fences - 2) * blockBytes;
   return Math.max(1, (1 + bytes / end) / (1 + KEY_FILE_PART));
 }
 

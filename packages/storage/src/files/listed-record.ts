@@ -13,7 +13,7 @@ import {
   keyFileName,
   readKeyFileHeader,
 } from '../key-files/key-file-format.js';
-import { PACKED_BLOCK_BYTES, readPackedBlock } from '../key-files/packed-block.js';
+import { readPackedBlock } from '../key-files/packed-block.js';
 import type { SegmentFiles } from '../log/segment-files.js';
 import { allocate } from '../shared/bytes.js';
 import type { VfsFile } from '../vfs/vfs.js';
@@ -48,8 +48,9 @@ function findEntry(file: VfsFile, segment: number, key: Uint8Array): KeyEntryVie
   };
   const origin = { name: file.path, offset: 0 };
   const header = readKeyFileHeader(read(0, KEY_FILE_HEADER_BYTES), segment, origin);
+  const { blockBytes } = header;
   const blockAt = (number: number): Block =>
-    readPackedBlock(read(blockOffset(number), PACKED_BLOCK_BYTES), segment, number, origin);
+    readPackedBlock(read(blockOffset(number, blockBytes), blockBytes), segment, number, origin);
   for (let [low, high] = [0, header.blocks]; low < high; ) {
     const middle = (low + high) >>> 1;
     const block = blockAt(middle);

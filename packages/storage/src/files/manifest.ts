@@ -1,12 +1,12 @@
 import { join } from 'node:path';
-import { crc32, EMPTY_BYTES, MAX_KEY_BYTES, readUint64, writeUint64 } from '@dle/common';
+import { crc32, EMPTY_BYTES, readUint64, writeUint64 } from '@dle/common';
 import type { Clear } from '../log/clears.js';
 import type { DeadExtent } from '../log/dead-extents.js';
 import { headerChecksum, isIntact } from '../log/header.js';
 import type { LogGap } from '../log/log-options.js';
 import { allocate, copyOf } from '../shared/bytes.js';
 import { corrupt, type Origin, unknownFormat } from '../shared/errors.js';
-import { MAX_CLEARS, MAX_FLOOR_STATE_BYTES } from '../shared/limits.js';
+import { MAX_CLEARS, MAX_FLOOR_STATE_BYTES, MAX_STORE_KEY_BYTES } from '../shared/limits.js';
 import { DRAFT_SUFFIX, replaceFile } from '../vfs/replace-file.js';
 import { type Vfs, withFile } from '../vfs/vfs.js';
 import type { SealedFile } from './catalog.js';
@@ -50,7 +50,7 @@ const MAX_MANIFEST_BYTES: number =
   FLOOR_HEADER_BYTES +
   65_536 * (SORTED_BYTES + GAP_BYTES) +
   1_048_576 * DEAD_BYTES +
-  MAX_CLEARS * (CLEAR_BYTES + 2 * MAX_KEY_BYTES) +
+  MAX_CLEARS * (CLEAR_BYTES + 2 * MAX_STORE_KEY_BYTES) +
   MAX_FLOOR_STATE_BYTES;
 
 /** A sorted segment in use. */

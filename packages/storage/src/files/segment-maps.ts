@@ -33,7 +33,7 @@ const PREFAULT_BYTES = 2 * 1024 * 1024;
  * its external memory grows by 64 MiB, so a buffer of a whole segment would cause one each time.
  */
 const WINDOW_BYTES = 16 * 1024 * 1024;
-/** A buffer reaches beyond its window, so that it has each record that begins there. */
+/** A buffer reaches beyond its window, so that it has each record of a node that begins there. */
 const BUFFER_BYTES = WINDOW_BYTES + recordBytes(MAX_KEY_BYTES, MAX_VALUE_BYTES);
 
 /** Returns where the byte at `offset` of a segment is in the buffer of its window. */
@@ -152,12 +152,13 @@ export class SegmentMaps {
 
   /**
    * Returns a buffer with `length` bytes from `offset` of the segment at `slot`. They begin at
-   * `inWindow(offset)`. Returns undefined if the runtime has no buffers of memory maps. Maps the
-   * file again if it has grown.
+   * `inWindow(offset)`. Returns undefined if they are too many, or the runtime has no buffers of
+   * memory maps. Maps the file again if it has grown.
    */
   bufferOf(slot: number, offset: number, length: number): ArrayBuffer | undefined {
     const window = (offset / WINDOW_BYTES) | 0;
     const end = inWindow(offset) + length;
+    if (end > BUFFER_BYTES) return undefined;
     const shown = this.#shown[slot]?.[window];
     // A buffer that was transferred to another thread is empty.
     if (shown !== undefined && end <= shown.byteLength) return shown;

@@ -75,7 +75,7 @@ export function* encodeKeyFile(content: SegmentContent): Generator<Piece, void> 
   const blocks = keys.blocks(checkpoint.segment, firstIndex);
   let next = blocks.next();
   for (let number = 0; next.done !== true; next = blocks.next()) {
-    yield { offset: blockOffset(number++), bytes: next.value };
+    yield { offset: blockOffset(number++, next.value.length), bytes: next.value };
   }
   const header = { ...checkpoint, ...next.value, sorted, compressed, firstIndex };
   yield { offset: 0, bytes: encodeKeyFileHeader(header) };

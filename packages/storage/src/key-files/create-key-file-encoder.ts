@@ -19,16 +19,20 @@ export type RecordKeyEncoder = Pick<
  * Creates an encoder, in the addon if that is loaded. No log index may be lower than `firstIndex`,
  * which the header must repeat.
  */
-export function createKeyFileEncoder(segment: number, firstIndex: number): RecordKeyEncoder {
+export function createKeyFileEncoder(
+  segment: number,
+  firstIndex: number,
+  blockBytes: number = PACKED_BLOCK_BYTES,
+): RecordKeyEncoder {
   const binding = nativeBinding();
-  if (binding === undefined) return new KeyFileEncoder(segment, firstIndex);
-  return new NativeKeyFileEncoder(binding, segment, firstIndex);
+  if (binding === undefined) return new KeyFileEncoder(segment, firstIndex, blockBytes);
+  return new NativeKeyFileEncoder(binding, segment, firstIndex, blockBytes);
 }
 
 /** Completes the blocks of a key file that C packs. */
 export class NativeBlocks {
   /** The current block, which C fills. */
-  readonly bytes: Uint8Array = new Uint8Array(PACKED_BLOCK_BYTES);
+  readonly bytes: Uint8Array;
   readonly #segment: number;
   readonly #results: Float64Array;
   readonly #fences: Fences;
@@ -37,15 +41,22 @@ export class NativeBlocks {
   #blocks = 0;
 
   /** `results` is the array in which C describes the current block. */
-  constructor(segment: number, results: Float64Array) {
+  constructor(segment: number, results: Float64Array, blockBytes: number) {
+    this.bytes = new Uint8Array(blockBytes);
     this.#segment = segment;
     this.#results = results;
-    this.#fences = new Fences(segment);
+    this.#fences = new Fences(segment, blockBytes);
   }
 
   get counts(): KeyFileCounts {
-    const fences = this.#fences.count;
-    return { keys: this.#keys, tombstones: this.#tombstones, blocks: this.#blocks, fences };
+    const [fences, blockBytes] = [this.#fences.count, this.bytes.length];
+    return {
+      keys: this.#keys,
+      tombstones: this.#tombstones,
+      blocks: this.#blocks,
+      fences,
+      blockBytes,
+    };
   }
 
   /** Completes the current block. The result is valid until C fills the next one. */
@@ -83,10 +94,10 @@ class NativeKeyFileEncoder implements RecordKeyEncoder {
   readonly #blocks: NativeBlocks;
   #isEmpty = true;
 
-  constructor(binding: NativeBinding, segment: number, firstIndex: number) {
+  constructor(binding: NativeBinding, segment: number, firstIndex: number, blockBytes: number) {
     this.#firstIndex = firstIndex;
     this.#packer = binding.createRecordPacker(this.#results);
-    this.#blocks = new NativeBlocks(segment, this.#results);
+    this.#blocks = new NativeBlocks(segment, this.#results, blockBytes);
   }
 
   get counts(): KeyFileCounts {

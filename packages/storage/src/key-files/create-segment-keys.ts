@@ -8,6 +8,7 @@ import {
 } from '../native/native-binding.js';
 import { NativeBlocks } from './create-key-file-encoder.js';
 import type { KeyFileCounts } from './key-file-format.js';
+import { blockBytesFor } from './packed-block.js';
 import type { FrameEntries, Pause, SegmentKeys } from './segment-keys.js';
 import { TypescriptSegmentKeys } from './typescript-segment-keys.js';
 
@@ -26,6 +27,8 @@ class NativeSegmentKeys implements SegmentKeys {
   readonly #results = new Float64Array(Result.count);
   readonly #collector: KeyCollector;
   #size = 0;
+  /** C leaves each frame with a key that needs wide blocks to `add`. */
+  #longestKey = 0;
 
   constructor(binding: NativeBinding) {
     this.#collector = binding.collectKeys(this.#results);
@@ -44,6 +47,7 @@ class NativeSegmentKeys implements SegmentKeys {
   }
 
   add({ key, index, valueLength, kind }: RecordView, offset: number): void {
+    this.#longestKey = Math.max(this.#longestKey, key.length);
     this.#collector.add(key, offset, index, valueLength, kind);
   }
 
@@ -58,7 +62,7 @@ class NativeSegmentKeys implements SegmentKeys {
   }
 
   *blocks(segment: number, firstIndex: number): Generator<Uint8Array, KeyFileCounts> {
-    const blocks = new NativeBlocks(segment, this.#results);
+    const blocks = new NativeBlocks(segment, this.#results, blockBytesFor(this.#longestKey));
     while (blocks.counts.keys < this.#size) {
       this.#collector.fillBlock(blocks.bytes, blocks.counts.keys, firstIndex);
       yield blocks.seal();

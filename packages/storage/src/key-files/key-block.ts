@@ -11,6 +11,9 @@ import { RecordKind } from '../log/record.js';
  *         0            4       10          12            15     16            20
  *   place ├ offset of an entry in the block, / 4 ┤ 2
  *
+ * `valueLength` has only the low 24 bits. A longer value is never compressed, so `storedBytes` has
+ * the others.
+ *
  * The scans of the addon use stripped blocks. There the common prefix of all keys and a guide for
  * searches (`native/seek.h`) follow the header, and the entries have only the rest of their keys.
  */
@@ -21,6 +24,14 @@ export const ENTRY_KIND = 15;
 export const PLACE_BYTES = 2;
 /** Entries begin at multiples of this number. */
 export const PLACE_STEP = 4;
+
+/** Returns the four bytes of an entry with `valueLength` and `kind`. */
+export function lengthAndKindOf({
+  valueLength,
+  kind,
+}: Pick<KeyEntry, 'valueLength' | 'kind'>): number {
+  return (valueLength & 0xffffff) | (kind << 24);
+}
 
 /** Returns the size of an entry with its key and padding. */
 export function entryBytes(keyLength: number): number {
@@ -144,9 +155,11 @@ export class KeyEntryView {
     const lengthAndKind = view.getUint32(at + 12, true);
     this.recordOffset = view.getUint32(at, true) * 8;
     this.relativeIndex = view.getUint32(at + 4, true) + view.getUint16(at + 8, true) * 2 ** 32;
-    this.valueLength = lengthAndKind & 0xffffff;
     this.kind = (lengthAndKind >>> 24) as RecordKind;
     this.storedBytes = view.getUint32(at + 16, true);
+    const low = lengthAndKind & 0xffffff;
+    this.valueLength =
+      low + (this.storedBytes > 0xffffff ? (this.storedBytes - low) & ~0xffffff : 0);
     this.keyStart = at + ENTRY_BYTES;
     this.keyEnd = this.keyStart + keyLength;
     this.end = at + entryBytes(keyLength);

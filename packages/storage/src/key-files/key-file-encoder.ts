@@ -3,6 +3,7 @@ import { StoredRecord } from '../compression/stored-record.js';
 import { RecordKind, recordBytes } from '../log/record.js';
 import { type KeyEntry, reusableEntry } from './key-block.js';
 import type { KeyFileCounts } from './key-file-format.js';
+import { PACKED_BLOCK_BYTES } from './packed-block.js';
 import { PackedBlockBuilder } from './packed-block-builder.js';
 
 /**
@@ -11,10 +12,12 @@ import { PackedBlockBuilder } from './packed-block-builder.js';
  */
 export class Fences {
   readonly #segment: number;
+  readonly #blockBytes: number;
   readonly #builders: PackedBlockBuilder[] = [];
   #blocks = 0;
 
-  constructor(segment: number) {
+  constructor(segment: number, blockBytes: number) {
+    this.#blockBytes = blockBytes;
     this.#segment = segment;
   }
 
@@ -30,7 +33,7 @@ export class Fences {
     const [kind, storedBytes] = [RecordKind.put, recordBytes(keyEnd - keyStart, 0)];
     const fence = { bytes, keyStart, keyEnd, recordOffset, valueLength: 0, kind, storedBytes };
     if (this.#builders.at(-1)?.add(fence, 0) === true) return;
-    const next = new PackedBlockBuilder();
+    const next = new PackedBlockBuilder(this.#blockBytes);
     next.add(fence, 0);
     this.#builders.push(next);
   }
@@ -52,25 +55,35 @@ export class KeyFileEncoder {
   highestIndex = 0;
   readonly #segment: number;
   readonly #firstIndex: number;
-  #filling = new PackedBlockBuilder();
+  readonly #blockBytes: number;
+  #filling: PackedBlockBuilder;
   /** The block that was returned last. It is reused after the next one. */
-  #full = new PackedBlockBuilder();
+  #full: PackedBlockBuilder;
   readonly #fences: Fences;
   #keys = 0;
   #tombstones = 0;
   #blocks = 0;
 
   /** No log index may be lower than `firstIndex`, which the header must repeat. */
-  constructor(segment: number, firstIndex: number) {
+  constructor(segment: number, firstIndex: number, blockBytes: number = PACKED_BLOCK_BYTES) {
     this.#segment = segment;
     this.#firstIndex = firstIndex;
-    this.#fences = new Fences(segment);
+    this.#blockBytes = blockBytes;
+    this.#filling = new PackedBlockBuilder(blockBytes);
+    this.#full = new PackedBlockBuilder(blockBytes);
+    this.#fences = new Fences(segment, blockBytes);
   }
 
   /** The counts for the header, complete after `finish`. */
   get counts(): KeyFileCounts {
-    const fences = this.#fences.count;
-    return { keys: this.#keys, tombstones: this.#tombstones, blocks: this.#blocks, fences };
+    const [fences, blockBytes] = [this.#fences.count, this.#blockBytes];
+    return {
+      keys: this.#keys,
+      tombstones: this.#tombstones,
+      blocks: this.#blocks,
+      fences,
+      blockBytes,
+    };
   }
 
   /**
@@ -83,7 +96,7 @@ export class KeyFileEncoder {
     let full: Uint8Array | undefined;
     if (!this.#filling.add(entry, relativeIndex)) {
       full = this.#seal();
-      this.#filling.add(entry, relativeIndex);
+      assert(this.#filling.add(entry, relativeIndex), 'a key is longer than a block');
     }
     if (this.#filling.count === 1) this.#fences.add(entry);
     this.#keys++;

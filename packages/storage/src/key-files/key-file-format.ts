@@ -2,7 +2,7 @@ import { readUint64, writeUint64 } from '@dle/common';
 import { headerChecksum, isIntact } from '../log/header.js';
 import type { SegmentEnd } from '../log/log-options.js';
 import { corrupt, type Origin, unknownFormat } from '../shared/errors.js';
-import { PACKED_BLOCK_BYTES } from './packed-block.js';
+import { PACKED_BLOCK_BYTES, WIDE_BLOCK_BYTES } from './packed-block.js';
 
 /*
  * A key file has a header with the checkpoint of its segment, and blocks of equal size. The blocks
@@ -39,6 +39,8 @@ export interface KeyFileHeader extends Checkpoint {
   /** Number of keys, and number of blocks with keys. */
   readonly keys: number;
   readonly blocks: number;
+  /** See `blockBytesFor`. */
+  readonly blockBytes: number;
   /** Number of keys whose newest record is a delete. */
   readonly tombstones: number;
   /** Number of fence blocks; 0 if there is only one block of keys. */
@@ -48,16 +50,19 @@ export interface KeyFileHeader extends Checkpoint {
 }
 
 /** Numbers in the header that are known when all blocks are complete. */
-export type KeyFileCounts = Pick<KeyFileHeader, 'keys' | 'tombstones' | 'blocks' | 'fences'>;
+export type KeyFileCounts = Pick<
+  KeyFileHeader,
+  'keys' | 'tombstones' | 'blocks' | 'fences' | 'blockBytes'
+>;
 
 /** Returns the size of the key file. */
-export function keyFileBytes({ blocks, fences }: KeyFileHeader): number {
-  return blockOffset(blocks + fences);
+export function keyFileBytes({ blocks, fences, blockBytes }: KeyFileHeader): number {
+  return blockOffset(blocks + fences, blockBytes);
 }
 
 /** Returns the offset of the block `number`. */
-export function blockOffset(number: number): number {
-  return KEY_FILE_HEADER_BYTES + number * PACKED_BLOCK_BYTES;
+export function blockOffset(number: number, blockBytes: number): number {
+  return KEY_FILE_HEADER_BYTES + number * blockBytes;
 }
 
 export function keyFileName(segment: number): string {
@@ -80,7 +85,7 @@ export function encodeKeyFileHeader(header: KeyFileHeader): Uint8Array {
   const { compressed } = header;
   view.setUint8(9, (header.sorted ? FLAG_SORTED : 0) + (compressed ? FLAG_COMPRESSED : 0));
   view.setUint16(10, KEY_FILE_HEADER_BYTES, true);
-  view.setUint32(12, PACKED_BLOCK_BYTES, true);
+  view.setUint32(12, header.blockBytes, true);
   writeUint64(view, 16, header.segment);
   bytes.set(Buffer.from(header.storeId, 'hex'), 24);
   writeUint64(view, 40, compressed?.dictionaryBytes ?? header.lastSequence);
@@ -123,7 +128,7 @@ export function readKeyFileHeader(
   if (version !== VERSION || headerLength !== KEY_FILE_HEADER_BYTES || !hasKnownFlags) {
     throw unknownFormat(origin, 0, `key file version ${version}, flags ${flags}`);
   }
-  if (blockBytes !== PACKED_BLOCK_BYTES)
+  if (blockBytes !== PACKED_BLOCK_BYTES && blockBytes !== WIDE_BLOCK_BYTES)
     throw unknownFormat(origin, 0, `blocks of ${blockBytes} bytes`);
   const header: KeyFileHeader = {
     sorted: flags !== 0,
@@ -143,6 +148,7 @@ export function readKeyFileHeader(
     firstIndex: readUint64(view, 96),
     keys: readUint64(view, 104),
     blocks: view.getUint32(112, true),
+    blockBytes,
     fences: view.getUint32(116, true),
     tombstones: view.getUint32(120, true),
   };

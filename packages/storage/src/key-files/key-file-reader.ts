@@ -62,7 +62,7 @@ export class KeyFileReader implements BlockSource {
     try {
       const share = Math.floor(MAX_READ_AHEAD_BYTES / together);
       const ahead = Math.max(Math.min(READ_AHEAD_BYTES, share), PACKED_BLOCK_BYTES);
-      const reader = ChunkReader.reusing(file, ahead, blockOffset(1));
+      const reader = ChunkReader.reusing(file, ahead, blockOffset(1, PACKED_BLOCK_BYTES));
       const head = await reader.read(0, KEY_FILE_HEADER_BYTES);
       const header = readKeyFileHeader(head, segment, { name: path, offset: 0 });
       const size = keyFileBytes(header);
@@ -145,8 +145,9 @@ export class KeyFileReader implements BlockSource {
   }
 
   async #read(number: number): Promise<Block> {
-    const offset = blockOffset(number);
-    const bytes = await this.#reader.read(offset, PACKED_BLOCK_BYTES);
+    const { blockBytes } = this.header;
+    const offset = blockOffset(number, blockBytes);
+    const bytes = await this.#reader.read(offset, blockBytes);
     return readPackedBlock(bytes, this.segment, number, this.#originAt(offset), this.#memoryFor);
   }
 

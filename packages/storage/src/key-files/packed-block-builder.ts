@@ -1,5 +1,11 @@
 import { RecordKind, recordBytes } from '../log/record.js';
-import { BLOCK_HEADER_BYTES, entryBytes, type KeyEntry, PLACE_BYTES } from './key-block.js';
+import {
+  BLOCK_HEADER_BYTES,
+  entryBytes,
+  type KeyEntry,
+  lengthAndKindOf,
+  PLACE_BYTES,
+} from './key-block.js';
 import {
   MAX_COUNTED_BYTES,
   PACKED_BLOCK_BYTES,
@@ -10,7 +16,7 @@ import {
 
 /** Packs entries in ascending key order into a block. `native/pack.c` does the same. */
 export class PackedBlockBuilder {
-  readonly #bytes: Uint8Array = new Uint8Array(PACKED_BLOCK_BYTES);
+  readonly #bytes: Uint8Array;
   #end = BLOCK_HEADER_BYTES;
   #unpackedEnd = BLOCK_HEADER_BYTES;
   count = 0;
@@ -20,6 +26,10 @@ export class PackedBlockBuilder {
   #key: Uint8Array = new Uint8Array(0);
   #keyLength = 0;
 
+  constructor(blockBytes: number = PACKED_BLOCK_BYTES) {
+    this.#bytes = new Uint8Array(blockBytes);
+  }
+
   /** Adds an entry with its relative log index. Returns false if the block has no space for it. */
   add(entry: Omit<KeyEntry, 'index'>, index: number): boolean {
     const { bytes, keyStart, keyEnd } = entry;
@@ -28,22 +38,22 @@ export class PackedBlockBuilder {
     if (unpackedEnd + (this.count + 1) * PLACE_BYTES > MAX_COUNTED_BYTES) return false;
     const shared = this.#sharedWith(bytes, keyStart, keyLength);
     const place = entry.recordOffset / 8;
-    const lengthAndKind = entry.valueLength + entry.kind * 2 ** 24;
+    const lengthAndKind = lengthAndKindOf(entry);
     const placeBytes = place === this.#place ? 0 : place < 2 ** 24 ? 3 : 4;
     const indexBytes = index < 2 ** 24 ? 3 : index < 2 ** 32 ? 4 : index < 2 ** 40 ? 5 : 6;
     const says = lengthAndKind !== this.#lengthAndKind;
     const lengthBytes = keyLength < 256 ? 1 : 2;
     const size = entry.storedBytes / 8;
-    const isUsual = entry.storedBytes === recordBytes(keyLength, entry.valueLength);
-    const sizeBytes = isUsual ? 0 : size < 256 ? 1 : 3;
+    const isUsual = entry.storedBytes === recordBytes(keyLength, lengthAndKind & 0xffffff);
+    const sizeBytes = isUsual ? 0 : size < 256 ? 1 : size < 2 ** 21 ? 3 : 4;
     const head = 1 + placeBytes + indexBytes + (says ? 4 : 0) + sizeBytes + 2 * lengthBytes;
-    if (this.#end + head + keyLength - shared > PACKED_BLOCK_BYTES) return false;
+    if (this.#end + head + keyLength - shared > this.#bytes.length) return false;
     this.#put(
       Math.max(0, placeBytes - 2) +
         (indexBytes - 3) * Tag.index +
         (says ? Tag.lengthAndKind : 0) +
         (lengthBytes === 1 ? 0 : Tag.longKey) +
-        (isUsual ? 0 : sizeBytes === 1 ? Tag.sizeOf1 : Tag.sizeOf3),
+        (isUsual ? 0 : sizeBytes === 1 ? Tag.sizeOf1 : sizeBytes === 3 ? Tag.sizeOf3 : Tag.sizeOf4),
       1,
     );
     this.#put(place, placeBytes);

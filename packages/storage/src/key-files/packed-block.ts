@@ -4,6 +4,7 @@ import { RecordKind, recordBytes } from '../log/record.js';
 import { nativeBinding } from '../native/native.js';
 import { allocate } from '../shared/bytes.js';
 import { corrupt, type Origin, unknownFormat } from '../shared/errors.js';
+import { MAX_STORE_KEY_BYTES } from '../shared/limits.js';
 import {
   BLOCK_HEADER_BYTES,
   type Block,
@@ -20,9 +21,16 @@ import {
  *
  *   ├─ header, 40 ─┼ entry ┼ entry ┼ entry ┼ … zeros … ┤ 8192
  *   entry ├ tag, 1 ┼ place, 0 3 4 ┼ index, 3 to 6 ┼ valueLength, 3, and kind, 1, or neither ┼ …
- *     … ┼ storedBytes / 8, 0 1 3 ┼ shared, 1 2 ┼ rest, 1 2 ┼ the rest of the key ┤
+ *     … ┼ storedBytes / 8, 0 1 3 4 ┼ shared, 1 2 ┼ rest, 1 2 ┼ the rest of the key ┤
  */
 export const PACKED_BLOCK_BYTES = 8_192;
+/** The blocks of a key file that has a key which is too long for a node. */
+export const WIDE_BLOCK_BYTES = 36_864;
+
+export function blockBytesFor(keyLength: number): number {
+  return keyLength > MAX_KEY_BYTES ? WIDE_BLOCK_BYTES : PACKED_BLOCK_BYTES;
+}
+
 /** The unpacked length in the header of a block leaves out this many bytes of each entry. */
 export const UNCOUNTED_BYTES = 4;
 /**
@@ -49,7 +57,7 @@ export const Tag = {
   /** Size of `storedBytes`. Without it, the record has the size of one in the log. */
   sizeOf1: 64,
   sizeOf3: 128,
-  sizes: 192,
+  sizeOf4: 192,
 } as const;
 const MIN_INDEX_BYTES = 3;
 
@@ -99,7 +107,7 @@ export function verifyPackedBlock(
   if (readUint64(view, 8) !== segment || view.getUint32(16, true) !== number) {
     throw corrupt(origin, 0, 'the block belongs to another file or position');
   }
-  if (crc32(bytes.subarray(BLOCK_HEADER_BYTES, PACKED_BLOCK_BYTES)) !== view.getUint32(28, true)) {
+  if (crc32(bytes.subarray(BLOCK_HEADER_BYTES)) !== view.getUint32(28, true)) {
     throw corrupt(origin, 0, 'the block has a wrong checksum');
   }
   return view;
@@ -121,7 +129,7 @@ export function readPackedBlock(
   const packedEnd = BLOCK_HEADER_BYTES + view.getUint32(24, true);
   const end = BLOCK_HEADER_BYTES + view.getUint32(32, true) + count * UNCOUNTED_BYTES;
   const size = end + count * PLACE_BYTES;
-  if (packedEnd > PACKED_BLOCK_BYTES || size > MAX_UNPACKED_BYTES) {
+  if (packedEnd > bytes.length || size > MAX_UNPACKED_BYTES) {
     throw corrupt(origin, 20, `a block of ${packedEnd} bytes, unpacked ${end}, is too large`);
   }
   const unpacked = memoryFor(size);
@@ -149,8 +157,7 @@ function unpack(packed: Uint8Array, target: Uint8Array, count: number, origin: O
   for (let entry = 0; entry < count; entry++) {
     const tag = take(1);
     const placeBytes = tag & Tag.places;
-    if (tag >= Tag.sizes || placeBytes === Tag.places)
-      throw unknownFormat(origin, at - 1, `tag ${tag}`);
+    if (placeBytes === Tag.places) throw unknownFormat(origin, at - 1, `tag ${tag}`);
     if (placeBytes !== 0) place = take(placeBytes + 2);
     const index = take(MIN_INDEX_BYTES + (tag & Tag.indexes) / Tag.index);
     if ((tag & Tag.lengthAndKind) !== 0) lengthAndKind = take(4);
@@ -158,14 +165,14 @@ function unpack(packed: Uint8Array, target: Uint8Array, count: number, origin: O
     if (kind !== RecordKind.put && kind !== RecordKind.delete) {
       throw unknownFormat(origin, at, `an entry of kind ${kind}`);
     }
-    const sizeBytes = tag & Tag.sizeOf3 ? 3 : tag & Tag.sizeOf1 ? 1 : 0;
+    const sizeBytes = tag >= Tag.sizeOf4 ? 4 : tag >= Tag.sizeOf3 ? 3 : tag >= Tag.sizeOf1 ? 1 : 0;
     const size = take(sizeBytes);
     const lengthBytes = (tag & Tag.longKey) === 0 ? 1 : 2;
     const shared = take(lengthBytes);
     const keyLength = shared + take(lengthBytes);
     if (
       shared > lastLength ||
-      keyLength > MAX_KEY_BYTES ||
+      keyLength > MAX_STORE_KEY_BYTES ||
       at + keyLength - shared > packed.length
     ) {
       throw corrupt(

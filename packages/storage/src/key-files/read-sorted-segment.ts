@@ -9,6 +9,7 @@ import { corrupt } from '../shared/errors.js';
 import { createKeyFileEncoder } from './create-key-file-encoder.js';
 import { compareRanges } from './key-block.js';
 import type { CompressedSizes } from './key-file-format.js';
+import { blockBytesFor } from './packed-block.js';
 import type { SegmentContent } from './read-log-segment.js';
 import type { Pause } from './segment-keys.js';
 import {
@@ -41,9 +42,15 @@ export async function readSortedSegment(
     if (header === undefined)
       throw corrupt(origin, 0, 'the header of the sorted segment is damaged');
     const { firstIndex, records, storeId, isCompressed } = header;
-    const encoder = createKeyFileEncoder(id, firstIndex);
+    let encoder = createKeyFileEncoder(id, firstIndex);
     const blocks: Uint8Array[] = [];
     const sizes = await readSortedRecords(reader, path, header, pause, (bytes, offset) => {
+      if (encoder.highestIndex === 0 && bytes.length > 0) {
+        // A sorted segment with long keys begins with one.
+        const first = new StoredRecord(bytes);
+        first.moveTo(0);
+        encoder = createKeyFileEncoder(id, firstIndex, blockBytesFor(first.keyLength));
+      }
       for (const block of encoder.addRecords(bytes, offset)) blocks.push(copyOf(block));
     });
     for (const block of encoder.finish()) blocks.push(copyOf(block));

@@ -3,6 +3,7 @@ import { allocate, copyInto } from '../shared/bytes.js';
 import { type KeyEntry, reusableEntry } from './key-block.js';
 import { KeyFileEncoder } from './key-file-encoder.js';
 import type { KeyFileCounts } from './key-file-format.js';
+import { blockBytesFor } from './packed-block.js';
 import type { Pause, SegmentKeys } from './segment-keys.js';
 
 const FIRST_CAPACITY = 1_024;
@@ -19,6 +20,7 @@ const MERGED_AT_ONCE = 16_384;
  */
 export class TypescriptSegmentKeys implements SegmentKeys {
   #count = 0;
+  #longestKey = 0;
   #offsets = new Uint32Array(FIRST_CAPACITY);
   #indexes = new Float64Array(FIRST_CAPACITY);
   #valueLengths = new Uint32Array(FIRST_CAPACITY);
@@ -49,6 +51,7 @@ export class TypescriptSegmentKeys implements SegmentKeys {
       this.#keys = copyInto(allocate(Math.max(end, this.#keys.length * 2)), this.#keys);
     }
     this.#keys.set(key, start);
+    this.#longestKey = Math.max(this.#longestKey, key.length);
     this.#starts[at + 1] = end;
     this.#offsets[at] = offset / 8;
     this.#indexes[at] = record.index;
@@ -85,7 +88,7 @@ export class TypescriptSegmentKeys implements SegmentKeys {
   }
 
   *blocks(segment: number, firstIndex: number): Generator<Uint8Array, KeyFileCounts> {
-    const encoder = new KeyFileEncoder(segment, firstIndex);
+    const encoder = new KeyFileEncoder(segment, firstIndex, blockBytesFor(this.#longestKey));
     for (let place = 0; place < this.size; place++) {
       const bytes = encoder.add(this.entryAt(place));
       if (bytes !== undefined) yield bytes;

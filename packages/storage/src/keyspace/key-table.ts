@@ -1,15 +1,17 @@
 import { TextEncoder } from 'node:util';
-import { bytesOf, checkWellFormed, DleError, MAX_KEY_BYTES } from '@dle/common';
+import { bytesOf, checkWellFormed, DleError } from '@dle/common';
 import { offsetOf, type Position, positionOf, slotOf } from '../key-index/position.js';
 import { ASK } from '../native/lookup.js';
 import { allocate, copyInto } from '../shared/bytes.js';
+import { MAX_STORE_KEY_BYTES } from '../shared/limits.js';
 import type { BytesLike } from '../shared/types.js';
 
-/** Most keys in one table. All their bytes then have offsets below 2^31. */
+/** Most keys in one table, and most bytes of them: their offsets have 31 bits. */
 export const MAX_KEYS = 500_000;
+const MAX_BYTES = 2 ** 31 - 1;
 
 /** A longer key is cut to this length. No stored key has it, so the key is absent. */
-const LONGEST = MAX_KEY_BYTES + 1;
+const LONGEST = MAX_STORE_KEY_BYTES + 1;
 
 // The fields of a row, which `native/read-many.c` shares. They are not exported, because V8 loads
 // an exported constant from memory at each use.
@@ -138,7 +140,11 @@ export class KeyTable {
   }
 
   #withRoom(end: number): Uint8Array {
-    if (end > this.bytes.length) this.bytes = copyInto(allocate(2 * end + 2_048), this.bytes);
+    if (end <= this.bytes.length) return this.bytes;
+    if (end > MAX_BYTES) {
+      throw new DleError('DLE_INVALID_ARGUMENT', 'the keys of one call exceed 2 GiB: split them');
+    }
+    this.bytes = copyInto(allocate(Math.min(2 * end + 2_048, MAX_BYTES)), this.bytes);
     return this.bytes;
   }
 }

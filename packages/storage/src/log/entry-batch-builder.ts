@@ -1,8 +1,8 @@
-import { assert, crc32, DleError, EMPTY_BYTES, MAX_KEY_BYTES, MAX_VALUE_BYTES } from '@dle/common';
+import { assert, crc32, DleError, EMPTY_BYTES } from '@dle/common';
 import { crc32Between } from '@dle/common/internal';
 import { nativeBinding } from '../native/native.js';
 import { allocate, copyRange } from '../shared/bytes.js';
-import { MAX_BATCH_BYTES, MAX_ENTRY_RECORDS } from '../shared/limits.js';
+import { type EntryLimits, NODE_LIMITS } from '../shared/limits.js';
 import { EntryBatch } from './entry-batch.js';
 import type { KeySpan } from './key-span.js';
 import {
@@ -26,6 +26,7 @@ const INITIAL_BYTES = 1_024;
 export class EntryBatchBuilder {
   readonly #firstIndex: number;
   readonly #term: number;
+  readonly #limits: EntryLimits;
   readonly #starts: number[] = [0];
   readonly #opaque: number[] = [];
   #bytes: Uint8Array;
@@ -40,11 +41,17 @@ export class EntryBatchBuilder {
    * The first entry gets the index `firstIndex`. `memory` is the initial memory, or its size in
    * bytes. The batch uses this memory if it is large enough.
    */
-  constructor(firstIndex: number, term: number, memory: Uint8Array | number = INITIAL_BYTES) {
+  constructor(
+    firstIndex: number,
+    term: number,
+    memory: Uint8Array | number = INITIAL_BYTES,
+    limits: EntryLimits = NODE_LIMITS,
+  ) {
     const buffer = typeof memory === 'number' ? allocate(memory) : memory;
     assert(Number.isSafeInteger(firstIndex) && firstIndex >= 1, `not an index: ${firstIndex}`);
     this.#firstIndex = firstIndex;
     this.#term = term;
+    this.#limits = limits;
     this.#bytes = buffer;
     this.#view = new DataView(buffer.buffer, buffer.byteOffset, buffer.byteLength);
   }
@@ -85,7 +92,7 @@ export class EntryBatchBuilder {
     valueLength: number,
     payloadChecksum: number,
   ): void {
-    checkLengths(keyLength, valueLength);
+    checkLengths(keyLength, valueLength, this.#limits);
     const payload = this.#begin(
       RecordKind.put,
       Namespace.user,
@@ -146,7 +153,7 @@ export class EntryBatchBuilder {
     value: Uint8Array,
     claimedChecksum: number | undefined,
   ): void {
-    checkLengths(key.length, value.length);
+    checkLengths(key.length, value.length, this.#limits);
     const isSealedHere = this.#native === undefined || claimedChecksum !== undefined;
     const payloadChecksum = isSealedHere ? crc32(value, crc32(key)) : 0;
     if (claimedChecksum !== undefined && claimedChecksum !== payloadChecksum) {
@@ -206,14 +213,12 @@ export class EntryBatchBuilder {
   }
 
   #checkLimits(end: number): void {
-    if (this.#recordsInEntry === MAX_ENTRY_RECORDS) {
-      throw new DleError(
-        'DLE_INVALID_ARGUMENT',
-        `more than ${MAX_ENTRY_RECORDS} records in one entry`,
-      );
+    const { records, batchBytes } = this.#limits;
+    if (this.#recordsInEntry === records) {
+      throw new DleError('DLE_INVALID_ARGUMENT', `more than ${records} records in one entry`);
     }
-    if (end > MAX_BATCH_BYTES) {
-      throw new DleError('DLE_INVALID_ARGUMENT', `more than ${MAX_BATCH_BYTES} bytes in one batch`);
+    if (end > batchBytes) {
+      throw new DleError('DLE_INVALID_ARGUMENT', `more than ${batchBytes} bytes in one batch`);
     }
   }
 
@@ -226,13 +231,17 @@ export class EntryBatchBuilder {
 }
 
 /** Throws `DLE_KEY_TOO_LARGE` or `DLE_VALUE_TOO_LARGE`. */
-export function checkLengths(keyLength: number, valueLength: number): void {
-  if (keyLength > MAX_KEY_BYTES) {
-    const message = `a key of ${keyLength} bytes; at most ${MAX_KEY_BYTES} are allowed`;
+export function checkLengths(
+  keyLength: number,
+  valueLength: number,
+  { keyBytes, valueBytes }: EntryLimits = NODE_LIMITS,
+): void {
+  if (keyLength > keyBytes) {
+    const message = `a key of ${keyLength} bytes; at most ${keyBytes} are allowed`;
     throw new DleError('DLE_KEY_TOO_LARGE', message);
   }
-  if (valueLength > MAX_VALUE_BYTES) {
-    const message = `a value of ${valueLength} bytes; at most ${MAX_VALUE_BYTES} are allowed`;
+  if (valueLength > valueBytes) {
+    const message = `a value of ${valueLength} bytes; at most ${valueBytes} are allowed`;
     throw new DleError('DLE_VALUE_TOO_LARGE', message);
   }
 }

@@ -2,7 +2,7 @@ import { assert, concatBytes, DleError } from '@dle/common';
 import { nativeBinding } from '../native/native.js';
 import { copyOf } from '../shared/bytes.js';
 import { corrupt, type Origin } from '../shared/errors.js';
-import { MAX_BATCH_BYTES, MAX_ENTRY_RECORDS } from '../shared/limits.js';
+import { type EntryLimits, NODE_LIMITS } from '../shared/limits.js';
 import { type Namespace, RECEIVED, RecordKind, RecordView } from './record.js';
 
 /** A record that changes no key, such as a Raft configuration. It shares the bytes of its batch. */
@@ -165,9 +165,13 @@ export class EntryBatch {
    * `bytes`. `origin` is for error messages. Throws `DLE_CORRUPT`, `DLE_FORMAT`. Never allocates
    * memory for a length that is not verified.
    */
-  static decode(bytes: Uint8Array, origin: Origin = RECEIVED): EntryBatch {
+  static decode(
+    bytes: Uint8Array,
+    origin: Origin = RECEIVED,
+    limits: EntryLimits = NODE_LIMITS,
+  ): EntryBatch {
     if (bytes.length === 0) throw corrupt(origin, 0, 'no entry');
-    if (bytes.length > MAX_BATCH_BYTES) {
+    if (bytes.length > limits.batchBytes) {
       throw new DleError('DLE_INVALID_ARGUMENT', `${bytes.length} bytes of entries at once`);
     }
     const record = new RecordView(bytes, origin);
@@ -181,8 +185,7 @@ export class EntryBatch {
     let term = 0;
     let records = 0;
     while (record.end < bytes.length) {
-      if (record.end < verified) record.moveTo(record.end);
-      else record.read(record.end);
+      record.readNext(verified, limits);
       const begins = records === 0;
       if (record.kind === RecordKind.localState) {
         throw corrupt(origin, record.offset, 'a local state record is among the entries');
@@ -198,8 +201,8 @@ export class EntryBatch {
       index = record.index;
       term = record.term;
       records++;
-      if (records > MAX_ENTRY_RECORDS) {
-        throw corrupt(origin, record.offset, `more than ${MAX_ENTRY_RECORDS} records in one entry`);
+      if (records > limits.records) {
+        throw corrupt(origin, record.offset, `more than ${limits.records} records in one entry`);
       }
       if (record.kind === RecordKind.opaque && opaque.at(-1) !== index) opaque.push(index);
       if (record.lastOfEntry) records = 0;

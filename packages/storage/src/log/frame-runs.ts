@@ -1,8 +1,10 @@
 import { concatBytes } from '@dle/common';
+import { STORE_LIMITS } from '../shared/limits.js';
 import type { ChunkReader } from './chunk-reader.js';
 import { EntryBatch } from './entry-batch.js';
 import { FRAME_HEADER_BYTES, type ReadFrameHeader, readFrameHeader } from './frame.js';
 import { holdsLocalState } from './local-state.js';
+import { RECEIVED } from './record.js';
 import { SEGMENT_HEADER_BYTES } from './segment-header.js';
 import {
   type ChainEnd,
@@ -98,7 +100,7 @@ function runOf(
 ): FrameRun | undefined {
   let entries: EntryBatch;
   try {
-    entries = EntryBatch.decode(concatBytes(records));
+    entries = EntryBatch.decode(concatBytes(records), RECEIVED, STORE_LIMITS);
   } catch {
     // `scanSegment` finds the same fault, and knows its position.
     return undefined;

@@ -11,11 +11,15 @@ import { headerChecksum, isIntact } from './header.js';
 export const FRAME_HEADER_BYTES = 64;
 export const FRAME_MAGIC = 0x46454c44;
 const VERSION = 1;
+/** Earlier releases would take a large entry for damage. They refuse this version instead. */
+const LARGE_VERSION = 2;
 const FLAG_CLEAN_CLOSE = 1;
 
 export interface FrameHeader {
   /** Whether a clean close wrote this frame. */
   readonly clean: boolean;
+  /** Whether its entry has more records or bytes than one of a node. Readers leave it out. */
+  readonly isLarge?: boolean | undefined;
   /** Position of the header. */
   readonly segment: number;
   readonly offset: number;
@@ -39,7 +43,7 @@ export function encodeFrameHeader(header: FrameHeader): Uint8Array {
   const bytes = pooledBytes(FRAME_HEADER_BYTES);
   const view = new DataView(bytes.buffer, bytes.byteOffset, FRAME_HEADER_BYTES);
   view.setUint32(0, FRAME_MAGIC, true);
-  view.setUint8(4, VERSION);
+  view.setUint8(4, header.isLarge === true ? LARGE_VERSION : VERSION);
   view.setUint8(5, header.clean ? FLAG_CLEAN_CLOSE : 0);
   view.setUint16(6, FRAME_HEADER_BYTES, true);
   writeUint64(view, 8, header.segment);
@@ -78,7 +82,8 @@ export function readFrameHeader(
   const headerLength = view.getUint16(at + 6, true);
   if (!isIntact(bytes, view, at, headerLength)) return undefined;
   const offset = place.origin.offset + at;
-  if (version !== VERSION || headerLength !== FRAME_HEADER_BYTES || flags > FLAG_CLEAN_CLOSE) {
+  const isKnown = version === VERSION || version === LARGE_VERSION;
+  if (!isKnown || headerLength !== FRAME_HEADER_BYTES || flags > FLAG_CLEAN_CLOSE) {
     throw unknownFormat(place.origin, at, `frame version ${version}, flags ${flags}`);
   }
   const header = readFields(view, at, flags === FLAG_CLEAN_CLOSE);

@@ -164,6 +164,8 @@ export interface LogObservers {
 }
 
 export interface AppendOptions {
+  /** Whether the batch is one entry with more records or bytes than one of a node. */
+  readonly isLarge?: boolean;
   /**
    * Allows the batch to begin at or below the last index. It then replaces all entries from there
    * on. Default false.

@@ -1,7 +1,7 @@
 import { DleError } from '@dle/common';
 import { allocate } from '../shared/bytes.js';
 import { corrupt } from '../shared/errors.js';
-import { MAX_BATCH_BYTES } from '../shared/limits.js';
+import { MAX_BATCH_BYTES, STORE_LIMITS } from '../shared/limits.js';
 import { EntryBatch } from './entry-batch.js';
 import type { EntryTable } from './entry-table.js';
 import { RecordView } from './record.js';
@@ -118,7 +118,7 @@ export class LogReader {
   #decode(extent: Extent, bytes: Uint8Array): EntryBatch {
     const origin = { name: this.#files.pathOf(extent.segment), offset: extent.offset };
     if (bytes.length < extent.bytes) throw corrupt(origin, bytes.length, 'unexpected end of file');
-    const batch = EntryBatch.decode(bytes, origin);
+    const batch = EntryBatch.decode(bytes, origin, STORE_LIMITS);
     if (batch.firstIndex !== extent.firstIndex || batch.lastIndex !== extent.lastIndex) {
       throw corrupt(origin, 0, `unexpected entries ${batch.firstIndex} to ${batch.lastIndex}`);
     }

@@ -279,6 +279,7 @@ export class LogWriter {
       segment,
       opensSegment: true,
       isClearing,
+      isLarge: false,
       offset: SEGMENT_HEADER_BYTES,
       replacesFrom: 0,
       clean: false,
@@ -294,6 +295,7 @@ export class LogWriter {
       segment: placement.segment,
       opensSegment: false,
       isClearing: false,
+      isLarge: content.isLarge,
       offset: placement.offset - FRAME_HEADER_BYTES,
       replacesFrom: placement.fromPiece === 0 ? content.replacesFrom : 0,
       clean: content.clean,
@@ -392,6 +394,7 @@ export class LogWriter {
   #frameHeader(frame: PendingFrame): Uint8Array {
     const header = encodeFrameHeader({
       clean: frame.clean,
+      isLarge: frame.isLarge,
       segment: frame.segment.id,
       offset: frame.offset,
       length: frame.length,

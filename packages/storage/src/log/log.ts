@@ -281,6 +281,7 @@ export class Log {
       replacesFrom: truncates ? first : 0,
       clean: false,
       isClearing: options.isClearing === true,
+      isLarge: options.isLarge === true,
       sharesFrame: true,
       durable: options.durable !== false,
       behind: SpaceBehind.records,

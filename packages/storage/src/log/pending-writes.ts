@@ -12,6 +12,8 @@ export interface Content {
   readonly clean: boolean;
   /** Whether the data begins with a clear, which gets a new segment. */
   readonly isClearing: boolean;
+  /** See `FrameHeader`. */
+  readonly isLarge: boolean;
   /** Whether the data may share a frame with other writes of the same turn. */
   readonly sharesFrame: boolean;
   readonly durable: boolean;
@@ -26,6 +28,7 @@ export function ownFrame(records: Uint8Array, behind: SpaceBehind): Content {
     replacesFrom: 0,
     clean: false,
     isClearing: false,
+    isLarge: false,
     sharesFrame: false,
     durable: true,
     behind,
@@ -38,6 +41,7 @@ export interface PendingFrame {
   readonly segment: Segment;
   readonly opensSegment: boolean;
   readonly isClearing: boolean;
+  readonly isLarge: boolean;
   /** Offset of the frame header in the segment. */
   readonly offset: number;
   readonly replacesFrom: number;

@@ -1,6 +1,7 @@
-import { equalBytes, MAX_KEY_BYTES, MAX_VALUE_BYTES, readUint64, writeUint64 } from '@dle/common';
+import { equalBytes, readUint64, writeUint64 } from '@dle/common';
 import { crc32Between } from '@dle/common/internal';
 import { corrupt, type Origin, unknownFormat } from '../shared/errors.js';
+import { type EntryLimits, MAX_STORE_KEY_BYTES, MAX_STORE_VALUE_BYTES } from '../shared/limits.js';
 import { headerChecksum, isIntact } from './header.js';
 
 /** The kinds of records. FORMAT.md describes them in "Record". */
@@ -133,6 +134,23 @@ export class RecordView {
     this.verifyPayload();
   }
 
+  /**
+   * Reads the record behind this one, which must keep to `limits`. The first `verifiedBytes` are
+   * known to be intact. Throws as `read` does.
+   */
+  readNext(verifiedBytes: number, { keyBytes, valueBytes }: EntryLimits): void {
+    const isVerified = this.end < verifiedBytes;
+    if (isVerified) this.moveTo(this.end);
+    else this.readHeader(this.end);
+    this.#checkLengths(keyBytes, valueBytes);
+    if (!isVerified) this.verifyPayload();
+  }
+
+  #checkLengths(keyBytes: number, valueBytes: number): void {
+    if (this.keyLength <= keyBytes && this.valueLength <= valueBytes) return;
+    throw this.#unknown(`a key of ${this.keyLength} and a value of ${this.valueLength} bytes`);
+  }
+
   /** Verifies the payload of the header that was just read. */
   verifyPayload(): void {
     const { keyStart } = this;
@@ -192,9 +210,7 @@ export class RecordView {
     const flags = view.getUint8(start + 4);
     if (flags > FLAG_LAST_OF_ENTRY) throw this.#unknown(`record flags ${flags}`);
     this.#checkKind();
-    if (this.keyLength > MAX_KEY_BYTES || this.valueLength > MAX_VALUE_BYTES) {
-      throw this.#unknown(`a key of ${this.keyLength} and a value of ${this.valueLength} bytes`);
-    }
+    this.#checkLengths(MAX_STORE_KEY_BYTES, MAX_STORE_VALUE_BYTES);
     if (Number.isNaN(this.index) || Number.isNaN(this.term)) {
       throw this.#corrupt('index or term is not a safe integer');
     }
@@ -212,7 +228,7 @@ export class RecordView {
     if (kind === RecordKind.delete && this.valueLength !== 0) {
       throw this.#unknown('a tombstone with a value');
     }
-    if (kind === RecordKind.clear && (this.valueLength > MAX_KEY_BYTES || this.term > 0)) {
+    if (kind === RecordKind.clear && (this.valueLength > MAX_STORE_KEY_BYTES || this.term > 0)) {
       throw this.#unknown('a clear with a long value or a term');
     }
     const local = kind === RecordKind.localState;

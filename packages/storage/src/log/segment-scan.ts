@@ -1,7 +1,7 @@
 import { isDleError } from '@dle/common';
 import { isZero } from '@dle/common/internal';
 import type { Origin } from '../shared/errors.js';
-import { MAX_BATCH_BYTES } from '../shared/limits.js';
+import { STORE_LIMITS } from '../shared/limits.js';
 import type { ChunkReader } from './chunk-reader.js';
 import { EntryBatch } from './entry-batch.js';
 import { FRAME_HEADER_BYTES, FRAME_MAGIC, type ReadFrameHeader, readFrameHeader } from './frame.js';
@@ -56,7 +56,7 @@ export async function scanSegment(
     const header = readFrameHeader(bytes, 0, place);
     if (header === undefined || !continues(header, sequence, checksum)) break;
     const end = offset + FRAME_HEADER_BYTES + header.length;
-    if (header.length > MAX_BATCH_BYTES || end > reader.size) break;
+    if (header.length > STORE_LIMITS.batchBytes || end > reader.size) break;
     const origin = { name: segment.path, offset: offset + FRAME_HEADER_BYTES };
     const records = await reader.read(origin.offset, header.length);
     try {
@@ -83,7 +83,7 @@ function readFrame(header: ReadFrameHeader, records: Uint8Array, origin: Origin)
   try {
     if (records.length === 0) return { header, entries: undefined, localState: undefined, origin };
     if (!holdsLocalState(records)) {
-      const entries = EntryBatch.decode(records, origin);
+      const entries = EntryBatch.decode(records, origin, STORE_LIMITS);
       return { header, entries, localState: undefined, origin };
     }
     const localState = new LocalState();

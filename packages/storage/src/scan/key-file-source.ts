@@ -2,11 +2,7 @@ import { EMPTY_BYTES, isDleError } from '@dle/common';
 import type { SealedFile } from '../files/catalog.js';
 import { firstKeyOf, KeyBlock, keyAt, PLACE_BYTES } from '../key-files/key-block.js';
 import { blockOffset } from '../key-files/key-file-format.js';
-import {
-  MAX_UNPACKED_BYTES,
-  PACKED_BLOCK_BYTES,
-  readPackedBlock,
-} from '../key-files/packed-block.js';
+import { MAX_UNPACKED_BYTES, readPackedBlock } from '../key-files/packed-block.js';
 import type { SegmentSlots } from '../key-index/position.js';
 import type { SegmentFiles } from '../log/segment-files.js';
 import type { Lookup } from '../native/lookup.js';
@@ -131,7 +127,8 @@ export class KeyFileSource extends KeySource {
     if (this.rebuilt !== undefined) return undefined;
     const { keyFiles, readCached, readFrom, slots, rebuild } = this.#components;
     const { id, header } = this.file;
-    const [offset, length] = [blockOffset(first), (end - first) * PACKED_BLOCK_BYTES];
+    const { blockBytes } = header;
+    const [offset, length] = [blockOffset(first, blockBytes), (end - first) * blockBytes];
     try {
       let bytes = readCached(keyFiles.get(id), length, offset);
       if (bytes === undefined) {
@@ -140,8 +137,8 @@ export class KeyFileSource extends KeySource {
       }
       const { path: name } = keyFiles.get(id);
       const blocks: KeyBlock[] = [];
-      for (let at = 0; at < length; at += PACKED_BLOCK_BYTES) {
-        const packed = bytes.subarray(at, at + PACKED_BLOCK_BYTES);
+      for (let at = 0; at < length; at += blockBytes) {
+        const packed = bytes.subarray(at, at + blockBytes);
         const origin = { name, offset: offset + at };
         const number = first + blocks.length;
         const whole = readPackedBlock(packed, id, number, origin, lookup && reusedMemory);

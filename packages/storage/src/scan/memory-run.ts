@@ -6,6 +6,7 @@ import {
   entryBytes,
   KeyBlock,
   type KeyEntry,
+  lengthAndKindOf,
   PLACE_BYTES,
   PLACE_STEP,
 } from '../key-files/key-block.js';
@@ -15,8 +16,8 @@ import { lastWhere } from './fences.js';
 import { KeySource } from './key-source.js';
 import type { ScanTask } from './task.js';
 
-/** Size of all blocks of a run but the last. */
-export const RUN_BLOCK_BYTES = 16_384;
+/** Size of all blocks of a run but the last. It has room for the longest key. */
+export const RUN_BLOCK_BYTES = 36_864;
 
 /** Fields of the block header. The other bytes are zero. */
 const FIRST_INDEX_OFFSET = 8;
@@ -27,7 +28,7 @@ const LENGTH_OFFSET = 24;
  * Sorted keys of one segment in memory, each with its newest record. Runs never change.
  * `native/run.h` describes the same bytes.
  *
- *   ├─ block, 16384 ─┼─ block, 16384 ─┼─ … ─┼─ shorter block ─┤
+ *   ├─ block, 36864 ─┼─ block, 36864 ─┼─ … ─┼─ shorter block ─┤
  */
 export class MemoryRun extends KeySource {
   readonly count: number;
@@ -96,7 +97,7 @@ export class RunBuilder {
   }
 
   add(entry: Omit<KeyEntry, 'index'>, index: number): void {
-    const { bytes, keyStart, keyEnd, recordOffset, valueLength, kind, storedBytes } = entry;
+    const { bytes, keyStart, keyEnd, recordOffset, storedBytes } = entry;
     const length = entryBytes(keyEnd - keyStart);
     const needed = length + (this.#count + 1) * PLACE_BYTES;
     if (this.#end + needed > RUN_BLOCK_BYTES) this.#seal(RUN_BLOCK_BYTES);
@@ -109,7 +110,7 @@ export class RunBuilder {
     view.setUint32(at + 4, relativeIndex >>> 0, true);
     view.setUint16(at + 8, relativeIndex / 2 ** 32, true);
     view.setUint16(at + 10, keyEnd - keyStart, true);
-    view.setUint32(at + 12, valueLength + kind * 2 ** 24, true);
+    view.setUint32(at + 12, lengthAndKindOf(entry), true);
     view.setUint32(at + 16, storedBytes, true);
     copyRange(bytes, keyStart, keyEnd, this.#bytes, at + ENTRY_BYTES);
     this.#places[this.#count++] = at / PLACE_STEP;

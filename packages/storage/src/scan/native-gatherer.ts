@@ -1,6 +1,6 @@
-import { EMPTY_BYTES, MAX_KEY_BYTES } from '@dle/common';
+import { EMPTY_BYTES } from '@dle/common';
 import type { NativeIndex } from '../files/segment-maps.js';
-import { BLOCK_HEADER_BYTES, entryBytes, PLACE_BYTES } from '../key-files/key-block.js';
+import { BLOCK_HEADER_BYTES } from '../key-files/key-block.js';
 import type { Lookup } from '../native/lookup.js';
 import { allocate } from '../shared/bytes.js';
 import { findStarts, mostRecords, type RecordPiece } from './find-starts.js';
@@ -16,8 +16,6 @@ const MAX_RECORDS: number = mostRecords(PIECE_BYTES);
 const MERGED_AT_ONCE = 4_096;
 /** Size of the buffer that small merges reuse for their output. */
 const TARGET_BYTES: number = 1024 * 1024;
-/** Size of the largest entry of a run. */
-const MAX_ENTRY_BYTES: number = entryBytes(MAX_KEY_BYTES) + PLACE_BYTES;
 
 type NativeCalls = Pick<NativeIndex, 'lookup' | 'results'>;
 
@@ -108,8 +106,8 @@ function* merge(
 ): ScanTask<MemoryRun> {
   const sources = runs.map(({ bytes }) => bytes);
   const used = sources.reduce((sum, { length }) => sum + length, 0);
-  // In the worst case, each block lacks the space for one more entry.
-  const blocks = Math.ceil(used / (RUN_BLOCK_BYTES - BLOCK_HEADER_BYTES - MAX_ENTRY_BYTES));
+  // Any two consecutive blocks hold more than fits into one.
+  const blocks = 2 * Math.ceil(used / (RUN_BLOCK_BYTES - BLOCK_HEADER_BYTES));
   const target = memory.takeTarget(blocks * RUN_BLOCK_BYTES);
   const state = new Uint8Array(lookup.runMergeBytes(runs.length));
   lookup.beginRunMerge(state, sources, target);

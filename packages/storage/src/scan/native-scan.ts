@@ -27,7 +27,7 @@ const PAGE: Uint32Array = new Uint32Array(SCAN_PAGE.words);
  */
 const SPARE: Uint8Array[] = [];
 const MAX_SPARE = 64;
-const FIRST_MEMORY: number = 24 * 1024;
+const FIRST_MEMORY: number = 52 * 1024;
 
 /**
  * Merges the sources and reads the records in C, through memory maps. The keys and values of a page

@@ -6,13 +6,13 @@ import {
   concatBytes,
   DleError,
   EMPTY_BYTES,
-  MAX_KEY_BYTES,
   type OptionNames,
   prefixEnd,
 } from '@dle/common';
 import type { KeySpan } from '../log/key-span.js';
 import { ownBytesOf } from '../shared/bytes.js';
 import { checkSignal } from '../shared/check-signal.js';
+import { MAX_STORE_KEY_BYTES } from '../shared/limits.js';
 import type { BytesLike } from '../shared/types.js';
 import type { ClearOptions, IteratorOptions, Snapshot } from './types.js';
 
@@ -122,13 +122,15 @@ export function spanOf(range: Range): KeySpan | undefined {
 
 /** Shortens a bound that is longer than any key. The result divides the keys in the same way. */
 function shortened(bound: Bound | undefined, inclusive: boolean): Bound | undefined {
-  if (bound === undefined || bound.key.length <= MAX_KEY_BYTES) return bound;
-  return { key: bound.key.subarray(0, MAX_KEY_BYTES), inclusive };
+  if (bound === undefined || bound.key.length <= MAX_STORE_KEY_BYTES) return bound;
+  return { key: bound.key.subarray(0, MAX_STORE_KEY_BYTES), inclusive };
 }
 
 /** Returns the lowest key above `key`. Undefined if there is none. */
 export function keyAfter(key: Uint8Array): Uint8Array | undefined {
-  return key.length === MAX_KEY_BYTES ? prefixEnd(key) : concatBytes([key, new Uint8Array(1)]);
+  return key.length === MAX_STORE_KEY_BYTES
+    ? prefixEnd(key)
+    : concatBytes([key, new Uint8Array(1)]);
 }
 
 /** Returns the stricter bound. `direction` is 1 for lower bounds and -1 for upper bounds. */

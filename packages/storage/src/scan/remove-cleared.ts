@@ -1,4 +1,3 @@
-import { MAX_KEY_BYTES } from '@dle/common';
 import {
   entryAt,
   firstFrom,
@@ -11,10 +10,11 @@ import { type Position, positionOf } from '../key-index/position.js';
 import type { Clear } from '../log/clears.js';
 import { RecordKind } from '../log/record.js';
 import { copyRange } from '../shared/bytes.js';
+import { MAX_STORE_KEY_BYTES } from '../shared/limits.js';
 import type { KeySource } from './key-source.js';
 import type { ScanTask, TimeSlices } from './task.js';
 
-const KEY = new Uint8Array(MAX_KEY_BYTES);
+const KEY = new Uint8Array(MAX_STORE_KEY_BYTES);
 
 /** The part of the keyspace from which `removeCleared` removes keys. */
 export interface ClearedKeys {

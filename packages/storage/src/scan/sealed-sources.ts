@@ -139,7 +139,7 @@ function* encodeBlocks(
   pause: ScanWait,
 ): ScanTask<KeyBlock[]> {
   const { segment, firstIndex } = header;
-  const encoder = new KeyFileEncoder(segment, firstIndex);
+  const encoder = new KeyFileEncoder(segment, firstIndex, header.blockBytes);
   const blocks: KeyBlock[] = [];
   const origin = { name: `keys of segment ${segment}`, offset: 0 };
   const add = (packed: Uint8Array): void => {

@@ -1,5 +1,6 @@
 import { TextEncoder } from 'node:util';
-import { bytesOf, checkWellFormed, MAX_KEY_BYTES, StoredBytes } from '@dle/common';
+import { bytesOf, checkWellFormed, StoredBytes } from '@dle/common';
+import { MAX_STORE_KEY_BYTES } from './limits.js';
 import type { BytesLike } from './types.js';
 
 /**
@@ -56,7 +57,7 @@ const encoder = new TextEncoder();
  * which takes a fifth of the time of new memory for each key.
  */
 export class KeyEncoder {
-  readonly #bytes = allocate(MAX_KEY_BYTES);
+  readonly #bytes = allocate(MAX_STORE_KEY_BYTES);
   /** Subarrays of the buffer, by length. */
   readonly #heads: Uint8Array[] = [];
 

@@ -1,4 +1,4 @@
-import { DleError } from '@dle/common';
+import { DleError, MAX_KEY_BYTES, MAX_VALUE_BYTES } from '@dle/common';
 import { memoryBytes } from '@dle/common/internal';
 
 /** Throws `DLE_INVALID_ARGUMENT` unless the option `name` is a valid number of bytes. */
@@ -8,14 +8,42 @@ export function checkBytes(name: string, bytes: number): void {
   throw new DleError('DLE_INVALID_ARGUMENT', message);
 }
 
-/** Most records in one entry, and so most keys in one atomic batch. */
+/** Most records in one entry of a node. */
 export const MAX_ENTRY_RECORDS = 65_536;
 
 /**
- * Largest entry, and largest batch of entries, in bytes with all headers. One batch must fit into
- * one frame on the network, and several times into memory.
+ * Largest entry of a node, and largest batch of entries, in bytes with all headers. One batch must
+ * fit into one frame on the network, and several times into memory.
  */
 export const MAX_BATCH_BYTES: number = 64 * 1024 * 1024;
+
+/** The longest key and value in the files. Only a standalone store exceeds the limits of a node. */
+export const MAX_STORE_KEY_BYTES: number = 32 * 1024;
+export const MAX_STORE_VALUE_BYTES: number = 128 * 1024 * 1024;
+
+export interface EntryLimits {
+  readonly keyBytes: number;
+  readonly valueBytes: number;
+  /** Most records in one entry, and so most keys in one atomic batch. */
+  readonly records: number;
+  /** With all headers. */
+  readonly batchBytes: number;
+}
+
+export const NODE_LIMITS: EntryLimits = {
+  keyBytes: MAX_KEY_BYTES,
+  valueBytes: MAX_VALUE_BYTES,
+  records: MAX_ENTRY_RECORDS,
+  batchBytes: MAX_BATCH_BYTES,
+};
+
+/** A batch has room for 256 MiB of keys and values, however many records they are. */
+export const STORE_LIMITS: EntryLimits = {
+  keyBytes: MAX_STORE_KEY_BYTES,
+  valueBytes: MAX_STORE_VALUE_BYTES,
+  records: 1024 * 1024,
+  batchBytes: 320 * 1024 * 1024,
+};
 
 /** Limits for the segment size. Offsets in a segment are 32-bit numbers. */
 export const MIN_SEGMENT_BYTES = 4_096;

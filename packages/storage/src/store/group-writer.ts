@@ -8,7 +8,8 @@ import { includesKey, type KeySpan } from '../log/key-span.js';
 import type { Log } from '../log/log.js';
 import { RecordKind, RecordView, recordBytes } from '../log/record.js';
 import { allocate } from '../shared/bytes.js';
-import { MAX_BATCH_BYTES, MAX_ENTRY_RECORDS } from '../shared/limits.js';
+import { MAX_BATCH_BYTES, MAX_ENTRY_RECORDS, STORE_LIMITS } from '../shared/limits.js';
+import type { BytesLike } from '../shared/types.js';
 import { NewestRecords } from './newest-records.js';
 import type { BatchOperation } from './types.js';
 
@@ -48,6 +49,8 @@ class WriteGroup {
   deletesOnly: boolean;
   /** Whether the promise waits for a flush, and not only for the write into the page cache. */
   durable = false;
+  /** Whether its entry has more records than one of a node. Such an entry is alone in its group. */
+  hasManyRecords = false;
   /** Set when the group is appended, with the frame that holds its last entry. */
   batch: EntryBatch | undefined;
   sequence = 0;
@@ -131,7 +134,7 @@ export class GroupWriter {
     durable: boolean,
     isDependent = false,
   ): Promise<void> {
-    checkLengths(key.length, value?.length ?? 0);
+    checkLengths(key.length, value?.length ?? 0, STORE_LIMITS);
     const bytes = recordBytes(key.length, value?.length ?? 0);
     const { builder } = this.#group(bytes, value === undefined, isDependent);
     if (value === undefined) builder.delete(key);
@@ -160,10 +163,12 @@ export class GroupWriter {
     areMet?: () => boolean,
   ): Promise<void> | undefined {
     const { length } = operations;
-    if (length > MAX_ENTRY_RECORDS) throw tooLarge(`${length} operations`);
+    if (length > STORE_LIMITS.records) throw tooLarge(`${length} operations`);
+    // The encoded strings of so many operations would take several times the memory of the batch.
+    const isMany = length > MAX_ENTRY_RECORDS;
     // Each property of an operation is read once, because it may be a getter.
-    const keys: Uint8Array[] = new Array(length);
-    const values: (Uint8Array | undefined)[] = new Array(length);
+    const keys: BytesLike[] = new Array(length);
+    const values: (BytesLike | undefined)[] = new Array(length);
     let bytes = 0;
     let isDelete = true;
     for (let at = 0; at < length; at++) {
@@ -173,18 +178,22 @@ export class GroupWriter {
       for (const field in operation) {
         if (field !== 'type' && field !== 'key' && field !== 'value') throw unknownField(at, field);
       }
-      const key = transientBytesOf(operation.key, 'key');
-      const value = type === 'put' ? transientBytesOf(operation.value, 'value') : undefined;
+      const givenKey = operation.key;
+      const givenValue = type === 'put' ? operation.value : undefined;
+      const key = transientBytesOf(givenKey, 'key');
+      const value = type === 'put' ? transientBytesOf(givenValue!, 'value') : undefined;
       const valueLength = value === undefined ? 0 : value.length;
-      checkLengths(key.length, valueLength);
+      checkLengths(key.length, valueLength, STORE_LIMITS);
       bytes += recordBytes(key.length, valueLength);
-      if (bytes > MAX_BATCH_BYTES) throw tooLarge(`more than ${MAX_BATCH_BYTES} bytes`);
+      if (bytes > STORE_LIMITS.batchBytes) throw tooLarge(`at least ${bytes} bytes`);
       isDelete &&= value === undefined;
-      keys[at] = key;
-      values[at] = value;
+      keys[at] = isMany ? givenKey : key;
+      values[at] = isMany ? givenValue : value;
     }
     if (areMet?.() === false || length === 0) return undefined;
-    addAll(this.#group(bytes, isDelete, areMet !== undefined).builder, keys, values);
+    const group = this.#group(bytes, isDelete, areMet !== undefined);
+    addAll(group.builder, keys, values);
+    if (isMany) group.hasManyRecords = true;
     return this.#endEntry(durable);
   }
 
@@ -202,7 +211,7 @@ export class GroupWriter {
     // The clear begins a segment, so it is a group of its own.
     this.append();
     const memory = this.#buffers.take(bytes);
-    const builder = new EntryBatchBuilder(this.#log.lastIndex + 1, NO_TERM, memory);
+    const builder = new EntryBatchBuilder(this.#log.lastIndex + 1, NO_TERM, memory, STORE_LIMITS);
     builder.clear(span);
     this.#gathering = new WriteGroup(builder, true, span);
     const outcome = this.#endEntry(durable);
@@ -293,10 +302,11 @@ export class GroupWriter {
     }
   }
 
-  #place({ durable, deletesOnly, cleared }: WriteGroup, batch: EntryBatch): number {
+  #place({ durable, deletesOnly, cleared, hasManyRecords }: WriteGroup, batch: EntryBatch): number {
     try {
       const isClearing = cleared !== undefined;
-      const append = () => this.#log.append(batch, { durable, isClearing });
+      const isLarge = hasManyRecords || batch.bytes.length > MAX_BATCH_BYTES;
+      const append = () => this.#log.append(batch, { durable, isClearing, isLarge });
       const sequence = withSpace(this.#diskSpace, deletesOnly, append);
       if (!deletesOnly) this.#isFull = false;
       return sequence;
@@ -321,7 +331,7 @@ export class GroupWriter {
       if (isDependent && refusal !== undefined) throw refusal;
     }
     const buffer = this.#buffers.take(bytes);
-    const builder = new EntryBatchBuilder(this.#log.lastIndex + 1, NO_TERM, buffer);
+    const builder = new EntryBatchBuilder(this.#log.lastIndex + 1, NO_TERM, buffer, STORE_LIMITS);
     this.#gathering = new WriteGroup(builder, isDelete);
     this.#log.schedule();
     return this.#gathering;
@@ -379,14 +389,18 @@ export class GroupWriter {
 /** Adds a put for each key, or a delete if it has no value. */
 function addAll(
   builder: EntryBatchBuilder,
-  keys: readonly Uint8Array[],
-  values: readonly (Uint8Array | undefined)[],
+  keys: readonly BytesLike[],
+  values: readonly (BytesLike | undefined)[],
 ): void {
   for (let at = 0; at < keys.length; at++) {
     const value = values[at];
-    if (value === undefined) builder.delete(keys[at]!);
-    else builder.put(keys[at]!, value);
+    if (value === undefined) builder.delete(encoded(keys[at]!));
+    else builder.put(encoded(keys[at]!), encoded(value));
   }
+}
+
+function encoded(checked: BytesLike): Uint8Array {
+  return typeof checked === 'string' ? transientBytesOf(checked, 'text') : checked;
 }
 
 function firstRecordOf({ bytes }: EntryBatchBuilder): RecordView {
@@ -400,7 +414,8 @@ function firstRecordOf({ bytes }: EntryBatchBuilder): RecordView {
  * because there may be millions.
  */
 function tooLarge(what: string): DleError {
-  const limits = `at most ${MAX_ENTRY_RECORDS} operations and ${MAX_BATCH_BYTES} bytes are allowed`;
+  const { records, batchBytes } = STORE_LIMITS;
+  const limits = `at most ${records} operations and ${batchBytes} bytes are allowed`;
   return new DleError('DLE_INVALID_ARGUMENT', `a batch of ${what}; ${limits}`);
 }
 

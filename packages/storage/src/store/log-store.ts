@@ -262,9 +262,9 @@ export class LogStore {
     options: SpacesConditionalOptions<Condition>,
   ): Promise<boolean>;
   /**
-   * Applies all `operations` in order and atomically: reads see all of them or none. At most 65,536
-   * operations, and 64 MiB including 36 bytes for each. An operation or a condition with the field
-   * `space` has a key and a value of that namespace. Resolves and rejects as `put` does.
+   * Applies all `operations` in order and atomically: reads see all of them or none. At most
+   * 1,048,576 operations, and 320 MiB including 36 bytes for each. An operation or a condition with
+   * the field `space` has a key and a value of that namespace. Resolves and rejects as `put` does.
    */
   async batch<Values extends readonly unknown[] | []>(
     operations: InSpaces<BatchOperation, Values>,

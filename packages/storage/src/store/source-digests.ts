@@ -1,11 +1,16 @@
 import { createCipheriv } from 'node:crypto';
 import { join } from 'node:path';
 import type { IndexSource } from '../files/index-file-format.js';
-import { blockOffset, keyFileName } from '../key-files/key-file-format.js';
+import {
+  KEY_FILE_HEADER_BYTES,
+  keyFileName,
+  readKeyFileHeader,
+} from '../key-files/key-file-format.js';
 import { PACKED_BLOCK_BYTES, verifyPackedBlock } from '../key-files/packed-block.js';
 import type { SegmentFiles } from '../log/segment-files.js';
 import { allEnded } from '../shared/all-ended.js';
 import { allocate } from '../shared/bytes.js';
+import type { Origin } from '../shared/errors.js';
 import { type Vfs, withFile } from '../vfs/vfs.js';
 
 const STEP_BYTES = 128 * PACKED_BLOCK_BYTES;
@@ -34,11 +39,15 @@ export async function digestSources(
       digests[place] = await withFile(vfs, path, async (file) => {
         const end = bytes ?? file.size();
         let digest: Buffer = Buffer.alloc(DIGEST_BYTES);
-        // After the first step, each one begins at a block of a key file.
-        for (let from = 0, to = blockOffset(0); from < end; from = to, to += STEP_BYTES) {
+        let blockBytes = PACKED_BLOCK_BYTES;
+        // After the first step, each one has whole blocks of a key file.
+        const step = (): number => STEP_BYTES - (STEP_BYTES % blockBytes);
+        for (let from = 0, to = KEY_FILE_HEADER_BYTES; from < end; from = to, to += step()) {
           const count = await file.read(buffer.subarray(0, Math.min(to, end) - from), from);
           const part = buffer.subarray(0, count);
-          if (verifies && isKeyFile && from > 0) verifyBlocks(part, id, path, from);
+          const origin = { name: path, offset: from };
+          if (isKeyFile && from === 0) ({ blockBytes } = readKeyFileHeader(part, id, origin));
+          else if (isKeyFile && verifies) verifyBlocks(part, id, blockBytes, origin);
           digest = extend(digest, part);
         }
         return digest.toString('hex');
@@ -60,9 +69,10 @@ function extend(digest: Buffer, bytes: Uint8Array): Buffer {
   return mac.getAuthTag().subarray(0, DIGEST_BYTES);
 }
 
-function verifyBlocks(bytes: Uint8Array, segment: number, name: string, from: number): void {
-  for (let at = 0; at < bytes.length; at += PACKED_BLOCK_BYTES) {
-    const number = (from + at - blockOffset(0)) / PACKED_BLOCK_BYTES;
-    verifyPackedBlock(bytes.subarray(at), segment, number, { name, offset: from + at });
+function verifyBlocks(bytes: Uint8Array, segment: number, blockBytes: number, from: Origin): void {
+  for (let at = 0; at < bytes.length; at += blockBytes) {
+    const origin = { ...from, offset: from.offset + at };
+    const number = (origin.offset - KEY_FILE_HEADER_BYTES) / blockBytes;
+    verifyPackedBlock(bytes.subarray(at, at + blockBytes), segment, number, origin);
   }
 }

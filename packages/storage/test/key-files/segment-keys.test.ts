@@ -241,7 +241,7 @@ describe.runIf(nativeStatus().loaded)('the key collector of the addon (needs a C
     const binding = nativeBinding()!;
     const collector = binding.collectKeys(new Float64Array(7));
     collector.add(Buffer.from('key'), 64, 7, 3, 1);
-    expect(() => collector.add(new Uint8Array(5_000), 64, 8, 3, 1)).toThrow();
+    expect(() => collector.add(new Uint8Array(32_769), 64, 8, 3, 1)).toThrow();
     collector.beginSort();
     expect(() => collector.add(Buffer.from('other'), 128, 8, 3, 1)).toThrow();
     while (collector.stepSort() < 0);

@@ -8,7 +8,7 @@ import { LogStore } from '../../src/index.js';
 import { pairsOf } from '../support/pairs.js';
 
 /** Stores written by released versions, with their content: keys and values as JSON. */
-const FORMATS = ['format-1', 'format-2', 'format-3', 'format-4'];
+const FORMATS = ['format-1', 'format-2', 'format-3', 'format-4', 'format-5'];
 
 let root = '';
 beforeEach(() => {

@@ -68,11 +68,11 @@ describe('LogStore', () => {
     for (const [key, value] of pairs) {
       expect(Buffer.compare(store.getSync(key)!, value)).toBe(0);
     }
-    await expect(store.put(new Uint8Array(4_097), '')).rejects.toMatchObject({
+    await expect(store.put(new Uint8Array(32_769), '')).rejects.toMatchObject({
       code: 'DLE_KEY_TOO_LARGE',
       effect: 'none',
     });
-    await expect(store.put('k', new Uint8Array(8 * 1024 ** 2 + 1))).rejects.toMatchObject({
+    await expect(store.put('k', new Uint8Array(2 ** 27 + 1))).rejects.toMatchObject({
       code: 'DLE_VALUE_TOO_LARGE',
     });
     await store.close();

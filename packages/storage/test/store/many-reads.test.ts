@@ -61,7 +61,12 @@ const putAll = (to: LogStore, keys: readonly string[], prefix: string) =>
 describe.each(Object.entries(FORMS))('%s', (_, read) => {
   it('returns what a map returns, for any mix of keys and sizes of values', async () => {
     const names = [...numbered(60), '', 'Zürich', '🔑', 'k'.repeat(4_096), 'é'.repeat(2_048)];
-    const tooLong = ['k'.repeat(4_097), 'k'.repeat(100_000), 'é'.repeat(2_049), '🔑'.repeat(3_000)];
+    const tooLong = [
+      'k'.repeat(32_769),
+      'k'.repeat(100_000),
+      'é'.repeat(16_385),
+      '🔑'.repeat(9_000),
+    ];
     const length = fc.oneof(
       { weight: 12, arbitrary: fc.nat(300) },
       { weight: 3, arbitrary: fc.integer({ min: 2_040, max: 2_056 }) },

@@ -20,9 +20,9 @@ it('a batch of too many operations is refused before any of them is read', async
   const unread = Object.defineProperty({ type: 'del' }, 'key', {
     get: () => expect.unreachable('it was read'),
   }) as BatchOperation;
-  await expect(store.batch(Array(65_537).fill(unread))).rejects.toMatchObject({
+  await expect(store.batch(Array(1_048_577).fill(unread))).rejects.toMatchObject({
     code: 'DLE_INVALID_ARGUMENT',
-    message: expect.stringContaining('65537 operations'),
+    message: expect.stringContaining('1048577 operations'),
   });
   await store.close();
 });

@@ -92,7 +92,7 @@ describe('an update', () => {
       [() => 2, INVALID],
       [() => null, INVALID],
       ['2', INVALID],
-      [() => 'x'.repeat(8_388_609), expect.objectContaining({ code: 'DLE_VALUE_TOO_LARGE' })],
+      [() => 'x'.repeat(2 ** 27 + 1), expect.objectContaining({ code: 'DLE_VALUE_TOO_LARGE' })],
     ];
     for (const [change, expected] of failing) {
       await expect(store.update('n', anything(change))).rejects.toEqual(expected);

@@ -102,25 +102,25 @@ describe('writes', () => {
     const store = await openStore(new Machine());
     const good = store.put('good', '1');
     const refused: [Promise<void>, string][] = [
-      [store.put('k'.repeat(4_097), ''), 'DLE_KEY_TOO_LARGE'],
-      [store.put('k', new Uint8Array(8 * 1024 ** 2 + 1)), 'DLE_VALUE_TOO_LARGE'],
-      [store.del('k'.repeat(4_097)), 'DLE_KEY_TOO_LARGE'],
+      [store.put('k'.repeat(32_769), ''), 'DLE_KEY_TOO_LARGE'],
+      [store.put('k', new Uint8Array(2 ** 27 + 1)), 'DLE_VALUE_TOO_LARGE'],
+      [store.del('k'.repeat(32_769)), 'DLE_KEY_TOO_LARGE'],
       [store.put(1 as unknown as string, ''), 'DLE_INVALID_ARGUMENT'],
       [
         store.batch([
           { type: 'put', key: 'half', value: '' },
-          { type: 'del', key: 'k'.repeat(4_097) },
+          { type: 'del', key: 'k'.repeat(32_769) },
         ]),
         'DLE_KEY_TOO_LARGE',
       ],
       [
-        store.batch(Array.from({ length: 65_537 }, () => ({ type: 'del', key: 'k' }) as const)),
+        store.batch(Array.from({ length: 1_048_577 }, () => ({ type: 'del', key: 'k' }) as const)),
         'DLE_INVALID_ARGUMENT',
       ],
       [
         store.batch(
           Array.from(
-            { length: 9 },
+            { length: 41 },
             () => ({ type: 'put', key: 'k', value: new Uint8Array(8 * 1024 ** 2) }) as const,
           ),
         ),

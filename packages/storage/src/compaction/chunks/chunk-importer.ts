@@ -4,7 +4,7 @@ import { compareRanges } from '../../key-files/key-block.js';
 import { RecordKind, RecordView } from '../../log/record.js';
 import { nativeBinding } from '../../native/native.js';
 import { corrupt } from '../../shared/errors.js';
-import { MAX_SEGMENTS } from '../../shared/limits.js';
+import { MAX_SEGMENTS, NODE_LIMITS } from '../../shared/limits.js';
 import type { Vfs } from '../../vfs/vfs.js';
 import { RunWriter } from '../run-writer.js';
 import type { SortedWriter } from '../sorted-writer.js';
@@ -113,8 +113,7 @@ export class ChunkImporter {
     // The previous key is a range of `keys`.
     let [keys, start, length] = [after, 0, after?.length ?? 0];
     while (record.end < records.length) {
-      if (record.end < intactBytes) record.moveTo(record.end);
-      else record.read(record.end);
+      record.readNext(intactBytes, NODE_LIMITS);
       const { offset, keyStart, keyLength, index } = record;
       const isPut = record.kind === RecordKind.put && index >= FIRST_INDEX;
       if (!(isPut && index <= floor.index && record.term <= floor.term)) {
