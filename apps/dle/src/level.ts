@@ -11,7 +11,7 @@ export interface LevelWriteOptions {
   sync?: boolean | undefined;
 }
 
-/** `createIfMissing` and `errorIfExists`, and the options of LevelDB, which are ignored. */
+/** `createIfMissing`, `errorIfExists` and `compression`. The other options are ignored. */
 export interface LevelOpenOptions extends Level.AbstractOpenOptions {
   compression?: boolean | undefined;
   cacheSize?: number | undefined;
@@ -92,6 +92,12 @@ export interface DleLevel<KDefault = string, VDefault = string>
     options: Level.AbstractBatchOptions<K, V> & LevelWriteOptions,
   ): Promise<void>;
   batch(): Level.AbstractChainedBatch<this, KDefault, VDefault>;
+  /** Compacts the whole store, whatever the range. On a cluster, it does nothing. */
+  compactRange<K = KDefault>(
+    start: K,
+    end: K,
+    options?: Pick<Level.AbstractGetOptions<K, unknown>, 'keyEncoding'>,
+  ): Promise<void>;
   iterator(): Level.AbstractIterator<this, KDefault, VDefault>;
   iterator<K = KDefault, V = VDefault>(
     options: Level.AbstractIteratorOptions<K, V> & LevelReadTuning,

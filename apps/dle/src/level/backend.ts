@@ -5,6 +5,7 @@ import type { Format } from './formats.js';
 export interface Opening {
   readonly createIfMissing?: boolean | undefined;
   readonly errorIfExists?: boolean | undefined;
+  readonly compression?: boolean | undefined;
 }
 
 /** The options of any call. The bounds are encoded already. */
@@ -49,6 +50,7 @@ export interface Backend {
   /** The operations have further fields, such as their encodings. */
   batch(operations: readonly BatchOperation[], options: CallOptions): Promise<unknown>;
   clear(options: CallOptions): Promise<void>;
+  compact(): Promise<void>;
   cursor(shape: Shape, options: CallOptions): Cursor;
   snapshot(): Snapshot;
 }

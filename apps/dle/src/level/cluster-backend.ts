@@ -79,6 +79,9 @@ export class ClusterBackend implements Backend {
     await this.#count(this.#client.deleteRange(span, { inParts: true }));
   }
 
+  /** Each node compacts itself. */
+  async compact(): Promise<void> {}
+
   cursor(shape: Shape, options: CallOptions): Cursor {
     return new ClusterCursor(this.#client, this.#prefix, shape, options);
   }

@@ -4,7 +4,7 @@ import type { BatchOperation, BytesLike, Snapshot } from '@dle/storage';
 import * as level from 'abstract-level';
 import type { Backend, CallOptions, Opening } from './backend.js';
 import { ClusterBackend } from './cluster-backend.js';
-import { rethrow } from './errors.js';
+import { levelError, rethrow } from './errors.js';
 import { inFormat, ownCopy } from './formats.js';
 import { EntryIterator, KeyEntryIterator, KeyIterator, ValueIterator } from './iterators.js';
 import { StoreBackend } from './store-backend.js';
@@ -35,10 +35,18 @@ export class DleLevel extends level.AbstractLevel<BytesLike> {
       explicitSnapshots: isStore,
       createIfMissing: isStore,
       errorIfExists: isStore,
+      additionalMethods: { compactRange: true },
     };
     super(manifest, others as object);
     this.location = typeof place === 'string' ? place : prefix!;
     this.#backend = backend;
+  }
+
+  /** The files of a store are not divided by key, so this compacts all of them. */
+  async compactRange(): Promise<void> {
+    if (this.status === 'opening') return this.deferAsync(() => this.compactRange());
+    if (this.status !== 'open') throw levelError('LEVEL_DATABASE_NOT_OPEN', 'Database is not open');
+    await this.#backend.compact().catch(rethrow);
   }
 
   _open(options: Opening): Promise<void> {

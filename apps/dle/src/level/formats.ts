@@ -7,10 +7,8 @@ export type Format = 'utf8' | 'buffer' | 'view';
 export function inFormat(bytes: StoredBytes | undefined, format: Format): BytesLike | undefined {
   if (bytes === undefined) return undefined;
   if (format === 'utf8') return bytes.toString();
-  const { buffer, byteOffset, length } = bytes;
-  return format === 'buffer'
-    ? Buffer.from(buffer, byteOffset, length)
-    : new Uint8Array(buffer, byteOffset, length);
+  // ClassicLevel returns a Buffer for a view too, and programs call its methods.
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 }
 
 /** LevelDB copies its arguments during a call, so programs reuse their buffers right after it. */

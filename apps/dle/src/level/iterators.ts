@@ -57,7 +57,8 @@ function iteratorClass(base: unknown, shape: Shape, convert: Convert): LevelIter
       }
       this.#ahead = NOTHING;
       this.#taken = 0;
-      this.#aheadSize = FIRST_AHEAD;
+      // A program that seeks often takes one result, and its neighbors may be large.
+      this.#aheadSize = 1;
     }
 
     _close(): Promise<void> {

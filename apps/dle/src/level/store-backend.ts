@@ -21,13 +21,15 @@ export class StoreBackend implements Backend {
   readonly #directory: string;
   readonly #byDefault: WriteOptions;
   #store!: LogStore;
+  /** Settles when all calls of `compact` have. */
+  #compacted: Promise<unknown> = Promise.resolve();
 
   constructor(directory: string, sync: boolean) {
     this.#directory = directory;
     this.#byDefault = sync ? FLUSHED : UNFLUSHED;
   }
 
-  async open({ createIfMissing, errorIfExists }: Opening): Promise<void> {
+  async open({ createIfMissing, errorIfExists, compression }: Opening): Promise<void> {
     const directory = this.#directory;
     await refuseLevelDb(directory);
     const exists = await LogStore.exists(directory);
@@ -37,10 +39,14 @@ export class StoreBackend implements Backend {
         : `the database in ${directory} does not exist, and createIfMissing is false`;
       throw new DleError('DLE_INVALID_ARGUMENT', message);
     }
-    this.#store = await LogStore.open(directory, this.#byDefault);
+    this.#store = await LogStore.open(directory, {
+      ...this.#byDefault,
+      compression: compression !== false,
+    });
   }
 
-  close(): Promise<void> {
+  async close(): Promise<void> {
+    await this.#compacted;
     return this.#store.close();
   }
 
@@ -76,6 +82,12 @@ export class StoreBackend implements Backend {
     const { reverse, limit, sync } = options;
     await this.#store.clear({ ...boundsOf(options), reverse, limit, ...readOf(options) });
     if (sync) await this.#store.flush();
+  }
+
+  compact(): Promise<void> {
+    const compacting = this.#store.compact();
+    this.#compacted = Promise.allSettled([this.#compacted, compacting]).then(() => {});
+    return compacting;
   }
 
   cursor(shape: Shape, options: CallOptions): Cursor {

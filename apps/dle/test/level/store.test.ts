@@ -91,15 +91,15 @@ it('refuses what dle cannot store with a clear error, and writes nothing of the 
   const db = await opened();
   const good = { type: 'put', key: 'a', value: '1' } as const;
   for (const [key, value, code, message] of [
-    ['k'.repeat(4_097), '', 'LEVEL_INVALID_KEY', /4096/],
-    ['k', 'v'.repeat(8 * 2 ** 20 + 1), 'LEVEL_INVALID_VALUE', /8388608/],
+    ['k'.repeat(32_769), '', 'LEVEL_INVALID_KEY', /32768/],
+    ['k', 'v'.repeat(2 ** 27 + 1), 'LEVEL_INVALID_VALUE', /134217728/],
     ['\ud83d', '', 'DLE_INVALID_ARGUMENT', /half a surrogate pair/],
   ] as const) {
     const error = { code, message: expect.stringMatching(message) };
     await expect(db.put(key, value)).rejects.toMatchObject(error);
     await expect(db.batch([good, { type: 'put', key, value }])).rejects.toMatchObject(error);
   }
-  await expect(db.batch(new Array(65_537).fill(good))).rejects.toThrow(/65537 operations/);
+  await expect(db.batch(new Array(1_048_577).fill(good))).rejects.toThrow(/1048577 operations/);
   expect(await db.keys().all()).toEqual([]);
 });
 
@@ -174,4 +174,42 @@ it('a refused bound or target does not hang a database that is still opening', a
   expect(await outcomes).toMatchObject([failed, failed, failed]);
   expect(await db.keys().all()).toEqual(['a']);
   await db.close();
+});
+
+it('returns a Buffer for the encoding view, as ClassicLevel does', async () => {
+  const db = await opened({ keyEncoding: 'view', valueEncoding: 'view' });
+  const bytes = Uint8Array.of(1) as never;
+  await db.put(bytes, bytes);
+  const found = [await db.get(bytes), ...(await db.iterator().all()).flat()];
+  expect(found.map(Buffer.isBuffer)).toEqual([true, true, true]);
+});
+
+it.each([true, false])('compactRange compacts, with compression: %s', async (compression) => {
+  const db = new DleLevel(newFolder(), { compression });
+  // Both calls wait for the database to open, and close waits for them.
+  await Promise.all([
+    db.put('a', 'old'),
+    db.put('a', 'x'.repeat(100_000)),
+    db.compactRange('a', 'z'),
+  ]);
+  await Promise.all([db.compactRange('a', 'z'), db.close()]);
+  await expect(db.compactRange('a', 'z')).rejects.toMatchObject({
+    code: 'LEVEL_DATABASE_NOT_OPEN',
+  });
+  await using store = await LogStore.open(db.location, { readOnly: true });
+  const { sortedRuns, liveBytes } = store.stats();
+  expect([sortedRuns, liveBytes < 100_000]).toEqual([1, compression]);
+});
+
+it('a seek with one next reads one value', async () => {
+  const db = await opened();
+  await db.batch([...'abcdefghij'].map((key) => ({ type: 'put', key, value: key })));
+  const store = await LogStore.open(newFolder());
+  const nextv = vi.spyOn(Object.getPrototypeOf(store.iterator()), 'nextv');
+  onTestFinished(() => nextv.mockRestore());
+  await store.close();
+  const iterator = db.iterator();
+  iterator.seek('b');
+  expect(await iterator.next()).toEqual(['b', 'b']);
+  expect(nextv.mock.calls).toEqual([[1]]);
 });
