@@ -24,7 +24,7 @@ it('is an AbstractLevel with all that ClassicLevel supports, except its own meth
   const db = await opened({ cacheSize: 1, compression: false, writeBufferSize: 1 });
   await using classic = new ClassicLevel(newFolder());
   expect(db).toBeInstanceOf(AbstractLevel);
-  expect(db.supports).toEqual({ ...classic.supports, additionalMethods: {} });
+  expect(db.supports).toEqual({ ...classic.supports, additionalMethods: { compactRange: true } });
   await db.put('a', '1');
   expect(await db.get('a', { fillCache: false })).toBe('1');
   expect(await db.iterator({ highWaterMarkBytes: 0 }).all()).toEqual([['a', '1']]);

@@ -48,5 +48,6 @@ export function damageKeyFiles({ dice, vfs, history, coverage }: World): void {
  * repaired only when they are read, so a verification may find it earlier.
  */
 function readAtStart(files: DiskFiles, id: number): number | undefined {
-  return undefinedIfDamaged(() => blockOffset(files.headerOf(id, PACKED_BLOCK_BYTES).blocks));
+  const header = undefinedIfDamaged(() => files.headerOf(id));
+  return header && blockOffset(header.blocks, header.blockBytes);
 }
