@@ -44,6 +44,8 @@ export function nameIn(kind: SystemRecord, key: string): string | undefined {
 
 /** Prefix of the keys that only the Redis clients change. */
 export const OF_REDIS = 'r/';
+/** The nodes never undo a pop from these keys, so that a model knows their state exactly. */
+export const EXACT: string = `${OF_REDIS}exact/`;
 /** Prefix of those whose expiry outlasts a run. A late command may create one after its end. */
 export const POPPED: string = `${OF_REDIS}popped/`;
 /** The keys of the Redis databases from 1 on have their number in place of a letter. */

@@ -10,6 +10,7 @@ import { addressOf, Life, type VirtualNetwork } from '@dle/virtual';
 import { withCheckedBusyHeartbeats } from '../checks/busy-heartbeats.js';
 import { FileRemoval, type FileRemovalComponents } from '../checks/file-removal.js';
 import { loggerFor, type RunHistory } from '../checks/run-history.js';
+import { EXACT } from '../checks/system-records.js';
 import type { Plan } from '../plan.js';
 import { Device } from './device.js';
 
@@ -139,6 +140,7 @@ export class Machine {
     const vfs = this.removal.watch(wrapDisk(this.vfs));
     createNode(
       {
+        redisAtMostOnce: [EXACT],
         ...options,
         id: this.id,
         host: addressOf(this.id),

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Client } from '@dle/client';
 import { latin1 } from '@dle/common/internal';
-import { OF_REDIS } from '../checks/system-records.js';
+import { EXACT } from '../checks/system-records.js';
 import type { OwnedType } from '../plan.js';
 import { brief, Caller, type Outcome, type RedisRun } from './caller.js';
 import { errorIn, type Reply } from './connection.js';
@@ -114,7 +114,7 @@ export class Owner {
   async work(): Promise<void> {
     if (this.#isReadByDle) void this.#watch();
     while (!this.#run.isCalm && !this.#hasFailed) {
-      const model = new KeyModel(`${OF_REDIS}${this.#caller.name}/${this.#models.length}`);
+      const model = new KeyModel(`${EXACT}${this.#caller.name}/${this.#models.length}`);
       this.#models.push(model);
       while (!this.#run.isCalm && !this.#hasFailed && model.unknown < MOST_UNKNOWN) {
         await this.#step(model);
@@ -145,7 +145,7 @@ export class Owner {
   /** A late watch skips the new expiry of a deleted string, and rebuilds its changed value. */
   async #watchEndedString(): Promise<void> {
     const caller = this.#caller;
-    const [key, text] = [`${OF_REDIS}${caller.name}/ended`, 'v'.repeat(1_100)];
+    const [key, text] = [`${EXACT}${caller.name}/ended`, 'v'.repeat(1_100)];
     await caller.withClient(`watch ${key}`, async (client) => {
       const after = (await client.entry(key)).asOf;
       await caller.insist(['SET', key, text]);
@@ -173,7 +173,7 @@ export class Owner {
   async #watch(): Promise<void> {
     const { signal } = this.#stopping;
     const { dice, name } = this.#caller;
-    const prefix = `${OF_REDIS}${name}/`;
+    const prefix = `${EXACT}${name}/`;
     const revisions = [0];
     while (!signal.aborted) {
       const from = dice.chance(0.7) ? { after: dice.pick(revisions.slice(-5)) } : {};

@@ -1,4 +1,4 @@
-import { OF_REDIS } from '../checks/system-records.js';
+import { EXACT, OF_REDIS } from '../checks/system-records.js';
 import type { Take } from '../plan.js';
 import { brief, Caller, type Outcome, type RedisRun } from './caller.js';
 import { errorIn, type Reply, type Words } from './connection.js';
@@ -16,7 +16,8 @@ type StreamEntry = readonly [id: string, fields: readonly [name: string, element
 
 /**
  * A producer and blocking consumers of a list or a stream. Each acknowledged element is delivered
- * once. Only `BLPOP` may lose one, with each reply that a consumer has not got.
+ * once. Only `BLPOP` may lose one, with each reply that a consumer has not got. In half of the runs
+ * its pops have receipts, so a fault can undo them. The workload `redelivery` checks which ones.
  */
 export class Queue {
   readonly #run: RedisRun;
@@ -28,6 +29,8 @@ export class Queue {
   readonly #producer: Caller;
   readonly #pushed = new Map<string, Outcome['kind']>();
   readonly #delivered = new Set<string>();
+  /** The delivered elements whose pops a fault may undo. */
+  readonly #undoable = new Set<string>();
   #lostReplies = 0;
   #consumers = 0;
   #isEnding = false;
@@ -35,9 +38,9 @@ export class Queue {
   constructor(run: RedisRun, take: Take) {
     this.#run = run;
     this.#take = take;
-    this.#key = `${OF_REDIS}${take}`;
-    this.#target = `${this.#key}/taken`;
     this.#database = run.dice.pick([0, 2]);
+    this.#key = `${this.#database === 0 ? OF_REDIS : EXACT}${take}`;
+    this.#target = `${this.#key}/taken`;
     this.#producer = new Caller(run, take.toLowerCase(), this.#database);
   }
 
@@ -108,7 +111,9 @@ export class Queue {
     }
     // The element is the last string in the reply of each command.
     const element = ([reply] as unknown[]).flat(5).at(-1) as string;
-    if (this.#delivered.has(element)) consumer.complain(`${brief(element)} is delivered twice`);
+    if (this.#delivered.has(element) && !this.#undoable.has(element))
+      consumer.complain(`${brief(element)} is delivered twice`);
+    if (this.#key === `${OF_REDIS}BLPOP` && !this.#isEnding) this.#undoable.add(element);
     this.#delivered.add(element);
     this.#run.cluster.coverage.count('redis: element delivered');
   }
@@ -149,7 +154,7 @@ export class Queue {
     const isPushed = (one: string): boolean => (this.#pushed.get(one) ?? 'refused') !== 'refused';
     complain(
       'there twice',
-      found.filter((one, at) => found.indexOf(one) < at),
+      found.filter((one, at) => found.indexOf(one) < at && !this.#undoable.has(one)),
     );
     complain(
       'never pushed',

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { OF_REDIS } from '../checks/system-records.js';
+import { EXACT } from '../checks/system-records.js';
 import type { Machine } from '../cluster/machine.js';
 import { holdFor } from '../faults/held-packets.js';
 import { brief, type RedisRun } from './caller.js';
@@ -63,7 +63,7 @@ export class SharedConnection {
       const machine = await client.pickNode((one) => leaderOf(cluster, one) !== one || isAny);
       const connection = await client.open(machine, [['SELECT', 0]]);
       if (connection === undefined) continue;
-      const prefix = `${OF_REDIS}service/${++this.#streams}/`;
+      const prefix = `${EXACT}service/${++this.#streams}/`;
       const commands = Array.from({ length: dice.between(5, 40) }, () => this.#draw(prefix));
       const gapMs = dice.pick([0.2, 2, cluster.timeouts(0.05)]);
       const timeoutMs = (isAudit ? CALM_PATIENCE : 1) * client.patienceMs;
