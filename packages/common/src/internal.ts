@@ -18,7 +18,7 @@ export {
 } from './large-buffers.js';
 export { isLatin1Of, latin1, latin1Between } from './latin1.js';
 export { Listeners } from './listeners.js';
-export { MemoryScale, memoryBytes, memoryScale } from './memory.js';
+export { BASE_BYTES, MemoryScale, memoryBytes, memoryScale } from './memory.js';
 export { msgpackCodec } from './msgpack.js';
 export { garbageCollector, knowsNodeInternals, setV8Flags } from './node-internals.js';
 export {

@@ -7,13 +7,13 @@ const MIB = 1024 * 1024;
  * A process with this much memory has all limits in full. A machine of 2 GiB reports a bit more.
  */
 const FULL_BYTES = 1_920 * MIB;
-/** What a busy node needs beside the memory that its limits allow. */
-const BASE_BYTES = 256 * MIB;
+/** The least memory in which a node is safe from its clients. */
+export const BASE_BYTES: number = 256 * MIB;
 /**
- * The smallest share to which limits are scaled. A smaller one would refuse the largest value or
- * call.
+ * The share with `BASE_BYTES`. It grows with the memory up to twice that. A smaller one would
+ * refuse the largest value or call.
  */
-const LEAST_SHARE = 1 / 8;
+const LEAST_SHARE = 1 / 16;
 /** Below this, a busy node has next to nothing beyond `BASE_BYTES`. */
 const TIGHT_BYTES = 384 * MIB;
 /** The share is rounded to this many steps, so that scaled limits are round numbers. */
@@ -42,12 +42,21 @@ export class MemoryScale {
 
   constructor(memory: Memory) {
     this.memory = memory;
-    this.share = shareOf(memory.bytes, BASE_BYTES, FULL_BYTES);
+    const least = LEAST_SHARE * Math.min(2, Math.max(1, memory.bytes / BASE_BYTES));
+    this.share = Math.max(least, shareOf(memory.bytes, BASE_BYTES, FULL_BYTES));
   }
 
   /** Whether the work in progress has to be so little that most of it dies young. */
   get isTight(): boolean {
     return this.memory.bytes < TIGHT_BYTES;
+  }
+
+  /**
+   * What a server reads from a client at once, and lets each client hold even when memory is short:
+   * 8 KiB for each GiB of memory, from 8 to 64 KiB.
+   */
+  get allowanceBytes(): number {
+    return 8_192 * Math.min(8, Math.max(1, Math.round(this.memory.bytes / (1_024 * MIB))));
   }
 
   /** Returns a limit for buffers. `full` is its value with enough memory. */
@@ -58,7 +67,7 @@ export class MemoryScale {
   /** Returns a limit for strings and objects, which live on the heap. */
   ofHeap(full: number): number {
     const share = shareOf(this.memory.heapBytes, BASE_HEAP_BYTES, FULL_HEAP_BYTES);
-    return scaled(full, Math.min(this.share, share));
+    return scaled(full, Math.min(this.share, Math.max(share, 2 * LEAST_SHARE)));
   }
 
   /**
@@ -75,8 +84,9 @@ export class MemoryScale {
         ? [`a heap of ${mib(heapBytes)} (--max-old-space-size)`, BASE_HEAP_BYTES, FULL_HEAP_BYTES]
         : [`${mib(bytes)} of memory`, BASE_BYTES, FULL_BYTES];
     const share = Math.ceil((Math.max(needed, limit + 1) / full) * STEPS) / STEPS;
-    const needs =
-      share > 1 ? '' : `, and the call needs at least ${mib(base + share * (most - base))}`;
+    const least =
+      share > 2 * LEAST_SHARE ? base + share * (most - base) : (share / LEAST_SHARE) * base;
+    const needs = share > 1 ? '' : `, and the call needs at least ${mib(least)}`;
     return `. ${node} has ${has}${needs}; the limit grows up to ${full} with ${mib(most)}`;
   }
 }
@@ -93,7 +103,7 @@ export const memoryScale: MemoryScale = new MemoryScale({
 });
 
 function shareOf(bytes: number, base: number, full: number): number {
-  return Math.min(1, Math.max(LEAST_SHARE, (bytes - base) / (full - base)));
+  return Math.min(1, (bytes - base) / (full - base));
 }
 
 function scaled(full: number, share: number): number {

@@ -19,13 +19,15 @@ export function setV8Flags(flags: string): boolean {
   return true;
 }
 
-let collector: (() => void) | undefined;
+type Collect = (options?: { readonly type: 'minor' }) => void;
+
+let collector: Collect | undefined;
 
 /**
  * Returns the function `gc`, if it can be had. The first call sets `--expose-gc` for a moment,
  * because V8 adds the function to the contexts that are created meanwhile.
  */
-export function garbageCollector(): (() => void) | undefined {
+export function garbageCollector(): Collect | undefined {
   const find = () => process.getBuiltinModule('node:vm').runInNewContext('globalThis.gc');
   collector ??= globalThis.gc ?? find();
   const isRefused = () =>

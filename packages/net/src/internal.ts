@@ -8,7 +8,7 @@ export { checkEnds, laneOf, laneTiming, newestFrom, sendOrDrop } from './members
 export { isAddress } from './sockets/address.js';
 export { canonicalHost, isLoopback, isWildcard } from './sockets/hosts.js';
 export { certificatesIn, chainOf, textIn } from './tls/pem.js';
-export { FrameKind } from './wire/frame.js';
+export { encodeControl } from './wire/control.js';
+export { FRAME_HEADER_BYTES, FrameKind, viewed, writeFrameHeader } from './wire/frame.js';
 export { FrameParser } from './wire/frame-parser.js';
 export { DEFAULT_MAX_SHARED_BYTES } from './wire/limits.js';
-export { ALWAYS_HELD_BYTES } from './wire/shared-memory.js';

@@ -193,7 +193,8 @@ describe('time', () => {
   test('a connection that waits for its turn is not read', () => {
     const { open, seen } = start({ checks: 0 });
     open().say('PING\r\n'.repeat(500_000));
-    expect(seen.usedBytes).toBe(64 * KIB);
+    // One chunk waits, and the paused socket may read another.
+    expect(seen.usedBytes).toBe(2 * 64 * KIB);
   });
 
   test('the commands of the port in a transaction take several turns', async () => {

@@ -21,7 +21,7 @@ import {
 import { tuneEngine } from './engine.js';
 import { serverCommandLine, withFlags, withRecoveryFlags } from './flags.js';
 import { LineOutput } from './line-output.js';
-import { describeLimits } from './memory-limits.js';
+import { describeLimits, memoryWarnings } from './memory-limits.js';
 import { withOwner } from './owner.js';
 import { recoverNode } from './recover-node.js';
 import { SETTING_NAMES, SETTINGS } from './settings.js';
@@ -82,7 +82,7 @@ async function check(configuration: Configuration): Promise<void> {
     throw withNames(thrown, configuration);
   }
   process.stdout.write(`${describeConfiguration(configuration)}\n${describeLimits(options)}\n`);
-  for (const warning of warnings) complain(PROGRAM, warning);
+  for (const warning of [...warnings, ...memoryWarnings()]) complain(PROGRAM, warning);
 }
 
 async function runNode(
@@ -105,7 +105,7 @@ async function runNode(
     { version: BUILD_VERSION },
     `the data is in ${directory}; ${describeLimits(options)}`,
   );
-  for (const warning of warnings) logger.warn({}, warning);
+  for (const warning of [...warnings, ...memoryWarnings()]) logger.warn({}, warning);
   const missing = missingStartFlags().join(' ');
   if (missing !== '') {
     const advice = `to save memory, add "${missing}" to NODE_OPTIONS`;

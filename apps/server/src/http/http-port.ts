@@ -2,8 +2,11 @@ import type { IncomingHttpHeaders, IncomingMessage, Server, ServerResponse } fro
 import type { Socket } from 'node:net';
 import { DleError, type Logger } from '@dle/common';
 import { type Address, formatAddress, type Listening, type MemoryAccount } from '@dle/net';
-import { ALWAYS_HELD_BYTES, isLoopback } from '@dle/net/internal';
+import { isLoopback } from '@dle/net/internal';
 import { HttpConnection, type HttpConnectionComponents } from './http-connection.js';
+
+/** A request or answer of this size is served even when memory is short, and so are the metrics. */
+const SMALL_BYTES = 64 * 1024;
 
 export interface HttpRequest {
   readonly method: 'GET' | 'POST';
@@ -116,7 +119,7 @@ export class HttpPort {
     const [path = '/', query] = url.split(/\?(.*)/s);
     let heldBytes = 0;
     const reserve = (bytes: number): void => {
-      const isLarge = heldBytes + bytes > ALWAYS_HELD_BYTES;
+      const isLarge = heldBytes + bytes > SMALL_BYTES;
       if (isLarge && !memory.hasRoom(bytes, false)) throw memory.shortage();
       heldBytes += bytes;
       memory.hold(bytes);
@@ -159,7 +162,7 @@ function refusalOf({ httpVersion, headers }: IncomingMessage): HttpAnswer | unde
  */
 function affordable(answer: HttpAnswer, memory: MemoryAccount): HttpAnswer {
   const { length } = answer.body;
-  if (length <= ALWAYS_HELD_BYTES || memory.hasRoom(length, false)) return answer;
+  if (length <= SMALL_BYTES || memory.hasRoom(length, false)) return answer;
   const body = `${memory.shortage().message}; try again\n`;
   return { status: 503, type: TEXT, body, headers: { 'retry-after': '2' } };
 }

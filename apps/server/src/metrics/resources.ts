@@ -15,7 +15,7 @@ export function writeResources(
   admission: Admission,
   store: LogStoreStats | undefined,
 ): void {
-  const { ports, maxConnections, memory } = admission;
+  const { ports, maxConnections, memory, idleBytes } = admission;
   text.describe('connections', 'gauge', 'Open connections that this node has accepted, by port.');
   for (const { name, connections } of ports) {
     text.sample('connections', connections, `port="${name}"`);
@@ -40,8 +40,16 @@ export function writeResources(
       heap.heap_size_limit,
     ],
     ['heap_young_bytes', 'Resident memory of the young generation of the heap.', youngBytes()],
-    ['client_memory_bytes', 'Memory for the requests and responses of clients.', memory.usedBytes],
-    ['client_memory_limit_bytes', 'Limit for the memory of all clients.', memory.maxBytes],
+    [
+      'client_memory_bytes',
+      'Memory for the connections, requests and responses of clients.',
+      idleBytes + memory.usedBytes,
+    ],
+    [
+      'client_memory_limit_bytes',
+      'Limit for that memory with the present connections.',
+      idleBytes + memory.maxBytes,
+    ],
   ] as const;
   for (const [name, help, value] of gauges) text.metric('gauge', name, help, value);
   writeMemoryUses(text, heap.total_physical_size, store);

@@ -3,6 +3,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, rmdirSync, rmSync } from 'node:fs';
+import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -61,6 +62,37 @@ it('a node in 512 MiB refuses what does not fit, and goes on', {
     await expect(call(), name).rejects.toThrow(ADVICE);
   await expect(redis.set('key', Buffer.alloc(99 * MIB))).rejects.toThrow('at least 776 MiB');
   expect([await redis.llen('list'), await redis.dbsize()]).toEqual([30_000, 2]);
+});
+
+it('a node says at its start that it needs 256 MiB, and how many connections fit', async (test) => {
+  const cgroup = createCgroup(200) ?? test.skip(NO_CGROUP);
+  const cluster = await ProcessCluster.create({ nodes: 1, http: true });
+  onTestFinished(async () => {
+    await cluster.destroy();
+    rmdirSync(cgroup);
+  });
+  cluster.server(1).start(undefined, entering(cgroup));
+  await cluster.converged();
+  expect(cluster.server(1).log()).toContain('has 200 MiB of memory, and needs at least 256 MiB');
+  expect(await (await cluster.http(1, '/metrics')).text()).toMatch(/^dle_connections_limit 682$/m);
+});
+
+it('a node in 256 MiB releases the replies of a pipeline as it sends them', async (test) => {
+  const cgroup = createCgroup(256) ?? test.skip(NO_CGROUP);
+  const cluster = await ProcessCluster.create({ nodes: 1, redis: true });
+  onTestFinished(async () => {
+    await cluster.destroy();
+    rmdirSync(cgroup);
+  });
+  cluster.server(1).start(undefined, entering(cgroup));
+  await cluster.converged();
+  await using client = cluster.client();
+  await client.put('page', Buffer.alloc(100_000));
+  const socket = connect(cluster.redisPorts[0]!, '127.0.0.1');
+  socket.write(`${`MGET${' page'.repeat(20)}\r\n`.repeat(256)}QUIT\r\n`);
+  let received = 0;
+  for await (const chunk of socket) received += chunk.length;
+  expect(received).toBeGreaterThan(256 * 2_000_000);
 });
 
 it('a node below a group of 512 MiB refuses the replies and calls that only a larger member could hold', {

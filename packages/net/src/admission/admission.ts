@@ -13,7 +13,14 @@ import { type PeerTls, tlsOf } from '../tls/tls.js';
 import { DEFAULT_MAX_SHARED_BYTES } from '../wire/limits.js';
 import { SharedMemory } from '../wire/shared-memory.js';
 import type { Admitted, Listener, PortStats, RefusalReason, Served, Verdict } from './listener.js';
-import { defaultMaxConnections, reserveFor } from './max-connections.js';
+import {
+  type ConnectionCost,
+  defaultMaxConnections,
+  ENCRYPTED,
+  PLAIN,
+  RESERVED_BYTES,
+  reserveFor,
+} from './max-connections.js';
 
 export interface AdmissionComponents {
   readonly clock: Clock;
@@ -35,7 +42,8 @@ export interface AdmissionComponents {
 export interface AdmissionOptions {
   /**
    * Limit for the connections of all ports. Further clients are refused with DLE_OVERLOADED;
-   * members are still accepted. Default: three quarters of the file descriptors, at most 50,000.
+   * members are still accepted. Default: three quarters of the file descriptors, at most 50,000,
+   * and no more than fit into the memory.
    */
   readonly maxConnections?: number;
   /**
@@ -68,6 +76,7 @@ interface Entry {
   readonly port: Port;
   /** The TCP connection, which may carry TLS. */
   readonly socket: Socket;
+  cost: ConnectionCost;
   hasSlot: boolean;
   isServed: boolean;
   isRefused: boolean;
@@ -79,8 +88,9 @@ interface Entry {
  * The one way into a process: all its ports listen through it. It applies TLS, TCP keep-alive and
  * the deadline to authenticate, and shares file descriptors, memory and time among all clients.
  *
- * Each client needs one of `maxConnections` slots, and keeps its slot until it disconnects. All
- * other connections are closed when newer ones need their descriptors: TLS handshakes, probes, and
+ * Each client needs one of `maxConnections` slots, and keeps its slot until it disconnects. A slot
+ * reserves the memory that its connection can take even when memory is short. All other
+ * connections are closed when newer ones need their descriptors: TLS handshakes, probes, and
  * those that found no free slot. These share a small reserve of descriptors, so that members and
  * probes can still reach a full node.
  */
@@ -94,13 +104,18 @@ export class Admission {
   readonly #components: AdmissionComponents;
   readonly #reserve: number;
   readonly #ports = new Set<Port>();
+  /** The memory for slots. A given `maxConnections` is obeyed whatever they take. */
+  readonly #maxReserved: number;
   #usedSlots = 0;
+  #reservedBytes = 0;
+  #idleBytes = 0;
 
   constructor(components: AdmissionComponents, options: AdmissionOptions = {}) {
     const { patientClock: clock = components.clock } = components;
     const { maxSharedBytes: maxBytes = DEFAULT_MAX_SHARED_BYTES } = options;
     this.#components = components;
     this.maxConnections = options.maxConnections ?? defaultMaxConnections();
+    this.#maxReserved = options.maxConnections === undefined ? RESERVED_BYTES : Infinity;
     this.#reserve = reserveFor(this.maxConnections);
     this.faults = new FaultLog(components);
     this.turns = new FairTurns(components);
@@ -110,6 +125,11 @@ export class Admission {
   /** The ports that listen. */
   get ports(): readonly PortStats[] {
     return [...this.#ports];
+  }
+
+  /** The memory of the connections with a slot, apart from their requests and responses. */
+  get idleBytes(): number {
+    return this.#idleBytes;
   }
 
   /** Opens a port. Rejects with the error of the operating system. */
@@ -158,6 +178,7 @@ export class Admission {
     const entry: Entry = {
       port,
       socket,
+      cost: PLAIN,
       hasSlot: false,
       isServed: false,
       isRefused: false,
@@ -179,12 +200,13 @@ export class Admission {
     entry.cancelTimer();
     entry.port.connections--;
     entry.port.withoutSlot.delete(entry);
-    if (entry.hasSlot) this.#usedSlots--;
+    if (entry.hasSlot) this.#countSlot(entry.cost, -1);
   }
 
   /** Hands a connection to its listener, after the TLS handshake if it has one. */
   #admit(entry: Entry, socket: Socket): void {
     const { listener } = entry.port;
+    if ('encrypted' in socket) entry.cost = ENCRYPTED;
     const admitted: Admitted = {
       socket,
       get hasSlot() {
@@ -201,7 +223,7 @@ export class Admission {
         this.#refuseWithReply(entry, socket, error, listener.refusal(error));
         return;
       }
-    } else if (listener.others === 'members' && this.#usedSlots < this.maxConnections) {
+    } else if (listener.others === 'members' && this.#freeSlots(entry.cost) > 0) {
       this.#takeSlot(entry);
     }
     entry.isServed = true;
@@ -234,9 +256,9 @@ export class Admission {
       count(entry, 'tls');
       throw thrown;
     }
-    if (!entry.hasSlot && this.#usedSlots >= this.maxConnections) {
+    if (!entry.hasSlot && this.#freeSlots(entry.cost) <= 0) {
       count(entry, 'limit');
-      const message = `this node already has ${this.maxConnections} connections`;
+      const message = `this node already has ${Math.min(this.#usedSlots, this.maxConnections)} connections`;
       throw new DleError('DLE_OVERLOADED', message, { retryable: true });
     }
     this.#takeSlot(entry);
@@ -245,7 +267,18 @@ export class Admission {
   #takeSlot(entry: Entry): void {
     if (!entry.port.withoutSlot.delete(entry)) return;
     entry.hasSlot = true;
-    this.#usedSlots++;
+    this.#countSlot(entry.cost, 1);
+  }
+
+  #countSlot({ idle, most }: ConnectionCost, change: 1 | -1): void {
+    this.#usedSlots += change;
+    this.#reservedBytes += change * most;
+    this.#idleBytes += change * idle;
+  }
+
+  #freeSlots({ most }: ConnectionCost): number {
+    const byMemory = Math.floor((this.#maxReserved - this.#reservedBytes) / most);
+    return Math.min(this.maxConnections - this.#usedSlots, byMemory);
   }
 
   /**
@@ -275,7 +308,7 @@ export class Admission {
       all += one.withoutSlot.size;
       if (one.withoutSlot.size > fullest.withoutSlot.size) fullest = one;
     }
-    const freeSlots = Math.min(MAX_WITHOUT_SLOT, this.maxConnections - this.#usedSlots);
+    const freeSlots = Math.min(MAX_WITHOUT_SLOT, this.#freeSlots(ENCRYPTED));
     if (port.listener.others === 'probes' && port.withoutSlot.size > MAX_PROBES) fullest = port;
     else if (all <= Math.max(this.#reserve, freeSlots)) return;
     const [oldest] = fullest.withoutSlot;

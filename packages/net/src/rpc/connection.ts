@@ -5,7 +5,7 @@ import { FrameKind } from '../wire/frame.js';
 import { FrameParser } from '../wire/frame-parser.js';
 import { MAX_HELLO_BYTES } from '../wire/limits.js';
 import { Outbox } from '../wire/outbox.js';
-import type { MemoryAccount, SharedMemory } from '../wire/shared-memory.js';
+import { ALWAYS_HELD_BYTES, type MemoryAccount, type SharedMemory } from '../wire/shared-memory.js';
 import type { Control, RawParts } from '../wire/types.js';
 import { refusalFrom, refusalOf } from '../wire/wire-error.js';
 import type { FairTurns } from './fair-turns.js';
@@ -111,12 +111,7 @@ export class Connection {
       this.#frames.push(chunk);
       this.#receive();
     });
-    socket.lend?.((bytes, length) => {
-      if (this.#closedReason !== undefined) return;
-      this.#frames.borrow(bytes, length);
-      this.#receive();
-      this.#frames.giveBack();
-    });
+    socket.lend?.(this.#borrow, this.#turns && ALWAYS_HELD_BYTES);
     socket.on('end', () => this.fail(this.#endReason()));
     socket.on('error', (error) => this.fail(lost(`${this.remote}: ${error.message}`, error)));
     socket.on('close', () => {
@@ -192,6 +187,7 @@ export class Connection {
    */
   prefer(): void {
     this.memory.close();
+    if (this.#turns !== undefined) this.#socket.lend?.(this.#borrow);
     this.#turns = undefined;
   }
 
@@ -316,6 +312,13 @@ export class Connection {
     this.#frames = new FrameParser(0);
     this.#user.closed(reason, refusal);
   }
+
+  readonly #borrow = (bytes: Uint8Array, length: number): void => {
+    if (this.#closedReason !== undefined) return;
+    this.#frames.borrow(bytes, length);
+    this.#receive();
+    this.#frames.giveBack();
+  };
 
   #receive(): void {
     this.#keepalive.received();

@@ -376,8 +376,9 @@ export class Rpc {
   }
 
   #respond(id: number, control: Control, raw: RawParts | undefined): void {
-    if (this.closedReason !== undefined) return;
-    this.#connection.send(FrameKind.response, id, control, raw);
+    if (this.closedReason === undefined)
+      this.#connection.send(FrameKind.response, id, control, raw);
+    else if (isLarge(raw)) this.#connection.memory.pass(lengthOf(raw!));
   }
 
   #handled(bytes: number): void {
@@ -431,6 +432,10 @@ function isLarge(raw: RawParts | undefined): boolean {
   if (raw === undefined) return false;
   if (isBytes(raw)) return raw.length >= LARGE_ANSWER_BYTES;
   return raw.some((part) => part.length >= LARGE_ANSWER_BYTES);
+}
+
+function lengthOf(raw: RawParts): number {
+  return isBytes(raw) ? raw.length : raw.reduce((sum, { length }) => sum + length, 0);
 }
 
 function isPromise<T>(value: T | Promise<T>): value is Promise<T> {

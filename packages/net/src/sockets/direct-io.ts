@@ -66,7 +66,7 @@ function writeNow(this: Inner, bytes: Uint8Array, length: number): number {
   }
 }
 
-function lend(this: Inner, borrow: Borrower): void {
+function lend(this: Inner, borrow: Borrower, maxBytes: number = SHARED_BYTES): void {
   if (this.listenerCount('data') > 1) return;
   const named = (name: string): symbol | undefined =>
     Object.getOwnPropertySymbols(this).find(({ description }) => description === name);
@@ -87,7 +87,7 @@ function lend(this: Inner, borrow: Borrower): void {
   this.resume = Readable.prototype.resume as Inner['resume'];
   // Node's own `read` is replaced too, because it resumes reading however many chunks are buffered.
   this.read = Readable.prototype.read;
-  handle.useUserBuffer(shared);
+  handle.useUserBuffer(maxBytes < SHARED_BYTES ? shared.subarray(0, maxBytes) : shared);
 }
 
 /** Copies outside the pool, because a few buffered bytes would keep the whole pool in memory. */

@@ -10,7 +10,8 @@ export interface DirectIo {
   writeNow?(bytes: Uint8Array, length: number): number;
   /**
    * Passes received bytes to `borrow` in place of the caller's `data` listener, which saves their
-   * memory. Bytes that had to wait still arrive as `data`, in their order.
+   * memory. Bytes that had to wait still arrive as `data`, in their order. One read has at most
+   * `maxBytes`, or 64 KiB.
    */
-  lend?(borrow: Borrower): void;
+  lend?(borrow: Borrower, maxBytes?: number): void;
 }

@@ -146,13 +146,16 @@ export function remoteOf(socket: Socket): string {
   return formatAddress({ host, port: socket.remotePort ?? 0 });
 }
 
+/** An accepted socket that is paused stops reading once it has this many bytes. */
+export const PAUSED_BYTES = 1_024;
+
 /** The network of this machine. */
 export const nodeSockets: Sockets = {
   addressesOf,
   connect: dial,
   listen: ({ host, port }, arrivals) =>
     new Promise((resolve, reject) => {
-      const server = createServer({ noDelay: true }, (socket) =>
+      const server = createServer({ noDelay: true, highWaterMark: PAUSED_BYTES }, (socket) =>
         arrivals.arrived(withDirectIo(endInTurn(socket))),
       );
       server.once('error', reject);

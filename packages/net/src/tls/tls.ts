@@ -16,6 +16,7 @@ import {
   type Arrivals,
   addressesOf,
   nodeSockets,
+  PAUSED_BYTES,
   type Socket,
   type Sockets,
 } from '../sockets/sockets.js';
@@ -121,7 +122,11 @@ export class TlsSockets implements Sockets {
     arrivals: Arrivals,
   ): ReturnType<Sockets['listen']> {
     const server = createServer(
-      { ...serverOptions(this.#material), handshakeTimeout: GREETING_MS },
+      {
+        ...serverOptions(this.#material),
+        handshakeTimeout: GREETING_MS,
+        highWaterMark: PAUSED_BYTES,
+      },
       (socket) => {
         // This call clears the error queue of OpenSSL. If OpenSSL has tried the wrong one of two
         // authorities with the same name, that error would fail the next read, and with it the

@@ -1,6 +1,6 @@
 import { EMPTY_BYTES } from '@dle/common';
 import { takeLarge } from '@dle/common/internal';
-import type { MemoryAccount } from './shared-memory.js';
+import { ALWAYS_HELD_BYTES, type MemoryAccount } from './shared-memory.js';
 
 /** The least size of the buffer for an incomplete body. */
 const LEAST_BYTES = 64 * 1024;
@@ -33,12 +33,8 @@ export class BodyAssembler {
    */
   take(chunk: Uint8Array, position: number): number {
     const taken = Math.min(chunk.length - position, this.#length - this.#filled);
-    if (this.#memory?.hasRoom(taken, false) === false) this.drop();
-    if (!this.#isDropped) {
-      this.#makeRoom(this.#filled + taken);
-      this.#bytes.set(chunk.subarray(position, position + taken), this.#filled);
-      this.#memory?.add(taken);
-    }
+    if (!this.#isDropped) this.#makeRoom(this.#filled + taken);
+    if (!this.#isDropped) this.#bytes.set(chunk.subarray(position, position + taken), this.#filled);
     this.#filled += taken;
     return taken;
   }
@@ -57,24 +53,30 @@ export class BodyAssembler {
   /** Frees the received data. */
   drop(): void {
     if (this.#isDropped) return;
-    this.#memory?.add(-this.#filled);
+    this.#memory?.add(-this.#bytes.length);
     this.#isDropped = true;
     this.#bytes = EMPTY_BYTES;
   }
 
   #makeRoom(needed: number): void {
     if (needed <= this.#bytes.length) return;
-    const room = Math.max(LEAST_BYTES, needed * GROWTH);
-    const reused = this.#isReusable && room >= this.#length ? takeLarge(this.#length) : undefined;
-    const larger = reused ?? allocate(Math.min(room, this.#length));
+    const room = Math.min(this.#length, Math.max(LEAST_BYTES, needed * GROWTH));
+    const more = room - this.#bytes.length;
+    // The whole buffer counts, because the allocator reuses pages that are resident already.
+    if (room > ALWAYS_HELD_BYTES && this.#memory?.hasRoom(more, false) === false) {
+      this.drop();
+      return;
+    }
+    this.#memory?.add(more);
+    const reused = this.#isReusable && room === this.#length ? takeLarge(room) : undefined;
+    const larger = reused ?? allocate(room);
     larger.set(this.#bytes.subarray(0, this.#filled));
     this.#bytes = larger;
   }
 }
 
 /**
- * Allocates outside of Node's pool, because a slice would keep the whole pool alive. The memory is
- * not zeroed: pages that are never written cost nothing.
+ * Allocates outside of Node's pool, because a slice would keep the whole pool alive.
  */
 function allocate(length: number): Uint8Array {
   return Buffer.allocUnsafeSlow(length);

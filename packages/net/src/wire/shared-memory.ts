@@ -1,5 +1,6 @@
 import { type Clock, DleError } from '@dle/common';
-import type { FaultLog } from '@dle/common/internal';
+import { type FaultLog, memoryScale } from '@dle/common/internal';
+import { GarbageLimit } from './garbage-limit.js';
 
 /**
  * When memory is short, connections without progress for this long are closed, in milliseconds.
@@ -9,9 +10,9 @@ const STALL_MS = 2_000;
 
 /**
  * Each connection may always use this many bytes, even when memory is short. It is enough for many
- * small requests.
+ * small requests, and `Admission` reserves it.
  */
-export const ALWAYS_HELD_BYTES: number = 64 * 1024;
+export const ALWAYS_HELD_BYTES: number = memoryScale.allowanceBytes;
 
 /**
  * Larger requests are refused when memory is short. Backpressure does not wait for them, because
@@ -49,6 +50,8 @@ export interface SharedMemoryComponents {
 export class SharedMemory {
   readonly #components: SharedMemoryComponents;
   readonly maxBytes: number;
+  /** Unlike the limit, it also covers the traffic of members. */
+  readonly garbage: GarbageLimit;
   readonly #accounts = new Set<MemoryAccount>();
   /** Whether a request for memory was refused since the last check. */
   #isShort = false;
@@ -63,6 +66,7 @@ export class SharedMemory {
   constructor(components: SharedMemoryComponents, options: { readonly maxBytes: number }) {
     this.#components = components;
     this.maxBytes = options.maxBytes;
+    this.garbage = new GarbageLimit(options.maxBytes);
   }
 
   get isShort(): boolean {
@@ -164,6 +168,7 @@ export class MemoryAccount {
 
   /** Adds `bytes` to the used memory. A negative number frees memory. */
   add(bytes: number): void {
+    if (bytes > 0) this.#memory.garbage.pass(bytes);
     if (!this.#isOpen) return;
     this.#bytes += bytes;
     this.#memory.usedBytes += bytes;
@@ -190,7 +195,13 @@ export class MemoryAccount {
 
   /** Whether `bytes` more are available. `isFirst`: the connection uses no other memory. */
   hasRoom(bytes: number, isFirst: boolean): boolean {
+    this.#memory.garbage.pass(bytes);
     return !this.#isOpen || this.#memory.hasRoom(bytes, isFirst);
+  }
+
+  /** Notes a new buffer that may become garbage without ever being counted. */
+  pass(bytes: number): void {
+    this.#memory.garbage.pass(bytes);
   }
 
   /** Counts a refused request, and returns its error. */

@@ -48,6 +48,8 @@ export interface ConnectionMemory {
    * Whether `bytes` more are available. `isFirst` says that they are for the only pending reply.
    */
   hasRoom(bytes: number, isFirst: boolean): boolean;
+  /** Notes a new buffer that may become garbage without ever being counted. */
+  pass?(bytes: number): void;
   /** Returns the error for a command that is refused for lack of memory. */
   shortage(): DleError;
   /** Frees all memory of the connection. */
@@ -55,7 +57,7 @@ export interface ConnectionMemory {
 }
 
 /** Each connection may use this many bytes, even when memory is short. */
-export const ALWAYS_ALLOWED_BYTES: number = 64 * 1024;
+export const ALWAYS_ALLOWED_BYTES: number = memoryScale.allowanceBytes;
 
 /** The limit for one connection of a port without a host, in bytes. */
 const MAX_OWN_BYTES = memoryScale.ofBuffers(256 * 1024 * 1024);

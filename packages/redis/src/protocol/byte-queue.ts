@@ -46,7 +46,7 @@ export class ByteQueue {
    * start of `buffer`.
    */
   bytesFrom(from: number): number {
-    const end = this.bufferFrom + this.buffer.length + this.#later;
+    const end = this.bufferFrom + (this.#word ?? this.buffer).length + this.#later;
     return end - from + this.#chunks.length * CHUNK_OVERHEAD;
   }
 
@@ -96,9 +96,7 @@ export class ByteQueue {
     while (length < wanted) length += this.#chunks[taken++]!.length;
     const chunks = this.#chunks.splice(0, taken);
     this.#later -= length - rest.length;
-    this.#use(
-      rest.length === 0 && taken === 1 ? chunks[0]! : Buffer.concat([rest, ...chunks], length),
-    );
+    this.#use(rest.length === 0 && taken === 1 ? chunks[0]! : join([rest, ...chunks], length));
     return true;
   }
 
@@ -142,4 +140,12 @@ export class ByteQueue {
     this.#memory = buffer.buffer;
     this.#start = buffer.byteOffset;
   }
+}
+
+/** `Buffer.concat` would take a slice of Node's pool, which keeps all 64 KiB of it in memory. */
+function join(parts: readonly Buffer[], length: number): Buffer {
+  const whole = Buffer.allocUnsafeSlow(length);
+  let filled = 0;
+  for (const part of parts) filled += part.copy(whole, filled);
+  return whole;
 }

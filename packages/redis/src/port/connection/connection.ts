@@ -6,7 +6,12 @@ import { thresholds } from '../../thresholds.js';
 import { failure, type PortWork, workOf } from '../answers.js';
 import type { Buffers, Link, PortClient } from '../client.js';
 import { BEHIND_DROPPED, CLIENT_LEFT, isDropped, STALE_MS } from '../dropped.js';
-import type { ConnectionMemory, HostedConnection, PortHost } from '../host.js';
+import {
+  ALWAYS_ALLOWED_BYTES,
+  type ConnectionMemory,
+  type HostedConnection,
+  type PortHost,
+} from '../host.js';
 import { blockAfterAttempt } from '../keys/blocking.js';
 import { CommandReader } from './command-reader.js';
 import { ConnectionEnd } from './connection-end.js';
@@ -115,7 +120,7 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
       if (length > LOOP_BYTES) chunk.set(new Uint8Array(bytes.buffer, bytes.byteOffset, length));
       else for (let at = 0; at < length; at++) chunk[at] = bytes[at]!;
       this.#receive(chunk);
-    });
+    }, ALWAYS_ALLOWED_BYTES);
     socket.on('end', () => {
       this.#endedIn = this.client.port.backend.leaderTerm;
       this.#hasEnded = true;
@@ -279,7 +284,14 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
   }
 
   #receive(chunk: Buffer): void {
-    if (this.#end.discards()) return;
+    this.memory.pass?.(chunk.length);
+    if (this.#end.discards()) {
+      // Hundreds of clients that keep sending must not take the whole turn.
+      if (this.host.hasTime(this.host.now()) || this.#socket.isPaused()) return;
+      this.#socket.pause();
+      this.host.postpone(() => void this.#socket.resume());
+      return;
+    }
     this.memory.hasMoved = true;
     const { totals } = this.client.port;
     totals.reads++;

@@ -10,7 +10,7 @@ import type { PortSocket } from './port-socket.js';
 /** The socket is paused when this many received bytes wait behind commands that are running. */
 const MAX_WAITING_BYTES = 1024 * 1024;
 /** The socket is paused when this many received bytes wait for a later turn of the event loop. */
-const MAX_POSTPONED_BYTES = 16 * 1024;
+const MAX_POSTPONED_BYTES = ALWAYS_ALLOWED_BYTES / 4;
 /**
  * A blocked command fails when this many received bytes wait behind it. Pausing the socket instead
  * would hide that the client has closed it.
@@ -58,6 +58,8 @@ export class FlowControl {
   readonly #pipeline: Pipeline;
   readonly #output: Output;
   readonly #stateOf: () => ConnectionState;
+  /** A paused socket reads once more, and keeps that until it is resumed. */
+  #pausedBytes = 0;
 
   constructor(parts: FlowControlParts, stateOf: () => ConnectionState) {
     this.#socket = parts.socket;
@@ -95,10 +97,11 @@ export class FlowControl {
     // The bytes are the beginning of a large command. Drop it: waiting for memory could take
     // forever.
     else if (!hasRoom && parser.bytes > ALWAYS_ALLOWED_BYTES && parser.drop()) this.#count();
-    if (reads === this.#socket.isPaused()) {
-      if (reads) this.#socket.resume();
-      else this.#socket.pause();
-    }
+    if (reads !== this.#socket.isPaused()) return;
+    this.#pausedBytes = reads ? 0 : ALWAYS_ALLOWED_BYTES;
+    if (reads) this.#socket.resume();
+    else this.#socket.pause();
+    this.#count();
   }
 
   /**
@@ -114,7 +117,7 @@ export class FlowControl {
     );
   }
 
-  /** Tells the host how much memory the connection uses, and returns that. */
+  /** Tells the host how much memory the connection uses. Returns that without `#pausedBytes`. */
   #count(): number {
     const memory = this.#memory;
     const pipeline = this.#pipeline;
@@ -123,7 +126,8 @@ export class FlowControl {
     const bytes =
       this.#reader.parser.bytesFrom(from) + pipeline.bytes + this.#client.bytes + unsent;
     this.hasUnsent = unsent > 0;
-    if (bytes !== memory.bytes) memory.add(bytes - memory.bytes);
+    const more = bytes + this.#pausedBytes - memory.bytes;
+    if (more !== 0) memory.add(more);
     return bytes;
   }
 

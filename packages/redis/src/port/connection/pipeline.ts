@@ -299,6 +299,8 @@ export class Pipeline implements CallListener<Burst> {
       const end = sliced?.end ?? burst.passed;
       const part = end - written === replies.length ? replies : replies.slice(written, end);
       burst.written = end;
+      // The rest of the burst can take long, and must not keep these replies in memory.
+      if (part !== replies) replies.fill(PENDING, written, end);
       this.#tally.answered(part, sliced !== undefined, burst.beganAt);
       taken = taken.length === 0 ? part : taken.concat(part);
       if (sliced !== undefined) {

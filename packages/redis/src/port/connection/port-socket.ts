@@ -14,9 +14,9 @@ export interface PortSocket {
   writeNow?(bytes: Uint8Array, length: number): number;
   /**
    * Passes received bytes to `borrow` instead of the `data` event where possible. The buffer is
-   * reused after the call.
+   * reused after the call. One read has at most `maxBytes`.
    */
-  lend?(borrow: (bytes: Uint8Array, length: number) => void): void;
+  lend?(borrow: (bytes: Uint8Array, length: number) => void, maxBytes?: number): void;
   /** Collects writes until `uncork`, which passes them on together. */
   cork(): void;
   uncork(): void;
