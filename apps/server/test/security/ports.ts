@@ -145,6 +145,8 @@ export class ThreePorts {
   }
 
   async #record(key: string, value: string | undefined, token?: string): Promise<Buffer> {
+    const connections = () => this.metric(/^dle_connections{port="dle"/);
+    const before = await connections();
     const streams: Buffer[][] = [];
     const sockets: Sockets = {
       ...nodeSockets,
@@ -164,10 +166,7 @@ export class ThreePorts {
     await said(value === undefined ? client.get(key) : client.put(key, value));
     const bytes = streams.map((chunks) => Buffer.concat(chunks)).find((one) => one.includes(key))!;
     await client.close();
-    await eventually(
-      'the end of the connection',
-      async () => (await this.metric(/^dle_client_memory_bytes/)) === 0,
-    );
+    await eventually('the end of the connection', async () => (await connections()) <= before);
     return bytes;
   }
 
