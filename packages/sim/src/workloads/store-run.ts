@@ -134,6 +134,23 @@ async function damageBlocks(run: StoreRun): Promise<void> {
   check((await store.verify()).damage.length === 0, 'compact() has left overwritten damage');
 }
 
+/** Zeroes the block in which the two copies of a dictionary meet. Rows need both its ends. */
+async function damageBothCopies(run: StoreRun): Promise<void> {
+  const count = 2_000;
+  const store = await run.open({});
+  const put = (n: number) => store.put(keyOf(n), run.row(1 + (n >> 8), n) + run.row(0, n));
+  await Promise.all(numbers(count).map(put));
+  await store.compact();
+  await store.close();
+  const path = run.tables[0]!;
+  const content = Buffer.from(run.vfs.contentOf(path));
+  // The first copy begins at byte 74, and has its length at byte 66.
+  await run.zero(path, content, 74 + content.readUint16LE(66) - BLOCK / 2);
+  await using reader = await run.open({ readOnly: true });
+  const { length } = unreadable(reader, count);
+  check(length === 0, `a block of the dictionary has cost ${length} records`);
+}
+
 async function purge(run: StoreRun): Promise<void> {
   const options = { segmentSize: 64 * KIB, compaction: { bytesPerSecond: 0 } };
   const first = await run.open(options);
@@ -161,7 +178,14 @@ async function exceedNodeLimits(run: StoreRun): Promise<void> {
 
 /** The workload `store`: one store meets a lack of space, bad blocks and large records. */
 export async function runStore(seed: number): Promise<void> {
-  for (const part of [runOutOfSpace, changeTables, damageBlocks, purge, exceedNodeLimits]) {
+  for (const part of [
+    runOutOfSpace,
+    changeTables,
+    damageBlocks,
+    damageBothCopies,
+    purge,
+    exceedNodeLimits,
+  ]) {
     await part(new StoreRun(seed));
   }
 }

@@ -36,7 +36,7 @@ export type Reason =
   | ({ readonly is: 'close' } & Debt);
 
 /** What a process has caused since it opened the store, and what its `close` has rewritten. */
-export interface Debt {
+interface Debt {
   readonly sealedSegments: number;
   readonly garbageBytes: number;
   readonly paidBytes: number;
