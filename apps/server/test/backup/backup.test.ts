@@ -14,6 +14,7 @@ import { writeBackup } from '../../src/backup/write-backup.js';
 import { createNode, type DleNode } from '../../src/index.js';
 import { logoutsKey } from '../../src/state/system-keys.js';
 import { freePorts } from '../../src/testing/index.js';
+import { eventually } from '../support/eventually.js';
 
 const RECORDS = 3_000;
 const ELEMENTS = Array.from({ length: 500 }, (_, at) => `element ${at}`);
@@ -105,6 +106,15 @@ describe('a backup', () => {
     expect(other.status().cluster).not.toBe(before.cluster);
     expect((await reader.access.list()).tokens).toEqual([]);
     expect(await other.internals.store!.get(logouts)).toBeUndefined();
+  });
+
+  it('does not bring back a key whose time has run out since', async () => {
+    await client.put('login', 'ada', { ttlMs: 3_000 });
+    await writeBackup(client, file);
+    await eventually('the expiry', async () => (await client.get('login')) === undefined);
+    const { client: reader } = await restored({ keepsTokens: false });
+    expect(await reader.get('login')).toBeUndefined();
+    expect(`${await reader.get('short')}`).toBe('lived');
   });
 
   it('holds the collections of Redis clients', async () => {
