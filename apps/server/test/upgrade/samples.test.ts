@@ -19,6 +19,8 @@ import { endpointOf, VirtualCluster } from '../support/virtual-cluster.js';
  */
 const SAMPLES = join(import.meta.dirname, 'samples');
 const IDS = [1, 2, 3];
+/** Less than a year after the samples were made. They have a key that lives for a year. */
+const SOON_AFTER = Date.UTC(2027, 5, 1);
 
 interface RedisKey {
   readonly type: string;
@@ -61,6 +63,14 @@ it.each(readdirSync(SAMPLES))('each node serves the stored sample of %s', async 
   }
 });
 
+it('a stored key has expired if its year has passed before the start', async () => {
+  const sample = join(SAMPLES, 'c970f60');
+  const cluster = await startFrom(join(sample, 'cluster.tar.gz'), Date.UTC(2028, 5, 1));
+  const client = cluster.newClient({ token: readFileSync(join(sample, 'token'), 'utf8').trim() });
+  expect(await client.get('ttl/year')).toBeUndefined();
+  expect(`${await client.get('txn/a')}`).toBe('a');
+});
+
 it('the stored receipts of cluster version 7 put their elements back', async () => {
   await startFrom(join(SAMPLES, 'level-7/cluster.tar.gz'));
   await world.sleep(6_000);
@@ -82,7 +92,7 @@ it('the sample of cluster version 8 has compressed files', async () => {
   }
 });
 
-async function startFrom(archive: string): Promise<VirtualCluster> {
+async function startFrom(archive: string, date = SOON_AFTER): Promise<VirtualCluster> {
   const root = mkdtempSync(join(tmpdir(), 'dle-sample-'));
   onTestFinished(() => rmSync(root, { recursive: true }));
   execFileSync('tar', ['xzf', archive, '-C', root]);
@@ -106,7 +116,9 @@ async function startFrom(archive: string): Promise<VirtualCluster> {
       listen: (address, arrivals) => own().listen(address, arrivals),
       connect: ({ port }) => own().connect(parseAddress(endpointOf(port % 10))),
     };
-    await cluster.startNode(id, { advertise, peers: [] }, { sockets });
+    const started = cluster.startNode(id, { advertise, peers: [] }, { sockets });
+    cluster.processOf(id).stepWallClock(date - Date.now());
+    await started;
   };
   await Promise.all(IDS.map(start));
   await cluster.leader();
