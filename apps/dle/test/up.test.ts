@@ -369,6 +369,35 @@ it(
   TIMEOUT_MS,
 );
 
+it(
+  'dle up starts a node and a cluster that have tokens, with and without one',
+  async () => {
+    const dataDir = makeDataDir();
+    const port = await firstOfFreePorts(3);
+    const up = ['up', '--detach', '--data-dir', dataDir];
+    const at = ['--endpoints', `127.0.0.1:${port}`];
+    await dle(...up, '--base-port', port);
+    const file = join(dataDir, 'admin.token');
+    writeFileSync(file, (await dle('token', 'create', '--role', 'admin', ...at)).out);
+    const token = ['--token-file', file];
+    for (const [given, state] of [
+      [[], /ready$/m],
+      [token, /leader$/m],
+    ] as const) {
+      await end((await runningNodes(dataDir))[1]!, 'SIGKILL');
+      expect(await dle(...up, ...given)).toMatchObject({
+        code: 0,
+        out: expect.stringMatching(state),
+      });
+      expect(await runningNodes(dataDir)).toHaveLength(3);
+    }
+    await dle('up', '--stop', '--data-dir', dataDir);
+    expect(await dle(...up)).toMatchObject({ code: 0, out: expect.stringContaining('Look at it') });
+    expect(await untilKnown('put', 'k', 'v', ...at, ...token)).toMatchObject({ code: 0 });
+  },
+  TIMEOUT_MS,
+);
+
 it('lastLine skips empty lines and the version of Node', () => {
   expect(lastLine('first\nlast\n\n')).toBe('last');
   expect(lastLine('Error: why\n\nNode.js v20.20.2\n')).toBe('Error: why');

@@ -2,8 +2,8 @@
 import { once } from 'node:events';
 import { relative } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Client, type NodeStatus } from '@dle/client';
-import { DleError } from '@dle/common';
+import { Client, type ClientOptions, type NodeStatus } from '@dle/client';
+import { DleError, isDleError } from '@dle/common';
 import { NodeVfs, refuseOtherDatabase } from '@dle/storage/internal';
 import {
   HOST,
@@ -38,6 +38,16 @@ const LEADER_TIMEOUT_MS = 60_000;
 const JOIN_TIMEOUT_MS = 5_000;
 const POLL_MS = 100;
 
+type Credentials = Pick<ClientOptions, 'token' | 'tls'>;
+
+/** What is known about the nodes after their start. */
+interface Started {
+  /** Empty if the cluster needs a token, and none was given that it knows. */
+  readonly statuses: readonly NodeStatus[];
+  /** In that case, the result of the health check of each node that was started, by its id. */
+  readonly checks?: ReadonlyMap<number, string>;
+}
+
 export interface UpOptions extends Partial<Layout> {
   /** Absolute path. */
   readonly dataDir: string;
@@ -69,7 +79,7 @@ export async function stopCluster(dataDir: string): Promise<void> {
  * the cluster has a leader. If nodes of the cluster are already running, starts the missing ones
  * and returns: they are stopped together with the others.
  */
-export async function startCluster(options: UpOptions): Promise<void> {
+export async function startCluster(options: UpOptions, credentials: Credentials): Promise<void> {
   // Ignore a closed pipe or terminal: the nodes must still be stopped.
   for (const output of [process.stdout, process.stderr]) {
     output.removeAllListeners('error').on('error', () => {});
@@ -88,21 +98,24 @@ export async function startCluster(options: UpOptions): Promise<void> {
   try {
     const layout = resolveLayout(dataDir, options, isPartlyUp);
     const members = membersOf(dataDir, layout);
-    const missing = isPartlyUp ? await missingMembers(members, running) : members;
+    const missing = isPartlyUp ? await missingMembers(members, running, credentials) : members;
     if (missing.length === 0 && detach !== true) throw allRunning(running);
     await checkPortsAreFree(missing);
     if (!isPartlyUp) leftovers = new Leftovers(dataDir, members);
     saveLayout(dataDir, layout);
     for (const member of missing) started.push(await startNode(dataDir, members, member));
     listProcesses(dataDir, [...running, ...started]);
-    const statuses = await Promise.race([
-      waitForLeader(members, interruption),
+    const found = await Promise.race([
+      waitForLeader(members, started, credentials, interruption),
       firstExit(dataDir, started),
     ]);
     leftovers = undefined;
     isLeftRunning = detach === true || isPartlyUp;
     const processes = [...running, ...started].sort((a, b) => (a.name < b.name ? -1 : 1));
-    printCluster(members, statuses, processes, { ...options, detach: isLeftRunning });
+    printCluster(members, found, processes, started[0]?.http, {
+      ...options,
+      detach: isLeftRunning,
+    });
     if (isLeftRunning) for (const node of started) node.unref();
     else {
       const ended = waitForNodes(dataDir, started, interruption);
@@ -139,9 +152,10 @@ function allRunning(running: readonly RunningProcess[]): DleError {
 async function missingMembers(
   members: readonly Member[],
   running: readonly RunningProcess[],
+  credentials: Credentials,
 ): Promise<Member[]> {
   const isListed = ({ id }: Member) => running.some(({ name }) => name === `node ${id}`);
-  const client = new Client({ endpoints: members.map(({ address }) => address) });
+  const client = new Client({ endpoints: members.map(({ address }) => address), ...credentials });
   try {
     const statuses = await statusesOf(client, members.filter(isListed));
     const present = presentMembers(statuses);
@@ -191,22 +205,67 @@ function listenForSignals(): AbortController {
  */
 async function waitForLeader(
   members: readonly Member[],
+  started: readonly RunningNode[],
+  credentials: Credentials,
   signal: AbortSignal,
-): Promise<readonly NodeStatus[]> {
-  const client = new Client({ endpoints: members.map(({ address }) => address) });
+): Promise<Started> {
+  const client = new Client({ endpoints: members.map(({ address }) => address), ...credentials });
   try {
     // Any key works: the leader answers once it is ready.
-    await client.get('key', { timeoutMs: LEADER_TIMEOUT_MS, signal });
+    const checks = await client.get('key', { timeoutMs: LEADER_TIMEOUT_MS, signal }).then(
+      () => undefined,
+      (thrown: unknown) => {
+        if (!isDleError(thrown, 'DLE_UNAUTHENTICATED', 'DLE_FORBIDDEN')) throw thrown;
+        return waitUntilReady(started, started.length === members.length, signal);
+      },
+    );
     const deadline = performance.now() + JOIN_TIMEOUT_MS;
     for (;;) {
       const statuses = await statusesOf(client, members, signal);
+      if (checks !== undefined && statuses.length === 0) return { statuses, checks };
       const settled = statuses.filter(({ role }) => SETTLED.has(role));
       const isComplete = settled.length === members.length;
-      if (isComplete || performance.now() > deadline) return statuses;
+      if (isComplete || performance.now() > deadline) return { statuses };
       await sleep(POLL_MS, undefined, { signal });
     }
   } finally {
     await client.close();
+  }
+}
+
+/**
+ * Waits for the health checks of the nodes, which need no token. Returns their results. If the
+ * nodes are the whole cluster, one of them must become ready.
+ */
+async function waitUntilReady(
+  nodes: readonly RunningNode[],
+  isWhole: boolean,
+  signal: AbortSignal,
+): Promise<ReadonlyMap<number, string>> {
+  for (let deadline = performance.now() + LEADER_TIMEOUT_MS; ; ) {
+    const checks = await Promise.all(nodes.map(checkHealth));
+    const isReady = checks.includes('ready');
+    if (isReady) deadline = Math.min(deadline, performance.now() + JOIN_TIMEOUT_MS);
+    const isComplete = checks.every((check) => check === 'ready' || check.includes('removed'));
+    if (isComplete || performance.now() > deadline) {
+      if (isReady || !isWhole)
+        return new Map(nodes.map(({ member }, at) => [member.id, checks[at]!]));
+      const message = `no node is ready: ${checks[0]}; see ${nodes[0]!.member.logFile}`;
+      throw new DleError('DLE_UNAVAILABLE', message);
+    }
+    await sleep(POLL_MS, undefined, { signal });
+  }
+}
+
+/** Returns `ready`, or why the node is not. */
+async function checkHealth({ http }: RunningNode): Promise<string> {
+  try {
+    const signal = AbortSignal.timeout(JOIN_TIMEOUT_MS);
+    const response = await fetch(`http://${http}/readyz`, { signal });
+    const reason = (await response.text()).trim();
+    return response.ok ? 'ready' : reason;
+  } catch {
+    return 'not answering yet';
   }
 }
 
@@ -251,8 +310,9 @@ async function waitForNodes(
 
 function printCluster(
   members: readonly Member[],
-  statuses: readonly NodeStatus[],
+  { statuses, checks }: Started,
   processes: readonly RunningProcess[],
+  startedConsole: string | undefined,
   { dataDir, detach, endpoints }: UpOptions,
 ): void {
   const directory = relative('', dataDir) || '.';
@@ -260,7 +320,7 @@ function printCluster(
   const at = `${endpoints}` === `${addresses}` ? '' : ` --endpoints ${addresses[0]}`;
   // The leader may be a node that was added later.
   const present = statuses.find(({ role }) => role === 'leader' || role === 'follower');
-  const http = statuses.find((status) => status.http !== undefined)?.http;
+  const http = statuses.find((status) => status.http !== undefined)?.http ?? startedConsole;
   const { redisPort } = members.find(({ id }) => id === present?.node) ?? {};
   const added = present?.members.filter(({ id }) => !members.some((member) => member.id === id));
   const lines = [
@@ -270,7 +330,8 @@ function printCluster(
     ...members.map(({ id, address, redisPort }) => {
       const role = statuses.find(({ node }) => node === id)?.role;
       const isRemoved = role === 'removed' || presentMembers(statuses)?.has(id) === false;
-      const state = isRemoved ? 'removed from the cluster' : (role ?? 'not answering yet');
+      const unknown = checks === undefined ? 'not answering yet' : (checks.get(id) ?? 'running');
+      const state = isRemoved ? 'removed from the cluster' : (role ?? unknown);
       const redis = redisPort === undefined ? '' : `  Redis ${HOST}:${redisPort}`;
       return `  node ${id}  ${address}${redis}  ${state}`;
     }),
@@ -278,7 +339,7 @@ function printCluster(
       ({ id, address }) => `  node ${id}  ${address}  added later: start it with dle-server`,
     ),
     '',
-    'Talk to it:',
+    checks === undefined ? 'Talk to it:' : 'Talk to it, with a token in DLE_TOKEN:',
     `  npx dle put greeting hello${at}`,
     `  npx dle get greeting${at}`,
     `  npx dle status${at}`,

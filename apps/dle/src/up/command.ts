@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import { listOption, UsageError } from '@dle/cli-kit';
-import { type FurtherCommand, withoutClusterOptions } from '@dle/client/cli';
+import { credentialsOf, type FurtherCommand, withoutClusterOptions } from '@dle/client/cli';
 import type { UpOptions } from './cluster.js';
 import { DEFAULT_BASE_PORT, DEFAULT_NODES, MAX_NODES } from './layout.js';
 
@@ -71,7 +71,8 @@ export const upCommand: FurtherCommand = {
     const flags = parsed as unknown as UpFlags;
     // Loaded here, because the other commands do not need the store.
     const { startCluster, stopCluster } = await import('./cluster.js');
-    await (flags.stop ? stopCluster(flags.dataDir) : startCluster(flags));
+    if (flags.stop) await stopCluster(flags.dataDir);
+    else await startCluster(flags, credentialsOf(parsed));
   },
 };
 

@@ -19,6 +19,8 @@ const MAX_PORT = 65_535;
 
 export interface RunningNode extends RunningProcess {
   readonly member: Member;
+  /** The `host:port` of its console. */
+  readonly http: string;
   /** Resolves when the process has ended. */
   readonly ended: Promise<{ readonly code: number | null; readonly signal: string | null }>;
   /** Returns the last line that this process has logged. */
@@ -40,17 +42,18 @@ export function quoted(path: string): string {
 }
 
 /** Returns the arguments of `dle-server` for one member. */
-async function serverArguments(
+function serverArguments(
   dataDir: string,
   members: readonly Member[],
   { id, port, redisPort, redisRedeliver, redisAtMostOnce, compression }: Member,
-): Promise<string[]> {
+  httpPort: number,
+): string[] {
   const peers = members.filter((other) => other.id !== id).map(({ address }) => address);
   return [
     ...['--id', String(id), '--host', HOST, '--port', String(port)],
     ...(peers.length > 0 ? ['--peers', peers.join(',')] : []),
     ...['--data-dir', dataDir],
-    ...['--http', String(await consolePort(port, members))],
+    ...['--http', String(httpPort)],
     ...(redisPort === undefined ? [] : ['--redis-port', String(redisPort)]),
     ...redisRedeliver.flatMap((prefix) => ['--redis-redeliver', prefix]),
     ...redisAtMostOnce.flatMap((prefix) => ['--redis-at-most-once', prefix]),
@@ -77,7 +80,8 @@ export async function startNode(
   members: readonly Member[],
   member: Member,
 ): Promise<RunningNode> {
-  const words = await serverArguments(dataDir, members, member);
+  const httpPort = await consolePort(member.port, members);
+  const words = serverArguments(dataDir, members, member, httpPort);
   const log = openSync(member.logFile, 'a');
   const from = statSync(member.logFile).size;
   const child = spawn(process.execPath, [SERVER, ...words], {
@@ -99,6 +103,7 @@ export async function startNode(
   }
   return {
     member,
+    http: `${HOST}:${httpPort}`,
     name: `node ${member.id}`,
     pid: child.pid,
     isRunning: () => child.exitCode === null && child.signalCode === null,
