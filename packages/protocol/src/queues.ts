@@ -42,6 +42,8 @@ export interface JobRecord {
   readonly error?: string | undefined;
   /** The stack trace of the last error that a handler has thrown. */
   readonly stack?: string | undefined;
+  /** When the attempt number `tries` has failed, in milliseconds since 1970. */
+  readonly failure?: { readonly tries: number; readonly at: number } | undefined;
   /** How often a worker was lost with the job. The job may not be the cause. */
   readonly stalls?: number | undefined;
   /** The worker that has run the last attempt without any other job at the same time. */

@@ -99,3 +99,25 @@ it('dle queue work kills a command that ignores SIGTERM before it gives the job 
   expect(await result).toMatchObject({ exitCode: 0, stderr: expect.stringMatching(/killing it/) });
   expect(await queue.get(id)).toMatchObject({ state: 'ready', tries: 0 });
 });
+
+it('a job keeps the error output of its command, and the time of the failure', async () => {
+  const { address } = await startNode();
+  await using client = await connect(address);
+  const queue = client.queue('w', utf8);
+  const { id } = await queue.add('x');
+  const before = Date.now();
+  const work = ['queue', 'work', 'w', '--tries', '1', '--endpoints', address, '--'];
+  const { child, result } = startDle([
+    ...work,
+    'sh',
+    '-c',
+    'seq 9999 >&2; echo no paper >&2; exit 3',
+  ]);
+  const isFailed = { range: { prefix: 'queue/w/failed/' }, exists: true } as const;
+  await client.txn({ if: [isFailed] }, { waitMs: 50_000 });
+  child.kill('SIGINT');
+  expect((await result).stderr).toMatch(/^1\n2\n.*no paper\n/s);
+  const job = await queue.get(id);
+  expect(job?.stack).toMatch(/exit code 3\n.*9999\nno paper$/s);
+  expect(job?.failedAt).toBeGreaterThanOrEqual(before);
+});

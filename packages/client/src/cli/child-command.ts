@@ -1,4 +1,5 @@
 import { spawn } from 'node:child_process';
+import type { Socket } from 'node:net';
 import { constants } from 'node:os';
 import { isatty } from 'node:tty';
 import { complain } from '@dle/cli-kit';
@@ -21,6 +22,15 @@ const CHECK_MS = 50;
 /** After this number of checks, the user learns which processes still run. */
 const CHECKS_UNTIL_NOTICE = 20;
 
+/** How much of the error output of a job's command is kept, in characters. */
+const KEPT_OUTPUT = 1_800;
+
+/**
+ * How long to wait for the end of that output after the command has ended, in milliseconds. A
+ * process in the background may keep it open.
+ */
+const OUTPUT_MS = 250;
+
 /** Exit codes as in shells. */
 const EXIT_NOT_RUNNABLE = 126;
 const EXIT_NO_COMMAND = 127;
@@ -42,6 +52,8 @@ export class ChildCommand {
   readonly exitCode: Promise<number>;
   /** Undefined if the command could not be started. */
   readonly pid: number | undefined;
+  /** The end of what a command with `input` has written to its standard error. */
+  errorOutput = '';
   // Do not touch `process.stdin`: that would make standard input non-blocking for the command, too.
   readonly #isOnTerminal: boolean;
   readonly #processes: CommandProcesses;
@@ -50,7 +62,8 @@ export class ChildCommand {
 
   /**
    * Starts the command. For `run`, see `CommandProcesses`. If `input` is given, it is the standard
-   * input of the command, which then does not share the terminal.
+   * input of the command, which then does not share the terminal, and whose error output passes
+   * through this process.
    */
   constructor(
     words: readonly string[],
@@ -61,12 +74,19 @@ export class ChildCommand {
     const [program = '', ...args] = words;
     this.#isOnTerminal = input === undefined && [0, 1, 2].some((descriptor) => isatty(descriptor));
     const child = spawn(program, args, {
-      stdio: [input === undefined ? 'inherit' : 'pipe', 'inherit', 'inherit'],
+      stdio: input === undefined ? 'inherit' : ['pipe', 'inherit', 'pipe'],
       env: { ...process.env, ...variables, [RUN_VARIABLE]: run },
       detached: !this.#isOnTerminal,
     });
     // A command may end without reading its input.
     child.stdin?.on('error', () => {}).end(input);
+    const errors = child.stderr as Socket | null;
+    const decoder = new TextDecoder();
+    errors?.unref().on('data', (chunk: Buffer) => {
+      process.stderr.write(chunk);
+      const text = this.errorOutput + decoder.decode(chunk, { stream: true });
+      this.errorOutput = text.slice(-KEPT_OUTPUT);
+    });
     this.pid = child.pid;
     this.#processes = new CommandProcesses(run, child.pid);
     this.exitCode = new Promise((resolve) => {
@@ -79,10 +99,11 @@ export class ChildCommand {
         complain('dle', isMissing ? message : `DLE_IO: ${error.message}`);
         resolve(isMissing ? EXIT_NO_COMMAND : EXIT_NOT_RUNNABLE);
       });
-      child.on('exit', (code, signal) => {
+      child.on('exit', async (code, signal) => {
         const exitCode = code ?? EXIT_SIGNAL + constants.signals[signal!];
-        if (this.#ending === undefined) resolve(exitCode);
-        else void this.#endRest().then(() => resolve(exitCode));
+        if (errors?.closed === false) await endOf(errors);
+        if (this.#ending !== undefined) await this.#endRest();
+        resolve(exitCode);
       });
     });
   }
@@ -118,6 +139,13 @@ export class ChildCommand {
       await new Promise((resolve) => setTimeout(resolve, CHECK_MS));
     }
   }
+}
+
+function endOf(output: Socket): Promise<void> {
+  return new Promise((resolve) => {
+    const timer = setTimeout(resolve, OUTPUT_MS);
+    output.once('close', () => resolve(clearTimeout(timer)));
+  });
 }
 
 /**

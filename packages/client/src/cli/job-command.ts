@@ -38,7 +38,7 @@ export async function runJobs(
     // commands as well.
     if (abort.aborted || (stop.aborted && INTERRUPTED.includes(code))) throw new RetryAfterError(0);
     if (code === 0) return;
-    if (command.pid !== undefined) throw new Error(`the command ended with exit code ${code}`);
+    if (command.pid !== undefined) throw failureOf(command, code);
     // The command cannot be started, so no job can be done. This one goes back to the queue.
     exitCode = code;
     void worker.close({ timeoutMs: 0 });
@@ -56,6 +56,12 @@ export async function runJobs(
   });
   await worker.closed.finally(allEnded);
   return exitCode;
+}
+
+/** The job stores the error output of its command in place of a stack trace. */
+function failureOf({ errorOutput }: ChildCommand, code: number): Error {
+  const message = `the command ended with exit code ${code}`;
+  return Object.assign(new Error(message), { stack: `${message}\n${errorOutput}`.trimEnd() });
 }
 
 function end(command: ChildCommand, id: string): void {

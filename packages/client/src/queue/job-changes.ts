@@ -1,4 +1,5 @@
-import { MAX_VALUE_BYTES, type Random, randomBelow } from '@dle/common';
+import { type Clock, MAX_VALUE_BYTES, type Random, randomBelow } from '@dle/common';
+import { timeOfDayOn } from '@dle/common/internal';
 import {
   CLUSTER_CLOCK_LAG,
   encodeJob,
@@ -52,7 +53,8 @@ export function addingAtOlderNode(keys: QueueKeys, random: Random, adding: Queue
  * the job to the failed ones.
  */
 export function afterError(
-  { keys, random }: { readonly keys: QueueKeys; readonly random: Random },
+  { clock, random }: { readonly clock: Clock; readonly random: Random },
+  keys: QueueKeys,
   options: RetryOptions,
   { position, record }: { readonly position: string; readonly record: JobRecord },
   error: unknown,
@@ -63,7 +65,9 @@ export function afterError(
   if (typeof asked === 'number') return putJob(keys, position, record, asked);
   const tries = (record.tries ?? 0) + 1;
   const stack = record.job.length <= MAX_BYTES_WITH_STACK ? stackOf(error) : undefined;
-  const next = { ...record, tries, error: describeError(error).slice(0, MAX_ERROR_LENGTH), stack };
+  const failure = { tries, at: Math.floor(timeOfDayOn(clock)) };
+  const text = describeError(error).slice(0, MAX_ERROR_LENGTH);
+  const next = { ...record, tries, error: text, stack, failure };
   if (asked === 'never' || tries >= options.tries) {
     return { put: keys.failed + position, value: encodeJob(next) };
   }

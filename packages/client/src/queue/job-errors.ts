@@ -83,6 +83,7 @@ export function stackOf(thrown: unknown): string | undefined {
 
 /** Cuts the message first, so that a long one leaves room for the frames. */
 function shortened(stack: string): string {
+  if (stack.length <= MAX_STACK_LENGTH) return stack;
   const frames = Math.max(0, stack.indexOf('\n    at '));
   const message = stack.slice(0, Math.min(frames, MAX_STACK_LENGTH / 4));
   return (message + stack.slice(frames)).slice(0, MAX_STACK_LENGTH);

@@ -70,6 +70,8 @@ export interface QueuedJob<Job> {
   readonly error?: string;
   /** The stack trace of the last error that the handler has thrown, and those of its causes. */
   readonly stack?: string;
+  /** When the last attempt has failed, in milliseconds since 1970. Unknown for a lost worker. */
+  readonly failedAt?: number;
   /** When a job in the state `later` is due, in milliseconds since 1970. */
   readonly dueAt?: number;
 }
@@ -333,11 +335,13 @@ export class Queue<Job> {
    * `job` throws, so that it does not hide the other jobs.
    */
   #listed({ key, record }: Stored): QueuedJob<Job> {
-    const { tries = 0, error, stack, job } = record;
+    const { tries = 0, error, stack, failure, job } = record;
     const [id, dueAt] = [idOf(record, positionIn(key)), this.#keys.dueAtIn(key)];
     const facts: Record<string, unknown> = { id, state: this.#keys.stateOf(key), tries };
     if (error !== undefined) facts.error = error;
     if (stack !== undefined) facts.stack = stack;
+    // The loss of a worker adds an attempt without a time.
+    if (failure?.tries === tries) facts.failedAt = failure.at;
     if (dueAt !== undefined) facts.dueAt = dueAt;
     try {
       facts.job = this.#records.decode(id, job);

@@ -416,7 +416,7 @@ export class Worker<Job> implements AsyncDisposable {
     }
     const { error } = outcome;
     if (typeof retryAskedBy(error) !== 'number') void this.#report(error, id);
-    const change = afterError({ keys, random: runtime.random }, this.#options, taken, error);
+    const change = afterError(runtime, keys, this.#options, taken, error);
     return this.#end(epoch, taken, [change], false);
   }
 
