@@ -7,11 +7,11 @@ import { Keys } from './keys';
 import { Latency } from './latency';
 import { Locks } from './locks';
 import { Login, Logout } from './login';
-import { learnConsoles, needsLogin, Refusal } from './node';
+import { learnConsoles, needsLogin, Refusal, standIn } from './node';
 import { usePlace } from './place';
 import { Queues } from './queues';
 import { IsTold, Loading, Trouble } from './trouble';
-import { useAnswer } from './use-answer';
+import { askAgain, useAnswer } from './use-answer';
 
 const REFRESH_MS = 2_000;
 const COLOURS = 3;
@@ -28,7 +28,7 @@ type Screen = keyof typeof SCREENS;
 export function App(): JSX.Element {
   const place = usePlace();
   const screen = Object.hasOwn(SCREENS, place.screen) ? (place.screen as Screen) : 'cluster';
-  const { answer: view, problem, again } = useAnswer<ClusterView>('cluster', REFRESH_MS);
+  const { answer: view, problem } = useAnswer<ClusterView>('cluster', REFRESH_MS);
   useEffect(() => view && learnConsoles(view), [view]);
   const name = view?.cluster?.slice(0, 8);
   useEffect(() => {
@@ -38,9 +38,10 @@ export function App(): JSX.Element {
   const loginChanged = (newWarning?: string): void => {
     setWarning(newWarning);
     forbidEditing();
-    again();
+    void askAgain('cluster');
   };
   const isSilent = screen === 'cluster' && problem !== undefined && !(problem instanceof Refusal);
+  const other = standIn();
   return (
     <>
       <header>
@@ -57,11 +58,17 @@ export function App(): JSX.Element {
               {title}
             </a>
           ))}
-          <a href="playground/">Playground</a>
+          <a href={`${other ?? '.'}/playground/`}>Playground</a>
         </nav>
         {view?.login && <Logout done={loginChanged} />}
       </header>
-      <main>
+      <main tabIndex={-1}>
+        {other !== undefined && problem === undefined && (
+          <p class="moved quiet">
+            This page has lost its own node, and now uses the console at{' '}
+            <a href={`${other}/${window.location.hash}`}>{other}</a>
+          </p>
+        )}
         {warning && (
           <p class="problem" role="alert">
             {warning}
@@ -81,7 +88,7 @@ export function App(): JSX.Element {
             {screen === 'keys' && <Keys place={place} />}
             {screen === 'queues' && <Queues place={place} />}
             {screen === 'locks' && <Locks place={place} />}
-            {screen === 'latency' && <Latency node={view.node} />}
+            {screen === 'latency' && <Latency place={place} cluster={view} />}
           </IsTold.Provider>
         )}
       </main>

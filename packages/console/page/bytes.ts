@@ -54,6 +54,12 @@ export function keyName(hex: string): string {
   return keyText(hex) || '(empty key)';
 }
 
+/** Returns a name for a file with the value of a key. It keeps the end, which may say the type. */
+export function fileName(hex: string): string {
+  const letters = [...keyText(hex).replace(/[/\\:*?"<>|]/g, '_')];
+  return letters.slice(-60).join('') || 'value';
+}
+
 function escaped(letter: string): string {
   if (letter === '\\') return '\\\\';
   const code = letter.codePointAt(0)!;

@@ -1,7 +1,7 @@
 import type { KeyChangesView, KeyChangeView } from '@dle/console';
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import { keyName, keyText } from './bytes';
+import { cellText, keyName } from './bytes';
 import { ask } from './node';
 import { keysLink } from './place';
 import { Trouble } from './trouble';
@@ -11,12 +11,13 @@ const EVERY_MS = 1_000;
 const SHOWN = 200;
 
 interface ChangesProps {
-  readonly prefix: string;
+  /** The part of the request that selects the keys. */
+  readonly filter: string;
   readonly begins: string;
 }
 
 /** Shows what is being written. After a pause, it continues where it stopped. */
-export function Changes({ prefix, begins }: ChangesProps): JSX.Element {
+export function Changes({ filter, begins }: ChangesProps): JSX.Element {
   const [isPaused, setPaused] = useState(false);
   const [after, setAfter] = useState<number>();
   const [changes, setChanges] = useState<readonly (KeyChangeView & { at: Date })[]>([]);
@@ -28,7 +29,7 @@ export function Changes({ prefix, begins }: ChangesProps): JSX.Element {
     const look = async (): Promise<void> => {
       const since = after === undefined ? '' : `&after=${after}`;
       try {
-        const found = await ask<KeyChangesView>(`changes?prefix=${prefix}${since}`);
+        const found = await ask<KeyChangesView>(`changes?${filter}${since}`);
         if (isOver) return;
         setProblem(undefined);
         setGap((before) => before || found.hasGap);
@@ -47,7 +48,7 @@ export function Changes({ prefix, begins }: ChangesProps): JSX.Element {
       isOver = true;
       clearTimeout(timer);
     };
-  }, [isPaused, after, prefix]);
+  }, [isPaused, after, filter]);
   return (
     <section aria-label="Changes">
       <p class="row">
@@ -63,11 +64,11 @@ export function Changes({ prefix, begins }: ChangesProps): JSX.Element {
       <Trouble problem={problem} />
       {hasGap && <p class="quiet">Some changes are left out: there were too many.</p>}
       <ol class="changes">
-        {changes.map(({ key, revision, start, at }) => (
+        {changes.map(({ key, revision, start, bytes = 0, at }) => (
           <li key={`${revision} ${key}`}>
             <time dateTime={at.toISOString()}>{at.toLocaleTimeString()}</time>{' '}
             <a href={keysLink({ begins, key })}>{keyName(key)}</a>{' '}
-            {start === undefined ? <em>deleted</em> : keyText(start)}
+            {start === undefined ? <em>deleted</em> : cellText({ start, bytes })}
           </li>
         ))}
       </ol>

@@ -2,7 +2,7 @@ import type { ChangeView, ClusterView, MemberView } from '@dle/console';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { Figures } from './figures';
-import { amountText, countText, durationText, sizeText, UNKNOWN } from './format';
+import { amountText, countText, durationText, sizeText, timeText, UNKNOWN } from './format';
 import { Table } from './table';
 
 const HEADINGS = [
@@ -27,15 +27,16 @@ const COMMAND = /(?:npx )?\bdle (?:up|member) .+$/;
  */
 export function Cluster({ view }: { readonly view: ClusterView }): JSX.Element {
   const [summary, ...advice] = view.health;
+  const isWhole = view.members.every(({ hasProblem }) => !hasProblem);
   return (
     <>
       <div role="status">
-        <h1 class={view.isWritable ? 'good' : 'bad'}>{summary}</h1>
+        <h1 class={!view.isWritable ? 'bad' : isWhole ? 'good' : 'weak'}>{summary}</h1>
       </div>
       {advice.map((line) => (
         <Advice key={line} line={line} />
       ))}
-      {view.figures && <Figures figures={view.figures} members={view.members} />}
+      {view.figures && <Figures figures={view.figures} cluster={view} />}
       <h2>Nodes</h2>
       <Table label="Nodes" headings={HEADINGS}>
         {view.members.map((member) => (
@@ -117,14 +118,9 @@ function Member({ member }: { readonly member: MemberView }): JSX.Element {
 }
 
 function Change({ change: { at, text } }: { readonly change: ChangeView }): JSX.Element {
-  const time = new Date(at);
-  const isToday = time.toDateString() === new Date().toDateString();
   return (
     <li>
-      <time dateTime={time.toISOString()}>
-        {isToday ? time.toLocaleTimeString() : time.toLocaleString()}
-      </time>{' '}
-      {text}
+      <time dateTime={new Date(at).toISOString()}>{timeText(at)}</time> {text}
     </li>
   );
 }

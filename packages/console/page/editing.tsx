@@ -1,5 +1,6 @@
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
+import { Button } from './button';
 
 /** How long editing stays allowed before the user has to switch it on again, in milliseconds. */
 const ALLOWED_MS = 600_000;
@@ -9,7 +10,7 @@ let allowedUntil = 0;
 
 export interface Allowed {
   readonly now: boolean;
-  readonly allow: () => void;
+  readonly toggle: () => void;
 }
 
 export function forbidEditing(): void {
@@ -22,20 +23,19 @@ export function useAllowed(): Allowed {
     const timer = setTimeout(() => setUntil(0), until - Date.now());
     return () => clearTimeout(timer);
   }, [until]);
-  const allow = (): void => {
-    allowedUntil = Date.now() + ALLOWED_MS;
+  const now = until > Date.now();
+  const toggle = (): void => {
+    allowedUntil = now ? 0 : Date.now() + ALLOWED_MS;
     setUntil(allowedUntil);
   };
-  return { now: until > Date.now(), allow };
+  return { now, toggle };
 }
 
-export function EditingOff({ allow }: Pick<Allowed, 'allow'>): JSX.Element {
+export function EditingSwitch({ now, toggle }: Allowed): JSX.Element {
   return (
     <p class="row">
-      <span class="quiet">Editing is off.</span>
-      <button type="button" onClick={allow}>
-        Allow for 10 minutes
-      </button>
+      <span class="quiet">Editing is {now ? 'on' : 'off'}.</span>
+      <Button act={toggle}>{now ? 'Turn off' : 'Allow for 10 minutes'}</Button>
     </p>
   );
 }

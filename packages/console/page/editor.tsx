@@ -1,10 +1,13 @@
 import type { WrittenView } from '@dle/console';
-import type { JSX, TargetedEvent } from 'preact';
-import { useState } from 'preact/hooks';
-import { jsonProblem, lineEndIn } from './bytes';
-import { EditingOff, useAllowed } from './editing';
+import type { JSX } from 'preact';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { Button, Confirmed } from './button';
+import { jsonProblem, keyName, lineEndIn } from './bytes';
+import { EditingSwitch, useAllowed } from './editing';
 import { send } from './node';
-import { describeFailure } from './trouble';
+import { useUnsaved } from './place';
+import { describeFailure, isOutcomeUnknown } from './trouble';
+import { askAgain } from './use-answer';
 
 interface EditorProps {
   /** The key in hexadecimal. */
@@ -14,103 +17,122 @@ interface EditorProps {
   /** Undefined if the value is not text, or is too large. */
   readonly text: string | undefined;
   readonly isCollection: boolean;
+  /** The last request for the value has failed. */
+  readonly isStale: boolean;
 }
 
 /** Edits or deletes a value while editing is allowed. It never overwrites a newer revision. */
-export function Editor({ id, revision, text, isCollection }: EditorProps): JSX.Element {
+export function Editor({ id, revision, text, isCollection, isStale }: EditorProps): JSX.Element {
   const isAllowed = useAllowed();
   const [draft, setDraft] = useState<{ readonly revision: number; readonly text: string }>();
-  /** The revision for which the user has asked for a delete, and has yet to confirm it. */
-  const [doomed, setDoomed] = useState<number>();
-  const isDeleting = doomed === revision;
+  /** Whether a new revision may be this page's own write. */
+  const [hasSent, setSent] = useState(false);
   const [outcome, setOutcome] = useState<string>();
   const write = async (seen: number, value: string | undefined): Promise<void> => {
+    setOutcome(undefined);
+    setSent(true);
     try {
-      await send<WrittenView>('write', JSON.stringify({ key: id, value, revision: seen }));
+      const body = JSON.stringify({ key: id, value, revision: seen });
+      await send<WrittenView>('write', body);
+      // The next edit must begin with the new value.
+      await askAgain('value', 'keys', 'size');
       setOutcome(value === undefined ? 'Deleted.' : 'Saved.');
       setDraft(undefined);
-      setDoomed(undefined);
     } catch (thrown) {
+      setSent(isOutcomeUnknown(thrown));
       setOutcome(describeFailure(thrown));
+      void askAgain('value', 'keys', 'size');
     }
   };
   const begin = (): void => {
     setOutcome(undefined);
+    setSent(false);
     setDraft({ revision, text: text ?? '' });
   };
+  const isOutdated = draft !== undefined && draft.revision !== revision;
   return (
-    <>
+    <div tabIndex={-1}>
+      <EditingSwitch {...isAllowed} />
+      {isOutdated && !hasSent && (
+        <p class="problem" role="alert">
+          Another client has changed the value. You see the new one above. Yours cannot replace it.
+        </p>
+      )}
       {draft !== undefined && (
         <Draft
-          {...draft}
-          isOutdated={draft.revision !== revision}
-          isAllowed={isAllowed.now}
+          id={id}
+          text={draft.text}
+          canSave={isAllowed.now && !isOutdated}
           save={(value) => write(draft.revision, value.replaceAll('\n', lineEndIn(draft.text)!))}
           cancel={() => setDraft(undefined)}
         />
       )}
-      {!isAllowed.now && <EditingOff allow={isAllowed.allow} />}
       {isAllowed.now && draft === undefined && (
-        <p class="row">
+        <div class="row">
           {isCollection ? (
             'Change its members with a Redis client.'
           ) : text === undefined || lineEndIn(text) === undefined ? (
             'Only text of up to 64 KB with uniform line endings can be edited here.'
           ) : (
-            <button type="button" onClick={begin}>
+            <Button act={begin} isOff={isStale} isFirst>
               {revision === 0 ? 'Create' : 'Edit'}
-            </button>
+            </Button>
           )}
           {revision > 0 && (
-            <button type="button" onClick={() => setDoomed(isDeleting ? undefined : revision)}>
-              {isDeleting ? 'Keep it' : 'Delete'}
-            </button>
+            // A new revision closes the dialog, because the user has decided on another value.
+            <Confirmed
+              key={revision}
+              label="Delete"
+              question={`Delete the key ${keyName(id)}?`}
+              sure="Delete this key permanently"
+              act={() => write(revision, undefined)}
+            />
           )}
-          {isDeleting && (
-            <button type="button" class="danger" onClick={() => write(revision, undefined)}>
-              Delete this key permanently
-            </button>
-          )}
-        </p>
+        </div>
       )}
       <p role="status">{outcome}</p>
-    </>
+    </div>
   );
 }
 
 interface DraftProps {
+  readonly id: string;
   readonly text: string;
-  /** Another client has changed the value since editing began. */
-  readonly isOutdated: boolean;
-  readonly isAllowed: boolean;
-  readonly save: (text: string) => void;
+  readonly canSave: boolean;
+  readonly save: (text: string) => Promise<void>;
   readonly cancel: () => void;
 }
 
-function Draft({ text, isOutdated, isAllowed, save, cancel }: DraftProps): JSX.Element {
+function Draft({ id, text, canSave, save, cancel }: DraftProps): JSX.Element {
+  const area = useRef<HTMLTextAreaElement>(null);
   const [broken, setBroken] = useState<string>();
-  const submit = (event: TargetedEvent<HTMLFormElement, SubmitEvent>): void => {
-    event.preventDefault();
-    const area = event.currentTarget.elements.namedItem('value') as HTMLTextAreaElement;
-    const problem = jsonProblem(area.value, text);
-    if (problem === undefined || broken !== undefined) save(area.value);
-    else setBroken(problem);
+  const [isChanged, setChanged] = useState(false);
+  const [isSaving, setSaving] = useState(false);
+  useLayoutEffect(() => area.current!.focus(), []);
+  useUnsaved(isChanged ? id : undefined);
+  const submit = async (): Promise<void> => {
+    const { value } = area.current!;
+    const problem = jsonProblem(value, text);
+    if (problem !== undefined && broken === undefined) return setBroken(problem);
+    setSaving(true);
+    await save(value);
+    setSaving(false);
+  };
+  const typed = (): void => {
+    setBroken(undefined);
+    setChanged(true);
   };
   return (
-    <form onSubmit={submit}>
-      {isOutdated && (
-        <p class="problem" role="alert">
-          Another client has changed the value. You see the new one above. Yours cannot replace it.
-        </p>
-      )}
+    <div>
       <label>
         New value
         <textarea
-          name="value"
+          ref={area}
           rows={10}
           spellcheck={false}
+          readOnly={isSaving}
           defaultValue={text}
-          onInput={() => setBroken(undefined)}
+          onInput={typed}
         />
       </label>
       {broken !== undefined && (
@@ -119,13 +141,13 @@ function Draft({ text, isOutdated, isAllowed, save, cancel }: DraftProps): JSX.E
         </p>
       )}
       <p class="row">
-        <button type="submit" class="main" disabled={isOutdated || !isAllowed}>
+        <Button class="main" act={submit} isOff={!canSave}>
           {broken === undefined ? 'Save' : 'Save anyway'}
-        </button>
-        <button type="button" onClick={cancel}>
+        </Button>
+        <Button act={cancel} isOff={isSaving}>
           Cancel
-        </button>
+        </Button>
       </p>
-    </form>
+    </div>
   );
 }

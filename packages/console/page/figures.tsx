@@ -6,16 +6,18 @@ const HEIGHT = 30;
 
 interface FiguresProps {
   readonly figures: FiguresView;
-  readonly members: ClusterView['members'];
+  readonly cluster: ClusterView;
 }
 
 /** The key figures at the top of the Cluster screen. */
-export function Figures({ figures, members }: FiguresProps): JSX.Element {
+export function Figures({ figures, cluster: { members, isWritable } }: FiguresProps): JSX.Element {
   const { load, minutes, disk, keys, dataBytes, backupAgeMs } = figures;
   const connections = members.flatMap((member) => member.connections ?? []);
   const rate =
     load && (load.perSecond < 10 ? Number(load.perSecond.toFixed(1)) : Math.round(load.perSecond));
   const missing = 'needs --http at the nodes, and the right --metrics';
+  const failed = load?.failures ? `; ${countText(load.failures)} failed or timed out` : '';
+  const whose = load?.p99 ? `of the slowest node${failed}` : 'no requests in this minute';
   return (
     <dl class="figures">
       <Figure
@@ -26,8 +28,8 @@ export function Figures({ figures, members }: FiguresProps): JSX.Element {
       />
       <Figure
         name="Latency, p99"
-        value={milliseconds(load?.p99)}
-        note={load ? (load.p99 ? 'of the slowest node' : 'no requests in this minute') : missing}
+        value={milliseconds(isWritable ? load?.p99 : undefined)}
+        note={!isWritable ? 'writes fail or time out' : load ? whose : missing}
         history={minutes.map(({ p99 }) => p99 ?? 0)}
       />
       <Figure

@@ -33,6 +33,13 @@ export function milliseconds(ms: number | undefined): string {
   return ms === undefined ? UNKNOWN : `${Number(ms.toPrecision(2))} ms`;
 }
 
+/** Returns the time of day, with the date unless that is today. */
+export function timeText(at: Date | number): string {
+  const time = new Date(at);
+  const isToday = time.toDateString() === new Date().toDateString();
+  return isToday ? time.toLocaleTimeString() : time.toLocaleString();
+}
+
 /** Returns the two largest units, such as `9 min 58 s`. */
 export function durationText(ms: number | undefined): string {
   if (ms === undefined) return UNKNOWN;

@@ -8,14 +8,15 @@ import type {
 } from '@dle/console';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
+import { Button, Confirmed } from './button';
 import { cellText } from './bytes';
-import { EditingOff, useAllowed } from './editing';
-import { amountText, countText } from './format';
+import { EditingSwitch, useAllowed } from './editing';
+import { amountText, countText, timeText } from './format';
 import { send } from './node';
 import { linkTo } from './place';
 import { Search } from './search';
 import { describeFailure, Loading, Trouble } from './trouble';
-import { useAnswer } from './use-answer';
+import { askAgain, useAnswer } from './use-answer';
 
 const REFRESH_MS = 5_000;
 
@@ -26,7 +27,7 @@ export const STATES: Readonly<Record<JobState, string>> = {
   running: 'Running',
 };
 
-type Change = (action: QueueChange['action'], id?: string) => void;
+type Change = (action: QueueChange['action'], id?: string) => Promise<void>;
 
 interface JobsProps {
   readonly name: string;
@@ -35,46 +36,45 @@ interface JobsProps {
   readonly state: JobState;
   /** The id of the job that the user searches for, or ''. */
   readonly id: string;
-  readonly changed: () => void;
 }
 
 /** Lists the jobs of one queue in one state, with buttons to retry and remove them. */
-export function Jobs({ name, queue, state, id, changed }: JobsProps): JSX.Element {
+export function Jobs({ name, queue, state, id }: JobsProps): JSX.Element {
   const query = new URLSearchParams(id === '' ? { queue: name, state } : { queue: name, id });
-  const { answer, problem, again } = useAnswer<JobsView>(`jobs?${query}`, REFRESH_MS);
+  const { answer, problem } = useAnswer<JobsView>(`jobs?${query}`, REFRESH_MS);
   const isAllowed = useAllowed();
   const [outcome, setOutcome] = useState<string>();
   const change: Change = async (action, job) => {
-    try {
-      const body = JSON.stringify({ queue: name, action, id: job });
-      setOutcome(describeChange(action, await send<QueueChangedView>('queue', body)));
-    } catch (thrown) {
-      setOutcome(describeFailure(thrown));
-    }
-    again();
-    changed();
+    setOutcome(undefined);
+    const body = JSON.stringify({ queue: name, action, id: job });
+    const said = await send<QueueChangedView>('queue', body).then(
+      (changed) => describeChange(action, changed),
+      describeFailure,
+    );
+    await askAgain('jobs', 'queues');
+    setOutcome(said);
   };
   return (
-    <section aria-label="Jobs">
+    <section aria-label="Jobs" tabIndex={-1}>
       <div class="row spread">
         <h2 class="key">{name}</h2>
-        {isAllowed.now ? (
-          <p class="row">
-            {queue !== undefined && queue.failed > 0 && (
-              <Confirmed
-                label="Retry all failed"
-                sure={`Retry ${amountText(queue.failed, 'job')} now`}
-                act={() => change('retryAll')}
-              />
-            )}
-            <button type="button" onClick={() => change(queue?.paused ? 'resume' : 'pause')}>
-              {queue?.paused ? 'Resume' : 'Pause'}
-            </button>
-          </p>
-        ) : (
-          <EditingOff allow={isAllowed.allow} />
-        )}
+        <EditingSwitch {...isAllowed} />
       </div>
+      {isAllowed.now && (
+        <div class="row">
+          <Button act={() => change(queue?.paused ? 'resume' : 'pause')}>
+            {queue?.paused ? 'Resume' : 'Pause'}
+          </Button>
+          {queue !== undefined && queue.failed > 0 && (
+            <Confirmed
+              label="Retry all failed"
+              question={`Run all failed jobs of ${name} again?`}
+              sure={`Retry ${amountText(queue.failed, 'job')} now`}
+              act={() => change('retryAll')}
+            />
+          )}
+        </div>
+      )}
       <div class="row spread">
         <nav class="tabs" aria-label="States">
           {(Object.entries(STATES) as [JobState, string][]).map(([one, title]) => (
@@ -90,10 +90,10 @@ export function Jobs({ name, queue, state, id, changed }: JobsProps): JSX.Elemen
         <Search
           label="Id of a job"
           text={id}
+          shows={['jobs', 'queues']}
           linkTo={(text) => linkTo('queues', { name, state, id: text })}
         />
       </div>
-      <p role="status">{outcome}</p>
       <Trouble problem={problem} />
       {!answer && !problem && <Loading />}
       {answer?.jobs.length === 0 && (
@@ -104,7 +104,12 @@ export function Jobs({ name, queue, state, id, changed }: JobsProps): JSX.Elemen
         </p>
       )}
       {answer?.jobs.map((job) => (
-        <Job key={job.id} job={job} change={isAllowed.now ? change : undefined} />
+        <Job
+          key={job.id}
+          job={job}
+          link={linkTo('queues', { name, state, id: job.id })}
+          change={isAllowed.now ? change : undefined}
+        />
       ))}
       {answer?.hasMore && (
         <p class="quiet">
@@ -112,6 +117,9 @@ export function Jobs({ name, queue, state, id, changed }: JobsProps): JSX.Elemen
           or list all with <code>dle queue list</code>
         </p>
       )}
+      <p role="status" class="outcome">
+        {outcome}
+      </p>
     </section>
   );
 }
@@ -125,66 +133,42 @@ function describeChange(action: QueueChange['action'], { jobs }: QueueChangedVie
 
 interface JobProps {
   readonly job: JobView;
+  readonly link: string;
   /** Undefined while editing is off. */
   readonly change: Change | undefined;
 }
 
-function Job({ job: { id, state, tries, error, dueAt, job }, change }: JobProps): JSX.Element {
+function Job({ job, link, change }: JobProps): JSX.Element {
+  const { id, state, tries, error, stack = '', failedAt, dueAt } = job;
   return (
-    <article class="card padded job" aria-label={`Job ${id}`}>
+    <article class="card padded job" aria-label={`Job ${id}`} tabIndex={-1}>
       <div class="row">
-        <h3>{id}</h3>
+        <h3>
+          <a href={link}>{id}</a>
+        </h3>
         <span class="quiet grows">
           {STATES[state].toLowerCase()}
           {dueAt !== undefined && ` until ${new Date(dueAt).toLocaleString()}`}
           {tries > 0 && ` after ${amountText(tries, 'attempt')}`}
+          {failedAt !== undefined && `, last error at ${timeText(failedAt)}`}
         </span>
-        {change && state === 'failed' && (
-          <button type="button" onClick={() => change('retry', id)}>
-            Retry
-          </button>
-        )}
+        {change && state === 'failed' && <Button act={() => change('retry', id)}>Retry</Button>}
         {change && (
           <Confirmed
             label="Remove"
+            question={`Remove the job ${id}?`}
             sure="Remove this job permanently"
             act={() => change('remove', id)}
           />
         )}
       </div>
-      {error !== undefined && <p class="data error">{error}</p>}
-      <p class="data quiet">{cellText(job)}</p>
-    </article>
-  );
-}
-
-interface ConfirmedProps {
-  readonly label: string;
-  /** The label of the confirmation button. */
-  readonly sure: string;
-  readonly act: () => void;
-}
-
-/**
- * A button that asks for confirmation. The first button keeps its place, so that a double click
- * does not confirm.
- */
-function Confirmed({ label, sure, act }: ConfirmedProps): JSX.Element {
-  const [isAsking, setAsking] = useState(false);
-  const confirm = (): void => {
-    setAsking(false);
-    act();
-  };
-  return (
-    <>
-      {isAsking && (
-        <button type="button" class="danger" onClick={confirm}>
-          {sure}
-        </button>
+      {error !== undefined && (
+        // biome-ignore lint/a11y/noNoninteractiveTabindex: people scroll it with the keyboard
+        <pre class="wraps error" tabIndex={0}>
+          {stack.includes(error) ? stack : `${error}\n${stack}`}
+        </pre>
       )}
-      <button type="button" onClick={() => setAsking(!isAsking)}>
-        {isAsking ? 'Cancel' : label}
-      </button>
-    </>
+      <p class="data quiet">{cellText(job.job)}</p>
+    </article>
   );
 }

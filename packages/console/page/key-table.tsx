@@ -1,25 +1,38 @@
 import type { KeysView, KeyView, SizeView } from '@dle/console';
 import type { JSX } from 'preact';
 import { keyName, prefixText } from './bytes';
-import { amountText, durationText, sizeText } from './format';
+import { amountText, durationText, sizeText, timeText } from './format';
 import { TYPE_NAMES } from './members';
 import { keysLink } from './place';
 import { Table } from './table';
 import { Trouble } from './trouble';
 import { useSizes } from './use-sizes';
 
+/** How many of the largest folders are shown. */
+const LARGEST = 100;
+
 interface KeyTableProps {
   readonly view: KeysView;
   /** The prefix that all rows share, in hexadecimal. The rows do not show it. */
   readonly folder: string;
+  /** Whether the largest folders come first. */
+  readonly isSorted: boolean;
   readonly selected: string | undefined;
   readonly linkTo: (key: string) => string;
 }
 
 /** One level of the tree: its folders with their sizes, then its keys. */
-export function KeyTable({ view, folder, selected, linkTo }: KeyTableProps): JSX.Element {
+export function KeyTable(props: KeyTableProps): JSX.Element {
+  const { view, folder, isSorted, selected, linkTo } = props;
   const { keys, folders = [] } = view;
-  const { sizes, isCounting, problem, count, stop } = useSizes(folders);
+  const { sizes, at, isCounting, problem, count, stop } = useSizes(
+    folders,
+    isSorted ? 'all' : 'some',
+  );
+  const bytesIn = (one: string): number => sizes.get(one)?.bytes ?? 0;
+  const rows = isSorted
+    ? folders.toSorted((one, other) => bytesIn(other) - bytesIn(one)).slice(0, LARGEST)
+    : folders;
   const measured = folders.map((one) => sizes.get(one));
   const isCounted = measured.every((size) => size !== undefined && size.last === undefined);
   const largest = Math.max(1, ...[...measured, ...keys].map((one) => one?.bytes ?? 0));
@@ -27,7 +40,7 @@ export function KeyTable({ view, folder, selected, linkTo }: KeyTableProps): JSX
   const keyRow = ({ key, type, bytes, ttlMs }: KeyView): JSX.Element => (
     <tr key={key} class={key === selected ? 'chosen' : undefined}>
       <td class="title">
-        <a href={linkTo(key)} aria-current={key === selected ? 'true' : undefined}>
+        <a href={linkTo(key)} data-key={key} aria-current={key === selected ? 'true' : undefined}>
           {nameOf(key)}
         </a>
       </td>
@@ -41,15 +54,22 @@ export function KeyTable({ view, folder, selected, linkTo }: KeyTableProps): JSX
   );
   return (
     <div class="keys">
+      {isSorted && (
+        <p class="quiet">
+          {isCounted
+            ? `The largest of ${view.hasMore ? 'the first ' : ''}${amountText(folders.length, 'folder')}.`
+            : `The order is not final: ${sizes.size} of ${amountText(folders.length, 'folder')} are counted, some in part.`}
+        </p>
+      )}
       <Table label="Folders and keys" headings={['Name', 'Type', '#Size', '#Expires in']}>
-        {folders.map((one, at) => (
+        {rows.map((one) => (
           <tr key={`folder ${one}`}>
             <td class="title">
               <a class="folder" href={keysLink({ begins: prefixText(one) })}>
                 {nameOf(one)}
               </a>
             </td>
-            <FolderSize size={measured[at]} largest={largest} />
+            <FolderSize size={sizes.get(one)} largest={largest} />
             <td />
           </tr>
         ))}
@@ -61,6 +81,7 @@ export function KeyTable({ view, folder, selected, linkTo }: KeyTableProps): JSX
           <button type="button" onClick={isCounting ? stop : count}>
             {isCounting ? 'Stop counting' : isCounted ? 'Count again' : 'Count all'}
           </button>
+          <span class="quiet">Folder sizes are from {timeText(at)}.</span>
           {!isCounted && <span class="quiet">≥ marks a folder that is counted only in part.</span>}
         </p>
       )}

@@ -1,9 +1,11 @@
 import type { KeysView } from '@dle/console';
-import type { JSX } from 'preact';
-import { useEffect, useState } from 'preact/hooks';
+import type { JSX, RefObject } from 'preact';
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { foldersOf, keyName, keyOfText, keyText, prefixText } from './bytes';
 import { Changes } from './changes';
+import { timeText } from './format';
 import { KeyTable } from './key-table';
+import { ask } from './node';
 import { keysLink, type Place } from './place';
 import { Search } from './search';
 import { Loading, Trouble } from './trouble';
@@ -13,6 +15,8 @@ import { Value } from './value';
 const REFRESH_MS = 5_000;
 /** A search is refreshed seldom, because it may read 100,000 keys each time. */
 const SEARCH_REFRESH_MS = 60_000;
+/** Maximum number of requests for the folders that are sorted by size. */
+const MAX_FOLDER_PAGES = 10;
 
 /** The Keys screen: browses and searches keys, and shows their sizes, values and changes. */
 export function Keys({ place: { query } }: { readonly place: Place }): JSX.Element {
@@ -23,34 +27,57 @@ export function Keys({ place: { query } }: { readonly place: Place }): JSX.Eleme
   const [prefix = '', ...parts] = begins.split('*').map(keyOfText);
   const isPattern = parts.length > 0;
   const match = isPattern ? `&match=${parts.join(',')}` : '';
-  const path = `keys?tree&prefix=${prefix}${match}${after === undefined ? '' : `&after=${after}`}`;
-  const { answer, problem } = useAnswer<KeysView>(path, isPattern ? SEARCH_REFRESH_MS : REFRESH_MS);
+  const isSorted = query.has('largest') && !isPattern;
+  const largest = isSorted ? '' : undefined;
+  const pathAfter = (key: string | undefined): string =>
+    `keys?tree&prefix=${prefix}${isSorted ? '&folders' : match}${key === undefined ? '' : `&after=${key}`}`;
+  const path = pathAfter(after);
+  const isCostly = isPattern || isSorted;
+  const { answer, at, problem } = useAnswer<KeysView>(
+    path,
+    isCostly ? SEARCH_REFRESH_MS : REFRESH_MS,
+    () => (isSorted ? allFolders(pathAfter, after) : ask(path)),
+  );
+  const value = useFocusOfValue(selected);
   const isFirst = after === undefined && answer !== undefined && !answer.isLimited;
-  const isNew = begins !== '' && !isPattern && isFirst && answer.keys[0]?.key !== prefix;
+  const isNew = begins !== '' && !isCostly && isFirst && answer.keys[0]?.key !== prefix;
   const last = answer?.last ?? answer?.keys.at(-1)?.key;
   const folders = foldersOf(prefix);
   useEffect(() => window.scrollTo(0, 0), [begins, after]);
   return (
     <div class={selected === undefined ? 'split' : 'split has-value'}>
       <h1 class="unseen">Keys</h1>
-      <section class="list" aria-label="Keys">
+      <section class="list" aria-label="Keys" tabIndex={-1}>
         <Trail folders={folders} />
         <Search
           label="Prefix or pattern"
           example="orders/ or user:*:cart"
           text={begins}
-          linkTo={(text) => keysLink({ begins: text })}
+          shows={['keys', 'size']}
+          linkTo={(text) => keysLink({ begins: text, largest })}
         >
           <button type="button" aria-pressed={isWatching} onClick={() => setWatching(!isWatching)}>
             Watch changes
           </button>
+          {!isPattern && !isWatching && (
+            <button
+              type="button"
+              aria-pressed={isSorted}
+              onClick={() => {
+                window.location.hash = keysLink({ begins, largest: isSorted ? undefined : '' });
+              }}
+            >
+              Largest first
+            </button>
+          )}
         </Search>
         {isWatching ? (
-          <Changes key={prefix} prefix={prefix} begins={begins} />
+          <Changes key={begins} filter={`prefix=${prefix}${match}`} begins={begins} />
         ) : (
           <>
             <Trouble problem={problem} />
             {!answer && !problem && <Loading />}
+            {isPattern && at && <p class="quiet">This result is from {timeText(at)}.</p>}
             {answer?.isLimited && <p class="quiet">Your role may read only these prefixes.</p>}
             {answer &&
               (answer.keys.length > 0 || answer.folders?.length ? (
@@ -58,16 +85,21 @@ export function Keys({ place: { query } }: { readonly place: Place }): JSX.Eleme
                   key={path}
                   view={answer}
                   folder={isPattern ? '' : (folders.at(-1) ?? '')}
+                  isSorted={isSorted}
                   selected={selected}
                   linkTo={(key) => keysLink({ begins, after, key })}
                 />
               ) : (
-                <p class="empty">{describeNone(begins, isPattern, answer.hasMore)}</p>
+                <p class="empty">
+                  {isSorted
+                    ? 'No folder was found here.'
+                    : describeNone(begins, isPattern, answer.hasMore)}
+                </p>
               ))}
             <p class="row pages">
-              {after !== undefined && <a href={keysLink({ begins })}>First page</a>}
+              {after !== undefined && <a href={keysLink({ begins, largest })}>First page</a>}
               {answer?.hasMore && (
-                <a href={keysLink({ begins, after: last })}>
+                <a href={keysLink({ begins, after: last, largest })}>
                   {isPattern && answer.last
                     ? `Search on after ${keyName(answer.last)}`
                     : 'Next page'}
@@ -79,7 +111,7 @@ export function Keys({ place: { query } }: { readonly place: Place }): JSX.Eleme
         )}
       </section>
       {selected !== undefined && (
-        <section class="value card padded" aria-label="Value">
+        <section ref={value} class="value card padded" aria-label="Value" tabIndex={-1}>
           <a class="back" href={keysLink({ begins, after })}>
             Back to the list
           </a>
@@ -88,6 +120,34 @@ export function Keys({ place: { query } }: { readonly place: Place }): JSX.Eleme
       )}
     </div>
   );
+}
+
+/** Returns the folders of several pages as one, so that they can be sorted. */
+async function allFolders(
+  pathAfter: (key: string | undefined) => string,
+  after: string | undefined,
+): Promise<KeysView> {
+  let view = await ask<KeysView>(pathAfter(after));
+  for (let pages = 1; view.hasMore && pages < MAX_FOLDER_PAGES; pages++) {
+    const next = await ask<KeysView>(pathAfter(view.last));
+    view = { ...next, folders: [...(view.folders ?? []), ...(next.folders ?? [])] };
+  }
+  return { ...view, keys: [] };
+}
+
+/** Moves the focus to the value that opens, and back to its key when it closes. */
+function useFocusOfValue(selected: string | undefined): RefObject<HTMLElement | null> {
+  const value = useRef<HTMLElement>(null);
+  const before = useRef(selected);
+  useLayoutEffect(() => {
+    const link = document.querySelector<HTMLElement>(
+      `[data-key="${CSS.escape(`${before.current}`)}"]`,
+    );
+    before.current = selected;
+    const isSearching = document.activeElement?.closest('form');
+    (value.current ?? (isSearching ? null : link))?.focus();
+  }, [selected]);
+  return value;
 }
 
 function describeNone(begins: string, isPattern: boolean, hasMore: boolean): string {

@@ -1,37 +1,66 @@
-import type { LatencyMinuteView, LatencyView } from '@dle/console';
+import type { ClusterView, LatencyMinuteView, LatencyView, NodeLatencyView } from '@dle/console';
 import type { JSX } from 'preact';
-import { milliseconds } from './format';
+import { countText, milliseconds, timeText } from './format';
+import { linkTo, type Place } from './place';
 import { Plot } from './plot';
 import { SlowCalls } from './slow-calls';
+import { Table } from './table';
 import { Loading, Trouble } from './trouble';
 import { useAnswer } from './use-answer';
 
-const REFRESH_MS = 10_000;
+const REFRESH_MS = 5_000;
+const HEADINGS = ['Node', '#Flushes', '#Commits', '#Requests', '#Failed or timed out', 'Role'];
 
-/** The Latency screen: plots the latency of requests, commits and flushes over the last hour. */
-export function Latency({ node }: { readonly node: number }): JSX.Element {
+interface LatencyProps {
+  readonly place: Place;
+  readonly cluster: ClusterView;
+}
+
+/** The Latency screen: compares the nodes, and plots the last hour of one of them. */
+export function Latency({ place: { query }, cluster }: LatencyProps): JSX.Element {
   const { answer, problem } = useAnswer<LatencyView>('latency', REFRESH_MS);
+  const own = answer?.node ?? cluster.node;
+  const nodes = [{ node: own, latency: answer }, ...(answer?.others ?? [])];
+  const chosen = Number(query.get('node') ?? own);
+  const latency = nodes.find(({ node }) => node === chosen)?.latency;
   return (
     <>
-      <h1>Node {answer?.node ?? node} in the last hour</h1>
+      <h1>Latency</h1>
+      {!cluster.isWritable && <p class="problem">{cluster.health[0]}</p>}
       <Trouble problem={problem} />
       {!answer && !problem && <Loading />}
       {answer && (
         <>
+          <p class="quiet">The highest p99 of this minute and the one before.</p>
+          <Table label="Nodes" headings={HEADINGS}>
+            {nodes
+              .toSorted((one, other) => one.node - other.node)
+              .map((one) => (
+                <NodeRow key={one.node} {...one} cluster={cluster} isChosen={one.node === chosen} />
+              ))}
+          </Table>
+          <h2>Node {chosen} in the last hour</h2>
+          {!latency && <p class="empty">This node does not answer, or runs without --http.</p>}
+        </>
+      )}
+      {latency && (
+        <>
           <Durations
             title="Requests"
             what="How long this node took to answer clients."
-            minutes={answer.requests}
+            minutes={latency.requests}
+            isStuck={!cluster.isWritable}
           />
           <Durations
             title="Commits"
             what="How long it took until a majority had stored a write. Only the leader measures it."
-            minutes={answer.commits}
+            minutes={latency.commits}
+            isStuck={!cluster.isWritable}
           />
           <Durations
             title="Flushes"
             what="How long the disk of this node took for an fsync."
-            minutes={answer.flushes}
+            minutes={latency.flushes}
           />
         </>
       )}
@@ -40,30 +69,76 @@ export function Latency({ node }: { readonly node: number }): JSX.Element {
   );
 }
 
+interface NodeRowProps extends NodeLatencyView {
+  readonly cluster: ClusterView;
+  readonly isChosen: boolean;
+}
+
+function NodeRow({ node, latency, cluster, isChosen }: NodeRowProps): JSX.Element {
+  const counted = latency?.requests.slice(-2).flatMap(({ failures }) => failures ?? []) ?? [];
+  const failures = counted.length === 0 ? undefined : counted.reduce((sum, one) => sum + one);
+  return (
+    <tr class={isChosen ? 'chosen' : undefined}>
+      <td class="title">
+        <a href={linkTo('latency', { node: `${node}` })} aria-current={isChosen || undefined}>
+          Node {node}
+        </a>
+      </td>
+      {(['flushes', 'commits', 'requests'] as const).map((kind) => {
+        const p99s = latency?.[kind].slice(-2).flatMap(({ p99 }) => p99 ?? []) ?? [];
+        return (
+          <td key={kind} class="number">
+            {milliseconds(p99s.length === 0 ? undefined : Math.max(...p99s))}
+          </td>
+        );
+      })}
+      <td class={failures ? 'number failed' : 'number quiet'}>{countText(failures)}</td>
+      <td class="quiet">{cluster.members.find(({ id }) => id === node)?.state}</td>
+    </tr>
+  );
+}
+
 interface DurationsProps {
   readonly title: string;
   readonly what: string;
+  /** Empty if the node does not report them. */
   readonly minutes: readonly LatencyMinuteView[];
+  /** The cluster takes no writes. Calls that wait for it are in no figure. */
+  readonly isStuck?: boolean;
 }
 
-function Durations({ title, what, minutes }: DurationsProps): JSX.Element {
+function describeMinute({ at, count, failures = 0, p50, p99 }: LatencyMinuteView): string {
+  if (count === 0) return `none since ${timeText(at)}`;
+  const times = `half take up to ${milliseconds(p50)}, 99\u00a0% up to ${milliseconds(p99)}`;
+  if (failures === 0) return times;
+  const failed = `${countText(failures)} of ${countText(count)} failed or timed out`;
+  // A request can fail at once, so the median of mostly failures would look fast.
+  return 2 * failures >= count ? failed : `${failed}; ${times}`;
+}
+
+function Durations({ title, what, minutes, isStuck }: DurationsProps): JSX.Element {
+  const now = minutes.at(-1);
   const last = minutes.findLast(({ count }) => count > 0);
   return (
     <section class="card padded" aria-label={title}>
       <h2>
         {title}
-        {last &&
-          `: half take up to ${milliseconds(last.p50)}, 99\u00a0% up to ${milliseconds(last.p99)}`}
+        {isStuck ? ': writes fail or time out now' : now && `: ${describeMinute(now)}`}
       </h2>
-      <p class="quiet">{what}</p>
+      <p class="quiet">
+        {what}
+        {last &&
+          last !== now &&
+          ` In the minute from ${timeText(last.at)}: ${describeMinute(last)}.`}
+      </p>
       {last === undefined ? (
-        <p>None in the last hour.</p>
+        <p>{now ? 'None in the last hour.' : 'The release of this node does not report them.'}</p>
       ) : (
         <>
           <Plot minutes={minutes} />
           <details>
             <summary>Table</summary>
-            <Table minutes={minutes} />
+            <Minutes minutes={minutes} />
           </details>
         </>
       )}
@@ -71,7 +146,8 @@ function Durations({ title, what, minutes }: DurationsProps): JSX.Element {
   );
 }
 
-function Table({ minutes }: Pick<DurationsProps, 'minutes'>): JSX.Element {
+function Minutes({ minutes }: Pick<DurationsProps, 'minutes'>): JSX.Element {
+  const hasFailures = minutes.some(({ failures }) => failures);
   return (
     <div class="scroll">
       <table>
@@ -81,15 +157,17 @@ function Table({ minutes }: Pick<DurationsProps, 'minutes'>): JSX.Element {
             <th class="number">Count</th>
             <th class="number">p50</th>
             <th class="number">p99</th>
+            {hasFailures && <th class="number">Failed or timed out</th>}
           </tr>
         </thead>
         <tbody>
-          {minutes.toReversed().map(({ at, count, p50, p99 }) => (
+          {minutes.toReversed().map(({ at, count, failures, p50, p99 }) => (
             <tr key={at}>
               <td>{new Date(at).toLocaleTimeString()}</td>
               <td class="number">{count.toLocaleString('en')}</td>
               <td class="number">{milliseconds(p50)}</td>
               <td class="number">{milliseconds(p99)}</td>
+              {hasFailures && <td class="number">{countText(failures)}</td>}
             </tr>
           ))}
         </tbody>

@@ -18,7 +18,12 @@ export function Locks({ place: { query } }: { readonly place: Place }): JSX.Elem
   return (
     <>
       <h1>Locks</h1>
-      <Search label="Prefix" text={begins} linkTo={(text) => linkTo('locks', { begins: text })} />
+      <Search
+        label="Prefix"
+        text={begins}
+        shows={['locks']}
+        linkTo={(text) => linkTo('locks', { begins: text })}
+      />
       <Trouble problem={problem} />
       {!answer && !problem && <Loading />}
       {answer?.locks.length === 0 && (

@@ -1,5 +1,6 @@
 import type { JSX, TargetedEvent } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
+import { Button, useRunning } from './button';
 import { logIn, logOut, otherConsoles, Refusal } from './node';
 
 interface LoginProps {
@@ -11,13 +12,14 @@ interface LoginProps {
 /** The login form. It asks for the same token that `dle --token-file` takes. */
 export function Login({ reason, done }: LoginProps): JSX.Element {
   const [problem, setProblem] = useState<Error>();
+  const [isBusy, run] = useRunning();
   const input = useRef<HTMLInputElement>(null);
   useEffect(() => input.current?.focus(), []);
   const submit = async (event: TargetedEvent<HTMLFormElement, SubmitEvent>): Promise<void> => {
     event.preventDefault();
     const token = `${new FormData(event.currentTarget).get('token')}`;
     setProblem(undefined);
-    await logIn(token).then(done, setProblem);
+    await run(() => logIn(token).then(done, setProblem));
   };
   return (
     <form onSubmit={submit}>
@@ -28,7 +30,9 @@ export function Login({ reason, done }: LoginProps): JSX.Element {
         <input ref={input} name="token" type="password" autocomplete="current-password" required />
       </label>
       <p>
-        <button type="submit">Log in</button>
+        <button type="submit" aria-busy={isBusy}>
+          Log in
+        </button>
       </p>
       {problem && (
         <p class="problem" role="alert">
@@ -60,20 +64,15 @@ function Elsewhere(): JSX.Element {
 
 /** The logout button. `done` gets a warning if the login may still be valid. */
 export function Logout({ done }: { readonly done: (warning?: string) => void }): JSX.Element {
-  const [isBusy, setBusy] = useState(false);
-  const click = async (): Promise<void> => {
-    if (isBusy) return;
-    setBusy(true);
-    await logOut().then(
+  const click = (): Promise<void> =>
+    logOut().then(
       () => done(),
       (thrown: unknown) => done(describeFailure(thrown)),
     );
-    setBusy(false);
-  };
   return (
-    <button type="button" class="logout" onClick={click}>
-      {isBusy ? 'Logging out' : 'Log out'}
-    </button>
+    <Button class="logout" act={click}>
+      Log out
+    </Button>
   );
 }
 

@@ -1,6 +1,7 @@
 import type { CellView, CollectionType, MembersView } from '@dle/console';
 import type { ComponentChildren, JSX } from 'preact';
 import { useState } from 'preact/hooks';
+import { Button } from './button';
 import { cellText } from './bytes';
 import { amountText } from './format';
 import { Table } from './table';
@@ -69,20 +70,15 @@ export function Members({ id, type, children }: MembersProps): JSX.Element {
       )}
       {(starts.length > 0 || answer?.next !== undefined) && (
         <p class="row">
-          <button
-            type="button"
-            disabled={starts.length === 0}
-            onClick={() => setStarts(starts.slice(0, -1))}
-          >
+          <Button isOff={starts.length === 0} act={() => setStarts(starts.slice(0, -1))}>
             Previous page
-          </button>
-          <button
-            type="button"
-            disabled={answer?.next === undefined}
-            onClick={() => setStarts([...starts, answer!.next!])}
+          </Button>
+          <Button
+            isOff={answer?.next === undefined}
+            act={() => setStarts([...starts, answer!.next!])}
           >
             Next page
-          </button>
+          </Button>
         </p>
       )}
     </>

@@ -1,5 +1,6 @@
 /** Requests to the node that serves this page, and to the others when it fails. */
 import type { ClusterView, ProblemView } from '@dle/console';
+import { recall, remember } from './memory';
 
 /** A node that is silent for this time counts as failed, in milliseconds. */
 const SILENT_MS = 6_000;
@@ -8,10 +9,12 @@ const DOWNLOAD_MS = 300_000;
 /** The address of this page. It is relative, because a proxy may serve the page below a path. */
 const OWN = '.';
 
+const recalled = recall();
+let { cluster } = recalled;
 /** The base addresses of all consoles. Requests go to the first one. */
-let consoles: readonly string[] = [OWN];
+let consoles: readonly string[] = [OWN, ...(recalled.others ?? [])];
 /** Proves the login to the other consoles, to which the browser does not send its cookie. */
-let ticket: string | undefined;
+let { ticket } = recalled;
 
 /** An error that a node has answered with, as opposed to a node that does not answer. */
 export class Refusal extends Error {
@@ -31,9 +34,19 @@ export function needsLogin(problem: unknown): problem is Refusal {
 
 /** Records the addresses of the other consoles, and the ticket. Call it with each `ClusterView`. */
 export function learnConsoles(view: ClusterView): void {
+  if (view.cluster !== undefined && view.cluster !== cluster) {
+    // What the browser has kept is of another cluster, which had the same address.
+    [cluster, consoles, ticket] = [view.cluster, [consoles[0]!, OWN], undefined];
+  }
   const found = view.consoles.map((other) => (other === window.location.origin ? OWN : other));
   consoles = [...new Set([...consoles, ...found])];
   ticket = view.login && (view.login.ticket ?? ticket);
+  remember({ cluster, others: otherConsoles(), ticket });
+}
+
+/** Returns the address of the console that the page has failed over to, if it has. */
+export function standIn(): string | undefined {
+  return consoles[0] === OWN ? undefined : consoles[0];
 }
 
 /** Returns the addresses of the consoles of the other members. */
@@ -151,5 +164,6 @@ export async function logOut(): Promise<void> {
   prefer(OWN);
   await ask('logout', { body: '' }).finally(() => {
     ticket = undefined;
+    remember({ cluster, others: otherConsoles() });
   });
 }

@@ -1,4 +1,4 @@
-import { useEffect, useState } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useState } from 'preact/hooks';
 
 /**
  * The current screen and its parameters: the part of the address after `#`, such as
@@ -9,15 +9,42 @@ export interface Place {
   readonly query: URLSearchParams;
 }
 
+/** The key whose value the user has edited and not saved, in hexadecimal. */
+let unsaved: string | undefined;
+
 export function usePlace(): Place {
   const [hash, setHash] = useState(window.location.hash);
   useEffect(() => {
-    const changed = (): void => setHash(window.location.hash);
+    const changed = ({ oldURL }: HashChangeEvent): void => {
+      const next = window.location.hash;
+      const dropsDraft = unsaved !== undefined && placeOf(next).query.get('key') !== unsaved;
+      if (!dropsDraft || window.confirm('Discard the value that you have not saved?'))
+        setHash(next);
+      else window.history.replaceState(null, '', oldURL);
+    };
     window.addEventListener('hashchange', changed);
     return () => window.removeEventListener('hashchange', changed);
   }, []);
+  return placeOf(hash);
+}
+
+function placeOf(hash: string): Place {
   const [screen = '', query] = hash.slice(1).split(/\?(.*)/s);
   return { screen, query: new URLSearchParams(query) };
+}
+
+/** While `key` is given, the page asks before the user leaves its value. */
+export function useUnsaved(key: string | undefined): void {
+  useLayoutEffect(() => {
+    if (key === undefined) return;
+    const ask = (event: Event): void => event.preventDefault();
+    unsaved = key;
+    window.addEventListener('beforeunload', ask);
+    return () => {
+      unsaved = undefined;
+      window.removeEventListener('beforeunload', ask);
+    };
+  }, [key]);
 }
 
 type Query = Readonly<Record<string, string | undefined>>;

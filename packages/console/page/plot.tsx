@@ -73,6 +73,8 @@ function optionsFor(parent: HTMLElement, last: () => number): Options {
         ...axis,
         size: 80,
         splits: (_, __, min, max) => TICKS_MS.filter((ms) => ms >= min && ms <= max),
+        // By default, uPlot replaces some ticks of a logarithmic axis by null.
+        filter: (_, ticks) => ticks,
         values: (_, ticks) => ticks.map((ms) => `${ms} ms`),
       },
     ],

@@ -12,7 +12,7 @@ const HEADINGS = ['Queue', '#Failed', '#Ready', '#Delayed', '#Running', '#Worker
 
 /** The Queues screen: lists the queues with their counts and workers, and the jobs of one queue. */
 export function Queues({ place: { query } }: { readonly place: Place }): JSX.Element {
-  const { answer, problem, again } = useAnswer<QueuesView>('queues', REFRESH_MS);
+  const { answer, problem } = useAnswer<QueuesView>('queues', REFRESH_MS);
   const name = query.get('name') ?? undefined;
   const queue = answer?.queues.find((one) => one.name === name);
   const state = (Object.keys(STATES) as JobState[]).find((one) => one === query.get('state'));
@@ -42,7 +42,6 @@ export function Queues({ place: { query } }: { readonly place: Place }): JSX.Ele
           queue={queue}
           state={state ?? 'failed'}
           id={query.get('id') ?? ''}
-          changed={again}
         />
       )}
     </>

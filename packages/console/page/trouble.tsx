@@ -19,12 +19,18 @@ export function Loading(): JSX.Element {
   return <p class="empty loading">Loading…</p>;
 }
 
+/** Whether a change may have been made, although its request has failed. */
+export function isOutcomeUnknown(thrown: unknown): boolean {
+  return !(thrown instanceof Refusal) || thrown.mayHaveEffect;
+}
+
 /** Returns the message for a failed change. It says whether the change may have taken effect. */
 export function describeFailure(thrown: unknown): string {
-  if (!(thrown instanceof Refusal) || thrown.mayHaveEffect) {
+  if (isOutcomeUnknown(thrown)) {
     return 'No answer: the outcome is unknown. Check what the page shows.';
   }
-  if (thrown.code !== 'DLE_CONFLICT') return `The node refuses: ${thrown.message}.`;
+  const { code, message } = thrown as Refusal;
+  if (code !== 'DLE_CONFLICT') return `The node refuses: ${message}.`;
   return 'Nothing was changed: another client has changed the key meanwhile.';
 }
 
@@ -32,5 +38,6 @@ function describe(problem: Error): string {
   const old = 'What you see may be stale. The page retries by itself.';
   if (!(problem instanceof Refusal)) return `No node answers. ${old}`;
   if (problem.code === 'DLE_TIMEOUT') return `The cluster does not answer in time. ${old}`;
-  return `The node refuses: ${problem.message}.`;
+  const isFinal = problem.code === 'DLE_FORBIDDEN' || problem.code === 'DLE_INVALID_ARGUMENT';
+  return `The node refuses: ${problem.message}.${isFinal ? '' : ` ${old}`}`;
 }

@@ -1,6 +1,7 @@
 import type { SizeView } from '@dle/console';
-import { useEffect, useRef, useState } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { ask } from './node';
+import { onAskAgain } from './use-answer';
 
 /**
  * Counting reads the values, so it pauses after this many keys or bytes, until the user asks for
@@ -12,6 +13,8 @@ const FREE_BYTES = 128_000_000;
 export interface Sizes {
   /** The size of each folder. If a size has `last`, its count is not finished. */
   readonly sizes: ReadonlyMap<string, SizeView>;
+  /** When the count began. */
+  readonly at: Date;
   readonly isCounting: boolean;
   readonly problem: Error | undefined;
   /** Finishes the count, or starts it again if it is finished. */
@@ -20,9 +23,10 @@ export interface Sizes {
 }
 
 /** Counts the keys of folders, one request at a time. The folders take turns. */
-export function useSizes(folders: readonly string[]): Sizes {
+export function useSizes(folders: readonly string[], first: 'some' | 'all'): Sizes {
   const sizes = useRef(new Map<string, SizeView>()).current;
-  const [mode, setMode] = useState<'some' | 'all' | 'stopped'>('some');
+  const [mode, setMode] = useState<'some' | 'all' | 'stopped'>(first);
+  const [at, setAt] = useState(() => new Date());
   const [steps, setSteps] = useState(0);
   const [problem, setProblem] = useState<Error>();
   const known = folders.flatMap((folder) => sizes.get(folder) ?? []);
@@ -33,7 +37,8 @@ export function useSizes(folders: readonly string[]): Sizes {
     .sort((one, other) => sizes.get(one)!.bytes - sizes.get(other)!.bytes);
   const unfinished = folders.find((folder) => !sizes.has(folder)) ?? open;
   const next = mode === 'all' || (mode === 'some' && isFree) ? unfinished : undefined;
-  useEffect(() => {
+  // A plain effect would wait for a frame before each request.
+  useLayoutEffect(() => {
     if (next === undefined) return;
     let isOver = false;
     const { keys = 0, bytes = 0, last } = sizes.get(next) ?? {};
@@ -41,7 +46,7 @@ export function useSizes(folders: readonly string[]): Sizes {
       (step) => {
         if (isOver) return;
         sizes.set(next, { ...step, keys: keys + step.keys, bytes: bytes + step.bytes });
-        setSteps(steps + 1);
+        setSteps((before) => before + 1);
       },
       (thrown: Error) => {
         if (isOver) return;
@@ -53,11 +58,18 @@ export function useSizes(folders: readonly string[]): Sizes {
       isOver = true;
     };
   }, [next, steps]);
-  const count = (): void => {
-    if (unfinished === undefined) sizes.clear();
+  const resume = (next: typeof mode): void => {
     setProblem(undefined);
-    setMode('all');
-    setSteps(steps + 1);
+    setMode(next);
+    setSteps((before) => before + 1);
   };
-  return { sizes, isCounting: next !== undefined, problem, count, stop: () => setMode('stopped') };
+  const restart = (next: typeof mode): void => {
+    sizes.clear();
+    setAt(new Date());
+    resume(next);
+  };
+  useEffect(() => onAskAgain('size', () => restart(first)), [first]);
+  const count = (): void => (unfinished === undefined ? restart : resume)('all');
+  const stop = (): void => setMode('stopped');
+  return { sizes, at, isCounting: next !== undefined, problem, count, stop };
 }

@@ -1,7 +1,8 @@
 import type { ValueView } from '@dle/console';
 import type { JSX } from 'preact';
 import { useRef, useState } from 'preact/hooks';
-import { bytesOfBase64, hexDump, indentJson, keyName, textIn } from './bytes';
+import { Button } from './button';
+import { bytesOfBase64, fileName, hexDump, indentJson, keyName, textIn } from './bytes';
 import { Editor } from './editor';
 import { sizeText } from './format';
 import { Members } from './members';
@@ -24,6 +25,7 @@ export function Value({ id }: { readonly id: string }): JSX.Element {
   const path = `value?key=${id}`;
   const skipped = useRef(0);
   const { answer, problem } = useAnswer<ValueView>(path, REFRESH_MS, async (last) => {
+    if (last === undefined) return ask<ValueView>(path);
     // The time to live comes only with the value, so a large value is not fetched at every poll.
     const { ttlMs, bytes = 0 } = last.value ?? {};
     const isDue = ttlMs !== undefined && ++skipped.current * BYTES_PER_REFRESH >= bytes;
@@ -50,6 +52,7 @@ export function Value({ id }: { readonly id: string }): JSX.Element {
           revision={answer.revision}
           text={wholeText(answer)}
           isCollection={type !== undefined}
+          isStale={problem !== undefined}
         />
       )}
     </>
@@ -69,7 +72,7 @@ function wholeText({ value }: ValueView): string | undefined {
 async function download(id: string): Promise<void> {
   const link = document.createElement('a');
   link.href = URL.createObjectURL(await load(`download?key=${id}`));
-  link.download = 'value';
+  link.download = fileName(id);
   link.click();
   setTimeout(() => URL.revokeObjectURL(link.href), 60_000);
 }
@@ -122,12 +125,9 @@ function Content({ id, view }: ContentProps): JSX.Element {
             {name}
           </button>
         ))}
-        <button
-          type="button"
-          onClick={() => download(id).then(() => setProblem(undefined), setProblem)}
-        >
+        <Button act={() => download(id).then(() => setProblem(undefined), setProblem)}>
           Download
-        </button>
+        </Button>
       </p>
       <Trouble problem={problem} />
       {/* biome-ignore lint/a11y/noNoninteractiveTabindex: people scroll it with the keyboard */}

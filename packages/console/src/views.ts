@@ -29,6 +29,8 @@ export interface LoadView {
   readonly perSecond: number;
   /** The highest p99 latency of any node, in milliseconds. Undefined without requests. */
   readonly p99?: number | undefined;
+  /** How many requests have failed or timed out, if any have. */
+  readonly failures?: number | undefined;
 }
 
 /** The disk with the least free space. */
@@ -155,6 +157,10 @@ export interface JobView {
   readonly state: JobState;
   readonly tries: number;
   readonly error: string | undefined;
+  /** The stack trace of the error, or the error output of a command. */
+  readonly stack?: string | undefined;
+  /** When the last attempt has failed, in milliseconds since 1970. */
+  readonly failedAt?: number | undefined;
   /** Milliseconds since 1970. */
   readonly dueAt: number | undefined;
   readonly job: CellView;
@@ -218,6 +224,8 @@ export interface KeyChangeView {
   readonly revision: number;
   /** The start of the new value. Undefined if the key was deleted. */
   readonly start: Hex | undefined;
+  /** The full length of the new value. */
+  readonly bytes?: number | undefined;
 }
 
 export interface KeyChangesView {
@@ -233,6 +241,8 @@ export interface LatencyMinuteView {
   /** When the minute began, in milliseconds since 1970. */
   readonly at: number;
   readonly count: number;
+  /** How many of the requests have failed or timed out. */
+  readonly failures?: number | undefined;
   /** The median. Undefined if there were no durations. */
   readonly p50?: number | undefined;
   /** The 99th percentile. */
@@ -246,6 +256,14 @@ export interface LatencyView {
   readonly requests: readonly LatencyMinuteView[];
   readonly commits: readonly LatencyMinuteView[];
   readonly flushes: readonly LatencyMinuteView[];
+  /** The other members. Nodes of earlier releases do not send them. */
+  readonly others?: readonly NodeLatencyView[];
+}
+
+export interface NodeLatencyView {
+  readonly node: number;
+  /** Undefined if the node does not answer, or keeps no history. */
+  readonly latency: LatencyView | undefined;
 }
 
 /** The newest entries of the slow log. */

@@ -187,6 +187,8 @@ describe.skipIf(CHROMIUM === undefined)('in a browser, the page (needs chromium)
     await tabTo('Stop');
     await page.keyboard.press('Space');
     await page.getByRole('button', { name: 'Node 3 stopped' }).waitFor();
+    // The buttons that would do nothing to a stopped node are off.
+    expect(await page.locator('fieldset button:enabled').allTextContents()).toEqual(['Start']);
     await tabTo('Next');
     await page.keyboard.press('Enter');
     await page.close();

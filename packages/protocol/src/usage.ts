@@ -13,8 +13,24 @@ export interface UsageMinute {
   readonly durationMs: number;
   /** Number of requests for data that the node has answered. */
   readonly requests: number;
+  /** How many of these requests have failed or timed out. */
+  readonly failures?: number | undefined;
+  /** The median duration of these requests, in microseconds. */
+  readonly p50Us?: number | undefined;
   /** The 99th percentile of the duration of these requests, in microseconds. */
   readonly p99Us?: number | undefined;
+  /** Number of commits that the node has timed as leader. */
+  readonly commits?: number | undefined;
+  /** Their median duration, in microseconds. */
+  readonly commitP50Us?: number | undefined;
+  /** The 99th percentile of their duration, in microseconds. */
+  readonly commitP99Us?: number | undefined;
+  /** Number of flushes of the log. */
+  readonly flushes?: number | undefined;
+  /** Their median duration, in microseconds. */
+  readonly flushP50Us?: number | undefined;
+  /** The 99th percentile of their duration, in microseconds. */
+  readonly flushP99Us?: number | undefined;
   /** Free space on the disk when the minute began. */
   readonly diskFreeBytes?: number | undefined;
 }
@@ -46,6 +62,14 @@ export function parseUsage(control: unknown): NodeUsage {
       durationMs: minute.integer('durationMs'),
       requests: minute.integer('requests'),
       p99Us: minute.optionalInteger('p99Us'),
+      failures: minute.optionalInteger('failures'),
+      p50Us: minute.optionalInteger('p50Us'),
+      commits: minute.optionalInteger('commits'),
+      commitP50Us: minute.optionalInteger('commitP50Us'),
+      commitP99Us: minute.optionalInteger('commitP99Us'),
+      flushes: minute.optionalInteger('flushes'),
+      flushP50Us: minute.optionalInteger('flushP50Us'),
+      flushP99Us: minute.optionalInteger('flushP99Us'),
       diskFreeBytes: minute.optionalInteger('diskFreeBytes'),
     })),
   };

@@ -42,6 +42,7 @@ function loadOf(minutes: readonly UsageMinute[]): LoadView {
   return {
     perSecond: rates.reduce((sum, rate) => sum + rate, 0),
     p99: p99s.length === 0 ? undefined : Math.max(...p99s) / 1_000,
+    failures: minutes.reduce((sum, { failures = 0 }) => sum + failures, 0) || undefined,
   };
 }
 

@@ -74,7 +74,7 @@ export async function viewCluster(
  * Asks a node for its usage. Returns undefined for a node of an earlier release, or one whose data
  * is not open.
  */
-async function usageOf(client: Client, address: string): Promise<NodeUsage | undefined> {
+export async function usageOf(client: Client, address: string): Promise<NodeUsage | undefined> {
   try {
     return await client.usage(address, { timeoutMs: USAGE_MS });
   } catch (thrown) {

@@ -122,5 +122,9 @@ export async function listMembers(reader: KeyReader, query: Query): Promise<Memb
     next = page.next;
   }
   const length = Number(await reader.redis([[kind.length, key]]));
-  return { length, rows, next: rows.length < length ? next : undefined };
+  if (next === undefined || rows.length >= length) return { length, rows, next: undefined };
+  // A full page may be the last one. If the next member cannot be read, its own page says why.
+  const rest = await read(next, 1).catch(() => undefined);
+  const isLast = rest?.rows.length === 0 && rest.next === undefined;
+  return { length, rows, next: isLast ? undefined : next };
 }

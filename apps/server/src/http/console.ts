@@ -28,6 +28,7 @@ import { type HttpAnswer, type HttpRequest, TEXT } from './http-port.js';
 import { listKeys, measureKeys } from './key-list.js';
 import { grantedBelow, type KeyReader, runCommands } from './key-reader.js';
 import { listChanges, readValue, viewValue, writeValue } from './keys-view.js';
+import { latencyOfOthers } from './latency-view.js';
 import { listLocks } from './locks-view.js';
 import { changeQueue, listJobs, listQueues } from './queues-view.js';
 import { RecentChanges } from './recent-changes.js';
@@ -157,7 +158,9 @@ export class Console {
     if (visitor.login !== undefined) this.#logins.requireState();
     if (what === 'GET latency') {
       visitor.caller.check(this.#logins.state, (permissions) => permissions.require('metrics'));
-      return json({ ...this.#node.latency(), node: this.#node.status().node });
+      const own = this.#node.status();
+      const others = await latencyOfOthers(visitor.client, own);
+      return json({ ...this.#node.latency(), node: own.node, others } satisfies LatencyView);
     }
     if (what === 'GET slow') return json(await this.#slowCalls(visitor));
     const text = await body();

@@ -5,6 +5,8 @@ import { type KeyReader, lacksCommands } from './key-reader.js';
 import { bufferOf, fromHex, hexIn, type Query, toHex } from './query.js';
 
 const ROWS_PER_PAGE = 100;
+/** The size of a page that has only folders. */
+const FOLDERS_PER_PAGE = 1_000;
 const SEPARATORS = Buffer.from('/:');
 /** After this time, a request begins no further read, in milliseconds. */
 const WORK_MS = 1_500;
@@ -20,22 +22,29 @@ const DESCRIBED_AT_ONCE = 10;
 /**
  * Returns a page of the keys that begin with `prefix`, after the key `after`. With `tree`, keys with
  * a further separator appear as their folder. With `match`, the parts of a pattern that follow the
- * prefix, only keys that match appear.
+ * prefix, only keys that match appear. With `folders`, only folders appear.
  */
 export async function listKeys(reader: KeyReader, query: Query): Promise<KeysView> {
   const prefix = hexIn(query, 'prefix');
   const after = query.has('after') ? hexIn(query, 'after') : undefined;
-  const parts = query.get('match')?.split(',');
-  const pattern = parts?.map((part) => fromHex(part, 'match'));
+  const pattern = patternIn(query);
   const granted = query.has('tree') ? reader.grantedBelow(prefix) : undefined;
   if (granted !== undefined) {
     return { keys: [], folders: granted.map(toHex), hasMore: false, isLimited: true };
   }
   const found =
     query.has('tree') && pattern === undefined
-      ? await listLevel(reader, prefix, after)
+      ? await listLevel(reader, prefix, after, query.has('folders'))
       : await search(reader, prefix, after, pattern ?? [Buffer.of()]);
   return query.has('tree') ? { ...found, keys: await describe(reader, found.keys) } : found;
+}
+
+/** Returns the parts of the pattern that follow the prefix, if the request has a pattern. */
+export function patternIn(query: Query): Buffer[] | undefined {
+  return query
+    .get('match')
+    ?.split(',')
+    .map((part) => fromHex(part, 'match'));
 }
 
 /**
@@ -46,7 +55,9 @@ async function listLevel(
   { client, clock }: KeyReader,
   prefix: Buffer,
   after: Buffer | undefined,
+  onlyFolders: boolean,
 ): Promise<KeysView> {
+  const rows = onlyFolders ? FOLDERS_PER_PAGE : ROWS_PER_PAGE;
   const [keys, folders]: [KeyView[], string[]] = [[], []];
   const [lt, until] = [prefixEnd(prefix), clock.now() + WORK_MS];
   const behind = (key: Buffer): Uint8Array | undefined => {
@@ -68,9 +79,9 @@ async function listLevel(
       const key = bufferOf(entry.key);
       const folder = folderOf(key, prefix);
       if (folder !== undefined && last?.equals(folder)) continue;
-      if (keys.length + folders.length === ROWS_PER_PAGE) return page(true);
-      if (folder === undefined) keys.push({ key: toHex(key), revision: entry.revision });
-      else folders.push(toHex(folder));
+      if (keys.length + folders.length === rows) return page(true);
+      if (folder !== undefined) folders.push(toHex(folder));
+      else if (!onlyFolders) keys.push({ key: toHex(key), revision: entry.revision });
       last = Buffer.from(folder ?? key);
     }
     if (count < options.limit) break;
@@ -123,7 +134,7 @@ async function search(
  * Whether a key matches a pattern: from `start` on, it contains the `parts` in order, with any
  * bytes before each, and ends with the last one.
  */
-function matches(key: Buffer, start: number, parts: readonly Buffer[]): boolean {
+export function matches(key: Buffer, start: number, parts: readonly Buffer[]): boolean {
   let at = start;
   for (let place = 0; place < parts.length - 1; place++) {
     const found = key.indexOf(parts[place]!, at);

@@ -3,8 +3,9 @@ import { type Clock, isDleError, timeOfDay, toBytes } from '@dle/common';
 import type { KeyChangesView, KeyChangeView, ValueView, WrittenView } from '@dle/console';
 import type { FoundEntry } from '@dle/protocol';
 import { collectionType } from './collection-view.js';
+import { matches, patternIn } from './key-list.js';
 import type { KeyReader } from './key-reader.js';
-import { fieldsIn, hexIn, invalid, type Query, toHex } from './query.js';
+import { bufferOf, fieldsIn, hexIn, invalid, type Query, toHex } from './query.js';
 
 /** How much of a value the console shows. The rest can be downloaded. */
 const SHOWN_BYTES = 65_536;
@@ -69,6 +70,7 @@ export async function listChanges(
   const after = query.has('after') ? Number(query.get('after')) : applied;
   if (after >= applied) return { revision: after, changes: [], hasGap: false };
   const prefix = hexIn(query, 'prefix');
+  const pattern = patternIn(query);
   const changes: KeyChangeView[] = [];
   let hasGap = false;
   const timeout = new AbortController();
@@ -77,14 +79,18 @@ export async function listChanges(
   /** Reads until `isEnough`, and returns the revision that it has reached. */
   const read = async (from: number, isEnough: () => boolean): Promise<number> => {
     for await (const event of client.watch({ prefix }, { after: from, until: applied, signal })) {
-      if (event.changes.length > MAX_CHANGES) hasGap = true;
-      for (const change of event.changes.slice(-MAX_CHANGES)) {
+      const wanted = event.changes.filter(
+        ({ key }) => pattern === undefined || matches(bufferOf(key), prefix.length, pattern),
+      );
+      if (wanted.length > MAX_CHANGES) hasGap = true;
+      for (const change of wanted.slice(-MAX_CHANGES)) {
         const { key, label, revision } = change;
         const value = label === undefined ? change.value : toBytes(label);
         changes.push({
           key: toHex(key),
           revision,
           start: value && toHex(value.subarray(0, PREVIEW_BYTES)),
+          bytes: value?.length,
         });
       }
       if (changes.splice(0, changes.length - MAX_CHANGES).length > 0) hasGap = true;

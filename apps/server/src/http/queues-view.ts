@@ -40,8 +40,9 @@ export async function listJobs(client: Client, query: Query): Promise<JobsView> 
   return { jobs, hasMore: false };
 }
 
-function viewJob({ id, state, tries, error, dueAt, job }: QueuedJob<Uint8Array>): JobView {
-  return { id, state, tries, error, dueAt, job: cellOf(job) };
+function viewJob(found: QueuedJob<Uint8Array>): JobView {
+  const { id, state, tries, error, stack, failedAt, dueAt, job } = found;
+  return { id, state, tries, error, stack, failedAt, dueAt, job: cellOf(job) };
 }
 
 /** Pauses or resumes a queue, or retries or removes jobs. `request` is a `QueueChange` as JSON. */

@@ -5,13 +5,14 @@ import { type Histogram, noCounts, quantile } from './instruments.js';
 const MINUTE_MS = 60_000;
 const MINUTES = 60;
 
-type Source = Pick<Histogram, 'addTo'>;
+type Source = Pick<Histogram, 'addTo'> & { readonly failures?: number };
 
 class Series {
   readonly #source: Source;
   readonly #minutes: LatencyMinuteView[] = [];
   /** The counts when the current minute began. */
   #before: Float64Array = noCounts();
+  #failuresBefore = 0;
 
   constructor(source: Source) {
     this.#source = source;
@@ -21,6 +22,7 @@ class Series {
     this.#minutes.push(this.#current(at));
     if (this.#minutes.length > MINUTES) this.#minutes.shift();
     this.#before = this.#now();
+    this.#failuresBefore = this.#source.failures ?? 0;
   }
 
   /**
@@ -41,7 +43,9 @@ class Series {
   #current(at: number): LatencyMinuteView {
     const counts = this.#now().map((count, bucket) => count - this.#before[bucket]!);
     const count = counts.reduce((sum, one) => sum + one, 0);
-    return { at, count, p50: quantile(counts, 0.5), p99: quantile(counts, 0.99) };
+    const total = this.#source.failures;
+    const failures = total && total - this.#failuresBefore;
+    return { at, count, failures, p50: quantile(counts, 0.5), p99: quantile(counts, 0.99) };
   }
 }
 

@@ -70,10 +70,22 @@ export class RequestMetrics {
 
   /** Adds the durations of all requests for data to `counts`. */
   addTo(counts: Float64Array): void {
+    for (const { durations } of this.#forData()) durations?.addTo(counts);
+  }
+
+  /** The number of those requests that the cluster has failed to serve, or to serve in time. */
+  get failures(): number {
+    return this.#forData().reduce(
+      (sum, { outcomes }) => sum + outcomes.unavailable + outcomes.unknown,
+      0,
+    );
+  }
+
+  #forData(): OpMetrics[] {
     // Leave out `status` and `usage`, which the console itself requests all the time.
-    for (const [op, { durations }] of this.#ops) {
-      if (op !== 'status' && op !== 'usage') durations?.addTo(counts);
-    }
+    return [...this.#ops].flatMap(([op, metrics]) =>
+      op === 'status' || op === 'usage' || WAITING.has(op) ? [] : metrics,
+    );
   }
 
   write(text: MetricsText): void {

@@ -47,13 +47,23 @@ export class Usage {
   report(): NodeUsage {
     const { clock, latency, connections } = this.#components;
     if (this.#minute !== undefined) this.tick();
-    const all = this.#minute === undefined ? [] : latency.view().requests;
-    const minutes = all.map(({ at, count, p99 }, place) => {
+    const { requests, commits, flushes } = latency.view();
+    const all = this.#minute === undefined ? [] : requests;
+    const minutes = all.map(({ at, count, failures, p50, p99 }, place) => {
       const next = all[place + 1];
+      const [commit, flush] = [commits[place]!, flushes[place]!];
       return {
         durationMs: Math.round(next === undefined ? clock.now() - latency.beganAt : next.at - at),
         requests: count,
-        p99Us: p99 && Math.round(p99 * 1_000),
+        failures,
+        p50Us: microseconds(p50),
+        p99Us: microseconds(p99),
+        commits: commit.count,
+        commitP50Us: microseconds(commit.p50),
+        commitP99Us: microseconds(commit.p99),
+        flushes: flush.count,
+        flushP50Us: microseconds(flush.p50),
+        flushP99Us: microseconds(flush.p99),
         diskFreeBytes: this.#diskFree.at(place - all.length),
       };
     });
@@ -64,4 +74,8 @@ export class Usage {
       minutes,
     };
   }
+}
+
+function microseconds(ms: number | undefined): number | undefined {
+  return ms && Math.round(ms * 1_000);
 }

@@ -1,3 +1,4 @@
+import { DleError } from '@dle/common';
 import { ManualClock } from '@dle/common/testing';
 import { expect, it } from 'vitest';
 import { Histogram } from '../../src/metrics/instruments.js';
@@ -42,4 +43,14 @@ it('the duration of a commit does not include the time until the next write', ()
   const [minute] = metrics.latency.view().commits;
   expect(minute?.count).toBe(10);
   expect(minute?.p99).toBeLessThanOrEqual(2);
+});
+
+it('a request that has timed out does not pass as an answered one', () => {
+  const clock = new ManualClock();
+  const { requests, latency } = new NodeMetrics({ clock });
+  requests.failed('put', 0, new DleError('DLE_TIMEOUT', 'too late'));
+  requests.failed('put', 0, new DleError('DLE_CONFLICT', 'refused'));
+  clock.pass(60_000);
+  latency.tick();
+  expect(latency.view().requests).toMatchObject([{ count: 2, failures: 1 }, { failures: 0 }]);
 });

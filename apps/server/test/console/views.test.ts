@@ -125,6 +125,16 @@ describe('a Redis collection', () => {
     },
   );
 
+  it.each([
+    ['RPUSH', 'x'],
+    ['XADD', '* field x'],
+  ])('of exactly 200 members (%s) has no empty third page', async (command, rest) => {
+    await redis(numbered(200, () => `${command} ${command} ${rest}`));
+    const first = await get<MembersView>(`members?key=${hex(command)}`);
+    const second = await get<MembersView>(`members?key=${hex(command)}&from=${first.next}`);
+    expect([second.rows.length, second.next]).toEqual([100, undefined]);
+  });
+
   it('with large members has short pages', async () => {
     await redis(numbered(100, () => `RPUSH large ${'x'.repeat(50_000)}`));
     const { rows, next } = await get<MembersView>(`members?key=${hex('large')}`);

@@ -175,7 +175,11 @@ describe('with TLS required', () => {
 it.runIf(CHROMIUM)(
   'a login goes on at another site when its node fails, without the token (needs chromium)',
   async () => {
-    const cluster = await startConsoles(3, { adminToken: TOKEN }, (id) => `node${id}.test`);
+    const cluster = await startConsoles(
+      3,
+      { adminToken: TOKEN, insecure: true },
+      (id) => `node${id}.test`,
+    );
     onTestFinished(cluster.close);
     await put(cluster.client, 'k', 'a value');
     const url = cluster.urls[0]!.replace('127.0.0.1', 'node1.test');

@@ -32,20 +32,21 @@ export function Actions({ view, canAct, selected, act }: ActionsProps): JSX.Elem
     <fieldset class="buttons">
       <legend>Node {id}</legend>
       {isUp ? button('Stop', 'stop') : button('Start', 'start')}
-      {isCut ? button('Reconnect', 'heal') : button('Cut off', 'cut')}
+      {isCut ? button('Reconnect', 'heal') : button('Cut off', 'cut', !isUp)}
       {button('Write', 'write', !isUp)}
-      {hasSlowDisk ? button('Repair disk', 'fast') : button('Slow disk', 'slow')}
+      {hasSlowDisk ? button('Repair disk', 'fast', !isUp) : button('Slow disk', 'slow', !isUp)}
       <span>Links to</span>
       {view.nodes
         .filter((other) => other.id !== id)
         .map((other) => {
-          const isUp = !view.cuts.some((pair) => pair.includes(id) && pair.includes(other.id));
+          const isLinked = !view.cuts.some((pair) => pair.includes(id) && pair.includes(other.id));
           return (
             <button
               type="button"
               key={other.id}
-              aria-pressed={isUp}
-              onClick={() => change(isUp ? 'cut' : 'heal', other.id)}
+              aria-pressed={isLinked}
+              disabled={isLinked && !isUp}
+              onClick={() => change(isLinked ? 'cut' : 'heal', other.id)}
             >
               {other.id}
             </button>
