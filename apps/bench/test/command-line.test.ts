@@ -70,7 +70,7 @@ describe('parseCommandLine', () => {
   });
 
   it('compares all rows in thirteen minutes, and gives nodes a minute for each start', async () => {
-    const all = { old: '1234567', new: undefined, seconds: 770, starts: 13 };
+    const all = { old: '1234567', new: undefined, seconds: 805, starts: 13 };
     expect(await parseCommandLine(['compare', '1234567'])).toMatchObject(all);
     const one = { old: 'a', new: 'b', rows: ['SET'], seconds: 240, starts: 4 };
     expect(await parseCommandLine(['compare', 'a', 'b', '--only', 'SET'])).toMatchObject(one);
