@@ -37,7 +37,7 @@ const QUESTIONS = allOf<PeerRequestName>()(
 const OF_MEMBERS: readonly string[] = [
   ...['identify', 'spare', 'clock', 'lease', 'snapshotBegin', 'snapshotChunk', 'snapshotFinish'],
   ...['putPart', 'getPart', 'running', 'subscribers', 'term', 'renew', 'kill', 'chosen'],
-  ...['degraded', 'master', 'gone', 'held'],
+  ...['degraded', 'master', 'gone', 'held', 'delivered'],
 ];
 
 /** All kinds of messages and requests that a node understands. */
