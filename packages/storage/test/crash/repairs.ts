@@ -25,6 +25,8 @@ export async function repairDamaged(world: World): Promise<void> {
   const turns = new TurnRunner(world);
   const expected = model.stateAfter(model.count);
   history.add('repair a damaged copy');
+  // That fault has ended with the life for which it was planned.
+  world.vfs.unwritable = undefined;
   // A crash may have restored files that were deleted after the last repair.
   await turns.outcomeOf(removeCopy(world), 'remove the last copy');
   await turns.outcomeOf(copyDamaged(world, COPY), 'copy');
