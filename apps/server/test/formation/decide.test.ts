@@ -45,7 +45,7 @@ describe('decide', () => {
       return decision.kind === 'form' ? decision.level : decision.kind;
     };
     expect(levelWith(info(2, { level: 5 }), info(3))).toBe(5);
-    expect(levelWith(info(2, { level: 9 }), info(3, { level: 9 }))).toBe(8);
+    expect(levelWith(info(2, { level: 10 }), info(3, { level: 10 }))).toBe(9);
   });
 
   // Nodes of the first release do not report a level.
