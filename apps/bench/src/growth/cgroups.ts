@@ -29,12 +29,10 @@ export class Cgroups {
     }
   }
 
-  /** The flags with which a process of Node enters the cgroups before it runs its program. */
-  get nodeFlags(): string[] {
-    const files = JSON.stringify(this.#folders.map((folder) => join(folder, 'cgroup.procs')));
-    const source = `import fs from 'node:fs';
-      for (const file of ${files}) fs.writeFileSync(file, String(process.pid));`;
-    return ['--import', `data:text/javascript,${encodeURIComponent(source)}`];
+  /** Enters the cgroups first, so that Node starts as it does in a container. */
+  get launcher(): string[] {
+    const enter = 'echo $$ > "$0/cgroup.procs" && exec "$@"';
+    return this.#folders.flatMap((folder) => ['sh', '-c', enter, folder]);
   }
 
   /** The process must have ended. */

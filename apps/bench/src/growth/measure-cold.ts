@@ -108,7 +108,7 @@ export async function measureCold(
       dropCaches(directory);
       groups = cluster.servers.map(({ options }) => limit(options.id, memoryBytes)!);
       for (const [at, server] of cluster.servers.entries()) {
-        server.start(undefined, groups[at]!.nodeFlags);
+        server.start(undefined, [], groups[at]!.launcher);
       }
       const values = data.share / settings.length;
       const workMs = WORK_MS * Math.min(1, bytes / COLD_BYTES + 0.1);

@@ -48,9 +48,13 @@ export class ServerProcess {
   }
 
   /** `program` defaults to the one in this repository. `nodeFlags` are for Node itself. */
-  start(program: string = PROGRAM, nodeFlags: readonly string[] = []): void {
+  start(
+    program: string = PROGRAM,
+    nodeFlags: readonly string[] = [],
+    launcher: readonly string[] = this.options.launcher ?? [],
+  ): void {
     if (this.#child !== undefined) throw new Error(`node ${this.options.id} is running`);
-    const { id, port, peers, dataDir, logFile, flags = [], launcher = [] } = this.options;
+    const { id, port, peers, dataDir, logFile, flags = [] } = this.options;
     const named = ['--id', id, '--port', port, '--data-dir', dataDir];
     if (peers.length > 0) named.push('--peers', peers.join());
     const [command, ...words] = [...launcher, process.execPath, ...nodeFlags, program];

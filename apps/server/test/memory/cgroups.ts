@@ -23,8 +23,7 @@ export function createCgroup(mib: number): string | undefined {
   }
 }
 
-/** Returns the flags with which Node enters a cgroup before it runs its program. */
+/** Returns a launcher that enters a cgroup first, so that Node starts as it does in a container. */
 export function entering(cgroup: string): string[] {
-  const enter = `fs.writeFileSync('${cgroup}/cgroup.procs', String(process.pid))`;
-  return ['--import', `data:text/javascript,import fs from 'node:fs'; ${enter}`];
+  return ['sh', '-c', 'echo $$ > "$0/cgroup.procs" && exec "$@"', cgroup];
 }

@@ -23,7 +23,7 @@ async function smallCluster(test: TestContext) {
   const start = (id: number): void => {
     const cgroup = createCgroup(256) ?? test.skip(NO_CGROUP);
     cgroups.push(cgroup);
-    cluster.server(id).start(undefined, entering(cgroup));
+    cluster.server(id).start(undefined, [], entering(cgroup));
   };
   for (const id of [1, 2, 3]) start(id);
   await cluster.converged();

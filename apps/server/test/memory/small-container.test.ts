@@ -27,8 +27,8 @@ it('a node in 512 MiB refuses what does not fit, and goes on', {
   const [port, redisPort] = (await freePorts(2)) as [number, number];
   const flags = { port, 'redis-port': redisPort, 'data-dir': dataDir, 'step-timeout-ms': 120_000 };
   const words = Object.entries(flags).flatMap(([name, value]) => [`--${name}`, `${value}`]);
-  const enter = 'echo $$ > "$0/cgroup.procs" && exec "$@"';
-  const child = spawn('sh', ['-c', enter, cgroup, process.execPath, PROGRAM, ...words]);
+  const [shell, ...enter] = entering(cgroup);
+  const child = spawn(shell!, [...enter, process.execPath, PROGRAM, ...words]);
   const ended = once(child, 'close');
   onTestFinished(async () => {
     child.kill('SIGKILL');
@@ -71,7 +71,7 @@ it('a node says at its start that it needs 256 MiB, and how many connections fit
     await cluster.destroy();
     rmdirSync(cgroup);
   });
-  cluster.server(1).start(undefined, entering(cgroup));
+  cluster.server(1).start(undefined, [], entering(cgroup));
   await cluster.converged();
   expect(cluster.server(1).log()).toContain('has 200 MiB of memory, and needs at least 256 MiB');
   expect(await (await cluster.http(1, '/metrics')).text()).toMatch(/^dle_connections_limit 682$/m);
@@ -84,7 +84,7 @@ it('a node in 256 MiB releases the replies of a pipeline as it sends them', asyn
     await cluster.destroy();
     rmdirSync(cgroup);
   });
-  cluster.server(1).start(undefined, entering(cgroup));
+  cluster.server(1).start(undefined, [], entering(cgroup));
   await cluster.converged();
   await using client = cluster.client();
   await client.put('page', Buffer.alloc(100_000));
@@ -110,7 +110,7 @@ it('a node below a group of 512 MiB refuses the replies and calls that only a la
     for (const folder of [inner, cgroup]) rmdirSync(folder);
   });
   cluster.server(1).start();
-  cluster.server(2).start(undefined, entering(inner));
+  cluster.server(2).start(undefined, [], entering(inner));
   await cluster.converged();
   await using client = cluster.client();
   await client.transferLeadership(1);
