@@ -60,6 +60,8 @@ export class ChunkImporter {
   readonly #run: RunWriter;
   /** The last key that was written to a segment, in base64. */
   #written = '';
+  /** The size of the chunks that have come since a segment was finished. */
+  #receivedBytes = 0;
 
   constructor({ vfs }: { readonly vfs: Vfs }, order: ImportOrder) {
     this.#order = order;
@@ -94,8 +96,11 @@ export class ChunkImporter {
     if (firstId + this.#progress.segments + more + 1 >= MAX_SEGMENTS) {
       throw refused('the snapshot needs too many segments: use larger ones');
     }
+    this.#receivedBytes += records.length;
     await this.#run.add(records);
-    await (next === undefined ? this.#run.end() : this.#run.flushSome());
+    // An interrupted import repeats about a segment's size, however well the records compress.
+    const isDue = next === undefined || this.#receivedBytes >= segmentSize;
+    await (isDue ? this.#run.end() : this.#run.flushSome());
     if (next === undefined) this.#progress = { ...this.#progress, complete: true };
     return { progress: this.#progress, after: last, unwrittenBytes: this.#run.unwrittenBytes };
   }
@@ -131,6 +136,7 @@ export class ChunkImporter {
 
   async #finish(writer: SortedWriter): Promise<void> {
     await writer.finish();
+    this.#receivedBytes = 0;
     const segments = this.#progress.segments + 1;
     this.#progress = { ...this.#progress, segments, after: this.#written };
   }
