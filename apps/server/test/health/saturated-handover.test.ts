@@ -8,7 +8,8 @@ import { startHarmedCluster } from './harms.js';
 
 onVirtualTime();
 
-const JOBS = Array.from({ length: 1_000 }, (_, at) => `job ${at}`);
+/** More than the workers can pop during a test. */
+const JOBS = Array.from({ length: 2_000 }, (_, at) => `job ${at}`);
 const VALUE = new Uint8Array(10_000);
 const BYTES_PER_MS = 400;
 

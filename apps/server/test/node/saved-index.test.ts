@@ -86,6 +86,7 @@ it('a cluster is recovered from a survivor with a saved index', async () => {
 it('an index from before an installed snapshot is not loaded', async () => {
   const cluster = await VirtualCluster.start(3, OPTIONS);
   await fill(cluster, 'a');
+  await cluster.converged();
   const [id] = await cluster.followers();
   const [{ vfs }, path] = [cluster.disks[id - 1]!, `/data/node-${id}/key-index`];
   await cluster.stopNode(id);
