@@ -68,6 +68,22 @@ it('a leader keeps twice the data as log for a member that is down, and only the
   expect(keptMib()).toBeLessThan(49);
 });
 
+it('the log for a member that has just died does not follow the rate of writes', async () => {
+  const cluster = await start(3);
+  const [leader, [away]] = [await cluster.leader(), await cluster.followers()];
+  await write(cluster, 30, 30);
+  await cluster.stopNode(away);
+  const diedAt = world.clock.now();
+  let mostMib = 0;
+  for (let round = 0; round < 20; round++) {
+    await write(cluster, 8, 8);
+    mostMib = Math.max(mostMib, cluster.node(leader).status().logBytes / MIB);
+  }
+  expect(world.clock.now() - diedAt).toBeLessThan(10_000);
+  // Twice the data, and one step of the purge.
+  expect(mostMib).toBeLessThan(60 + 17);
+});
+
 it('a node keeps as much of the log as its option says, however little data it has', async () => {
   const cluster = await start(1, { logRetentionBytes: 256 * MIB });
   await write(cluster, 52, 2);

@@ -33,8 +33,8 @@ const NOOP_BYTES = 72;
 const CONFIGURATION_BYTES = 256;
 
 /**
- * The leader keeps log entries for a silent member during this many election timeouts. The member
- * may be installing a snapshot meanwhile.
+ * The leader keeps log entries for a silent member during at most this many election timeouts. The
+ * member may be installing a snapshot meanwhile.
  */
 const KEEP_LOG_TIMEOUTS = 20;
 
@@ -166,16 +166,23 @@ export class Leader {
    * The entries after this index must stay in the log: a responding member still lacks them, or a
    * snapshot is being sent. With `onlyReceivers`, only members count that are receiving a snapshot
    * or have installed one in this term.
+   *
+   * After a silence of one election timeout, a member counts only until the log has grown by
+   * `retainedBytes` since its last answer. So the log for a dead member does not follow the rate
+   * of writes, and a member that is far behind does not lose its entries in a short pause.
    */
-  neededAfter(onlyReceivers: boolean): number {
+  neededAfter(onlyReceivers: boolean, retainedBytes: number): number {
     const { now, log, options } = this.#state;
     const silent = now - KEEP_LOG_TIMEOUTS * options.electionTimeoutMs;
+    const unretained = log.firstWithin(log.lastIndex, retainedBytes) - 1;
     let needed = Number.POSITIVE_INFINITY;
-    for (const { id, state, match, lastHeard, installedAt } of this.#peers) {
+    for (const { id, state, match, lastHeard, lastIndexWhenHeard, installedAt } of this.#peers) {
       if (this.#peers.isRemoved(id)) continue;
       if (onlyReceivers && state !== 'snapshot' && !Number.isFinite(installedAt)) continue;
+      const isResponding = lastHeard + options.electionTimeoutMs > now;
+      const isPausing = lastHeard >= silent && lastIndexWhenHeard >= unretained;
       if (state === 'snapshot') needed = Math.min(needed, log.baseIndex);
-      else if (Math.max(lastHeard, installedAt) >= silent) needed = Math.min(needed, match);
+      else if (isResponding || isPausing || installedAt >= silent) needed = Math.min(needed, match);
     }
     return needed;
   }
@@ -405,6 +412,7 @@ export class Leader {
     // This leader has not sent that round yet, so the message is invalid.
     if (peer === undefined || message.round > this.#state.round) return undefined;
     peer.lastHeard = this.#state.now;
+    peer.lastIndexWhenHeard = this.#state.log.lastIndex;
     this.#replication.onBacklog(peer, message.backlog ?? 0);
     if (message.round > peer.ackedRound) {
       peer.ackedRound = message.round;

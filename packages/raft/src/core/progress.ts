@@ -47,6 +47,8 @@ export class Progress {
   sentCommit = 0;
   /** Time of the last answer in monotonic milliseconds. */
   lastHeard: number;
+  /** The last index of the leader's log at that time. */
+  lastIndexWhenHeard: number;
   /** When the follower last installed a snapshot. It is silent while it does that. */
   installedAt: number = Number.NEGATIVE_INFINITY;
   /** No snapshot may start before this time. */
@@ -68,6 +70,7 @@ export class Progress {
     this.id = id;
     this.#next = next;
     this.lastHeard = now;
+    this.lastIndexWhenHeard = next - 1;
     this.#catchUpEnd = next - 1;
     this.#catchUpStart = now;
     this.inflights = new Inflights(maxInflightAppends);

@@ -149,8 +149,8 @@ export class RaftCore {
     if (leader === undefined || (this.isFull && this.isClusterFull))
       return state.purgeableIndex(retainedBytes, this.lastIndex, 0);
     return Math.min(
-      state.purgeableIndex(retainedBytes, leader.neededAfter(false), 0),
-      state.purgeableIndex(retainedBytes, leader.neededAfter(true), extraBytes),
+      state.purgeableIndex(retainedBytes, leader.neededAfter(false, retainedBytes), 0),
+      state.purgeableIndex(retainedBytes, leader.neededAfter(true, retainedBytes), extraBytes),
     );
   }
 
