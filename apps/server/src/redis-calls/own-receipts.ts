@@ -27,9 +27,26 @@ export interface OwnReceiptsOptions {
   readonly redisAtMostOnce: readonly string[];
 }
 
-interface OwnReceipt extends Receipt {
-  /** The place of the pop among those of this process. The id ends with it. */
+class OwnReceipt implements Receipt {
+  readonly origin: string;
+  /** The place of the pop among those of this process. */
   readonly place: number;
+  readonly isConditional: boolean;
+  cover: Cover | undefined = undefined;
+  isWritten = false;
+  awaitsClient = false;
+  sentAt: number | undefined = undefined;
+
+  constructor(origin: string, place: number, isConditional: boolean) {
+    this.origin = origin;
+    this.place = place;
+    this.isConditional = isConditional;
+  }
+
+  /** Most scripts are no pops, and never need this. */
+  get id(): string {
+    return this.origin + this.place;
+  }
 }
 
 /**
@@ -48,10 +65,12 @@ export class OwnReceipts {
   /** The beginning of each id. Its random part keeps apart the processes of a node. */
   readonly #origin: string;
   readonly #stalls: Stalls;
-  /** The receipts by their places. A delivered one with `awaitsClient` has its `sentAt`. */
-  readonly #held = new Map<number, number | undefined>();
+  /** The places of the receipts. */
+  readonly #held = new Set<number>();
   /** The receipts that are delivered, and that no call in flight confirms. */
-  readonly #delivered: string[] = [];
+  readonly #delivered: OwnReceipt[] = [];
+  /** The receipts that each call in flight confirms, by the list of their ids. */
+  readonly #confirming = new WeakMap<readonly string[], OwnReceipt[]>();
   /** The places of the delivered receipts that the witnesses are yet to hear of. */
   #untold: number[] = [];
   #pops = 0;
@@ -80,23 +99,15 @@ export class OwnReceipts {
     // A script can use keys that are not among its words.
     if (!isConditional && !mayCover(this.#cover, step.commands[0]!)) return undefined;
     const place = ++this.#pops;
-    this.#held.set(place, undefined);
-    return {
-      id: this.#origin + place,
-      place,
-      cover: undefined,
-      isConditional,
-      isWritten: false,
-      awaitsClient: false,
-      sentAt: undefined,
-    };
+    this.#held.add(place);
+    return new OwnReceipt(this.#origin, place, isConditional);
   }
 
-  close({ id, place, cover, awaitsClient, sentAt }: OwnReceipt, isDelivered: boolean): void {
+  close(receipt: OwnReceipt, isDelivered: boolean): void {
+    const { place, cover, awaitsClient } = receipt;
     if (isDelivered && cover !== undefined) {
-      this.#delivered.push(id);
-      if (awaitsClient) this.#held.set(place, sentAt);
-      else this.#untold.push(place);
+      this.#delivered.push(receipt);
+      if (!awaitsClient) this.#untold.push(place);
     } else this.#held.delete(place);
     this.#proceed();
   }
@@ -140,8 +151,10 @@ export class OwnReceipts {
   }
 
   reported(ids: readonly string[], isCommitted: boolean): void {
-    if (isCommitted) for (const id of ids) this.#held.delete(this.#placeOf(id));
-    else this.#delivered.push(...ids);
+    const receipts = this.#confirming.get(ids);
+    if (receipts === undefined) return;
+    if (isCommitted) for (const { place } of receipts) this.#held.delete(place);
+    else this.#delivered.push(...receipts);
     this.#proceed();
   }
 
@@ -179,17 +192,15 @@ export class OwnReceipts {
     this.#cancelTimer = undefined;
     const { isCutOff } = this.#components.availability;
     const hungAt = this.#stalls.hungAt();
-    return this.#delivered.splice(0, CONFIRMED_AT_ONCE).filter((id) => {
-      const place = this.#placeOf(id);
-      const sentAt = this.#held.get(place);
-      const isInDoubt = sentAt !== undefined && (isCutOff || sentAt < hungAt);
+    const receipts = this.#delivered.splice(0, CONFIRMED_AT_ONCE).filter((receipt) => {
+      const { place, awaitsClient, sentAt } = receipt;
+      const isInDoubt = awaitsClient && sentAt !== undefined && (isCutOff || sentAt < hungAt);
       if (isInDoubt) this.#held.delete(place);
       return !isInDoubt;
     });
-  }
-
-  #placeOf(id: string): number {
-    return Number(id.slice(this.#origin.length));
+    const ids = receipts.map(({ id }) => id);
+    this.#confirming.set(ids, receipts);
+    return ids;
   }
 
   /** Returns what the cluster version allows to cover. That version never falls. */

@@ -81,8 +81,7 @@ function putReceipt(draft: EntryDraft, id: string, { step, elements }: StepUndo)
 
 /** Deletes a receipt if it exists. Returns the number of its elements. */
 export function deleteReceipt(draft: EntryDraft, state: LatestState, id: string): number {
-  const parts = partsOf(state, id);
-  for (const part of parts.keys()) draft.delete(receiptKey(id, part));
+  const parts = partsOf(state, id, (key) => draft.delete(key));
   return parts.length === 0 ? 0 : decodeNumber(parts[0]!.value);
 }
 
@@ -98,11 +97,18 @@ export function readReceipt(
   return { step: { ...step!, usesReserve: true, receipt }, index: parts[0]!.index };
 }
 
-function partsOf(state: Pick<LatestState, 'read'>, id: string): StoredValue[] {
+function partsOf(
+  state: Pick<LatestState, 'read'>,
+  id: string,
+  found?: (key: Uint8Array) => void,
+): StoredValue[] {
   const parts: StoredValue[] = [];
   for (;;) {
-    const part = state.read(receiptKey(id, parts.length));
-    if (part !== undefined) parts.push(part);
-    if (part?.value.length !== PART_BYTES) return parts;
+    const key = receiptKey(id, parts.length);
+    const part = state.read(key);
+    if (part === undefined) return parts;
+    parts.push(part);
+    found?.(key);
+    if (part.value.length !== PART_BYTES) return parts;
   }
 }

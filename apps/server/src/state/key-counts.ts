@@ -1,5 +1,5 @@
 import { type Clock, DleError, prefixEnd, toBytes } from '@dle/common';
-import { latin1, PackedReader } from '@dle/common/internal';
+import { latin1, latin1Between, PackedReader } from '@dle/common/internal';
 import { QUEUES } from '@dle/protocol';
 import { DATABASES } from '@dle/redis';
 import type { LogStore } from '@dle/storage';
@@ -76,10 +76,9 @@ export class Tally implements KeyCounter {
     this.all += by;
     const kind = end - start < TAG_BYTES ? 0 : kindOf(bytes, start);
     this.kinds[kind]! += by;
-    if (kind === KINDS.session)
-      toggle(this.sessions, latin1(bytes.subarray(start + TAG_BYTES, end)));
+    if (kind === KINDS.session) toggle(this.sessions, latin1Between(bytes, start + TAG_BYTES, end));
     else if (kind === KINDS.receipt && bytes[end - 1] === 0)
-      toggle(this.receipts, latin1(bytes.subarray(start + TAG_BYTES, end - 1)));
+      toggle(this.receipts, latin1Between(bytes, start + TAG_BYTES, end - 1));
     const clock = clockOfKind(kind);
     const keyStart = start + TAG_BYTES + 8;
     if (clock === undefined || end < keyStart) return;

@@ -311,7 +311,11 @@ export function slotKey(session: Uint8Array, slot: number): Uint8Array {
 
 /** Key of one part of the receipt of a pop. */
 export function receiptKey(id: string, part: number): Uint8Array {
-  return joinKey(RECEIPT, Buffer.from(id + String.fromCharCode(part), 'latin1'));
+  const key = pooledBytes(RECEIPT.length + id.length + 1);
+  key.set(RECEIPT);
+  for (let at = 0; at < id.length; at++) key[RECEIPT.length + at] = id.charCodeAt(at);
+  key[key.length - 1] = part;
+  return key;
 }
 
 export function slotsOf(session: Uint8Array): KeyBounds {
