@@ -8,6 +8,8 @@ import type { BusySections } from '../shared/busy.js';
  * interval would never appear late.
  */
 const SHORT_TICK = { every: 6, ms: 12 };
+/** `Stalls` must be able to tell a pause of twice this time from an idle event loop. */
+const MAX_INTERVAL_MS = 125;
 
 /** What a regular timer has measured. Times are in milliseconds. */
 export interface Tick {
@@ -26,26 +28,47 @@ export interface TickComponents {
   readonly metrics?: Pick<NodeMetrics, 'flushes'> | undefined;
 }
 
-/** Calls `listener` about once in each interval. Returns a function that ends the ticks. */
-export function startTicks(
-  { clock, busy, metrics }: TickComponents,
-  intervalMs: number,
-  listener: (tick: Tick) => void,
-): () => void {
-  const longestFlushMs = longestSince(metrics?.flushes);
-  let ticks = 0;
-  const tickLater = (): (() => void) => {
-    const delayMs = ++ticks % SHORT_TICK.every === 0 ? SHORT_TICK.ms : intervalMs;
+/** The one timer by which a node notices a late event loop. It runs while it has listeners. */
+export class Ticks {
+  readonly #components: TickComponents;
+  readonly #intervalMs: number;
+  readonly #listeners = new Set<(tick: Tick) => void>();
+  #ticks = 0;
+  #cancel: () => void = () => {};
+
+  constructor(components: TickComponents, intervalMs: number) {
+    this.#components = components;
+    this.#intervalMs = Math.min(intervalMs, MAX_INTERVAL_MS);
+  }
+
+  /** Calls `listener` about once in each interval. Returns a function that ends that. */
+  listen(listener: (tick: Tick) => void): () => void {
+    if (this.#listeners.size === 0)
+      this.#tickLater(longestSince(this.#components.metrics?.flushes));
+    this.#listeners.add(listener);
+    return () => {
+      this.#listeners.delete(listener);
+      if (this.#listeners.size === 0) this.#cancel();
+    };
+  }
+
+  #tickLater(longestFlushMs: () => number): void {
+    const { clock, busy } = this.#components;
+    const intervalMs = this.#intervalMs;
+    const delayMs = ++this.#ticks % SHORT_TICK.every === 0 ? SHORT_TICK.ms : intervalMs;
     const dueAt = clock.now() + delayMs - busy.blockedMs;
-    return clock.setTimer(() => {
+    this.#cancel = clock.setTimer(() => {
       const now = clock.now();
-      const lateMs = now - busy.blockedMs - dueAt;
-      cancel = tickLater();
-      listener({ now, intervalMs, lateMs, flushMs: longestFlushMs() });
+      const tick = {
+        now,
+        intervalMs,
+        lateMs: now - busy.blockedMs - dueAt,
+        flushMs: longestFlushMs(),
+      };
+      this.#tickLater(longestFlushMs);
+      for (const listener of this.#listeners) listener(tick);
     }, delayMs);
-  };
-  let cancel = tickLater();
-  return () => cancel();
+  }
 }
 
 /** Returns a function that gives the approximate longest duration since its last call, or 0. */

@@ -17,12 +17,11 @@ import type { LostData, OpenedReplica } from '../data/open-replica.js';
 import type { ChangeFeed } from '../feed/change-feed.js';
 import type { ObservedKeys } from '../feed/observed-keys.js';
 import { NodeHealth, type RaftProgress } from '../health/node-health.js';
-import { startTicks } from '../health/ticks.js';
+import type { Ticks } from '../health/ticks.js';
 import { membershipOf } from '../membership/membership.js';
 import type { Roster } from '../membership/roster.js';
 import type { NodeMetrics } from '../metrics/node-metrics.js';
 import type { CoreView } from '../peers/busy-heartbeats/busy-heartbeats.js';
-import { LONG_PART } from '../peers/election-causes.js';
 import type { NodeInfo } from '../peers/identify.js';
 import type { Peer } from '../peers/peer.js';
 import { PeerTransport } from '../peers/peer-transport.js';
@@ -52,6 +51,7 @@ export interface ClusterMemberComponents extends NodeComponents {
   readonly turns: FairTurns;
   readonly busy: BusySections;
   readonly patientClock: PatientClock;
+  readonly ticks: Ticks;
   readonly waits: Waits;
   readonly feed: ChangeFeed;
   readonly observed: ObservedKeys;
@@ -151,7 +151,7 @@ export class ClusterMember {
     const log = () => (raft()?.stopped === undefined ? raft()?.core : undefined);
     const health = new NodeHealth({ ...components, cpuMs, peers, progress, log }, node);
     this.transport.onProbed((peer) => health.probed(peer));
-    this.#stopTicks = startTicks(components, LONG_PART * electionTimeoutMs, (tick) => {
+    this.#stopTicks = components.ticks.listen((tick) => {
       health.tick(tick);
       this.transport.leaderWatch.review(tick.now);
     });

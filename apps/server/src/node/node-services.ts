@@ -4,8 +4,10 @@ import { SlowLog } from '@dle/redis';
 import { Access } from '../access/access.js';
 import { ChangeFeed } from '../feed/change-feed.js';
 import { ObservedKeys } from '../feed/observed-keys.js';
+import { Ticks } from '../health/ticks.js';
 import { Monitoring } from '../http/monitoring.js';
 import { NodeMetrics } from '../metrics/node-metrics.js';
+import { LONG_PART } from '../peers/election-causes.js';
 import type { IdentifyComponents } from '../peers/identify.js';
 import { Credentials } from '../security/credentials.js';
 import { BusySections } from '../shared/busy.js';
@@ -24,6 +26,7 @@ export interface NodeServices {
   readonly turns: FairTurns;
   readonly busy: BusySections;
   readonly patientClock: PatientClock;
+  readonly ticks: Ticks;
   readonly waits: Waits;
   readonly slowLog: SlowLog;
   /** See `CoordinatorComponents.leaderTasks`. */
@@ -90,6 +93,7 @@ export async function openServices(
     turns,
     busy,
     patientClock,
+    ticks: new Ticks({ clock, busy, metrics }, LONG_PART * options.electionTimeoutMs),
     waits,
     slowLog: new SlowLog(options.id),
     leaderTasks: [],

@@ -1,8 +1,8 @@
 import type { Clock } from '@dle/common';
 import { timeOfDayOn } from '@dle/common/internal';
+import type { Ticks } from '../health/ticks.js';
 import type { PatientClock } from '../shared/patient-clock.js';
 
-const CHECK_MS = 100;
 /** An event loop that stands still for this long can miss that clients have timed out. */
 const STALL_MS = 250;
 /** A stall of this length is a hang, unless a long step has caused it. */
@@ -10,11 +10,13 @@ const HANG_MS = 1_000;
 
 export interface StallsComponents {
   readonly clock: Clock;
+  readonly ticks: Ticks;
   readonly patientClock: Pick<PatientClock, 'blockedMs'>;
 }
 
 /** Notices afterwards that the event loop of this node has stood still. */
 export class Stalls {
+  readonly stop: () => void;
   readonly #components: StallsComponents;
   #checkedAt: number;
   #blockedMs: number;
@@ -22,15 +24,14 @@ export class Stalls {
   #checkedDay: number;
   #stalledAt = Number.NEGATIVE_INFINITY;
   #hungAt = Number.NEGATIVE_INFINITY;
-  #cancelTimer: () => void;
 
   constructor(components: StallsComponents) {
-    const { clock, patientClock } = components;
+    const { clock, patientClock, ticks } = components;
     this.#components = components;
     this.#checkedAt = clock.now();
     this.#blockedMs = patientClock.blockedMs;
     this.#checkedDay = timeOfDayOn(clock);
-    this.#cancelTimer = clock.setTimer(this.#tick, CHECK_MS);
+    this.stop = ticks.listen(() => this.#check());
   }
 
   /** Returns when the last stall has ended. A machine that may have been frozen has stalled too. */
@@ -44,15 +45,6 @@ export class Stalls {
     this.#check();
     return this.#hungAt;
   }
-
-  stop(): void {
-    this.#cancelTimer();
-  }
-
-  readonly #tick = (): void => {
-    this.#check();
-    this.#cancelTimer = this.#components.clock.setTimer(this.#tick, CHECK_MS);
-  };
 
   #check(): void {
     const { clock, patientClock } = this.#components;

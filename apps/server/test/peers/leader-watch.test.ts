@@ -3,7 +3,7 @@ import { ManualClock } from '@dle/common/testing';
 import type { Message } from '@dle/raft';
 import { describe, expect, it } from 'vitest';
 import { DelayMeter } from '../../src/health/delay-meter.js';
-import { startTicks } from '../../src/health/ticks.js';
+import { Ticks } from '../../src/health/ticks.js';
 import { Histogram } from '../../src/metrics/instruments.js';
 import { LeaderWatch } from '../../src/peers/leader-watch.js';
 import type { PeerReport } from '../../src/peers/probe.js';
@@ -30,7 +30,7 @@ function watching() {
     { clock, logger, longestDelays: () => meter.longest, peers: () => peers },
     { self: 1, electionTimeoutMs: 500 },
   );
-  startTicks({ clock, busy: { blockedMs: 0 }, metrics: { flushes } }, 125, (tick) => {
+  new Ticks({ clock, busy: { blockedMs: 0 }, metrics: { flushes } }, 125).listen((tick) => {
     meter.tick(tick, undefined);
     watch.review(tick.now);
   });
