@@ -111,7 +111,7 @@ it('a job keeps the error output of its command, and the time of the failure', a
     ...work,
     'sh',
     '-c',
-    'seq 9999 >&2; echo no paper >&2; exit 3',
+    'seq 9999 >&2; echo no paper >/dev/stderr; exit 3',
   ]);
   const isFailed = { range: { prefix: 'queue/w/failed/' }, exists: true } as const;
   await client.txn({ if: [isFailed] }, { waitMs: 50_000 });

@@ -1,9 +1,11 @@
 import { spawn } from 'node:child_process';
+import { closeSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { constants } from 'node:os';
 import { isatty } from 'node:tty';
 import { complain } from '@dle/cli-kit';
 import { DleError } from '@dle/common';
+import { openErrorPipe } from './error-pipe.js';
 import { CommandProcesses, RUN_VARIABLE } from './process-table.js';
 
 /** The signals that are passed on to the command of `dle lock`. */
@@ -73,14 +75,16 @@ export class ChildCommand {
   ) {
     const [program = '', ...args] = words;
     this.#isOnTerminal = input === undefined && [0, 1, 2].some((descriptor) => isatty(descriptor));
+    const pipe = input === undefined ? undefined : openErrorPipe();
     const child = spawn(program, args, {
-      stdio: input === undefined ? 'inherit' : ['pipe', 'inherit', 'pipe'],
+      stdio: input === undefined ? 'inherit' : ['pipe', 'inherit', pipe?.descriptor ?? 'pipe'],
       env: { ...process.env, ...variables, [RUN_VARIABLE]: run },
       detached: !this.#isOnTerminal,
     });
+    if (pipe !== undefined) closeSync(pipe.descriptor);
     // A command may end without reading its input.
     child.stdin?.on('error', () => {}).end(input);
-    const errors = child.stderr as Socket | null;
+    const errors = pipe?.output ?? (child.stderr as Socket | null);
     const decoder = new TextDecoder();
     errors?.unref().on('data', (chunk: Buffer) => {
       process.stderr.write(chunk);
