@@ -7,7 +7,7 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
 import { build } from 'rolldown';
 import { LICENCES, licencesOf, READABLE_OUTPUT, SHARED_PLUGINS } from './bundling.mjs';
-import { readJson } from './workspace.mjs';
+import { publishedExports, readJson } from './workspace.mjs';
 
 /**
  * The bundle is as many folders deep as `dist/native`, because the store finds its addon by a
@@ -32,7 +32,7 @@ const withSourceMaps = {
       : null,
 };
 
-const { exports } = readJson('package.json');
+const exports = publishedExports(readJson('package.json'));
 const entries = Object.entries(exports)
   .filter(([, entry]) => entry.default !== undefined)
   .map(([name, entry]) => [name.slice('./'.length) || 'index', entry.default]);

@@ -24,7 +24,7 @@ import { packDle, tarballOf } from './release/packing.mjs';
 import { toolEnvironment } from './setup.mjs';
 import { tarballProblems } from './tarball-rules.mjs';
 import { CommandFailed, NewUser } from './testing/new-user.mjs';
-import { REPOSITORY, readJson, workspacePackages } from './workspace.mjs';
+import { publishedExports, REPOSITORY, readJson, workspacePackages } from './workspace.mjs';
 
 const PASSED_STAMP = join(REPOSITORY, 'node_modules/.cache/dle-packages-checked');
 /** The packed files, and the files that determine how they are checked. */
@@ -265,7 +265,7 @@ async function checkLoading(packages, consumer) {
 /** @param {readonly WorkspacePackage[]} packages */
 function entriesOf(packages) {
   return packages.flatMap(({ manifest }) =>
-    Object.keys(manifest.exports)
+    Object.keys(publishedExports(manifest))
       .filter((entry) => entry !== './package.json')
       .map((entry) => manifest.name + entry.slice(1)),
   );

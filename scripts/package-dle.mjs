@@ -30,7 +30,7 @@ const ADDON = ['native', 'prebuilds'];
 /** The files to copy from `apps/dle/dist`: the bundle, and the licences of the libraries in it. */
 const BUNDLE = /^[^.].*\.(?:c?js|txt)$/;
 /** Of the `dist` of all packages, only the types are included, without those of test helpers. */
-const DECLARATIONS = /^(?!testing[\\/]).*\.d\.ts$/;
+const DECLARATIONS = /^(?!(?:testing|test-support)[\\/]).*\.d\.ts$/;
 const SISTER_IMPORT = /(\bfrom |\bimport |\bimport\()'(@dle\/[^']+)'/g;
 const SOURCE_MAP_COMMENT = /^\/\/# sourceMappingURL=.*\n?/gm;
 const RELATIVE_IMPORT = /((?:\bfrom |\bimport\()'\.[^']*)\.js'/g;

@@ -8,7 +8,7 @@ import { join, relative } from 'node:path';
 import { STALE_CHECK, STAMP } from './bundle-stamp.mjs';
 import { writeManual } from './release/manual.mjs';
 import { isPacked } from './tidy/link-rules.mjs';
-import { REPOSITORY, readJson } from './workspace.mjs';
+import { publishedExports, REPOSITORY, readJson } from './workspace.mjs';
 
 // npm would leave `workspace:*` in the manifest, and such a tarball cannot be installed.
 if (process.env.npm_execpath?.endsWith('npm-cli.js') && process.env.npm_command === 'pack') {
@@ -30,7 +30,8 @@ if (existsSync(STAMP)) {
     writeFileSync(program, readFileSync(program, 'utf8').replace(STALE_CHECK, ''));
   }
 }
-const staged = { ...manifest, publishConfig, files: [...manifest.files, 'api', 'manual'] };
+const files = [...manifest.files, 'api', 'manual'];
+const staged = { ...manifest, exports: publishedExports(manifest), publishConfig, files };
 writeFileSync(join(directory, 'package.json'), JSON.stringify(staged));
 writeManual(REPOSITORY, folder, directory, (path) => isPacked(REPOSITORY, folder, path));
 const reference = join(REPOSITORY, 'scripts/api/reference.mjs');

@@ -10,7 +10,7 @@ const RELATIVE_IMPORT = /\b(?:from |import |import\()'(\.[^']*)\.js'/g;
 const LINK = /\[[^\]]*\]\([^)]*\)/g;
 const PAGE = /[\w/-]+\.md\b/g;
 const HELPER = /(?:^|\/)testing\//;
-const HARNESS = /(?:^|\/)(?:test|testdata|mutants)\/|\.test\.|vitest/;
+const HARNESS = /(?:^|\/)(?:test|test-support|testdata|mutants)\/|\.test\.|vitest/;
 /** The endings of a source file and of what the compiler makes of it. */
 const ENDING = /(?:\.d)?\.c?[jt]s(?:\.map)?$/;
 

@@ -32,3 +32,14 @@ export function workspacePackages(root = REPOSITORY) {
 export function readJson(file) {
   return JSON.parse(readFileSync(file, 'utf8'));
 }
+
+/**
+ * Returns the `exports` of a package as users get them.
+ *
+ * @param {any} manifest
+ * @returns {Record<string, any>}
+ */
+export function publishedExports(manifest) {
+  const { './test-support': _, ...published } = manifest.exports;
+  return published;
+}

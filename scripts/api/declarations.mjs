@@ -23,7 +23,7 @@ export function entriesOf(folder) {
     join(REPOSITORY, folder === WHOLE ? '' : folder, 'package.json'),
   );
   return Object.entries(exports)
-    .filter(([path, { types }]) => types !== undefined && path !== './internal')
+    .filter(([path, { types }]) => types !== undefined && !/internal|test-support/.test(path))
     .map(([path, { types }]) => ({
       name: name + path.slice(1),
       file: join(REPOSITORY, folder, types.default.replace('dist/dle/', '')),

@@ -104,7 +104,9 @@ const ROWS = {
     ['cli'],
   ],
 };
-const FOLDER = new RegExp(`^(${Object.keys(ROWS).join('|')})/src/(?!testing/)([^/]+)/`);
+const FOLDER = new RegExp(
+  `^(${Object.keys(ROWS).join('|')})/src/(?!testing/|test-support/)([^/]+)/`,
+);
 
 const FOR_TESTS = new Set(['@dle/virtual', '@dle/harness']);
 const RAFT = /^packages\/raft\//;
@@ -112,8 +114,16 @@ const RAFT = /^packages\/raft\//;
 const RAFT_WITH_STORAGE = /^packages\/raft\/(?:src\/log|src\/member|src\/testing|test)\//;
 /** Files that may import test helpers. */
 const TESTS =
-  /^(?:(?:packages|apps)\/[^/]+\/(?:test|src\/testing)|apps\/bench|packages\/(?:sim|virtual|playground))\//;
-const ENTRY_POINTS = new Set(['', 'internal', 'cli', 'testing', 'package.json', 'level']);
+  /^(?:(?:packages|apps)\/[^/]+\/(?:test|src\/testing|src\/test-support)|apps\/bench|packages\/(?:sim|virtual|playground))\//;
+const ENTRY_POINTS = new Set([
+  '',
+  'internal',
+  'cli',
+  'testing',
+  'test-support',
+  'package.json',
+  'level',
+]);
 
 /**
  * @typedef {import('./tree.mjs').Tree} Tree
@@ -223,7 +233,10 @@ function entryPointProblem(path, specifier) {
   if (!ENTRY_POINTS.has(entryPoint)) {
     return `${specifier} is not an entry point: import ${name}, or ${name}/internal`;
   }
-  if ((entryPoint === 'testing' || FOR_TESTS.has(name)) && !TESTS.test(path)) {
+  if (entryPoint === 'test-support' && path.includes('/src/testing/')) {
+    return `${specifier} is not published, and src/testing is: move the file to src/test-support`;
+  }
+  if ((entryPoint.startsWith('test') || FOR_TESTS.has(name)) && !TESTS.test(path)) {
     return `${specifier} is for tests: use it in test/ or src/testing/, not in published code`;
   }
   if (name === '@dle/storage' && RAFT.test(path) && !RAFT_WITH_STORAGE.test(path)) {

@@ -10,7 +10,7 @@ const CORE_IMPORTS = /^(?:\.\/|@dle\/common$)/;
 /** Sources that must use `Clock` and `Random`. */
 const PORTED = /^(?:packages\/(?:storage|net|raft|protocol|client|redis)|apps\/server)\/src\//;
 /** Command-line programs and test helpers may use the real clock. */
-const UNPORTED = /\/src\/(?:(?:cli|testing)\/|main\.ts$)/;
+const UNPORTED = /\/src\/(?:(?:cli|testing|test-support)\/|main\.ts$)/;
 
 /** An interval with an empty callback is allowed. It only keeps the process running. */
 const TIMER = 'set(?:Timeout|Interval(?!\\(\\(\\) => \\{\\})|Immediate)';

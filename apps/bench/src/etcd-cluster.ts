@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { freePorts } from '@dle/server/testing';
+import { freePorts } from '@dle/server/test-support';
 import { Etcd3, Range } from 'etcd3';
 import type { Operate } from './drive.js';
 import { isInstalled, kill } from './programs.js';

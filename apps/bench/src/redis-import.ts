@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { startRedis } from '@dle/redis/testing';
+import { startRedis } from '@dle/redis/test-support';
 import { ProcessCluster } from '@dle/server/testing';
 import { DLE_COMMAND } from './programs.js';
 import { type Column, count, type Table, tableOf } from './table.js';

@@ -3,7 +3,7 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { untilAborted } from '@dle/common';
-import { hasRedis, startRedis } from '@dle/redis/testing';
+import { hasRedis, startRedis } from '@dle/redis/test-support';
 import { ProcessCluster } from '@dle/server/testing';
 import type { BenchComponents } from './in-turns.js';
 import { breathe } from './interruption.js';

@@ -1,6 +1,6 @@
 // @module-tag long
 
-import { hasRedis, startRedis } from '@dle/redis/testing';
+import { hasRedis, startRedis } from '@dle/redis/test-support';
 import { Redis } from 'ioredis';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { largeTable, largeTargets } from '../src/large-steps/large-report.js';

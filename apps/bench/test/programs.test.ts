@@ -2,7 +2,7 @@
 
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { hasRedis } from '@dle/redis/testing';
+import { hasRedis } from '@dle/redis/test-support';
 import { describe, expect, it } from 'vitest';
 import { ValkeyTrio } from '../src/valkey/valkey-trio.js';
 import {

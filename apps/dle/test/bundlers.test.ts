@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { BUILD_VERSION } from '@dle/common/internal';
-import { freePorts } from '@dle/server/testing';
+import { freePorts } from '@dle/server/test-support';
 import { nativeStatus } from '@dle/storage';
 import { build as esbuild } from 'esbuild';
 import { rolldown } from 'rolldown';

@@ -5,7 +5,8 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { freePorts, ProcessCluster } from '@dle/server/testing';
+import { freePorts } from '@dle/server/test-support';
+import { ProcessCluster } from '@dle/server/testing';
 import { afterAll, beforeAll, describe, expect, it, type TestContext, vi } from 'vitest';
 import { Client, json } from '../dist/index.js';
 import { copyExamples, EXAMPLES, ExampleRun } from './support/example-run.js';

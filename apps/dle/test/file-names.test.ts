@@ -3,7 +3,7 @@
 /** Backups and dumps with names that are links, pipes or end in `.gz`. */
 import { lstatSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { freePorts } from '@dle/server/testing';
+import { freePorts } from '@dle/server/test-support';
 import { expect, test } from 'vitest';
 import { startTarget, temporaryFolder } from './support/import-servers.js';
 import { shell } from './support/shell.js';

@@ -15,8 +15,9 @@ import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { hasRedis } from '@dle/redis/testing';
-import { freePorts, ProcessCluster } from '@dle/server/testing';
+import { hasRedis } from '@dle/redis/test-support';
+import { freePorts } from '@dle/server/test-support';
+import { ProcessCluster } from '@dle/server/testing';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 
 const REPOSITORY = fileURLToPath(new URL('../../..', import.meta.url));

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { createNode } from '@dle/server';
-import { freePorts } from '@dle/server/testing';
+import { freePorts } from '@dle/server/test-support';
 import { expect, it, onTestFinished } from 'vitest';
 
 const DLE = fileURLToPath(new URL('../bin/dle.js', import.meta.url));

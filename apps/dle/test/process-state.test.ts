@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { freePorts } from '@dle/server/testing';
+import { freePorts } from '@dle/server/test-support';
 import { expect, it, onTestFinished } from 'vitest';
 
 const APPLICATION = fileURLToPath(new URL('./support/use-everything.mjs', import.meta.url));

@@ -18,8 +18,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { rounds } from '@dle/common/testing';
-import { Certificates, createClusterOfLevel, freePorts, ProcessCluster } from '@dle/server/testing';
+import { rounds } from '@dle/common/test-support';
+import { createClusterOfLevel, freePorts } from '@dle/server/test-support';
+import { Certificates, ProcessCluster } from '@dle/server/testing';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { Client, createNode, type NodeOptions } from '../dist/index.js';
 

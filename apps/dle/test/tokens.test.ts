@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import { Client } from '@dle/client';
 import { createNode, type NodeOptions } from '@dle/server';
-import { freePorts } from '@dle/server/testing';
+import { freePorts } from '@dle/server/test-support';
 import { expect, it, onTestFinished } from 'vitest';
 import { temporaryFolder } from './support/import-servers.js';
 import { shell } from './support/shell.js';

@@ -4,7 +4,7 @@
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { freePorts } from '@dle/server/testing';
+import { freePorts } from '@dle/server/test-support';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { connect, createNode, LogStore } from '../dist/index.js';
 import { RaftMember } from '../dist/raft.js';

@@ -19,7 +19,7 @@ import type { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { Client } from '@dle/client';
-import { freePorts } from '@dle/server/testing';
+import { freePorts } from '@dle/server/test-support';
 import { expect, it, onTestFinished } from 'vitest';
 import { lastLine } from '../src/up/nodes.js';
 import { isOlder, type RunningProcess, runningNodes } from '../src/up/processes.js';

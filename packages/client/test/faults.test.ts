@@ -1,5 +1,5 @@
 import { type DleError, SeededRandom } from '@dle/common';
-import { rounds, testSeeds } from '@dle/common/testing';
+import { rounds, testSeeds } from '@dle/common/test-support';
 import type { Answer } from '@dle/net';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it } from 'vitest';

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify, stripVTControlCharacters } from 'node:util';
 import { DleError } from '@dle/common';
-import { refusingAddress } from '@dle/common/testing';
+import { refusingAddress } from '@dle/common/test-support';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { Client } from '../src/index.js';
 import { eventually } from './support/coordinating-node.js';

@@ -10,7 +10,7 @@ await runMutants({
   subject: {
     folder: 'packages/raft',
     patched: 'packages/raft',
-    program: 'packages/raft/dist/testing/sim-cli.js',
+    program: 'packages/raft/dist/test-support/sim-cli.js',
     costs: { share: 40, start: 2, seedOf: () => 0.04 },
     argumentsFor: (seeds, first) => ['--seed', `${first}`, '--seeds', `${seeds}`],
   },

@@ -1,7 +1,8 @@
 import { systemRandom } from '@dle/common';
 import { expect, it } from 'vitest';
 import { HardState, State } from '../src/index.js';
-import { Coverage, Invariants, TestLog, TestNode } from '../src/testing/index.js';
+import { Coverage, TestLog, TestNode } from '../src/testing/index.js';
+import { Invariants } from '../src/testing/invariants.js';
 import { electedCluster } from './core/elected-cluster.js';
 import { MANUAL_OPTIONS } from './core/manual-cluster.js';
 

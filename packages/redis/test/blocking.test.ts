@@ -3,7 +3,7 @@ import { connect as connectSocket } from 'node:net';
 import { DleError } from '@dle/common';
 import { expect, test, vi } from 'vitest';
 import { errorReply } from '../src/index.js';
-import type { RawClient } from '../src/testing/index.js';
+import type { RawClient } from '../src/testing/raw-client.js';
 import { send, startPort } from './support.js';
 
 async function start() {

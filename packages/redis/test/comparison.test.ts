@@ -1,20 +1,15 @@
-import { rounds, testSeeds } from '@dle/common/testing';
+import { rounds, testSeeds } from '@dle/common/test-support';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Endpoint } from '../src/index.js';
 import {
   collectEvents,
-  compareServers,
   converse,
   DIALOGUES,
   DIALOGUES_OF_7_2,
-  hasRedis,
-  type MemoryServer,
-  MIXED_COMMANDS,
-  type RedisServer,
-  randomScenario,
-  startMemoryServer,
-  startRedis,
-} from '../src/testing/index.js';
+} from '../src/test-support/dialogues.js';
+import { hasRedis, type RedisServer, startRedis } from '../src/test-support/redis-server.js';
+import { compareServers, MIXED_COMMANDS, randomScenario } from '../src/testing/index.js';
+import { type MemoryServer, startMemoryServer } from './support/memory-server.js';
 
 /** `DLE_REDIS_SEED` repeats one seed. `DLE_TEST_EFFORT` multiplies their number. */
 const seed = process.env.DLE_REDIS_SEED;

@@ -2,7 +2,7 @@
 
 import { EventEmitter } from 'node:events';
 import { DleError } from '@dle/common';
-import { turns } from '@dle/common/testing';
+import { turns } from '@dle/common/test-support';
 import { describe, expect, test, vi } from 'vitest';
 import {
   type Backend,

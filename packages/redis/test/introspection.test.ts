@@ -4,15 +4,11 @@ import { latin1 } from '@dle/common/internal';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { Command } from '../src/index.js';
 import { Totals } from '../src/port/admin/totals.js';
-import {
-  COMMANDS_BY_TYPE,
-  hasRedis,
-  RawClient,
-  randomScenario,
-  startMemoryServer,
-  startRedis,
-} from '../src/testing/index.js';
+import { hasRedis, startRedis } from '../src/test-support/redis-server.js';
+import { COMMANDS_BY_TYPE, randomScenario } from '../src/testing/index.js';
+import { RawClient } from '../src/testing/raw-client.js';
 import { decode, type Reply, Store } from './command-store.js';
+import { startMemoryServer } from './support/memory-server.js';
 import { plain, send, startPort, words } from './support.js';
 
 test('RANDOMKEY reaches the keys of each prefix, also one that is a prefix of others', () => {

@@ -1,4 +1,5 @@
-import { Dice, rounds, testSeeds } from '@dle/common/testing';
+import { rounds, testSeeds } from '@dle/common/test-support';
+import { Dice } from '@dle/common/testing';
 import { expect, test } from 'vitest';
 import { cursorAtLeaf, positionIn } from '../src/commands/member-cursors.js';
 import { Store } from './command-store.js';

@@ -1,7 +1,7 @@
 import { DleError, randomBelow, SeededRandom } from '@dle/common';
 import type { TimeBudget } from '@dle/common/internal';
 import { VERSION } from '@dle/common/internal';
-import { turns as passTurns } from '@dle/common/testing';
+import { turns as passTurns } from '@dle/common/test-support';
 import { expect, test } from 'vitest';
 import { GlobMatch, matchesGlob } from '../src/commands/glob.js';
 import { receive, send, startPort, words } from './support.js';

@@ -1,4 +1,5 @@
-import { Dice, rounds, testSeeds } from '@dle/common/testing';
+import { rounds, testSeeds } from '@dle/common/test-support';
+import { Dice } from '@dle/common/testing';
 import { expect, test } from 'vitest';
 import type { StringHead } from '../src/strings/head.js';
 import { Page } from '../src/strings/page.js';

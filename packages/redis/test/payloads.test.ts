@@ -1,7 +1,8 @@
 // @module-tag long
 import { readFileSync } from 'node:fs';
 import { latin1 } from '@dle/common/internal';
-import { Dice, rounds } from '@dle/common/testing';
+import { rounds } from '@dle/common/test-support';
+import { Dice } from '@dle/common/testing';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { readInSlices } from '../src/internal.js';
 import { withDefaults } from '../src/minimal-keyspace.js';
@@ -9,8 +10,9 @@ import { Checksum } from '../src/rdb/checksum.js';
 import { Input } from '../src/rdb/input.js';
 import { lengthText, stringText } from '../src/rdb/output.js';
 import { encodingOf, type Visitor } from '../src/rdb/read-value.js';
-import { hasRedis, RawClient, startRedis } from '../src/testing/index.js';
+import { hasRedis, startRedis } from '../src/test-support/redis-server.js';
 import { PAYLOAD_COMMANDS } from '../src/testing/random-payloads.js';
+import { RawClient } from '../src/testing/raw-client.js';
 import { type Reply, Store, stepOf } from './command-store.js';
 import { send, startPort } from './support.js';
 import { compareWithRedis } from './type-comparison.js';

@@ -4,13 +4,12 @@ import { DleError, SeededRandom } from '@dle/common';
 import { afterEach, expect, test } from 'vitest';
 import type { Command, Protocol } from '../src/index.js';
 import { ScanCursors } from '../src/port/keys/scan-cursors.js';
+import { encodeCommand, RawClient } from '../src/testing/raw-client.js';
 import {
-  encodeCommand,
   type MemoryServer,
   type MemoryServerOptions,
-  RawClient,
   startMemoryServer,
-} from '../src/testing/index.js';
+} from './support/memory-server.js';
 
 const opened: { close(): void }[] = [];
 afterEach(() => {

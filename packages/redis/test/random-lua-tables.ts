@@ -1,5 +1,5 @@
 import type { Dice } from '@dle/common/testing';
-import { many } from '../src/testing/random-lua-calls.js';
+import { many } from '../src/test-support/random-lua-calls.js';
 
 /** `look` shows all that depends on the layout of a table: its border and the order of its keys. */
 const PRELUDE = `collectgarbage('stop')

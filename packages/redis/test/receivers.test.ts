@@ -1,5 +1,5 @@
 import { latin1 } from '@dle/common/internal';
-import { rounds, testSeeds } from '@dle/common/testing';
+import { rounds, testSeeds } from '@dle/common/test-support';
 import { LuaTable, toNumber, type Value } from '@dle/lua';
 import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';

@@ -3,17 +3,12 @@ import { latin1 } from '@dle/common/internal';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { KEY_COMMANDS } from '../src/commands/run-step.js';
 import type { Command, Endpoint } from '../src/index.js';
+import { hasRedis, startRedis } from '../src/test-support/redis-server.js';
 import { areEqual, nameOf } from '../src/testing/comparison.js';
-import {
-  COMMANDS_BY_TYPE,
-  hasRedis,
-  RawClient,
-  randomScenario,
-  startMemoryServer,
-  startRedis,
-} from '../src/testing/index.js';
+import { COMMANDS_BY_TYPE, randomScenario } from '../src/testing/index.js';
 import type { RandomCommands } from '../src/testing/random-commands.js';
-import { commandOf } from '../src/testing/raw-client.js';
+import { commandOf, RawClient } from '../src/testing/raw-client.js';
+import { startMemoryServer } from './support/memory-server.js';
 
 /*
  * Replies of Redis 7.2, for machines without it. A file has the commands too, so it does not change

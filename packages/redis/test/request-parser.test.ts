@@ -1,4 +1,4 @@
-import { rounds } from '@dle/common/testing';
+import { rounds } from '@dle/common/test-support';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Command } from '../src/index.js';

@@ -1,15 +1,13 @@
 // @module-tag long
 
-import { Dice, rounds, testSeeds } from '@dle/common/testing';
+import { rounds, testSeeds } from '@dle/common/test-support';
+import { Dice } from '@dle/common/testing';
 import { expect, onTestFinished, test } from 'vitest';
-import {
-  compareServers,
-  hasRedis,
-  randomScripts,
-  startMemoryServer,
-  startRedis,
-} from '../src/testing/index.js';
+import { randomScripts } from '../src/test-support/random-scripts.js';
+import { hasRedis, startRedis } from '../src/test-support/redis-server.js';
+import { compareServers } from '../src/testing/index.js';
 import { randomTableProgram } from './random-lua-tables.js';
+import { startMemoryServer } from './support/memory-server.js';
 
 /** `DLE_REDIS_SEED` repeats one seed. `DLE_TEST_EFFORT` multiplies their number. */
 const seed = process.env.DLE_REDIS_SEED;

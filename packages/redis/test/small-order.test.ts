@@ -1,10 +1,13 @@
 // @module-tag long
 
-import { Dice, rounds, testSeeds } from '@dle/common/testing';
+import { rounds, testSeeds } from '@dle/common/test-support';
+import { Dice } from '@dle/common/testing';
 import { expect, onTestFinished, test } from 'vitest';
+import { hasRedis, startRedis } from '../src/test-support/redis-server.js';
 import { is70 } from '../src/testing/comparison.js';
-import { compareServers, hasRedis, startMemoryServer, startRedis } from '../src/testing/index.js';
+import { compareServers } from '../src/testing/index.js';
 import { Store, stepOf } from './command-store.js';
+import { startMemoryServer } from './support/memory-server.js';
 
 /* Small collections come in the order that Redis gives them. */
 

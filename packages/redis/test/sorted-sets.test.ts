@@ -1,15 +1,17 @@
 // @module-tag long
 
 import { latin1 } from '@dle/common/internal';
-import { Dice, rounds } from '@dle/common/testing';
+import { rounds } from '@dle/common/test-support';
+import { Dice } from '@dle/common/testing';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { Page } from '../src/collections/page.js';
 import { parseScore } from '../src/commands/sorted-sets/scores.js';
 import { printDouble } from '../src/protocol/doubles.js';
+import { hasRedis, startRedis } from '../src/test-support/redis-server.js';
 import { is70 } from '../src/testing/comparison.js';
-import { hasRedis, RawClient, startRedis } from '../src/testing/index.js';
 import { MemoryKeyspace } from '../src/testing/memory-keyspace.js';
 import { SORTED_SET_COMMANDS } from '../src/testing/random-sorted-sets.js';
+import { RawClient } from '../src/testing/raw-client.js';
 import { words } from './support.js';
 import { compareWithRedis } from './type-comparison.js';
 

@@ -3,9 +3,10 @@
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { Page } from '../src/collections/page.js';
 import { KEY_COMMANDS } from '../src/commands/run-step.js';
-import { hasRedis, RawClient, type RedisServer, startRedis } from '../src/testing/index.js';
+import { hasRedis, type RedisServer, startRedis } from '../src/test-support/redis-server.js';
 import { MemoryKeyspace } from '../src/testing/memory-keyspace.js';
 import { STREAM_COMMANDS } from '../src/testing/random-streams.js';
+import { RawClient } from '../src/testing/raw-client.js';
 import { plain, send, words } from './support.js';
 import { compareWithRedis } from './type-comparison.js';
 

@@ -3,7 +3,8 @@ import { type AddressInfo, createServer } from 'node:net';
 import { onTestFinished } from 'vitest';
 import { type Backend, RedisPort, type RedisPortOptions } from '../src/index.js';
 import { NO_HOST } from '../src/port/host.js';
-import { MemoryBackend, RawClient } from '../src/testing/index.js';
+import { MemoryBackend } from '../src/testing/index.js';
+import { RawClient } from '../src/testing/raw-client.js';
 
 export interface TestPort {
   readonly backend: MemoryBackend;

@@ -1,6 +1,7 @@
 // @module-tag long
 
-import { Dice, rounds, testSeeds } from '@dle/common/testing';
+import { rounds, testSeeds } from '@dle/common/test-support';
+import { Dice } from '@dle/common/testing';
 import { assert, expect, test } from 'vitest';
 import { Collection, type CollectionType } from '../src/collections/collection.js';
 import type { Subtree } from '../src/collections/pages.js';

@@ -1,14 +1,9 @@
-import { rounds, testSeeds } from '@dle/common/testing';
+import { rounds, testSeeds } from '@dle/common/test-support';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import {
-  compareServers,
-  hasRedis,
-  type RedisServer,
-  randomScenario,
-  startMemoryServer,
-  startRedis,
-} from '../src/testing/index.js';
+import { hasRedis, type RedisServer, startRedis } from '../src/test-support/redis-server.js';
+import { compareServers, randomScenario } from '../src/testing/index.js';
 import { COMPANION_COMMANDS, type RandomCommands } from '../src/testing/random-commands.js';
+import { startMemoryServer } from './support/memory-server.js';
 
 const COMMANDS = 300;
 /** Small pages make deep trees of few members. */

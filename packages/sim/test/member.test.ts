@@ -1,4 +1,5 @@
-import { Dice, rounds, testSeeds } from '@dle/common/testing';
+import { rounds, testSeeds } from '@dle/common/test-support';
+import { Dice } from '@dle/common/testing';
 import { inspectMember, recoverMember } from '@dle/raft/internal';
 import { World } from '@dle/virtual';
 import { describe, expect, it, vi } from 'vitest';

@@ -1,4 +1,4 @@
-import { coveringSeeds, rounds } from '@dle/common/testing';
+import { coveringSeeds, rounds } from '@dle/common/test-support';
 import { expect, it } from 'vitest';
 import { runCompression } from '../src/workloads/compression-run.js';
 import { runExpiry } from '../src/workloads/expiry-run.js';

@@ -1,6 +1,6 @@
 // @module-tag long
 
-import { coveringSeeds, rounds } from '@dle/common/testing';
+import { coveringSeeds, rounds } from '@dle/common/test-support';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { runQueue } from '../src/workloads/queue-run.js';
 

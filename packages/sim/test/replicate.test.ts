@@ -1,6 +1,6 @@
 // @module-tag long
 
-import { coveringSeeds, rounds } from '@dle/common/testing';
+import { coveringSeeds, rounds } from '@dle/common/test-support';
 import { expect, it } from 'vitest';
 import { runReplicate } from '../src/workloads/replicate-run.js';
 

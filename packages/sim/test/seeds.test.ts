@@ -1,6 +1,6 @@
 // @module-tag long
 
-import { coveringSeeds, rounds, testSeeds } from '@dle/common/testing';
+import { coveringSeeds, rounds, testSeeds } from '@dle/common/test-support';
 import { describe, expect, it } from 'vitest';
 import type { SimEvent } from '../src/checks/coverage.js';
 import { reasonFor } from '../src/reach/reasons.js';

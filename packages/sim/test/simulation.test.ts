@@ -1,5 +1,6 @@
 import type { Vfs } from '@dle/storage/internal';
-import { type MemVfs, overrideVfs, withFlush } from '@dle/storage/testing';
+import { overrideVfs, withFlush } from '@dle/storage/test-support';
+import type { MemVfs } from '@dle/storage/testing';
 import { describe, expect, it } from 'vitest';
 import { runSeed } from '../src/seed-report.js';
 import { shrink } from '../src/shrink.js';

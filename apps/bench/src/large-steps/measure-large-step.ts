@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { untilAborted } from '@dle/common';
-import { startRedis } from '@dle/redis/testing';
+import { startRedis } from '@dle/redis/test-support';
 import { ProcessCluster } from '@dle/server/testing';
 import { Redis } from 'ioredis';
 import { DURABLE } from '../redis-workloads.js';

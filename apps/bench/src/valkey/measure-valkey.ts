@@ -1,7 +1,7 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { randomBelow, systemRandom, untilAborted } from '@dle/common';
-import { startRedis } from '@dle/redis/testing';
+import { startRedis } from '@dle/redis/test-support';
 import { ProcessCluster } from '@dle/server/testing';
 import { usageOf } from '../process-usage.js';
 import { runBenchmark } from '../redis-benchmark.js';

@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { freePorts } from '@dle/server/testing';
+import { freePorts } from '@dle/server/test-support';
 import { type Command, Redis } from 'ioredis';
 import { isInstalled, kill } from '../programs.js';
 import { optionsOf } from '../redis-jobs.js';

@@ -2,7 +2,8 @@
 import { type MessagePort, parentPort } from 'node:worker_threads';
 import { type Clock, systemClock } from '@dle/common';
 import { parseAddress } from '@dle/net';
-import { callerOf, FaultProxy } from '@dle/net/testing';
+import { callerOf } from '@dle/net/test-support';
+import { FaultProxy } from '@dle/net/testing';
 
 export interface RelayOrder {
   readonly port: number;

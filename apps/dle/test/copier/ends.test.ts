@@ -7,8 +7,9 @@ import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
-import { hasRedis } from '@dle/redis/testing';
-import { Certificates, freePorts } from '@dle/server/testing';
+import { hasRedis } from '@dle/redis/test-support';
+import { freePorts } from '@dle/server/test-support';
+import { Certificates } from '@dle/server/testing';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { copy, DLE, following, until } from '../support/copying.js';
 import {

@@ -1,7 +1,7 @@
 // @module-tag long
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { hasRedis } from '@dle/redis/testing';
+import { hasRedis } from '@dle/redis/test-support';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { AT_ONCE, copy, following, LONG_LIST, NO_DUMP, prolongedMs } from '../support/copying.js';
 import {

@@ -2,7 +2,7 @@
 
 import { spawn } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { hasRedis } from '@dle/redis/testing';
+import { hasRedis } from '@dle/redis/test-support';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { AT_ONCE, DLE, expectEqual, following, repeated, until } from '../support/copying.js';
 import {

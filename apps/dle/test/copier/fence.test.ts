@@ -4,7 +4,7 @@ import { execFile } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { hasRedis } from '@dle/redis/testing';
+import { hasRedis } from '@dle/redis/test-support';
 import { ProcessCluster } from '@dle/server/testing';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { AT_ONCE, copy, DLE, expectEqual, following, until } from '../support/copying.js';

@@ -1,6 +1,6 @@
 // @module-tag long
 
-import { hasRedis } from '@dle/redis/testing';
+import { hasRedis } from '@dle/redis/test-support';
 import { describe, expect, test } from 'vitest';
 import { AT_ONCE, expectEqual, expectSame, following, LONG_LIST } from '../support/copying.js';
 import {

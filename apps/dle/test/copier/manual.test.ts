@@ -2,7 +2,7 @@
 
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import { hasRedis } from '@dle/redis/testing';
+import { hasRedis } from '@dle/redis/test-support';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { AT_ONCE, DLE, expectSame } from '../support/copying.js';
 import {

@@ -1,6 +1,6 @@
 // @module-tag long
 
-import { hasRedis } from '@dle/redis/testing';
+import { hasRedis } from '@dle/redis/test-support';
 import { describe, expect, test } from 'vitest';
 import { copy, dle, expectSame, LONG_LIST, NO_DUMP } from '../support/copying.js';
 import { interrupting, startSource, startTarget } from '../support/import-servers.js';

@@ -3,8 +3,9 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { hasRedis } from '@dle/redis/testing';
-import { Certificates, freePorts } from '@dle/server/testing';
+import { hasRedis } from '@dle/redis/test-support';
+import { freePorts } from '@dle/server/test-support';
+import { Certificates } from '@dle/server/testing';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { AT_ONCE, copy, dle, expectEqual, following, LONG_LIST } from '../support/copying.js';
 import {

@@ -1,6 +1,6 @@
 // @module-tag long
 
-import { testSeeds } from '@dle/common/testing';
+import { testSeeds } from '@dle/common/test-support';
 import { ProcessCluster } from '@dle/server/testing';
 import fc from 'fast-check';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';

@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { commonWith70 } from '@dle/redis/testing';
+import { commonWith70 } from '@dle/redis/test-support';
 import { expect } from 'vitest';
 import { parseAddress } from '../../src/copier/address.js';
 import { Report, type RunOptions, runCopy } from '../../src/copier/run.js';

@@ -5,9 +5,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { withResolvers } from '@dle/common/internal';
 import type { Endpoint } from '@dle/redis';
-import { RawClient, startRedis } from '@dle/redis/testing';
+import { RawClient, startRedis } from '@dle/redis/test-support';
 import { createNode, type NodeOptions } from '@dle/server';
-import { freePorts } from '@dle/server/testing';
+import { freePorts } from '@dle/server/test-support';
 import { onTestFinished } from 'vitest';
 
 const HOST = '127.0.0.1';

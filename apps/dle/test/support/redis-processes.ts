@@ -2,7 +2,7 @@ import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { freePorts } from '@dle/server/testing';
+import { freePorts } from '@dle/server/test-support';
 import { onTestFinished } from 'vitest';
 import { until } from './copying.js';
 import { serverAt, type TestServer, temporaryFolder } from './import-servers.js';

@@ -1,14 +1,6 @@
-export type { BeatSettings, StartBeatThread } from '../peers/busy-heartbeats/heartbeat-thread.js';
 export { type CertificateOptions, Certificates } from './certificates.js';
 export { audit } from './history/audit.js';
 export { History, type Intent, type Operation, type Outcome } from './history/history.js';
 export { nameOfPayload, payloadOf } from './history/payload.js';
-export { PinnedClient } from './history/pinned-client.js';
-export {
-  createClusterOfLevel,
-  freePorts,
-  ProcessCluster,
-  type ProcessClusterOptions,
-} from './process-cluster.js';
+export { ProcessCluster, type ProcessClusterOptions } from './process-cluster.js';
 export { ServerProcess, type ServerProcessOptions } from './server-process.js';
-export { virtualBeatThread } from './virtual-beat-thread.js';

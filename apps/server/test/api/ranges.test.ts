@@ -1,7 +1,7 @@
 // @module-tag long
 
 import type { Client, KeyEntry } from '@dle/client';
-import { rounds } from '@dle/common/testing';
+import { rounds } from '@dle/common/test-support';
 import { readersOf } from '@dle/storage/internal';
 import { onVirtualTime } from '@dle/virtual/testing';
 import { afterEach, describe, expect, it, vi } from 'vitest';

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Client } from '@dle/client';
 import { isDleError, randomBelow, SeededRandom } from '@dle/common';
-import { rounds } from '@dle/common/testing';
+import { rounds } from '@dle/common/test-support';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { hashOf } from '../../src/access/access.js';
@@ -13,7 +13,7 @@ import { restoreBackup, verifyBackup } from '../../src/backup/restore.js';
 import { writeBackup } from '../../src/backup/write-backup.js';
 import { createNode, type DleNode } from '../../src/index.js';
 import { logoutsKey } from '../../src/state/system-keys.js';
-import { freePorts } from '../../src/testing/index.js';
+import { freePorts } from '../../src/testing/process-cluster.js';
 import { eventually } from '../support/eventually.js';
 
 const RECORDS = 3_000;

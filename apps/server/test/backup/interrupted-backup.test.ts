@@ -18,7 +18,7 @@ import { inspectSurvivor, recover } from '../../src/backup/recover.js';
 import { restoreBackup } from '../../src/backup/restore.js';
 import { writeBackup } from '../../src/backup/write-backup.js';
 import { createNode, type DleNode } from '../../src/index.js';
-import { freePorts } from '../../src/testing/index.js';
+import { freePorts } from '../../src/testing/process-cluster.js';
 
 const SAMPLE = join(import.meta.dirname, 'testdata/sample.backup');
 const RECORDS = 3_000;

@@ -8,7 +8,7 @@ import { recover } from '../../src/backup/recover.js';
 import { restoreBackup } from '../../src/backup/restore.js';
 import { writeBackup } from '../../src/backup/write-backup.js';
 import { createNode } from '../../src/index.js';
-import { freePorts } from '../../src/testing/index.js';
+import { freePorts } from '../../src/testing/process-cluster.js';
 
 /** Stands for the user of the service. */
 const SERVICE = 61_184;

@@ -7,7 +7,7 @@ import { Client } from '@dle/client';
 import { expect, it, onTestFinished } from 'vitest';
 import { restoreBackup } from '../../src/backup/restore.js';
 import { createNode } from '../../src/index.js';
-import { freePorts } from '../../src/testing/index.js';
+import { freePorts } from '../../src/testing/process-cluster.js';
 
 const DAY_MS = 86_400_000;
 /** These files must never change, because users have backups in this format. */

@@ -15,7 +15,8 @@ import { join } from 'node:path';
 import { Client } from '@dle/client';
 import { expect, it, onTestFinished } from 'vitest';
 import { changeId, chooseId, forgetLost } from '../../src/cli/auto-id.js';
-import { freePorts, ServerProcess } from '../../src/testing/index.js';
+import { ServerProcess } from '../../src/testing/index.js';
+import { freePorts } from '../../src/testing/process-cluster.js';
 import { put } from '../support/content.js';
 import { eventually, PATIENCE_MS } from '../support/eventually.js';
 

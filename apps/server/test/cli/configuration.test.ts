@@ -13,7 +13,7 @@ import { HOW_TO_RENEW } from '@dle/harness';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { describeConfiguration, readConfiguration } from '../../src/cli/configuration.js';
 import { withOwner } from '../../src/cli/owner.js';
-import { freePorts } from '../../src/testing/index.js';
+import { freePorts } from '../../src/testing/process-cluster.js';
 import { configurationSchema } from './configuration-schema.js';
 
 const SCHEMA = new URL('../../../../docs/config.schema.json', import.meta.url);

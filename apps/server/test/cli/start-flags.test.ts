@@ -7,7 +7,7 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
 import { START_FLAGS } from '../../src/cli/start-flags.js';
-import { freePorts } from '../../src/testing/index.js';
+import { freePorts } from '../../src/testing/process-cluster.js';
 
 const pathOf = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 const folder = mkdtempSync(join(tmpdir(), 'dle-young-'));

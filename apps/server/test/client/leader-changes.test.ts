@@ -2,7 +2,7 @@
 
 import type { Client } from '@dle/client';
 import { SeededRandom } from '@dle/common';
-import { rounds } from '@dle/common/testing';
+import { rounds } from '@dle/common/test-support';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { VirtualCluster } from '../support/virtual-cluster.js';

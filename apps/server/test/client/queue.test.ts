@@ -10,7 +10,7 @@ import {
   type Worker,
   type WorkOptions,
 } from '@dle/client';
-import { rounds } from '@dle/common/testing';
+import { rounds } from '@dle/common/test-support';
 import { CLUSTER_CLOCK_LAG } from '@dle/protocol';
 import { DEFAULT_RAFT_CONFIG } from '@dle/raft';
 import { onVirtualTime, world } from '@dle/virtual/testing';

@@ -2,7 +2,8 @@
 
 import type { Client } from '@dle/client';
 import { DleError, isDleError } from '@dle/common';
-import { Dice, rounds, testSeeds } from '@dle/common/testing';
+import { rounds, testSeeds } from '@dle/common/test-support';
+import { Dice } from '@dle/common/testing';
 import { newPut, type OrderMark, orderStateIn, putRequest, withOrder } from '@dle/protocol';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';

@@ -1,6 +1,6 @@
 // @module-tag long
 
-import { rounds } from '@dle/common/testing';
+import { rounds } from '@dle/common/test-support';
 import { expect, it } from 'vitest';
 import { faultRun } from './fault-run.js';
 import type { Fault } from './nemesis.js';

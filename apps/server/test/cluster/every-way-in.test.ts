@@ -3,7 +3,7 @@ import { request } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { rounds } from '@dle/common/testing';
+import { rounds } from '@dle/common/test-support';
 import { Redis } from 'ioredis';
 import { expect, it, onTestFinished } from 'vitest';
 import { Certificates, ProcessCluster } from '../../src/testing/index.js';

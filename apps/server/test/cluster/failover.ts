@@ -1,6 +1,6 @@
 import { performance } from 'node:perf_hooks';
 import { isDleError } from '@dle/common';
-import { PinnedClient } from '../../src/testing/history/pinned-client.js';
+import { PinnedClient } from '../../src/test-support/pinned-client.js';
 import { FaultyCluster } from './faulty-cluster.js';
 
 /** Time from SIGKILL of the leader to the next acknowledged write, in milliseconds. */

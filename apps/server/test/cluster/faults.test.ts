@@ -1,6 +1,6 @@
 // @module-tag long
 
-import { rounds, testSeeds } from '@dle/common/testing';
+import { rounds, testSeeds } from '@dle/common/test-support';
 import { describe, expect, it } from 'vitest';
 import { faultRun } from './fault-run.js';
 import { describeFault, scheduleOf } from './nemesis.js';

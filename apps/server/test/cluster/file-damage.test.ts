@@ -1,6 +1,6 @@
 // @module-tag long
 
-import { rounds, testSeeds } from '@dle/common/testing';
+import { rounds, testSeeds } from '@dle/common/test-support';
 import { expect, it } from 'vitest';
 import { damageRun } from './damage-run.js';
 

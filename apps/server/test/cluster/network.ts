@@ -1,5 +1,6 @@
 import { systemClock } from '@dle/common';
-import { callerOf, FaultProxy, type FaultRules } from '@dle/net/testing';
+import { callerOf } from '@dle/net/test-support';
+import { FaultProxy, type FaultRules } from '@dle/net/testing';
 
 /** A fault of the connection from one member to another. */
 export interface LinkFault {

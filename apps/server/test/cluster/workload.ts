@@ -1,9 +1,9 @@
 import type { Client, ReadLevel } from '@dle/client';
 import { isDleError, type Random, randomBelow, SeededRandom, toBytes } from '@dle/common';
 import { newPut } from '@dle/protocol';
+import { PinnedClient } from '../../src/test-support/pinned-client.js';
 import type { History, Intent, Result } from '../../src/testing/history/history.js';
 import { nameOfPayload, payloadOf } from '../../src/testing/history/payload.js';
-import { PinnedClient } from '../../src/testing/history/pinned-client.js';
 import type { FaultyCluster } from './faulty-cluster.js';
 
 /** The clients of one worker. */

@@ -11,7 +11,7 @@ import type { HttpRequest } from '../../src/http/http-port.js';
 import { listChanges, SEARCH_MS } from '../../src/http/keys-view.js';
 import { openServices } from '../../src/node/node-services.js';
 import { resolveOptions } from '../../src/node/options.js';
-import { freePorts } from '../../src/testing/index.js';
+import { freePorts } from '../../src/testing/process-cluster.js';
 import { ask, type ConsoleCluster, startConsoles } from './console-cluster.js';
 
 const ADMIN = 'a-token-of-an-administrator';

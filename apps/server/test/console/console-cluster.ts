@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { Client } from '@dle/client';
 import { createNode, type DleNode, type NodeOptions } from '../../src/index.js';
-import { freePorts } from '../../src/testing/index.js';
+import { freePorts } from '../../src/testing/process-cluster.js';
 import { put } from '../support/content.js';
 import { PATIENCE_MS, STEADY_ELECTION_MS } from '../support/eventually.js';
 

@@ -13,7 +13,7 @@ import type {
   ValueView,
 } from '@dle/console';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { freePorts } from '../../src/testing/index.js';
+import { freePorts } from '../../src/testing/process-cluster.js';
 import { PATIENCE_MS } from '../support/eventually.js';
 import { ask, type ConsoleCluster, logIn, startConsoles } from './console-cluster.js';
 

@@ -9,7 +9,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { Certificates, freePorts } from '../../src/testing/index.js';
+import { Certificates } from '../../src/testing/index.js';
+import { freePorts } from '../../src/testing/process-cluster.js';
 import {
   accessibilityProblems,
   BROWSER_TEST_MS,

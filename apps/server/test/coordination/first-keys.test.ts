@@ -1,5 +1,6 @@
 import { compareBytes, SeededRandom, toBytes, toText } from '@dle/common';
-import { ManualClock, rounds } from '@dle/common/testing';
+import { rounds } from '@dle/common/test-support';
+import { ManualClock } from '@dle/common/testing';
 import { LogStore } from '@dle/storage';
 import { MemVfs } from '@dle/storage/testing';
 import fc from 'fast-check';

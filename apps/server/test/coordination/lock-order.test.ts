@@ -1,5 +1,5 @@
 import { DleError, toBytes } from '@dle/common';
-import { rounds } from '@dle/common/testing';
+import { rounds } from '@dle/common/test-support';
 import type { Operation, SessionCall } from '@dle/protocol';
 import { onVirtualTime } from '@dle/virtual/testing';
 import fc from 'fast-check';

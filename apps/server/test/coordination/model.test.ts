@@ -1,7 +1,7 @@
 // @module-tag long
 
 import { DleError, prefixEnd, toBytes, toText } from '@dle/common';
-import { rounds } from '@dle/common/testing';
+import { rounds } from '@dle/common/test-support';
 import type { Condition, Lifetime, Operation, OperationResult } from '@dle/protocol';
 import { onVirtualTime } from '@dle/virtual/testing';
 import fc from 'fast-check';

@@ -1,5 +1,6 @@
 import { toBytes } from '@dle/common';
-import { Dice, testSeeds } from '@dle/common/testing';
+import { testSeeds } from '@dle/common/test-support';
+import { Dice } from '@dle/common/testing';
 import { newPut, type PutRequest, parseRequest, putRequest } from '@dle/protocol';
 import { expect, it } from 'vitest';
 import { type PendingWrite, PendingWrites } from '../../src/state/pending-writes.js';

@@ -1,7 +1,8 @@
 // @module-tag long
 
 import { prefixEnd, toBytes } from '@dle/common';
-import { Dice, rounds, testSeeds } from '@dle/common/testing';
+import { rounds, testSeeds } from '@dle/common/test-support';
+import { Dice } from '@dle/common/testing';
 import type { Condition } from '@dle/protocol';
 import { onVirtualTime } from '@dle/virtual/testing';
 import { afterEach, beforeEach, expect, it, type MockInstance, vi } from 'vitest';

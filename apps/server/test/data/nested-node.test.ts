@@ -11,7 +11,7 @@ import { LogStore } from '@dle/storage';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { restoreBackup } from '../../src/backup/restore.js';
 import { createNode } from '../../src/index.js';
-import { freePorts } from '../../src/testing/index.js';
+import { freePorts } from '../../src/testing/process-cluster.js';
 
 const PROGRAM = join(import.meta.dirname, '../../bin/dle-server.js');
 const SAMPLE = join(import.meta.dirname, '../backup/testdata/sample.backup');

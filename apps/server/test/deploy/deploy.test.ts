@@ -10,7 +10,7 @@ import { parse, parseAllDocuments } from 'yaml';
 import { readConfiguration } from '../../src/cli/configuration.js';
 import { SETTING_NAMES } from '../../src/cli/settings.js';
 import { createNode } from '../../src/index.js';
-import { freePorts } from '../../src/testing/index.js';
+import { freePorts } from '../../src/testing/process-cluster.js';
 
 const FOLDER = fileURLToPath(new URL('../../../../deploy/', import.meta.url));
 const read = (name: string): string => readFileSync(join(FOLDER, name), 'utf8');

@@ -9,7 +9,8 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { freePorts, ProcessCluster } from '../../src/testing/index.js';
+import { ProcessCluster } from '../../src/testing/index.js';
+import { freePorts } from '../../src/testing/process-cluster.js';
 import { eventually, PATIENCE_MS, STEADY_ELECTION_MS } from '../support/eventually.js';
 
 const LONG = { tags: 'long' };

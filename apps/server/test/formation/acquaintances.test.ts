@@ -1,7 +1,7 @@
 // @module-tag long
 
 import { randomBelow, SeededRandom } from '@dle/common';
-import { rounds, testSeeds } from '@dle/common/testing';
+import { rounds, testSeeds } from '@dle/common/test-support';
 import { NEWEST_LEVEL } from '@dle/protocol';
 import { expect, it } from 'vitest';
 import { Acquaintances } from '../../src/formation/acquaintances.js';

@@ -11,7 +11,7 @@ import { recover } from '../../src/backup/recover.js';
 import { restoreBackup } from '../../src/backup/restore.js';
 import { createNode } from '../../src/index.js';
 import { IDENTIFY_TIMEOUT_MS } from '../../src/peers/identify.js';
-import { freePorts } from '../../src/testing/index.js';
+import { freePorts } from '../../src/testing/process-cluster.js';
 import { put } from '../support/content.js';
 import { endpointOf, VirtualCluster } from '../support/virtual-cluster.js';
 

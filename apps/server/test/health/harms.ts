@@ -1,5 +1,5 @@
 import { SeededRandom } from '@dle/common';
-import { overrideVfs, withFlush } from '@dle/storage/testing';
+import { overrideVfs, withFlush } from '@dle/storage/test-support';
 import { world } from '@dle/virtual/testing';
 import { onTestFinished } from 'vitest';
 import { type RedisCluster, startRedisCluster } from '../redis/redis-cluster.js';

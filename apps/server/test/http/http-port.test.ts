@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { silentLogger, systemClock } from '@dle/common';
-import { turns } from '@dle/common/testing';
+import { turns } from '@dle/common/test-support';
 import { Admission, type AdmissionOptions, parseAddress } from '@dle/net';
 import { expect, it, onTestFinished } from 'vitest';
 import { type HttpAnswer, type HttpHandler, HttpPort, TEXT } from '../../src/http/http-port.js';

@@ -10,14 +10,14 @@ import { isDeepStrictEqual } from 'node:util';
 import { Client, utf8 } from '@dle/client';
 import { systemClock } from '@dle/common';
 import { NodeVfs, type Vfs } from '@dle/storage/internal';
-import { overrideVfs, withFlush } from '@dle/storage/testing';
+import { overrideVfs, withFlush } from '@dle/storage/test-support';
 import { Redis } from 'ioredis';
 import { expect, it, onTestFinished } from 'vitest';
 import { Availability, type NodeView } from '../../src/consensus/availability.js';
 import { viewCluster } from '../../src/http/cluster-view.js';
 import { createNode, type DleNode, type NodeOptions } from '../../src/index.js';
 import { waitsOf } from '../../src/shared/waits.js';
-import { freePorts } from '../../src/testing/index.js';
+import { freePorts } from '../../src/testing/process-cluster.js';
 import { put } from '../support/content.js';
 import { eventually, PATIENCE_MS } from '../support/eventually.js';
 

@@ -11,7 +11,7 @@ import { Redis } from 'ioredis';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createNode } from '../../src/index.js';
 import { PinnedState } from '../../src/state/pinned-state.js';
-import { freePorts } from '../../src/testing/index.js';
+import { freePorts } from '../../src/testing/process-cluster.js';
 import { eventually } from '../support/eventually.js';
 
 const VALUE = randomBytes(1_000_000);

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { expect, it, onTestFinished } from 'vitest';
-import { freePorts } from '../../src/testing/index.js';
+import { freePorts } from '../../src/testing/process-cluster.js';
 
 /** The parsed words of one call take about 100 kB. */
 const WORDS = 1_000;

@@ -9,7 +9,8 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Redis } from 'ioredis';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { freePorts, ProcessCluster } from '../../src/testing/index.js';
+import { ProcessCluster } from '../../src/testing/index.js';
+import { freePorts } from '../../src/testing/process-cluster.js';
 import { eventually, STEADY_ELECTION_MS } from '../support/eventually.js';
 import { createCgroup, entering, NO_CGROUP } from './cgroups.js';
 

@@ -10,7 +10,8 @@ import { Client } from '@dle/client';
 import { silentLogger } from '@dle/common';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { createNode } from '../../src/index.js';
-import { Certificates, freePorts } from '../../src/testing/index.js';
+import { Certificates } from '../../src/testing/index.js';
+import { freePorts } from '../../src/testing/process-cluster.js';
 import { eventually, PATIENCE_MS } from '../support/eventually.js';
 import { growthOf, type Round, type Size } from './growth.js';
 

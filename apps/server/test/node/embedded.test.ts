@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Client } from '@dle/client';
-import { refusingAddress } from '@dle/common/testing';
+import { refusingAddress } from '@dle/common/test-support';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { createNode } from '../../src/index.js';
 

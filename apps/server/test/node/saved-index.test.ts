@@ -1,6 +1,5 @@
 import { LogStore } from '@dle/storage';
-import { IndexComparison } from '@dle/storage/internal';
-import { MemVfs } from '@dle/storage/testing';
+import { IndexComparison } from '@dle/storage/test-support';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { beforeEach, expect, it } from 'vitest';
 import { createStore } from '../../src/backup/restore.js';
@@ -19,9 +18,7 @@ async function fill({ client }: VirtualCluster, prefix: string, options = {}): P
 }
 
 function isLoaded({ disks }: VirtualCluster, id: number): Promise<boolean> {
-  return new IndexComparison({ LogStore, MemVfs }, disks[id - 1]!.vfs, `/data/node-${id}`).run(
-    () => new Tally(),
-  );
+  return new IndexComparison(disks[id - 1]!.vfs, `/data/node-${id}`).run(() => new Tally());
 }
 
 it('a stopping leader hands over before it saves its key index', async () => {

@@ -7,7 +7,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { StartBeatThread } from '../../src/peers/busy-heartbeats/heartbeat-thread.js';
 import { RedisKeyspace } from '../../src/redis-steps/redis-keyspace.js';
 import { waitsOf } from '../../src/shared/waits.js';
-import { virtualBeatThread } from '../../src/testing/virtual-beat-thread.js';
+import { virtualBeatThread } from '../../src/test-support/virtual-beat-thread.js';
 import { startRedisCluster } from '../redis/redis-cluster.js';
 import { VirtualCluster } from '../support/virtual-cluster.js';
 

@@ -1,4 +1,5 @@
-import { ManualClock, turns } from '@dle/common/testing';
+import { turns } from '@dle/common/test-support';
+import { ManualClock } from '@dle/common/testing';
 import type { Control, Waiter } from '@dle/net';
 import { describe, expect, it } from 'vitest';
 import { PATIENCE_MS, PROBE_EVERY_MS, Probe } from '../../src/peers/probe.js';

@@ -11,7 +11,7 @@ import {
   transportFaultsComplianceSuite,
 } from '@dle/raft/testing';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { freePorts } from '../../src/testing/index.js';
+import { freePorts } from '../../src/testing/process-cluster.js';
 import { startTransport, type TransportNode } from '../support/transport-node.js';
 
 const COMPONENTS = { clock: systemClock, random: systemRandom, logger: silentLogger };

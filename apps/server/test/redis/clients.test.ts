@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import { systemClock } from '@dle/common';
 import { parseAddress } from '@dle/net';
 import { FaultProxy } from '@dle/net/testing';
-import { hasRedis } from '@dle/redis/testing';
+import { hasRedis } from '@dle/redis/test-support';
 import KeyvRedis from '@keyv/redis';
 import { RedisStore } from 'connect-redis';
 import { Redis } from 'ioredis';
@@ -16,7 +16,8 @@ import { createClient, createSentinel } from 'redis';
 import { createClient as createClient4 } from 'redis-4';
 import { createClient as createClient5 } from 'redis-5';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { freePorts, ProcessCluster } from '../../src/testing/index.js';
+import { ProcessCluster } from '../../src/testing/index.js';
+import { freePorts } from '../../src/testing/process-cluster.js';
 import { Network } from '../cluster/network.js';
 import { eventually, PATIENCE_MS } from '../support/eventually.js';
 

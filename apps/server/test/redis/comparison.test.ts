@@ -4,27 +4,29 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Client } from '@dle/client';
-import { rounds, testSeeds } from '@dle/common/testing';
+import { rounds, testSeeds } from '@dle/common/test-support';
 import type { Endpoint } from '@dle/redis';
 import {
-  COMMANDS_BY_TYPE,
   collectEvents,
   compareAtOnce,
-  compareServers,
   converse,
   DIALOGUES,
   DIALOGUES_OF_7_2,
   hasRedis,
-  MIXED_COMMANDS,
   type RedisServer,
-  randomScenario,
   randomScripts,
   startRedis,
+} from '@dle/redis/test-support';
+import {
+  COMMANDS_BY_TYPE,
+  compareServers,
+  MIXED_COMMANDS,
+  randomScenario,
 } from '@dle/redis/testing';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { createNode, type DleNode } from '../../src/index.js';
-import { freePorts } from '../../src/testing/index.js';
+import { freePorts } from '../../src/testing/process-cluster.js';
 import { PATIENCE_MS, STEADY_ELECTION_MS } from '../support/eventually.js';
 
 /** `DLE_REDIS_SEED` reruns one seed. `DLE_TEST_EFFORT` multiplies their number. */

@@ -1,7 +1,7 @@
 // @module-tag long
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { rounds } from '@dle/common/testing';
+import { rounds } from '@dle/common/test-support';
 import { Queue, Worker } from 'bullmq';
 import { Redis } from 'ioredis';
 import { RateLimiterRedis } from 'rate-limiter-flexible';

@@ -1,5 +1,5 @@
 import type { Clock } from '@dle/common';
-import { overrideVfs, withFlush } from '@dle/storage/testing';
+import { overrideVfs, withFlush } from '@dle/storage/test-support';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it } from 'vitest';
 import { startRedisCluster } from './redis-cluster.js';

@@ -2,7 +2,8 @@
 import { createHash } from 'node:crypto';
 import type { Client } from '@dle/client';
 import { MAX_VALUE_BYTES } from '@dle/common';
-import { Dice, rounds, testSeeds } from '@dle/common/testing';
+import { rounds, testSeeds } from '@dle/common/test-support';
+import { Dice } from '@dle/common/testing';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import type { Redis } from 'ioredis';
 import { describe, expect, it, vi } from 'vitest';

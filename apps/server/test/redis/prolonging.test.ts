@@ -1,4 +1,5 @@
-import { Dice, rounds } from '@dle/common/testing';
+import { rounds } from '@dle/common/test-support';
+import { Dice } from '@dle/common/testing';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it } from 'vitest';
 import { kindOf, SYSTEM_KEYS } from '../../src/state/system-keys.js';

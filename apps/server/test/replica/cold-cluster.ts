@@ -1,5 +1,5 @@
 import type { VfsFile } from '@dle/storage/internal';
-import { overrideVfs } from '@dle/storage/testing';
+import { overrideVfs } from '@dle/storage/test-support';
 import { world } from '@dle/virtual/testing';
 import type { Redis } from 'ioredis';
 import type { NodeComponents } from '../../src/node/options.js';

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect as connectTls } from 'node:tls';
 import { silentLogger, systemClock, systemRandom } from '@dle/common';
-import { turns } from '@dle/common/testing';
+import { turns } from '@dle/common/test-support';
 import { PROTOCOL_RANGE, type Sockets, TcpClient, TlsSockets } from '@dle/net';
 import { NEWEST_LEVEL } from '@dle/protocol';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';

@@ -10,11 +10,11 @@ import { connect as connectTls } from 'node:tls';
 import { Client } from '@dle/client';
 import { type Clock, type Logger, silentLogger, systemClock, systemRandom } from '@dle/common';
 import { type AdmissionOptions, nodeSockets, type Sockets } from '@dle/net';
-import { encodeCommand } from '@dle/redis/testing';
+import { encodeCommand } from '@dle/redis/test-support';
 import { onTestFinished } from 'vitest';
 import { DleNode } from '../../src/node/node.js';
 import { type NodeOptions, resolveOptions } from '../../src/node/options.js';
-import { freePorts } from '../../src/testing/index.js';
+import { freePorts } from '../../src/testing/process-cluster.js';
 import { eventually } from '../support/eventually.js';
 
 export type PortName = 'dle' | 'redis' | 'http';

@@ -9,7 +9,8 @@ import { type Hello, PROTOCOL_RANGE, type Sockets, TcpClient, TlsSockets } from 
 import { NEWEST_LEVEL } from '@dle/protocol';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createNode, type DleNode, type NodeOptions } from '../../src/index.js';
-import { Certificates, freePorts } from '../../src/testing/index.js';
+import { Certificates } from '../../src/testing/index.js';
+import { freePorts } from '../../src/testing/process-cluster.js';
 import { put } from '../support/content.js';
 import { eventually, PATIENCE_MS } from '../support/eventually.js';
 

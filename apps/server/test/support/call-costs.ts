@@ -1,4 +1,4 @@
-import { overrideVfs, withFlush } from '@dle/storage/testing';
+import { overrideVfs, withFlush } from '@dle/storage/test-support';
 import { world } from '@dle/virtual/testing';
 import { type RedisCluster, startRedisCluster } from '../redis/redis-cluster.js';
 import type { ClusterOptions, VirtualCluster } from './virtual-cluster.js';

@@ -15,7 +15,7 @@ import { onTestFinished } from 'vitest';
 import type { Consensus } from '../../src/consensus/raft-runner.js';
 import { createNode, type DleNode, type NodeOptions } from '../../src/index.js';
 import type { NodeComponents } from '../../src/node/options.js';
-import { virtualBeatThread } from '../../src/testing/virtual-beat-thread.js';
+import { virtualBeatThread } from '../../src/test-support/virtual-beat-thread.js';
 
 const PORT = 9_001;
 const FAILURE_TIMEOUT_MS = 20_000;

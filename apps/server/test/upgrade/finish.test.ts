@@ -4,12 +4,12 @@ import { join } from 'node:path';
 import { Client } from '@dle/client';
 import { comparedWatch } from '@dle/client/testing';
 import { randomBelow, SeededRandom } from '@dle/common';
-import { rounds } from '@dle/common/testing';
+import { rounds } from '@dle/common/test-support';
 import { NEWEST_LEVEL } from '@dle/protocol';
 import { Redis } from 'ioredis';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { createNode, type DleNode, type NodeOptions } from '../../src/index.js';
-import { createClusterOfLevel, freePorts } from '../../src/testing/index.js';
+import { createClusterOfLevel, freePorts } from '../../src/testing/process-cluster.js';
 
 /** Starts a single node in a cluster of this level. */
 async function startAt(

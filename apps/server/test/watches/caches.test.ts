@@ -2,7 +2,7 @@
 
 import { type Client, type KeyRange, utf8, type WatchEvent } from '@dle/client';
 import { isDleError, type Random, SeededRandom } from '@dle/common';
-import { rounds, testSeeds } from '@dle/common/testing';
+import { rounds, testSeeds } from '@dle/common/test-support';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it } from 'vitest';
 import { VirtualCluster } from '../support/virtual-cluster.js';

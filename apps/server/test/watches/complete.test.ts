@@ -1,6 +1,6 @@
 import type { KeyRange } from '@dle/client';
 import { SeededRandom } from '@dle/common';
-import { rounds, testSeeds } from '@dle/common/testing';
+import { rounds, testSeeds } from '@dle/common/test-support';
 import { onVirtualTime } from '@dle/virtual/testing';
 import { expect, it, onTestFinished } from 'vitest';
 import { comparedWatch } from '../support/compared-watch.js';

@@ -1,5 +1,5 @@
 import { compareBytes, SeededRandom } from '@dle/common';
-import { rounds, testSeeds } from '@dle/common/testing';
+import { rounds, testSeeds } from '@dle/common/test-support';
 import { expect, it } from 'vitest';
 import { RangeIndex, type RangeNode } from '../../src/feed/range-index.js';
 

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { SeededRandom } from '@dle/common';
-import { refusingAddress } from '@dle/common/testing';
+import { refusingAddress } from '@dle/common/test-support';
 import { describe, expect, it } from 'vitest';
 import { startNode } from '../support/cluster.js';
 import { runDle, startDle } from '../support/run-dle.js';

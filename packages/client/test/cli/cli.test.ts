@@ -3,7 +3,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DleError, MAX_KEY_BYTES, MAX_VALUE_BYTES } from '@dle/common';
-import { refusingAddress } from '@dle/common/testing';
+import { refusingAddress } from '@dle/common/test-support';
 import { changeResult, READ_LEVELS, type RepairStatus, transferResult } from '@dle/protocol';
 import { describe, expect, it, vi } from 'vitest';
 import { run } from '../../src/cli/run.js';

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { type AddressInfo, createConnection, createServer as createTcpServer } from 'node:net';
-import { refusingAddress } from '@dle/common/testing';
+import { refusingAddress } from '@dle/common/test-support';
 import { expect, it, onTestFinished } from 'vitest';
 import { Client, connect } from '../../src/index.js';
 import { startNode } from '../support/cluster.js';

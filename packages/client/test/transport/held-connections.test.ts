@@ -1,7 +1,7 @@
 import { DleError } from '@dle/common';
-import { LeapClock } from '@dle/common/testing';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { Client } from '../../src/index.js';
+import { LeapClock } from '../support/leap-clock.js';
 import { MemoryStore } from '../support/memory-store.js';
 import { TestNode } from '../support/test-node.js';
 

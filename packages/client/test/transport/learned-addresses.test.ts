@@ -1,6 +1,6 @@
 import { SeededRandom, silentLogger, systemClock } from '@dle/common';
 import { KeepAlive } from '@dle/common/internal';
-import { refusingAddress } from '@dle/common/testing';
+import { refusingAddress } from '@dle/common/test-support';
 import { expect, it, onTestFinished } from 'vitest';
 import { ConnectionPool } from '../../src/transport/connection-pool.js';
 

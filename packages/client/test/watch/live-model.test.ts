@@ -1,4 +1,5 @@
-import { Dice, rounds, testSeeds } from '@dle/common/testing';
+import { rounds, testSeeds } from '@dle/common/test-support';
+import { Dice } from '@dle/common/testing';
 import { expect, it } from 'vitest';
 import { json } from '../../src/index.js';
 import { createClient, startNode } from '../support/cluster.js';

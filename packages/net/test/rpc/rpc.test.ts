@@ -1,5 +1,6 @@
 import { DleError } from '@dle/common';
-import { ManualClock, refusingAddress } from '@dle/common/testing';
+import { refusingAddress } from '@dle/common/test-support';
+import { ManualClock } from '@dle/common/testing';
 import { describe, expect, test } from 'vitest';
 import { type Control, MAX_CLIENT_BODY_BYTES, type RpcHandler } from '../../src/index.js';
 import {

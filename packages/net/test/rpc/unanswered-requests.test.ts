@@ -1,5 +1,6 @@
 import { DleError } from '@dle/common';
-import { Dice, rounds, testSeeds } from '@dle/common/testing';
+import { rounds, testSeeds } from '@dle/common/test-support';
+import { Dice } from '@dle/common/testing';
 import { expect, test } from 'vitest';
 import { DeferredAnswer, type Rpc, type TcpServerOptions } from '../../src/index.js';
 import { makeClient, startServer, until } from '../support/world.js';

@@ -1,6 +1,7 @@
 import { createServer, type Server, type Socket } from 'node:net';
 import { DleError } from '@dle/common';
-import { ManualClock, refusingAddress } from '@dle/common/testing';
+import { refusingAddress } from '@dle/common/test-support';
+import { ManualClock } from '@dle/common/testing';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { Rpc, TcpClient } from '../../src/index.js';
 import { FrameKind } from '../../src/wire/frame.js';

@@ -3,7 +3,8 @@ import { type AddressInfo, connect, createServer, type Server, type Socket } fro
 import { systemClock } from '@dle/common';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { PROTOCOL_RANGE } from '../../src/index.js';
-import { callerOf, FaultProxy } from '../../src/testing/index.js';
+import { callerOf } from '../../src/test-support/caller-of.js';
+import { FaultProxy } from '../../src/testing/index.js';
 import { FrameKind } from '../../src/wire/frame.js';
 import { encodeFrame } from '../support/frames.js';
 

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { createServer as createTlsServer } from 'node:tls';
 import { SeededRandom, systemClock } from '@dle/common';
 import { FaultLog } from '@dle/common/internal';
-import { turns } from '@dle/common/testing';
+import { turns } from '@dle/common/test-support';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import {
   mismatchOf,

@@ -1,7 +1,7 @@
 // @module-tag long
 
 import { concatBytes, DleError, SeededRandom } from '@dle/common';
-import { testSeeds } from '@dle/common/testing';
+import { testSeeds } from '@dle/common/test-support';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { encodeControl } from '../../src/wire/control.js';

@@ -1,5 +1,6 @@
 import type { NodeId } from '@dle/raft';
-import { firstEntry, type TestEntry } from '@dle/raft/testing';
+import { firstEntry } from '@dle/raft/test-support';
+import type { TestEntry } from '@dle/raft/testing';
 import type { Plan } from './plan.js';
 
 interface FirstLog {

@@ -9,17 +9,8 @@ import {
   reachedByQuorum,
   type VoterSets,
 } from '@dle/raft';
-import {
-  Dice,
-  EventQueue,
-  HistoryHash,
-  Invariants,
-  Links,
-  type TestBatch,
-  type TestEnvironment,
-  TestLog,
-  TestNode,
-} from '@dle/raft/testing';
+import { EventQueue, HistoryHash, Invariants, Links } from '@dle/raft/test-support';
+import { Dice, type TestBatch, type TestEnvironment, TestLog, TestNode } from '@dle/raft/testing';
 import { Clients } from './clients.js';
 import { firstLogs } from './first-logs.js';
 import { labelOf, Narrator, namesOf } from './narrator.js';

@@ -9,19 +9,7 @@ export type TestWorld = TestEnvironment;
 export { Dice } from '@dle/common/testing';
 export { InvariantViolation } from './check.js';
 export { type ClockUnderTest, clockComplianceSuite } from './clock-compliance-suite.js';
-export { type AppendingLeader, configurationProblem } from './configuration-invariants.js';
 export { Coverage, type RareEvent } from './coverage.js';
-export {
-  describeConfiguration,
-  describeEffect,
-  describeEntry,
-  describeEvent,
-  describeMessage,
-} from './describe.js';
-export { EventQueue } from './event-queue.js';
-export { HistoryHash } from './history-hash.js';
-export { Invariants } from './invariants.js';
-export { Links } from './links.js';
 export { logComplianceSuite } from './log-compliance-suite.js';
 export {
   type FaultyLogUnderTest,
@@ -38,7 +26,7 @@ export {
   type StateMachineUnderTest,
   stateMachineComplianceSuite,
 } from './state-machine-compliance-suite.js';
-export { firstEntry, TestBatch, type TestEntry } from './test-entry.js';
+export { TestBatch, type TestEntry } from './test-entry.js';
 export { type DurableState, TestLog } from './test-log.js';
 export { type TestEnvironment, TestNode } from './test-node.js';
 export {

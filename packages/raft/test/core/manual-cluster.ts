@@ -12,18 +12,17 @@ import type {
   ReadLevel,
   RecoveredState,
 } from '../../src/core/types.js';
+import { describeEffect, describeEvent } from '../../src/testing/describe.js';
 import {
-  describeEffect,
-  describeEvent,
-  firstEntry,
-  Invariants,
-  Links,
   type TestBatch,
   type TestEntry,
   type TestEnvironment,
   TestLog,
   TestNode,
 } from '../../src/testing/index.js';
+import { Invariants } from '../../src/testing/invariants.js';
+import { Links } from '../../src/testing/links.js';
+import { firstEntry } from '../../src/testing/test-entry.js';
 
 /** Small round numbers, which keep traces readable. */
 export const MANUAL_OPTIONS: Omit<CoreOptions, 'id'> = {

@@ -2,7 +2,9 @@ import { SeededRandom } from '@dle/common';
 import { describe, expect, it } from 'vitest';
 import { RaftCore } from '../../src/core/raft-core.js';
 import type { Message, NodeId } from '../../src/core/types.js';
-import { describeEntry, firstEntry, TestBatch } from '../../src/testing/index.js';
+import { describeEntry } from '../../src/testing/describe.js';
+import { TestBatch } from '../../src/testing/index.js';
+import { firstEntry } from '../../src/testing/test-entry.js';
 import { electedCluster } from './elected-cluster.js';
 import { MANUAL_OPTIONS, ManualCluster, UNUSED } from './manual-cluster.js';
 

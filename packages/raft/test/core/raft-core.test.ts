@@ -4,7 +4,8 @@ import { describe, expect, it } from 'vitest';
 import { DEFAULT_CORE_OPTIONS, validateCoreOptions } from '../../src/core/core-options.js';
 import { RaftCore } from '../../src/core/raft-core.js';
 import type { EntryBatch, Message, NodeId, ReadIndexRequest } from '../../src/core/types.js';
-import { firstEntry, TestBatch, type TestEntry } from '../../src/testing/index.js';
+import { TestBatch, type TestEntry } from '../../src/testing/index.js';
+import { firstEntry } from '../../src/testing/test-entry.js';
 import { MANUAL_OPTIONS, ManualCluster, UNUSED } from './manual-cluster.js';
 
 function entriesFrom(index: number, terms: readonly number[]): TestBatch {

@@ -1,4 +1,4 @@
-import { coveringSeeds, rounds, testSeeds } from '@dle/common/testing';
+import { coveringSeeds, rounds, testSeeds } from '@dle/common/test-support';
 import { describe, expect, it } from 'vitest';
 import { Coverage, simulate } from '../../src/testing/index.js';
 

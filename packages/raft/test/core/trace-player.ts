@@ -4,8 +4,8 @@ import {
   describeConfiguration,
   describeEntry,
   describeMessage,
-  type TestNode,
-} from '../../src/testing/index.js';
+} from '../../src/testing/describe.js';
+import type { TestNode } from '../../src/testing/index.js';
 import { type Choice, ManualCluster, type Preset } from './manual-cluster.js';
 
 /**

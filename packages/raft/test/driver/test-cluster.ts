@@ -2,7 +2,8 @@ import { DleError, SeededRandom, silentLogger, toBytes } from '@dle/common';
 import { ManualClock } from '@dle/common/testing';
 import { LogStore } from '@dle/storage';
 import { recordBytes } from '@dle/storage/internal';
-import { MemVfs, overrideVfs, withFlush } from '@dle/storage/testing';
+import { overrideVfs, withFlush } from '@dle/storage/test-support';
+import { MemVfs } from '@dle/storage/testing';
 import {
   DEFAULT_RAFT_CONFIG,
   type LogBase,

@@ -1,5 +1,6 @@
 import { DleError, SeededRandom } from '@dle/common';
-import { ManualClock, turns } from '@dle/common/testing';
+import { turns } from '@dle/common/test-support';
+import { ManualClock } from '@dle/common/testing';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { Proposals, TAG_BYTES, termOf } from '../../src/member/proposals.js';

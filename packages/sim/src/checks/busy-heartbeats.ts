@@ -1,5 +1,5 @@
 import type { Socket, Sockets } from '@dle/net';
-import type { BeatSettings } from '@dle/server/testing';
+import type { BeatSettings } from '@dle/server/test-support';
 import type { Coverage } from './coverage.js';
 
 export interface BusyHeartbeatCheckComponents {

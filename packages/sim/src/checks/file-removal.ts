@@ -10,7 +10,8 @@ import {
   sortedName,
   type Vfs,
 } from '@dle/storage/internal';
-import { type MemVfs, overrideVfs } from '@dle/storage/testing';
+import { overrideVfs } from '@dle/storage/test-support';
+import type { MemVfs } from '@dle/storage/testing';
 import type { Life } from '@dle/virtual';
 import type { Coverage } from './coverage.js';
 

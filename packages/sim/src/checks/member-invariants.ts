@@ -1,5 +1,6 @@
 import type { Configuration, IndexedConfiguration } from '@dle/raft';
-import { configurationProblem, InvariantViolation } from '@dle/raft/testing';
+import { configurationProblem } from '@dle/raft/test-support';
+import { InvariantViolation } from '@dle/raft/testing';
 import type { DleNode } from '@dle/server';
 
 type Core = NonNullable<DleNode['internals']['consensus']>['raft']['core'];

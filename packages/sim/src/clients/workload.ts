@@ -2,13 +2,8 @@ import { Client, type ReadLevel } from '@dle/client';
 import { isDleError, silentLogger } from '@dle/common';
 import { sleep } from '@dle/common/internal';
 import { Dice } from '@dle/common/testing';
-import {
-  type History,
-  nameOfPayload,
-  type Outcome,
-  PinnedClient,
-  payloadOf,
-} from '@dle/server/testing';
+import { PinnedClient } from '@dle/server/test-support';
+import { type History, nameOfPayload, type Outcome, payloadOf } from '@dle/server/testing';
 import type { Life } from '@dle/virtual';
 import type { SimEvent } from '../checks/coverage.js';
 import type { SimCluster } from '../cluster/sim-cluster.js';

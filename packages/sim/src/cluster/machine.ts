@@ -1,9 +1,10 @@
 import { type DleError, type Logger, type Random, SeededRandom } from '@dle/common';
 import { Dice } from '@dle/common/testing';
 import { createNode, type DleNode } from '@dle/server';
-import { type StartBeatThread, virtualBeatThread } from '@dle/server/testing';
-import { LogStore } from '@dle/storage';
-import { IndexComparison, type Vfs } from '@dle/storage/internal';
+import { type StartBeatThread, virtualBeatThread } from '@dle/server/test-support';
+import type { LogStore } from '@dle/storage';
+import type { Vfs } from '@dle/storage/internal';
+import { IndexComparison } from '@dle/storage/test-support';
 import { MemVfs } from '@dle/storage/testing';
 import type { VirtualTime } from '@dle/virtual';
 import { addressOf, Life, type VirtualNetwork } from '@dle/virtual';
@@ -125,7 +126,7 @@ export class Machine {
     const { options, redis } = this.#plan;
     const tuning = { ...this.#plan.tuning, cpuMs: () => this.#cpuMs };
     if (this.vfs.down) this.vfs.restart();
-    this.starts.push(new IndexComparison({ LogStore, MemVfs }, this.vfs, `/data/node-${this.id}`));
+    this.starts.push(new IndexComparison(this.vfs, `/data/node-${this.id}`));
     network.powerOn(this.id);
     const life = this.#begin();
     this.#life = life;

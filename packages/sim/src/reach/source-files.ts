@@ -54,7 +54,7 @@ export class SourceFiles {
 
 export function sourcePaths(): string[] {
   return readdirSync(fileURLToPath(SOURCES), { recursive: true, encoding: 'utf8' })
-    .filter((path) => path.endsWith('.ts'))
+    .filter((path) => path.endsWith('.ts') && !path.startsWith('test-support'))
     .map((path) => path.replaceAll('\\', '/'))
     .sort();
 }

@@ -1,6 +1,6 @@
 import { DleError } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
-import { PinnedClient } from '@dle/server/testing';
+import { PinnedClient } from '@dle/server/test-support';
 import type { HoldRule } from '@dle/virtual';
 import { OF_REDIS } from '../checks/system-records.js';
 import type { Machine } from '../cluster/machine.js';

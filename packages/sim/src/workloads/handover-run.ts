@@ -1,6 +1,6 @@
 import { isDleError } from '@dle/common';
 import { Dice } from '@dle/common/testing';
-import { PinnedClient } from '@dle/server/testing';
+import { PinnedClient } from '@dle/server/test-support';
 import { limitedBandwidth } from '@dle/virtual';
 import { OF_REDIS } from '../checks/system-records.js';
 import { coreOf, leaderOf } from '../cluster/at-rest.js';

@@ -6,12 +6,6 @@ export {
   type MemVfsOptions,
 } from './mem-vfs.js';
 export {
-  /** @deprecated Use `overrideVfs`. */
-  overrideVfs as disguised,
-  overrideVfs,
-  withFlush,
-} from './override-vfs.js';
-export {
   type TestFunction,
   type VfsUnderTest,
   vfsComplianceSuite,

@@ -1,6 +1,6 @@
 // @module-tag long
 
-import { turns } from '@dle/common/testing';
+import { turns } from '@dle/common/test-support';
 import { expect, it, vi } from 'vitest';
 import { Backlog } from '../../src/compaction/backlog.js';
 import type { LogStore, LogStoreOptions } from '../../src/index.js';

@@ -1,5 +1,5 @@
 import { isDleError, SeededRandom } from '@dle/common';
-import { testSeeds, turns } from '@dle/common/testing';
+import { testSeeds, turns } from '@dle/common/test-support';
 import { expect, it } from 'vitest';
 import type { LogStore, LogStoreOptions } from '../../src/index.js';
 import { keyOf } from '../support/compacting.js';

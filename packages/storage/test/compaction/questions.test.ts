@@ -1,5 +1,5 @@
 import { DleError } from '@dle/common';
-import { turns } from '@dle/common/testing';
+import { turns } from '@dle/common/test-support';
 import { describe, expect, it } from 'vitest';
 import { CompactionJob } from '../../src/compaction/compaction-job.js';
 import type {

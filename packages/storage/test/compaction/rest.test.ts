@@ -1,4 +1,4 @@
-import { turns } from '@dle/common/testing';
+import { turns } from '@dle/common/test-support';
 import { describe, expect, it } from 'vitest';
 import type { LogStore } from '../../src/index.js';
 import { DIRECTORY, Machine } from '../support/logs.js';

@@ -1,7 +1,7 @@
 // @module-tag long
 
 import { DleError } from '@dle/common';
-import { turns } from '@dle/common/testing';
+import { turns } from '@dle/common/test-support';
 import { describe, expect, it } from 'vitest';
 import type { LogStore } from '../../src/index.js';
 import { OPTIONS } from '../support/compacting.js';

@@ -1,10 +1,10 @@
 // @module-tag long
 
-import { rounds } from '@dle/common/testing';
+import { rounds } from '@dle/common/test-support';
 import { describe, expect, it } from 'vitest';
 import { LogStore } from '../../src/index.js';
+import { boundMethods, overrideVfs, withFlush } from '../../src/test-support/override-vfs.js';
 import type { MemVfs } from '../../src/testing/index.js';
-import { boundMethods, overrideVfs, withFlush } from '../../src/testing/override-vfs.js';
 import type { VfsFile } from '../../src/vfs/vfs.js';
 import { verifyStore } from './check-files.js';
 import { CrashFailure } from './crash-failure.js';

@@ -1,5 +1,5 @@
 import { Dice } from '@dle/common/testing';
-import { IndexComparison } from '../../src/store/index-comparison.js';
+import { IndexComparison } from '../../src/test-support/index-comparison.js';
 import { MemVfs } from '../../src/testing/mem-vfs.js';
 import type { Vfs } from '../../src/vfs/vfs.js';
 import { compareIndexes } from '../support/stores.js';

@@ -1,4 +1,4 @@
-import { coveringSeeds, rounds, testSeeds } from '@dle/common/testing';
+import { coveringSeeds, rounds, testSeeds } from '@dle/common/test-support';
 import { expect, it } from 'vitest';
 import { Coverage, type CrashEvent } from './coverage.js';
 import { runCrashes } from './crash-run.js';

@@ -1,5 +1,5 @@
 import { DleError, toBytes } from '@dle/common';
-import { turns } from '@dle/common/testing';
+import { turns } from '@dle/common/test-support';
 import { describe, expect, it } from 'vitest';
 import type { Log } from '../../src/internal.js';
 import { stepBytes } from '../../src/log/segment.js';

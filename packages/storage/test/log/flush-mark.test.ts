@@ -1,4 +1,4 @@
-import { turns } from '@dle/common/testing';
+import { turns } from '@dle/common/test-support';
 import { describe, expect, it } from 'vitest';
 import { encodeFlushMark, FLUSH_MARK_NAME, readFlushMark } from '../../src/log/flush-mark.js';
 import { encodeSegmentHeader, readSegmentHeader } from '../../src/log/segment-header.js';

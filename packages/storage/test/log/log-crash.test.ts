@@ -1,5 +1,6 @@
 import { isDleError, randomBelow, SeededRandom, toBytes } from '@dle/common';
-import { ManualClock, rounds, testSeeds } from '@dle/common/testing';
+import { rounds, testSeeds } from '@dle/common/test-support';
+import { ManualClock } from '@dle/common/testing';
 import { expect, it } from 'vitest';
 import { type EntryBatch, EntryBatchBuilder, Log, Namespace } from '../../src/internal.js';
 import { MemVfs } from '../../src/testing/index.js';

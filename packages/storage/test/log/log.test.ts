@@ -1,5 +1,5 @@
 import { MAX_VALUE_BYTES, toBytes } from '@dle/common';
-import { turns } from '@dle/common/testing';
+import { turns } from '@dle/common/test-support';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import {
   EntryBatch,

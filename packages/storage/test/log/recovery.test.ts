@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib';
 import { toBytes } from '@dle/common';
-import { turns } from '@dle/common/testing';
+import { turns } from '@dle/common/test-support';
 import { describe, expect, it } from 'vitest';
 import { EntryBatchBuilder, RECORD_HEADER_BYTES } from '../../src/internal.js';
 import { FLUSH_MARK_NAME } from '../../src/log/flush-mark.js';

@@ -1,7 +1,7 @@
 // @module-tag long
 
 import { SeededRandom } from '@dle/common';
-import { rounds } from '@dle/common/testing';
+import { rounds } from '@dle/common/test-support';
 import { expect, it } from 'vitest';
 import { Machine } from '../support/logs.js';
 import { openStore } from '../support/stores.js';

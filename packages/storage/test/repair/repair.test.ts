@@ -3,7 +3,7 @@
 import { appendFile, cp, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { coveringSeeds, rounds } from '@dle/common/testing';
+import { coveringSeeds, rounds } from '@dle/common/test-support';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { LogStore, type RepairReport, type TaskProgress } from '../../src/index.js';
 import { OPTIONS } from '../support/compacting.js';

@@ -1,10 +1,10 @@
 import { toBytes } from '@dle/common';
 import { withResolvers } from '@dle/common/internal';
-import { coveringSeeds, turns } from '@dle/common/testing';
+import { coveringSeeds, turns } from '@dle/common/test-support';
 import { describe, expect, it } from 'vitest';
 import { LogStore } from '../../src/index.js';
 import { EntryBatchBuilder } from '../../src/internal.js';
-import { overrideVfs } from '../../src/testing/index.js';
+import { overrideVfs } from '../../src/test-support/override-vfs.js';
 import { DIRECTORY, Machine } from '../support/logs.js';
 import { pairsOf } from '../support/pairs.js';
 import { Member } from './member.js';

@@ -1,5 +1,6 @@
 import { SeededRandom, toBytes } from '@dle/common';
-import { ManualClock, turns } from '@dle/common/testing';
+import { turns } from '@dle/common/test-support';
+import { ManualClock } from '@dle/common/testing';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { LogStore } from '../../src/index.js';
 import { type EntryBatch, EntryBatchBuilder } from '../../src/internal.js';

@@ -1,10 +1,10 @@
 // @module-tag long
 
-import { rounds, testSeeds } from '@dle/common/testing';
+import { rounds, testSeeds } from '@dle/common/test-support';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { LogStore } from '../../src/index.js';
 import { LEAST_LISTED } from '../../src/store/entry-files.js';
-import { IndexComparison } from '../../src/store/index-comparison.js';
+import { IndexComparison } from '../../src/test-support/index-comparison.js';
 import { DIRECTORY } from '../support/logs.js';
 import { stride } from '../support/stride.js';
 import { Member, newTally } from './member.js';

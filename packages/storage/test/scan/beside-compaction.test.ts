@@ -1,4 +1,4 @@
-import { turns } from '@dle/common/testing';
+import { turns } from '@dle/common/test-support';
 import { expect, it } from 'vitest';
 import { keyOf } from '../support/compacting.js';
 import { Machine } from '../support/logs.js';

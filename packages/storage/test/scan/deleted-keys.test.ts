@@ -1,6 +1,6 @@
 // @module-tag long
 import { SeededRandom } from '@dle/common';
-import { rounds, testSeeds } from '@dle/common/testing';
+import { rounds, testSeeds } from '@dle/common/test-support';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import type { IteratorOptions, KeyRange, LogStore, Snapshot } from '../../src/index.js';
 import { EmptySpans } from '../../src/scan/empty-spans.js';

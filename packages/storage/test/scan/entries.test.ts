@@ -3,7 +3,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { PackedEntries, PackedReader } from '@dle/common/internal';
-import { rounds } from '@dle/common/testing';
+import { rounds } from '@dle/common/test-support';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import {

@@ -1,8 +1,8 @@
-import { rounds } from '@dle/common/testing';
+import { rounds } from '@dle/common/test-support';
 import fc from 'fast-check';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { KeyRange, LogStore, Snapshot } from '../../src/index.js';
-import { IndexComparison } from '../../src/store/index-comparison.js';
+import { IndexComparison } from '../../src/test-support/index-comparison.js';
 import { DIRECTORY, Machine } from '../support/logs.js';
 import { change, SortedModel as Model, type SortedModel, shown } from '../support/sorted-model.js';
 import { compareIndexes, crashStore, openStore } from '../support/stores.js';

@@ -1,6 +1,6 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { rounds } from '@dle/common/testing';
+import { rounds } from '@dle/common/test-support';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { type KeyRange, LogStore } from '../../src/index.js';

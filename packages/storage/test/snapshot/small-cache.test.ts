@@ -2,7 +2,7 @@ import { DleError, toBytes } from '@dle/common';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { LogStore } from '../../src/index.js';
 import { EntryBatchBuilder } from '../../src/internal.js';
-import { overrideVfs } from '../../src/testing/index.js';
+import { overrideVfs } from '../../src/test-support/override-vfs.js';
 import type { Vfs, VfsFile } from '../../src/vfs/vfs.js';
 import { DIRECTORY, Machine } from '../support/logs.js';
 

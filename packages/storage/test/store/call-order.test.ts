@@ -1,4 +1,4 @@
-import { rounds, turns } from '@dle/common/testing';
+import { rounds, turns } from '@dle/common/test-support';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { DELETE_KEY, type KeyRange, type LogStore } from '../../src/index.js';

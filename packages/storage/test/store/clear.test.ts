@@ -1,6 +1,6 @@
 // @module-tag long
 
-import { rounds, testSeeds, turns } from '@dle/common/testing';
+import { rounds, testSeeds, turns } from '@dle/common/test-support';
 import { describe, expect, it } from 'vitest';
 import { type ClearOptions, LogStore } from '../../src/index.js';
 import { MANY_CLEARS, MAX_ENTRY_RECORDS } from '../../src/shared/limits.js';

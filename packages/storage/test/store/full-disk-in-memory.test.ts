@@ -1,5 +1,5 @@
 import { toBytes } from '@dle/common';
-import { turns } from '@dle/common/testing';
+import { turns } from '@dle/common/test-support';
 import { expect, it } from 'vitest';
 import type { LogStore } from '../../src/index.js';
 import { keyOf } from '../support/compacting.js';

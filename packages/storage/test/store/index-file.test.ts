@@ -3,7 +3,7 @@ import { crc32 } from 'node:zlib';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { LogStore, type LogStoreOptions } from '../../src/index.js';
 import { LEAST_SAVED } from '../../src/shared/limits.js';
-import { IndexComparison } from '../../src/store/index-comparison.js';
+import { IndexComparison } from '../../src/test-support/index-comparison.js';
 import { batchOf, DIRECTORY, Machine } from '../support/logs.js';
 import { compareIndexes, openStore, textOf } from '../support/stores.js';
 

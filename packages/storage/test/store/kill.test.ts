@@ -1,6 +1,6 @@
 // @module-tag long
 
-import { rounds } from '@dle/common/testing';
+import { rounds } from '@dle/common/test-support';
 import { it } from 'vitest';
 import { killWriters } from '../support/victim.js';
 

@@ -3,11 +3,11 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { rounds } from '@dle/common/testing';
+import { rounds } from '@dle/common/test-support';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { json, LogStore } from '../../src/index.js';
-import { boundMethods, overrideVfs } from '../../src/testing/override-vfs.js';
+import { boundMethods, overrideVfs } from '../../src/test-support/override-vfs.js';
 import type { VfsFile } from '../../src/vfs/vfs.js';
 import { DIRECTORY, Machine } from '../support/logs.js';
 import { textOf } from '../support/stores.js';

@@ -1,7 +1,7 @@
 // @module-tag long
 
 import { join } from 'node:path';
-import { rounds } from '@dle/common/testing';
+import { rounds } from '@dle/common/test-support';
 import { expect, it } from 'vitest';
 import { LogStore } from '../../src/index.js';
 import { Child } from '../support/child.js';

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { crc32 } from '@dle/common';
-import { testSeeds } from '@dle/common/testing';
+import { testSeeds } from '@dle/common/test-support';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { LogStore } from '../../src/index.js';
 import { Child } from '../support/child.js';

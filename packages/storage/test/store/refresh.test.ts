@@ -1,11 +1,12 @@
 // @module-tag long
 
 import { SeededRandom } from '@dle/common';
-import { coveringSeeds, Dice, rounds, turns } from '@dle/common/testing';
+import { coveringSeeds, rounds, turns } from '@dle/common/test-support';
+import { Dice } from '@dle/common/testing';
 import { describe, expect, it } from 'vitest';
 import { LogStore, type Snapshot } from '../../src/index.js';
 import type { Vfs, VfsFile } from '../../src/internal.js';
-import { boundMethods, overrideVfs } from '../../src/testing/override-vfs.js';
+import { boundMethods, overrideVfs } from '../../src/test-support/override-vfs.js';
 import { DIRECTORY, Machine } from '../support/logs.js';
 import { openStore, textOf } from '../support/stores.js';
 

@@ -1,6 +1,6 @@
 // @module-tag long
 
-import { turns } from '@dle/common/testing';
+import { turns } from '@dle/common/test-support';
 import { describe, expect, it } from 'vitest';
 import type { FoundDamage, LogStore, LogStoreOptions } from '../../src/index.js';
 import { batchOf, DIRECTORY, Machine } from '../support/logs.js';

@@ -1,5 +1,6 @@
 import { SeededRandom } from '@dle/common';
-import { ManualClock, turns } from '@dle/common/testing';
+import { turns } from '@dle/common/test-support';
+import { ManualClock } from '@dle/common/testing';
 import { expect, it } from 'vitest';
 import { LogStore } from '../../src/index.js';
 import { MemVfs } from '../../src/testing/index.js';

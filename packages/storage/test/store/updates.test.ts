@@ -1,5 +1,5 @@
 import { setImmediate } from 'node:timers/promises';
-import { rounds } from '@dle/common/testing';
+import { rounds } from '@dle/common/test-support';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {

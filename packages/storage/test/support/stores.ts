@@ -1,6 +1,7 @@
 import { LogStore, type LogStoreOptions } from '../../src/index.js';
-import { IndexComparison, type KeyCounter } from '../../src/internal.js';
-import { MemVfs } from '../../src/testing/index.js';
+import type { KeyCounter } from '../../src/internal.js';
+import { IndexComparison } from '../../src/test-support/index-comparison.js';
+import type { MemVfs } from '../../src/testing/index.js';
 import { DIRECTORY, type Machine } from './logs.js';
 
 export function openStore(machine: Machine, options: LogStoreOptions = {}): Promise<LogStore> {
@@ -19,7 +20,7 @@ export function compareIndexes(
   directory: string,
   newCounter?: () => KeyCounter,
 ): Promise<boolean> {
-  return new IndexComparison({ LogStore, MemVfs }, vfs, directory).run(newCounter);
+  return new IndexComparison(vfs, directory).run(newCounter);
 }
 
 export function textOf(value: Uint8Array | undefined): string | undefined {

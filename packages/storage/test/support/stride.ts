@@ -1,4 +1,4 @@
-import { rounds } from '@dle/common/testing';
+import { rounds } from '@dle/common/test-support';
 
 /**
  * Returns the distance between the places that a test tries, such as operations to crash in or

@@ -1,6 +1,6 @@
 import type { Dice } from '@dle/common/testing';
 import type { Address, Arrivals, Listening, Sockets } from '@dle/net';
-import { Links } from '@dle/raft/testing';
+import { Links } from '@dle/raft/test-support';
 import type { Life } from '../time/life.js';
 import { NETWORK, type VirtualTime } from '../time/virtual-time.js';
 import type { NetworkPlan } from './network-plan.js';

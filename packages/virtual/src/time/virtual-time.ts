@@ -1,4 +1,5 @@
-import { EventQueue, InvariantViolation } from '@dle/raft/testing';
+import { EventQueue } from '@dle/raft/test-support';
+import { InvariantViolation } from '@dle/raft/testing';
 
 /**
  * The maximum number of events at one instant. More of them mean that the simulation is in an

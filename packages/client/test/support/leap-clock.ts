@@ -1,4 +1,4 @@
-import { type Clock, systemClock } from '../clock.js';
+import { type Clock, systemClock } from '@dle/common';
 
 /** A clock that runs faster than the system clock, and that a test can set forward. */
 export class LeapClock implements Clock {

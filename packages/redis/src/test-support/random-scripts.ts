@@ -1,6 +1,6 @@
 import { Dice } from '@dle/common/testing';
 import { sha1 } from '../scripts/sha1.js';
-import type { Batch, Scenario } from './random-commands.js';
+import type { Batch, Scenario } from '../testing/random-commands.js';
 import { randomProgram, randomTokens } from './random-lua.js';
 import { data, many, number, text } from './random-lua-calls.js';
 

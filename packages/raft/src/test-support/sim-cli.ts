@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 import { parseFlags, wholeNumber } from '@dle/cli-kit';
-import { Coverage } from './coverage.js';
-import { SimulationFailure, simulate } from './simulation.js';
+import { Coverage } from '../testing/coverage.js';
+import { SimulationFailure, simulate } from '../testing/simulation.js';
 
 const HELP = `Simulates clusters of Raft cores with random faults, and checks all invariants.
 

@@ -1,9 +1,9 @@
 import { latin1 } from '@dle/common/internal';
 import type { Command, Endpoint } from '../backend.js';
 import { splitArray } from '../protocol/split-array.js';
-import { areEqual, type Difference, nameOf, show } from './comparison.js';
-import type { Scenario } from './random-commands.js';
-import { commandOf, RawClient } from './raw-client.js';
+import { areEqual, type Difference, nameOf, show } from '../testing/comparison.js';
+import type { Scenario } from '../testing/random-commands.js';
+import { commandOf, RawClient } from '../testing/raw-client.js';
 
 const [MULTI, EXEC] = [commandOf('MULTI'), commandOf('EXEC')];
 const DRAW = commandOf('INCR', 'the-order');

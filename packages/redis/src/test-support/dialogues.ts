@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { latin1 } from '@dle/common/internal';
 import type { Endpoint } from '../backend.js';
-import { RawClient } from './raw-client.js';
+import { RawClient } from '../testing/raw-client.js';
 
 /**
  * Commands that a client sends in one write, separated by `|`. The server closes the connection

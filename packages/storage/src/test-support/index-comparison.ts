@@ -1,13 +1,14 @@
+import assert from 'node:assert';
 import { dirname, join } from 'node:path';
-import { type Clock, DleError, type Random, SeededRandom } from '@dle/common';
+import { type Clock, DleError, SeededRandom } from '@dle/common';
 import { INDEX_FILE_NAME } from '../files/index-file-format.js';
 import { offsetOf, slotOf } from '../key-index/position.js';
 import type { KeyCounter } from '../keyspace/key-applier.js';
 import { LEAST_SAVED } from '../shared/limits.js';
-import type { Vfs } from '../vfs/vfs.js';
-import type { LogStore } from './log-store.js';
-import { partsOf } from './node-parts.js';
-import type { StoreParts } from './store-parts.js';
+import { LogStore } from '../store/log-store.js';
+import { partsOf } from '../store/node-parts.js';
+import type { StoreParts } from '../store/store-parts.js';
+import { MemVfs } from '../testing/mem-vfs.js';
 
 /** This clock needs no event loop, which stands still in a test on virtual time. */
 const CLOCK: Clock = {
@@ -16,22 +17,8 @@ const CLOCK: Clock = {
   defer: (work) => queueMicrotask(work),
 };
 
-/** The package `dle` lacks the types of `testing`, so this names the part that is needed. */
-interface MemVfs {
-  readonly paths: readonly string[];
-  exists(path: string): boolean;
-  contentOf(path: string): Uint8Array;
-}
-
-/** The caller passes these, because an import would load them for every user of `internal.ts`. */
-interface Classes {
-  readonly LogStore: typeof LogStore;
-  readonly MemVfs: new (machine: { clock: Clock; random: Random }) => Vfs;
-}
-
 /** Compares the key index that a store loads from its index file with the one that it rebuilds. */
 export class IndexComparison {
-  readonly #classes: Classes;
   readonly #directory: string;
   readonly #files: ReadonlyMap<string, Uint8Array>;
 
@@ -43,10 +30,9 @@ export class IndexComparison {
   }
 
   /** Copies the files of a store that is not open, if it has an index file. */
-  constructor(classes: Classes, vfs: MemVfs, directory: string) {
+  constructor(vfs: MemVfs, directory: string) {
     const paths = vfs.exists(join(directory, INDEX_FILE_NAME)) ? vfs.paths : [];
     const own = paths.filter((path) => dirname(path) === directory);
-    this.#classes = classes;
     this.#directory = directory;
     this.#files = new Map(own.map((path) => [path, vfs.contentOf(path)]));
   }
@@ -59,7 +45,6 @@ export class IndexComparison {
     if (this.#files.size === 0) return false;
     const saved = await this.#open(newCounter?.());
     const rebuilt = await this.#open(newCounter?.(), join(this.#directory, INDEX_FILE_NAME));
-    const assert: typeof import('node:assert') = process.getBuiltinModule('node:assert');
     // A start that meets a damaged record cannot tell which key it has.
     if (!rebuilt.hasMetDamage) assert.deepStrictEqual(saved.state, rebuilt.state);
     return saved.wasLoaded;
@@ -67,12 +52,12 @@ export class IndexComparison {
 
   async #open(counter: KeyCounter | undefined, without?: string) {
     const machine = { clock: CLOCK, random: new SeededRandom(1) };
-    const vfs = new this.#classes.MemVfs(machine);
+    const vfs = new MemVfs(machine);
     for (const [path, bytes] of this.#files) {
       if (path !== without) vfs.createSync(path).writeSync([bytes], 0);
     }
     const options = { replicated: counter !== undefined, segmentSize: 4_096 };
-    const opening = this.#classes.LogStore.open(this.#directory, options, {
+    const opening = LogStore.open(this.#directory, options, {
       ...machine,
       vfs,
       ...(counter && { counter }),

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
-import { RedisPort } from '../port/redis-port.js';
-import { MemoryBackend, type MemoryBackendOptions } from './memory-backend.js';
+import { RedisPort } from '../../src/port/redis-port.js';
+import { MemoryBackend, type MemoryBackendOptions } from '../../src/testing/memory-backend.js';
 
 export interface MemoryServerOptions extends MemoryBackendOptions {
   /** Default: a free one. */
