@@ -31,10 +31,10 @@ export const SERVER_THREADS = {
  * @property {import('rolldown').CodeSplittingGroup[]} [groups]
  */
 
-const LUA = { lua: `${PACKAGES}/lua/dist/index.js` };
+const LUA = { lua: `${PACKAGES}/lua/dist/internal.js` };
 const LUA_LOADER = {
   file: 'load-lua.cjs',
-  source: `${PACKAGES}/lua/dist/internal.cjs`,
+  source: `${PACKAGES}/lua/dist/load.cjs`,
   entry: 'lua',
 };
 
@@ -131,7 +131,7 @@ function keepLoaders(folder, loaders) {
   return {
     name: 'keep-loaders',
     resolveId: {
-      filter: { id: /\.cjs$|^@dle\/lua\/internal$/ },
+      filter: { id: /\.cjs$|^@dle\/lua\/internal\/load$/ },
       async handler(specifier, importer) {
         const resolved = await this.resolve(specifier, importer);
         const loader = loaders.find(({ source }) => join(folder, source) === resolved?.id);

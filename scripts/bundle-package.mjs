@@ -35,7 +35,7 @@ const withSourceMaps = {
 const exports = publishedExports(readJson('package.json'));
 const entries = Object.entries(exports)
   .filter(([, entry]) => entry.default !== undefined)
-  .map(([name, entry]) => [name.slice('./'.length) || 'index', entry.default]);
+  .map(([name, entry]) => [name === '.' ? 'index' : basename(name), entry.default]);
 const inner = INNER_ENTRIES.filter(existsSync).map((file) => [basename(file, '.js'), file]);
 
 /** The main entry and all that it imports. They become one file. */

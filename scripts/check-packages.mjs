@@ -76,7 +76,7 @@ const ONLY_FOR_COMMANDS = ['yargs', 'csv-parse'];
  * Internal entry points that need yargs, which is an ES module and comes without types. Some checks
  * skip them.
  */
-const NEEDS_YARGS = /\/cli(?:-kit)?$/;
+const NEEDS_YARGS = /\/cli$|\/cli-kit/;
 
 /**
  * The most files that importing a package may load. The number stands in for its start time.

@@ -5,7 +5,7 @@ import { linkProblems } from './tidy/link-rules.mjs';
 import { readJson } from './workspace.mjs';
 
 const EXAMPLE = /^```\w*\n.*?^```/gms;
-const INTERNAL_IMPORT = /['"](@dle\/[^'"]+\/internal)['"]/g;
+const INTERNAL_IMPORT = /['"](@dle\/[^'"]+\/internal[^'"]*)['"]/g;
 const RELATIVE_IMPORT = /\b(?:from |import |import\()'(\.[^']*)\.js'/g;
 const LINK = /\[[^\]]*\]\([^)]*\)/g;
 const PAGE = /[\w/-]+\.md\b/g;

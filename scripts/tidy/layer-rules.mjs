@@ -115,15 +115,7 @@ const RAFT_WITH_STORAGE = /^packages\/raft\/(?:src\/log|src\/member|src\/testing
 /** Files that may import test helpers. */
 const TESTS =
   /^(?:(?:packages|apps)\/[^/]+\/(?:test|src\/testing|src\/test-support)|apps\/bench|packages\/(?:sim|virtual|playground))\//;
-const ENTRY_POINTS = new Set([
-  '',
-  'internal',
-  'cli',
-  'testing',
-  'test-support',
-  'package.json',
-  'level',
-]);
+const ENTRY_POINT = /^(?:|internal(?:\/\w+)?|testing|test-support|package\.json|level)$/;
 
 /**
  * @typedef {import('./tree.mjs').Tree} Tree
@@ -230,7 +222,7 @@ function entryPointProblem(path, specifier) {
   const name = packageNameOf(specifier);
   if (!name) return undefined;
   const entryPoint = specifier.slice(name.length + 1);
-  if (!ENTRY_POINTS.has(entryPoint)) {
+  if (!ENTRY_POINT.test(entryPoint)) {
     return `${specifier} is not an entry point: import ${name}, or ${name}/internal`;
   }
   if (entryPoint === 'test-support' && path.includes('/src/testing/')) {

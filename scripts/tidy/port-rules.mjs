@@ -5,7 +5,7 @@
 import { lineAt } from './tree.mjs';
 
 const CORE = /^packages\/raft\/src\/core\//;
-const CORE_IMPORTS = /^(?:\.\/|@dle\/common$)/;
+const CORE_IMPORTS = /^(?:\.\/|@dle\/common(?:\/internal)?$)/;
 
 /** Sources that must use `Clock` and `Random`. */
 const PORTED = /^(?:packages\/(?:storage|net|raft|protocol|client|redis)|apps\/server)\/src\//;

@@ -1,4 +1,4 @@
-import { untilAborted } from '@dle/common';
+import { untilAborted } from '@dle/common/internal';
 import { Comparer, type EtcdClients, type RoundOptions } from './comparer.js';
 import { COORDINATION_NOTES, CoordinationBench } from './coordination.js';
 import { BUSY, ClusterWork, DURABILITY, NODES, WARM_UP_MS, withCluster } from './dle-cluster.js';

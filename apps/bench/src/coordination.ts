@@ -1,6 +1,7 @@
 import { setTimeout } from 'node:timers/promises';
 import type { Client } from '@dle/client';
-import { isDleError, toBytes, untilAborted } from '@dle/common';
+import { isDleError, toBytes } from '@dle/common';
+import { untilAborted } from '@dle/common/internal';
 import { ProcessCluster } from '@dle/server/testing';
 import { atRate } from './at-rate.js';
 import type { Comparer } from './comparer.js';

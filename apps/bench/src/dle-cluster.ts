@@ -1,7 +1,7 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Client } from '@dle/client';
-import { untilAborted } from '@dle/common';
+import { untilAborted } from '@dle/common/internal';
 import { ProcessCluster } from '@dle/server/testing';
 import { warmUp } from './comparer.js';
 import { drive, type Operate, type Round } from './drive.js';

@@ -1,4 +1,4 @@
-import { untilAborted } from '@dle/common';
+import { untilAborted } from '@dle/common/internal';
 import { isOutcomeUnknown, untilKnown } from './until-known.js';
 
 /**

@@ -5,7 +5,7 @@ import { createInterface } from 'node:readline';
 import type { Readable, Writable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { untilAborted } from '@dle/common';
+import { untilAborted } from '@dle/common/internal';
 import type { DriveOptions, Round } from './drive.js';
 import type { EtcdOperation } from './etcd-cluster.js';
 import { isInstalled, kill } from './programs.js';

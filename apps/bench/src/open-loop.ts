@@ -1,4 +1,4 @@
-import { untilAborted } from '@dle/common';
+import { untilAborted } from '@dle/common/internal';
 import type { ProcessCluster } from '@dle/server/testing';
 import { atRate, latenciesOf, longestGapMs, type Paced } from './at-rate.js';
 import { type RoundOptions, warmUp } from './comparer.js';

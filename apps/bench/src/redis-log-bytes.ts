@@ -1,6 +1,6 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { randomBelow } from '@dle/common';
+import { randomBelow } from '@dle/common/internal';
 import { ProcessCluster } from '@dle/server/testing';
 import { Redis } from 'ioredis';
 import { bytesWrittenBy } from './compare/counters.js';

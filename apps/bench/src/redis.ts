@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { untilAborted } from '@dle/common';
+import { untilAborted } from '@dle/common/internal';
 import { hasRedis, startRedis } from '@dle/redis/test-support';
 import { ProcessCluster } from '@dle/server/testing';
 import type { BenchComponents } from './in-turns.js';

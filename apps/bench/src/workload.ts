@@ -1,4 +1,5 @@
-import { type Random, randomBelow, SeededRandom, toBytes } from '@dle/common';
+import { type Random, SeededRandom, toBytes } from '@dle/common';
+import { randomBelow } from '@dle/common/internal';
 
 /** All runs use the same seed, so they run the same operations on the same data. */
 const SEED = 1;

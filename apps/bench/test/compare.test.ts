@@ -1,7 +1,8 @@
 import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { randomBelow, SeededRandom } from '@dle/common';
+import { SeededRandom } from '@dle/common';
+import { randomBelow } from '@dle/common/internal';
 import { nodeForReleases } from '@dle/harness';
 import { describe, expect, it } from 'vitest';
 import { figuresOf } from '../src/compare/figures.js';

@@ -1,5 +1,5 @@
 import { runProgram } from '@dle/cli-kit';
-import { run } from '@dle/client/cli';
+import { run } from '@dle/client/internal/cli';
 import { backupCommand } from './backup/backup-command.js';
 import { restoreCommand } from './backup/restore-command.js';
 import { exportRedisCommand, importRedisCommand } from './copier/command.js';

@@ -1,6 +1,7 @@
 /** The promises of docs/guarantees.md as a client sees them, each at its worst moment. */
 import type { Client } from '@dle/client';
-import { type Clock, type DleError, timeOfDay } from '@dle/common';
+import type { Clock, DleError } from '@dle/common';
+import { timeOfDay } from '@dle/common/internal';
 import { rounds } from '@dle/common/test-support';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { afterEach, expect, it } from 'vitest';

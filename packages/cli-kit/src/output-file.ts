@@ -2,7 +2,8 @@ import { constants } from 'node:fs';
 import { type FileHandle, open, readlink, realpath, rename, stat, unlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join, resolve } from 'node:path';
-import { DleError, randomId, systemRandom } from '@dle/common';
+import { DleError, systemRandom } from '@dle/common';
+import { randomId } from '@dle/common/internal';
 
 /** The destination of an output. */
 export interface Target {

@@ -1,6 +1,8 @@
 import { DleError } from '@dle/common';
 import { describe, expect, it } from 'vitest';
-import { failureLine, markOperands, UsageError, unmarkArguments } from '../src/index.js';
+import { failureLine } from '../src/failure.js';
+import { UsageError } from '../src/index.js';
+import { markOperands, unmarkArguments } from '../src/words.js';
 
 describe('words of a command line', () => {
   it('a single dash and all words after -- are operands', () => {

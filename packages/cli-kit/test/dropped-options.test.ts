@@ -1,5 +1,7 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { commandLine, listOption, parseFlags, switchOption, textOption } from '../src/index.js';
+import { parseFlags } from '../src/flags.js';
+import { commandLine, listOption } from '../src/index.js';
+import { switchOption, textOption } from '../src/options.js';
 
 function warnings(): string[] {
   const lines: string[] = [];

@@ -1,5 +1,4 @@
 import {
-  bytesOf,
   type Clock,
   type Codec,
   checkOptions,
@@ -11,8 +10,9 @@ import {
   systemClock,
   systemRandom,
 } from '@dle/common';
-import { KeepAlive, transientBytesOf } from '@dle/common/internal';
-import { idleSockets, type Reply, type Sockets, TlsSockets } from '@dle/net';
+import { bytesOf, KeepAlive, transientBytesOf } from '@dle/common/internal';
+import type { Reply, Sockets } from '@dle/net';
+import { idleSockets, TlsSockets } from '@dle/net/internal';
 import {
   addMemberRequest,
   delRequest,

@@ -4,12 +4,11 @@ import {
   checkOptions,
   DELETE_KEY,
   DleError,
-  pooledCopy,
-  prefixEnd,
   toBytes,
 } from '@dle/common';
-import { TypedRecords, valueAfterUpdate } from '@dle/common/internal';
-import { type FoundEntry, type KeyEntry, notAValue } from '@dle/protocol';
+import { pooledCopy, prefixEnd, TypedRecords, valueAfterUpdate } from '@dle/common/internal';
+import type { FoundEntry, KeyEntry } from '@dle/protocol';
+import { notAValue } from '@dle/protocol/internal';
 import { keyOf } from './base/bytes.js';
 import type { ReadOptions } from './base/client-options.js';
 import { inThisContext } from './base/context.js';

@@ -1,5 +1,5 @@
 import { inspect } from 'node:util';
-import { bytesOf } from '@dle/common';
+import { bytesOf } from '@dle/common/internal';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { bytes, type Codec, json, msgpack, utf8 } from '../src/index.js';

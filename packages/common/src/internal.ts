@@ -1,11 +1,32 @@
 /** Tools for the other packages of this repository. They may change in any release. */
 
 export { offAbort, onAbort } from './abort-listeners.js';
-export { allowListeners, linkSignal, withSignals } from './any-signal.js';
-export { isEmpty, isZero, transientBytesOf } from './bytes.js';
-export { countJumps, countSleep, quickNow, systemClockWith, timeOfDayOn } from './clock.js';
+export { allowListeners, anySignal, linkSignal, withSignals } from './any-signal.js';
+export {
+  bytesOf,
+  checkWellFormed,
+  EMPTY_BYTES,
+  isBytes,
+  isEmpty,
+  isZero,
+  prefixEnd,
+  readUint64,
+  transientBytesOf,
+  untransferable,
+  writeUint64,
+} from './bytes.js';
+export { checkWriteOptions } from './check-options.js';
+export {
+  countJumps,
+  countSleep,
+  quickNow,
+  systemClockWith,
+  timeOfDay,
+  timeOfDayOn,
+} from './clock.js';
 export { closest } from './closest.js';
 export { crc32Between, useFasterCrc32 } from './crc32.js';
+export { assert } from './errors.js';
 export { FaultLog } from './fault-log.js';
 export { KeepAlive } from './keep-alive.js';
 export {
@@ -27,6 +48,7 @@ export {
   type PackedPage,
   PackedReader,
 } from './packed-entries.js';
+export { randomBelow, randomId } from './random.js';
 export { RateLimit } from './rate-limit.js';
 export { doubledDelay, endOfTurn, realSleep, sleep } from './sleep.js';
 export {
@@ -35,13 +57,14 @@ export {
   type SnapshotWatch,
   STALLED_SNAPSHOT_DELAY_MS,
 } from './snapshot-patience.js';
-export { pooledBytes, pooledCopy } from './stored-bytes.js';
+export { pooledBytes, pooledCopy, storedView } from './stored-bytes.js';
 export { TaskQueue } from './task-queue.js';
 export { threadPool } from './thread-pool.js';
 export { MAX_TRANSFER_WINDOW, TransferWindow } from './transfer-window.js';
 export { TurnTask } from './turn-task.js';
 export * from './turns.js';
 export { TypedRecords } from './typed-records.js';
+export { untilAborted } from './until-aborted.js';
 export { valueAfterUpdate } from './update.js';
 export { BUILD_VERSION, compareVersions, VERSION } from './version.js';
 export { type ObserveLine, WaitingLines } from './waiting-lines.js';

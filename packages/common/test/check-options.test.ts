@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest';
-import { bytesOf, checkOptions, checkWriteOptions, type OptionNames } from '../src/index.js';
+import { bytesOf } from '../src/bytes.js';
+import { checkWriteOptions } from '../src/check-options.js';
+import { checkOptions, type OptionNames } from '../src/index.js';
 
 interface Options {
   readonly limit?: number;

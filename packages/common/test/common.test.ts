@@ -4,27 +4,28 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   bytesOf,
+  EMPTY_BYTES,
+  prefixEnd,
+  readUint64,
+  untransferable,
+  writeUint64,
+} from '../src/bytes.js';
+import {
   compareBytes,
   concatBytes,
   crc32,
   DleError,
-  EMPTY_BYTES,
   equalBytes,
   isDleError,
-  prefixEnd,
-  randomBelow,
-  randomId,
-  readUint64,
   SeededRandom,
   systemClock,
   systemRandom,
   toBytes,
   toText,
-  untilAborted,
-  untransferable,
-  writeUint64,
 } from '../src/index.js';
 import { crc32Between, isLatin1Of, latin1 } from '../src/internal.js';
+import { randomBelow, randomId } from '../src/random.js';
+import { untilAborted } from '../src/until-aborted.js';
 
 describe('latin1', () => {
   it('keeps every byte of a view, and only those', () => {

@@ -1,7 +1,8 @@
 import { deepEqual, deepStrictEqual } from 'node:assert/strict';
 import { inspect } from 'node:util';
 import { describe, expect, it } from 'vitest';
-import { pooledCopy, StoredBytes, storedView } from '../src/index.js';
+import { StoredBytes } from '../src/index.js';
+import { pooledCopy, storedView } from '../src/stored-bytes.js';
 
 const stored = (text: string) => pooledCopy(Buffer.from(text));
 

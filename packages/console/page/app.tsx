@@ -1,4 +1,4 @@
-import type { ClusterView } from '@dle/console';
+import type { ClusterView } from '@dle/console/internal';
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { Cluster, Silence } from './cluster';

@@ -1,4 +1,4 @@
-import type { KeyChangesView, KeyChangeView } from '@dle/console';
+import type { KeyChangesView, KeyChangeView } from '@dle/console/internal';
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { cellText, keyName } from './bytes';

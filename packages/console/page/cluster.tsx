@@ -1,4 +1,4 @@
-import type { ChangeView, ClusterView, MemberView } from '@dle/console';
+import type { ChangeView, ClusterView, MemberView } from '@dle/console/internal';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { Figures } from './figures';

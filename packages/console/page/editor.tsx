@@ -1,4 +1,4 @@
-import type { WrittenView } from '@dle/console';
+import type { WrittenView } from '@dle/console/internal';
 import type { JSX } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { Button, Confirmed } from './button';

@@ -1,4 +1,4 @@
-import type { ClusterView, FiguresView } from '@dle/console';
+import type { ClusterView, FiguresView } from '@dle/console/internal';
 import type { JSX } from 'preact';
 import { countText, durationText, milliseconds, sizeText, trendText, UNKNOWN } from './format';
 

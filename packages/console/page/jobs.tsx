@@ -5,7 +5,7 @@ import type {
   QueueChange,
   QueueChangedView,
   QueueView,
-} from '@dle/console';
+} from '@dle/console/internal';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { Button, Confirmed } from './button';

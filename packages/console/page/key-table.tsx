@@ -1,4 +1,4 @@
-import type { KeysView, KeyView, SizeView } from '@dle/console';
+import type { KeysView, KeyView, SizeView } from '@dle/console/internal';
 import type { JSX } from 'preact';
 import { keyName, prefixText } from './bytes';
 import { amountText, durationText, sizeText, timeText } from './format';

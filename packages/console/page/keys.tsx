@@ -1,4 +1,4 @@
-import type { KeysView } from '@dle/console';
+import type { KeysView } from '@dle/console/internal';
 import type { JSX, RefObject } from 'preact';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { foldersOf, keyName, keyOfText, keyText, prefixText } from './bytes';

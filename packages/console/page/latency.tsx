@@ -1,4 +1,9 @@
-import type { ClusterView, LatencyMinuteView, LatencyView, NodeLatencyView } from '@dle/console';
+import type {
+  ClusterView,
+  LatencyMinuteView,
+  LatencyView,
+  NodeLatencyView,
+} from '@dle/console/internal';
 import type { JSX } from 'preact';
 import { countText, milliseconds, timeText } from './format';
 import { linkTo, type Place } from './place';

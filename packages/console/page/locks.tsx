@@ -1,4 +1,4 @@
-import type { LocksView } from '@dle/console';
+import type { LocksView } from '@dle/console/internal';
 import type { JSX } from 'preact';
 import { keyName, keyOfText } from './bytes';
 import { countText, durationText } from './format';

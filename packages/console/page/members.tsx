@@ -1,4 +1,4 @@
-import type { CellView, CollectionType, MembersView } from '@dle/console';
+import type { CellView, CollectionType, MembersView } from '@dle/console/internal';
 import type { ComponentChildren, JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { Button } from './button';

@@ -1,5 +1,5 @@
 /** Requests to the node that serves this page, and to the others when it fails. */
-import type { ClusterView, ProblemView } from '@dle/console';
+import type { ClusterView, ProblemView } from '@dle/console/internal';
 import { recall, remember } from './memory';
 
 /** A node that is silent for this time counts as failed, in milliseconds. */

@@ -1,4 +1,4 @@
-import type { LatencyMinuteView } from '@dle/console';
+import type { LatencyMinuteView } from '@dle/console/internal';
 import type { JSX } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import UPlot, { type AlignedData, type Options, type Series } from 'uplot';

@@ -1,4 +1,4 @@
-import type { JobState, QueuesView, QueueView } from '@dle/console';
+import type { JobState, QueuesView, QueueView } from '@dle/console/internal';
 import type { JSX } from 'preact';
 import { countText } from './format';
 import { Jobs, STATES } from './jobs';

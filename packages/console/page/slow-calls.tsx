@@ -1,4 +1,4 @@
-import type { SlowCallsView } from '@dle/console';
+import type { SlowCallsView } from '@dle/console/internal';
 import type { JSX } from 'preact';
 import { milliseconds } from './format';
 import { Table } from './table';

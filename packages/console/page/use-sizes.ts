@@ -1,4 +1,4 @@
-import type { SizeView } from '@dle/console';
+import type { SizeView } from '@dle/console/internal';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { ask } from './node';
 import { onAskAgain } from './use-answer';

@@ -1,4 +1,4 @@
-import type { ValueView } from '@dle/console';
+import type { ValueView } from '@dle/console/internal';
 import type { JSX } from 'preact';
 import { useRef, useState } from 'preact/hooks';
 import { Button } from './button';

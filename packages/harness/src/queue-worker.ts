@@ -1,7 +1,8 @@
 import { Socket as NetSocket } from 'node:net';
 import { Client, type JobRun, json, type Worker, type WorkOptions } from '@dle/client';
 import { isDleError, systemClock } from '@dle/common';
-import { idleSockets, type Socket } from '@dle/net';
+import type { Socket } from '@dle/net';
+import { idleSockets } from '@dle/net/internal';
 
 /**
  * A client process that runs jobs. The parent can pause it, kill it, or cut it off from the

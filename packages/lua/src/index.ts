@@ -1,17 +1,12 @@
-export { stringOf } from './library/base.js';
 export { type Limits, Lua, type LuaOptions } from './lua.js';
-export { allocate, joinStrings, SLICE, type Spend, touch, work } from './runtime/budget.js';
-export { call, protectedCall } from './runtime/call.js';
-export { formatNumber, toInteger, toNumber, toText } from './runtime/numbers.js';
+export { allocate, type Spend, work } from './runtime/budget.js';
+export { call } from './runtime/call.js';
 export { fail, LuaError } from './runtime/stack.js';
-export { byteSet, find, skip, untilZero } from './runtime/text.js';
-export { TextBuilder } from './runtime/text-builder.js';
 export {
   first,
   LuaFunction,
   LuaTable,
   type Native,
-  NO_VALUES,
   type Results,
   type Value,
   type Values,

@@ -1,4 +1,6 @@
-import { call, Lua, LuaError, NO_VALUES, type Spend, stringOf } from '../src/index.js';
+import { call, Lua, LuaError, type Spend } from '../src/index.js';
+import { stringOf } from '../src/library/base.js';
+import { NO_VALUES } from '../src/runtime/values.js';
 
 const lua = new Lua();
 

@@ -26,12 +26,8 @@ export {
 export { FairTurns } from './rpc/fair-turns.js';
 export { type RequestOptions, Rpc, type RpcHandler } from './rpc/rpc.js';
 export { type Address, formatAddress, parseAddress } from './sockets/address.js';
-export { certificateProblem } from './sockets/connect-error.js';
-export { listenError } from './sockets/listen-error.js';
-export { openSocket } from './sockets/open-socket.js';
 export {
   type Arrivals,
-  idleSockets,
   type Listening,
   nodeSockets,
   type Socket,
@@ -48,31 +44,17 @@ export {
   type TcpServerOptions,
   type TcpServerStats,
 } from './tcp/tcp-server.js';
-export {
-  mismatchOf,
-  type PeerCertificate,
-  type PeerTls,
-  TlsSockets,
-  tlsOf,
-} from './tls/tls.js';
+export type { PeerCertificate, PeerTls } from './tls/tls.js';
 export { commonProtocol } from './wire/greeting.js';
-export {
-  MAX_CLIENT_BODY_BYTES,
-  MAX_CONTROL_BYTES,
-  MAX_HELLO_BYTES,
-  MAX_MEMBER_BODY_BYTES,
-  PROTOCOL_RANGE,
-} from './wire/limits.js';
+export { PROTOCOL_RANGE } from './wire/limits.js';
 export type { MemoryAccount, MemoryHolder, SharedMemory } from './wire/shared-memory.js';
-export {
-  type Answer,
-  type Control,
-  EMPTY_CONTROL,
-  type Hello,
-  type NodeTlsMaterial,
-  type RawParts,
-  type Reply,
-  type TlsMaterial,
-  type Waiter,
-  type Welcome,
+export type {
+  Answer,
+  Control,
+  Hello,
+  RawParts,
+  Reply,
+  TlsMaterial,
+  Waiter,
+  Welcome,
 } from './wire/types.js';

@@ -1,4 +1,5 @@
-import { readUint64, StoredBytes } from '@dle/common';
+import { StoredBytes } from '@dle/common';
+import { readUint64 } from '@dle/common/internal';
 import type { InvalidMessage } from './field-reader.js';
 
 /**

@@ -1,4 +1,4 @@
-import { writeUint64 } from '@dle/common';
+import { writeUint64 } from '@dle/common/internal';
 
 const INITIAL_BYTES = 256;
 

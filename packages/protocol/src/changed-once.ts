@@ -1,4 +1,5 @@
-import { compareBytes, DleError, prefixEnd, toText } from '@dle/common';
+import { compareBytes, DleError, toText } from '@dle/common';
+import { prefixEnd } from '@dle/common/internal';
 import type { Operation } from './transactions.js';
 
 /** The keys from `gte` up to but not including `lt`, or the single key `gte`. */

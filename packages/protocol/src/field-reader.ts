@@ -1,4 +1,5 @@
-import { DleError, isBytes } from '@dle/common';
+import { DleError } from '@dle/common';
+import { isBytes } from '@dle/common/internal';
 
 /** Creates the error for an invalid message. */
 export type InvalidMessage = (reason: string) => DleError;

@@ -1,5 +1,6 @@
-import { DleError, type DleErrorCode, isBytes, pooledCopy, toBytes, toText } from '@dle/common';
-import { EMPTY_CONTROL } from '@dle/net';
+import { DleError, type DleErrorCode, toBytes, toText } from '@dle/common';
+import { isBytes, pooledCopy } from '@dle/common/internal';
+import { EMPTY_CONTROL } from '@dle/net/internal';
 import { ByteReader } from './byte-reader.js';
 import { ByteWriter } from './byte-writer.js';
 import { badAnswer, FieldReader } from './field-reader.js';

@@ -1,4 +1,5 @@
-import { crc32, EMPTY_BYTES } from '@dle/common';
+import { crc32 } from '@dle/common';
+import { EMPTY_BYTES } from '@dle/common/internal';
 import { parseAccessChange } from './access.js';
 import { ByteReader } from './byte-reader.js';
 import { type CommandsRequest, readEarlierCall } from './commands.js';

@@ -1,5 +1,5 @@
-import { EMPTY_BYTES, StoredBytes, untransferable } from '@dle/common';
-import { latin1, PackedReader } from '@dle/common/internal';
+import { StoredBytes } from '@dle/common';
+import { EMPTY_BYTES, latin1, PackedReader, untransferable } from '@dle/common/internal';
 import type { ByteReader } from './byte-reader.js';
 import { ByteWriter } from './byte-writer.js';
 import { badAnswer, FieldReader } from './field-reader.js';

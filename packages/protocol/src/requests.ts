@@ -1,4 +1,4 @@
-import { EMPTY_CONTROL } from '@dle/net';
+import { EMPTY_CONTROL } from '@dle/net/internal';
 import { type AccessRequest, accessRequest } from './access.js';
 import { type BackupRequest, type NoteBackupRequest, noteBackupRequest } from './backups.js';
 import {

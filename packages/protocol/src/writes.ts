@@ -1,5 +1,5 @@
 import { crc32 } from '@dle/common';
-import { EMPTY_CONTROL } from '@dle/net';
+import { EMPTY_CONTROL } from '@dle/net/internal';
 import { badAnswer, FieldReader } from './field-reader.js';
 import { readUint32, writeUint32 } from './integers.js';
 import { type Envelope, type Forwardable, type LeaderHint, readHint } from './message.js';

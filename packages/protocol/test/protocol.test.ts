@@ -13,14 +13,9 @@ import {
   getRequest,
   getResult,
   type LeaderRequest,
-  MAX_DUMP_PAGE_BYTES,
-  MAX_NODE_ID,
-  MAX_PUTS,
-  MAX_WAIT_MS,
   newPut,
   PairsWriter,
   type PutRequest,
-  pairBytes,
   parseChangeResult,
   parseDelResult,
   parseDumpPage,
@@ -32,7 +27,6 @@ import {
   promoteMemberRequest,
   putRequest,
   putResult,
-  READ_LEVELS,
   readPairs,
   releaseRequest,
   removeMemberRequest,
@@ -41,6 +35,10 @@ import {
   transferRequest,
   transferResult,
 } from '../src/index.js';
+import { MAX_DUMP_PAGE_BYTES, MAX_NODE_ID, MAX_WAIT_MS } from '../src/limits.js';
+import { pairBytes } from '../src/pairs.js';
+import { MAX_PUTS } from '../src/puts.js';
+import { READ_LEVELS } from '../src/reads.js';
 import { exampleStatus } from '../src/testing/index.js';
 
 const bytes = fc.uint8Array({ maxLength: 40 });

@@ -1,9 +1,7 @@
 export { DleError, type DleErrorCode, isDleError } from '@dle/common';
-export { membersOf } from './core/configuration.js';
-export { DEFAULT_CORE_OPTIONS, validateCoreOptions } from './core/core-options.js';
+export { DEFAULT_CORE_OPTIONS } from './core/core-options.js';
 export { parseMessage } from './core/message-validation.js';
 export type { ProgressState } from './core/progress.js';
-export { reachedByQuorum, type VoteResult, type VoterSets, voteResult } from './core/quorum.js';
 export { RaftCore, type RaftCoreComponents } from './core/raft-core.js';
 export type { CoreStatus, PeerStatus } from './core/status.js';
 export type {
@@ -46,11 +44,10 @@ export type {
   StateMachine,
   Transport,
 } from './driver/ports.js';
-export { DEFAULT_RAFT_CONFIG, type RaftConfig, validateRaftConfig } from './driver/raft-config.js';
+export { DEFAULT_RAFT_CONFIG, type RaftConfig } from './driver/raft-config.js';
 export { RaftNode } from './driver/raft-node.js';
 export type { Settle } from './driver/waiting-calls.js';
 export { CommandMachine, type CommandMachineOptions, commandProposal } from './log/commands.js';
-export { encodeBaseState } from './log/configuration-codec.js';
 export { GroupProposal } from './log/group-proposal.js';
 export {
   HardState,

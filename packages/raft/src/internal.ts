@@ -1,6 +1,8 @@
 /** Tools for the other packages of this repository. They may change in any release. */
 
-export { decodeBaseState } from './log/configuration-codec.js';
+export { membersOf } from './core/configuration.js';
+export { reachedByQuorum, type VoterSets } from './core/quorum.js';
+export { decodeBaseState, encodeBaseState } from './log/configuration-codec.js';
 export { endOfLog, type LogEnd } from './log/log-end.js';
 export type { Runtime } from './member/options.js';
 export { startMember } from './member/raft-member.js';

@@ -20,7 +20,6 @@ export {
 } from './backend.js';
 export { Collection, type CollectionType, type HeadSummary } from './collections/collection.js';
 export type { CollectionHost } from './collections/pages.js';
-export { isReadOnly } from './commands/run-step.js';
 export type { CollectionStore, StoredString, StringStore } from './keyspace.js';
 export type { MinimalBackend as Backend } from './minimal-backend.js';
 export {
@@ -40,4 +39,4 @@ export { RedisPort, type RedisPortOptions } from './port/redis-port.js';
 export { errorReply } from './protocol/errors.js';
 export { StepMessages } from './protocol/messages.js';
 export { abortedReply, MAX_RUN_BYTES } from './protocol/replies.js';
-export { decodeSteps, decodeWords, encodeSteps, encodeWords } from './protocol/steps.js';
+export { decodeSteps, encodeSteps } from './protocol/steps.js';

@@ -14,6 +14,7 @@ export {
   isBasic,
   isOnMembers,
   isOnPart,
+  isReadOnly,
   isShort,
   isUnbounded,
   KEY_COMMANDS,
@@ -35,6 +36,7 @@ export { isError, isNull, MAX_REPLY_BYTES } from './protocol/replies.js';
 export { checkReplyFits } from './protocol/reply-limits.js';
 export { withRest } from './protocol/reply-rest.js';
 export { contentOf, splitArray } from './protocol/split-array.js';
+export { decodeWords, encodeWords } from './protocol/steps.js';
 export { Checksum } from './rdb/checksum.js';
 export { CODES, RdbError } from './rdb/format.js';
 export { Input, type Reading } from './rdb/input.js';

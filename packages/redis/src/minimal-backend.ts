@@ -1,4 +1,5 @@
-import { DleError, EMPTY_BYTES } from '@dle/common';
+import { DleError } from '@dle/common';
+import { EMPTY_BYTES } from '@dle/common/internal';
 import type {
   Backend,
   Caller,

@@ -1,6 +1,5 @@
-import { DleError, randomBelow, SeededRandom } from '@dle/common';
-import type { TimeBudget } from '@dle/common/internal';
-import { VERSION } from '@dle/common/internal';
+import { DleError, SeededRandom } from '@dle/common';
+import { randomBelow, type TimeBudget, VERSION } from '@dle/common/internal';
 import { turns as passTurns } from '@dle/common/test-support';
 import { expect, test } from 'vitest';
 import { GlobMatch, matchesGlob } from '../src/commands/glob.js';

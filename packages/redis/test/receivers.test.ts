@@ -1,6 +1,7 @@
 import { latin1 } from '@dle/common/internal';
 import { rounds, testSeeds } from '@dle/common/test-support';
-import { LuaTable, toNumber, type Value } from '@dle/lua';
+import { LuaTable, type Value } from '@dle/lua';
+import { toNumber } from '@dle/lua/internal';
 import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import type { Command, Protocol } from '../src/backend.js';

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { decodeSteps, encodeSteps, isReadOnly, type Step } from '../src/index.js';
+import { isReadOnly } from '../src/commands/run-step.js';
+import { decodeSteps, encodeSteps, type Step } from '../src/index.js';
 
 function step(...commands: string[]): Step {
   return {

@@ -1,6 +1,6 @@
 /** Checks that the simulation of clusters finds known mistakes. */
 import { fileURLToPath } from 'node:url';
-import { parseFlags } from '@dle/cli-kit';
+import { parseFlags } from '@dle/cli-kit/internal';
 import { runMutants } from '../../../scripts/mutants/run.mjs';
 
 /**

@@ -1,6 +1,7 @@
 #!/usr/bin/env node
 import { availableParallelism } from 'node:os';
-import { parseFlags, UsageError, wholeNumber } from '@dle/cli-kit';
+import { UsageError } from '@dle/cli-kit';
+import { parseFlags, wholeNumber } from '@dle/cli-kit/internal';
 import type { FailureReport, SeedReport } from './seed-report.js';
 import type { SimulationOptions } from './simulation.js';
 

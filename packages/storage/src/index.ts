@@ -10,7 +10,6 @@ export {
 } from '@dle/common';
 export type { BackupReport } from './backup/backups.js';
 export type { RestoreReport } from './backup/restore.js';
-export type { CountedChunk, SnapshotChunk } from './compaction/chunks/chunk.js';
 export type { CompactionProgress, CompactOptions } from './compaction/compactor.js';
 export type {
   BaseChunk,
@@ -51,8 +50,6 @@ export type {
   VerifyReport,
   WriteNeed,
 } from './shared/types.js';
-export type { SnapshotExport } from './snapshot/snapshot-export.js';
-export type { ImportOptions, SnapshotImporter } from './snapshot/snapshot-importer.js';
 export { LogStore } from './store/log-store.js';
 export { msgpack } from './store/msgpack.js';
 export type {

@@ -1,3 +1,4 @@
+export type { CountedChunk, SnapshotChunk } from './compaction/chunks/chunk.js';
 export { decodeManifest, isGone, MANIFEST_NAME, type Manifest } from './files/manifest.js';
 export { refuseOtherDatabase } from './files/other-database.js';
 export { isStoreName } from './files/store-names.js';
@@ -34,6 +35,8 @@ export {
   MAX_ENTRY_RECORDS,
   segmentBytesFor,
 } from './shared/limits.js';
+export type { SnapshotExport } from './snapshot/snapshot-export.js';
+export type { ImportOptions, SnapshotImporter } from './snapshot/snapshot-importer.js';
 export { abandonSnapshot, discardImport } from './snapshot/staging.js';
 export { backlogOf, longReadsOf, readersOf } from './store/node-parts.js';
 export { absolutePath } from './vfs/absolute-path.js';

@@ -1,6 +1,6 @@
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { untilAborted } from '@dle/common';
+import { untilAborted } from '@dle/common/internal';
 import { buildCommit } from '@dle/harness';
 import { fromWhereTyped } from '../data-directory.js';
 import type { BenchComponents } from '../in-turns.js';

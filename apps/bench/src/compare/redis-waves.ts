@@ -1,4 +1,4 @@
-import { randomBelow } from '@dle/common';
+import { randomBelow } from '@dle/common/internal';
 import { CountingConnection } from '../counting-connection.js';
 import { CONNECTIONS, MEMBER, TEN_CALLS } from '../redis-workloads.js';
 import { CLUSTER_RECORDS, keyText, seededRandom, VALUE_BYTES } from '../workload.js';

@@ -1,5 +1,5 @@
 import type { Client } from '@dle/client';
-import { untilAborted } from '@dle/common';
+import { untilAborted } from '@dle/common/internal';
 import type { ProcessCluster } from '@dle/server/testing';
 import { Comparer, type RoundOptions, shareOf } from '../comparer.js';
 import { BUSY, ClusterWork, endpointsAt } from '../dle-cluster.js';

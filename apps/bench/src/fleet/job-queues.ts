@@ -1,5 +1,5 @@
 import { bytes, type Queue } from '@dle/client';
-import { untilAborted } from '@dle/common';
+import { untilAborted } from '@dle/common/internal';
 import { BUSY, DURABILITY } from '../dle-cluster.js';
 import { drive } from '../drive.js';
 import { ofLimit } from '../rows.js';

@@ -1,6 +1,6 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { untilAborted } from '@dle/common';
+import { untilAborted } from '@dle/common/internal';
 import { ProcessCluster } from '@dle/server/testing';
 import { ClusterWork } from '../dle-cluster.js';
 import { median } from '../summary.js';

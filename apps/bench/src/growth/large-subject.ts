@@ -1,4 +1,4 @@
-import { randomBelow } from '@dle/common';
+import { randomBelow } from '@dle/common/internal';
 import { LogStore } from '@dle/storage';
 import { BATCH_PUTS, KEYS_A_CALL } from '../storage/draws.js';
 import { anonymousBytes } from '../storage/process-memory.js';

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
-import { untilAborted } from '@dle/common';
+import { untilAborted } from '@dle/common/internal';
 import { ProcessCluster } from '@dle/server/testing';
 import { Redis } from 'ioredis';
 import { NODES } from '../dle-cluster.js';

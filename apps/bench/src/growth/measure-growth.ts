@@ -1,6 +1,6 @@
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { untilAborted } from '@dle/common';
+import { untilAborted } from '@dle/common/internal';
 import { nativeStatus } from '@dle/storage';
 import { BUSY, withCluster } from '../dle-cluster.js';
 import { drive, type Operate } from '../drive.js';

@@ -1,6 +1,6 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { untilAborted } from '@dle/common';
+import { untilAborted } from '@dle/common/internal';
 import { startRedis } from '@dle/redis/test-support';
 import { ProcessCluster } from '@dle/server/testing';
 import { Redis } from 'ioredis';

@@ -3,7 +3,7 @@ import { setMaxListeners } from 'node:events';
 import { readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { untilAborted } from '@dle/common';
+import { untilAborted } from '@dle/common/internal';
 import { ProcessCluster } from '@dle/server/testing';
 import { NODES } from '../dle-cluster.js';
 import type { BenchComponents } from '../in-turns.js';

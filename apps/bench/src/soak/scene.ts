@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { untilAborted } from '@dle/common';
+import { untilAborted } from '@dle/common/internal';
 import { messageOf } from '../steps.js';
 import type { World } from './world.js';
 

@@ -1,4 +1,5 @@
-import { type Random, randomBelow } from '@dle/common';
+import type { Random } from '@dle/common';
+import { randomBelow } from '@dle/common/internal';
 import { DIFFERENT_VALUES, drawValues, KEY_BYTES, keyText, seededRandom } from '../workload.js';
 
 /** Most different operations. Longer runs repeat them. */

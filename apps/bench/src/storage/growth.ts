@@ -1,5 +1,5 @@
 import { setImmediate } from 'node:timers/promises';
-import { randomBelow } from '@dle/common';
+import { randomBelow } from '@dle/common/internal';
 import type { LogStore } from '@dle/storage';
 import { KEY_BYTES, keyText, seededRandom, VALUE_BYTES } from '../workload.js';
 import type { Draws } from './draws.js';

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { randomBelow } from '@dle/common';
+import { randomBelow } from '@dle/common/internal';
 import { LogStore, type LogStoreOptions } from '@dle/storage';
 import { KEY_BYTES, keyText, seededRandom, VALUE_BYTES } from '../workload.js';
 

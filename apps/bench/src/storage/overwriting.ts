@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { randomBelow } from '@dle/common';
+import { randomBelow } from '@dle/common/internal';
 import { LogStore } from '@dle/storage';
 import { KEY_BYTES, keyText, seededRandom } from '../workload.js';
 

@@ -1,7 +1,7 @@
 import { mkdirSync, rmSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { untilAborted } from '@dle/common';
+import { untilAborted } from '@dle/common/internal';
 import type { BenchComponents } from '../in-turns.js';
 import { Child } from './child.js';
 import { flushFiles } from './flush-files.js';

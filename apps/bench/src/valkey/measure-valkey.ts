@@ -1,6 +1,7 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { randomBelow, systemRandom, untilAborted } from '@dle/common';
+import { systemRandom } from '@dle/common';
+import { randomBelow, untilAborted } from '@dle/common/internal';
 import { startRedis } from '@dle/redis/test-support';
 import { ProcessCluster } from '@dle/server/testing';
 import { usageOf } from '../process-usage.js';

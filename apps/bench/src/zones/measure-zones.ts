@@ -1,4 +1,4 @@
-import { untilAborted } from '@dle/common';
+import { untilAborted } from '@dle/common/internal';
 import type { ProcessCluster } from '@dle/server/testing';
 import { Redis } from 'ioredis';
 import { BUSY, NODES, withCluster } from '../dle-cluster.js';

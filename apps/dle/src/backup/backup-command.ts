@@ -1,24 +1,23 @@
 import { mkdir, stat } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { showProgress, UsageError } from '@dle/cli-kit';
 import {
   complain,
   failureLine,
   GZIP_ENDING,
   isFile,
   linkedPath,
-  showProgress,
   switchOption,
   textOption,
-  UsageError,
-} from '@dle/cli-kit';
+} from '@dle/cli-kit/internal';
 import type { Client } from '@dle/client';
 import {
   type ClusterArguments,
   type FurtherCommand,
   interruptible,
   withClient,
-} from '@dle/client/cli';
+} from '@dle/client/internal/cli';
 import { DleError } from '@dle/common';
 import type { BackupProgress } from '@dle/server/internal';
 import {

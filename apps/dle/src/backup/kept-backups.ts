@@ -1,7 +1,8 @@
 /** The directory of regular backups: names, times, and which backups are deleted. */
 import { readdir, unlink } from 'node:fs/promises';
 import { join } from 'node:path';
-import { complain, failureLine, UsageError } from '@dle/cli-kit';
+import { UsageError } from '@dle/cli-kit';
+import { complain, failureLine } from '@dle/cli-kit/internal';
 
 const DAY_MS = 86_400_000;
 /** The units of `--keep`. There is none for minutes or months, because `m` could mean either. */

@@ -1,7 +1,12 @@
 import { dirname, join, resolve } from 'node:path';
-import { showProgress, switchOption, UsageError } from '@dle/cli-kit';
-import { type FurtherCommand, interruptible, withoutClusterOptions } from '@dle/client/cli';
-import { NEWEST_LEVEL } from '@dle/protocol';
+import { showProgress, UsageError } from '@dle/cli-kit';
+import { switchOption } from '@dle/cli-kit/internal';
+import {
+  type FurtherCommand,
+  interruptible,
+  withoutClusterOptions,
+} from '@dle/client/internal/cli';
+import { NEWEST_LEVEL } from '@dle/protocol/internal';
 
 interface RestoreFlags {
   readonly file: string;

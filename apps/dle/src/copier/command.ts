@@ -1,23 +1,21 @@
 import { readdirSync, readFileSync, type Stats, statSync } from 'node:fs';
 import { isatty } from 'node:tty';
+import { listOption, showProgress, UsageError } from '@dle/cli-kit';
 import {
   complain,
   EXIT_FAILED,
   failureLine,
   isFile,
   isStandardInput,
-  listOption,
-  showProgress,
   switchOption,
-  UsageError,
   variableIn,
-} from '@dle/cli-kit';
+} from '@dle/cli-kit/internal';
 import {
   type ClusterArguments,
   credentialsOf,
   type FurtherCommand,
   interruptible,
-} from '@dle/client/cli';
+} from '@dle/client/internal/cli';
 import { DleError, isDleError } from '@dle/common';
 import { type Address, DATABASES, isAddress, parseAddress, socketAt } from './address.js';
 import type { Server } from './connection.js';

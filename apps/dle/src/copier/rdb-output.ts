@@ -4,7 +4,8 @@ import { Socket } from 'node:net';
 import { dirname } from 'node:path';
 import { addAbortSignal, type Writable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { GZIP_ENDING, isFile, linkedPath, type Target, withGzip } from '@dle/cli-kit';
+import { type Target, withGzip } from '@dle/cli-kit';
+import { GZIP_ENDING, isFile, linkedPath } from '@dle/cli-kit/internal';
 import { DleError } from '@dle/common';
 import { TemporaryFile } from './spool.js';
 

@@ -1,4 +1,5 @@
-import { isStandardInput, openInput, unpacked } from '@dle/cli-kit';
+import { openInput, unpacked } from '@dle/cli-kit';
+import { isStandardInput } from '@dle/cli-kit/internal';
 import { DleError, isDleError } from '@dle/common';
 import { Checksum, encodingOf, Input, type Reading } from '@dle/redis/internal';
 import { BATCH_KEYS, type Batch, type Entry, NEVER, without } from './entry.js';

@@ -1,6 +1,6 @@
 import type { Client } from '@dle/client';
-import { isDleError, MAX_KEY_BYTES, prefixEnd } from '@dle/common';
-import { transientBytesOf } from '@dle/common/internal';
+import { isDleError, MAX_KEY_BYTES } from '@dle/common';
+import { prefixEnd, transientBytesOf } from '@dle/common/internal';
 import type { BytesLike } from '@dle/storage';
 import type { CallOptions, Cursor, Found, Shape } from './backend.js';
 

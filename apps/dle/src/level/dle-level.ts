@@ -1,5 +1,6 @@
 import type { Client } from '@dle/client';
-import { bytesOf, DleError } from '@dle/common';
+import { DleError } from '@dle/common';
+import { bytesOf } from '@dle/common/internal';
 import type { BatchOperation, BytesLike, Snapshot } from '@dle/storage';
 import * as level from 'abstract-level';
 import type { Backend, CallOptions, Opening } from './backend.js';

@@ -1,5 +1,5 @@
 /** The three formats in which abstract-level passes keys and values, and expects them back. */
-import { isBytes } from '@dle/common';
+import { isBytes } from '@dle/common/internal';
 import type { BytesLike, StoredBytes } from '@dle/storage';
 
 export type Format = 'utf8' | 'buffer' | 'view';

@@ -1,6 +1,10 @@
 import { resolve } from 'node:path';
 import { listOption, UsageError } from '@dle/cli-kit';
-import { credentialsOf, type FurtherCommand, withoutClusterOptions } from '@dle/client/cli';
+import {
+  credentialsOf,
+  type FurtherCommand,
+  withoutClusterOptions,
+} from '@dle/client/internal/cli';
 import type { UpOptions } from './cluster.js';
 import { DEFAULT_BASE_PORT, DEFAULT_NODES, MAX_NODES } from './layout.js';
 

@@ -1,12 +1,13 @@
-import { compareBytes, DleError, type Random, randomId, toBytes } from '@dle/common';
+import { compareBytes, DleError, type Random, toBytes } from '@dle/common';
+import { randomId } from '@dle/common/internal';
 import {
   type AccessChange,
   type AccessPage,
-  ADMIN_ROLE,
   accessResult,
   type Role,
   type TokenInfo,
 } from '@dle/protocol';
+import { ADMIN_ROLE } from '@dle/protocol/internal';
 import { type Batch, EntryDraft, type Settle, type Write } from '../state/batch.js';
 import type { LatestState } from '../state/latest-state.js';
 import {

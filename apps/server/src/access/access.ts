@@ -1,7 +1,8 @@
 import { createHash } from 'node:crypto';
 import { DleError, equalBytes, isDleError, toBytes } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
-import { type AccessChange, ADMIN_ROLE, type ClientRequest } from '@dle/protocol';
+import type { AccessChange, ClientRequest } from '@dle/protocol';
+import { ADMIN_ROLE } from '@dle/protocol/internal';
 import { unavailable } from '../shared/errors.js';
 import { ACCESS_KEY, roleKey, tokenKey } from '../state/system-keys.js';
 import { authorize, Permissions } from './permissions.js';

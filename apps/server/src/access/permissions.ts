@@ -1,4 +1,5 @@
-import { compareBytes, DleError, EMPTY_BYTES, prefixEnd, toBytes } from '@dle/common';
+import { compareBytes, DleError, toBytes } from '@dle/common';
+import { EMPTY_BYTES, prefixEnd } from '@dle/common/internal';
 import {
   type AccessChange,
   type ClientRequest,
@@ -8,11 +9,10 @@ import {
   type LockCall,
   type Operation,
   type Puts,
-  QUEUES,
-  QueueKeys,
   readKeys,
   type Transaction,
 } from '@dle/protocol';
+import { QUEUES, QueueKeys } from '@dle/protocol/internal';
 import { DATABASES } from '@dle/redis';
 
 type KeyVerb = 'read' | 'write';

@@ -8,16 +8,15 @@ import {
   emptyResult,
   type KeepAliveRequest,
   type LeaderRequest,
-  NEWEST_LEVEL,
   type OrderMark,
   parseRequest,
   type QuestionRequest,
-  readLock,
   readTransactions,
   type StatusRequest,
   transferResult,
   type WaitRequest,
 } from '@dle/protocol';
+import { NEWEST_LEVEL, readLock } from '@dle/protocol/internal';
 import type { SlowLog } from '@dle/redis';
 import type { Access, Caller } from '../access/access.js';
 import { noteIfSlow } from '../access/slow-calls.js';

@@ -1,13 +1,8 @@
 import { type Clock, DleError, type Random } from '@dle/common';
 import { type Resolvers, withResolvers } from '@dle/common/internal';
 import type { Answer, Control, Reply, Rpc } from '@dle/net';
-import {
-  type ClientRequest,
-  forwardRequest,
-  LEADER_HINT,
-  type LeaderRequest,
-  MAX_WAIT_MS,
-} from '@dle/protocol';
+import { type ClientRequest, forwardRequest, type LeaderRequest } from '@dle/protocol';
+import { LEADER_HINT, MAX_WAIT_MS } from '@dle/protocol/internal';
 import type { Caller } from '../access/access.js';
 import type { Consensus } from '../consensus/raft-runner.js';
 import type { Peer } from '../peers/peer.js';

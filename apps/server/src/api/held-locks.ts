@@ -1,5 +1,6 @@
 import type { Answer } from '@dle/net';
-import { LOCKS_PER_PAGE, type LocksRequest, locksResult, MAX_OWNED_KEY_BYTES } from '@dle/protocol';
+import { type LocksRequest, locksResult } from '@dle/protocol';
+import { LOCKS_PER_PAGE, MAX_OWNED_KEY_BYTES } from '@dle/protocol/internal';
 import type { Caller } from '../access/access.js';
 import type { Consensus } from '../consensus/raft-runner.js';
 import { waitForReadIndex } from '../consensus/read-index.js';

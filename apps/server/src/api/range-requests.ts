@@ -1,5 +1,5 @@
-import { compareBytes, DleError, prefixEnd, toBytes } from '@dle/common';
-import { PackedReader } from '@dle/common/internal';
+import { compareBytes, DleError, toBytes } from '@dle/common';
+import { PackedReader, prefixEnd } from '@dle/common/internal';
 import type { Answer } from '@dle/net';
 import {
   dumpResult,

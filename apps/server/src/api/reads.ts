@@ -7,19 +7,21 @@ import {
   type FoundEntry,
   type GetRequest,
   getResult,
-  isLeadersRead,
   type LeaderRequest,
-  MAX_CALL_BYTES,
-  MAX_OWNED_KEY_BYTES,
   type ReadLevel,
   type ReadRequest,
   readKeys,
   readResult,
   type StatusRequest,
-  tooManyBytes,
   type WatchRequest,
   watchResult,
 } from '@dle/protocol';
+import {
+  isLeadersRead,
+  MAX_CALL_BYTES,
+  MAX_OWNED_KEY_BYTES,
+  tooManyBytes,
+} from '@dle/protocol/internal';
 import type { SlowLog } from '@dle/redis';
 import type { Caller, ReadableState } from '../access/access.js';
 import { noteIfSlow } from '../access/slow-calls.js';

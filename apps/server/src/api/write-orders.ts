@@ -1,5 +1,6 @@
 import type { DleError } from '@dle/common';
-import { type OrderMark, outOfOrder } from '@dle/protocol';
+import type { OrderMark } from '@dle/protocol';
+import { outOfOrder } from '@dle/protocol/internal';
 import type { OrderGuard } from '../access/access.js';
 import { thresholds } from '../shared/thresholds.js';
 

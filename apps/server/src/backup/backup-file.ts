@@ -3,9 +3,8 @@ import { type FileHandle, open } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { ReadPart } from '@dle/client';
 import { DleError, toBytes, toText } from '@dle/common';
-import { NEWEST_LEVEL } from '@dle/protocol';
-import type { CountedChunk } from '@dle/storage';
-import { giveToOwnerOf } from '@dle/storage/internal';
+import { NEWEST_LEVEL } from '@dle/protocol/internal';
+import { type CountedChunk, giveToOwnerOf } from '@dle/storage/internal';
 
 /*
  * The format of a backup file, see FORMAT.md. All numbers are little-endian.

@@ -7,8 +7,8 @@ import {
   type Logger,
   silentLogger,
   systemRandom,
-  timeOfDay,
 } from '@dle/common';
+import { timeOfDay } from '@dle/common/internal';
 import type { Sockets } from '@dle/net';
 import { RaftLog } from '@dle/raft';
 import { acceptsConnections, endOfLog, type LogEnd } from '@dle/raft/internal';

@@ -1,14 +1,16 @@
 import { readdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { DleError, isDleError, randomId, systemRandom } from '@dle/common';
-import { encodeBaseState } from '@dle/raft';
+import { DleError, isDleError, systemRandom } from '@dle/common';
+import { randomId } from '@dle/common/internal';
+import { encodeBaseState } from '@dle/raft/internal';
+import { LogStore, type LogStoreComponents } from '@dle/storage';
 import {
   type CountedChunk,
-  LogStore,
-  type LogStoreComponents,
+  NodeVfs,
+  RecordView,
+  refuseOtherDatabase,
   type SnapshotExport,
-} from '@dle/storage';
-import { NodeVfs, RecordView, refuseOtherDatabase } from '@dle/storage/internal';
+} from '@dle/storage/internal';
 import { firstConfiguration, type ReplacedCluster } from '../membership/membership.js';
 import { mayCompress } from '../shared/level.js';
 import { isAccessKey } from '../state/system-keys.js';

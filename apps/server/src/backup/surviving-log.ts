@@ -1,4 +1,4 @@
-import { EMPTY_BYTES } from '@dle/common';
+import { EMPTY_BYTES } from '@dle/common/internal';
 import { RaftLog } from '@dle/raft';
 import type { LogStore } from '@dle/storage';
 import { membershipOf, type ReplacedCluster } from '../membership/membership.js';

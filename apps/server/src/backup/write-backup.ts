@@ -1,9 +1,9 @@
 import { stat } from 'node:fs/promises';
 import { join, sep } from 'node:path';
 import type { Client, ReadPart } from '@dle/client';
-import { DleError, equalBytes, isDleError, timeOfDay } from '@dle/common';
-import type { CountedChunk } from '@dle/storage';
-import { RecordView } from '@dle/storage/internal';
+import { DleError, equalBytes, isDleError } from '@dle/common';
+import { timeOfDay } from '@dle/common/internal';
+import { type CountedChunk, RecordView } from '@dle/storage/internal';
 import { BackupReader, BackupWriter } from './backup-file.js';
 import { verifyBackup } from './restore.js';
 import { onDiskOf, renameDurably, WorkDirectory } from './work-directory.js';

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { inspect, isDeepStrictEqual } from 'node:util';
-import { readWholeText, UsageError, variableIn, withoutQuotes } from '@dle/cli-kit';
+import { UsageError } from '@dle/cli-kit';
+import { readWholeText, variableIn, withoutQuotes } from '@dle/cli-kit/internal';
 import { DleError } from '@dle/common';
 import { closest } from '@dle/common/internal';
 import { formatAddress } from '@dle/net';

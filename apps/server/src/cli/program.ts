@@ -1,6 +1,7 @@
 import { join, resolve } from 'node:path';
 import { isDeepStrictEqual, styleText } from 'node:util';
-import { complain, EXIT_FAILED, EXIT_USAGE, failureLine, UsageError } from '@dle/cli-kit';
+import { UsageError } from '@dle/cli-kit';
+import { complain, EXIT_FAILED, EXIT_USAGE, failureLine } from '@dle/cli-kit/internal';
 import { DleError, isDleError, silentLogger, systemClock } from '@dle/common';
 import { BUILD_VERSION } from '@dle/common/internal';
 import { preloadLua } from '@dle/redis/internal';

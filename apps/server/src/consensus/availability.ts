@@ -1,6 +1,6 @@
 import { type Clock, DleError } from '@dle/common';
 import type { Rpc } from '@dle/net';
-import { DEGRADED_NOTICE } from '@dle/protocol';
+import { DEGRADED_NOTICE } from '@dle/protocol/internal';
 import { RETRY_MS, type Waits } from '../shared/waits.js';
 import type { Consensus } from './raft-runner.js';
 import { waitForReadIndex } from './read-index.js';

@@ -1,12 +1,8 @@
 import { DleError, type DleErrorCode } from '@dle/common';
 import { sleep } from '@dle/common/internal';
 import { parseAddress } from '@dle/net';
-import {
-  type AddMemberRequest,
-  LEADER_HINT,
-  type MembershipRequest,
-  NEWEST_LEVEL,
-} from '@dle/protocol';
+import type { AddMemberRequest, MembershipRequest } from '@dle/protocol';
+import { LEADER_HINT, NEWEST_LEVEL } from '@dle/protocol/internal';
 import type { Configuration, LogProposal, MembershipChange, RaftNode } from '@dle/raft';
 import type { Coordinator } from '../coordination/coordinator.js';
 import {

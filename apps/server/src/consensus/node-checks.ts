@@ -1,6 +1,6 @@
 import { DleError, isDleError } from '@dle/common';
 import { FaultLog, sleep } from '@dle/common/internal';
-import { FIRST_LEVEL } from '@dle/protocol';
+import { FIRST_LEVEL } from '@dle/protocol/internal';
 import {
   IDENTIFY_TIMEOUT_MS,
   type IdentifyComponents,

@@ -1,7 +1,7 @@
 import { Client } from '@dle/client';
 import { DleError } from '@dle/common';
 import { FaultLog, sleep } from '@dle/common/internal';
-import { idleSockets } from '@dle/net';
+import { idleSockets } from '@dle/net/internal';
 import type { IdentifyComponents } from '../peers/identify.js';
 import type { Member } from '../shared/member.js';
 

@@ -7,7 +7,6 @@ import {
   type EncodedOutcome,
   type EventFlagsRequest,
   encodeOutcome,
-  MAX_CALL_BYTES,
   type NoteBackupRequest,
   type PutRequest,
   type Puts,
@@ -16,6 +15,7 @@ import {
   type Transaction,
   transactionsResult,
 } from '@dle/protocol';
+import { MAX_CALL_BYTES } from '@dle/protocol/internal';
 import type { Caller } from '../access/access.js';
 import type { RehearseOnKeys } from '../keyspace/rehearsal.js';
 import type { RequestKeysOf } from '../keyspace/request-keys.js';

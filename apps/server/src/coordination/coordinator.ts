@@ -1,16 +1,16 @@
 import { type Clock, DleError, type Logger, type Random } from '@dle/common';
 import { latin1, type TimeBudget } from '@dle/common/internal';
-import {
-  type DelRequest,
-  type EventFlagsRequest,
-  type KeyBounds,
-  type LockCall,
-  MAX_CALL_KEYS,
-  type NoteBackupRequest,
-  type Operation,
-  type PutRequest,
-  type Transaction,
+import type {
+  DelRequest,
+  EventFlagsRequest,
+  KeyBounds,
+  LockCall,
+  NoteBackupRequest,
+  Operation,
+  PutRequest,
+  Transaction,
 } from '@dle/protocol';
+import { MAX_CALL_KEYS } from '@dle/protocol/internal';
 import type { LogProposal, RaftNode, Role } from '@dle/raft';
 import type { SlowLog } from '@dle/redis';
 import type { LogStore } from '@dle/storage';

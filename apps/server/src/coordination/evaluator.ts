@@ -1,32 +1,27 @@
-import {
-  type Clock,
-  concatBytes,
-  DleError,
-  isDleError,
-  prefixEnd,
-  toBytes,
-  toText,
-} from '@dle/common';
+import { type Clock, concatBytes, DleError, isDleError, toBytes, toText } from '@dle/common';
+import { prefixEnd } from '@dle/common/internal';
 import {
   type Condition,
-  checkChangedOnce,
   type EncodedOutcome,
   encodeOutcome,
   type FoundEntry,
   type KeyBounds,
   type Lifetime,
+  type Operation,
+  type OperationResult,
+  type Outcome,
+  type SessionCall,
+  type Transaction,
+} from '@dle/protocol';
+import {
+  checkChangedOnce,
   MAX_CALL_BYTES,
   MAX_CALL_KEYS,
   MAX_SESSION_TTL_MS,
   MIN_SESSION_TTL_MS,
   notAValue,
-  type Operation,
-  type OperationResult,
-  type Outcome,
-  type SessionCall,
   serialOf,
-  type Transaction,
-} from '@dle/protocol';
+} from '@dle/protocol/internal';
 import type { SlowLog } from '@dle/redis';
 import { NOT_IN_MEMORY } from '@dle/storage/internal';
 import type { Caller } from '../access/access.js';

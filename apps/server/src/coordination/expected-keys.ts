@@ -1,5 +1,6 @@
-import { prefixEnd } from '@dle/common';
-import { MAX_CALL_KEYS, QueueKeys, type Transaction } from '@dle/protocol';
+import { prefixEnd } from '@dle/common/internal';
+import type { Transaction } from '@dle/protocol';
+import { MAX_CALL_KEYS, QueueKeys } from '@dle/protocol/internal';
 import type { RequestKeys } from '../keyspace/request-keys.js';
 import { expectSessionEnd } from '../sessions/session-end.js';
 import { expectSlot } from '../sessions/slots.js';

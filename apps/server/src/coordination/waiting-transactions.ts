@@ -4,11 +4,11 @@ import { latin1, WaitingLines } from '@dle/common/internal';
 import {
   type Condition,
   type KeyBounds,
-  MAX_WAIT_MS,
   type SessionCall,
   type Transaction,
   transactionsResult,
 } from '@dle/protocol';
+import { MAX_WAIT_MS } from '@dle/protocol/internal';
 import { NOT_IN_MEMORY } from '@dle/storage/internal';
 import type { Caller } from '../access/access.js';
 import { type ObservedKeys, onlyKey } from '../feed/observed-keys.js';

@@ -1,5 +1,5 @@
 import { DleError, toText } from '@dle/common';
-import { NEWEST_LEVEL } from '@dle/protocol';
+import { NEWEST_LEVEL } from '@dle/protocol/internal';
 import type { IndexedConfiguration } from '@dle/raft';
 import { membershipOf } from '../membership/membership.js';
 import type { Replica } from '../replica/replica.js';

@@ -1,4 +1,5 @@
-import { EMPTY_BYTES, equalBytes } from '@dle/common';
+import { equalBytes } from '@dle/common';
+import { EMPTY_BYTES } from '@dle/common/internal';
 import { type EntryBatch, RecordKind, type RecordView } from '@dle/storage/internal';
 import { kindOfLifetime } from '../state/lifetime-records.js';
 import {

@@ -1,5 +1,5 @@
-import { EMPTY_BYTES, type Random } from '@dle/common';
-import { inTurns, type Sliced } from '@dle/common/internal';
+import type { Random } from '@dle/common';
+import { EMPTY_BYTES, inTurns, type Sliced } from '@dle/common/internal';
 import type { KeyBounds } from '@dle/protocol';
 import { MIN_SLICE_MS, type NodeTurns } from '../shared/node-turns.js';
 import type { DraftRecord } from '../state/batch.js';

@@ -1,4 +1,5 @@
-import { compareBytes, EMPTY_BYTES, type Random } from '@dle/common';
+import { compareBytes, type Random } from '@dle/common';
+import { EMPTY_BYTES } from '@dle/common/internal';
 import type { KeyBounds } from '@dle/protocol';
 
 /** A key within a larger buffer, for example in a `RecordView`. */

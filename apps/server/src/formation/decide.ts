@@ -1,5 +1,5 @@
 import { DleError, type DleErrorCode } from '@dle/common';
-import { FIRST_LEVEL, NEWEST_LEVEL } from '@dle/protocol';
+import { FIRST_LEVEL, NEWEST_LEVEL } from '@dle/protocol/internal';
 import { wipedAdvice } from '../membership/identity-conflicts.js';
 import type { NodeInfo } from '../peers/identify.js';
 import { outdated } from '../shared/level.js';

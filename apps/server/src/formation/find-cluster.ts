@@ -1,5 +1,5 @@
-import { DleError, randomId, toBytes } from '@dle/common';
-import { sleep } from '@dle/common/internal';
+import { DleError, toBytes } from '@dle/common';
+import { randomId, sleep } from '@dle/common/internal';
 import { awaitCopyStopped } from '../consensus/node-checks.js';
 import { CLUSTER_STATE, type OpenedReplica } from '../data/open-replica.js';
 import { readStoredMembership } from '../data/stored-membership.js';

@@ -1,5 +1,5 @@
-import { DleError, isDleError, randomBelow } from '@dle/common';
-import { doubledDelay, sleep } from '@dle/common/internal';
+import { DleError, isDleError } from '@dle/common';
+import { doubledDelay, randomBelow, sleep } from '@dle/common/internal';
 import { type Address, parseAddress, type Rpc } from '@dle/net';
 import { isWildcard } from '@dle/net/internal';
 import { askNode, askNodes } from '../peers/ask-nodes.js';

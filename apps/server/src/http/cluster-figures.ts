@@ -1,4 +1,4 @@
-import type { DiskView, FiguresView, LoadView } from '@dle/console';
+import type { DiskView, FiguresView, LoadView } from '@dle/console/internal';
 import type { NodeStatus, NodeUsage, UsageMinute } from '@dle/protocol';
 
 /** The current minute is left out of the figures until it has lasted this many milliseconds. */

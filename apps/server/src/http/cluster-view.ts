@@ -6,8 +6,9 @@ import {
   type Survey,
   surveyCluster,
 } from '@dle/client/internal';
-import { isDleError, timeOfDay } from '@dle/common';
-import type { FiguresView, MemberView } from '@dle/console';
+import { isDleError } from '@dle/common';
+import { timeOfDay } from '@dle/common/internal';
+import type { FiguresView, MemberView } from '@dle/console/internal';
 import type { NodeRole, NodeStatus, NodeUsage } from '@dle/protocol';
 import { figuresOf } from './cluster-figures.js';
 

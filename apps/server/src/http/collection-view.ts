@@ -3,7 +3,7 @@
  * value.
  */
 import { isDleError } from '@dle/common';
-import type { CellView, CollectionType, MembersView } from '@dle/console';
+import type { CellView, CollectionType, MembersView } from '@dle/console/internal';
 import { type KeyReader, lacksCommands, type Reply, type Words } from './key-reader.js';
 import { cellOf, hexIn, invalid, type Query } from './query.js';
 

@@ -1,6 +1,7 @@
 import { Client } from '@dle/client';
-import { DleError, prefixEnd, timeOfDay } from '@dle/common';
-import { idleSockets } from '@dle/net';
+import { DleError } from '@dle/common';
+import { prefixEnd, timeOfDay } from '@dle/common/internal';
+import { idleSockets } from '@dle/net/internal';
 import type { Access, Caller, ReadableState } from '../access/access.js';
 import { isLoggedOut } from '../access/logouts.js';
 import type { IdentifyComponents } from '../peers/identify.js';

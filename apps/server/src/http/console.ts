@@ -1,12 +1,8 @@
 import type { Client } from '@dle/client';
-import { type Clock, DleError, isDleError, MAX_VALUE_BYTES, timeOfDay, toText } from '@dle/common';
-import {
-  type ClusterView,
-  findAsset,
-  type LatencyView,
-  type ProblemView,
-  type SlowCallsView,
-} from '@dle/console';
+import { type Clock, DleError, isDleError, MAX_VALUE_BYTES, toText } from '@dle/common';
+import { timeOfDay } from '@dle/common/internal';
+import { findAsset } from '@dle/console';
+import type { ClusterView, LatencyView, ProblemView, SlowCallsView } from '@dle/console/internal';
 import type { NodeStatus } from '@dle/protocol';
 import type { Backend, SlowLog } from '@dle/redis';
 import type { Permissions } from '../access/permissions.js';

@@ -1,6 +1,7 @@
 /** Lists keys as a tree or by a pattern, and counts them. Each request does a bounded part. */
-import { concatBytes, MAX_KEY_BYTES, prefixEnd } from '@dle/common';
-import type { KeysView, KeyView, SizeView } from '@dle/console';
+import { concatBytes, MAX_KEY_BYTES } from '@dle/common';
+import { prefixEnd } from '@dle/common/internal';
+import type { KeysView, KeyView, SizeView } from '@dle/console/internal';
 import { type KeyReader, lacksCommands } from './key-reader.js';
 import { bufferOf, fromHex, hexIn, type Query, toHex } from './query.js';
 

@@ -1,6 +1,7 @@
 import type { Client } from '@dle/client';
-import { type Clock, isDleError, timeOfDay, toBytes } from '@dle/common';
-import type { KeyChangesView, KeyChangeView, ValueView, WrittenView } from '@dle/console';
+import { type Clock, isDleError, toBytes } from '@dle/common';
+import { timeOfDay } from '@dle/common/internal';
+import type { KeyChangesView, KeyChangeView, ValueView, WrittenView } from '@dle/console/internal';
 import type { FoundEntry } from '@dle/protocol';
 import { collectionType } from './collection-view.js';
 import { matches, patternIn } from './key-list.js';

@@ -1,6 +1,6 @@
 import type { Client } from '@dle/client';
-import { timeOfDay } from '@dle/common';
-import type { LatencyMinuteView, LatencyView, NodeLatencyView } from '@dle/console';
+import { timeOfDay } from '@dle/common/internal';
+import type { LatencyMinuteView, LatencyView, NodeLatencyView } from '@dle/console/internal';
 import type { NodeStatus, UsageMinute } from '@dle/protocol';
 import { usageOf } from './cluster-view.js';
 

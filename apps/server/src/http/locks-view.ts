@@ -1,5 +1,5 @@
-import { timeOfDay } from '@dle/common';
-import type { LocksView, LockView } from '@dle/console';
+import { timeOfDay } from '@dle/common/internal';
+import type { LocksView, LockView } from '@dle/console/internal';
 import type { KeyReader } from './key-reader.js';
 import { hexIn, type Query, toHex } from './query.js';
 

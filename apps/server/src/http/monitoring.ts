@@ -1,6 +1,8 @@
 import { DleError, isDleError } from '@dle/common';
-import { type Address, listenError, parseAddress } from '@dle/net';
-import { type MemberStatus, type NodeStatus, spareVoters } from '@dle/protocol';
+import { type Address, parseAddress } from '@dle/net';
+import { listenError } from '@dle/net/internal';
+import type { MemberStatus, NodeStatus } from '@dle/protocol';
+import { spareVoters } from '@dle/protocol/internal';
 import type { Backend } from '@dle/redis';
 import type { Access } from '../access/access.js';
 import type { Availability, NodeView } from '../consensus/availability.js';

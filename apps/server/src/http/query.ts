@@ -1,6 +1,6 @@
 /** What the page sends and gets. Keys and other bytes travel as hexadecimal text. */
 import { DleError } from '@dle/common';
-import type { CellView } from '@dle/console';
+import type { CellView } from '@dle/console/internal';
 
 export type Query = URLSearchParams;
 

@@ -1,7 +1,7 @@
 import { bytes, type Client, type JobState, type QueuedJob } from '@dle/client';
 import { toBytes } from '@dle/common';
-import type { JobsView, JobView, QueueChangedView, QueuesView } from '@dle/console';
-import { QUEUES } from '@dle/protocol';
+import type { JobsView, JobView, QueueChangedView, QueuesView } from '@dle/console/internal';
+import { QUEUES } from '@dle/protocol/internal';
 import type { KeyReader } from './key-reader.js';
 import { cellOf, fieldsIn, invalid, type Query } from './query.js';
 

@@ -1,4 +1,4 @@
-import type { ChangeView } from '@dle/console';
+import type { ChangeView } from '@dle/console/internal';
 import type { NodeStatus } from '@dle/protocol';
 
 /** Maximum number of changes that are kept. */

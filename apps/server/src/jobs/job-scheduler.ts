@@ -7,7 +7,7 @@ import {
   positionIn,
   stalledJob,
   WORKER,
-} from '@dle/protocol';
+} from '@dle/protocol/internal';
 import type { LogStore } from '@dle/storage';
 import type { RehearseOnKeys } from '../keyspace/rehearsal.js';
 import type { RequestKeys, RequestKeysOf } from '../keyspace/request-keys.js';

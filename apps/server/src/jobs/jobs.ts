@@ -1,17 +1,16 @@
 import { type Clock, toText } from '@dle/common';
 import { timeOfDayOn } from '@dle/common/internal';
+import type { Operation, QueueCounts } from '@dle/protocol';
 import {
   decodeJob,
   freeAtIn,
   idOf,
   MAX_PRIORITY,
-  type Operation,
   positionIn,
-  type QueueCounts,
   serialIn,
   serialOf,
   sortable,
-} from '@dle/protocol';
+} from '@dle/protocol/internal';
 import type { RequestKeys } from '../keyspace/request-keys.js';
 import { KEY_WORK } from '../shared/work-meter.js';
 import type { KeyCounts } from '../state/key-counts.js';

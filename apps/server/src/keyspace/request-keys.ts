@@ -1,13 +1,13 @@
 import { compareBytes } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
+import type { KeyBounds } from '@dle/protocol';
 import {
   checkKeyLength,
   checkValueLength,
-  type KeyBounds,
   MAX_CALL_BYTES,
   MAX_CALL_KEYS,
   MAX_OWNED_KEY_BYTES,
-} from '@dle/protocol';
+} from '@dle/protocol/internal';
 import type { Collection, CollectionType } from '@dle/redis';
 import type { PagedString } from '@dle/redis/internal';
 import type { StoredValue } from '@dle/storage';

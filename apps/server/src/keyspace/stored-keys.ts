@@ -1,6 +1,7 @@
 import type { DleError } from '@dle/common';
 import { isLatin1Of, latin1, timeOfDayOn } from '@dle/common/internal';
-import { type FoundEntry, type KeyBounds, MAX_CALL_KEYS, MAX_OWNED_KEY_BYTES } from '@dle/protocol';
+import type { FoundEntry, KeyBounds } from '@dle/protocol';
+import { MAX_CALL_KEYS, MAX_OWNED_KEY_BYTES } from '@dle/protocol/internal';
 import type { Ranges } from '@dle/redis/internal';
 import type { StoredValue } from '@dle/storage';
 import { Collections, type CollectionsHost } from '../redis-values/collections.js';

@@ -1,4 +1,5 @@
-import { type Configuration, membersOf } from '@dle/raft';
+import type { Configuration } from '@dle/raft';
+import { membersOf } from '@dle/raft/internal';
 import { levelOf } from '../shared/level.js';
 import { isMemberList, type Member } from '../shared/member.js';
 

@@ -1,4 +1,4 @@
-import { FIRST_LEVEL } from '@dle/protocol';
+import { FIRST_LEVEL } from '@dle/protocol/internal';
 import type { IndexedConfiguration } from '@dle/raft';
 import type { Member } from '../shared/member.js';
 import { type Membership, membershipOf, type ReplacedCluster } from './membership.js';

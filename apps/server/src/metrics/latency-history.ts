@@ -1,5 +1,6 @@
-import { type Clock, timeOfDay } from '@dle/common';
-import type { LatencyMinuteView, LatencyView } from '@dle/console';
+import type { Clock } from '@dle/common';
+import { timeOfDay } from '@dle/common/internal';
+import type { LatencyMinuteView, LatencyView } from '@dle/console/internal';
 import { type Histogram, noCounts, quantile } from './instruments.js';
 
 const MINUTE_MS = 60_000;

@@ -1,6 +1,7 @@
 import type { Clock } from '@dle/common';
 import type { Admission } from '@dle/net';
-import { JOB_STATES, type NodeStatus, type QueueCounts } from '@dle/protocol';
+import type { NodeStatus, QueueCounts } from '@dle/protocol';
+import { JOB_STATES } from '@dle/protocol/internal';
 import type { LogStoreStats } from '@dle/storage';
 import { Histogram, MetricsText } from './instruments.js';
 import { LatencyHistory } from './latency-history.js';

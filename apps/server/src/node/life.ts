@@ -1,5 +1,5 @@
-import { assert, type DleError, type Logger } from '@dle/common';
-import { Listeners } from '@dle/common/internal';
+import type { DleError, Logger } from '@dle/common';
+import { assert, Listeners } from '@dle/common/internal';
 import type { Consensus, MemberState } from '../consensus/raft-runner.js';
 import type { OpenedReplica } from '../data/open-replica.js';
 import type { Formation } from '../formation/formation.js';

@@ -11,7 +11,7 @@ import type {
   Welcome,
 } from '@dle/net';
 import { commonProtocol, parseAddress } from '@dle/net';
-import { NEWEST_LEVEL } from '@dle/protocol';
+import { NEWEST_LEVEL } from '@dle/protocol/internal';
 import type { Access } from '../access/access.js';
 import type { ClientApi } from '../api/client-api.js';
 import type { Availability } from '../consensus/availability.js';

@@ -1,6 +1,6 @@
 import type { DleError } from '@dle/common';
 import { type Resolvers, withResolvers } from '@dle/common/internal';
-import { NEWEST_LEVEL } from '@dle/protocol';
+import { NEWEST_LEVEL } from '@dle/protocol/internal';
 import type { LogStore } from '@dle/storage';
 import type { Consensus } from '../consensus/raft-runner.js';
 import { metOf } from '../formation/decide.js';

@@ -9,7 +9,7 @@ import {
 } from '@dle/common';
 import { type AdmissionOptions, parseAddress, type Sockets } from '@dle/net';
 import { isWildcard } from '@dle/net/internal';
-import { MAX_NODE_ID } from '@dle/protocol';
+import { MAX_NODE_ID } from '@dle/protocol/internal';
 import { REDIS_VERSION } from '@dle/redis/internal';
 import type { LogStoreOptions } from '@dle/storage';
 import { absolutePath, type Vfs } from '@dle/storage/internal';

@@ -1,14 +1,14 @@
 import { toText } from '@dle/common';
 import { BUILD_VERSION } from '@dle/common/internal';
-import {
-  type MemberKind,
-  type MemberStatus,
-  NEWEST_LEVEL,
-  type NodeRole,
-  type NodeStatus,
-  type RepairStatus,
-  type SnapshotsStatus,
+import type {
+  MemberKind,
+  MemberStatus,
+  NodeRole,
+  NodeStatus,
+  RepairStatus,
+  SnapshotsStatus,
 } from '@dle/protocol';
+import { NEWEST_LEVEL } from '@dle/protocol/internal';
 import type { CoreStatus } from '@dle/raft';
 import { longReadsOf } from '@dle/storage/internal';
 import type { ReadableState } from '../access/access.js';

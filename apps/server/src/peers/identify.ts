@@ -1,5 +1,5 @@
-import { type Clock, DleError, type Logger, type Random, timeOfDay } from '@dle/common';
-import { BUILD_VERSION, memoryScale } from '@dle/common/internal';
+import { type Clock, DleError, type Logger, type Random } from '@dle/common';
+import { BUILD_VERSION, memoryScale, timeOfDay } from '@dle/common/internal';
 import {
   type Answer,
   type Control,
@@ -10,7 +10,7 @@ import {
   type Sockets,
   TcpClient,
 } from '@dle/net';
-import { NEWEST_LEVEL } from '@dle/protocol';
+import { NEWEST_LEVEL } from '@dle/protocol/internal';
 import { isIdList, isTextList } from '../membership/membership.js';
 import type { ClockReading } from '../shared/clock-reading.js';
 import type { HealthReport } from '../shared/health-report.js';

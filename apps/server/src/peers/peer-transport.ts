@@ -9,7 +9,7 @@ import {
   type RpcHandler,
 } from '@dle/net';
 import { checkEnds, laneOf, newestFrom, sendOrDrop } from '@dle/net/internal';
-import { NEWEST_LEVEL } from '@dle/protocol';
+import { NEWEST_LEVEL } from '@dle/protocol/internal';
 import { type Message, parseMessage, type Transport } from '@dle/raft';
 import type { ReplacedCluster } from '../membership/membership.js';
 import { unavailable } from '../shared/errors.js';

@@ -9,7 +9,7 @@ import {
   TcpClient,
 } from '@dle/net';
 import { laneTiming } from '@dle/net/internal';
-import { FIRST_LEVEL } from '@dle/protocol';
+import { FIRST_LEVEL } from '@dle/protocol/internal';
 import { wipedAdvice } from '../membership/identity-conflicts.js';
 import { OLDEST_PEER, outdated } from '../shared/level.js';
 import type { Member } from '../shared/member.js';

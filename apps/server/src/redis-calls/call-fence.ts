@@ -1,5 +1,5 @@
-import { assert, type Clock, DleError, isDleError } from '@dle/common';
-import { sleep } from '@dle/common/internal';
+import { type Clock, DleError, isDleError } from '@dle/common';
+import { assert, sleep } from '@dle/common/internal';
 import type { Step } from '@dle/redis';
 import { isPop } from '@dle/redis/internal';
 import type { Access } from '../access/access.js';

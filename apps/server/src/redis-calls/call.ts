@@ -1,4 +1,5 @@
-import { assert, type DleError } from '@dle/common';
+import type { DleError } from '@dle/common';
+import { assert } from '@dle/common/internal';
 import { errorReply, type Protocol, type ReplyRest, type RunOptions, type Step } from '@dle/redis';
 import { hasBlocked, isDropped } from '@dle/redis/internal';
 import type { Caller } from '../access/access.js';

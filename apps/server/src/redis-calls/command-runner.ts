@@ -1,4 +1,5 @@
-import { assert, DleError, isDleError, type Random } from '@dle/common';
+import { DleError, isDleError, type Random } from '@dle/common';
+import { assert } from '@dle/common/internal';
 import type { EarlierCall, SessionCall } from '@dle/protocol';
 import type { QueuedCall, RunOptions, Step } from '@dle/redis';
 import { CLIENT_LEFT, drops, isBasic, isListing, STALE_MS, TWO_LEADERS } from '@dle/redis/internal';

@@ -1,5 +1,5 @@
-import { concatBytes, DleError, EMPTY_BYTES } from '@dle/common';
-import { latin1, whenTime } from '@dle/common/internal';
+import { concatBytes, DleError } from '@dle/common';
+import { EMPTY_BYTES, latin1, whenTime } from '@dle/common/internal';
 import { type Answer, type Control, DeferredAnswer, type Rpc } from '@dle/net';
 import {
   type CommandsRequest,
@@ -10,16 +10,15 @@ import {
   parseTransactionsResult,
   type QuestionRequest,
 } from '@dle/protocol';
+import { type Command, errorReply, type RedisPort, type Step } from '@dle/redis';
 import {
-  type Command,
   decodeWords,
+  drops,
   encodeWords,
-  errorReply,
+  isListing,
   isReadOnly,
-  type RedisPort,
-  type Step,
-} from '@dle/redis';
-import { drops, isListing, listingOf } from '@dle/redis/internal';
+  listingOf,
+} from '@dle/redis/internal';
 import type { Caller } from '../access/access.js';
 import type { Permissions } from '../access/permissions.js';
 import type { ApiParts, MemberCommands } from '../api/client-api.js';

@@ -1,7 +1,7 @@
 import { type Clock, equalBytes } from '@dle/common';
 import { TurnTask } from '@dle/common/internal';
-import { isReadOnly, type Protocol, REPORTS_KEYS, type ReplyRest, type Step } from '@dle/redis';
-import { isOnMembers, visitKeys } from '@dle/redis/internal';
+import { type Protocol, REPORTS_KEYS, type ReplyRest, type Step } from '@dle/redis';
+import { isOnMembers, isReadOnly, visitKeys } from '@dle/redis/internal';
 import type { Caller } from '../access/access.js';
 import { hashOf } from '../shared/key-hash.js';
 import { thresholds } from '../shared/thresholds.js';

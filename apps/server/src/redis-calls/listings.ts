@@ -1,5 +1,11 @@
-import { DleError, prefixEnd } from '@dle/common';
-import { inTurns, PackedReader, type Sliced, type TurnComponents } from '@dle/common/internal';
+import { DleError } from '@dle/common';
+import {
+  inTurns,
+  PackedReader,
+  prefixEnd,
+  type Sliced,
+  type TurnComponents,
+} from '@dle/common/internal';
 import type { RangeRequest } from '@dle/protocol';
 import { type KeyListing, MAX_REPLY_BYTES } from '@dle/redis/internal';
 import type { Caller } from '../access/access.js';

@@ -1,5 +1,6 @@
 import { type Clock, DleError, type Random } from '@dle/common';
-import { MAX_SLOTS, type SessionCall } from '@dle/protocol';
+import type { SessionCall } from '@dle/protocol';
+import { MAX_SLOTS } from '@dle/protocol/internal';
 import type { Caller } from '../access/access.js';
 import type { Commands } from './commands.js';
 

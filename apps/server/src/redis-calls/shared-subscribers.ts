@@ -1,7 +1,6 @@
 import type { Clock } from '@dle/common';
 import type { Answer, Control, Rpc } from '@dle/net';
-import { decodeWords, encodeWords } from '@dle/redis';
-import { SubscriberCounts, type TopicKind } from '@dle/redis/internal';
+import { decodeWords, encodeWords, SubscriberCounts, type TopicKind } from '@dle/redis/internal';
 import type { Consensus } from '../consensus/raft-runner.js';
 import type { Peer } from '../peers/peer.js';
 import { thresholds } from '../shared/thresholds.js';

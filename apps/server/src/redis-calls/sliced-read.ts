@@ -1,5 +1,5 @@
-import { DleError, EMPTY_BYTES } from '@dle/common';
-import { nextTurn } from '@dle/common/internal';
+import { DleError } from '@dle/common';
+import { EMPTY_BYTES, nextTurn } from '@dle/common/internal';
 import type { Protocol, ReplyRest, Step } from '@dle/redis';
 import { readInSlices } from '@dle/redis/internal';
 import type { ApiParts } from '../api/client-api.js';

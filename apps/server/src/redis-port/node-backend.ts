@@ -1,4 +1,5 @@
-import { type Clock, DleError, EMPTY_BYTES, type Logger } from '@dle/common';
+import { type Clock, DleError, type Logger } from '@dle/common';
+import { EMPTY_BYTES } from '@dle/common/internal';
 import type { Address, Admission } from '@dle/net';
 import type { Command, Following, QueuedCall, TopicKind, Watch } from '@dle/redis';
 import { errorReply } from '@dle/redis';

@@ -1,6 +1,6 @@
 import { questionRequest } from '@dle/protocol';
-import { type Command, decodeWords, encodeWords } from '@dle/redis';
-import { nodeInNumbers } from '@dle/redis/internal';
+import type { Command } from '@dle/redis';
+import { decodeWords, encodeWords, nodeInNumbers } from '@dle/redis/internal';
 import type { Peer } from '../peers/peer.js';
 import type { PeerTransport } from '../peers/peer-transport.js';
 

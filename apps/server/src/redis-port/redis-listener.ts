@@ -1,14 +1,8 @@
 import type { Socket } from 'node:net';
 import { type Clock, DleError, type Logger } from '@dle/common';
 import { quickNow } from '@dle/common/internal';
-import {
-  type Address,
-  type Admission,
-  type Admitted,
-  type Listening,
-  listenError,
-  type Served,
-} from '@dle/net';
+import type { Address, Admission, Admitted, Listening, Served } from '@dle/net';
+import { listenError } from '@dle/net/internal';
 import {
   type CommandKind,
   errorReply,

@@ -1,5 +1,6 @@
 import { type Clock, equalBytes } from '@dle/common';
-import { type EarlierCall, MAX_SLOTS, type SessionCall } from '@dle/protocol';
+import type { EarlierCall, SessionCall } from '@dle/protocol';
+import { MAX_SLOTS } from '@dle/protocol/internal';
 import { thresholds } from '../shared/thresholds.js';
 import { OUT_OF_ORDER } from './refusals.js';
 

@@ -1,8 +1,9 @@
-import { DleError, EMPTY_BYTES } from '@dle/common';
-import { latin1, pooledBytes } from '@dle/common/internal';
-import { ByteReader, ByteWriter, writeUint32 } from '@dle/protocol';
-import { decodeSteps, decodeWords, encodeSteps, encodeWords, type Step } from '@dle/redis';
-import { copyBytes } from '@dle/redis/internal';
+import { DleError } from '@dle/common';
+import { EMPTY_BYTES, latin1, pooledBytes } from '@dle/common/internal';
+import { ByteReader, ByteWriter } from '@dle/protocol';
+import { writeUint32 } from '@dle/protocol/internal';
+import { decodeSteps, encodeSteps, type Step } from '@dle/redis';
+import { copyBytes, decodeWords, encodeWords } from '@dle/redis/internal';
 import { KeyWatch, WatchedKey, watchedBy } from './watched-keys.js';
 
 /*

@@ -1,13 +1,7 @@
-import {
-  compareBytes,
-  DleError,
-  EMPTY_BYTES,
-  type Logger,
-  MAX_VALUE_BYTES,
-  prefixEnd,
-  type Random,
-} from '@dle/common';
-import { type KeyBounds, MAX_CALL_BYTES, MAX_CALL_KEYS } from '@dle/protocol';
+import { compareBytes, DleError, type Logger, MAX_VALUE_BYTES, type Random } from '@dle/common';
+import { EMPTY_BYTES, prefixEnd } from '@dle/common/internal';
+import type { KeyBounds } from '@dle/protocol';
+import { MAX_CALL_BYTES, MAX_CALL_KEYS } from '@dle/protocol/internal';
 import {
   type Collection,
   type CollectionStore,

@@ -4,7 +4,6 @@ import type { EarlierCall, SessionCall } from '@dle/protocol';
 import {
   abortedReply,
   errorReply,
-  isReadOnly,
   MAX_RUN_BYTES,
   type Protocol,
   type ReplyRest,
@@ -16,6 +15,7 @@ import {
   hasBlocked,
   hasScript,
   isFlush,
+  isReadOnly,
   readInSlices,
   STALE_MS,
 } from '@dle/redis/internal';

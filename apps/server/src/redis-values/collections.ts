@@ -1,5 +1,5 @@
-import { EMPTY_BYTES, equalBytes } from '@dle/common';
-import { latin1 } from '@dle/common/internal';
+import { equalBytes } from '@dle/common';
+import { EMPTY_BYTES, latin1 } from '@dle/common/internal';
 import { Collection, type CollectionHost, type CollectionType } from '@dle/redis';
 import type { ReadAhead } from '@dle/redis/internal';
 import { thresholds } from '../shared/thresholds.js';

@@ -1,5 +1,5 @@
-import { EMPTY_BYTES, equalBytes, MAX_VALUE_BYTES } from '@dle/common';
-import { latin1, memoryScale } from '@dle/common/internal';
+import { equalBytes, MAX_VALUE_BYTES } from '@dle/common';
+import { EMPTY_BYTES, latin1, memoryScale } from '@dle/common/internal';
 import { PagedString, type Ranges, type StringHost } from '@dle/redis/internal';
 import type { StoredValue } from '@dle/storage';
 import { thresholds } from '../shared/thresholds.js';

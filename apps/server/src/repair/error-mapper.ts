@@ -1,5 +1,5 @@
 import { DleError, type DleErrorCode } from '@dle/common';
-import { LEADER_HINT } from '@dle/protocol';
+import { LEADER_HINT } from '@dle/protocol/internal';
 import type { Consensus } from '../consensus/raft-runner.js';
 import { isKeyFileDamage } from '../data/damage.js';
 import { unavailable } from '../shared/errors.js';

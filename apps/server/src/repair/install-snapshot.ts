@@ -1,5 +1,6 @@
 import { DleError } from '@dle/common';
-import type { Floor, SnapshotImporter } from '@dle/storage';
+import type { Floor } from '@dle/storage';
+import type { SnapshotImporter } from '@dle/storage/internal';
 import type { RaftRunner } from '../consensus/raft-runner.js';
 import type { IdentityKeeper } from '../data/identity.js';
 import type { Replica } from '../replica/replica.js';

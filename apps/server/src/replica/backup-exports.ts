@@ -1,6 +1,8 @@
-import { type Clock, DleError, EMPTY_BYTES, isDleError } from '@dle/common';
+import { type Clock, DleError, isDleError } from '@dle/common';
+import { EMPTY_BYTES } from '@dle/common/internal';
 import type { BackupPart, BackupRequest } from '@dle/protocol';
-import type { LogStore, SnapshotExport } from '@dle/storage';
+import type { LogStore } from '@dle/storage';
+import type { SnapshotExport } from '@dle/storage/internal';
 import type { Membership } from '../membership/membership.js';
 import { BackupParts, MAX_SKIP } from './backup-parts.js';
 import {

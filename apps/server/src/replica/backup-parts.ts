@@ -1,7 +1,6 @@
-import { EMPTY_BYTES } from '@dle/common';
-import { MAX_TRANSFER_WINDOW, TaskQueue } from '@dle/common/internal';
+import { EMPTY_BYTES, MAX_TRANSFER_WINDOW, TaskQueue } from '@dle/common/internal';
 import type { BackupRequest } from '@dle/protocol';
-import type { CountedChunk, SnapshotExport } from '@dle/storage';
+import type { CountedChunk, SnapshotExport } from '@dle/storage/internal';
 
 export const MAX_SKIP: number = MAX_TRANSFER_WINDOW - 1;
 const REMEMBERED_PARTS = 2 * MAX_TRANSFER_WINDOW;

@@ -1,4 +1,5 @@
-import { type Clock, DleError, type Random, randomId } from '@dle/common';
+import { type Clock, DleError, type Random } from '@dle/common';
+import { randomId } from '@dle/common/internal';
 import type { Rpc } from '@dle/net';
 import type { LogStore } from '@dle/storage';
 

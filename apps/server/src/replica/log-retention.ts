@@ -1,6 +1,6 @@
 import type { Clock } from '@dle/common';
 import { quickNow } from '@dle/common/internal';
-import { FIRST_LEVEL } from '@dle/protocol';
+import { FIRST_LEVEL } from '@dle/protocol/internal';
 import type { LogStore } from '@dle/storage';
 import { LEVELS } from '../shared/level.js';
 

@@ -1,7 +1,8 @@
 import { createPrivateKey, type X509Certificate } from 'node:crypto';
-import { DleError, timeOfDay } from '@dle/common';
-import { mismatchOf, type PeerCertificate } from '@dle/net';
-import { certificatesIn, isWildcard } from '@dle/net/internal';
+import { DleError } from '@dle/common';
+import { timeOfDay } from '@dle/common/internal';
+import type { PeerCertificate } from '@dle/net';
+import { certificatesIn, isWildcard, mismatchOf } from '@dle/net/internal';
 import { hasSigned, isCurrent, isSignedBy } from './trust.js';
 
 /** The extended key usage of server certificates. */

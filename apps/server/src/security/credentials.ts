@@ -3,18 +3,21 @@ import { readFile } from 'node:fs/promises';
 import { type Clock, DleError, type Logger } from '@dle/common';
 import { FaultLog } from '@dle/common/internal';
 import {
-  certificateProblem,
   type Hello,
-  mismatchOf,
-  type NodeTlsMaterial,
   nodeSockets,
   type PeerCertificate,
   type PeerTls,
   parseAddress,
   type Sockets,
-  TlsSockets,
 } from '@dle/net';
-import { chainOf, textIn } from '@dle/net/internal';
+import {
+  certificateProblem,
+  chainOf,
+  mismatchOf,
+  type NodeTlsMaterial,
+  TlsSockets,
+  textIn,
+} from '@dle/net/internal';
 import {
   CLIENT_PURPOSE,
   certificateDefect,

@@ -1,5 +1,5 @@
 import { X509Certificate } from 'node:crypto';
-import { timeOfDay } from '@dle/common';
+import { timeOfDay } from '@dle/common/internal';
 import type { PeerCertificate } from '@dle/net';
 import { detailsOf, elementsIn } from './extensions.js';
 

@@ -1,6 +1,7 @@
-import { type Clock, DleError, EMPTY_BYTES, equalBytes, isDleError } from '@dle/common';
-import { latin1, timeOfDayOn, WaitingLines } from '@dle/common/internal';
-import { type LockCall, lockResult, MAX_OWNED_KEY_BYTES, type SessionCall } from '@dle/protocol';
+import { type Clock, DleError, equalBytes, isDleError } from '@dle/common';
+import { EMPTY_BYTES, latin1, timeOfDayOn, WaitingLines } from '@dle/common/internal';
+import { type LockCall, lockResult, type SessionCall } from '@dle/protocol';
+import { MAX_OWNED_KEY_BYTES } from '@dle/protocol/internal';
 import type { Caller } from '../access/access.js';
 import { authorizeLock } from '../access/permissions.js';
 import type { RehearseOnKeys } from '../keyspace/rehearsal.js';

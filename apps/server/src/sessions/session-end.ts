@@ -1,5 +1,5 @@
 import { equalBytes } from '@dle/common';
-import { MAX_CALL_KEYS } from '@dle/protocol';
+import { MAX_CALL_KEYS } from '@dle/protocol/internal';
 import type { RequestKeys } from '../keyspace/request-keys.js';
 import { endString } from '../redis-values/strings.js';
 import type { Batch, EntryDraft } from '../state/batch.js';

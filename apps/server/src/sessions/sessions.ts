@@ -1,6 +1,6 @@
 import { type Clock, DleError } from '@dle/common';
 import { latin1, sleep } from '@dle/common/internal';
-import { MAX_CALL_BYTES, MAX_CALL_KEYS } from '@dle/protocol';
+import { MAX_CALL_BYTES, MAX_CALL_KEYS } from '@dle/protocol/internal';
 import type { LogStore } from '@dle/storage';
 import { recordBytes } from '@dle/storage/internal';
 import { unavailable } from '../shared/errors.js';

@@ -1,12 +1,7 @@
 import { concatBytes, DleError } from '@dle/common';
 import { pooledBytes } from '@dle/common/internal';
-import {
-  type EncodedOutcome,
-  encodeOutcome,
-  type Outcome,
-  type SessionCall,
-  writeUint32,
-} from '@dle/protocol';
+import { type EncodedOutcome, encodeOutcome, type Outcome, type SessionCall } from '@dle/protocol';
+import { writeUint32 } from '@dle/protocol/internal';
 import type { RequestKeys } from '../keyspace/request-keys.js';
 import type { EntryDraft } from '../state/batch.js';
 import type { LatestState } from '../state/latest-state.js';

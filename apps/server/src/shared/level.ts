@@ -1,6 +1,6 @@
 import { DleError } from '@dle/common';
 import { BUILD_VERSION, compareVersions } from '@dle/common/internal';
-import { FIRST_LEVEL } from '@dle/protocol';
+import { FIRST_LEVEL } from '@dle/protocol/internal';
 import type { Configuration } from '@dle/raft';
 import { decodeBaseState } from '@dle/raft/internal';
 import type { Floor } from '@dle/storage';

@@ -1,4 +1,4 @@
-import { MAX_CALL_KEYS } from '@dle/protocol';
+import { MAX_CALL_KEYS } from '@dle/protocol/internal';
 
 /**
  * The sizes at which a node takes another path to the same result. Real data seldom reaches them,

@@ -1,7 +1,7 @@
 import { type Clock, DleError } from '@dle/common';
 import { quickNow } from '@dle/common/internal';
 import type { FairTurns } from '@dle/net';
-import { MAX_CALL_KEYS } from '@dle/protocol';
+import { MAX_CALL_KEYS } from '@dle/protocol/internal';
 import type { Busy } from './busy.js';
 import { type StepLimits, tooSlow } from './step-limits.js';
 import { thresholds } from './thresholds.js';

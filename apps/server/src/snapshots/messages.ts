@@ -1,6 +1,8 @@
-import { DleError, EMPTY_BYTES, isBytes } from '@dle/common';
+import { DleError } from '@dle/common';
+import { EMPTY_BYTES, isBytes } from '@dle/common/internal';
 import type { Control } from '@dle/net';
-import type { Floor, SnapshotChunk } from '@dle/storage';
+import type { Floor } from '@dle/storage';
+import type { SnapshotChunk } from '@dle/storage/internal';
 
 /*
  * Requests of the lane `snapshot`, from the leader to a follower (FORMAT.md, Snapshots):

@@ -3,14 +3,15 @@ import { TaskQueue } from '@dle/common/internal';
 import type { Answer, Control, Rpc } from '@dle/net';
 import type { TransferStatus } from '@dle/protocol';
 import type { LogProposal, RaftNode } from '@dle/raft';
+import { type Floor, LogStore } from '@dle/storage';
 import {
-  type Floor,
+  discardImport,
   type ImportOptions,
-  LogStore,
   type SnapshotChunk,
   type SnapshotImporter,
-} from '@dle/storage';
-import { discardImport, segmentBytesFor, type Vfs } from '@dle/storage/internal';
+  segmentBytesFor,
+  type Vfs,
+} from '@dle/storage/internal';
 import { mayCompress } from '../shared/level.js';
 import {
   type BeginRequest,

@@ -1,9 +1,9 @@
-import { assert, type Clock, DleError, type Logger } from '@dle/common';
-import { RateLimit, sleep, TransferWindow } from '@dle/common/internal';
+import { type Clock, DleError, type Logger } from '@dle/common';
+import { assert, RateLimit, sleep, TransferWindow } from '@dle/common/internal';
 import type { Rpc, TcpClient } from '@dle/net';
 import type { TransferStatus } from '@dle/protocol';
 import type { LogBase, NodeId, SnapshotTransfer } from '@dle/raft';
-import type { SnapshotChunk, SnapshotExport } from '@dle/storage';
+import type { SnapshotChunk, SnapshotExport } from '@dle/storage/internal';
 import type { Replica } from '../replica/replica.js';
 import { unavailable } from '../shared/errors.js';
 import { encodeSnapshotRequest, parseProgress, type SnapshotRequest } from './messages.js';

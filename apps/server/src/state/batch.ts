@@ -1,6 +1,8 @@
-import { assert, DleError, MAX_VALUE_BYTES } from '@dle/common';
+import { DleError, MAX_VALUE_BYTES } from '@dle/common';
+import { assert } from '@dle/common/internal';
 import type { Answer } from '@dle/net';
-import { MAX_CALL_BYTES, MAX_CALL_KEYS, type Puts } from '@dle/protocol';
+import type { Puts } from '@dle/protocol';
+import { MAX_CALL_BYTES, MAX_CALL_KEYS } from '@dle/protocol/internal';
 import type { GroupProposal, LogProposal } from '@dle/raft';
 import { type EntryBatchBuilder, MAX_ENTRY_RECORDS, recordBytes } from '@dle/storage/internal';
 import { unavailable } from '../shared/errors.js';

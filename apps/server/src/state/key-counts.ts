@@ -1,6 +1,6 @@
-import { type Clock, DleError, prefixEnd, toBytes } from '@dle/common';
-import { latin1, latin1Between, PackedReader } from '@dle/common/internal';
-import { QUEUES } from '@dle/protocol';
+import { type Clock, DleError, toBytes } from '@dle/common';
+import { latin1, latin1Between, PackedReader, prefixEnd } from '@dle/common/internal';
+import { QUEUES } from '@dle/protocol/internal';
 import { DATABASES } from '@dle/redis';
 import type { LogStore } from '@dle/storage';
 import type { KeyCounter, RecordView } from '@dle/storage/internal';

@@ -1,7 +1,7 @@
 /* Tells the label of a Redis collection or a long string from a plain value with the same text. */
 import { MAX_VALUE_BYTES } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
-import { MAX_OWNED_KEY_BYTES, notAValue } from '@dle/protocol';
+import { MAX_OWNED_KEY_BYTES, notAValue } from '@dle/protocol/internal';
 import type { LogStore } from '@dle/storage';
 import { collectionIn, keyIndexOf, stringIn } from './lifetime-records.js';
 import { locate } from './located.js';

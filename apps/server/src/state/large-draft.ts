@@ -1,5 +1,5 @@
 import { DleError } from '@dle/common';
-import { MAX_CALL_BYTES } from '@dle/protocol';
+import { MAX_CALL_BYTES } from '@dle/protocol/internal';
 import { GroupProposal } from '@dle/raft';
 import { MAX_ENTRY_RECORDS, NOT_IN_MEMORY, recordBytes } from '@dle/storage/internal';
 import { type StepLimits, tooManyBytes } from '../shared/step-limits.js';

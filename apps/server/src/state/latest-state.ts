@@ -1,4 +1,5 @@
-import { assert, compareBytes, type DleError, isDleError } from '@dle/common';
+import { compareBytes, type DleError, isDleError } from '@dle/common';
+import { assert } from '@dle/common/internal';
 import type { KeyBounds, Puts } from '@dle/protocol';
 import type { LogStore, StoredValue } from '@dle/storage';
 import { NOT_IN_MEMORY, RecordKind } from '@dle/storage/internal';

@@ -1,6 +1,6 @@
 import { StoredBytes } from '@dle/common';
 import { pooledBytes } from '@dle/common/internal';
-import { SESSION_ID_BYTES } from '@dle/protocol';
+import { SESSION_ID_BYTES } from '@dle/protocol/internal';
 import { decodeHead, encodeHead, type StringHead } from '@dle/redis/internal';
 import type { StoredValue } from '@dle/storage';
 import {

@@ -1,5 +1,6 @@
 import { toBytes, toText } from '@dle/common';
-import { isPosition, QUEUES, type QueueCounts, QueueKeys, WORKER } from '@dle/protocol';
+import type { QueueCounts } from '@dle/protocol';
+import { isPosition, QUEUES, QueueKeys, WORKER } from '@dle/protocol/internal';
 
 const PREFIX = toBytes(QUEUES);
 const NOT_ASCII = /[\x80-\xff]/;

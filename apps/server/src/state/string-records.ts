@@ -1,5 +1,5 @@
 import { equalBytes, MAX_VALUE_BYTES } from '@dle/common';
-import { MAX_OWNED_KEY_BYTES } from '@dle/protocol';
+import { MAX_OWNED_KEY_BYTES } from '@dle/protocol/internal';
 import { PagedString, type Ranges } from '@dle/redis/internal';
 import type { LogStore, StoredValue } from '@dle/storage';
 import { thresholds } from '../shared/thresholds.js';

@@ -1,6 +1,7 @@
-import { assert, compareBytes, concatBytes, DleError, prefixEnd, toBytes } from '@dle/common';
-import { pooledBytes } from '@dle/common/internal';
-import { type KeyBounds, SESSION_ID_BYTES } from '@dle/protocol';
+import { compareBytes, concatBytes, DleError, toBytes } from '@dle/common';
+import { assert, pooledBytes, prefixEnd } from '@dle/common/internal';
+import type { KeyBounds } from '@dle/protocol';
+import { SESSION_ID_BYTES } from '@dle/protocol/internal';
 import { DATABASES } from '@dle/redis';
 
 /*

@@ -1,5 +1,5 @@
-import { assert, type Clock, DleError, isDleError } from '@dle/common';
-import { memoryScale, TurnTask } from '@dle/common/internal';
+import { type Clock, DleError, isDleError } from '@dle/common';
+import { assert, memoryScale, TurnTask } from '@dle/common/internal';
 import type { FairTurns } from '@dle/net';
 import type { LogProposal, RaftNode } from '@dle/raft';
 import type { Busy } from '../shared/busy.js';

@@ -1,5 +1,6 @@
-import { DleError, EMPTY_BYTES, equalBytes } from '@dle/common';
-import { MAX_OWNED_KEY_BYTES, MAX_TTL_MS } from '@dle/protocol';
+import { DleError, equalBytes } from '@dle/common';
+import { EMPTY_BYTES } from '@dle/common/internal';
+import { MAX_OWNED_KEY_BYTES, MAX_TTL_MS } from '@dle/protocol/internal';
 import type { StoredValue } from '@dle/storage';
 import { type Batch, EntryDraft } from '../state/batch.js';
 import type { LatestState } from '../state/latest-state.js';

@@ -1,5 +1,5 @@
-import { DleError, EMPTY_BYTES, type Random } from '@dle/common';
-import { inTurns } from '@dle/common/internal';
+import { DleError, type Random } from '@dle/common';
+import { EMPTY_BYTES, inTurns } from '@dle/common/internal';
 import type { RevisionGroup, WatchRequest } from '@dle/protocol';
 import type { LogStore } from '@dle/storage';
 import { type ChangeFeed, lowest } from '../feed/change-feed.js';

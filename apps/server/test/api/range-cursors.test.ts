@@ -2,13 +2,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type Clock, concatBytes, DleError, SeededRandom, systemClock, toBytes } from '@dle/common';
-import {
-  FIRST_LEVEL,
-  type KeyEntry,
-  NEWEST_LEVEL,
-  type RangeRequest,
-  readRangeEntries,
-} from '@dle/protocol';
+import { type KeyEntry, type RangeRequest, readRangeEntries } from '@dle/protocol';
+import { FIRST_LEVEL, NEWEST_LEVEL } from '@dle/protocol/internal';
 import { LogStore } from '@dle/storage';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { pagedRangeOf } from '../../src/api/range-requests.js';

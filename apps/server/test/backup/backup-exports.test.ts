@@ -1,4 +1,5 @@
-import { EMPTY_BYTES, SeededRandom, systemClock } from '@dle/common';
+import { SeededRandom, systemClock } from '@dle/common';
+import { EMPTY_BYTES } from '@dle/common/internal';
 import type { LogStore } from '@dle/storage';
 import { expect, it } from 'vitest';
 import { BackupExports } from '../../src/replica/backup-exports.js';

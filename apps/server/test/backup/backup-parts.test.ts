@@ -1,4 +1,5 @@
-import { EMPTY_BYTES, toBytes } from '@dle/common';
+import { toBytes } from '@dle/common';
+import { EMPTY_BYTES } from '@dle/common/internal';
 import { LogStore } from '@dle/storage';
 import { EntryBatchBuilder } from '@dle/storage/internal';
 import { onVirtualTime } from '@dle/virtual/testing';

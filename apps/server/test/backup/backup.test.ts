@@ -4,7 +4,8 @@ import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Client } from '@dle/client';
-import { isDleError, randomBelow, SeededRandom } from '@dle/common';
+import { isDleError, SeededRandom } from '@dle/common';
+import { randomBelow } from '@dle/common/internal';
 import { rounds } from '@dle/common/test-support';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';

@@ -11,7 +11,7 @@ import {
   type WorkOptions,
 } from '@dle/client';
 import { rounds } from '@dle/common/test-support';
-import { CLUSTER_CLOCK_LAG } from '@dle/protocol';
+import { CLUSTER_CLOCK_LAG } from '@dle/protocol/internal';
 import { DEFAULT_RAFT_CONFIG } from '@dle/raft';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';

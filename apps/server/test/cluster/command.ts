@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { parseFlags, wholeNumber } from '@dle/cli-kit';
+import { parseFlags, wholeNumber } from '@dle/cli-kit/internal';
 import { catchUp } from './catch-up.js';
 import { damageRun } from './damage-run.js';
 import { failovers } from './failover.js';

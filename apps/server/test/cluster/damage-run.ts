@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import type { Client } from '@dle/client';
-import { DleError, randomBelow, SeededRandom } from '@dle/common';
+import { DleError, SeededRandom } from '@dle/common';
+import { randomBelow } from '@dle/common/internal';
 import type { NodeStatus } from '@dle/protocol';
 import { ProcessCluster } from '../../src/testing/index.js';
 import { contentOf } from '../support/content.js';

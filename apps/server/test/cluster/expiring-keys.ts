@@ -1,5 +1,6 @@
 import type { Client } from '@dle/client';
-import { isDleError, type Random, randomBelow, SeededRandom, systemClock } from '@dle/common';
+import { isDleError, type Random, SeededRandom, systemClock } from '@dle/common';
+import { randomBelow } from '@dle/common/internal';
 import type { FaultyCluster } from './faulty-cluster.js';
 import { type ExpiringPut, lifetimeProblem, type Observation } from './history/lifetimes.js';
 import { APART, Loops, rest } from './loops.js';

@@ -9,7 +9,8 @@ import {
   writeSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import { type Random, randomBelow } from '@dle/common';
+import type { Random } from '@dle/common';
+import { randomBelow } from '@dle/common/internal';
 
 /** Kinds of damage that disks and people cause. */
 export const DAMAGE_KINDS = [

@@ -1,5 +1,6 @@
 import { type ChildProcess, fork } from 'node:child_process';
-import { randomBelow, SeededRandom } from '@dle/common';
+import { SeededRandom } from '@dle/common';
+import { randomBelow } from '@dle/common/internal';
 import type { FromHolder, ToHolder } from '@dle/harness';
 import { FencedFile, type FencedWrite, fencedProblems, LOCK_HOLDER } from '@dle/harness';
 import type { FaultyCluster } from './faulty-cluster.js';

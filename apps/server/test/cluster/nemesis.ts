@@ -1,4 +1,5 @@
-import { type Random, randomBelow, SeededRandom } from '@dle/common';
+import { type Random, SeededRandom } from '@dle/common';
+import { randomBelow } from '@dle/common/internal';
 import type { Churn, ChurnKind } from './churn.js';
 import type { FaultyCluster } from './faulty-cluster.js';
 import type { LinkFault } from './network.js';

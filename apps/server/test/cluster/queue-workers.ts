@@ -1,6 +1,7 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { type Client, type JobState, json, type Queue } from '@dle/client';
-import { isDleError, randomBelow, SeededRandom } from '@dle/common';
+import { isDleError, SeededRandom } from '@dle/common';
+import { randomBelow } from '@dle/common/internal';
 import type { FromWorker, TestJob, ToWorker } from '@dle/harness';
 import { QUEUE_WORKER } from '@dle/harness';
 import type { FaultyCluster } from './faulty-cluster.js';

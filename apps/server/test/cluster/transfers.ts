@@ -1,5 +1,6 @@
 import type { Client, Txn } from '@dle/client';
-import { isDleError, type Random, randomBelow, SeededRandom } from '@dle/common';
+import { isDleError, type Random, SeededRandom } from '@dle/common';
+import { randomBelow } from '@dle/common/internal';
 import type { FaultyCluster } from './faulty-cluster.js';
 import { type Transfer, transferProblems } from './history/transfers.js';
 import { APART, Loops, rest } from './loops.js';

@@ -1,6 +1,7 @@
 import type { Client, KeyEntry, WatchEvent } from '@dle/client';
 import { WatchedState } from '@dle/client/testing';
-import { anySignal, isDleError, type Random, randomBelow, SeededRandom } from '@dle/common';
+import { isDleError, type Random, SeededRandom } from '@dle/common';
+import { anySignal, randomBelow } from '@dle/common/internal';
 import type { History } from '../../src/testing/history/history.js';
 import { nameOfPayload, payloadOf } from '../../src/testing/history/payload.js';
 import type { FaultyCluster } from './faulty-cluster.js';

@@ -1,5 +1,6 @@
 import type { Client, ReadLevel } from '@dle/client';
-import { isDleError, type Random, randomBelow, SeededRandom, toBytes } from '@dle/common';
+import { isDleError, type Random, SeededRandom, toBytes } from '@dle/common';
+import { randomBelow } from '@dle/common/internal';
 import { newPut } from '@dle/protocol';
 import { PinnedClient } from '../../src/test-support/pinned-client.js';
 import type { History, Intent, Result } from '../../src/testing/history/history.js';

@@ -3,7 +3,8 @@
 import { Client } from '@dle/client';
 import { silentLogger, systemClock, systemRandom } from '@dle/common';
 import { ManualClock } from '@dle/common/testing';
-import { findAsset, type KeysView } from '@dle/console';
+import { findAsset } from '@dle/console';
+import type { KeysView } from '@dle/console/internal';
 import { expect, it, onTestFinished } from 'vitest';
 import { ConcurrencyLimit } from '../../src/http/concurrency-limit.js';
 import { fileAnswer } from '../../src/http/console-files.js';

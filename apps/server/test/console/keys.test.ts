@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import type { Client } from '@dle/client';
-import type { KeyChangesView } from '@dle/console';
+import type { KeyChangesView } from '@dle/console/internal';
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import {

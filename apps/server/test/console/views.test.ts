@@ -11,7 +11,7 @@ import type {
   QueuesView,
   SizeView,
   ValueView,
-} from '@dle/console';
+} from '@dle/console/internal';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { freePorts } from '../../src/testing/process-cluster.js';
 import { PATIENCE_MS } from '../support/eventually.js';

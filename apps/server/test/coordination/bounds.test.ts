@@ -1,7 +1,8 @@
 // @module-tag long
 
 import { toBytes } from '@dle/common';
-import { MAX_CALL_KEYS, type SessionCall } from '@dle/protocol';
+import type { SessionCall } from '@dle/protocol';
+import { MAX_CALL_KEYS } from '@dle/protocol/internal';
 import { onVirtualTime } from '@dle/virtual/testing';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { put, ScriptedNode, type TestSession, type Wish } from './support/scripted-node.js';

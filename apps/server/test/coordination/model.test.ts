@@ -1,6 +1,7 @@
 // @module-tag long
 
-import { DleError, prefixEnd, toBytes, toText } from '@dle/common';
+import { DleError, toBytes, toText } from '@dle/common';
+import { prefixEnd } from '@dle/common/internal';
 import { rounds } from '@dle/common/test-support';
 import type { Condition, Lifetime, Operation, OperationResult } from '@dle/protocol';
 import { onVirtualTime } from '@dle/virtual/testing';

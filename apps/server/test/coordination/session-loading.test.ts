@@ -1,4 +1,4 @@
-import { MAX_CALL_KEYS, SESSION_ID_BYTES } from '@dle/protocol';
+import { MAX_CALL_KEYS, SESSION_ID_BYTES } from '@dle/protocol/internal';
 import { LogStore } from '@dle/storage';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it, vi } from 'vitest';

@@ -1,4 +1,5 @@
-import { DleError, EMPTY_BYTES, toBytes } from '@dle/common';
+import { DleError, toBytes } from '@dle/common';
+import { EMPTY_BYTES } from '@dle/common/internal';
 import { onVirtualTime } from '@dle/virtual/testing';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { encodeLifetime } from '../../src/state/lifetime-records.js';

@@ -1,6 +1,7 @@
 // @module-tag long
 
-import { prefixEnd, toBytes } from '@dle/common';
+import { toBytes } from '@dle/common';
+import { prefixEnd } from '@dle/common/internal';
 import { rounds, testSeeds } from '@dle/common/test-support';
 import { Dice } from '@dle/common/testing';
 import type { Condition } from '@dle/protocol';

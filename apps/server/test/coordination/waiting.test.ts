@@ -1,4 +1,5 @@
-import { prefixEnd, toBytes, toText } from '@dle/common';
+import { toBytes, toText } from '@dle/common';
+import { prefixEnd } from '@dle/common/internal';
 import type { Condition, Operation } from '@dle/protocol';
 import { onVirtualTime } from '@dle/virtual/testing';
 import { afterEach, beforeEach, expect, it } from 'vitest';

@@ -1,8 +1,9 @@
 // @module-tag long
 
-import { randomBelow, SeededRandom } from '@dle/common';
+import { SeededRandom } from '@dle/common';
+import { randomBelow } from '@dle/common/internal';
 import { rounds, testSeeds } from '@dle/common/test-support';
-import { NEWEST_LEVEL } from '@dle/protocol';
+import { NEWEST_LEVEL } from '@dle/protocol/internal';
 import { expect, it } from 'vitest';
 import { Acquaintances } from '../../src/formation/acquaintances.js';
 import { decide } from '../../src/formation/decide.js';

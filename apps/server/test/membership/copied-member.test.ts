@@ -1,6 +1,6 @@
 import { DleError, silentLogger } from '@dle/common';
 import { PROTOCOL_RANGE, TcpClient } from '@dle/net';
-import { NEWEST_LEVEL } from '@dle/protocol';
+import { NEWEST_LEVEL } from '@dle/protocol/internal';
 import type { MemVfs } from '@dle/storage/testing';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it } from 'vitest';

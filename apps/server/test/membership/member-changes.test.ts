@@ -6,7 +6,7 @@ import {
   systemClock,
   systemRandom,
 } from '@dle/common';
-import { LEADER_HINT, NEWEST_LEVEL } from '@dle/protocol';
+import { LEADER_HINT, NEWEST_LEVEL } from '@dle/protocol/internal';
 import type { Configuration, MembershipChange } from '@dle/raft';
 import { describe, expect, it } from 'vitest';
 import { MemberChanges, type MemberChangesComponents } from '../../src/consensus/member-changes.js';

@@ -1,6 +1,6 @@
 import type { DleError } from '@dle/common';
 import { PROTOCOL_RANGE, type Rpc } from '@dle/net';
-import { NEWEST_LEVEL } from '@dle/protocol';
+import { NEWEST_LEVEL } from '@dle/protocol/internal';
 import { describe, expect, it } from 'vitest';
 import { Roster } from '../../src/membership/roster.js';
 import { NodeAcceptor, type NodeAcceptorComponents } from '../../src/node/node-acceptor.js';

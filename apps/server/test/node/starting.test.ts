@@ -1,4 +1,4 @@
-import { NEWEST_LEVEL } from '@dle/protocol';
+import { NEWEST_LEVEL } from '@dle/protocol/internal';
 import { RaftLog } from '@dle/raft';
 import { LogStore } from '@dle/storage';
 import { onVirtualTime, world } from '@dle/virtual/testing';

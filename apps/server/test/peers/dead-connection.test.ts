@@ -1,7 +1,7 @@
 import { silentLogger } from '@dle/common';
 import { FaultLog } from '@dle/common/internal';
 import { parseAddress, type Socket, type Sockets, TcpServer } from '@dle/net';
-import { NEWEST_LEVEL } from '@dle/protocol';
+import { NEWEST_LEVEL } from '@dle/protocol/internal';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it } from 'vitest';
 import { Peer } from '../../src/peers/peer.js';

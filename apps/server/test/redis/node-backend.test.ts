@@ -1,6 +1,7 @@
 import { silentLogger } from '@dle/common';
 import { ManualClock } from '@dle/common/testing';
-import { encodeWords, type KeyChange } from '@dle/redis';
+import type { KeyChange } from '@dle/redis';
+import { encodeWords } from '@dle/redis/internal';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it, onTestFinished } from 'vitest';
 import { Availability, type NodeView } from '../../src/consensus/availability.js';

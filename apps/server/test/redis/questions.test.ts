@@ -1,5 +1,5 @@
 import { questionRequest } from '@dle/protocol';
-import { encodeWords } from '@dle/redis';
+import { encodeWords } from '@dle/redis/internal';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it } from 'vitest';
 import { startRedisCluster } from './redis-cluster.js';

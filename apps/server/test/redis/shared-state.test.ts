@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { json } from '@dle/client';
-import { type Clock, timeOfDay } from '@dle/common';
+import type { Clock } from '@dle/common';
+import { timeOfDay } from '@dle/common/internal';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import type { Redis } from 'ioredis';
 import { expect, it } from 'vitest';

@@ -1,8 +1,9 @@
 import { silentLogger, systemClock, toBytes } from '@dle/common';
 import type { Rpc } from '@dle/net';
-import { encodeBaseState, type LogProposal, type RaftNode } from '@dle/raft';
-import { LogStore, type SnapshotExport } from '@dle/storage';
-import { EntryBatchBuilder } from '@dle/storage/internal';
+import type { LogProposal, RaftNode } from '@dle/raft';
+import { encodeBaseState } from '@dle/raft/internal';
+import { LogStore } from '@dle/storage';
+import { EntryBatchBuilder, type SnapshotExport } from '@dle/storage/internal';
 import { expect, it } from 'vitest';
 import { firstConfiguration } from '../../src/membership/membership.js';
 import { LEVELS } from '../../src/shared/level.js';

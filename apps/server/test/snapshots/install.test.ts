@@ -1,5 +1,5 @@
 import { silentLogger } from '@dle/common';
-import type { SnapshotImporter } from '@dle/storage';
+import type { SnapshotImporter } from '@dle/storage/internal';
 import { expect, it } from 'vitest';
 import { IdentityKeeper, readIdentity } from '../../src/data/identity.js';
 import { installSnapshot, type ReplacementComponents } from '../../src/repair/install-snapshot.js';

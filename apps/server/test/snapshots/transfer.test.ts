@@ -3,8 +3,8 @@
 import { DleError, SeededRandom, silentLogger, toBytes } from '@dle/common';
 import type { Control, Rpc, TcpClient } from '@dle/net';
 import type { LogProposal, RaftNode } from '@dle/raft';
-import { type Floor, LogStore, type SnapshotImporter } from '@dle/storage';
-import { EntryBatchBuilder } from '@dle/storage/internal';
+import { type Floor, LogStore } from '@dle/storage';
+import { EntryBatchBuilder, type SnapshotImporter } from '@dle/storage/internal';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { describe, expect, it } from 'vitest';
 import { ChangeFeed } from '../../src/feed/change-feed.js';

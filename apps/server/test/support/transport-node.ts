@@ -6,7 +6,7 @@ import {
   type Rpc,
   TcpServer,
 } from '@dle/net';
-import { NEWEST_LEVEL } from '@dle/protocol';
+import { NEWEST_LEVEL } from '@dle/protocol/internal';
 import type { IdentifyComponents } from '../../src/peers/identify.js';
 import { PeerTransport } from '../../src/peers/peer-transport.js';
 import { BusySections } from '../../src/shared/busy.js';

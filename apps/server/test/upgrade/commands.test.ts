@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { Client, json } from '@dle/client';
 import { BUILD_VERSION } from '@dle/common/internal';
-import { NEWEST_LEVEL } from '@dle/protocol';
+import { NEWEST_LEVEL } from '@dle/protocol/internal';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { ProcessCluster } from '../../src/testing/index.js';

@@ -2,7 +2,7 @@
 
 import { Client } from '@dle/client';
 import { BUILD_VERSION } from '@dle/common/internal';
-import { NEWEST_LEVEL } from '@dle/protocol';
+import { NEWEST_LEVEL } from '@dle/protocol/internal';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { OLDEST_PEER } from '../../src/shared/level.js';
 import { Applications } from './applications.js';

@@ -1,4 +1,5 @@
-import { prefixEnd, SeededRandom, silentLogger, toBytes, toText } from '@dle/common';
+import { SeededRandom, silentLogger, toBytes, toText } from '@dle/common';
+import { prefixEnd } from '@dle/common/internal';
 import { FairTurns } from '@dle/net';
 import { onVirtualTime } from '@dle/virtual/testing';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';

@@ -1,4 +1,5 @@
-import { EMPTY_BYTES, SeededRandom } from '@dle/common';
+import { SeededRandom } from '@dle/common';
+import { EMPTY_BYTES } from '@dle/common/internal';
 import { ManualClock } from '@dle/common/testing';
 import { FairTurns } from '@dle/net';
 import { expect, it } from 'vitest';

@@ -1,4 +1,5 @@
-import { EMPTY_BYTES, isDleError } from '@dle/common';
+import { isDleError } from '@dle/common';
+import { EMPTY_BYTES } from '@dle/common/internal';
 import type { Socket } from '@dle/net';
 import { watchRequest } from '@dle/protocol';
 import { onVirtualTime, world } from '@dle/virtual/testing';

@@ -1,4 +1,5 @@
-import { type DleError, prefixEnd, SeededRandom, toBytes } from '@dle/common';
+import { type DleError, SeededRandom, toBytes } from '@dle/common';
+import { prefixEnd } from '@dle/common/internal';
 import { FairTurns } from '@dle/net';
 import { parseWatchPage, type WatchPage } from '@dle/protocol';
 import { onVirtualTime } from '@dle/virtual/testing';

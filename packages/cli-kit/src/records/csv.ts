@@ -1,4 +1,5 @@
-import { DleError, EMPTY_BYTES, toBytes, toText } from '@dle/common';
+import { DleError, toBytes, toText } from '@dle/common';
+import { EMPTY_BYTES } from '@dle/common/internal';
 import type { Parser } from 'csv-parse';
 import { Columns } from './columns.js';
 import { MAX_LINE_BYTES } from './lines.js';

@@ -1,16 +1,17 @@
 import { createHash, randomBytes } from 'node:crypto';
-import { checkOptions, type OptionNames, timeOfDay, toBytes } from '@dle/common';
+import { checkOptions, type OptionNames, toBytes } from '@dle/common';
+import { timeOfDay } from '@dle/common/internal';
 import {
   type AccessChange,
   type AccessList,
   type AccessPage,
-  ADMIN_ROLE,
   accessRequest,
   type Grants,
   parseAccessList,
   type Role,
   type TokenInfo,
 } from '@dle/protocol';
+import { ADMIN_ROLE } from '@dle/protocol/internal';
 import { CALL_OPTIONS, type CallOptions } from '../base/client-options.js';
 import { checkGuarded, type Fields, type Guarded } from '../base/guards.js';
 import type { Calls } from '../transport/calls.js';

@@ -1,5 +1,6 @@
-import { timeOfDay } from '@dle/common';
-import { type MemberStatus, type NodeStatus, spareVoters } from '@dle/protocol';
+import { timeOfDay } from '@dle/common/internal';
+import type { MemberStatus, NodeStatus } from '@dle/protocol';
+import { spareVoters } from '@dle/protocol/internal';
 import { describeInstability, isUnstable } from './instability.js';
 import { describeUpgrade } from './programs.js';
 import {

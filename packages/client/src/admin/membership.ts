@@ -3,7 +3,6 @@ import { checkOptions, DleError } from '@dle/common';
 import type { Reply } from '@dle/net';
 import {
   type Envelope,
-  FIRST_LEVEL,
   finishUpgradeRequest,
   type NodeStatus,
   parseChangeResult,
@@ -12,6 +11,7 @@ import {
   statusRequest,
   transferRequest,
 } from '@dle/protocol';
+import { FIRST_LEVEL } from '@dle/protocol/internal';
 import { CALL_OPTIONS, type CallOptions } from '../base/client-options.js';
 import type { Calls } from '../transport/calls.js';
 import type { NodeConnection } from '../transport/node-connection.js';

@@ -3,7 +3,8 @@
  * "program" here.
  */
 import { BUILD_VERSION, compareVersions } from '@dle/common/internal';
-import { FIRST_LEVEL, NEWEST_LEVEL, type NodeStatus } from '@dle/protocol';
+import type { NodeStatus } from '@dle/protocol';
+import { FIRST_LEVEL, NEWEST_LEVEL } from '@dle/protocol/internal';
 import type { Finding } from './survey.js';
 
 /**

@@ -1,6 +1,7 @@
 import { DleError, isDleError, systemClock } from '@dle/common';
 import { realSleep } from '@dle/common/internal';
-import { type NodeStatus, spareVoters } from '@dle/protocol';
+import type { NodeStatus } from '@dle/protocol';
+import { spareVoters } from '@dle/protocol/internal';
 import type { Client } from '../client.js';
 import { DEFAULT_ENDPOINTS, startOrName } from './default-endpoints.js';
 

@@ -1,6 +1,6 @@
-import { bytesOf, StoredBytes } from '@dle/common';
-import { transientBytesOf } from '@dle/common/internal';
-import { checkKeyLength } from '@dle/protocol';
+import { StoredBytes } from '@dle/common';
+import { bytesOf, transientBytesOf } from '@dle/common/internal';
+import { checkKeyLength } from '@dle/protocol/internal';
 
 /**
  * Bytes, or a string, which is encoded as UTF-8. Do not change the bytes before the call has

@@ -1,12 +1,5 @@
-import {
-  checkOptions,
-  concatBytes,
-  DleError,
-  EMPTY_BYTES,
-  MAX_KEY_BYTES,
-  type OptionNames,
-  prefixEnd,
-} from '@dle/common';
+import { checkOptions, concatBytes, DleError, MAX_KEY_BYTES, type OptionNames } from '@dle/common';
+import { EMPTY_BYTES, prefixEnd } from '@dle/common/internal';
 import type { KeyBounds } from '@dle/protocol';
 import { type Bytes, keyOf } from './bytes.js';
 import { checkGuarded } from './guards.js';

@@ -1,5 +1,5 @@
-import { type Random, randomBelow } from '@dle/common';
-import { doubledDelay, type KeepAlive } from '@dle/common/internal';
+import type { Random } from '@dle/common';
+import { doubledDelay, type KeepAlive, randomBelow } from '@dle/common/internal';
 import type { Notifier } from './notifier.js';
 
 /** The delay before a retry. It doubles with each failed attempt, from `firstMs` to `maxMs`. */

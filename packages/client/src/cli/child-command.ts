@@ -3,7 +3,7 @@ import { closeSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { constants } from 'node:os';
 import { isatty } from 'node:tty';
-import { complain } from '@dle/cli-kit';
+import { complain } from '@dle/cli-kit/internal';
 import { DleError } from '@dle/common';
 import { openErrorPipe } from './error-pipe.js';
 import { CommandProcesses, RUN_VARIABLE } from './process-table.js';

@@ -1,4 +1,5 @@
-import { complain, EXIT_FAILED, UsageError, variableIn } from '@dle/cli-kit';
+import { UsageError } from '@dle/cli-kit';
+import { complain, EXIT_FAILED, variableIn } from '@dle/cli-kit/internal';
 import { isAddress } from '@dle/net/internal';
 import type { Argv, CommandModule } from 'yargs';
 import { DEFAULT_ENDPOINTS } from '../admin/default-endpoints.js';

@@ -1,4 +1,5 @@
-import { operand, switchOption, UsageError } from '@dle/cli-kit';
+import { UsageError } from '@dle/cli-kit';
+import { operand, switchOption } from '@dle/cli-kit/internal';
 import type { Argv } from 'yargs';
 
 /** The operand `<key>`. */

@@ -1,5 +1,6 @@
-import { textOption, UsageError } from '@dle/cli-kit';
-import { MAX_TTL_MS } from '@dle/protocol';
+import { UsageError } from '@dle/cli-kit';
+import { textOption } from '@dle/cli-kit/internal';
+import { MAX_TTL_MS } from '@dle/protocol/internal';
 import type { Argv } from 'yargs';
 import type { WriteOptions } from '../sessions/write-options.js';
 import { durationOf } from './duration.js';

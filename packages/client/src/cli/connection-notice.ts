@@ -1,4 +1,4 @@
-import { complain } from '@dle/cli-kit';
+import { complain } from '@dle/cli-kit/internal';
 import { type DleError, isDleError } from '@dle/common';
 import { NO_TIMEOUT_MS } from '../base/duration.js';
 import type { Client } from '../client.js';

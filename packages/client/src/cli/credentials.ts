@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
-import { UsageError, variableIn } from '@dle/cli-kit';
+import { UsageError } from '@dle/cli-kit';
+import { variableIn } from '@dle/cli-kit/internal';
 import { textIn } from '@dle/net/internal';
 import type { Options } from 'yargs';
 import type { ClientOptions } from '../base/client-options.js';

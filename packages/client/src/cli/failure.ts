@@ -1,4 +1,4 @@
-import { failureLine } from '@dle/cli-kit';
+import { failureLine } from '@dle/cli-kit/internal';
 import { DleError, type DleErrorCode, isDleError } from '@dle/common';
 import { startOrName } from '../admin/default-endpoints.js';
 import { isUnanswered } from './connection-notice.js';

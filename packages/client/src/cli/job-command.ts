@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
-import { complain } from '@dle/cli-kit';
+import { complain } from '@dle/cli-kit/internal';
 import { NO_TIMEOUT_MS } from '../base/duration.js';
 import type { JobRun } from '../queue/attempt.js';
 import { describeError, RetryAfterError } from '../queue/job-errors.js';

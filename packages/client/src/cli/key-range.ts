@@ -1,4 +1,5 @@
-import { textOption, UsageError } from '@dle/cli-kit';
+import { UsageError } from '@dle/cli-kit';
+import { textOption } from '@dle/cli-kit/internal';
 import type { Argv } from 'yargs';
 import type { KeyRange } from '../base/key-range.js';
 

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Input, type ReadOptions, readRecords } from '@dle/cli-kit';
-import { DleError, timeOfDay } from '@dle/common';
-import { latin1 } from '@dle/common/internal';
-import { MAX_TTL_MS } from '@dle/protocol';
+import { DleError } from '@dle/common';
+import { latin1, timeOfDay } from '@dle/common/internal';
+import { MAX_TTL_MS } from '@dle/protocol/internal';
 import type { CallOptions } from '../base/client-options.js';
 import { BACKOFFS } from '../base/retry.js';
 import type { DumpedPair } from '../kv/ranges.js';

@@ -1,6 +1,6 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { complain } from '@dle/cli-kit';
+import { complain } from '@dle/cli-kit/internal';
 import { DleError, systemClock } from '@dle/common';
 import { describeDuration } from '../base/duration.js';
 import type { Session } from '../sessions/session.js';

@@ -1,5 +1,7 @@
-import { switchOption, UsageError } from '@dle/cli-kit';
-import { READ_LEVELS, type ReadLevel } from '@dle/protocol';
+import { UsageError } from '@dle/cli-kit';
+import { switchOption } from '@dle/cli-kit/internal';
+import type { ReadLevel } from '@dle/protocol';
+import { READ_LEVELS } from '@dle/protocol/internal';
 import type { Argv } from 'yargs';
 
 export interface ReadLevelArguments {

@@ -1,4 +1,5 @@
-import { commandLine, reportFailure, wordsBehind } from '@dle/cli-kit';
+import { commandLine, reportFailure } from '@dle/cli-kit';
+import { wordsBehind } from '@dle/cli-kit/internal';
 import { DleError } from '@dle/common';
 import { type FurtherCommand, withClusterOptions } from './cluster-options.js';
 import { completionCommand } from './commands/completion.js';

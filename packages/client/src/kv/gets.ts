@@ -1,13 +1,14 @@
-import { pooledCopy, type StoredBytes } from '@dle/common';
+import type { StoredBytes } from '@dle/common';
+import { pooledCopy } from '@dle/common/internal';
 import type { Reply } from '@dle/net';
 import {
   getRequest,
-  isLeadersRead,
   parseGetResult,
   parseReadResult,
   type ReadLevel,
   readRequest,
 } from '@dle/protocol';
+import { isLeadersRead } from '@dle/protocol/internal';
 import { type Batch, Batcher } from '../base/batcher.js';
 import { begin, perform } from '../transport/call.js';
 import type { Calls } from '../transport/calls.js';

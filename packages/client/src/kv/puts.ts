@@ -1,5 +1,6 @@
 import type { Reply } from '@dle/net';
-import { MAX_PUTS, type Put, parsePutResult, putBytes, putRequest } from '@dle/protocol';
+import { type Put, parsePutResult, putRequest } from '@dle/protocol';
+import { MAX_PUTS, putBytes } from '@dle/protocol/internal';
 import type { Batch, Batcher } from '../base/batcher.js';
 import { type Written, written } from '../base/written.js';
 import { begin, type CallComponents } from '../transport/call.js';

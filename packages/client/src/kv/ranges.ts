@@ -1,4 +1,5 @@
-import { checkOptions, DleError, type OptionNames, pooledCopy, storedView } from '@dle/common';
+import { checkOptions, DleError, type OptionNames } from '@dle/common';
+import { pooledCopy, storedView } from '@dle/common/internal';
 import {
   dumpRequest,
   type KeyEntry,

@@ -1,11 +1,6 @@
 import { checkOptions, type StoredBytes } from '@dle/common';
-import {
-  type FoundEntry,
-  isLeadersRead,
-  parseReadResult,
-  type ReadResult,
-  readRequest,
-} from '@dle/protocol';
+import { type FoundEntry, parseReadResult, type ReadResult, readRequest } from '@dle/protocol';
+import { isLeadersRead } from '@dle/protocol/internal';
 import { copyBytes } from '../base/bytes.js';
 import { type CallOptions, READ_OPTIONS, type ReadOptions } from '../base/client-options.js';
 import type { Calls, Request } from '../transport/calls.js';

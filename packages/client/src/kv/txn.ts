@@ -1,11 +1,7 @@
-import { bytesOf, DleError } from '@dle/common';
-import {
-  type Condition,
-  checkValueLength,
-  type FoundEntry,
-  newPut,
-  type Operation,
-} from '@dle/protocol';
+import { DleError } from '@dle/common';
+import { bytesOf } from '@dle/common/internal';
+import { type Condition, type FoundEntry, newPut, type Operation } from '@dle/protocol';
+import { checkValueLength } from '@dle/protocol/internal';
 import { type Bytes, keyOf } from '../base/bytes.js';
 import { checkGuarded } from '../base/guards.js';
 import { guardedBoundsOf, type KeyRange } from '../base/key-range.js';

@@ -1,5 +1,5 @@
-import { type Clock, concatBytes, DleError, toBytes, untilAborted } from '@dle/common';
-import { latin1 } from '@dle/common/internal';
+import { type Clock, concatBytes, DleError, toBytes } from '@dle/common';
+import { latin1, untilAborted } from '@dle/common/internal';
 import type { CallLimits } from '../base/client-options.js';
 import type { Lock, Locks } from '../sessions/locks.js';
 

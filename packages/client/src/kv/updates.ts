@@ -1,12 +1,11 @@
 import {
   type AsyncUpdater,
-  bytesOf,
   DleError,
   isDleError,
   type OptionNames,
   StoredBytes,
 } from '@dle/common';
-import { valueAfterUpdate } from '@dle/common/internal';
+import { bytesOf, valueAfterUpdate } from '@dle/common/internal';
 import type { Bytes } from '../base/bytes.js';
 import { CALL_OPTIONS } from '../base/client-options.js';
 import { describeDuration } from '../base/duration.js';

@@ -1,21 +1,7 @@
-import {
-  bytesOf,
-  DleError,
-  EMPTY_BYTES,
-  isBytes,
-  isDleError,
-  type OptionNames,
-  toText,
-} from '@dle/common';
-import { latin1 } from '@dle/common/internal';
-import {
-  checkChangedOnce,
-  type FoundEntry,
-  MAX_CALL_KEYS,
-  type Operation,
-  type OperationResult,
-  type Outcome,
-} from '@dle/protocol';
+import { DleError, isDleError, type OptionNames, toText } from '@dle/common';
+import { bytesOf, EMPTY_BYTES, isBytes, latin1 } from '@dle/common/internal';
+import type { FoundEntry, Operation, OperationResult, Outcome } from '@dle/protocol';
+import { checkChangedOnce, MAX_CALL_KEYS } from '@dle/protocol/internal';
 import { type Bytes, copyBytes } from '../base/bytes.js';
 import { CALL_OPTIONS, type CallLimits, type CallOptions } from '../base/client-options.js';
 import { NO_TIMEOUT_MS } from '../base/duration.js';

@@ -1,13 +1,13 @@
-import { type Clock, MAX_VALUE_BYTES, type Random, randomBelow } from '@dle/common';
-import { timeOfDayOn } from '@dle/common/internal';
+import { type Clock, MAX_VALUE_BYTES, type Random } from '@dle/common';
+import { randomBelow, timeOfDayOn } from '@dle/common/internal';
+import type { Operation } from '@dle/protocol';
 import {
   CLUSTER_CLOCK_LAG,
   encodeJob,
   isPosition,
   type JobRecord,
-  type Operation,
   type QueueKeys,
-} from '@dle/protocol';
+} from '@dle/protocol/internal';
 import { QueueOperation, type Txn, type TxnOperation } from '../kv/txn.js';
 import { describeError, retryAskedBy, stackOf } from './job-errors.js';
 

@@ -1,5 +1,5 @@
 import { DleError } from '@dle/common';
-import { MAX_TTL_MS } from '@dle/protocol';
+import { MAX_TTL_MS } from '@dle/protocol/internal';
 
 /**
  * Marks the errors below, so that a worker also recognizes them if they come from another installed

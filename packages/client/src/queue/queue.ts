@@ -1,5 +1,4 @@
 import {
-  bytesOf,
   type Codec,
   checkOptions,
   DleError,
@@ -7,22 +6,19 @@ import {
   MAX_VALUE_BYTES,
   type OptionNames,
 } from '@dle/common';
-import { TypedRecords } from '@dle/common/internal';
+import { bytesOf, TypedRecords } from '@dle/common/internal';
+import type { FoundEntry, JobState, KeyEntry, QueueCounts } from '@dle/protocol';
 import {
   decodeJob,
   encodeJob,
-  type FoundEntry,
   idOf,
   JOB_STATES,
   type JobRecord,
-  type JobState,
-  type KeyEntry,
   MAX_PRIORITY,
   MAX_TTL_MS,
   positionIn,
-  type QueueCounts,
   QueueKeys,
-} from '@dle/protocol';
+} from '@dle/protocol/internal';
 import { CALL_OPTIONS, type CallOptions } from '../base/client-options.js';
 import { NO_TIMEOUT_MS } from '../base/duration.js';
 import { traceCall } from '../base/tracing.js';

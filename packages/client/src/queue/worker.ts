@@ -1,17 +1,17 @@
 import { checkOptions, DleError, type DleErrorCode, isDleError, toBytes } from '@dle/common';
 import { linkSignal, timeOfDayOn } from '@dle/common/internal';
+import type { FoundEntry } from '@dle/protocol';
 import {
   CURRENT_WORKER,
   decodeJob,
   doneUntil,
   encodeJob,
-  type FoundEntry,
   idOf,
   type JobRecord,
   positionIn,
   type QueueKeys,
   stalledJob,
-} from '@dle/protocol';
+} from '@dle/protocol/internal';
 import { inThisContext } from '../base/context.js';
 import { describeDuration, NO_TIMEOUT_MS } from '../base/duration.js';
 import { BACKOFFS, backOff, retry } from '../base/retry.js';

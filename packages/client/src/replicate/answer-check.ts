@@ -1,5 +1,5 @@
-import { type Clock, DleError, isDleError, type StoredBytes, storedView } from '@dle/common';
-import { sleep } from '@dle/common/internal';
+import { type Clock, DleError, isDleError, type StoredBytes } from '@dle/common';
+import { sleep, storedView } from '@dle/common/internal';
 import type { FoundEntry } from '@dle/protocol';
 import type { CallOptions } from '../base/client-options.js';
 import { Notifier } from '../base/notifier.js';

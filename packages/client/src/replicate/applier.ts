@@ -1,15 +1,5 @@
-import {
-  bytesOf,
-  type Codec,
-  concatBytes,
-  DleError,
-  isBytes,
-  isDleError,
-  type StoredBytes,
-  storedView,
-  untilAborted,
-} from '@dle/common';
-import { withResolvers } from '@dle/common/internal';
+import { type Codec, concatBytes, DleError, isDleError, type StoredBytes } from '@dle/common';
+import { bytesOf, isBytes, storedView, untilAborted, withResolvers } from '@dle/common/internal';
 import { commandError, stoppedError, tooOldError } from './copy-errors.js';
 import { type CommandGroup, type Head, isPlace, type Place, revisionOf, START } from './layout.js';
 import {

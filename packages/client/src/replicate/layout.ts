@@ -1,15 +1,8 @@
 /** The keys of a replicated machine and their values, as in packages/protocol/FORMAT.md. */
 
-import {
-  bytesOf,
-  DleError,
-  readUint64,
-  type StoredBytes,
-  storedView,
-  writeUint64,
-} from '@dle/common';
-import { latin1 } from '@dle/common/internal';
-import { sortable } from '@dle/protocol';
+import { DleError, type StoredBytes } from '@dle/common';
+import { bytesOf, latin1, readUint64, storedView, writeUint64 } from '@dle/common/internal';
+import { sortable } from '@dle/protocol/internal';
 import { changedKeysError, stoppedError } from './copy-errors.js';
 
 /** The value of the key `id`. */

@@ -1,13 +1,13 @@
+import { type Codec, checkOptions, DleError, isDleError, type OptionNames } from '@dle/common';
 import {
   bytesOf,
-  type Codec,
-  checkOptions,
-  DleError,
-  isDleError,
-  type OptionNames,
+  offAbort,
+  onAbort,
   pooledCopy,
-} from '@dle/common';
-import { offAbort, onAbort, sleep, TypedRecords, withResolvers } from '@dle/common/internal';
+  sleep,
+  TypedRecords,
+  withResolvers,
+} from '@dle/common/internal';
 import { CALL_OPTIONS, type CallLimits, type CallOptions } from '../base/client-options.js';
 import { inThisContext } from '../base/context.js';
 import { callListener } from '../base/listener-call.js';

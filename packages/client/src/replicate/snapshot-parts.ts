@@ -1,6 +1,7 @@
 /** Cuts the chunks of a snapshot into parts of equal size, and joins them again. */
 
-import { bytesOf, DleError, StoredBytes } from '@dle/common';
+import { DleError, StoredBytes } from '@dle/common';
+import { bytesOf } from '@dle/common/internal';
 import type { Bytes } from '../base/bytes.js';
 import { changedKeysError } from './copy-errors.js';
 import { LENGTH_BYTES } from './layout.js';

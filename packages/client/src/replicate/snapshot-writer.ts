@@ -1,5 +1,5 @@
-import { type Clock, DleError, isDleError, type Random, randomId } from '@dle/common';
-import { SnapshotPatience, STALLED_SNAPSHOT_DELAY_MS } from '@dle/common/internal';
+import { type Clock, DleError, isDleError, type Random } from '@dle/common';
+import { randomId, SnapshotPatience, STALLED_SNAPSHOT_DELAY_MS } from '@dle/common/internal';
 import type { FoundEntry } from '@dle/protocol';
 import type { KeyRange } from '../base/key-range.js';
 import type { TxnOperation } from '../kv/txn.js';

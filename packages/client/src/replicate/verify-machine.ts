@@ -1,6 +1,6 @@
 import { inspect, isDeepStrictEqual } from 'node:util';
-import { bytesOf, type Codec, checkOptions, DleError, storedView, systemClock } from '@dle/common';
-import { latin1, timeOfDayOn } from '@dle/common/internal';
+import { type Codec, checkOptions, DleError, systemClock } from '@dle/common';
+import { bytesOf, latin1, storedView, timeOfDayOn } from '@dle/common/internal';
 import { Applier, Thrown } from './applier.js';
 import { messageOf } from './copy-errors.js';
 import { type Head, placeOf, START } from './layout.js';

@@ -1,12 +1,7 @@
 import { hostname } from 'node:os';
 import { checkOptions, concatBytes, toBytes } from '@dle/common';
-import {
-  LOCKS_PER_PAGE,
-  type LockStatus,
-  locksRequest,
-  MAX_HOLDER_BYTES,
-  parseLocksResult,
-} from '@dle/protocol';
+import { type LockStatus, locksRequest, parseLocksResult } from '@dle/protocol';
+import { LOCKS_PER_PAGE, MAX_HOLDER_BYTES } from '@dle/protocol/internal';
 import { CALL_OPTIONS, type CallOptions } from '../base/client-options.js';
 import { boundsOf, type KeyRange } from '../base/key-range.js';
 import type { Calls } from '../transport/calls.js';

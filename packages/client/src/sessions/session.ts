@@ -1,6 +1,7 @@
 import { type Clock, DleError, type Random } from '@dle/common';
 import { allowListeners } from '@dle/common/internal';
-import { MAX_SLOTS, type SessionCall } from '@dle/protocol';
+import type { SessionCall } from '@dle/protocol';
+import { MAX_SLOTS } from '@dle/protocol/internal';
 import type { CallLimits } from '../base/client-options.js';
 import { inThisContext } from '../base/context.js';
 import type { LateError } from '../transport/call-errors.js';

@@ -1,5 +1,5 @@
-import { checkOptions, DleError, isBytes, isDleError, type OptionNames } from '@dle/common';
-import { endOfTurn } from '@dle/common/internal';
+import { checkOptions, DleError, isDleError, type OptionNames } from '@dle/common';
+import { endOfTurn, isBytes } from '@dle/common/internal';
 import { CALL_OPTIONS, type CallLimits, type CallOptions } from '../base/client-options.js';
 import { BACKOFFS, retry } from '../base/retry.js';
 import type { CallComponents } from '../transport/call.js';

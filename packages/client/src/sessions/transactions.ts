@@ -4,7 +4,6 @@ import {
   type Condition,
   type Envelope,
   encodeTransactions,
-  MAX_WAIT_MS,
   type Operation,
   type Outcome,
   parseTransactionsResult,
@@ -14,6 +13,7 @@ import {
   transactionsRequest,
   waitRequest,
 } from '@dle/protocol';
+import { MAX_WAIT_MS } from '@dle/protocol/internal';
 import type { Batch, Batcher } from '../base/batcher.js';
 import { BACKOFFS, backOff } from '../base/retry.js';
 import { type CallComponents, perform } from '../transport/call.js';

@@ -1,5 +1,6 @@
 import { DleError, type OptionNames } from '@dle/common';
-import { type Condition, type Lifetime, MAX_TTL_MS, type Outcome } from '@dle/protocol';
+import type { Condition, Lifetime, Outcome } from '@dle/protocol';
+import { MAX_TTL_MS } from '@dle/protocol/internal';
 import { type Bytes, keyOf } from '../base/bytes.js';
 import { CALL_OPTIONS, type CallOptions } from '../base/client-options.js';
 import { isSession, type Session } from './session.js';

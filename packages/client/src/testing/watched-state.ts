@@ -1,6 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { bytesOf } from '@dle/common';
-import { latin1 } from '@dle/common/internal';
+import { bytesOf, latin1 } from '@dle/common/internal';
 
 /** A key of a client or of a space. */
 export interface FoundKey {

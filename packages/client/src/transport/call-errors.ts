@@ -1,5 +1,10 @@
 import { DleError, type DleErrorCode } from '@dle/common';
-import { UNKNOWN_ACTION, UNKNOWN_CONDITION, UNKNOWN_OP, UNKNOWN_OPERATION } from '@dle/protocol';
+import {
+  UNKNOWN_ACTION,
+  UNKNOWN_CONDITION,
+  UNKNOWN_OP,
+  UNKNOWN_OPERATION,
+} from '@dle/protocol/internal';
 import { describeDuration } from '../base/duration.js';
 import type { NodeConnection } from './node-connection.js';
 import type { Route } from './route.js';

@@ -1,7 +1,8 @@
 import { type Clock, DleError, type Random } from '@dle/common';
 import type { KeepAlive } from '@dle/common/internal';
 import type { Reply, Waiter } from '@dle/net';
-import { type Envelope, LEADER_HINT, orderStateIn, withOrder } from '@dle/protocol';
+import type { Envelope } from '@dle/protocol';
+import { LEADER_HINT, orderStateIn, withOrder } from '@dle/protocol/internal';
 import type { Warn } from '../base/logging.js';
 import type { Notifier } from '../base/notifier.js';
 import type { PendingCalls } from '../base/pending-calls.js';

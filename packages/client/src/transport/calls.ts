@@ -1,6 +1,6 @@
-import { randomBelow } from '@dle/common';
-import { KeepAlive } from '@dle/common/internal';
-import { isLeadersRead, type LeaderHint, type ReadLevel } from '@dle/protocol';
+import { KeepAlive, randomBelow } from '@dle/common/internal';
+import type { LeaderHint, ReadLevel } from '@dle/protocol';
+import { isLeadersRead } from '@dle/protocol/internal';
 import type { Bytes } from '../base/bytes.js';
 import {
   type CallLimits,

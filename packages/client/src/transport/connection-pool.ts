@@ -1,5 +1,5 @@
-import { DleError, randomBelow } from '@dle/common';
-import type { KeepAlive } from '@dle/common/internal';
+import { DleError } from '@dle/common';
+import { type KeepAlive, randomBelow } from '@dle/common/internal';
 import { parseAddress } from '@dle/net';
 import { isAddress } from '@dle/net/internal';
 import { Notifier } from '../base/notifier.js';

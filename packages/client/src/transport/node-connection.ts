@@ -9,15 +9,14 @@ import {
   type Waiter,
 } from '@dle/net';
 import {
-  DEGRADED_NOTICE,
   type Envelope,
   type MembersNotice,
-  NEWEST_LEVEL,
   type NodeStatus,
   parseMembersNotice,
   parseStatus,
   statusRequest,
 } from '@dle/protocol';
+import { DEGRADED_NOTICE, NEWEST_LEVEL } from '@dle/protocol/internal';
 import type { ExpectedCluster } from './expected-cluster.js';
 
 /**

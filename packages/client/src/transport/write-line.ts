@@ -1,5 +1,6 @@
 import { type Clock, type DleError, isDleError, type Random } from '@dle/common';
-import { type OrderMark, orderStateIn } from '@dle/protocol';
+import type { OrderMark } from '@dle/protocol';
+import { orderStateIn } from '@dle/protocol/internal';
 import { Notifier } from '../base/notifier.js';
 import { mayHaveEffect } from './call-errors.js';
 import type { NodeConnection } from './node-connection.js';

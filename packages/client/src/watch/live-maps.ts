@@ -1,5 +1,5 @@
-import { type Codec, checkOptions, isDleError, type OptionNames, untilAborted } from '@dle/common';
-import { TypedRecords } from '@dle/common/internal';
+import { type Codec, checkOptions, isDleError, type OptionNames } from '@dle/common';
+import { TypedRecords, untilAborted } from '@dle/common/internal';
 import { checkSignal } from '../base/client-options.js';
 import { endedByApplication, quietly } from '../base/quiet-end.js';
 import { closedError } from '../sessions/shared-session.js';

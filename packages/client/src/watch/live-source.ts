@@ -1,9 +1,10 @@
-import { DleError, isDleError, untilAborted } from '@dle/common';
+import { DleError, isDleError } from '@dle/common';
 import {
   type KeepAlive,
   offAbort,
   onAbort,
   type TypedRecords,
+  untilAborted,
   withResolvers,
 } from '@dle/common/internal';
 import type { KeyEntry } from '@dle/protocol';

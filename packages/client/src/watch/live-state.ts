@@ -1,6 +1,6 @@
-import { DleError, pooledCopy } from '@dle/common';
-import { latin1, type TypedRecords } from '@dle/common/internal';
-import { notAValue } from '@dle/protocol';
+import { DleError } from '@dle/common';
+import { latin1, pooledCopy, type TypedRecords } from '@dle/common/internal';
+import { notAValue } from '@dle/protocol/internal';
 import { copyBytes } from '../base/bytes.js';
 import type { SpaceChange } from '../base/space-change.js';
 import { freeze } from './freeze.js';

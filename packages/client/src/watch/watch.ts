@@ -3,20 +3,18 @@ import {
   DleError,
   isDleError,
   type OptionNames,
-  pooledCopy,
   type StoredBytes,
 } from '@dle/common';
-import { type KeepAlive, latin1, linkSignal, withSignals } from '@dle/common/internal';
+import { type KeepAlive, latin1, linkSignal, pooledCopy, withSignals } from '@dle/common/internal';
 import {
   type KeyBounds,
-  MAX_WAIT_MS,
   parseRangePage,
   rangeRequest,
   readRangeEntries,
   type WatchPage,
   type WrittenChange,
-  withLabel,
 } from '@dle/protocol';
+import { MAX_WAIT_MS, withLabel } from '@dle/protocol/internal';
 import { checkSignal } from '../base/client-options.js';
 import { NO_TIMEOUT_MS } from '../base/duration.js';
 import { boundsOf, type KeyRange } from '../base/key-range.js';

@@ -1,6 +1,7 @@
 import { DleError } from '@dle/common';
 import { BUILD_VERSION } from '@dle/common/internal';
-import { changeResult, NEWEST_LEVEL } from '@dle/protocol';
+import { changeResult } from '@dle/protocol';
+import { NEWEST_LEVEL } from '@dle/protocol/internal';
 import { expect, it, onTestFinished } from 'vitest';
 import { Client } from '../../src/index.js';
 import { runHere } from '../support/run-dle.js';

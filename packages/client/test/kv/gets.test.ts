@@ -1,6 +1,7 @@
 import { DleError } from '@dle/common';
 import { ManualClock } from '@dle/common/testing';
-import { readResult, UNKNOWN_OP } from '@dle/protocol';
+import { readResult } from '@dle/protocol';
+import { UNKNOWN_OP } from '@dle/protocol/internal';
 import { describe, expect, it } from 'vitest';
 import type { Client } from '../../src/index.js';
 import { createClient, failureOf, startNode, transfer } from '../support/cluster.js';

@@ -10,12 +10,12 @@ import {
   type Operation,
   type OperationResult,
   type Outcome,
-  readLock,
   readTransactions,
   type SessionCall,
   type Transaction,
   transactionsResult,
 } from '@dle/protocol';
+import { readLock } from '@dle/protocol/internal';
 
 interface Kept extends EncodedOutcome {
   readonly call: SessionCall;

@@ -8,7 +8,6 @@ import {
   dumpResult,
   emptyResult,
   getResult,
-  isLeadersRead,
   type KeyBounds,
   type Pair,
   PairsWriter,
@@ -22,6 +21,7 @@ import {
   watchResult,
   writeChange,
 } from '@dle/protocol';
+import { isLeadersRead } from '@dle/protocol/internal';
 
 /** A pair without a revision has revision 1. */
 interface StoredPair extends Pair {

@@ -1,5 +1,5 @@
-import { DleError, EMPTY_BYTES } from '@dle/common';
-import { PackedEntries } from '@dle/common/internal';
+import { DleError } from '@dle/common';
+import { EMPTY_BYTES, PackedEntries } from '@dle/common/internal';
 import { type ClientRequest, rangeResult, type WatchRequest, watchResult } from '@dle/protocol';
 import { onVirtualTime } from '@dle/virtual/testing';
 import { afterEach, describe, expect, it } from 'vitest';

@@ -1,5 +1,5 @@
-import { assert, type Clock, DleError } from '@dle/common';
-import { offAbort, onAbort } from '@dle/common/internal';
+import { type Clock, DleError } from '@dle/common';
+import { assert, offAbort, onAbort } from '@dle/common/internal';
 import type { Reply, Waiter } from '../wire/types.js';
 
 /** The limit for pending requests on one connection. Each takes about 500 bytes. */

@@ -1,13 +1,5 @@
-import {
-  type Clock,
-  checkOptions,
-  DleError,
-  EMPTY_BYTES,
-  isBytes,
-  type Logger,
-  type OptionNames,
-} from '@dle/common';
-import { type Resolvers, withResolvers } from '@dle/common/internal';
+import { type Clock, checkOptions, DleError, type Logger, type OptionNames } from '@dle/common';
+import { EMPTY_BYTES, isBytes, type Resolvers, withResolvers } from '@dle/common/internal';
 import { FrameKind } from '../wire/frame.js';
 import type { FrameParser } from '../wire/frame-parser.js';
 import { MAX_CLIENT_BODY_BYTES, MAX_MEMBER_BODY_BYTES } from '../wire/limits.js';

@@ -1,4 +1,5 @@
-import { type Clock, DleError, type Logger, untilAborted } from '@dle/common';
+import { type Clock, DleError, type Logger } from '@dle/common';
+import { untilAborted } from '@dle/common/internal';
 import { type Address, formatAddress } from './address.js';
 import { isMisconfigured, reasonOf } from './connect-error.js';
 import type { Socket, Sockets } from './sockets.js';

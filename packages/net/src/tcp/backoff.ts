@@ -1,5 +1,5 @@
-import { type Random, randomBelow } from '@dle/common';
-import { doubledDelay } from '@dle/common/internal';
+import type { Random } from '@dle/common';
+import { doubledDelay, randomBelow } from '@dle/common/internal';
 
 export interface Backoff {
   /**

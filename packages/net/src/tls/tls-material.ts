@@ -1,6 +1,7 @@
 import { constants, type X509Certificate } from 'node:crypto';
 import { createSecureContext, type SecureContext, type TlsOptions } from 'node:tls';
-import { DleError, isBytes } from '@dle/common';
+import { DleError } from '@dle/common';
+import { isBytes } from '@dle/common/internal';
 import type { NodeTlsMaterial, TlsMaterial } from '../wire/types.js';
 import { certificatesIn, chainOf, textIn } from './pem.js';
 

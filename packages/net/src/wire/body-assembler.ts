@@ -1,5 +1,4 @@
-import { EMPTY_BYTES } from '@dle/common';
-import { takeLarge } from '@dle/common/internal';
+import { EMPTY_BYTES, takeLarge } from '@dle/common/internal';
 import { ALWAYS_HELD_BYTES, type MemoryAccount } from './shared-memory.js';
 
 /** The least size of the buffer for an incomplete body. */

@@ -1,12 +1,5 @@
-import {
-  concatBytes,
-  DleError,
-  EMPTY_BYTES,
-  pooledCopy,
-  StoredBytes,
-  untransferable,
-} from '@dle/common';
-import { crc32Between } from '@dle/common/internal';
+import { concatBytes, DleError, StoredBytes } from '@dle/common';
+import { crc32Between, EMPTY_BYTES, pooledCopy, untransferable } from '@dle/common/internal';
 import { BodyAssembler } from './body-assembler.js';
 import { decodeControl } from './control.js';
 import {

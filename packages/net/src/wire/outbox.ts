@@ -1,5 +1,5 @@
-import { type Clock, crc32, DleError, isBytes } from '@dle/common';
-import { crc32Between, holdLarge, releaseLarge, TurnTask } from '@dle/common/internal';
+import { type Clock, crc32, DleError } from '@dle/common';
+import { crc32Between, holdLarge, isBytes, releaseLarge, TurnTask } from '@dle/common/internal';
 import type { Socket } from '../sockets/sockets.js';
 import { type EncodedControl, encodeControl } from './control.js';
 import {

@@ -2,7 +2,8 @@ import { DleError } from '@dle/common';
 import { refusingAddress } from '@dle/common/test-support';
 import { ManualClock } from '@dle/common/testing';
 import { describe, expect, test } from 'vitest';
-import { type Control, MAX_CLIENT_BODY_BYTES, type RpcHandler } from '../../src/index.js';
+import type { Control, RpcHandler } from '../../src/index.js';
+import { MAX_CLIENT_BODY_BYTES } from '../../src/wire/limits.js';
 import {
   connectedPair,
   failure,

@@ -3,8 +3,10 @@ import { EventEmitter } from 'node:events';
 import { DleError, silentLogger, systemClock } from '@dle/common';
 import { ManualClock } from '@dle/common/testing';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { idleSockets, nodeSockets, type Sockets, TlsSockets } from '../../src/index.js';
+import { nodeSockets, type Sockets } from '../../src/index.js';
 import { openSocket } from '../../src/sockets/open-socket.js';
+import { idleSockets } from '../../src/sockets/sockets.js';
+import { TlsSockets } from '../../src/tls/tls.js';
 import { startServer, until } from '../support/world.js';
 
 /** Sockets that do what the test says, at the time that it says. */

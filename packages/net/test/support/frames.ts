@@ -1,4 +1,5 @@
-import { concatBytes, crc32, EMPTY_BYTES } from '@dle/common';
+import { concatBytes, crc32 } from '@dle/common';
+import { EMPTY_BYTES } from '@dle/common/internal';
 import { pack } from 'msgpackr';
 import type { Control } from '../../src/index.js';
 import { FRAME_HEADER_BYTES, type FrameKind } from '../../src/wire/frame.js';

@@ -11,16 +11,9 @@ import { SeededRandom, systemClock } from '@dle/common';
 import { FaultLog } from '@dle/common/internal';
 import { turns } from '@dle/common/test-support';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import {
-  mismatchOf,
-  nodeSockets,
-  type PeerTls,
-  TcpClient,
-  TcpServer,
-  TlsSockets,
-} from '../../src/index.js';
+import { nodeSockets, type PeerTls, TcpClient, TcpServer } from '../../src/index.js';
 import type { DirectIo } from '../../src/sockets/shortcuts.js';
-import { tlsOf } from '../../src/tls/tls.js';
+import { mismatchOf, TlsSockets, tlsOf } from '../../src/tls/tls.js';
 import { RecordingLogger } from '../support/recording-logger.js';
 import { CLIENT_HELLO, failure, until, WELCOME } from '../support/world.js';
 

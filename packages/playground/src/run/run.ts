@@ -1,14 +1,6 @@
 import { SeededRandom } from '@dle/common';
-import {
-  type CoreEffect,
-  type CoreOptions,
-  type Event,
-  type LogBase,
-  type Message,
-  type NodeId,
-  reachedByQuorum,
-  type VoterSets,
-} from '@dle/raft';
+import type { CoreEffect, CoreOptions, Event, LogBase, Message, NodeId } from '@dle/raft';
+import { reachedByQuorum, type VoterSets } from '@dle/raft/internal';
 import { EventQueue, HistoryHash, Invariants, Links } from '@dle/raft/test-support';
 import { Dice, type TestBatch, type TestEnvironment, TestLog, TestNode } from '@dle/raft/testing';
 import { Clients } from './clients.js';

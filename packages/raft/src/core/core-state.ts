@@ -1,4 +1,5 @@
-import { assert, type Random } from '@dle/common';
+import type { Random } from '@dle/common';
+import { assert } from '@dle/common/internal';
 import { HeldMessages } from './held-messages.js';
 import { LogView } from './log-view.js';
 import type { CoreStatus, PeerStatus } from './status.js';

@@ -1,4 +1,4 @@
-import { randomBelow } from '@dle/common';
+import { randomBelow } from '@dle/common/internal';
 import { votersOf } from './configuration.js';
 import { type CoreState, MAX_TERM } from './core-state.js';
 import { voteResult } from './quorum.js';

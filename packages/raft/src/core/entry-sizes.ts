@@ -1,4 +1,4 @@
-import { assert } from '@dle/common';
+import { assert } from '@dle/common/internal';
 
 /**
  * Entries per chunk: a compromise between the memory of a short log and the number of arrays of a

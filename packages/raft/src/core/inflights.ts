@@ -1,4 +1,4 @@
-import { assert } from '@dle/common';
+import { assert } from '@dle/common/internal';
 
 const FIRST_CAPACITY = 8;
 

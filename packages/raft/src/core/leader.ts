@@ -1,4 +1,4 @@
-import { assert } from '@dle/common';
+import { assert } from '@dle/common/internal';
 import type { CoreState } from './core-state.js';
 import { groupMs } from './entry-groups.js';
 import { LeadershipTransfer } from './leadership-transfer.js';

@@ -1,4 +1,4 @@
-import { assert } from '@dle/common';
+import { assert } from '@dle/common/internal';
 import { NO_MEMBERS, votersOf } from './configuration.js';
 import { EntryGroups } from './entry-groups.js';
 import { EntrySizes } from './entry-sizes.js';

@@ -1,4 +1,4 @@
-import { assert } from '@dle/common';
+import { assert } from '@dle/common/internal';
 import { Backlog } from './backlog.js';
 import { Inflights } from './inflights.js';
 import type { NodeId } from './types.js';

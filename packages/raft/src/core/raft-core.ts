@@ -1,4 +1,5 @@
-import { assert, type Random } from '@dle/common';
+import type { Random } from '@dle/common';
+import { assert } from '@dle/common/internal';
 import { validateCoreOptions } from './core-options.js';
 import { CoreState } from './core-state.js';
 import { Election } from './election.js';

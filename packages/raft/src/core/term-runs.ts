@@ -1,4 +1,4 @@
-import { assert } from '@dle/common';
+import { assert } from '@dle/common/internal';
 
 /**
  * The terms of all log entries, stored as runs of equal terms. The memory depends on the number of

@@ -1,4 +1,4 @@
-import { assert } from '@dle/common';
+import { assert } from '@dle/common/internal';
 
 interface EntryWrite {
   readonly write: number;

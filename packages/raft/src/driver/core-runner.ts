@@ -1,4 +1,5 @@
-import { assert, type Clock, DleError } from '@dle/common';
+import { type Clock, DleError } from '@dle/common';
+import { assert } from '@dle/common/internal';
 import { allowsLease } from '../core/lease.js';
 import type { RaftCore } from '../core/raft-core.js';
 import type { CoreEffect, Event } from '../core/types.js';

@@ -1,6 +1,7 @@
 /** Log entries that hold an application's own commands, for a state machine of that application. */
 
-import { bytesOf, DleError, equalBytes, MAX_VALUE_BYTES, toBytes } from '@dle/common';
+import { DleError, equalBytes, MAX_VALUE_BYTES, toBytes } from '@dle/common';
+import { bytesOf } from '@dle/common/internal';
 import type { LogStore } from '@dle/storage';
 import { RecordKind, type RecordView, recordBytes } from '@dle/storage/internal';
 import type { StateMachine } from '../driver/ports.js';

@@ -1,4 +1,5 @@
-import { concatBytes, DleError, EMPTY_BYTES, readUint64, writeUint64 } from '@dle/common';
+import { concatBytes, DleError } from '@dle/common';
+import { EMPTY_BYTES, readUint64, writeUint64 } from '@dle/common/internal';
 import { Packr } from 'msgpackr';
 import { isValidConfiguration, MAX_MEMBERS } from '../core/configuration.js';
 import type { Configuration, IndexedConfiguration, NodeId } from '../core/types.js';

@@ -1,4 +1,5 @@
-import { assert, EMPTY_BYTES, toBytes } from '@dle/common';
+import { toBytes } from '@dle/common';
+import { assert, EMPTY_BYTES } from '@dle/common/internal';
 import { type EntryBatch, EntryBatchBuilder, Namespace, recordBytes } from '@dle/storage/internal';
 import { MORE_KEY } from './log-batch.js';
 import type { LogProposal } from './log-proposal.js';

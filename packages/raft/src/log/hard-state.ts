@@ -1,4 +1,5 @@
-import { assert, DleError, readUint64, writeUint64 } from '@dle/common';
+import { DleError } from '@dle/common';
+import { assert, readUint64, writeUint64 } from '@dle/common/internal';
 import type { Log } from '@dle/storage/internal';
 import { DATA_LOSS_TERM_GAP } from '../core/core-state.js';
 

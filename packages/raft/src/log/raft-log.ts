@@ -1,5 +1,5 @@
-import { assert, DleError, EMPTY_BYTES, isDleError, toBytes } from '@dle/common';
-import { takeLarge } from '@dle/common/internal';
+import { DleError, isDleError, toBytes } from '@dle/common';
+import { assert, EMPTY_BYTES, takeLarge } from '@dle/common/internal';
 import type { Floor, WriteNeed } from '@dle/storage';
 import { EntryBatch, EntryBatchBuilder, type Log, Namespace } from '@dle/storage/internal';
 import { isJoint, isValidConfiguration } from '../core/configuration.js';

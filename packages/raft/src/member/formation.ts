@@ -1,5 +1,4 @@
-import { randomId } from '@dle/common';
-import { sleep } from '@dle/common/internal';
+import { randomId, sleep } from '@dle/common/internal';
 import type { Contact, MemberTransport } from '@dle/net';
 import { type Seat, secondName } from './membership.js';
 import type { Runtime } from './options.js';

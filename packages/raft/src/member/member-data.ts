@@ -1,5 +1,6 @@
 import { join } from 'node:path';
-import { DleError, EMPTY_BYTES, isDleError, toBytes, toText } from '@dle/common';
+import { DleError, isDleError, toBytes, toText } from '@dle/common';
+import { EMPTY_BYTES } from '@dle/common/internal';
 import { type Floor, LogStore } from '@dle/storage';
 import type { VfsFile } from '@dle/storage/internal';
 import { RaftLog } from '../log/raft-log.js';

@@ -1,9 +1,10 @@
-import { DleError, untilAborted } from '@dle/common';
+import { DleError } from '@dle/common';
 import {
   endOfTurn,
   quickNow,
   type Resolvers,
   SNAPSHOT_PATIENCE_MS,
+  untilAborted,
   withResolvers,
 } from '@dle/common/internal';
 import { SLICE_MS } from '../driver/applier.js';

@@ -1,5 +1,5 @@
-import { bytesOf, DleError, MAX_VALUE_BYTES, randomId } from '@dle/common';
-import { type Resolvers, withResolvers } from '@dle/common/internal';
+import { DleError, MAX_VALUE_BYTES } from '@dle/common';
+import { bytesOf, type Resolvers, randomId, withResolvers } from '@dle/common/internal';
 import { outcomeUnknown } from '../driver/errors.js';
 import type { RaftConfig } from '../driver/raft-config.js';
 import type { Runtime } from './options.js';

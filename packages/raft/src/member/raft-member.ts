@@ -1,13 +1,5 @@
-import {
-  DleError,
-  EMPTY_BYTES,
-  type Logger,
-  silentLogger,
-  systemClock,
-  systemRandom,
-  untilAborted,
-} from '@dle/common';
-import { FaultLog, sleep } from '@dle/common/internal';
+import { DleError, type Logger, silentLogger, systemClock, systemRandom } from '@dle/common';
+import { EMPTY_BYTES, FaultLog, sleep, untilAborted } from '@dle/common/internal';
 import { type Contact, type Control, MemberTransport } from '@dle/net';
 import {
   absolutePath,

@@ -1,7 +1,9 @@
 /** Makes a new cluster from one survivor of a cluster that has lost its quorum. */
 
-import { DleError, randomId } from '@dle/common';
-import { nodeSockets, openSocket, parseAddress } from '@dle/net';
+import { DleError } from '@dle/common';
+import { randomId } from '@dle/common/internal';
+import { nodeSockets, parseAddress } from '@dle/net';
+import { openSocket } from '@dle/net/internal';
 import { changeRefused } from '../driver/errors.js';
 import { endOfLog } from '../log/log-end.js';
 import { RaftLog } from '../log/raft-log.js';

@@ -1,6 +1,7 @@
 /** The file that holds the state of an application. FORMAT.md describes it. */
 
-import { bytesOf, crc32, DleError, isBytes } from '@dle/common';
+import { crc32, DleError } from '@dle/common';
+import { bytesOf, isBytes } from '@dle/common/internal';
 import type { Floor } from '@dle/storage';
 import type { Vfs, VfsFile } from '@dle/storage/internal';
 import type { SnapshotData } from './options.js';

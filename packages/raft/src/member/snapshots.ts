@@ -1,12 +1,14 @@
-import { DleError, isDleError, randomId, untilAborted } from '@dle/common';
+import { DleError, isDleError } from '@dle/common';
 import {
   doubledDelay,
   endOfTurn,
   quickNow,
+  randomId,
   SnapshotPatience,
   type SnapshotWatch,
   STALLED_SNAPSHOT_DELAY_MS,
   TaskQueue,
+  untilAborted,
 } from '@dle/common/internal';
 import type { Control, MemberTransport } from '@dle/net';
 import type { Floor } from '@dle/storage';

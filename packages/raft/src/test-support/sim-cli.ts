@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-import { parseFlags, wholeNumber } from '@dle/cli-kit';
+import { parseFlags, wholeNumber } from '@dle/cli-kit/internal';
 import { Coverage } from '../testing/coverage.js';
 import { SimulationFailure, simulate } from '../testing/simulation.js';
 

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import { isDleError, type Random, randomBelow, SeededRandom } from '@dle/common';
+import { isDleError, type Random, SeededRandom } from '@dle/common';
+import { randomBelow } from '@dle/common/internal';
 import type { TestFunction } from '@dle/storage/testing';
 import type { Proposal } from '../driver/ports.js';
 import { type KnownEntry, type LogUnderTest, OpenedLog } from './opened-log.js';

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import { randomBelow, SeededRandom } from '@dle/common';
+import { SeededRandom } from '@dle/common';
+import { randomBelow } from '@dle/common/internal';
 import type { TestFunction } from '@dle/storage/testing';
 import type { StateMachine } from '../driver/ports.js';
 

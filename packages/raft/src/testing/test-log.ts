@@ -1,4 +1,4 @@
-import { assert } from '@dle/common';
+import { assert } from '@dle/common/internal';
 import { DATA_LOSS_TERM_GAP } from '../core/core-state.js';
 import type { NodeId, RecoveredState } from '../core/types.js';
 import { TestBatch, type TestEntry } from './test-entry.js';

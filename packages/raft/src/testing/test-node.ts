@@ -1,4 +1,5 @@
-import { assert, type Random } from '@dle/common';
+import type { Random } from '@dle/common';
+import { assert } from '@dle/common/internal';
 import { RaftCore } from '../core/raft-core.js';
 import type { CoreEffect, CoreOptions, Event, LogBase, Message, NodeId } from '../core/types.js';
 import type { TestBatch, TestEntry } from './test-entry.js';

@@ -1,4 +1,4 @@
-import { assert } from '@dle/common';
+import { assert } from '@dle/common/internal';
 import { NO_BASE } from '../../src/core/log-view.js';
 import type {
   Configuration,

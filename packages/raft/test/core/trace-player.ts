@@ -1,4 +1,4 @@
-import { assert } from '@dle/common';
+import { assert } from '@dle/common/internal';
 import type { Configuration, MembershipChange, NodeId, ReadLevel } from '../../src/core/types.js';
 import {
   describeConfiguration,

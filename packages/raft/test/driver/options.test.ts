@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
-import { DEFAULT_RAFT_CONFIG, validateRaftConfig } from '../../src/index.js';
+import { validateRaftConfig } from '../../src/driver/raft-config.js';
+import { DEFAULT_RAFT_CONFIG } from '../../src/index.js';
 import { TestCluster } from './test-cluster.js';
 
 const CONFIG = { ...DEFAULT_RAFT_CONFIG, id: 1 };

@@ -1,7 +1,8 @@
 import { systemClock as clock, silentLogger as logger, SeededRandom } from '@dle/common';
 import { MemVfs } from '@dle/storage/testing';
 import { expect, it } from 'vitest';
-import { commandProposal, encodeBaseState, RaftLog } from '../../src/index.js';
+import { commandProposal, RaftLog } from '../../src/index.js';
+import { encodeBaseState } from '../../src/log/configuration-codec.js';
 import { MemberData } from '../../src/member/member-data.js';
 import { CHUNK_BYTES, readSnapshot, writeSnapshot } from '../../src/member/snapshot-file.js';
 

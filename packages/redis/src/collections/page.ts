@@ -1,5 +1,5 @@
-import { DleError, EMPTY_BYTES, MAX_VALUE_BYTES } from '@dle/common';
-import { latin1Between, pooledBytes } from '@dle/common/internal';
+import { DleError, MAX_VALUE_BYTES } from '@dle/common';
+import { EMPTY_BYTES, latin1Between, pooledBytes } from '@dle/common/internal';
 import { copyBetween } from '../copy-bytes.js';
 import {
   damaged,

@@ -1,7 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { machine, release, totalmem, type } from 'node:os';
-import { timeOfDay } from '@dle/common';
-import { VERSION as DLE_VERSION, latin1 } from '@dle/common/internal';
+import { VERSION as DLE_VERSION, latin1, timeOfDay } from '@dle/common/internal';
 import type { Command } from '../backend.js';
 import type { Receiver, Replied } from '../protocol/receiver.js';
 import { VERSION } from '../protocol/redis-version.js';

@@ -1,5 +1,4 @@
-import { EMPTY_BYTES } from '@dle/common';
-import { latin1, pooledBytes } from '@dle/common/internal';
+import { EMPTY_BYTES, latin1, pooledBytes } from '@dle/common/internal';
 import type { Command } from '../backend.js';
 import type { Keyspace, StoredString } from '../keyspace.js';
 import { BAD_FLOAT, BAD_INTEGER, type Refusal, refusal } from '../protocol/errors.js';

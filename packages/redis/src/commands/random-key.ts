@@ -1,4 +1,4 @@
-import { EMPTY_BYTES, prefixEnd } from '@dle/common';
+import { EMPTY_BYTES, prefixEnd } from '@dle/common/internal';
 import type { Keyspace } from '../keyspace.js';
 
 /** The number of keys that are listed at once. It is also the maximum weight of a branch. */

@@ -1,5 +1,5 @@
-import { EMPTY_BYTES, equalBytes, systemRandom } from '@dle/common';
-import { latin1 } from '@dle/common/internal';
+import { equalBytes, systemRandom } from '@dle/common';
+import { EMPTY_BYTES, latin1 } from '@dle/common/internal';
 import type { Command } from '../backend.js';
 import type { Keyspace } from '../keyspace.js';
 import type { Receiver, Replied } from '../protocol/receiver.js';

@@ -1,4 +1,5 @@
-import { DleError, EMPTY_BYTES, equalBytes, MAX_VALUE_BYTES } from '@dle/common';
+import { DleError, equalBytes, MAX_VALUE_BYTES } from '@dle/common';
+import { EMPTY_BYTES } from '@dle/common/internal';
 import type { Keyspace, StoredString } from '../keyspace.js';
 import { TOO_LONG } from '../protocol/errors.js';
 import { MAX_REPLY_BYTES, replyAdvice } from '../protocol/replies.js';

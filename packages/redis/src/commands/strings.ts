@@ -1,5 +1,5 @@
-import { EMPTY_BYTES, MAX_VALUE_BYTES } from '@dle/common';
-import { latin1 } from '@dle/common/internal';
+import { MAX_VALUE_BYTES } from '@dle/common';
+import { EMPTY_BYTES, latin1 } from '@dle/common/internal';
 import type { Command } from '../backend.js';
 import type { Keyspace } from '../keyspace.js';
 import { BAD_INTEGER, BAD_SYNTAX, refusal, wrongArity } from '../protocol/errors.js';

@@ -1,5 +1,5 @@
-import { DleError, EMPTY_BYTES } from '@dle/common';
-import { latin1 } from '@dle/common/internal';
+import { DleError } from '@dle/common';
+import { EMPTY_BYTES, latin1 } from '@dle/common/internal';
 import type { Command } from '../backend.js';
 import type { Keyspace } from '../keyspace.js';
 import { refusal } from '../protocol/errors.js';

@@ -1,5 +1,5 @@
-import { assert, type Clock, DleError, EMPTY_BYTES } from '@dle/common';
-import { latin1, type TimeBudget } from '@dle/common/internal';
+import { type Clock, DleError } from '@dle/common';
+import { assert, EMPTY_BYTES, latin1, type TimeBudget } from '@dle/common/internal';
 import {
   type Backend,
   type Caller,

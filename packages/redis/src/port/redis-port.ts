@@ -1,13 +1,12 @@
 import type { Socket } from 'node:net';
+import { type Clock, DleError, type Random, systemClock, systemRandom } from '@dle/common';
 import {
-  type Clock,
-  DleError,
+  atOnce,
   EMPTY_BYTES,
-  type Random,
-  systemClock,
-  systemRandom,
-} from '@dle/common';
-import { atOnce, knowsNodeInternals, latin1, type TimeBudget } from '@dle/common/internal';
+  knowsNodeInternals,
+  latin1,
+  type TimeBudget,
+} from '@dle/common/internal';
 import type { Command, KeyChange } from '../backend.js';
 import { BackendWithDefaults, type MinimalBackend } from '../minimal-backend.js';
 import { isWord } from '../protocol/words.js';

@@ -1,5 +1,5 @@
-import { concatBytes, DleError, EMPTY_BYTES } from '@dle/common';
-import { latin1 } from '@dle/common/internal';
+import { concatBytes, DleError } from '@dle/common';
+import { EMPTY_BYTES, latin1 } from '@dle/common/internal';
 import { decodeWords, encodeWords } from './steps.js';
 
 /*

@@ -1,5 +1,5 @@
-import { EMPTY_BYTES, equalBytes } from '@dle/common';
-import { memoryScale } from '@dle/common/internal';
+import { equalBytes } from '@dle/common';
+import { EMPTY_BYTES, memoryScale } from '@dle/common/internal';
 import type { Protocol } from '../backend.js';
 import { copyBytes } from '../copy-bytes.js';
 

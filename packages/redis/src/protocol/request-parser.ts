@@ -1,4 +1,5 @@
-import { EMPTY_BYTES, MAX_VALUE_BYTES } from '@dle/common';
+import { MAX_VALUE_BYTES } from '@dle/common';
+import { EMPTY_BYTES } from '@dle/common/internal';
 import type { Command } from '../backend.js';
 import { thresholds } from '../thresholds.js';
 import { ByteQueue } from './byte-queue.js';

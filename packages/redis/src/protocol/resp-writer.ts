@@ -1,4 +1,4 @@
-import { EMPTY_BYTES } from '@dle/common';
+import { EMPTY_BYTES } from '@dle/common/internal';
 import type { Protocol } from '../backend.js';
 import { copyBetween, copyBytes } from '../copy-bytes.js';
 import { thresholds } from '../thresholds.js';

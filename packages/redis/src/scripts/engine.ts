@@ -1,5 +1,5 @@
-import type * as Lua from '@dle/lua';
-import loadLua from '@dle/lua/internal';
+import type * as Lua from '@dle/lua/internal';
+import loadLua from '@dle/lua/internal/load';
 
 let loaded: typeof Lua | undefined;
 
@@ -14,5 +14,5 @@ export function engine(): typeof Lua {
 
 /** Loads them now. By the first script, an upgrade may have replaced the files of a server. */
 export async function preloadLua(): Promise<void> {
-  loaded ??= await import('@dle/lua');
+  loaded ??= await import('@dle/lua/internal');
 }

@@ -1,5 +1,5 @@
-import { DleError, EMPTY_BYTES } from '@dle/common';
-import { isLatin1Of, pooledBytes } from '@dle/common/internal';
+import { DleError } from '@dle/common';
+import { EMPTY_BYTES, isLatin1Of, pooledBytes } from '@dle/common/internal';
 import type { LuaTable, Value, Values } from '@dle/lua';
 import type { Command, Protocol } from '../backend.js';
 import { printDouble } from '../protocol/doubles.js';

@@ -1,5 +1,4 @@
-import { EMPTY_BYTES } from '@dle/common';
-import { pooledBytes } from '@dle/common/internal';
+import { EMPTY_BYTES, pooledBytes } from '@dle/common/internal';
 
 /*
  * The record of a page begins with three numbers (u16): the offset of the content in the page, the

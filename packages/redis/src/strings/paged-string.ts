@@ -1,5 +1,5 @@
-import { DleError, EMPTY_BYTES, MAX_VALUE_BYTES } from '@dle/common';
-import { isZero } from '@dle/common/internal';
+import { DleError, MAX_VALUE_BYTES } from '@dle/common';
+import { EMPTY_BYTES, isZero } from '@dle/common/internal';
 import type { Content, Part, Ranges } from './content.js';
 import type { StringHead } from './head.js';
 import { Page } from './page.js';

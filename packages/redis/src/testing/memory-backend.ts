@@ -1,4 +1,5 @@
-import { DleError, timeOfDay } from '@dle/common';
+import { DleError } from '@dle/common';
+import { timeOfDay } from '@dle/common/internal';
 import type { Caller, Command, Endpoint, RunOptions, Step, Watch } from '../backend.js';
 import type { MinimalBackend } from '../minimal-backend.js';
 import { errorReply } from '../protocol/errors.js';

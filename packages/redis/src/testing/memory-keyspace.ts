@@ -1,5 +1,5 @@
-import { DleError, EMPTY_BYTES, MAX_KEY_BYTES, SeededRandom } from '@dle/common';
-import { latin1 } from '@dle/common/internal';
+import { DleError, MAX_KEY_BYTES, SeededRandom } from '@dle/common';
+import { EMPTY_BYTES, latin1 } from '@dle/common/internal';
 import type { Protocol, Step, Watch } from '../backend.js';
 import type { CollectionStore, StoredString, StringStore } from '../keyspace.js';
 import { type MinimalKeyspace, runStepWithDefaults } from '../minimal-keyspace.js';

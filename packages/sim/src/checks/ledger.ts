@@ -1,5 +1,5 @@
 import { latin1 } from '@dle/common/internal';
-import { SESSION_ID_BYTES } from '@dle/protocol';
+import { SESSION_ID_BYTES } from '@dle/protocol/internal';
 import { nameOfPayload } from '@dle/server/testing';
 import { RecordKind } from '@dle/storage/internal';
 import { pagedValue } from './paged-strings.js';

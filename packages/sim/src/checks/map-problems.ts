@@ -1,5 +1,5 @@
 import { latin1 } from '@dle/common/internal';
-import { SESSION_ID_BYTES } from '@dle/protocol';
+import { SESSION_ID_BYTES } from '@dle/protocol/internal';
 import { brief } from '../clients/call-log.js';
 import type { MapRecord } from '../clients/map-reader.js';
 import type { Ledger } from './ledger.js';

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
-import { NEWEST_LEVEL, parseStatus } from '@dle/protocol';
+import { parseStatus } from '@dle/protocol';
+import { NEWEST_LEVEL } from '@dle/protocol/internal';
 import { isSettled, leaderOf, membersOf } from '../cluster/at-rest.js';
 import type { Machine } from '../cluster/machine.js';
 import type { SimCluster } from '../cluster/sim-cluster.js';

@@ -1,13 +1,12 @@
 import {
   DleError,
   type DleErrorCode,
-  EMPTY_BYTES,
   equalBytes,
   isDleError,
   silentLogger,
   toBytes,
 } from '@dle/common';
-import { latin1 } from '@dle/common/internal';
+import { EMPTY_BYTES, latin1 } from '@dle/common/internal';
 import { Dice } from '@dle/common/testing';
 import { PROTOCOL_RANGE, type Reply, TcpClient } from '@dle/net';
 import {

@@ -2,8 +2,7 @@ import { latin1 } from '@dle/common/internal';
 import { FrameKind, FrameParser } from '@dle/net/internal';
 import type { ClientRequest } from '@dle/protocol';
 import type { Message } from '@dle/raft';
-import { decodeWords } from '@dle/redis';
-import type { PeerRequestName } from '@dle/redis/internal';
+import { decodeWords, type PeerRequestName } from '@dle/redis/internal';
 import type { VirtualSocket } from '@dle/virtual';
 
 /** Returns the names of a union. The compiler refuses a list that lacks one. */

@@ -1,5 +1,5 @@
 import { Dice } from '@dle/common/testing';
-import { CLUSTER_CLOCK_LAG } from '@dle/protocol';
+import { CLUSTER_CLOCK_LAG } from '@dle/protocol/internal';
 import { OF_REDIS } from '../checks/system-records.js';
 import type { Machine } from '../cluster/machine.js';
 import { ScriptedCluster } from './scripted-cluster.js';

@@ -1,5 +1,6 @@
 import { existsSync, readdirSync } from 'node:fs';
-import { print, UsageError } from '@dle/cli-kit';
+import { UsageError } from '@dle/cli-kit';
+import { print } from '@dle/cli-kit/internal';
 import { DleError } from '@dle/common';
 import { isStoreName } from '../files/store-names.js';
 import { isUnfinishedName } from '../files/unfinished.js';

@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
-import { commandLine, failureOf, reportFailure, switchOption, UsageError } from '@dle/cli-kit';
+import { commandLine, reportFailure, UsageError } from '@dle/cli-kit';
+import { failureOf, switchOption } from '@dle/cli-kit/internal';
 import { DleError } from '@dle/common';
 import type { Argv, CommandModule } from 'yargs';
 import { ENCODINGS, type Encoding } from './bytes-text.js';

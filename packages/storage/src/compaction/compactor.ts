@@ -1,5 +1,5 @@
-import { type Clock, DleError, isDleError, untilAborted } from '@dle/common';
-import { quickNow } from '@dle/common/internal';
+import { type Clock, DleError, isDleError } from '@dle/common';
+import { quickNow, untilAborted } from '@dle/common/internal';
 import type { DiskReserve } from '../files/disk-reserve.js';
 import { LongReads } from '../files/long-reads.js';
 import type { CompactionCounters } from '../shared/types.js';

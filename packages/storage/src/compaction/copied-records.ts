@@ -1,4 +1,4 @@
-import { assert } from '@dle/common';
+import { assert } from '@dle/common/internal';
 import type { SealedFile } from '../files/catalog.js';
 import { ConcatenatedKeyFiles } from '../key-files/concatenated-key-files.js';
 import { KeyBlock } from '../key-files/key-block.js';

@@ -1,5 +1,6 @@
 import { freemem } from 'node:os';
-import { assert, equalBytes, isDleError } from '@dle/common';
+import { equalBytes, isDleError } from '@dle/common';
+import { assert } from '@dle/common/internal';
 import { Dictionaries } from '../compression/dictionary.js';
 import { StoredRecord } from '../compression/stored-record.js';
 import { ConcatenatedKeyFiles } from '../key-files/concatenated-key-files.js';

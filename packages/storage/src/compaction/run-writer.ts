@@ -1,4 +1,5 @@
-import { EMPTY_BYTES, MAX_VALUE_BYTES } from '@dle/common';
+import { MAX_VALUE_BYTES } from '@dle/common';
+import { EMPTY_BYTES } from '@dle/common/internal';
 import { SAMPLED_BYTES } from '../compression/sample.js';
 import { SegmentCompressor } from '../compression/segment-compressor.js';
 import { StoredRecord } from '../compression/stored-record.js';

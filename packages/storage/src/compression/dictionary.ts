@@ -1,4 +1,5 @@
-import { concatBytes, crc32, EMPTY_BYTES, isDleError } from '@dle/common';
+import { concatBytes, crc32, isDleError } from '@dle/common';
+import { EMPTY_BYTES } from '@dle/common/internal';
 import { FILE_HEADER_BYTES } from '../log/header.js';
 import { allocate, copyOf } from '../shared/bytes.js';
 import type { VfsFile } from '../vfs/vfs.js';

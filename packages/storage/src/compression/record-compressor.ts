@@ -1,4 +1,4 @@
-import { EMPTY_BYTES } from '@dle/common';
+import { EMPTY_BYTES } from '@dle/common/internal';
 import { RecordView } from '../log/record.js';
 import { nativeBinding } from '../native/native.js';
 import type { RecordCompressor } from '../native/native-binding.js';

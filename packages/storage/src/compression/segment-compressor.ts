@@ -1,4 +1,4 @@
-import { EMPTY_BYTES } from '@dle/common';
+import { EMPTY_BYTES } from '@dle/common/internal';
 import type { RecordCompressor } from '../native/native-binding.js';
 import { allocate } from '../shared/bytes.js';
 import { BLOCK_BYTES } from '../vfs/vfs.js';

@@ -1,5 +1,5 @@
-import { crc32, EMPTY_BYTES, MAX_VALUE_BYTES } from '@dle/common';
-import { crc32Between } from '@dle/common/internal';
+import { crc32, MAX_VALUE_BYTES } from '@dle/common';
+import { crc32Between, EMPTY_BYTES } from '@dle/common/internal';
 import {
   Namespace,
   RECORD_HEADER_BYTES,

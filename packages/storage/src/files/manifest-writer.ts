@@ -1,4 +1,4 @@
-import { assert } from '@dle/common';
+import { assert } from '@dle/common/internal';
 import type { KeyFiles } from '../key-files/key-files.js';
 import type { Clear } from '../log/clears.js';
 import type { Log } from '../log/log.js';

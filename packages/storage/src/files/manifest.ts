@@ -1,5 +1,6 @@
 import { join } from 'node:path';
-import { crc32, EMPTY_BYTES, readUint64, writeUint64 } from '@dle/common';
+import { crc32 } from '@dle/common';
+import { EMPTY_BYTES, readUint64, writeUint64 } from '@dle/common/internal';
 import type { Clear } from '../log/clears.js';
 import type { DeadExtent } from '../log/dead-extents.js';
 import { headerChecksum, isIntact } from '../log/header.js';

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { EMPTY_BYTES } from '@dle/common';
+import { EMPTY_BYTES } from '@dle/common/internal';
 import type { ReadableFiles } from '../log/chunk-reader.js';
 import { DRAFT_SUFFIX, removeDraft } from '../vfs/replace-file.js';
 import type { Vfs, VfsFile } from '../vfs/vfs.js';

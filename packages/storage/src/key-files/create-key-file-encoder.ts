@@ -1,4 +1,4 @@
-import { assert } from '@dle/common';
+import { assert } from '@dle/common/internal';
 import { nativeBinding } from '../native/native.js';
 import {
   type NativeBinding,

@@ -1,4 +1,5 @@
-import { concatBytes, EMPTY_BYTES } from '@dle/common';
+import { concatBytes } from '@dle/common';
+import { EMPTY_BYTES } from '@dle/common/internal';
 import { RecordKind } from '../log/record.js';
 
 /*

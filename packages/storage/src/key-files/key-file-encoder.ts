@@ -1,4 +1,4 @@
-import { assert } from '@dle/common';
+import { assert } from '@dle/common/internal';
 import { StoredRecord } from '../compression/stored-record.js';
 import { RecordKind, recordBytes } from '../log/record.js';
 import { type KeyEntry, reusableEntry } from './key-block.js';

@@ -1,4 +1,4 @@
-import { readUint64, writeUint64 } from '@dle/common';
+import { readUint64, writeUint64 } from '@dle/common/internal';
 import { headerChecksum, isIntact } from '../log/header.js';
 import type { SegmentEnd } from '../log/log-options.js';
 import { corrupt, type Origin, unknownFormat } from '../shared/errors.js';

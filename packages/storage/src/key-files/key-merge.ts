@@ -1,4 +1,4 @@
-import { EMPTY_BYTES } from '@dle/common';
+import { EMPTY_BYTES } from '@dle/common/internal';
 import { compareRanges, entryAt, type KeyBlock, KeyEntryView } from './key-block.js';
 
 /** All sources are at their end. */

@@ -1,4 +1,5 @@
-import { crc32, MAX_KEY_BYTES, readUint64, writeUint64 } from '@dle/common';
+import { crc32, MAX_KEY_BYTES } from '@dle/common';
+import { readUint64, writeUint64 } from '@dle/common/internal';
 import { headerChecksum, isIntact } from '../log/header.js';
 import { RecordKind, recordBytes } from '../log/record.js';
 import { nativeBinding } from '../native/native.js';

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { EMPTY_BYTES } from '@dle/common';
+import { EMPTY_BYTES } from '@dle/common/internal';
 import { dictionariesIn, SECOND_COPY_END } from '../compression/dictionary.js';
 import { StoredRecord } from '../compression/stored-record.js';
 import { ChunkReader, type ReadableFiles } from '../log/chunk-reader.js';

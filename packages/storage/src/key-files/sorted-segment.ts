@@ -1,4 +1,4 @@
-import { readUint64, writeUint64 } from '@dle/common';
+import { readUint64, writeUint64 } from '@dle/common/internal';
 import {
   encodeFileHeader,
   FILE_HEADER_BYTES,

@@ -1,4 +1,4 @@
-import { assert } from '@dle/common';
+import { assert } from '@dle/common/internal';
 import { OFFSET_BITS, type Position, SLOT_BITS } from './position.js';
 
 /*

@@ -1,4 +1,5 @@
-import { assert, type Random } from '@dle/common';
+import type { Random } from '@dle/common';
+import { assert } from '@dle/common/internal';
 import type { PageListener } from '../native/lookup.js';
 import { type HashSeed, halfSipHash } from './half-sip-hash.js';
 import {

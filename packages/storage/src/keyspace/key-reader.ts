@@ -1,5 +1,5 @@
-import { DleError, isBytes, isDleError, StoredBytes } from '@dle/common';
-import { isEmpty } from '@dle/common/internal';
+import { DleError, isDleError, StoredBytes } from '@dle/common';
+import { isBytes, isEmpty } from '@dle/common/internal';
 import { type ClearList, unlessCleared } from '../files/clear-list.js';
 import type { RecordLoader } from '../files/record-loader.js';
 import { inWindow, type NativeIndex } from '../files/segment-maps.js';

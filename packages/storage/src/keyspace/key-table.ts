@@ -1,5 +1,6 @@
 import { TextEncoder } from 'node:util';
-import { bytesOf, checkWellFormed, DleError } from '@dle/common';
+import { DleError } from '@dle/common';
+import { bytesOf, checkWellFormed } from '@dle/common/internal';
 import { offsetOf, type Position, positionOf, slotOf } from '../key-index/position.js';
 import { ASK } from '../native/lookup.js';
 import { allocate, copyInto } from '../shared/bytes.js';

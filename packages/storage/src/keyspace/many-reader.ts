@@ -1,6 +1,6 @@
 import { types } from 'node:util';
-import { DleError, isBytes, StoredBytes } from '@dle/common';
-import { isEmpty } from '@dle/common/internal';
+import { DleError, StoredBytes } from '@dle/common';
+import { isBytes, isEmpty } from '@dle/common/internal';
 import { type ClearList, unlessCleared } from '../files/clear-list.js';
 import type { RecordLoader, Wanted } from '../files/record-loader.js';
 import type { NativeIndex } from '../files/segment-maps.js';

@@ -1,4 +1,5 @@
-import { assert, StoredBytes } from '@dle/common';
+import { StoredBytes } from '@dle/common';
+import { assert } from '@dle/common/internal';
 import type { NativeIndex } from '../files/segment-maps.js';
 
 /** A value and the index of its entry. The bytes of a large value are copied only on demand. */

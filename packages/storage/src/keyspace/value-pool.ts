@@ -1,5 +1,5 @@
-import { StoredBytes, untransferable } from '@dle/common';
-import { isEmpty } from '@dle/common/internal';
+import { StoredBytes } from '@dle/common';
+import { isEmpty, untransferable } from '@dle/common/internal';
 import { allocate } from '../shared/bytes.js';
 
 /** Size of a buffer. It fits into the first-level cache of a processor. */

@@ -1,4 +1,4 @@
-import { EMPTY_BYTES } from '@dle/common';
+import { EMPTY_BYTES } from '@dle/common/internal';
 import { allocate } from '../shared/bytes.js';
 
 /** The part of a file handle that sequential reads need. */

@@ -1,5 +1,5 @@
-import { assert, crc32, DleError, EMPTY_BYTES } from '@dle/common';
-import { crc32Between } from '@dle/common/internal';
+import { crc32, DleError } from '@dle/common';
+import { assert, crc32Between, EMPTY_BYTES } from '@dle/common/internal';
 import { nativeBinding } from '../native/native.js';
 import { allocate, copyRange } from '../shared/bytes.js';
 import { type EntryLimits, NODE_LIMITS } from '../shared/limits.js';

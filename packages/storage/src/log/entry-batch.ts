@@ -1,4 +1,5 @@
-import { assert, concatBytes, DleError } from '@dle/common';
+import { concatBytes, DleError } from '@dle/common';
+import { assert } from '@dle/common/internal';
 import { nativeBinding } from '../native/native.js';
 import { copyOf } from '../shared/bytes.js';
 import { corrupt, type Origin } from '../shared/errors.js';

@@ -1,4 +1,5 @@
-import { crc32, readUint64, writeUint64 } from '@dle/common';
+import { crc32 } from '@dle/common';
+import { readUint64, writeUint64 } from '@dle/common/internal';
 import { allocate } from '../shared/bytes.js';
 import {
   encodeFileHeader,

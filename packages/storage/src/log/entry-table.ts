@@ -1,4 +1,4 @@
-import { assert } from '@dle/common';
+import { assert } from '@dle/common/internal';
 import type { DeadExtent } from './dead-extents.js';
 import type { EntryBatch } from './entry-batch.js';
 

@@ -1,5 +1,6 @@
 import { join } from 'node:path';
-import { isDleError, readUint64, writeUint64 } from '@dle/common';
+import { isDleError } from '@dle/common';
+import { readUint64, writeUint64 } from '@dle/common/internal';
 import { isDamage } from '../shared/errors.js';
 import { replaceFile } from '../vfs/replace-file.js';
 import { isMissing } from '../vfs/system-error.js';

@@ -1,5 +1,4 @@
-import { readUint64, writeUint64 } from '@dle/common';
-import { pooledBytes } from '@dle/common/internal';
+import { pooledBytes, readUint64, writeUint64 } from '@dle/common/internal';
 import { type Origin, unknownFormat } from '../shared/errors.js';
 import { headerChecksum, isIntact } from './header.js';
 

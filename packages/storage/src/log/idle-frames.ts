@@ -1,5 +1,5 @@
-import { type Clock, EMPTY_BYTES, isDleError } from '@dle/common';
-import { quickNow } from '@dle/common/internal';
+import { type Clock, isDleError } from '@dle/common';
+import { EMPTY_BYTES, quickNow } from '@dle/common/internal';
 import type { LogWriter } from './log-writer.js';
 import { ownFrame } from './pending-writes.js';
 import { SpaceBehind } from './segment-space.js';

@@ -1,4 +1,5 @@
-import { assert, type Clock, DleError, isDleError } from '@dle/common';
+import { type Clock, DleError, isDleError } from '@dle/common';
+import { assert } from '@dle/common/internal';
 import { closeAll } from '../shared/close-all.js';
 import { DEFAULT_IDLE_FLUSH_MS, DEFAULT_SEGMENT_BYTES } from '../shared/limits.js';
 import type { VfsLock } from '../vfs/vfs.js';

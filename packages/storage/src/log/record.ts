@@ -1,5 +1,5 @@
-import { equalBytes, readUint64, writeUint64 } from '@dle/common';
-import { crc32Between } from '@dle/common/internal';
+import { equalBytes } from '@dle/common';
+import { crc32Between, readUint64, writeUint64 } from '@dle/common/internal';
 import { corrupt, type Origin, unknownFormat } from '../shared/errors.js';
 import { type EntryLimits, MAX_STORE_KEY_BYTES, MAX_STORE_VALUE_BYTES } from '../shared/limits.js';
 import { headerChecksum, isIntact } from './header.js';

@@ -1,4 +1,5 @@
-import { isDleError, type Random, randomId } from '@dle/common';
+import { isDleError, type Random } from '@dle/common';
+import { randomId } from '@dle/common/internal';
 import { corrupt } from '../shared/errors.js';
 import { DEFAULT_TAIL_CACHE_BYTES } from '../shared/limits.js';
 import type { Vfs } from '../vfs/vfs.js';

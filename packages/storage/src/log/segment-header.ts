@@ -1,4 +1,4 @@
-import { readUint64, writeUint64 } from '@dle/common';
+import { readUint64, writeUint64 } from '@dle/common/internal';
 import type { Origin } from '../shared/errors.js';
 import {
   encodeFileHeader,

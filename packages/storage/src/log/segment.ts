@@ -1,5 +1,6 @@
 import { join } from 'node:path';
-import { assert, isDleError } from '@dle/common';
+import { isDleError } from '@dle/common';
+import { assert } from '@dle/common/internal';
 import { isMissing } from '../vfs/system-error.js';
 import { BLOCK_BYTES, type Vfs, type VfsFile, writeZeros, ZEROS } from '../vfs/vfs.js';
 import { segmentName } from './segment-header.js';

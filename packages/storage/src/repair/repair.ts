@@ -1,5 +1,6 @@
 import { basename, join } from 'node:path';
-import { type Clock, DleError, isDleError, type Random, randomId } from '@dle/common';
+import { type Clock, DleError, isDleError, type Random } from '@dle/common';
+import { randomId } from '@dle/common/internal';
 import { MANIFEST_NAME, type Manifest, readManifest } from '../files/manifest.js';
 import { isStoreName, storeIdIn, storeIdOf } from '../files/store-names.js';
 import { refuseUnfinished, Unfinished } from '../files/unfinished.js';

@@ -1,4 +1,5 @@
-import { compareBytes, EMPTY_BYTES } from '@dle/common';
+import { compareBytes } from '@dle/common';
+import { EMPTY_BYTES } from '@dle/common/internal';
 import type { Clear } from '../log/clears.js';
 import { includesKey } from '../log/key-span.js';
 import type { Bound } from './range.js';

@@ -1,4 +1,5 @@
-import { EMPTY_BYTES, isDleError } from '@dle/common';
+import { isDleError } from '@dle/common';
+import { EMPTY_BYTES } from '@dle/common/internal';
 import type { SealedFile } from '../files/catalog.js';
 import { firstKeyOf, KeyBlock, keyAt, PLACE_BYTES } from '../key-files/key-block.js';
 import { blockOffset } from '../key-files/key-file-format.js';

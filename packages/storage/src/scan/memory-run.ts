@@ -1,4 +1,5 @@
-import { concatBytes, readUint64, writeUint64 } from '@dle/common';
+import { concatBytes } from '@dle/common';
+import { readUint64, writeUint64 } from '@dle/common/internal';
 import {
   BLOCK_HEADER_BYTES,
   compareEntry,

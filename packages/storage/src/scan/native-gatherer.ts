@@ -1,4 +1,4 @@
-import { EMPTY_BYTES } from '@dle/common';
+import { EMPTY_BYTES } from '@dle/common/internal';
 import type { NativeIndex } from '../files/segment-maps.js';
 import { BLOCK_HEADER_BYTES } from '../key-files/key-block.js';
 import type { Lookup } from '../native/lookup.js';

@@ -1,5 +1,5 @@
-import { EMPTY_BYTES, StoredBytes, untransferable } from '@dle/common';
-import { PackedEntries, PackedReader } from '@dle/common/internal';
+import { StoredBytes } from '@dle/common';
+import { EMPTY_BYTES, PackedEntries, PackedReader, untransferable } from '@dle/common/internal';
 import type { Wanted } from '../files/record-loader.js';
 import type { NativeIndex } from '../files/segment-maps.js';
 import type { SegmentReader } from '../files/segment-reader.js';

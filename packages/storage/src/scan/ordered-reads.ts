@@ -1,5 +1,5 @@
-import { type Clock, DleError, EMPTY_BYTES, isDleError } from '@dle/common';
-import { type Resolvers, withResolvers } from '@dle/common/internal';
+import { type Clock, DleError, isDleError } from '@dle/common';
+import { EMPTY_BYTES, type Resolvers, withResolvers } from '@dle/common/internal';
 import type { Catalog, SealedFile } from '../files/catalog.js';
 import type { ClearList } from '../files/clear-list.js';
 import type { DamageList } from '../files/damage.js';

@@ -1,14 +1,5 @@
-import {
-  bytesOf,
-  checkOptions,
-  checkWellFormed,
-  compareBytes,
-  concatBytes,
-  DleError,
-  EMPTY_BYTES,
-  type OptionNames,
-  prefixEnd,
-} from '@dle/common';
+import { checkOptions, compareBytes, concatBytes, DleError, type OptionNames } from '@dle/common';
+import { bytesOf, checkWellFormed, EMPTY_BYTES, prefixEnd } from '@dle/common/internal';
 import type { KeySpan } from '../log/key-span.js';
 import { ownBytesOf } from '../shared/bytes.js';
 import { checkSignal } from '../shared/check-signal.js';

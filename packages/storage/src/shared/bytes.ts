@@ -1,5 +1,6 @@
 import { TextEncoder } from 'node:util';
-import { bytesOf, checkWellFormed, StoredBytes } from '@dle/common';
+import { StoredBytes } from '@dle/common';
+import { bytesOf, checkWellFormed } from '@dle/common/internal';
 import { MAX_STORE_KEY_BYTES } from './limits.js';
 import type { BytesLike } from './types.js';
 

@@ -1,4 +1,5 @@
-import { checkWriteOptions, compareBytes, DleError, isDleError } from '@dle/common';
+import { compareBytes, DleError, isDleError } from '@dle/common';
+import { checkWriteOptions } from '@dle/common/internal';
 import type { Background } from '../compaction/background.js';
 import type { Compactor } from '../compaction/compactor.js';
 import type { KeyState } from '../keyspace/key-state.js';

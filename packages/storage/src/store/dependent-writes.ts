@@ -1,6 +1,6 @@
 import { types } from 'node:util';
-import { DleError, equalBytes, type StoredBytes, storedView } from '@dle/common';
-import { valueAfterUpdate } from '@dle/common/internal';
+import { DleError, equalBytes, type StoredBytes } from '@dle/common';
+import { storedView, valueAfterUpdate } from '@dle/common/internal';
 import type { KeyReader } from '../keyspace/key-reader.js';
 import { copyOf, ownBytesOf } from '../shared/bytes.js';
 import type { GroupWriter } from './group-writer.js';

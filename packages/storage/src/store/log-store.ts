@@ -1,5 +1,5 @@
-import { type Codec, checkOptions, checkWriteOptions, DleError, systemClock } from '@dle/common';
-import { endOfTurn, transientBytesOf } from '@dle/common/internal';
+import { type Codec, checkOptions, DleError, systemClock } from '@dle/common';
+import { checkWriteOptions, endOfTurn, transientBytesOf } from '@dle/common/internal';
 import type { BackupReport } from '../backup/backups.js';
 import { type RestoreReport, restore } from '../backup/restore.js';
 import type { CompactOptions } from '../compaction/compactor.js';

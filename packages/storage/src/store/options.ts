@@ -1,11 +1,5 @@
-import {
-  bytesOf,
-  checkOptions,
-  DleError,
-  type OptionNames,
-  systemClock,
-  systemRandom,
-} from '@dle/common';
+import { checkOptions, DleError, type OptionNames, systemClock, systemRandom } from '@dle/common';
+import { bytesOf } from '@dle/common/internal';
 import type { CompactOptions } from '../compaction/compactor.js';
 import type { ReadOptions, Snapshot } from '../scan/types.js';
 import type { ScrubOptions } from '../scrub/scrubber.js';

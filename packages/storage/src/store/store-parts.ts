@@ -1,5 +1,5 @@
-import { DleError, EMPTY_BYTES } from '@dle/common';
-import { quickNow } from '@dle/common/internal';
+import { DleError } from '@dle/common';
+import { EMPTY_BYTES, quickNow } from '@dle/common/internal';
 import { Backups } from '../backup/backups.js';
 import { LogFloor } from '../files/log-floor.js';
 import { recordBytesOf } from '../key-files/sorted-segment.js';

@@ -1,4 +1,5 @@
-import { type Random, randomBelow } from '@dle/common';
+import type { Random } from '@dle/common';
+import { randomBelow } from '@dle/common/internal';
 import { copyOf } from '../shared/bytes.js';
 import { Unflushed } from './unflushed.js';
 

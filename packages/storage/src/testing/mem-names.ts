@@ -1,5 +1,6 @@
 import { dirname } from 'node:path';
-import { type Random, randomBelow } from '@dle/common';
+import type { Random } from '@dle/common';
+import { randomBelow } from '@dle/common/internal';
 import type { MemInode } from './mem-inode.js';
 import { Unflushed } from './unflushed.js';
 

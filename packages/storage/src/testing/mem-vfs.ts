@@ -1,6 +1,6 @@
 import { basename, dirname } from 'node:path';
-import { type Clock, DleError, type Random, randomBelow } from '@dle/common';
-import { endOfTurn } from '@dle/common/internal';
+import { type Clock, DleError, type Random } from '@dle/common';
+import { endOfTurn, randomBelow } from '@dle/common/internal';
 import type { Vfs, VfsFile, VfsLock, VfsOperation } from '../vfs/vfs.js';
 import { MemFile, type MemFileFault } from './mem-file.js';
 import { MemInode } from './mem-inode.js';

@@ -1,6 +1,7 @@
 import * as fs from 'node:fs';
 import * as net from 'node:net';
-import { randomId, systemRandom } from '@dle/common';
+import { systemRandom } from '@dle/common';
+import { randomId } from '@dle/common/internal';
 import { nativeBinding } from '../native/native.js';
 import { systemCode } from '../shared/errors.js';
 import { namespaceOf, readText } from './lock-holder.js';

@@ -1,6 +1,7 @@
 import * as fs from 'node:fs';
 import { hostname } from 'node:os';
-import { DleError, randomId, systemRandom } from '@dle/common';
+import { DleError, systemRandom } from '@dle/common';
+import { randomId } from '@dle/common/internal';
 import { systemCode } from '../shared/errors.js';
 
 /** The process that has locked a directory, as written in its `lock` file. */

@@ -4,8 +4,8 @@
  */
 import { renameSync } from 'node:fs';
 import { rename } from 'node:fs/promises';
-import { randomId, systemRandom } from '@dle/common';
-import { realSleep } from '@dle/common/internal';
+import { systemRandom } from '@dle/common';
+import { randomId, realSleep } from '@dle/common/internal';
 import { systemCode } from '../shared/errors.js';
 
 const IS_WINDOWS = process.platform === 'win32';

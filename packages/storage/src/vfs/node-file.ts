@@ -1,5 +1,6 @@
 import * as fs from 'node:fs';
-import { assert, DleError } from '@dle/common';
+import { DleError } from '@dle/common';
+import { assert } from '@dle/common/internal';
 import { nativeBinding } from '../native/native.js';
 import { systemCode } from '../shared/errors.js';
 import { attemptSync, errorOf, fromSystemError } from './system-error.js';

@@ -1,6 +1,6 @@
 import { constants } from 'node:os';
 import { basename, dirname } from 'node:path';
-import { assert } from '@dle/common';
+import { assert } from '@dle/common/internal';
 import { errorOf, fromSystemError } from './system-error.js';
 import type { Vfs, VfsFile, VfsLock } from './vfs.js';
 

@@ -1,4 +1,4 @@
-import { parseFlags, wholeNumber } from '@dle/cli-kit';
+import { parseFlags, wholeNumber } from '@dle/cli-kit/internal';
 import { Coverage } from './coverage.js';
 import { CrashFailure } from './crash-failure.js';
 import { runSeeds } from './run-seeds.js';

@@ -1,4 +1,5 @@
-import { isDleError, randomBelow, SeededRandom, toBytes } from '@dle/common';
+import { isDleError, SeededRandom, toBytes } from '@dle/common';
+import { randomBelow } from '@dle/common/internal';
 import { rounds, testSeeds } from '@dle/common/test-support';
 import { ManualClock } from '@dle/common/testing';
 import { expect, it } from 'vitest';

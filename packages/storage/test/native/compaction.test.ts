@@ -1,7 +1,8 @@
 import { mkdtemp, open, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { crc32, randomBelow, SeededRandom } from '@dle/common';
+import { crc32, SeededRandom } from '@dle/common';
+import { randomBelow } from '@dle/common/internal';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { LogStore } from '../../src/index.js';
 

@@ -3,7 +3,8 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type Random, randomBelow, SeededRandom } from '@dle/common';
+import { type Random, SeededRandom } from '@dle/common';
+import { randomBelow } from '@dle/common/internal';
 import { rounds } from '@dle/common/test-support';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';

@@ -1,4 +1,5 @@
-import { isDleError, randomBelow, SeededRandom, toBytes } from '@dle/common';
+import { isDleError, SeededRandom, toBytes } from '@dle/common';
+import { randomBelow } from '@dle/common/internal';
 import { ManualClock } from '@dle/common/testing';
 import { expect } from 'vitest';
 import { LogStore, type LogStoreOptions, type Snapshot } from '../../src/index.js';

@@ -6,9 +6,10 @@ import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { EMPTY_BYTES, SeededRandom, toBytes } from '@dle/common';
+import { SeededRandom, toBytes } from '@dle/common';
+import { EMPTY_BYTES } from '@dle/common/internal';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
-import type { SnapshotExport } from '../../src/index.js';
+import type { SnapshotExport } from '../../src/snapshot/snapshot-export.js';
 
 // Only the built package has a thread.
 const built = (path: string) => import(new URL(`../../dist/${path}`, import.meta.url).href);

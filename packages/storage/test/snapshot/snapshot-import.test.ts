@@ -5,14 +5,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { toBytes } from '@dle/common';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import {
-  type Floor,
-  LogStore,
-  type LogStoreOptions,
-  type SnapshotExport,
-  type SnapshotImporter,
-} from '../../src/index.js';
+import { type Floor, LogStore, type LogStoreOptions } from '../../src/index.js';
 import { EntryBatchBuilder } from '../../src/internal.js';
+import type { SnapshotExport } from '../../src/snapshot/snapshot-export.js';
+import type { SnapshotImporter } from '../../src/snapshot/snapshot-importer.js';
 import { Member } from '../replicated/member.js';
 import { DIRECTORY, Machine } from '../support/logs.js';
 import { pairsOf } from '../support/pairs.js';

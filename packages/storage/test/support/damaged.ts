@@ -1,6 +1,7 @@
 import { copyFile, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { randomBelow, SeededRandom } from '@dle/common';
+import { SeededRandom } from '@dle/common';
+import { randomBelow } from '@dle/common/internal';
 import { expect } from 'vitest';
 import { dictionariesIn } from '../../src/compression/dictionary.js';
 import { isShort } from '../../src/compression/short-record.js';

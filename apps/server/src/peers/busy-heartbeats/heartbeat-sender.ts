@@ -7,8 +7,8 @@ import {
   type Rpc,
   type Sockets,
   TcpClient,
-  TlsSockets,
 } from '@dle/net';
+import { TlsSockets } from '@dle/net/internal';
 import type { MemberTls } from '../../security/credentials.js';
 import { killScript } from '../../shared/busy.js';
 import type {

@@ -1,12 +1,5 @@
-import {
-  DleError,
-  EMPTY_BYTES,
-  isDleError,
-  SeededRandom,
-  silentLogger,
-  toBytes,
-  toText,
-} from '@dle/common';
+import { DleError, isDleError, SeededRandom, silentLogger, toBytes, toText } from '@dle/common';
+import { EMPTY_BYTES } from '@dle/common/internal';
 import { type Answer, FairTurns } from '@dle/net';
 import {
   type Condition,

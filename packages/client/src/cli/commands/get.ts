@@ -1,13 +1,13 @@
+import { openOutput } from '@dle/cli-kit';
 import {
   bytesToJson,
   complain,
   EXIT_FAILED,
   jsonlWriter,
-  openOutput,
   switchOption,
   textOption,
   tsvWriter,
-} from '@dle/cli-kit';
+} from '@dle/cli-kit/internal';
 import type { ReadLevel } from '@dle/protocol';
 import type { CommandModule } from 'yargs';
 import type { Client } from '../../client.js';

@@ -1,4 +1,5 @@
-import { operand, switchOption, UsageError } from '@dle/cli-kit';
+import { UsageError } from '@dle/cli-kit';
+import { operand, switchOption } from '@dle/cli-kit/internal';
 import type { CommandModule } from 'yargs';
 import { type ClusterArguments, withClient } from '../cluster-options.js';
 import { KEY_TTL } from '../conditions.js';

@@ -1,3 +1,4 @@
+import { openInput, showProgress, UsageError } from '@dle/cli-kit';
 import {
   complain,
   describeProgress,
@@ -5,12 +6,9 @@ import {
   EXIT_FAILED,
   LOAD_FLAGS,
   type LoadFlags,
-  openInput,
   readOptionsOf,
-  showProgress,
   switchOption,
-  UsageError,
-} from '@dle/cli-kit';
+} from '@dle/cli-kit/internal';
 import type { Argv, CommandModule } from 'yargs';
 import { type ClusterArguments, withClient } from '../cluster-options.js';
 import { describeFailure } from '../failure.js';

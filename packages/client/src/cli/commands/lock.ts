@@ -1,7 +1,8 @@
 import { randomUUID } from 'node:crypto';
-import { complain, operand, UsageError } from '@dle/cli-kit';
+import { UsageError } from '@dle/cli-kit';
+import { complain, operand } from '@dle/cli-kit/internal';
 import { isDleError } from '@dle/common';
-import { MAX_SESSION_TTL_MS, MIN_SESSION_TTL_MS } from '@dle/protocol';
+import { MAX_SESSION_TTL_MS, MIN_SESSION_TTL_MS } from '@dle/protocol/internal';
 import type { Argv, CommandModule } from 'yargs';
 import { describeDuration, NO_TIMEOUT_MS } from '../../base/duration.js';
 import type { Client } from '../../client.js';

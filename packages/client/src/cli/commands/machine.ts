@@ -1,4 +1,4 @@
-import { operand } from '@dle/cli-kit';
+import { operand } from '@dle/cli-kit/internal';
 import type { Argv, CommandModule } from 'yargs';
 import { resolveDifference, skipCommand } from '../../replicate/operator-calls.js';
 import { type ClusterArguments, withClient } from '../cluster-options.js';

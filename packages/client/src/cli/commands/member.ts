@@ -1,6 +1,8 @@
-import { operand, UsageError } from '@dle/cli-kit';
+import { UsageError } from '@dle/cli-kit';
+import { operand } from '@dle/cli-kit/internal';
 import { isAddress } from '@dle/net/internal';
-import { MAX_NODE_ID, type NodeStatus } from '@dle/protocol';
+import type { NodeStatus } from '@dle/protocol';
+import { MAX_NODE_ID } from '@dle/protocol/internal';
 import type { CommandModule } from 'yargs';
 import { statusOf } from '../../admin/survey.js';
 import {

@@ -1,3 +1,4 @@
+import { UsageError } from '@dle/cli-kit';
 import {
   complain,
   EXIT_FAILED,
@@ -5,8 +6,7 @@ import {
   STANDARD_INPUT,
   switchOption,
   textOption,
-  UsageError,
-} from '@dle/cli-kit';
+} from '@dle/cli-kit/internal';
 import type { Argv, CommandModule } from 'yargs';
 import type { DeleteProgress } from '../../kv/range-deletes.js';
 import type { PutOptions } from '../../sessions/write-options.js';

@@ -1,3 +1,4 @@
+import { UsageError } from '@dle/cli-kit';
 import {
   bytesToJson,
   complain,
@@ -6,10 +7,10 @@ import {
   readValue,
   STANDARD_INPUT,
   tsvWriter,
-  UsageError,
-} from '@dle/cli-kit';
+} from '@dle/cli-kit/internal';
 import { bytes } from '@dle/common';
-import { JOB_STATES, type JobState, MAX_TTL_MS, type QueueCounts } from '@dle/protocol';
+import type { JobState, QueueCounts } from '@dle/protocol';
+import { JOB_STATES, MAX_TTL_MS } from '@dle/protocol/internal';
 import type { Argv, CommandModule } from 'yargs';
 import { NO_TIMEOUT_MS } from '../../base/duration.js';
 import type { Client } from '../../client.js';

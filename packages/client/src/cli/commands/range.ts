@@ -1,11 +1,5 @@
-import {
-  complain,
-  type DumpFlags,
-  dumpFlags,
-  dumpRecords,
-  EXIT_FAILED,
-  switchOption,
-} from '@dle/cli-kit';
+import { type DumpFlags, dumpRecords } from '@dle/cli-kit';
+import { complain, dumpFlags, EXIT_FAILED, switchOption } from '@dle/cli-kit/internal';
 import type { Omitted } from '@dle/protocol';
 import type { Argv, CommandModule } from 'yargs';
 import type { KeyRange } from '../../base/key-range.js';

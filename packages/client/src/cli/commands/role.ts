@@ -1,6 +1,8 @@
-import { listOption, operand, switchOption } from '@dle/cli-kit';
+import { listOption } from '@dle/cli-kit';
+import { operand, switchOption } from '@dle/cli-kit/internal';
 import { DleError } from '@dle/common';
-import { ADMIN_ROLE, type Grants } from '@dle/protocol';
+import type { Grants } from '@dle/protocol';
+import { ADMIN_ROLE } from '@dle/protocol/internal';
 import type { CommandModule } from 'yargs';
 import { type ClusterArguments, withClient } from '../cluster-options.js';
 import { type JsonArguments, printResult, withJson } from '../common-options.js';

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { complain, switchOption } from '@dle/cli-kit';
+import { complain, switchOption } from '@dle/cli-kit/internal';
 import { DleError } from '@dle/common';
 import type { NodeStatus, TransferStatus } from '@dle/protocol';
 import type { CommandModule } from 'yargs';

@@ -1,6 +1,7 @@
-import { switchOption, UsageError } from '@dle/cli-kit';
+import { UsageError } from '@dle/cli-kit';
+import { switchOption } from '@dle/cli-kit/internal';
 import { isDleError } from '@dle/common';
-import { ADMIN_ROLE } from '@dle/protocol';
+import { ADMIN_ROLE } from '@dle/protocol/internal';
 import type { CommandModule } from 'yargs';
 import { type Access, idOfToken, type KnownAccess, type KnownToken } from '../../admin/access.js';
 import { type ClusterArguments, withClient } from '../cluster-options.js';

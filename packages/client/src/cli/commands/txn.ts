@@ -5,7 +5,7 @@ import {
   readWholeText,
   switchOption,
   tsvWriter,
-} from '@dle/cli-kit';
+} from '@dle/cli-kit/internal';
 import { DleError } from '@dle/common';
 import type { CommandModule } from 'yargs';
 import type { Bytes } from '../../base/bytes.js';

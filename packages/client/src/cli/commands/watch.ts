@@ -1,4 +1,4 @@
-import { bytesToJson, print, switchOption, tsvWriter } from '@dle/cli-kit';
+import { bytesToJson, print, switchOption, tsvWriter } from '@dle/cli-kit/internal';
 import type { Argv, CommandModule } from 'yargs';
 import { NO_TIMEOUT_MS } from '../../base/duration.js';
 import type { Change, WatchEvent } from '../../watch/watch.js';

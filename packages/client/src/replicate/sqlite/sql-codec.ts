@@ -1,7 +1,8 @@
 /** A command carries its SQL. So copies run the same statements, whatever code they have. */
 
 import { isDate } from 'node:util/types';
-import { type Codec, isBytes } from '@dle/common';
+import type { Codec } from '@dle/common';
+import { isBytes } from '@dle/common/internal';
 import { msgpack } from '../../msgpack.js';
 import { invalid, messageOf } from '../copy-errors.js';
 import type { Stored } from './connection.js';

@@ -1,4 +1,5 @@
-import { EMPTY_BYTES, equalBytes } from '@dle/common';
+import { equalBytes } from '@dle/common';
+import { EMPTY_BYTES } from '@dle/common/internal';
 import type { Command } from '../../backend.js';
 import type { Collection } from '../../collections/collection.js';
 import type { Keyspace, StoredString } from '../../keyspace.js';

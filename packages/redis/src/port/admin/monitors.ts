@@ -1,5 +1,5 @@
-import { type Clock, timeOfDay } from '@dle/common';
-import { latin1, sleep } from '@dle/common/internal';
+import type { Clock } from '@dle/common';
+import { latin1, sleep, timeOfDay } from '@dle/common/internal';
 import type { Backend, Command } from '../../backend.js';
 import { bytesOf, numberIn, numberWord, peerRequest } from '../peer-request-words.js';
 import { shownWords } from './shown-words.js';

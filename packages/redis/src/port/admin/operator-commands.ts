@@ -1,4 +1,4 @@
-import { EMPTY_BYTES } from '@dle/common';
+import { EMPTY_BYTES } from '@dle/common/internal';
 import type { Command } from '../../backend.js';
 import { CommandTable } from '../../commands/table.js';
 import { SYNTAX_ERROR, unknownSubcommand } from '../../protocol/errors.js';

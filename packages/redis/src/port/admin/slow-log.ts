@@ -1,5 +1,4 @@
-import { timeOfDay } from '@dle/common';
-import { latin1 } from '@dle/common/internal';
+import { latin1, timeOfDay } from '@dle/common/internal';
 import type { Backend, Command } from '../../backend.js';
 import { bytesOf, peerRequest } from '../peer-request-words.js';
 import { shownWords } from './shown-words.js';

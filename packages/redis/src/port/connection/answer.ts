@@ -1,5 +1,4 @@
-import { timeOfDay } from '@dle/common';
-import { latin1 } from '@dle/common/internal';
+import { latin1, timeOfDay } from '@dle/common/internal';
 import type { Command } from '../../backend.js';
 import { hasArity } from '../../commands/command.js';
 import { giveTime, TIME_COMMAND } from '../../commands/time.js';

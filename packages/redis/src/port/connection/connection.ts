@@ -1,5 +1,5 @@
-import { assert, DleError, EMPTY_BYTES } from '@dle/common';
-import { pooledBytes } from '@dle/common/internal';
+import { DleError } from '@dle/common';
+import { assert, EMPTY_BYTES, pooledBytes } from '@dle/common/internal';
 import type { ReplyRest } from '../../backend.js';
 import { errorReply, failureOf } from '../../protocol/errors.js';
 import { thresholds } from '../../thresholds.js';

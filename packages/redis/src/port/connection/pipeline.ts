@@ -1,5 +1,5 @@
-import { assert, DleError } from '@dle/common';
-import { type Resolvers, withResolvers } from '@dle/common/internal';
+import { DleError } from '@dle/common';
+import { assert, type Resolvers, withResolvers } from '@dle/common/internal';
 import type { QueuedCall, ReplyRest, Step } from '../../backend.js';
 import { isPop } from '../../commands/give-back.js';
 import { hasBlocked, isReadOnly } from '../../commands/run-step.js';

@@ -1,5 +1,4 @@
-import { EMPTY_BYTES } from '@dle/common';
-import { nextTurn } from '@dle/common/internal';
+import { EMPTY_BYTES, nextTurn } from '@dle/common/internal';
 import type { Command, Step } from '../../backend.js';
 import type { Wait } from '../../commands/command.js';
 import { KEY_COMMANDS } from '../../commands/run-step.js';

@@ -1,5 +1,4 @@
-import { EMPTY_BYTES } from '@dle/common';
-import { latin1 } from '@dle/common/internal';
+import { EMPTY_BYTES, latin1 } from '@dle/common/internal';
 import type { Command } from '../../backend.js';
 import { positionOfUnknown, SCAN_START } from '../../commands/scan.js';
 import { arrayReply, textReply } from '../../protocol/replies.js';

@@ -1,5 +1,4 @@
-import { EMPTY_BYTES } from '@dle/common';
-import type { Sliced } from '@dle/common/internal';
+import { EMPTY_BYTES, type Sliced } from '@dle/common/internal';
 import type { Command } from '../../backend.js';
 import { decodeWords, encodeWords } from '../../protocol/steps.js';
 import type { Topics } from './subscriptions.js';

@@ -1,5 +1,4 @@
-import { EMPTY_BYTES } from '@dle/common';
-import { latin1 } from '@dle/common/internal';
+import { EMPTY_BYTES, latin1 } from '@dle/common/internal';
 import type { Command } from '../../backend.js';
 import { GlobMatch, matchInSlices } from '../../commands/glob.js';
 import { CommandTable } from '../../commands/table.js';

@@ -1,4 +1,4 @@
-import { operand } from '@dle/cli-kit';
+import { operand } from '@dle/cli-kit/internal';
 import type { CommandModule } from 'yargs';
 import { LogStore } from '../../store/log-store.js';
 import type { CommonArguments, Context } from '../context.js';

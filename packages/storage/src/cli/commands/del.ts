@@ -1,4 +1,4 @@
-import { EXIT_FAILED, operand } from '@dle/cli-kit';
+import { EXIT_FAILED, operand } from '@dle/cli-kit/internal';
 import type { CommandModule } from 'yargs';
 import { parseBytes } from '../bytes-text.js';
 import type { CommonArguments, Context } from '../context.js';

@@ -1,4 +1,5 @@
-import { type DumpFlags, dumpFlags, dumpRecords } from '@dle/cli-kit';
+import { type DumpFlags, dumpRecords } from '@dle/cli-kit';
+import { dumpFlags } from '@dle/cli-kit/internal';
 import type { Argv, CommandModule } from 'yargs';
 import type { CommonArguments, Context } from '../context.js';
 

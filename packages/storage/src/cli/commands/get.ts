@@ -1,4 +1,4 @@
-import { complain, EXIT_FAILED, jsonlWriter, operand, print } from '@dle/cli-kit';
+import { complain, EXIT_FAILED, jsonlWriter, operand, print } from '@dle/cli-kit/internal';
 import type { CommandModule } from 'yargs';
 import { formatBytes, parseBytes } from '../bytes-text.js';
 import { type CommonArguments, type Context, PROGRAM } from '../context.js';

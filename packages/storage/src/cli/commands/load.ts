@@ -1,14 +1,11 @@
+import { type FileRecord, openInput, readRecords, showProgress } from '@dle/cli-kit';
 import {
   describeStored,
-  type FileRecord,
   failureOf,
   LOAD_FLAGS,
   type LoadFlags,
-  openInput,
   readOptionsOf,
-  readRecords,
-  showProgress,
-} from '@dle/cli-kit';
+} from '@dle/cli-kit/internal';
 import { DleError } from '@dle/common';
 import type { Argv, CommandModule } from 'yargs';
 import type { LogStore } from '../../store/log-store.js';

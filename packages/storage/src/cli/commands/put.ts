@@ -1,4 +1,5 @@
-import { operand, readValue, STANDARD_INPUT, textOption, UsageError } from '@dle/cli-kit';
+import { UsageError } from '@dle/cli-kit';
+import { operand, readValue, STANDARD_INPUT, textOption } from '@dle/cli-kit/internal';
 import type { CommandModule } from 'yargs';
 import { parseBytes } from '../bytes-text.js';
 import type { CommonArguments, Context } from '../context.js';

@@ -1,4 +1,5 @@
-import { bytesToJson, jsonlWriter, print, switchOption, UsageError } from '@dle/cli-kit';
+import { UsageError } from '@dle/cli-kit';
+import { bytesToJson, jsonlWriter, print, switchOption } from '@dle/cli-kit/internal';
 import type { CommandModule } from 'yargs';
 import type { IteratorOptions } from '../../scan/types.js';
 import type { LogStore } from '../../store/log-store.js';

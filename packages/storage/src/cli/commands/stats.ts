@@ -1,4 +1,4 @@
-import { print } from '@dle/cli-kit';
+import { print } from '@dle/cli-kit/internal';
 import type { CommandModule } from 'yargs';
 import type { LogStoreStats } from '../../store/types.js';
 import type { CommonArguments, Context } from '../context.js';

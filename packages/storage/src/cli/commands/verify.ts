@@ -1,4 +1,4 @@
-import { EXIT_FAILED, print } from '@dle/cli-kit';
+import { EXIT_FAILED, print } from '@dle/cli-kit/internal';
 import type { CommandModule } from 'yargs';
 import type { CommonArguments, Context } from '../context.js';
 import { report } from '../context.js';

@@ -1,5 +1,6 @@
 import { join } from 'node:path';
-import { assert, isDleError } from '@dle/common';
+import { isDleError } from '@dle/common';
+import { assert } from '@dle/common/internal';
 import type { SealedFile } from '../../files/catalog.js';
 import { BLOCK_HEADER_BYTES, KeyBlock, KeyEntryView } from '../../key-files/key-block.js';
 import { keyFileName } from '../../key-files/key-file-format.js';

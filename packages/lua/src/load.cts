@@ -2,8 +2,8 @@
  * Loads the engine on the first call, without waiting. This file is CommonJS because bundlers
  * follow `require`, and do not follow `createRequire`.
  */
-function loadLua(): typeof import('./index.js') {
-  return require('./index.js');
+function loadLua(): typeof import('./internal.js') {
+  return require('./internal.js');
 }
 
 export = loadLua;
