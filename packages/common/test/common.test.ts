@@ -111,7 +111,7 @@ describe('bytes', () => {
 
   it('are refused after a transfer also by optimized code that has seen resizable memory', () => {
     const program = `
-      import { bytesOf } from '${new URL('../dist/index.js', import.meta.url)}';
+      import { bytesOf } from '${new URL('../dist/internal.js', import.meta.url)}';
       const resizable = new Uint8Array(new ArrayBuffer(8, { maxByteLength: 64 }));
       const [plain, gone] = [new Uint8Array(8), new Uint8Array(8)];
       structuredClone(gone, { transfer: [gone.buffer] });

@@ -18,11 +18,7 @@ export {
   type MemberTransportComponents,
   type MemberTransportOptions,
 } from './members/member-transport.js';
-export {
-  DeferredAnswer,
-  /** @deprecated Use `DeferredAnswer`. */
-  DeferredAnswer as Later,
-} from './rpc/deferred-answer.js';
+export { DeferredAnswer } from './rpc/deferred-answer.js';
 export { FairTurns } from './rpc/fair-turns.js';
 export { type RequestOptions, Rpc, type RpcHandler } from './rpc/rpc.js';
 export { type Address, formatAddress, parseAddress } from './sockets/address.js';

@@ -4,14 +4,6 @@ import type { Envelope } from './message.js';
 import { checkPairs } from './pairs.js';
 import type { ReadLevel } from './reads.js';
 
-/** @deprecated A parsed dump is a `RangeRequest`. */
-export interface DumpRequest {
-  readonly op: 'dump';
-  readonly cursor: string | undefined;
-  readonly maxBytes: number;
-  readonly level: ReadLevel;
-}
-
 /** Releases the state that the node holds for `cursor`. */
 export interface ReleaseRequest {
   readonly op: 'release';

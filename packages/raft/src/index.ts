@@ -51,8 +51,6 @@ export { CommandMachine, type CommandMachineOptions, commandProposal } from './l
 export { GroupProposal } from './log/group-proposal.js';
 export {
   HardState,
-  /** @deprecated Use `HardState`. */
-  HardState as State,
   lostDataStates,
 } from './log/hard-state.js';
 export type { LogProposal } from './log/log-proposal.js';

@@ -135,12 +135,8 @@ export interface Endpoint {
   readonly node?: number;
   /** Whether the node stops or cannot apply writes, so that its clients should leave it. */
   readonly isFailing?: boolean;
-  /** @deprecated The port ignores this field. */
-  readonly isLeader?: boolean;
   /** The sentinels prefer a node with a higher priority as the master. */
   readonly priority?: number | undefined;
-  /** @deprecated The port ignores this field. */
-  readonly isOutdated?: boolean;
 }
 
 /** The node to which the sentinels send clients. */

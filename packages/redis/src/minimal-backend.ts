@@ -39,16 +39,6 @@ export interface MinimalBackend
     DatabaseSize {
   /** The earlier name of `supportsLevel5`. */
   readonly hasClock?: boolean;
-  /** @deprecated The port ignores this field. */
-  readonly isDegraded?: boolean;
-  /** @deprecated The port does not call this method. */
-  isDown?(node: number): boolean;
-  /** @deprecated The port does not call this method. */
-  scopeOfIds?(node: number): object | undefined;
-  /** @deprecated The port does not call this method. */
-  isHeardWithEvents?(channel: Uint8Array, isSharded: boolean): boolean;
-  /** @deprecated The port does not call this method. */
-  whenEventsAreDue?(channel: Uint8Array, isSharded: boolean): Promise<unknown> | undefined;
 }
 
 const ALL_CHANNELS = [EMPTY_BYTES];

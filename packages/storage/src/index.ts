@@ -11,14 +11,6 @@ export {
 export type { BackupReport } from './backup/backups.js';
 export type { RestoreReport } from './backup/restore.js';
 export type { CompactionProgress, CompactOptions } from './compaction/compactor.js';
-export type {
-  BaseChunk,
-  BaseExport,
-  BaseImporter,
-  CareOptions,
-  CareProgress,
-  DirectoryCounters,
-} from './deprecated.js';
 export type { FoundDamage, IndexRange } from './files/damage.js';
 export type { Floor } from './files/log-floor.js';
 export type { KeyFileCounters } from './key-files/key-files.js';

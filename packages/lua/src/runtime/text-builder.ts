@@ -42,11 +42,6 @@ export class TextBuilder {
     return pieces.join('');
   }
 
-  /** @deprecated Use `finish`. */
-  finishAsBytes(): Uint8Array {
-    return Buffer.from(this.finish(), 'latin1');
-  }
-
   #endBatch(): void {
     const pieces = this.#pieces;
     const length = this.#length - this.#batchOffset;

@@ -119,7 +119,6 @@ export class Leader {
     return [...this.#peers].map((peer) => ({
       id: peer.id,
       isRemoved: this.#peers.isRemoved(peer.id),
-      isParting: this.#peers.isRemoved(peer.id),
       isCaughtUp: this.#peers.isCaughtUp(peer.id),
       keepsUp: this.#peers.keepsUp(peer.id),
       lostData: peer.lostData === true,

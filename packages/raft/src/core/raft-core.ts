@@ -171,11 +171,6 @@ export class RaftCore {
     return index > this.commit && !this.#state.log.hasEntry(index, term);
   }
 
-  /** @deprecated Use `needsSnapshot`. */
-  wants(base: { readonly index: number; readonly term: number }): boolean {
-    return this.needsSnapshot(base);
-  }
-
   /**
    * For a leader: whether member `id` can start again without its data. The other voters can then
    * still elect a leader that has all committed entries, because enough of them respond, are up to
@@ -183,11 +178,6 @@ export class RaftCore {
    */
   canRebuild(id: NodeId): boolean {
     return this.#leader?.canRebuild(id) ?? false;
-  }
-
-  /** @deprecated Use `canRebuild`. */
-  canSpare(id: NodeId): boolean {
-    return this.canRebuild(id);
   }
 
   /** The atomic entry groups in the log. See `Proposal.isGroup`. */
@@ -260,7 +250,6 @@ export class RaftCore {
         this.#changeMembers(event.change);
         break;
       case 'diskSpace':
-      case 'room':
         this.#onDiskSpace(event.isFull);
         break;
       case 'snapshotEnded':

@@ -9,8 +9,6 @@ export interface PeerStatus {
    * this.
    */
   readonly isRemoved: boolean;
-  /** @deprecated Use `isRemoved`. */
-  readonly isParting: boolean;
   /**
    * Whether the follower responds and has all entries, except for those that it gets within an
    * election timeout.

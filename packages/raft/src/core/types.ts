@@ -146,8 +146,6 @@ export type Event =
   | { readonly type: 'flushed'; readonly now: number; readonly write: number }
   /** The disk has become full, or has free space again. */
   | { readonly type: 'diskSpace'; readonly now: number; readonly isFull: boolean }
-  /** @deprecated Use `diskSpace`. */
-  | { readonly type: 'room'; readonly now: number; readonly isFull: boolean }
   /**
    * Transfers leadership to the voter `target`, or to another up-to-date voter if it is 0. The same
    * step returns `transferStarted` or `transferRefused`. The transfer ends when this node no longer

@@ -115,21 +115,6 @@ export class Coverage {
     this.#count(event);
   }
 
-  /** @deprecated Use `recordState`. */
-  look(node: TestNode): void {
-    this.recordState(node);
-  }
-
-  /** @deprecated Use `beforeCrash`. */
-  crashing(node: TestNode, keep: number): void {
-    this.beforeCrash(node, keep);
-  }
-
-  /** @deprecated Use `record`. */
-  note(event: RareEvent): void {
-    this.record(event);
-  }
-
   stepped(node: TestNode, event: Event, effects: readonly CoreEffect[]): void {
     const before = this.#before.get(node)!;
     this.#countRoles(node, before, event, effects);

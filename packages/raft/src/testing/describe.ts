@@ -86,7 +86,6 @@ export function describeEvent(event: Event): string {
     case 'campaign':
       return 'is told to campaign';
     case 'diskSpace':
-    case 'room':
       return event.isFull ? 'has a full disk' : 'has free disk space again';
     case 'pause':
       return `announces a pause of ${event.pauseMs} ms`;

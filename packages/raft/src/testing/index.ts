@@ -1,11 +1,3 @@
-import type { RareEvent } from './coverage.js';
-import type { TestEnvironment } from './test-node.js';
-
-/** @deprecated Use `RareEvent`. */
-export type Branch = RareEvent;
-/** @deprecated Use `TestEnvironment`. */
-export type TestWorld = TestEnvironment;
-
 export { Dice } from '@dle/common/testing';
 export { InvariantViolation } from './check.js';
 export { type ClockUnderTest, clockComplianceSuite } from './clock-compliance-suite.js';

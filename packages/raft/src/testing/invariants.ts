@@ -1,23 +1,11 @@
 import { isJoint } from '../core/configuration.js';
-import type {
-  Configuration,
-  CoreEffect,
-  CoreOptions,
-  Event,
-  Message,
-  NodeId,
-} from '../core/types.js';
+import type { CoreEffect, CoreOptions, Event, Message, NodeId } from '../core/types.js';
 import { checkBounds } from './bounds.js';
 import { check } from './check.js';
-import {
-  checkConfiguration,
-  checkKnowsRemoval,
-  checkLeaderIsVoter,
-} from './configuration-invariants.js';
+import { checkConfiguration, checkLeaderIsVoter } from './configuration-invariants.js';
 import { ContactInvariants } from './contact-invariants.js';
 import { LogInvariants } from './log-invariants.js';
 import { ReadInvariants } from './read-invariants.js';
-import type { TestEntry } from './test-entry.js';
 import type { TestNode } from './test-node.js';
 
 /** What a node has told others. It must not contradict this later, not even after a crash. */
@@ -338,30 +326,5 @@ export class Invariants {
       check(node.log.unflushed === 0, `node ${node.id} has unflushed writes`);
     }
     check(this.reads.open === 0, `${this.reads.open} reads were not answered`);
-  }
-
-  /** @deprecated Use `log.committed`. */
-  get committed(): readonly TestEntry[] {
-    return this.log.committed;
-  }
-
-  /** @deprecated Use `log.possibleConfigurations`. */
-  get possibleConfigurations(): readonly Configuration[] {
-    return this.log.possibleConfigurations;
-  }
-
-  /** @deprecated Use `reads.open`. */
-  get openReads(): number {
-    return this.reads.open;
-  }
-
-  /** @deprecated Use `log.lostEntries`. */
-  forgot(node: TestNode): void {
-    this.log.lostEntries(node);
-  }
-
-  /** @deprecated Read the configuration in `core` of the node. */
-  checkRemoved(node: TestNode): void {
-    checkKnowsRemoval(node);
   }
 }

@@ -16,8 +16,6 @@ export interface LogUnderTest<P extends Proposal> {
   dispose(): Promise<void>;
   /** How long to wait for a flush, in milliseconds. Default 10,000. */
   readonly timeoutMs?: number;
-  /** @deprecated Use `timeoutMs`. */
-  readonly patienceMs?: number;
 }
 
 /** An expected entry. `bytes` is unknown for entries that the log itself encodes. */
@@ -147,8 +145,7 @@ export class OpenedLog<P extends Proposal> {
         if (isThere()) resolve();
       };
     });
-    const { patienceMs, timeoutMs = patienceMs } = this.#test;
-    await withTimeout(reported, what, timeoutMs);
+    await withTimeout(reported, what, this.#test.timeoutMs);
   }
 }
 

@@ -123,11 +123,6 @@ export class TestLog {
     this.#entries = [...this.#durable.entries];
   }
 
-  /** @deprecated Use `loseEntries`. */
-  forget(index: number): void {
-    this.loseEntries(index);
-  }
-
   recover(): Omit<RecoveredState, 'restarted'> {
     const { term, vote, lostData, commit, baseIndex, entries } = this.#durable;
     const rest = entries.slice(baseIndex);

@@ -34,15 +34,11 @@ export class TestNode {
   #applied = 0;
   #proposing: readonly Pick<TestEntry, 'value' | 'bytes' | 'isContinued'>[] = [];
 
-  /** `world` is the deprecated name of `environment`. */
   constructor(
-    components: { log: TestLog; random: Random } & (
-      | { environment: TestEnvironment }
-      | { world: TestEnvironment }
-    ),
+    components: { log: TestLog; random: Random; environment: TestEnvironment },
     options: CoreOptions,
   ) {
-    this.#environment = 'world' in components ? components.world : components.environment;
+    this.#environment = components.environment;
     this.#random = components.random;
     this.log = components.log;
     this.#options = options;
@@ -61,11 +57,6 @@ export class TestNode {
 
   /** Number of starts. Events of an earlier process are dropped. */
   get incarnation(): number {
-    return this.#incarnation;
-  }
-
-  /** @deprecated Use `incarnation`. */
-  get life(): number {
     return this.#incarnation;
   }
 

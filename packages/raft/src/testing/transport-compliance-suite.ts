@@ -19,8 +19,6 @@ export interface TransportUnderTest {
   dispose(): Promise<void>;
   /** How long to resend lost messages, in milliseconds. Default 10,000. */
   readonly timeoutMs?: number;
-  /** @deprecated Use `timeoutMs`. */
-  readonly patienceMs?: number;
 }
 
 /** Two nodes that can be disconnected. */
@@ -97,7 +95,7 @@ class Pair {
   readonly #timeoutMs: number | undefined;
   #isSending = false;
 
-  constructor({ ends, patienceMs, timeoutMs = patienceMs }: TransportUnderTest) {
+  constructor({ ends, timeoutMs }: TransportUnderTest) {
     [this.one, this.other] = ends;
     this.#timeoutMs = timeoutMs;
     for (const [end, arrived] of [

@@ -1,6 +1,6 @@
 import { damaged, Reader, Writer } from './encoding.js';
 import { Page } from './page.js';
-import { type CollectionHost, type KeptPages, Pages, type Subtree } from './pages.js';
+import { type CollectionHost, Pages, type Subtree } from './pages.js';
 import { Tree } from './tree.js';
 
 /** The types, as `TYPE` names them. A head stores the position in this list. */
@@ -179,9 +179,6 @@ export class Collection {
   writePages(store: (number: number, page: Uint8Array | undefined) => void): void {
     this.#pages.write(store);
   }
-
-  /** @deprecated It does nothing. */
-  keepPages(_kept: KeptPages): void {}
 
   /** Adds everything to `empty`, a new collection of the same type. */
   copyTo(empty: Collection): void {

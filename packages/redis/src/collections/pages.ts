@@ -23,13 +23,6 @@ export interface ReadAhead {
   walking?(walk: object, lookAhead: () => void): void;
 }
 
-/** @deprecated A collection uses no cache of pages. */
-export interface KeptPages {
-  get(number: number): Page | undefined;
-  set(page: Page): void;
-  delete(number: number): void;
-}
-
 /** What a collection needs of its store. */
 export interface CollectionHost {
   /** Pages are split above this size. A single larger item has a page to itself. */
@@ -38,10 +31,6 @@ export interface CollectionHost {
   readonly sweeps?: boolean;
   /** Whether a small change may write a patch. Its record has the negative number of its page. */
   readonly takesPatches?: boolean;
-  /** @deprecated It is ignored. */
-  readonly keptPages?: KeptPages | undefined;
-  /** @deprecated It is ignored. */
-  readonly innerPages?: Map<number, Page> | undefined;
   readonly readAhead?: ReadAhead | undefined;
   /** Returns a stored page or patch. The bytes are not kept. @throws DleError */
   page(number: number): Uint8Array | undefined;

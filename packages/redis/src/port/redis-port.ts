@@ -42,8 +42,6 @@ export interface RedisPortOptions {
   readonly turns?: TimeBudget;
   /** The clock of `turns`, and of the timeouts of blocking commands. Default: that of the system. */
   readonly clock?: Clock;
-  /** @deprecated The port ignores this option. */
-  readonly reviewMs?: number;
   /** The slow log, if the owner shares it with other ports. Default: a new one. */
   readonly slowLog?: SlowLog;
 }
@@ -214,19 +212,9 @@ export class RedisPort {
     return known && { node: known.node, epoch: known.epoch };
   }
 
-  /** @deprecated The backend names the master. This method does the same as `reviewNodes`. */
-  claimMaster(): void {
-    void this.reviewNodes();
-  }
-
   /** For a node that stops: tells the subscribers the next master, and ends its work as a sentinel. */
   handOver(): Promise<void> {
     this.#state.masters.isStopping = true;
-    return this.reviewNodes();
-  }
-
-  /** @deprecated The backend names the master. This method does the same as `reviewNodes`. */
-  giveUpMaster(): Promise<void> {
     return this.reviewNodes();
   }
 

@@ -22,8 +22,6 @@ export interface CopyReport {
   readonly files: number;
   /** Total size of the files. */
   readonly bytes: number;
-  /** @deprecated Always 0, because a backup shares no file with its store. */
-  readonly linkedFiles: number;
   readonly copiedFiles: number;
   /** Files that were already there and identical. */
   readonly keptFiles: number;
@@ -59,7 +57,7 @@ export async function copyStore(
   await vfs.syncDirectory(to);
   options.signal?.throwIfAborted();
   await removeMarker(vfs, to, marker.name);
-  return { files: files.length, bytes, linkedFiles: 0, ...copier.counters };
+  return { files: files.length, bytes, ...copier.counters };
 }
 
 class FileCopier {

@@ -614,15 +614,6 @@ export class LogStore {
   }
 
   /**
-   * @deprecated Use `exportSnapshot`.
-   *
-   * @internal
-   */
-  exportBase(state: Uint8Array): SnapshotExport {
-    return this.exportSnapshot(state);
-  }
-
-  /**
    * Returns all current keys and values, for a synchronous dump. Writes can continue meanwhile.
    * `iterator` does the same asynchronously.
    */

@@ -230,7 +230,6 @@ export function statsOf(parts: StoreParts): LogStoreStats {
     indexBytes: keys.space.indexBytes,
     sortedKeyBytes: ordered.bytes,
     keyFiles: { ...keyFiles.counters },
-    directories: { ...keyFiles.counters },
     compaction: { ...compactor.counters },
     isCompacting: compactor.isRunning,
     sortedRuns: new Set(sorted.map(({ run }) => run)).size,

@@ -147,8 +147,6 @@ export interface LogStoreStats {
   /** Memory of the keys that are kept for ordered reads, in bytes. */
   readonly sortedKeyBytes: number;
   readonly keyFiles: Readonly<KeyFileCounters>;
-  /** @deprecated Use `keyFiles`. */
-  readonly directories: Readonly<KeyFileCounters>;
   readonly compaction: Readonly<CompactionCounters>;
   /** Whether a compaction job is running. */
   readonly isCompacting: boolean;

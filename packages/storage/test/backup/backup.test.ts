@@ -93,7 +93,7 @@ describe('a backup', () => {
     expect(copiedFiles).toBe(files);
     expect(await new NodeVfs().list(place('backup'))).toHaveLength(files);
     const again = await store.backup(place('backup'));
-    expect(again).toMatchObject({ files, linkedFiles: 0, copiedFiles: 0, keptFiles: files });
+    expect(again).toMatchObject({ files, copiedFiles: 0, keptFiles: files });
     await write(store, 800, 1_000);
     const expected = new Map(model);
     const third = await store.backup(place('backup'));
@@ -165,13 +165,12 @@ describe('a backup', () => {
       await write(store, 600, 900);
       await store.verify();
       const first = await store.backup(backup);
-      expect(first).toMatchObject({ linkedFiles: 0, keptFiles: 0, copiedFiles: first.files });
+      expect(first).toMatchObject({ keptFiles: 0, copiedFiles: first.files });
       const names = await new NodeVfs().list(backup);
       expect(names).toHaveLength(first.files);
       // The next backup copies only the changed files.
       await write(store, 900, 910);
       const again = await store.backup(backup);
-      expect(again.linkedFiles).toBe(0);
       expect(again.keptFiles).toBeGreaterThan(first.files - 4);
       await store.close();
       await LogStore.restore(backup, place('restored'));
@@ -194,7 +193,7 @@ describe('a backup', () => {
       machine.vfs.capacityBytes = Number.POSITIVE_INFINITY;
       await write(store, 120 + room, 121 + room);
       if (!isDleError(made, 'DLE_DISK_FULL')) {
-        expect(made).toMatchObject({ linkedFiles: 0 });
+        expect(made).toMatchObject({ files: expect.any(Number) });
         break;
       }
       refused++;

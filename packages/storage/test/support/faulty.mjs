@@ -95,8 +95,8 @@ try {
 } catch (thrown) {
   say('unclosed', named(thrown));
 }
-const { directories, poisoned, compaction } = store.stats();
-say('stats', JSON.stringify({ ...directories, poisoned, failedJobs: compaction.failed }));
+const { keyFiles, poisoned, compaction } = store.stats();
+say('stats', JSON.stringify({ ...keyFiles, poisoned, failedJobs: compaction.failed }));
 try {
   const again = await LogStore.open(directory, options);
   say('again', again.stats().keys);
