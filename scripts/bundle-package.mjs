@@ -38,12 +38,17 @@ const entries = Object.entries(exports)
   .map(([name, entry]) => [name === '.' ? 'index' : basename(name), entry.default]);
 const inner = INNER_ENTRIES.filter(existsSync).map((file) => [basename(file, '.js'), file]);
 
-/** The main entry and all that it imports. They become one file. */
-const main = new Set([resolve(exports['.'].default)]);
+/**
+ * `/internal`, and all that it or the main entry imports. They become one file, because the other
+ * packages load both entries.
+ */
+const main = new Set([resolve(exports['./internal'].default)]);
 /** @type {import('rolldown').Plugin} */
 const findMain = {
   name: 'find-main',
   buildEnd() {
+    for (const id of this.getModuleInfo(resolve(exports['.'].default))?.importedIds ?? [])
+      main.add(id);
     for (const id of main)
       for (const next of this.getModuleInfo(id)?.importedIds ?? []) main.add(next);
   },
@@ -53,6 +58,7 @@ rmSync(FOLDER, { force: true, recursive: true });
 const { output } = await build({
   input: Object.fromEntries([...entries, ...inner]),
   platform: 'node',
+  preserveEntrySignatures: 'allow-extension',
   external: (id) => !BUNDLED.includes(id) && /^(?![A-Z]:\\)[\w@]/.test(id),
   plugins: [...SHARED_PLUGINS, withSourceMaps, findMain],
   output: {
