@@ -24,6 +24,22 @@ export function breaksBetween(before, after) {
   });
 }
 
+/**
+ * Returns a sentence for each export, member or word of a union that only `before` has.
+ *
+ * @param {readonly string[]} before
+ * @param {readonly string[]} after
+ */
+export function namesGone(before, after) {
+  const exported = new Set(after.flatMap((line) => [line, line.replace(' value ', ' type ')]));
+  const exports = before.filter((line) => line.startsWith('export ') && !exported.has(line));
+  const kept = slotsOf(after);
+  const members = [...slotsOf(before)]
+    .filter(([path, { parent }]) => kept.has(parent) && !kept.has(path))
+    .map(([path]) => path);
+  return [...exports, ...members].map((name) => `${name} is gone`);
+}
+
 /** @param {readonly string[]} lines */
 function slotsOf(lines) {
   const statements = parse(lines);
@@ -59,6 +75,8 @@ function slotsOf(lines) {
     if (node === undefined) return;
     if (ts.isFunctionTypeNode(node)) addCall(node, path, true);
     else if (ts.isTypeElement(node)) addMember(node, path, false);
+    else if (ts.isStringLiteral(node))
+      slots.set(`${path}.'${node.text}'`, { parent: path, isRequired: false });
     else if (ts.isExpressionWithTypeArguments(node)) {
       const bases = statements.filter(ts.isInterfaceDeclaration);
       addType(
@@ -75,6 +93,14 @@ function slotsOf(lines) {
     } else ts.forEachChild(node, (child) => addType(child, path));
   };
 
+  /** @type {(node: ts.ClassDeclaration, path: string) => void} */
+  const addClass = ({ members, heritageClauses }, path) => {
+    const name = heritageClauses?.[0].types[0].expression.getText();
+    const base = statements.filter(ts.isClassDeclaration).find((one) => one.name?.text === name);
+    if (base) addClass(base, path);
+    for (const member of members) addMember(member, path, true);
+  };
+
   for (const node of statements) {
     if (ts.isInterfaceDeclaration(node) || ts.isTypeAliasDeclaration(node)) {
       slots.set(node.name.text, { parent: '', isRequired: false });
@@ -85,8 +111,7 @@ function slotsOf(lines) {
         '',
         true,
       );
-      if (!ts.isClassDeclaration(node)) continue;
-      for (const member of node.members) addMember(member, `${node.name?.text}`, true);
+      if (ts.isClassDeclaration(node)) addClass(node, `${node.name?.text}`);
     }
   }
   return slots;
@@ -103,12 +128,11 @@ function hasFields(node) {
  * @param {readonly string[]} lines
  */
 function parse(lines) {
-  const shown = lines.filter((line) => !/ \/\/ internal$|^\w+ \{ private /.test(line));
-  const declarations = shown.map((line) => {
+  const declarations = lines.map((line) => {
     const [, name, kind, rest] = /^(\w+) (class|interface|type|function)\b(.*)/.exec(line) ?? [];
     if (kind === undefined) return /^\w+:/.test(line) ? `const ${line};` : '';
     if (kind === 'type' || kind === 'function') return `${kind} ${name}${rest}`;
-    const members = shown.filter((other) => other.startsWith(`${name} { `));
+    const members = lines.filter((other) => other.startsWith(`${name} { `));
     return `${kind} ${name}${rest} {${members.map((one) => one.slice(name.length + 2, -1)).join('')}}`;
   });
   return ts.createSourceFile('api.d.ts', declarations.join('\n'), ts.ScriptTarget.Latest, true)

@@ -1,19 +1,17 @@
 /**
- * Compares the build of each published package with its `api-report.txt` and `api-signatures.txt`.
- * With `--update`, it adds what is new, unless that is internal. With `--compatible` as well, it
- * takes changed signatures, and with `--breaking` also breaks and names that are gone.
- * `--since COMMIT` looks for the breaks since that commit, such as the last release. It also
- * compares or updates `docs/api.md`.
+ * Compares the build of each published package with its `api-signatures.txt`. With `--update`, it
+ * adds what is new. With `--compatible` as well, it takes changed signatures, and with `--breaking`
+ * also breaks. `--since COMMIT` looks for the breaks since that commit, such as the last release.
+ * It also compares or updates `docs/api.md`.
  */
 import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { REPOSITORY, workspacePackages } from '../workspace.mjs';
-import { breaksBetween } from './breaks.mjs';
+import { breaksBetween, namesGone } from './breaks.mjs';
 import { entriesOf, FOR_APPLICATIONS, programOf, WHOLE } from './declarations.mjs';
 import { pageOf } from './page.mjs';
-import { namesGone, reportOf } from './report.mjs';
-import { compareSignatures, signaturesOf } from './signatures.mjs';
+import { signaturesOf } from './signatures.mjs';
 
 const isBreaking = process.argv.includes('--breaking');
 const IF_INTENDED = 'or run "npx pnpm api --breaking" and give the upgrade step in a changeset';
@@ -22,20 +20,10 @@ const folders = [...published.map(({ folder }) => folder), WHOLE];
 const entries = folders.flatMap(entriesOf);
 const program = programOf(entries);
 const signatures = signaturesOf(program, entries);
-const problems = folders.flatMap((folder) => [...checkNames(folder), ...checkSignatures(folder)]);
+const problems = folders.flatMap(checkSignatures);
 problems.push(...checkPage());
-console.log(problems.join('\n') || `${folders.length} API reports and the API page are up to date`);
+console.log(problems.join('\n') || `${folders.length} lists of signatures and the API page are up to date`);
 if (problems.length > 0) process.exitCode = 1;
-
-/** @param {string} folder */
-function checkNames(folder) {
-  const path = `${folder}/api-report.txt`;
-  const after = reportOf(program, entriesOf(folder));
-  const gone = namesGone(read(path), after).map(
-    (name) => `${name} is gone: bring it back, ${IF_INTENDED}`,
-  );
-  return gone.length > 0 && !isBreaking ? gone : update(path, after);
-}
 
 /** @param {string} folder */
 function checkSignatures(folder) {
@@ -43,14 +31,15 @@ function checkSignatures(folder) {
   const own = signatures.filter(({ file }) => join(file).startsWith(join(REPOSITORY, folder, '/')));
   const after = own.map(({ line }) => line).sort();
   const usable = own.filter(({ isUsable }) => isUsable).map(({ line }) => line);
-  const breaks = breaksBetween(readEarlier(path).match(/.+/g) ?? [], usable.sort());
+  const earlier = readEarlier(path).match(/.+/g) ?? [];
+  const breaks = [...namesGone(earlier, after), ...breaksBetween(earlier, usable.sort())];
   if (breaks.length > 0 && !isBreaking) {
-    return [`${folder} breaks programs: make the change optional, ${IF_INTENDED}`, ...breaks];
+    return [`${folder} breaks programs: keep what they use, ${IF_INTENDED}`, ...breaks];
   }
-  const { changed, added, leaked } = compareSignatures(read(path).match(/.+/g) ?? [], after);
-  if (leaked.length > 0) {
-    return [`${folder} shows new internals: make them private, or use "/internal"`, ...leaked];
-  }
+  /** @type {string[]} */
+  const before = read(path).match(/.+/g) ?? [];
+  const changed = before.filter((line) => !after.includes(line));
+  const added = after.filter((line) => !before.includes(line));
   if (changed.length > 0 && !isBreaking && !process.argv.includes('--compatible')) {
     return [
       `Signatures of ${folder} have changed. If each program that compiled before still does, ` +

@@ -13,7 +13,7 @@ export const WHOLE = 'apps/dle';
 export const FOR_APPLICATIONS = /^(?:dle|@?dle\/(?:client|level|server|storage))$/;
 
 /**
- * Returns the entry points of a package, without `/internal`.
+ * Returns the entry points of a package, without those that only this repository uses.
  *
  * @param {string} folder such as `packages/net`
  * @returns {Entry[]}

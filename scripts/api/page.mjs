@@ -1,6 +1,6 @@
 /**
  * Generates `docs/api.md`: each name that applications use, with the first sentence of its doc
- * comment. A class also has its members. `@internal` and `@deprecated` hide a name.
+ * comment. A class also has its members. `@internal` hides a name.
  */
 import ts from 'typescript';
 import { isOurs, moduleOf } from './declarations.mjs';
@@ -104,9 +104,7 @@ function isShown({ declarations = [] }) {
       !(
         ts.getCombinedModifierFlags(declaration) & ts.ModifierFlags.NonPublicAccessibilityModifier
       ) &&
-      !ts
-        .getJSDocTags(declaration)
-        .some(({ tagName }) => /^(?:internal|deprecated)$/.test(tagName.text)),
+      !ts.getJSDocTags(declaration).some(({ tagName }) => tagName.text === 'internal'),
   );
 }
 

@@ -1,17 +1,16 @@
 /**
- * Lists the signatures that programs compile against: those of the exports, and of each type that
- * they mention. A class or an interface has a line for each member: `Lock { token: number; }`.
+ * Lists what programs compile against: the exports, their signatures, and those of each type that
+ * they mention. A class or an interface has a line for each member that is neither private nor
+ * `@internal`: `Lock { token: number; }`.
  */
 import ts from 'typescript';
 import { isOurs, moduleOf } from './declarations.mjs';
 
-const INTERNAL = ' // internal';
 const printer = ts.createPrinter({ removeComments: true });
 
 /**
- * Returns each line with the file that declares it. The types that an `@internal` member mentions
- * are listed too, but not the types that those mention, which are most of dle. `isUsable`
- * says whether a program can call or build the declaration as it stands.
+ * Returns each line with the file that declares it. `isUsable` says whether a program can call or
+ * build the declaration as it stands.
  *
  * @param {ts.Program} program
  * @param {readonly import('./declarations.mjs').Entry[]} entries
@@ -25,21 +24,37 @@ export function signaturesOf(program, entries) {
       .flatMap((symbol) => declarationsOf(checker, symbol)),
   );
   const usable = usableFrom(checker, reached);
-  /** @type {Set<ts.Declaration>} */
-  const behindInternals = new Set();
-  /** @type {(node: ts.Node, found: Set<ts.Declaration>) => void} */
-  const follow = (node, found) => {
-    if (ts.isIdentifier(node)) {
-      for (const each of declarationsOf(checker, checker.getSymbolAtLocation(node)))
-        found.add(each);
-    }
-    ts.forEachChild(node, (child) => follow(child, isInternal(child) ? behindInternals : found));
+  /** @type {(node: ts.Node) => void} */
+  const follow = (node) => {
+    if (isHidden(node)) return;
+    const symbol = ts.isIdentifier(node) ? checker.getSymbolAtLocation(node) : undefined;
+    for (const each of declarationsOf(checker, symbol)) reached.add(each);
+    ts.forEachChild(node, follow);
   };
   // The loop also visits what it adds.
-  for (const declaration of reached) follow(declaration, reached);
-  return [...new Set([...reached, ...behindInternals])].flatMap((declaration) => {
+  for (const declaration of reached) ts.forEachChild(declaration, follow);
+  const declared = [...reached].flatMap((declaration) => {
     const file = declaration.getSourceFile().fileName;
     return linesOf(declaration).map((line) => ({ file, line, isUsable: usable.has(declaration) }));
+  });
+  return [...entries.flatMap((entry) => exportsOf(program, entry)), ...declared];
+}
+
+/**
+ * Returns lines such as `export @dle/net value TcpServer`. An `export *` is one line, because the
+ * names behind it are listed where they come from.
+ *
+ * @param {ts.Program} program
+ * @param {import('./declarations.mjs').Entry} entry
+ */
+function exportsOf(program, entry) {
+  const module = moduleOf(program, entry);
+  // A class that is exported with `export type` is no property of the module.
+  const values = program.getTypeChecker().getTypeOfSymbol(module);
+  return [...(module.exports?.values() ?? [])].map(({ name }) => {
+    const kind = values.getProperty(name) ? 'value' : 'type';
+    const what = name === ts.InternalSymbolName.ExportStar ? '*' : `${kind} ${name}`;
+    return { file: entry.file, line: `export ${entry.name} ${what}`, isUsable: true };
   });
 }
 
@@ -54,7 +69,7 @@ function usableFrom(checker, exported) {
   const usable = new Set(exported);
   /** @type {(node: ts.Node) => void} */
   const follow = (node) => {
-    if (isInternal(node) || ts.isIndexedAccessTypeNode(node)) return;
+    if (isHidden(node) || ts.isIndexedAccessTypeNode(node)) return;
     if (ts.isTypeNode(node) && /^(?:Partial|Pick)<.*>$/s.test(node.getText())) return;
     const symbol = ts.isIdentifier(node) ? checker.getSymbolAtLocation(node) : undefined;
     for (const each of declarationsOf(checker, symbol)) {
@@ -64,24 +79,6 @@ function usableFrom(checker, exported) {
   };
   for (const declaration of usable) follow(declaration);
   return usable;
-}
-
-/**
- * Returns the lines that only `before` has, those that only `after` has, and the internal ones
- * among the latter. A known line that is now marked as internal is in none of them.
- *
- * @param {readonly string[]} before
- * @param {readonly string[]} after
- */
-export function compareSignatures(before, after) {
-  const unmarked = (/** @type {string} */ line) => line.replace(INTERNAL, '');
-  const [known, kept] = [before, after].map((lines) => new Set(lines.map(unmarked)));
-  const added = after.filter((line) => !known.has(unmarked(line)));
-  return {
-    changed: before.filter((line) => !kept.has(unmarked(line))),
-    added,
-    leaked: added.filter((line) => line.endsWith(INTERNAL)),
-  };
 }
 
 /**
@@ -101,17 +98,16 @@ function declarationsOf(checker, symbol) {
 
 /** @param {ts.Declaration} declaration */
 function linesOf(declaration) {
-  const mark = (/** @type {ts.Node} */ node) => (isInternal(node) ? INTERNAL : '');
   const whole = textOf(declaration).replace(/^(?:export )?(?:declare )?(\w+) (\w+)/, '$2 $1');
   if (!ts.isClassDeclaration(declaration) && !ts.isInterfaceDeclaration(declaration)) {
-    return [whole + mark(declaration)];
+    return [whole];
   }
   const body = ['{', ...declaration.members.map(textOf), '}'].join(' ');
   return [
-    whole.slice(0, -body.length).trimEnd() + mark(declaration),
+    whole.slice(0, -body.length).trimEnd(),
     ...declaration.members
-      .map((member) => `${declaration.name?.text} { ${textOf(member)} }${mark(member)}`)
-      .filter((line) => !line.includes('{ #private; }')),
+      .filter((member) => !isHidden(member))
+      .map((member) => `${declaration.name?.text} { ${textOf(member)} }`),
   ];
 }
 
@@ -123,6 +119,7 @@ function textOf(node) {
 }
 
 /** @param {ts.Node} node */
-function isInternal(node) {
+function isHidden(node) {
+  if (ts.isClassElement(node) && /^#?private\b/.test(node.getText())) return true;
   return ts.getJSDocTags(node).some(({ tagName }) => tagName.text === 'internal');
 }

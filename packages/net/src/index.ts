@@ -48,6 +48,7 @@ export type {
   Answer,
   Control,
   Hello,
+  NodeTlsMaterial,
   RawParts,
   Reply,
   TlsMaterial,

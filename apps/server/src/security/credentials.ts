@@ -4,20 +4,14 @@ import { type Clock, DleError, type Logger } from '@dle/common';
 import { FaultLog } from '@dle/common/internal';
 import {
   type Hello,
+  type NodeTlsMaterial,
   nodeSockets,
   type PeerCertificate,
   type PeerTls,
   parseAddress,
   type Sockets,
 } from '@dle/net';
-import {
-  certificateProblem,
-  chainOf,
-  mismatchOf,
-  type NodeTlsMaterial,
-  TlsSockets,
-  textIn,
-} from '@dle/net/internal';
+import { certificateProblem, chainOf, mismatchOf, TlsSockets, textIn } from '@dle/net/internal';
 import {
   CLIENT_PURPOSE,
   certificateDefect,

@@ -4,14 +4,13 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { breaksBetween } from '../api/breaks.mjs';
+import { breaksBetween, namesGone } from '../api/breaks.mjs';
 import { programOf } from '../api/declarations.mjs';
 import { pageOf } from '../api/page.mjs';
-import { namesGone, reportOf } from '../api/report.mjs';
-import { compareSignatures, signaturesOf } from '../api/signatures.mjs';
+import { signaturesOf } from '../api/signatures.mjs';
 import { makeFolder } from './trees.mjs';
 
-it('a report notices each kind of name that goes, and accepts new ones', () => {
+it('the check notices each kind of name that goes, and accepts new ones', () => {
   const root = makeFolder({
     'before.d.ts': `export const WORDS: 1;
       export class Store { static open(): void; get(): void; put(): void }
@@ -31,18 +30,21 @@ it('a report notices each kind of name that goes, and accepts new ones', () => {
     file: join(root, `${file}.d.ts`),
   }));
   const program = programOf(entries);
-  const [before, after] = entries.map((entry) => reportOf(program, [entry]));
-  expect(namesGone(before, after)).toEqual([
-    "a type Code.'B'",
-    'a type Options.old',
-    'a value Lock',
-    'a value Store.open',
-    'a value Store.put',
-    'a value WORDS',
-  ]);
+  const [before, after] = entries.map((entry) =>
+    signaturesOf(program, [entry]).map(({ line }) => line),
+  );
+  const gone = [
+    "Code.'B'",
+    'Options.old',
+    'Store.open',
+    'Store.put',
+    'export a value Lock',
+    'export a value WORDS',
+  ];
+  expect(namesGone(before, after).sort()).toEqual(gone.map((name) => `${name} is gone`));
 });
 
-it('the signatures show a changed parameter, result or hidden type, and a new internal', () => {
+it('the signatures show a changed parameter, result or hidden type, and no internals', () => {
   const root = makeFolder({
     'before.d.ts': `interface Options { ttl?: number }
       interface Unused { size: number }
@@ -74,20 +76,24 @@ it('the signatures show a changed parameter, result or hidden type, and a new in
       }
       export {};`,
   });
-  const entries = ['before', 'after'].map((name) => ({ name, file: join(root, `${name}.d.ts`) }));
+  const entries = ['before', 'after'].map((name) => ({
+    name: 'a',
+    file: join(root, `${name}.d.ts`),
+  }));
   const program = programOf(entries);
   const [before, after] = entries.map((entry) =>
     signaturesOf(program, [entry]).map(({ line }) => line),
   );
-  const { changed, leaked } = compareSignatures(before, after);
+  const changed = before.filter((line) => !after.includes(line));
   expect(changed.sort()).toEqual([
     'LIMIT: number',
     'Options { ttl?: number; }',
     'Store class<Value>',
     'Store { count(): number; }',
     'Store { get(key: string): Value; }',
+    'Store { log: string; }',
   ]);
-  expect(leaked).toEqual(['Store { hurry(): void; } // internal']);
+  expect(after.join()).not.toMatch(/hurry|private/);
 });
 
 /** @param {string} source has `«before|after»` at each change */
@@ -96,7 +102,10 @@ function breaksIn(source) {
     (side) => `${source.replace(/«(.*?)\|(.*?)»/g, side)}; export {};`,
   );
   const root = makeFolder({ 'before.d.ts': files[0], 'after.d.ts': files[1] });
-  const entries = ['before', 'after'].map((name) => ({ name, file: join(root, `${name}.d.ts`) }));
+  const entries = ['before', 'after'].map((name) => ({
+    name: 'a',
+    file: join(root, `${name}.d.ts`),
+  }));
   const program = programOf(entries);
   const [before, after] = entries.map((entry) =>
     signaturesOf(program, [entry]).flatMap(({ line, isUsable }) => (isUsable ? [line] : [])),
@@ -146,7 +155,6 @@ it('the API page has a sentence for each name, hides internals, and reports a na
       export class Store {
         /** Opens it. */ static open(path: string, options?: object): Store;
         /** Applies it. @internal */ apply(): void;
-        /** @deprecated */ old(): void;
         private secret;
         close(): void;
       }
@@ -156,7 +164,7 @@ it('the API page has a sentence for each name, hides internals, and reports a na
   const entries = [{ name: 'a', file: join(root, 'a.d.ts') }];
   const { text, undescribed } = pageOf(programOf(entries), entries);
   expect(text).toContain('A store of `a. b`.\n\n- `Store.open(path, options?)`: Opens it.\n');
-  expect(text).not.toMatch(/apply|old|secret|parse/);
+  expect(text).not.toMatch(/apply|secret|parse/);
   expect(undescribed).toEqual(['a Store.close', 'a Options']);
 });
 
