@@ -22,7 +22,9 @@ const program = programOf(entries);
 const signatures = signaturesOf(program, entries);
 const problems = folders.flatMap(checkSignatures);
 problems.push(...checkPage());
-console.log(problems.join('\n') || `${folders.length} lists of signatures and the API page are up to date`);
+console.log(
+  problems.join('\n') || `${folders.length} lists of signatures and the API page are up to date`,
+);
 if (problems.length > 0) process.exitCode = 1;
 
 /** @param {string} folder */
