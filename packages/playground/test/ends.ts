@@ -10,5 +10,5 @@ export const ENDS = [
   'story=5&event=143&run=5e5d4a9d',
   'story=6&event=184&run=a0be3e29',
   'story=7&event=109&run=cdc17d31',
-  'story=8&event=215&run=826c922d',
+  'story=8&event=215&run=a7291f89',
 ];
