@@ -3,7 +3,7 @@
  * what is wrong, and what to do`, and exits with 1 if there is any. Long files only get a warning:
  * `node scripts/tidy.mjs` counts them, and `node scripts/tidy.mjs --warnings` lists them.
  */
-import { circleProblems } from './tidy/circle-rules.mjs';
+import { cCycleProblems } from './tidy/c-cycle-rules.mjs';
 import { layerProblems } from './tidy/layer-rules.mjs';
 import { linkProblems } from './tidy/link-rules.mjs';
 import { packageProblems } from './tidy/package-rules.mjs';
@@ -17,7 +17,7 @@ import { REPOSITORY } from './workspace.mjs';
 
 const RULES = [
   layerProblems,
-  circleProblems,
+  cCycleProblems,
   portProblems,
   textProblems,
   wordProblems,

@@ -3,7 +3,7 @@
 import { chmodSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { circleProblems } from '../tidy/circle-rules.mjs';
+import { cCycleProblems } from '../tidy/c-cycle-rules.mjs';
 import { layerProblems } from '../tidy/layer-rules.mjs';
 import { linkProblems } from '../tidy/link-rules.mjs';
 import { packageProblems } from '../tidy/package-rules.mjs';
@@ -129,29 +129,15 @@ describe('layers', () => {
   });
 });
 
-describe('circles', () => {
-  test('reports a circle once, with its path', () => {
-    const files = {
-      'packages/net/src/a.ts': "import { b } from './b.js';",
-      'packages/net/src/b.ts': "\nimport type { c } from './deep/c.js';",
-      'packages/net/src/deep/c.ts': "export { a } from '../a.js';",
-      'packages/net/src/outside.ts': "import { a } from './a.js';",
-    };
-    expect(findings(circleProblems, files)).toEqual([
-      expect.stringMatching(
-        /^packages\/net\/src\/deep\/c.ts:1: .* circle: \S+a.ts → \S+b.ts → \S+c.ts → \S+a.ts;/,
-      ),
-    ]);
-  });
-
+describe('cycles in C', () => {
   test('C files that call each other are found, also through a shared header', () => {
     const files = {
       'native/all.h': 'int one(void);\nint two(int a,\n        int b);',
       'native/a.c': '#include "all.h"\nint one(void) { return two(1, 2); }',
       'native/b.c': '#include "all.h"\nint two(int a,\n        int b) {\n  return run(one);\n}',
     };
-    expect(findings(circleProblems, files)).toEqual([
-      expect.stringMatching(/^native\/b.c:4: .* circle: native\/a.c → native\/b.c → native\/a.c;/),
+    expect(findings(cCycleProblems, files)).toEqual([
+      expect.stringMatching(/^native\/b.c:4: .* cycle: native\/a.c → native\/b.c → native\/a.c;/),
     ]);
   });
 
@@ -161,26 +147,26 @@ describe('circles', () => {
       'native/a.c': '#include "a.h"\nint one(void) { return two(); }',
       'native/b.c': '#include "a.h"\nint two(void) { return small(); }',
     };
-    expect(findings(circleProblems, files)).toEqual([expect.stringMatching(/^native\/b.c:1: /)]);
+    expect(findings(cCycleProblems, files)).toEqual([expect.stringMatching(/^native\/b.c:1: /)]);
   });
 
-  test('declarations, comments, strings and static functions of C make no circle', () => {
+  test('declarations, comments, strings and static functions of C make no cycle', () => {
     const files = {
       'native/all.h': 'int one(void);\nint two(void);',
       'native/a.c': '#include "all.h"\nstatic int own(void) {}\nint one(void) { return two(); }',
       'native/b.c': '#include "all.h"\n/* one */\nint two(void) { return own("one"); }',
     };
-    expect(findings(circleProblems, files)).toEqual([]);
+    expect(findings(cCycleProblems, files)).toEqual([]);
   });
 
-  test('two paths to one file are not a circle', () => {
+  test('two paths to one file are not a cycle', () => {
     const files = {
-      'packages/net/src/a.ts': "import './b.js';\nimport './c.js';",
-      'packages/net/src/b.ts': "import './d.js';",
-      'packages/net/src/c.ts': "import './d.js';",
-      'packages/net/src/d.ts': '',
+      'native/a.c': 'int a(void) { return b() + c(); }',
+      'native/b.c': 'int b(void) { return d(); }',
+      'native/c.c': 'int c(void) { return d(); }',
+      'native/d.c': 'int d(void) { return 1; }',
     };
-    expect(findings(circleProblems, files)).toEqual([]);
+    expect(findings(cCycleProblems, files)).toEqual([]);
   });
 });
 

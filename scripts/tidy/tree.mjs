@@ -1,5 +1,5 @@
 /** Reads all files that the rules check: their lines, their code and their imports. */
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import { workspacePackages } from '../workspace.mjs';
 import { blankOut } from './blank-out.mjs';
@@ -103,17 +103,4 @@ export function lineAt(text, offset) {
  */
 export function packageOf(path) {
   return /^(?:packages|apps)\/[^/]+(?=\/)/.exec(path)?.[0];
-}
-
-/**
- * Returns the file that a relative import refers to. Returns undefined if there is none.
- *
- * @param {string} root
- * @param {string} from the importing file
- * @param {string} specifier
- */
-export function resolveRelative(root, from, specifier) {
-  const path = posix.join(posix.dirname(from), specifier);
-  const candidates = [path.replace(/\.js$/, '.ts'), path.replace(/\.js$/, '.tsx'), path];
-  return candidates.find((candidate) => existsSync(join(root, candidate)));
 }

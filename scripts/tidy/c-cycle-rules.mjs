@@ -1,9 +1,9 @@
 /**
- * Finds import cycles. Files that import each other cannot be understood, tested or moved
- * separately.
+ * Finds C files that use each other, and so cannot be understood or moved separately. Biome's
+ * `noImportCycles` does this for TypeScript and JavaScript.
  */
 import { posix } from 'node:path';
-import { lineAt, resolveRelative } from './tree.mjs';
+import { lineAt } from './tree.mjs';
 
 /**
  * @typedef {import('./tree.mjs').Problem} Problem
@@ -18,13 +18,13 @@ const C_IGNORED = /\/\*[\s\S]*?\*\/|\/\/.*|"(?:\\.|[^"\\\n])*"|^\w[\w *]*\([^;{]
 const C_DEFINITION = /^(?!static)\w[\w *]*?(\w+)\([^;{]*\{/gm;
 
 /**
- * Reports each circle once, at the import that closes it. Imports of types count as well.
+ * Reports each cycle once, at the use that closes it.
  *
  * @param {import('./tree.mjs').Tree} tree
  * @returns {Generator<Problem>}
  */
-export function* circleProblems(tree) {
-  const edges = new Map([...importsBetweenFiles(tree), ...usesBetweenCFiles(tree)]);
+export function* cCycleProblems(tree) {
+  const edges = usesBetweenCFiles(tree);
   const finished = new Set();
   const trail = /** @type {string[]} */ ([]);
 
@@ -37,8 +37,8 @@ export function* circleProblems(tree) {
     for (const { to, file, line } of edges.get(path) ?? []) {
       const start = trail.indexOf(to);
       if (start !== -1) {
-        const circle = [...trail.slice(start), to].join(' → ');
-        const message = `imports in a circle: ${circle}; move what both need to a file of its own`;
+        const cycle = [...trail.slice(start), to].join(' → ');
+        const message = `these files form a cycle: ${cycle}; move what both need to a file of its own`;
         yield { file, line, message };
       } else if (!finished.has(to)) yield* walk(to);
     }
@@ -46,28 +46,6 @@ export function* circleProblems(tree) {
     finished.add(path);
   }
   for (const path of edges.keys()) if (!finished.has(path)) yield* walk(path);
-}
-
-/**
- * @param {import('./tree.mjs').Tree} tree
- * @returns {Map<string, Edge[]>}
- */
-function importsBetweenFiles({ root, files }) {
-  const edges = new Map();
-  for (const { path, imports } of files) {
-    const targets = imports
-      .filter(({ specifier }) => specifier.startsWith('.'))
-      .map(({ specifier, line }) => ({
-        to: resolveRelative(root, path, specifier),
-        file: path,
-        line,
-      }));
-    edges.set(
-      path,
-      targets.filter(({ to }) => to !== undefined),
-    );
-  }
-  return edges;
 }
 
 /**
