@@ -45,34 +45,20 @@ export function checkOptions<Options extends object>(
 }
 
 /**
- * Options that may be undefined in a write, because they do not say what is written or deleted.
- * Applications often pass them on without a value, as abstract-level does with `snapshot`.
+ * Returns a `checkOptions` for calls that write or delete. It also refuses each of `guards` that is
+ * named but undefined: this is usually a variable that was never set, and the call would write
+ * without a condition, or delete or permit more than was meant.
  */
-const MAY_BE_UNDEFINED: ReadonlySet<string> = new Set([
-  'timeoutMs',
-  'signal',
-  'onProgress',
-  'snapshot',
-]);
-
-/**
- * Checks the options of a call that writes or deletes. Also refuses an option that is named but
- * undefined: this is usually a variable that was never set, and the call would write without a
- * condition or delete more than was meant.
- *
- * @throws DleError `DLE_INVALID_ARGUMENT`, with the name of the option
- */
-export function checkWriteOptions<Options extends object>(
-  options: Options | null | undefined,
-  names: OptionNames<Options>,
-  call: string,
-): void {
-  checkOptions(options, names, call);
-  if (options === undefined || options === null) return;
-  for (const name in names) {
-    // `in` also finds options that are getters of a class.
-    if (!(name in options) || options[name] !== undefined || MAY_BE_UNDEFINED.has(name)) continue;
-    const message = `${call}: ${name} is undefined: set it, or leave it out if you do not need it`;
-    throw new DleError('DLE_INVALID_ARGUMENT', message);
-  }
+export function guardedCheck(guards: readonly string[]): typeof checkOptions {
+  const guarded = new Set(guards);
+  return (options, names, call) => {
+    checkOptions(options, names, call);
+    if (options === undefined || options === null) return;
+    for (const name in names) {
+      // `in` also finds options that are getters of a class.
+      if (!(name in options) || options[name] !== undefined || !guarded.has(name)) continue;
+      const message = `${call}: ${name} is undefined: set it, or leave it out if you do not need it`;
+      throw new DleError('DLE_INVALID_ARGUMENT', message);
+    }
+  };
 }

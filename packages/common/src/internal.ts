@@ -15,7 +15,7 @@ export {
   untransferable,
   writeUint64,
 } from './bytes.js';
-export { checkWriteOptions } from './check-options.js';
+export { guardedCheck } from './check-options.js';
 export {
   countJumps,
   countSleep,

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { bytesOf } from '../src/bytes.js';
-import { checkWriteOptions } from '../src/check-options.js';
+import { guardedCheck } from '../src/check-options.js';
 import { checkOptions, type OptionNames } from '../src/index.js';
 
 interface Options {
@@ -25,9 +25,10 @@ test('names an unknown option, even if its value is undefined', () => {
   expect(() => check({ toString: 1 })).toThrow('"toString"');
 });
 
-test('refuses an option of a write that is undefined, except for how long to wait', () => {
+test('refuses a guard that is undefined, and no other option', () => {
   const names = { limit: true, signal: true, timeoutMs: true };
-  const write = (options: object) => checkWriteOptions(options as { limit: 1 }, names, 'clear');
+  const write = (options: object) =>
+    guardedCheck(['limit'])(options as { limit: 1 }, names, 'clear');
   write({});
   write({ limit: 0, signal: undefined, timeoutMs: undefined });
   expect(() => write({ limit: undefined })).toThrow('clear: limit is undefined');

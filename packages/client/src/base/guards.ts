@@ -1,4 +1,5 @@
-import { checkOptions, DleError, type OptionNames } from '@dle/common';
+import type { checkOptions } from '@dle/common';
+import { guardedCheck } from '@dle/common/internal';
 
 /**
  * The options that limit what a write may do. If one is named but undefined, a variable was
@@ -15,7 +16,6 @@ const GUARDS = [
   'gte',
   'lt',
 ] as const;
-const GUARD_NAMES: ReadonlySet<string> = new Set(GUARDS);
 
 /** The constraint of `Given`. It takes the place of a type such as `Omit<Generic, 'name'>`. */
 export type Fields = Readonly<Record<string, unknown>>;
@@ -71,16 +71,4 @@ type NotInferred<Type> = [Type][Type extends unknown ? 0 : never];
  *
  * @throws DleError `DLE_INVALID_ARGUMENT`
  */
-export function checkGuarded<Options extends object>(
-  options: Options | null | undefined,
-  names: OptionNames<Options>,
-  call: string,
-): void {
-  checkOptions(options, names, call);
-  if (options === undefined || options === null) return;
-  for (const name in names) {
-    if (!(name in options) || options[name] !== undefined || !GUARD_NAMES.has(name)) continue;
-    const message = `${call}: ${name} is undefined: set it, or leave it out if you do not need it`;
-    throw new DleError('DLE_INVALID_ARGUMENT', message);
-  }
-}
+export const checkGuarded: typeof checkOptions = guardedCheck(GUARDS);

@@ -1,5 +1,4 @@
 import { compareBytes, DleError, isDleError } from '@dle/common';
-import { checkWriteOptions } from '@dle/common/internal';
 import type { Background } from '../compaction/background.js';
 import type { Compactor } from '../compaction/compactor.js';
 import type { KeyState } from '../keyspace/key-state.js';
@@ -11,6 +10,7 @@ import { keyAfter, type Range, rangeOf, spanOf } from '../scan/range.js';
 import type { ClearOptions, Snapshot } from '../scan/types.js';
 import { MANY_CLEARS, MAX_BATCH_BYTES, MAX_CLEARS, MAX_ENTRY_RECORDS } from '../shared/limits.js';
 import type { GroupWriter } from './group-writer.js';
+import { checkWriteOptions } from './options.js';
 
 /** Up to this many keys are deleted by a batch, and more by a clear record. */
 const FEW_KEYS = 1_000;

@@ -1,5 +1,5 @@
 import { type Codec, checkOptions, DleError, systemClock } from '@dle/common';
-import { checkWriteOptions, endOfTurn, transientBytesOf } from '@dle/common/internal';
+import { endOfTurn, transientBytesOf } from '@dle/common/internal';
 import type { BackupReport } from '../backup/backups.js';
 import { type RestoreReport, restore } from '../backup/restore.js';
 import type { CompactOptions } from '../compaction/compactor.js';
@@ -45,6 +45,7 @@ import {
   COMPACT_OPTIONS,
   checkArray,
   checkFunction,
+  checkWriteOptions,
   componentsOf,
   conditionsOf,
   DECODED_AT_ONCE,

@@ -1,5 +1,5 @@
 import { checkOptions, DleError, type OptionNames, systemClock, systemRandom } from '@dle/common';
-import { bytesOf } from '@dle/common/internal';
+import { bytesOf, guardedCheck } from '@dle/common/internal';
 import type { CompactOptions } from '../compaction/compactor.js';
 import type { ReadOptions, Snapshot } from '../scan/types.js';
 import type { ScrubOptions } from '../scrub/scrubber.js';
@@ -34,6 +34,23 @@ export const IMPORT_OPTIONS: OptionNames<ImportOptions> = {
   segmentSize: true,
   compression: true,
 };
+
+/**
+ * Checks the options of a write. `signal` and `snapshot` may be undefined: they do not say what is
+ * written, and applications such as abstract-level pass them on without a value.
+ */
+export const checkWriteOptions: typeof checkOptions = guardedCheck([
+  'durability',
+  'if',
+  'prefix',
+  'gt',
+  'gte',
+  'lt',
+  'lte',
+  'limit',
+  'reverse',
+]);
+
 /** A condition as an untyped caller may pass it. */
 interface Given {
   readonly key: BytesLike;
