@@ -90,7 +90,7 @@ export async function readValue(
 export async function readWholeText(path: string): Promise<string> {
   const { chunks } = await openInput(path, new AbortController().signal);
   let text = '';
-  for await (const { bytes, failure } of readText(chunks, false)) {
+  for await (const { bytes, failure } of readText(chunks)) {
     text += bytes.toString();
     if (failure !== undefined) throw atLine(text.split(/\r\n?|\n/).length, failure);
     if (text.length <= MAX_TEXT_BYTES) continue;

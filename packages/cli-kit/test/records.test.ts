@@ -142,7 +142,6 @@ describe('a file of records', () => {
   it.each([
     ['UTF-16 with a mark', utf16],
     ['UTF-16 in the other order', Buffer.from(utf16).swap16()],
-    ['UTF-16 without a mark', utf16.subarray(2)],
     ['UTF-8 with a mark', `\ufeff${tsv}`],
     ['files that were joined, with a mark within', tsv.replace('Z', '\ufeffZ')],
     ['lines that end as on Windows', tsv.replaceAll('\n', '\r\n')],
@@ -202,11 +201,20 @@ describe('a file of records', () => {
 
   it.each([
     ['Latin-1', Buffer.from('Bern\t1\nZ\xfcrich\t2\n', 'latin1'), /^line 2: not UTF-8.*iconv/],
+    ['UTF-16 without a mark', utf16.subarray(2), /^line 1: .*UTF-16 without a byte order mark/],
+    [
+      'the same with an umlaut first',
+      Buffer.from('ü\t1\n', 'utf16le'),
+      /^line 1: .*UTF-16 without/,
+    ],
+    ['UTF-16 that is cut off', utf16.subarray(0, -1), /^line 2: invalid UTF-16/],
+    ['UTF-8 that is cut off', Buffer.from('a\t\ufffd\nb\tü').subarray(0, -1), /^line 2: not UTF-8/],
     ['UTF-32', Buffer.from('\xff\xfe\0\0a\0\0\0', 'latin1'), /UTF-32/],
     ['gzip', Buffer.from('\x1f\x8b\x08\0\0', 'latin1'), /gzip/],
     ['a workbook', Buffer.from('PK\x03\x04..[Content_Types].xml'), /Excel/],
     ['a database', Buffer.from('SQLite format 3\0'), /SQLite/],
     ['a byte 0', 'a\t1\nb\t\0\n', /^line 2: a NUL byte/],
+    ['a code block', '```\na\t1\n```\n', /^line 1: .*Markdown/],
     ['prose', 'hello\nworld\n', /neither JSON, nor/],
     ['prose with commas', 'Hello, world\nThis, too\n', /neither JSON, nor/],
     ['cells in quotes', 'a\t1\nb\t"2"\n', /^line 2: a cell in quotes: --format csv/],
@@ -315,6 +323,12 @@ describe('flags', () => {
     expect(await recordsOf('city\tzip\nBern\t3000\n', { header: true })).toEqual(['Bern=3000']);
   });
 
+  it.each(['latin1', 'utf16le'] as const)('do not let %s pass as raw text', async (encoding) => {
+    const { records, failure } = await read(Buffer.from('Zürich\t1\n', encoding), { cells: 'raw' });
+    expect(failure).toMatchObject({ message: expect.stringMatching(/^line 1: .*iconv/) });
+    expect(records).toEqual([]);
+  });
+
   it('for another format are refused', async () => {
     const { failure } = await read('{"key":"a","value":"b"}', { delimiter: ';' });
     expect(failure).toMatchObject({ name: 'UsageError' });
@@ -400,11 +414,15 @@ describe('a table with more than two columns', () => {
     expect(notes).toEqual(expected.map((text) => expect.stringContaining(text)));
   });
 
-  it('can stand in a code block of Markdown', async () => {
-    const read = (file: string) => recordsOf(file, { keyColumn: 'id' });
-    expect(await read('```csv\nid,n\n7,1\n8,2\n```\n')).toEqual(['7={"n":"1"}', '8={"n":"2"}']);
-    expect(await read('id,n\n7,1\n```\n')).toEqual(['7={"n":"1"}', '```={}']);
-  });
+  it.each(['id', undefined])(
+    'is refused in a code block of Markdown: --key %s',
+    async (keyColumn) => {
+      const names = keyColumn === undefined ? 'key,value' : 'id,n';
+      const { records, failure } = await read(`\`\`\`csv\n${names}\n7,1\n\`\`\`\n`, { keyColumn });
+      expect(failure).toMatchObject({ message: expect.stringMatching(/^line 4: .*Markdown/) });
+      expect(records).toEqual([]);
+    },
+  );
 
   it('can be a list of objects', async () => {
     const one = '{ "id": 7, "Name": "Müller, Zoé",\n "tags": [1.50, "a b"] }';

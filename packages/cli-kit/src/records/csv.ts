@@ -12,6 +12,7 @@ import {
   type RecordReader,
   type RecordWriter,
   recordAt,
+  refuseFence,
 } from './record-format.js';
 import { type Separated, TOO_MANY_COLUMNS } from './table.js';
 
@@ -27,8 +28,6 @@ interface Row {
  */
 const STREAM = { readableHighWaterMark: Number.MAX_SAFE_INTEGER };
 
-const FENCE = '```';
-
 /**
  * Reads cells with a delimiter between them. Cells are in quotes if they contain a delimiter, a
  * quote or a line break.
@@ -42,8 +41,6 @@ export class CsvReader implements RecordReader {
   /** The line of the next row. */
   #nextLine = 1;
   #endsInReturn = false;
-  /** Whether the table was copied from Markdown with the fences of its code block. */
-  #isFenced = false;
   line = 1;
 
   /**
@@ -112,11 +109,7 @@ export class CsvReader implements RecordReader {
   }
 
   #holdsNothing(record: readonly string[], text: string, line: number): boolean {
-    if (line <= this.#table.header.lines) {
-      this.#isFenced ||= text.startsWith(FENCE);
-      return true;
-    }
-    if (this.#isFenced && text.trimEnd() === FENCE) return true;
+    if (line <= this.#table.header.lines) return true;
     if (this.#columns !== undefined) {
       return record.every((cell) => cell.trim() === '') || this.#columns.areIn(record, line);
     }
@@ -126,6 +119,7 @@ export class CsvReader implements RecordReader {
 
   #parse(record: readonly string[], text: string, line: number): FileRecord {
     return recordAt(line, () => {
+      if (record.length === 1) refuseFence(text);
       if (this.#columns !== undefined) return this.#columns.pairOf(record);
       const { delimiter, header } = this.#table;
       const [cell = '', second, ...more] = record;

@@ -31,7 +31,7 @@ export async function* readRecords(
 ): AsyncGenerator<Iterable<FileRecord>, void, undefined> {
   const { path } = options;
   const chunks = GZIP_ENDING.test(path) ? unpacked(path, input.chunks) : input.chunks;
-  const text = readText(chunks, options.cells === 'raw');
+  const text = readText(chunks);
   // A pipe may deliver its next line much later.
   const head = await readHead(text, input.totalBytes === undefined ? 1 : HEAD_BYTES);
   // A dump writes an empty key with an empty value as a tab alone.

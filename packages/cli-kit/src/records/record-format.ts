@@ -63,6 +63,12 @@ export function badLine(message: string): DleError {
   return new DleError('DLE_INVALID_ARGUMENT', message);
 }
 
+/** Names the cause if a line without a delimiter was copied from Markdown with its table. */
+export function refuseFence(line: string): void {
+  if (!line.startsWith('```')) return;
+  throw badLine('this is a fence of Markdown: remove the lines with ``` around the table');
+}
+
 /** Returns the record that `parse` returns. Adds the line to its errors. */
 export function recordAt(line: number, parse: () => Pair): FileRecord {
   try {

@@ -9,6 +9,7 @@ import {
   type RecordReader,
   type RecordWriter,
   recordAt,
+  refuseFence,
 } from './record-format.js';
 import { type Header, TOO_MANY_COLUMNS } from './table.js';
 
@@ -98,7 +99,10 @@ export class TsvReader implements RecordReader {
     const isRaw = this.#cells === 'raw';
     // A raw value may contain tabs.
     const tab = isRaw && isValueFirst ? line.lastIndexOf(TAB) : line.indexOf(TAB);
-    if (tab === -1) throw badLine('no tab between key and value');
+    if (tab === -1) {
+      refuseFence(Buffer.from(line).toString());
+      throw badLine('no tab between key and value');
+    }
     const end = isRaw ? -1 : line.indexOf(TAB, tab + 1);
     const first = line.subarray(0, tab);
     const second = line.subarray(tab + 1, end === -1 ? line.length : end);
