@@ -1,6 +1,5 @@
 import { type Clock, DleError, isDleError } from '@dle/common';
 import { quickNow, untilAborted } from '@dle/common/internal';
-import type { DiskReserve } from '../files/disk-reserve.js';
 import { LongReads } from '../files/long-reads.js';
 import type { CompactionCounters } from '../shared/types.js';
 import { sum } from './choose-inputs.js';
@@ -40,7 +39,6 @@ export interface CompactOptions {
 
 export interface CompactorComponents extends JobRunnerComponents {
   readonly clock: Clock;
-  readonly reserve: DiskReserve;
 }
 
 export interface CompactorOptions {

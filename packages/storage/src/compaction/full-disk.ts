@@ -128,17 +128,17 @@ export class FullDisk implements DiskSpace {
   }
 
   /**
-   * Frees space step by step until the reserve can be created again. Returns whether there is more
-   * free space than before.
+   * Frees space step by step until puts are accepted again: the reserve exists, and the missing
+   * key files have their space. Returns whether there is more free space than before.
    */
   async recover(): Promise<boolean> {
     const { reserve } = this.#components;
     // Another process may have freed space.
-    let isWhole = !reserve.isHeld && (await reserve.restore());
-    let hasFreed = isWhole;
+    let hasFreed = !reserve.isHeld && (await reserve.restore());
+    let isWhole = hasFreed && !this.#needsSpaceForKeyFiles();
     while (!isWhole && !this.#closed && (await this.#freeSome())) {
       hasFreed = true;
-      isWhole = await reserve.restore();
+      isWhole = (await reserve.restore()) && !this.#needsSpaceForKeyFiles();
     }
     if (this.#closed) return hasFreed;
     reserve.stopAwaiting();
@@ -160,14 +160,18 @@ export class FullDisk implements DiskSpace {
    * full.
    */
   #lacksSpaceForKeyFiles(): boolean {
-    const { keyFiles, reserve } = this.#components;
-    const { missingCount } = keyFiles;
+    const { missingCount } = this.#components.keyFiles;
     // Cache the result: each put calls this, and asking the system is slow.
     if (missingCount === this.#missing) return this.#lacksSpace;
     this.#missing = missingCount;
-    const needed = missingCount * (this.#segmentBytes() * KEY_FILE_PART + FILE_OVERHEAD_BYTES);
-    this.#lacksSpace = missingCount > 0 && reserve.leavesLessThan(needed);
+    this.#lacksSpace = this.#needsSpaceForKeyFiles();
     return this.#lacksSpace;
+  }
+
+  #needsSpaceForKeyFiles(): boolean {
+    const { keyFiles, reserve } = this.#components;
+    const each = this.#segmentBytes() * KEY_FILE_PART + FILE_OVERHEAD_BYTES;
+    return keyFiles.missingCount > 0 && reserve.leavesLessThan(keyFiles.missingCount * each);
   }
 
   async #freeSome(): Promise<boolean> {

@@ -1,5 +1,5 @@
 import { DleError, isDleError } from '@dle/common';
-import { type DiskSpace, withReserve } from '../files/disk-reserve.js';
+import { type DiskReserve, type DiskSpace, withReserve } from '../files/disk-reserve.js';
 import type { FileRemover } from '../files/file-remover.js';
 import type { Log } from '../log/log.js';
 import type { Background, RunningCompaction } from './background.js';
@@ -15,6 +15,7 @@ import type { Plan } from './plan-job.js';
 
 export interface JobRunnerComponents extends FileStatisticsComponents {
   readonly log: Log;
+  readonly reserve: DiskReserve;
   readonly background: Background;
   readonly fileRemover: FileRemover;
   /** See `IndexFile.remove`. Each job outdates that file, and may need its space. */
@@ -111,13 +112,17 @@ export class JobRunner {
     plan: Plan<SealedFileStats>,
     onProgress: OnProgress | undefined,
   ): Promise<CompactionOutcome> {
-    const { relocation } = this.#components;
+    const { relocation, reserve } = this.#components;
     const inputBytes = read.reduce((bytes, { file }) => bytes + file.header.segmentBytes, 0);
     let outcome: CompactionOutcome;
     try {
       outcome = await this.#outcomeOf(read, plan, onProgress);
       if (plan.mustShrink && relocation.outputBytes > inputBytes) {
         throw new DleError('DLE_DISK_FULL', 'these files take more space if they are merged');
+      }
+      // Without a new manifest, the inputs would stay beside the outputs.
+      if (!reserve.hasSpaceForManifest) {
+        throw new DleError('DLE_DISK_FULL', 'these files leave no space for the manifest');
       }
     } catch (thrown) {
       const isFull = isDleError(thrown, 'DLE_DISK_FULL');

@@ -125,6 +125,10 @@ export class DiskReserve {
     return this.#state === 'released' ? Math.min(compaction, free) : free;
   }
 
+  get hasSpaceForManifest(): boolean {
+    return this.isHeld || this.freeBytes >= this.#sizes.manifest;
+  }
+
   /**
    * Whether the reserve has space for entries of `bytes` bytes and leaves enough for compaction.
    * For promised entries, it must also leave enough for deletes.
@@ -143,9 +147,14 @@ export class DiskReserve {
   }
 
   /**
-   * Stops waiting for a reserve that cannot be created. On a small disk, writes then use the space.
+   * Stops waiting for a reserve that cannot be created. If the free space is enough for compaction,
+   * it is what is left of a released reserve, and stays reserved. Otherwise the disk is too small
+   * for one, and writes use the space.
    */
   stopAwaiting(): void {
+    const { compaction, manifest } = this.#sizes;
+    if (this.isMissing && this.freeBytes >= manifest + compaction * KEPT_OF_COMPACTION)
+      this.#state = 'released';
     this.#isAwaited = false;
   }
 

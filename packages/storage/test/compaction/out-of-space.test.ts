@@ -105,7 +105,8 @@ const KINDS: readonly ((table: number, n: number) => string)[] = [
   (_, n) => `${n % 10}`,
 ];
 
-it.each(testSeeds(4))(
+/** With the fixed seeds, a recovery ended while puts still failed, and a manifest did not fit. */
+it.each([376_800_001, 9_058, ...testSeeds(4)])(
   'deletes free a full disk, however well each part of the data compresses: seed %i',
   { tags: 'long' },
   async (seed) => {

@@ -94,6 +94,26 @@ it('frees space also if it was closed without a reserve and the disk is filled a
   await again.close();
 });
 
+it('puts after a restart do not take what deletes have left of the reserve', async () => {
+  const machine = new Machine(1, { capacityBytes: CAPACITY_BYTES });
+  const store = await openStore(machine, OPTIONS);
+  const count = await fill(store);
+  // Deletes of keys that do not exist use the reserve, and free nothing.
+  const hasReserve = () => machine.vfs.paths.some((path) => path.endsWith('/reserve'));
+  for (let n = count; hasReserve(); n++) await store.del(keyOf(n));
+  await store.close();
+  const again = await openStore(machine, OPTIONS);
+  for (let round = 0; round < 3; round++) {
+    machine.clock.pass(2_000);
+    do await turns();
+    while (again.stats().isCompacting);
+    await fill(again);
+  }
+  for (let n = 0; n < count; n += 2) await retrying(machine, () => again.del(keyOf(n)));
+  await retrying(machine, () => again.put(keyOf(0), contentOf(0)));
+  await again.close();
+});
+
 it('a disk without space for the reserve can still be filled', async () => {
   const machine = new Machine(1, { capacityBytes: CAPACITY_BYTES });
   const store = await openStore(machine, OPTIONS);
