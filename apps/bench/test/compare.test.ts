@@ -3,11 +3,10 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { SeededRandom } from '@dle/common';
 import { randomBelow } from '@dle/common/internal';
-import { nodeForReleases } from '@dle/harness';
 import { describe, expect, it } from 'vitest';
 import { figuresOf } from '../src/compare/figures.js';
 import { meanRatio, verdictOf } from '../src/compare/ratio.js';
-import { directory, finish, json, POSITIVE, start, startOn } from './support/program.js';
+import { directory, finish, json, POSITIVE, start } from './support/program.js';
 
 const CHECKOUT = join(import.meta.dirname, '../../..');
 const SHORT = ['--seconds', '1', '--starts', '2', '--json', 'out.json'];
@@ -109,14 +108,12 @@ describe.runIf(existsSync('/proc/self/schedstat'))(
       expect(batches.bytes.value).toBeGreaterThan(3);
     });
 
-    it('measures the cluster of an old commit, and skips the commands that it lacks', {
+    it('measures the cluster of the previous release', {
       tags: 'release',
     }, async () => {
-      const node = await nodeForReleases();
-      const started = startOn(node, 'compare', 'c5d1cfb', '--only', 'put,SET,HSET', ...SHORT);
-      const { exitCode, stdout, stderr } = await finish(started);
+      const started = start('compare', '93060cf8', '--only', 'put,SET', ...SHORT);
+      const { exitCode, stderr } = await finish(started);
       expect({ exitCode, stderr }).toEqual({ exitCode: 0, stderr: '' });
-      expect(stdout).toContain('a build lacks the command: HSET.');
       const ratio = { value: POSITIVE };
       const ratios = { client: ratio, leader: ratio, follower: ratio, bytes: ratio, rate: ratio };
       expect(json().rows).toMatchObject(

@@ -19,7 +19,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { rounds } from '@dle/common/test-support';
-import { createClusterOfLevel, freePorts } from '@dle/server/test-support';
+import { freePorts } from '@dle/server/test-support';
 import { Certificates, ProcessCluster } from '@dle/server/testing';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { Client, createNode, type NodeOptions } from '../dist/index.js';
@@ -253,15 +253,4 @@ it('a copy keeps its process running, and ends it when it stops', async () => {
     code: 1,
     stderr: expect.stringMatching(/stopped.*ENOENT/),
   });
-});
-
-it('a cluster of the first release refuses a machine until its upgrade is finished', async () => {
-  const dataDir = newFolder();
-  const [port] = await freePorts(1);
-  await createClusterOfLevel(1, dataDir, port!);
-  const client = await nodeWithClient({ port: port!, dataDir });
-  const counter = counterOn({ total: 0 });
-  await expect(client.replicate('m', counter)).rejects.toMatchObject({ code: 'DLE_UNSUPPORTED' });
-  await client.finishUpgrade();
-  expect(await (await client.replicate('m', counter)).submit(1)).toBe(1);
 });

@@ -70,7 +70,6 @@ export interface ClusterView {
   /** The lines of `dle status`. The first one says whether clients can read and write. */
   readonly health: readonly string[];
   readonly members: readonly MemberView[];
-  /** Nodes of earlier releases send no figures. */
   readonly figures?: FiguresView;
   /** The changes of the cluster that this node has seen since its start, newest first. */
   readonly changes: readonly ChangeView[];
@@ -208,7 +207,7 @@ export interface ValueView {
     readonly start: string;
     /** The remaining time in milliseconds. Undefined if the key does not expire. */
     readonly ttlMs?: number | undefined;
-    /** The expiry in milliseconds since 1970. Only pages of earlier releases use it. */
+    /** The expiry in milliseconds since 1970. */
     readonly expiresAt: number | undefined;
     /** Set if the key is a Redis collection. `start` is then only its label. */
     readonly collection?: CollectionType | undefined;
@@ -256,7 +255,7 @@ export interface LatencyView {
   readonly requests: readonly LatencyMinuteView[];
   readonly commits: readonly LatencyMinuteView[];
   readonly flushes: readonly LatencyMinuteView[];
-  /** The other members. Nodes of earlier releases do not send them. */
+  /** The other members. */
   readonly others?: readonly NodeLatencyView[];
 }
 

@@ -35,14 +35,6 @@ export async function buildCommit(name: string): Promise<string> {
   return folder;
 }
 
-/** Returns a Node that can run the releases up to 0.4.0, which abort on Node 24 and newer. */
-export async function nodeForReleases(): Promise<string> {
-  if (Number.parseInt(process.versions.node, 10) < 24) return process.execPath;
-  const words = [join(CHECKOUT, 'scripts/node-versions.mjs'), '22'];
-  const env = { ...process.env, NODE_EXTRA_CA_CERTS: process.env.DLE_TEST_EXTRA_CA_CERTS };
-  return (await promisify(execFile)(process.execPath, words, { env })).stdout.trim();
-}
-
 /** Builds in a draft folder and renames it, so that `folder` is either complete or absent. */
 async function buildAtomically(commit: string, folder: string): Promise<void> {
   await mkdir(BUILDS, { recursive: true });
@@ -83,7 +75,7 @@ async function build(folder: string): Promise<void> {
     if (existsSync(page)) await run(page, join(CHECKOUT, 'node_modules/.bin/vite'), 'build');
   }
   await run(folder, process.execPath, 'packages/storage/native/build.mjs', '--if-possible');
-  // Up to 0.6.0, the server runs without a bundle.
+  // A benchmark may compare with a commit that has no bundle.
   if (existsSync(join(folder, BUNDLER))) await run(folder, process.execPath, BUNDLER);
 }
 

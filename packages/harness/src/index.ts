@@ -1,6 +1,6 @@
 import { fileURLToPath } from 'node:url';
 
-export { buildCommit, nodeForReleases } from './build-commit.js';
+export { buildCommit } from './build-commit.js';
 export { FencedFile, type FencedWrite, fencedProblems } from './fenced.js';
 export { generatedPartOf, HOW_TO_RENEW } from './generated-page.js';
 export { GREEDY_SCRIPTS, LARGE_OPERATIONS, largeScript } from './large-scripts.js';

@@ -140,8 +140,7 @@ export function parseAccessChange(value: unknown): AccessChange {
 }
 
 /**
- * Encodes the answer to any `AccessChange`. `databases` and `noFlush` go beside `grants`, because
- * clients of 0.2.0 refuse unknown fields inside it.
+ * Encodes the answer to any `AccessChange`. `databases` and `noFlush` go beside `grants`, not inside.
  */
 export function accessResult(list: AccessPage & LeaderHint): Envelope {
   const roles = list.roles.map(({ name, grants: { databases, noFlush, ...grants } }) => {

@@ -1,6 +1,9 @@
 import { DleError } from '@dle/common';
 import { isBytes } from '@dle/common/internal';
 
+/** The prefix of the error message for an unknown field. */
+export const UNKNOWN_FIELD = 'unknown field: ';
+
 /** Creates the error for an invalid message. */
 export type InvalidMessage = (reason: string) => DleError;
 
@@ -36,7 +39,7 @@ export class FieldReader {
   /** Refuses fields that are not in `known`. */
   checkNames(known: ReadonlySet<string>): void {
     for (const name in this.#fields) {
-      if (!known.has(name)) throw this.invalid(`unknown field: ${name.slice(0, 64)}`);
+      if (!known.has(name)) throw this.invalid(`${UNKNOWN_FIELD}${name.slice(0, 64)}`);
     }
   }
 

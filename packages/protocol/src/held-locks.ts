@@ -21,7 +21,7 @@ export interface LockStatus {
   readonly token: number;
   /** Id of the holder's session, in hexadecimal. */
   readonly session: string;
-  /** Host name and process id, as the holder has named them. Unknown for earlier releases. */
+  /** Host name and process id, if the holder has named them. */
   readonly holder: string | undefined;
   /** When the lock was granted, in milliseconds since 1970. Undefined if `holder` is undefined. */
   readonly since: number | undefined;

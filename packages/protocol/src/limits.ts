@@ -50,9 +50,7 @@ export const MAX_WAIT_MS = 30_000;
  */
 export const CLUSTER_CLOCK_LAG = 0.1;
 
-/**
- * The level (cluster version) of clusters and nodes that report none: that of the first release.
- */
+/** The cluster version of clusters and nodes that report none. */
 export const FIRST_LEVEL = 1;
-/** The highest level that this release supports. */
+/** The highest cluster version that this release supports. */
 export const NEWEST_LEVEL = 9;

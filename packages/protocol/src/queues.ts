@@ -97,9 +97,8 @@ export class QueueKeys {
   }
 
   /**
-   * Returns the key of a job that waits until `dueAt`. Earlier releases can list and remove such a
-   * job. They read `due` in the key as an owner that holds nothing, and so never start the job
-   * early.
+   * Returns the key of a job that waits until `dueAt`. It has the form of a held job, with
+   * `due` as a part that no owner has.
    */
   delayed(dueAt: number, position: string): string {
     return `${this.byTime}${sortable(dueAt)}/due/${position}`;

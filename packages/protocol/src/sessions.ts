@@ -34,7 +34,7 @@ export interface LockCall {
    * Stored under the key with the grant, so that other clients can read which leader was elected.
    */
   readonly value: Uint8Array | undefined;
-  /** Names the process in lists of locks. Nodes of earlier releases ignore it. */
+  /** Names the process in lists of locks. */
   readonly holder?: Uint8Array | undefined;
 }
 

@@ -51,7 +51,7 @@ export interface MemberStatus {
   readonly busy?: boolean | undefined;
   /** The highest level that the member supports. Undefined while it is not reachable. */
   readonly level?: number | undefined;
-  /** The version that the member has last reported. Members of version 0.1.0 report none. */
+  /** The version that the member has last reported. */
   readonly version?: string | undefined;
 }
 
@@ -65,7 +65,7 @@ export interface TransferStatus {
   readonly doneBytes: number;
   /** Approximate size of the snapshot, in bytes. */
   readonly totalBytes: number;
-  /** The rate of the last seconds. Undefined until a chunk has arrived, and up to release 0.3.0. */
+  /** The rate of the last seconds. Undefined until a chunk has arrived. */
   readonly bytesPerSecond?: number | undefined;
   /** The time that the rest of the transfer takes at that rate, without the installation. */
   readonly remainingMs?: number | undefined;
@@ -100,12 +100,7 @@ export interface NodeStatus {
   readonly instance: string;
   /** Undefined while the cluster is being formed. */
   readonly cluster?: string | undefined;
-  /**
-   * The level of the cluster (its cluster version), from the newest configuration that the node
-   * knows. Level 1 has the features of the first release. Level 2 adds conditions, transactions,
-   * sessions, locks and times to live, level 3 tokens, level 4 Redis commands that run exactly
-   * once, and level 5 Redis steps of any size and ordered writes.
-   */
+  /** The cluster version, from the newest configuration that the node knows. */
   readonly level?: number | undefined;
   readonly role: NodeRole;
   /** Why the node is not in a cluster, or takes no part in it, as a sentence for users. */

@@ -41,7 +41,6 @@ export interface SessionCall {
 export type Condition =
   /** Compare-and-swap: the key has this revision, or does not exist (0). */
   | { readonly type: 'revision'; readonly key: Uint8Array; readonly revision: number }
-  /** Nodes of earlier releases refuse this condition as unknown. */
   | { readonly type: 'exists'; readonly key: Uint8Array }
   | { readonly type: 'value'; readonly key: Uint8Array; readonly value: Uint8Array }
   /** The lock `key` is held with this fencing token. */

@@ -277,11 +277,11 @@ export interface Backend {
   /** The version of Redis that the port reports, such as `7.4.0`. Default: 7.2.4. */
   readonly redisVersion: string;
   /**
-   * Whether every node that may run a step supports cluster version 5. Steps can then have `TIME`,
-   * `PUBLISH` and `reports`, which `CLIENT TRACKING` and `MONITOR` need. @internal
+   * Whether the keyspace has `publish`. The messages of a transaction are then a part of its step.
+   * Default: the port publishes them afterwards.
    */
-  readonly supportsLevel5: boolean;
-  /** Whether `supportsLevel5` may be false only because the node has not caught up since its start. */
+  readonly publishesInSteps: boolean;
+  /** Whether the node has yet to catch up with its cluster for the first time. */
   readonly isStarting: boolean;
   /** Counts a new subscription (1) or an ended one (-1), for the reply of `Keyspace.publish`. */
   countSubscriber(kind: TopicKind, name: string, by: number): void;
@@ -326,8 +326,6 @@ export interface Backend {
   readonly node: number;
   /** The approximate number of keys, for `INFO`. Clients send that whenever they connect. */
   readonly keyCount: number;
-  /** @throws DleError if clients cannot select other databases than 0 at present */
-  requireDatabases(): void;
   /** Counts the keys of one database. Default: all keys are in database 0. */
   countsIn(database: number): DatabaseSize;
   /**

@@ -11,7 +11,6 @@ export { Removals } from './commands/removals.js';
 export {
   hasBlocked,
   hasScript,
-  isBasic,
   isOnMembers,
   isOnPart,
   isReadOnly,

@@ -133,8 +133,6 @@ export interface Keyspace {
   nextCommand(): void;
   readonly collections: CollectionStore;
   readonly strings: StringStore;
-  /** True while nodes of 0.2.0 may read the data or lead: nothing newer may be written. */
-  readonly keepsOldFormats: boolean;
   /** The database that all keys are in. `runStep` sets it. */
   database: number;
   /** Deletes the keys of all databases. @throws DleError */

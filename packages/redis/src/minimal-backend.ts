@@ -36,10 +36,7 @@ type Done = Parameters<Backend['run']>[2];
 export interface MinimalBackend
   extends Pick<Backend, Essential>,
     Partial<Omit<Backend, Essential | 'provides'>>,
-    DatabaseSize {
-  /** The earlier name of `supportsLevel5`. */
-  readonly hasClock?: boolean;
-}
+    DatabaseSize {}
 
 const ALL_CHANNELS = [EMPTY_BYTES];
 const NO_CHANGES: Following = { close: () => {}, caughtUp: () => Promise.resolve() };
@@ -104,8 +101,8 @@ export class BackendWithDefaults implements Backend {
     return this.#own.redisVersion ?? VERSION;
   }
 
-  get supportsLevel5(): boolean {
-    return this.#own.supportsLevel5 ?? this.#own.hasClock ?? false;
+  get publishesInSteps(): boolean {
+    return this.#own.publishesInSteps ?? false;
   }
 
   get isStarting(): boolean {
@@ -162,10 +159,6 @@ export class BackendWithDefaults implements Backend {
 
   get keyCount(): number {
     return this.#own.keyCount;
-  }
-
-  requireDatabases(): void {
-    this.#own.requireDatabases?.();
   }
 
   countsIn(database: number): DatabaseSize {

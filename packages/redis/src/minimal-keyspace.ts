@@ -102,10 +102,6 @@ class KeyspaceWithDefaults implements Keyspace {
     return this.#own.strings ?? NO_PAGED_STRINGS;
   }
 
-  get keepsOldFormats(): boolean {
-    return this.#own.keepsOldFormats ?? false;
-  }
-
   get redisVersion(): string | undefined {
     return this.#own.redisVersion;
   }

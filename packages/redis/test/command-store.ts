@@ -15,7 +15,6 @@ export function decode(reply: Uint8Array): Reply {
 
 class BudgetedKeyspace extends MemoryKeyspace {
   budget = Number.POSITIVE_INFINITY;
-  keepsOldFormats = false;
 
   override spend(work: number): void {
     this.budget -= work;

@@ -125,7 +125,7 @@ test.each([1, 2 ** 25 - 1, 2 ** 25, 2 ** 40])('the cursor for the leaf %i is a d
   expect(positionIn(Buffer.from(`${cursor}`))).toMatchObject({ leaf, restarts: 3 });
 });
 
-test('a cursor of release 0.2.0 begins the scan again', () => {
+test('a small cursor begins the scan again', () => {
   const store = new Store().fill('SADD k', 3_000);
   for (const cursor of [4, 14, 77])
     expect(store.run(`SSCAN k ${cursor}`)).toEqual(store.run('SSCAN k 0'));

@@ -3,6 +3,7 @@
 import { rounds, testSeeds } from '@dle/common/test-support';
 import { Dice } from '@dle/common/testing';
 import { expect, onTestFinished, test } from 'vitest';
+import { makeTable, UNKNOWN_ENCODING } from '../src/commands/compact.js';
 import { hasRedis, startRedis } from '../src/test-support/redis-server.js';
 import { is70 } from '../src/testing/comparison.js';
 import { compareServers } from '../src/testing/index.js';
@@ -59,15 +60,16 @@ test('ZSCAN returns a small sorted set at once, by score', () => {
   expect(store.run('ZSCAN z 0 COUNT 1')).toEqual(['0', members.flatMap((m, at) => [m, `${at}`])]);
 });
 
-test('collections in the format of release 0.2.0 keep it while needed, and then get an order', () => {
+test('collections without an encoding get an order with their next insert', () => {
   const store = new Store();
-  store.keyspace.keepsOldFormats = true;
-  store.run('HSET h b 1 a 2|SADD s b a|SUNIONSTORE u s');
-  for (const key of ['h', 's', 'u']) {
-    const { facts, items } = store.keyspace.get(Buffer.from(key))!.collection!;
-    expect([facts, items.get('a')]).toEqual(['', key === 'h' ? '2' : '']);
+  store.run('HSET h b 1 a 2|SADD s b a');
+  for (const key of ['h', 's']) {
+    const { collection } = store.keyspace.get(Buffer.from(key))!;
+    // This takes the places out of the values.
+    makeTable(collection!);
+    collection!.facts = UNKNOWN_ENCODING;
+    store.keyspace.collections.save(Buffer.from(key), collection!);
   }
-  store.keyspace.keepsOldFormats = false;
   store.run('HSET h 0 3|SADD s 0');
   expect(store.run('HGETALL h|SMEMBERS s')).toEqual([
     ['a', '2', 'b', '1', '0', '3'],

@@ -7,7 +7,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
-#include <signal.h>
 #include <stdlib.h>
 #include <sys/file.h>
 #include <sys/stat.h>
@@ -116,24 +115,6 @@ static napi_value share_file(napi_env env, napi_callback_info info) {
   return lock_as(env, info, LOCK_SH);
 }
 
-/* isWritten(fd). Linux grants a read lease only if no process has the file open for writing. */
-static napi_value is_written(napi_env env, napi_callback_info info) {
-  int64_t fd;
-  if (!integers(env, info, 1, &fd)) return NULL;
-#ifdef __linux__
-  /*
-   * If another process opens the file for writing now, the kernel sends a signal. SIGURG is ignored
-   * by default.
-   */
-  if (fcntl((int)fd, F_SETSIG, SIGURG) != 0) return outcome(env, -errno);
-  if (fcntl((int)fd, F_SETLEASE, F_RDLCK) != 0) return outcome(env, errno == EAGAIN ? 1 : -errno);
-  fcntl((int)fd, F_SETLEASE, F_UNLCK);
-  return outcome(env, 0);
-#else
-  return outcome(env, -ENOTSUP);
-#endif
-}
-
 /* freeBytes(path) */
 static napi_value free_bytes(napi_env env, napi_callback_info info) {
   napi_value path, value;
@@ -235,8 +216,7 @@ static napi_value write_at(napi_env env, napi_callback_info info) {
 napi_status dle_files_init(napi_env env, napi_value exports) {
   static const dle_function functions[] = {
       {"preallocate", preallocate}, {"lockFile", lock_file},   {"shareFile", share_file},
-      {"isWritten", is_written},    {"freeBytes", free_bytes}, {"writeAt", write_at},
-      {"leadsTo", leads_to},
+      {"freeBytes", free_bytes},    {"writeAt", write_at},     {"leadsTo", leads_to},
   };
   return dle_export(env, exports, functions, sizeof functions / sizeof functions[0]);
 }

@@ -35,22 +35,13 @@ export function start(...words: string[]): ChildProcess {
   return startWith(process.env.PATH, words);
 }
 
-/** Starts the program with another Node. */
-export function startOn(node: string, ...words: string[]): ChildProcess {
-  return startWith(process.env.PATH, words, node);
-}
-
 /** Starts the program as on a machine without etcd, Go and Redis. */
 export function startAlone(...words: string[]): ChildProcess {
   return startWith(directory, words);
 }
 
-function startWith(
-  PATH: string | undefined,
-  words: readonly string[],
-  node: string = process.execPath,
-): ChildProcess {
-  const child = spawn(node, [PROGRAM, ...words], {
+function startWith(PATH: string | undefined, words: readonly string[]): ChildProcess {
+  const child = spawn(process.execPath, [PROGRAM, ...words], {
     env: {
       ...process.env,
       PATH,

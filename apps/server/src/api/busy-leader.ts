@@ -18,13 +18,6 @@ const THREAD_MS = 2_000;
 const CHECK_MS = 100;
 
 /**
- * While the leader is busy, a status request of a client of 0.2.0 is delayed by this time, in
- * milliseconds. Such a client gives up its writes at a silent leader if another node answers within
- * half a second.
- */
-export const STATUS_DELAY_MS = 750;
-
-/**
  * Asks the heartbeat thread of the busy leader to renew a session. The answer names no leader, so
  * that the client does not go back to the busy node. Rejects with `DLE_UNAVAILABLE`.
  */

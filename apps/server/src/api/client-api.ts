@@ -1,5 +1,5 @@
 import { type Clock, DleError, type Logger, type Random } from '@dle/common';
-import { quickNow, sleep } from '@dle/common/internal';
+import { quickNow } from '@dle/common/internal';
 import { type Answer, type Control, DeferredAnswer, type FairTurns, type Rpc } from '@dle/net';
 import {
   type ClientRequest,
@@ -12,7 +12,6 @@ import {
   parseRequest,
   type QuestionRequest,
   readTransactions,
-  type StatusRequest,
   transferResult,
   type WaitRequest,
 } from '@dle/protocol';
@@ -30,18 +29,12 @@ import type { Replica } from '../replica/replica.js';
 import type { Busy } from '../shared/busy.js';
 import type { DiskRead } from '../shared/disk-waits.js';
 import { unavailable } from '../shared/errors.js';
-import { LEVELS, levelOf } from '../shared/level.js';
 import { sessionKey } from '../state/system-keys.js';
 import { LargeWrites } from '../waiting/large-writes.js';
-import { renewAtBusyLeader, STATUS_DELAY_MS, unlessLeaderIsBusy } from './busy-leader.js';
+import { renewAtBusyLeader, unlessLeaderIsBusy } from './busy-leader.js';
 import { changeAccess } from './change-access.js';
 import { LEASE, MemberLeases } from './forward-leases.js';
-import {
-  ForwardedRequests,
-  needsLease,
-  requireCoordination,
-  waitMsOf,
-} from './forwarded-requests.js';
+import { ForwardedRequests, needsLease, waitMsOf } from './forwarded-requests.js';
 import { listHeldLocks } from './held-locks.js';
 import { LeaderTime } from './leader-time.js';
 import { PacedRequests } from './paced-requests.js';
@@ -169,7 +162,7 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
   get era(): number {
     const consensus = this.#components.runningConsensus();
     const isLed = consensus !== undefined && consensus.raft.core.leader !== 0;
-    return isLed && checksOrder(consensus) ? this.#orders.era : 0;
+    return isLed ? this.#orders.era : 0;
   }
 
   /** Handles a request of a client. Any error, thrown or deferred, is ready to be sent to it. */
@@ -255,7 +248,7 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
         if (!isLeader(consensus))
           return this.#forwardedRequests.forward(consensus, request, caller);
         const { coordinator } = consensus;
-        const writer = this.#inOrder(consensus, request.order, caller);
+        const writer = this.#inOrder(request.order, caller);
         return this.#responder.defer((settle) => {
           if (request.op === 'put') coordinator.put(request, writer, settle);
           else coordinator.delete(request, writer, settle);
@@ -265,16 +258,16 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
       case 'read':
         return this.#reads.get(request, request.level, caller);
       case 'txn':
-        return this.#coordinate(request, caller, (consensus) => {
+        return this.#atLeader(request, caller, (consensus) => {
           const transactions = readTransactions(request.raw);
-          const writer = this.#inOrder(consensus, request.order, caller);
+          const writer = this.#inOrder(request.order, caller);
           const options = { isRetry: request.repeated, caller: writer, encoded: request.raw };
           return this.#responder.defer((settle) =>
             consensus.coordinator.transact(transactions, options, settle),
           );
         });
       case 'wait':
-        return this.#coordinate(request, caller, ({ coordinator }) => {
+        return this.#atLeader(request, caller, ({ coordinator }) => {
           const call = waitingCall(request, rpc, caller);
           return this.#responder.defer((settle) => coordinator.wait(call, settle));
         });
@@ -284,18 +277,18 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
         this.#components.consensus()?.transport.requireNewest(rpc);
         return this.commands.answerMember(request);
       case 'lock':
-        return this.#coordinate(request, caller, ({ coordinator }) => {
+        return this.#atLeader(request, caller, ({ coordinator }) => {
           const call = readLock(request.raw);
           return this.#responder.defer((settle) => coordinator.lock(call, caller, settle));
         });
       case 'locks':
-        return this.#coordinate(request, caller, (consensus) =>
+        return this.#atLeader(request, caller, (consensus) =>
           listHeldLocks(consensus, request, caller),
         );
       case 'keepAlive':
         return this.#routeKeepAlive(request, caller);
       case 'time':
-        return this.#coordinate(request, caller, (consensus) => {
+        return this.#atLeader(request, caller, (consensus) => {
           caller.authorize(consensus.replica.state, request);
           return this.#leaderTime.answer(consensus);
         });
@@ -331,7 +324,7 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
           this.#transfer(consensus, request.target),
         );
       case 'status':
-        return this.#status(request, rpc, caller);
+        return this.#reads.status(request, caller);
       case 'usage':
         caller.authorize(this.#components.replica().state, request);
         return { control: this.#components.usage() };
@@ -347,12 +340,6 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
     }
   }
 
-  async #status(request: StatusRequest, { hello }: Rpc, caller: Caller): Promise<Answer> {
-    const { clock, isLeaderBusy } = this.#components;
-    if (isLeaderBusy() && hello.level === undefined) await sleep(clock, STATUS_DELAY_MS);
-    return this.#reads.status(request, caller);
-  }
-
   /** Serves a request of an administrator at the leader. */
   #administer(
     request: LeaderRequest,
@@ -363,16 +350,6 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
       caller.authorize(consensus.replica.state, request);
       return serve(consensus);
     });
-  }
-
-  /** Serves a request that needs `LEVELS.coordination` at the leader. */
-  #coordinate(
-    request: LeaderRequest,
-    caller: Caller,
-    serve: (consensus: Consensus) => DeferredAnswer | Promise<Answer>,
-  ): DeferredAnswer | Promise<Answer> {
-    requireCoordination(this.#consensus());
-    return this.#atLeader(request, caller, serve);
   }
 
   /** Calls `serve` if this node leads, or forwards the request to the leader. */
@@ -390,8 +367,8 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
     return later;
   }
 
-  #inOrder(consensus: Consensus, order: OrderMark | undefined, caller: Caller): Caller {
-    if (order === undefined || !checksOrder(consensus)) return caller;
+  #inOrder(order: OrderMark | undefined, caller: Caller): Caller {
+    if (order === undefined) return caller;
     return caller.withOrderGuard(this.#orders.guardOf(order));
   }
 
@@ -400,7 +377,6 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
     const renew = (): Promise<Answer> => renewAtBusyLeader(consensus, request, caller);
     if (this.#components.isLeaderBusy() && !request.forwarded) return renew();
     if (request.ifBusy) throw unavailable('the leader is not busy; ask it');
-    requireCoordination(consensus);
     if (isLeader(consensus)) return this.#keepAlive(consensus, request, caller);
     const forwarded = this.#forwardedRequests.forward(consensus, request, caller);
     return unlessLeaderIsBusy(this.#components, forwarded, renew);
@@ -448,10 +424,6 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
     if (consensus !== undefined) return consensus;
     throw unavailable('the node is starting, and has not joined its cluster; try again');
   }
-}
-
-function checksOrder({ raft }: Consensus): boolean {
-  return levelOf(raft.core.configuration?.configuration) >= LEVELS.order;
 }
 
 function forMembersOnly(): DleError {

@@ -7,7 +7,7 @@ import type { Caller } from '../access/access.js';
 import type { Consensus } from '../consensus/raft-runner.js';
 import type { Peer } from '../peers/peer.js';
 import { LOCK_WAIT_MS } from '../sessions/locks.js';
-import { unavailable, upgradeNotFinished } from '../shared/errors.js';
+import { unavailable } from '../shared/errors.js';
 import { PendingSet } from '../shared/pending-set.js';
 import { type WaitSettings, waitsOf } from '../shared/waits.js';
 import { type LeaseComponents, OwnLease } from './forward-leases.js';
@@ -270,11 +270,6 @@ export function needsLease(request: ClientRequest): boolean {
 export function waitMsOf(request: ClientRequest): number {
   if (request.op === 'wait') return Math.min(request.waitMs, MAX_WAIT_MS);
   return request.op === 'lock' ? LOCK_WAIT_MS : 0;
-}
-
-/** @throws DleError `DLE_UNSUPPORTED` at the leader of a cluster below `LEVELS.coordination` */
-export function requireCoordination({ raft, coordinator }: Consensus): void {
-  if (raft.isLeader && !coordinator.isEnabled) throw upgradeNotFinished();
 }
 
 function isUnanswered({ code, effect }: DleError): boolean {

@@ -11,7 +11,6 @@ import type { UndoablePage } from '../replica/range-cursors.js';
 import type { RangeQuery } from '../replica/range-reader.js';
 import type { Replica } from '../replica/replica.js';
 import { unavailable } from '../shared/errors.js';
-import { levelOf } from '../shared/level.js';
 import type { Moment } from '../state/system-keys.js';
 import type { LeaderTime } from './leader-time.js';
 import { type PageFacts, pageAnswer, pagedRangeOf, rangeLost } from './range-requests.js';
@@ -118,12 +117,7 @@ export class PagedReads {
   }
 
   readonly #facts: PageFacts = {
-    otherKeys: () => {
-      // Below `LEVELS.coordination`, keys with the system prefix belong to clients, and the dump
-      // includes them.
-      if (!this.#components.consensus().coordinator.isEnabled) return 0;
-      return this.#components.replica().counts.otherKeys;
-    },
+    otherKeys: () => this.#components.replica().counts.otherKeys,
     timesOf: (deadlines) => {
       const { coordinator } = this.#components.consensus();
       const keys = coordinator.appliedKeys(coordinator.ownTime());
@@ -138,18 +132,16 @@ export class PagedReads {
     caller: Caller,
     query: Pick<RangeQuery, 'expiredAt' | 'database'>,
   ): Promise<UndoablePage> {
-    const { configuration } = this.#components.consensus().raft.core;
     const { ranges, state, counts } = this.#components.replica();
     const authorize = (): void => caller.authorize(state, request, query.database);
     authorize();
-    const range = pagedRangeOf(request, levelOf(configuration?.configuration));
+    const range = pagedRangeOf(request);
     const isExport = request.op === 'dump' || request.omitsLabels === true;
-    const mayHaveLabels = range.hasSystemKeys && counts.mayHaveLifetimes;
+    const mayHaveLabels = counts.mayHaveLifetimes;
     const omitsCollections = isExport && mayHaveLabels;
     const hasLabels = mayHaveLabels && !isExport && !request.keysOnly && !query.database;
     const hasDeadlines = request.op === 'dump' && omitsCollections;
-    const hasPagedStrings =
-      query.database === undefined && range.hasSystemKeys && counts.mayHavePagedStrings;
+    const hasPagedStrings = query.database === undefined && counts.mayHavePagedStrings;
     // Spreading these objects takes V8 much longer.
     const all = Object.assign(range, query, {
       omitsCollections,

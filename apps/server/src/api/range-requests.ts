@@ -10,18 +10,15 @@ import {
 } from '@dle/protocol';
 import { FAILURE_CODE } from '../repair/error-mapper.js';
 import type { PagedRange, UndoablePage } from '../replica/range-cursors.js';
-import { LEVELS } from '../shared/level.js';
 
 /** Maximum time for all pages of a range together, in milliseconds. A dump has no limit. */
 const MAX_RANGE_MS = 600_000;
 
-/** `level` is the cluster version. */
-export function pagedRangeOf(request: RangeRequest, level: number): PagedRange {
+export function pagedRangeOf(request: RangeRequest): PagedRange {
   const { op, range, reverse, keysOnly, limit = Number.POSITIVE_INFINITY } = request;
   const maxMs = op === 'dump' ? Number.POSITIVE_INFINITY : MAX_RANGE_MS;
   const parts = request.prefixes?.map((prefix) => partOf(range, toBytes(prefix)));
-  const hasSystemKeys = level >= LEVELS.coordination;
-  return { range, parts, reverse, keysOnly, limit, hasSystemKeys, maxMs };
+  return { range, parts, reverse, keysOnly, limit, maxMs };
 }
 
 /** A prefix must lie within the range, because only the range is checked against the role. */

@@ -52,9 +52,6 @@ type IndexedLevel = Exclude<ReadLevel, 'stale'>;
  */
 const READ_AT_ONCE = 16;
 
-/** Clients of earlier releases send this `waitMs` in the first poll of a watch. */
-const EARLIER_FIRST_WAIT_MS = 1_000;
-
 export interface ReadsComponents extends TurnComponents {
   readonly responder: Responder;
   readonly slowLog: SlowLog;
@@ -136,8 +133,7 @@ export class Reads {
       try {
         watches.poll(request, isGone, settle, maxPolls);
       } catch (thrown) {
-        const isNew = maxPolls === MAX_POLLS || request.waitMs === EARLIER_FIRST_WAIT_MS;
-        if (isNew || !isDleError(thrown, 'DLE_LIMIT')) throw thrown;
+        if (maxPolls === MAX_POLLS || !isDleError(thrown, 'DLE_LIMIT')) throw thrown;
         throw unavailable('this node has reached its limit of watches; ask another node', thrown);
       }
       later.wait();
@@ -161,14 +157,13 @@ export class Reads {
    * Returns how many waiting polls this node allows when it admits this poll. A `waitMs` of 0 or
    * `FIRST_WAIT_MS` marks a new watch, which gets the plain limit and can go to another member.
    * Other polls get a higher limit, so that a new watch cannot displace a running one between two
-   * of its polls. Clients of earlier releases bring all watches to the leader, so their limit is
-   * that of all members together.
+   * of its polls. It is that of all members together, because the watches of a lost member move
+   * to the others.
    */
   #watchLimit({ waitMs }: WatchRequest, rpc: Rpc, { transport }: Consensus): number {
     if (waitMs === 0 || waitMs === FIRST_WAIT_MS) return MAX_POLLS;
     const members = 1 + [...transport.peers].length;
-    const isRunning = waitMs !== EARLIER_FIRST_WAIT_MS && this.#watching.has(rpc);
-    return MAX_POLLS * (isRunning ? members + 1 : members);
+    return MAX_POLLS * (this.#watching.has(rpc) ? members + 1 : members);
   }
 
   /** A node that cannot read its roles and tokens answers every caller that sends a token. */
@@ -193,10 +188,8 @@ export class Reads {
     }
     caller.authorize(state, request);
     const coordinator = this.#components.coordinator();
-    const keys = coordinator?.isEnabled
-      ? coordinator.appliedKeys(coordinator.ownTime())
-      : undefined;
-    const isHidden = isReserved(request.key, consensus) || keys?.isExpired(request.key);
+    const keys = coordinator?.appliedKeys(coordinator.ownTime());
+    const isHidden = isSystemKey(request.key) || keys?.isExpired(request.key);
     return getResult({ value: isHidden ? undefined : valueOfKey(replica(), request.key) });
   }
 
@@ -226,7 +219,7 @@ export class Reads {
     return coordinator.read(rehearsalOf(request), (disk) => {
       const read = (keys: RequestKeys | undefined): Answer =>
         disk.attempt(() => readAnswer(consensus, keys, request, caller, index));
-      if (!replica.counts.mayHaveDeadlines || !coordinator.isEnabled) return read(undefined);
+      if (!replica.counts.mayHaveDeadlines) return read(undefined);
       return this.#components.leaderTime.read(consensus, caller, atAnyMember(request.level), read);
     });
   }
@@ -276,11 +269,6 @@ function rehearsalOf(request: GetRequest | ReadRequest): (keys: RequestKeys) => 
   };
 }
 
-/** Whether `key` belongs to the cluster itself and is hidden from clients. */
-function isReserved(key: Uint8Array, consensus: () => Consensus): boolean {
-  return isSystemKey(key) && consensus().coordinator.isEnabled;
-}
-
 /**
  * Returns the revision from which a new watch starts; the client asks for it with a `read` without
  * keys. The watch must see all writes that are acknowledged after that request has arrived. Returns
@@ -305,9 +293,8 @@ function readAnswer(
 ): Answer {
   const { state } = consensus.replica;
   caller.authorize(state, request);
-  const isHidden = (key: Uint8Array): boolean => isReserved(key, () => consensus);
   if (request.op === 'get') {
-    const isAbsent = isHidden(request.key) || keys?.isExpired(request.key);
+    const isAbsent = isSystemKey(request.key) || keys?.isExpired(request.key);
     return getResult({ value: isAbsent ? undefined : valueOfKey(consensus.replica, request.key) });
   }
   const entries: FoundEntry[] = [];
@@ -318,7 +305,7 @@ function readAnswer(
     if (bytes > MAX_CALL_BYTES) throw tooManyBytes();
     entries.push(entry);
   };
-  const asked = readKeys(request.raw).map((key) => (isHidden(key) ? NOOP_KEY : key));
+  const asked = readKeys(request.raw).map((key) => (isSystemKey(key) ? NOOP_KEY : key));
   for (let at = 0; at < asked.length; at += READ_AT_ONCE) {
     readEntries(consensus.replica, keys, asked.slice(at, at + READ_AT_ONCE), add);
   }

@@ -2,6 +2,7 @@ import { readdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { DleError, isDleError, systemRandom } from '@dle/common';
 import { randomId } from '@dle/common/internal';
+import { FIRST_LEVEL } from '@dle/protocol/internal';
 import { encodeBaseState } from '@dle/raft/internal';
 import { LogStore, type LogStoreComponents } from '@dle/storage';
 import {
@@ -57,7 +58,7 @@ export interface Restored {
   readonly records: number;
   /**
    * The cluster version, which is that of the old cluster, so that the same release can run the new
-   * one.
+   * one. The node raises an old one when it starts.
    */
   readonly level: number;
   /** Whether clients of the new cluster need a token. */
@@ -131,12 +132,14 @@ export async function createStore(
   };
   const importer = await LogStore.beginImport(directory, importOptions, components);
   try {
+    // At the first cluster version, all keys belong to clients.
+    const keepsAll = keepsTokens || state.level === FIRST_LEVEL;
     let records = 0;
     let after: Uint8Array | undefined;
     let writing: Promise<void> | undefined;
     for await (const chunk of state.chunks) {
       const isLast = chunk.next === undefined;
-      const kept = keepsTokens ? chunk : withoutAccess({ ...chunk, after });
+      const kept = keepsAll ? chunk : withoutAccess({ ...chunk, after });
       // All records of the chunk were roles and tokens.
       if (kept.records.length === 0 && !isLast) continue;
       await writing;

@@ -57,7 +57,6 @@ function spelledOut(args: readonly string[]): string[] {
   const names = SETTING_NAMES.filter((name) => SETTINGS[name].isSwitch !== true);
   const withValue = new Set([...names, 'config'].flatMap((name) => [flagOf(name), `--${name}`]));
   return args.map((arg, at) => {
-    if (arg === '--no-join') return '--join=false';
     // Turn `help` into `--help`. Otherwise yargs would show the help without setting the flag, and
     // the node would start.
     return arg === 'help' && !withValue.has(args[at - 1] ?? '') ? '--help' : arg;

@@ -69,6 +69,8 @@ export class Availability {
     if (isStopping) return { name: 'out', problem: 'it is stopping' };
     if (running === undefined) return { name: 'out', problem: reason };
     if (running.raft.core.lostData) return { name: 'out', problem: 'it is repairing its data' };
+    const unraised = running.versionRaise.problem;
+    if (unraised !== undefined) return { name: 'out', problem: unraised };
     if (!this.#hasServed) return { name: 'starting' };
     const problem = this.#cutOffFor(this.#waits.leaderMs);
     if (problem !== undefined) return { name: 'cutOff', problem };
@@ -90,8 +92,7 @@ export class Availability {
     return this.#cutOffFor(this.#waits.cutOffMs) !== undefined;
   }
 
-  /** Whether the present replica has caught up, so that its cluster version is current. */
-  get isCaughtUp(): boolean {
+  get #isCaughtUp(): boolean {
     return this.#caughtUpOn !== undefined && this.#caughtUpOn === this.#node.consensus;
   }
 
@@ -161,7 +162,7 @@ export class Availability {
   }
 
   #review(): void {
-    if (this.hasLeader && !this.isCaughtUp) void this.catchUp();
+    if (this.hasLeader && !this.#isCaughtUp) void this.catchUp();
     const isUnfit = this.isCutOff || this.#node.consensus?.health.degradation;
     this.#notified = isUnfit ? new WeakSet() : undefined;
     this.#cancelTimer = this.#clock.setTimer(() => this.#review(), this.#waits.leaderMs / 10);

@@ -3,7 +3,6 @@ import type { LogProposal, RaftNode } from '@dle/raft';
 import type { NodeHealth } from '../health/node-health.js';
 import type { Peer } from '../peers/peer.js';
 import type { PeerTransport } from '../peers/peer-transport.js';
-import { LEVELS } from '../shared/level.js';
 import type { MasterRecord } from '../shared/named-master.js';
 import { bestOf, type Candidate } from './ranking.js';
 
@@ -173,8 +172,6 @@ export class LeaderChoice {
     const isUrgent = candidates[0]!.isSlow && !best.isSlow;
     if (!isUrgent) {
       if (drains || now - leadership.best.since < STEADY_PERIODS) return;
-      // 0.3.0 puts the master before priorities, and would give the leadership back.
-      if (this.#components.master() && !best.isMaster && isOlder(transport.peer(best.id))) return;
       this.offer();
     }
     const merit = best.isMaster ? 'it is the master' : 'it has a higher priority';
@@ -189,9 +186,4 @@ export class LeaderChoice {
 function hasBacklog({ core }: RaftNode<LogProposal>): boolean {
   const { voters, peers } = core.status();
   return !peers.some(({ id, isCaughtUp }) => isCaughtUp && voters.includes(id));
-}
-
-/** Whether a member runs 0.3.0, whose Redis ports choose the master among themselves. */
-export function isOlder(peer: Peer | undefined): boolean {
-  return (peer?.level ?? Infinity) < LEVELS.masterRecord;
 }

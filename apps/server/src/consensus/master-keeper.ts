@@ -5,11 +5,11 @@ import type { Coordinator } from '../coordination/coordinator.js';
 import type { Peer } from '../peers/peer.js';
 import type { Replica } from '../replica/replica.js';
 import { unavailable } from '../shared/errors.js';
+import { isServed } from '../shared/level.js';
 import { type MasterRecord, parseMasterRecord, type Sentinel } from '../shared/named-master.js';
 import type { Waits } from '../shared/waits.js';
 import { EntryDraft } from '../state/batch.js';
 import { MASTER_KEY } from '../state/system-keys.js';
-import { isOlder } from './leader-choice.js';
 import { askMember, type ChoiceParts, failOver } from './operator-choice.js';
 import { bestOf, type Candidate } from './ranking.js';
 import { waitForReadIndex } from './read-index.js';
@@ -69,7 +69,6 @@ export class MasterKeeper {
     const leader = transport.peer(raft.core.leader);
     this.#isLeaving ||= question.leaving !== undefined;
     if (raft.isLeader) await this.#serve(question);
-    else if (isOlder(leader) && !question.failsOver) await this.#followOlder(consensus, leader!);
     else {
       const { record } = await askMember(consensus, leader, { op: MASTER, ...question });
       await this.#adopt(parseMasterRecord(record));
@@ -90,12 +89,7 @@ export class MasterKeeper {
     const consensus = this.#components.consensus();
     if (consensus === undefined) return;
     const { isLeader, core } = consensus.raft;
-    if (!isLeader) {
-      if (peer.member.id === core.leader && isOlder(peer) && peer.report?.master) {
-        void this.#followOlder(consensus, peer);
-      }
-      return;
-    }
+    if (!isLeader) return;
     if (this.#isReviewing || (this.#readIn === core.term && this.#known === undefined)) return;
     if (peer.report?.master?.epoch !== this.#known?.epoch) this.#tell(consensus, peer);
     this.#isReviewing = true;
@@ -147,13 +141,16 @@ export class MasterKeeper {
     if (failsOver) await failOver(consensus);
   }
 
-  async #read({ raft, replica, coordinator }: MasterParts): Promise<void> {
+  async #read({ raft, replica }: MasterParts): Promise<void> {
     const { term } = raft.core;
     if (this.#readIn === term) return;
+    if (!isServed(raft.core.configuration?.configuration)) {
+      throw unavailable('the leader is raising the cluster version; try again');
+    }
     await waitForReadIndex(raft, 'linearizable');
     // If the record is damaged, the next update goes on with what this node has heard.
     this.#readIn = term;
-    const stored = coordinator.isEnabled ? replica.state.read(MASTER_KEY) : undefined;
+    const stored = replica.state.read(MASTER_KEY);
     if (stored) await this.#adopt(parseMasterRecord(JSON.parse(`${Buffer.from(stored.value)}`)));
   }
 
@@ -165,7 +162,7 @@ export class MasterKeeper {
     if (master === undefined || address === undefined) return undefined;
     const { names = [], epoch = 0 } = old ?? {};
     const isNew = name !== undefined && !names.includes(name);
-    // A member of 0.3.0 accepts the record only with an epoch above that of its own choice.
+    // A member ignores a record below the epoch that it knows, and the stored one may be damaged.
     const epochs = [...consensus.transport.peers].map(({ report }) => report?.master?.epoch ?? 0);
     const newest = Math.max(epoch, ...epochs);
     const facts = { node: master.id, ...address, isChosen: master.isChosen, epoch: newest };
@@ -204,18 +201,8 @@ export class MasterKeeper {
   }
 
   #tell(consensus: MasterParts, peer: Peer): void {
-    if (this.#known === undefined || !peer.isAnswering || isOlder(peer)) return;
+    if (this.#known === undefined || !peer.isAnswering) return;
     askMember(consensus, peer, { op: MASTER, record: this.#known }).catch(() => {});
-  }
-
-  /** A leader of 0.3.0 writes no record, and names the master in its answers to probes. */
-  async #followOlder({ raft }: MasterParts, { member, report }: Peer): Promise<void> {
-    const { node: named = 0, epoch = 0 } = report?.master ?? {};
-    const node = [named, member.id, raft.core.id].find((id) => this.addressOf(id));
-    if (node === undefined) return;
-    const { names = [] } = this.#known ?? {};
-    this.#known = { node, epoch, ...this.addressOf(node)!, names, isChosen: false };
-    await this.#components.sentinel()?.announce();
   }
 
   async #adopt(record: MasterRecord | undefined): Promise<void> {
@@ -232,8 +219,6 @@ export class MasterKeeper {
 }
 
 async function store({ coordinator }: MasterParts, record: MasterRecord): Promise<void> {
-  // At cluster version 1, all keys belong to clients.
-  if (!coordinator.isEnabled) return;
   await new Promise<void>((resolve, reject) =>
     coordinator.writeParts.push({
       evaluate: (batch) => {

@@ -4,7 +4,6 @@ import { parseAddress } from '@dle/net';
 import type { AddMemberRequest, MembershipRequest } from '@dle/protocol';
 import { LEADER_HINT, NEWEST_LEVEL } from '@dle/protocol/internal';
 import type { Configuration, LogProposal, MembershipChange, RaftNode } from '@dle/raft';
-import type { Coordinator } from '../coordination/coordinator.js';
 import {
   type Membership,
   membershipOf,
@@ -15,7 +14,7 @@ import {
 import type { IdentifyComponents } from '../peers/identify.js';
 import type { PeerTransport } from '../peers/peer-transport.js';
 import { unavailable } from '../shared/errors.js';
-import { LEVELS, outdated } from '../shared/level.js';
+import { OLDEST_SERVED, outdated } from '../shared/level.js';
 import type { Member } from '../shared/member.js';
 import { checkNewMember, type NewMember, refusedChange, refuseRunningCopy } from './node-checks.js';
 
@@ -31,7 +30,6 @@ const RETRY_DELAY_MS = 50;
 export interface MemberChangesComponents extends IdentifyComponents {
   readonly raft: RaftNode<LogProposal>;
   readonly transport: PeerTransport;
-  readonly coordinator: Pick<Coordinator, 'findReservedKey' | 'prefetchReservedKeys'>;
 }
 
 export interface MemberChangesOptions {
@@ -102,21 +100,28 @@ export class MemberChanges {
 
   /**
    * Raises the cluster version to the newest one. All members must be reachable and support
-   * it, and no client may have stored a key that the level reserves. Resolves as `run` does.
+   * it. Resolves as `run` does.
    *
    * @throws DleError as `run` does
    */
-  async finishUpgrade(): Promise<number> {
-    const { coordinator } = this.#components;
-    // From `LEVELS.coordination` on, the reserved keys are those of the cluster itself.
-    const reservesKeys = ({ level }: Membership): boolean => level < LEVELS.coordination;
-    if (reservesKeys(this.#present().membership)) await coordinator.prefetchReservedKeys();
+  finishUpgrade(): Promise<number> {
     return this.#change(({ membership }) => {
       if (membership.level >= NEWEST_LEVEL) return 'done';
       this.refuseOutdated();
-      const clash = reservesKeys(membership) ? coordinator.findReservedKey() : undefined;
-      if (clash !== undefined) throw reservedKey(clash);
       return { members: { ...membership, level: NEWEST_LEVEL } };
+    });
+  }
+
+  /**
+   * Raises the cluster version to the oldest one that is served, if this node still leads in
+   * `term`. Members may be down, because those of older releases are refused anyway. Resolves as
+   * `run` does.
+   */
+  raiseOldVersion(term: number): Promise<number> {
+    return this.#change(({ membership }) => {
+      if (membership.level >= OLDEST_SERVED.level) return 'done';
+      if (this.#components.raft.core.term !== term) throw unavailable('the leader has changed');
+      return { members: { ...membership, level: OLDEST_SERVED.level } };
     });
   }
 
@@ -354,15 +359,6 @@ function isMember({ id, address }: Member): DleError {
 function retired(id: number): DleError {
   const message = `node ${id} has been removed, and ids are never reused: use another id`;
   return refusedChange('retired', message);
-}
-
-function reservedKey(key: Uint8Array): DleError {
-  const hex = Buffer.from(key).toString('hex');
-  const message =
-    'the upgrade cannot be finished yet: it reserves the keys that begin with the bytes ff 64 6c 65 ' +
-    'for the cluster, and a client has stored one. Store its value under another key, delete it, ' +
-    `and try again. The key in hexadecimal digits: ${hex}`;
-  return refusedChange('reservedKey', message);
 }
 
 function notCaughtUp(id: number): DleError {

@@ -26,10 +26,9 @@ export interface NewMember {
  * - `unreachable`: a node does not answer.
  * - `retired`: the id belonged to a removed member.
  * - `outdated`: a node runs a release that is too old.
- * - `reservedKey`: a client has stored a key that the cluster needs.
  */
 export function refusedChange(
-  reason: 'invalid' | 'unreachable' | 'retired' | 'outdated' | 'reservedKey' | 'wouldLoseQuorum',
+  reason: 'invalid' | 'unreachable' | 'retired' | 'outdated' | 'wouldLoseQuorum',
   message: string,
   cause?: unknown,
 ): DleError {

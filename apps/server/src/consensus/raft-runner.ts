@@ -13,7 +13,6 @@ import type { PeerTransport } from '../peers/peer-transport.js';
 import type { Replica } from '../replica/replica.js';
 import type { Busy } from '../shared/busy.js';
 import { unavailable } from '../shared/errors.js';
-import { levelOf } from '../shared/level.js';
 import type { Member } from '../shared/member.js';
 import type { PatientClock } from '../shared/patient-clock.js';
 import type { StepLimits } from '../shared/step-limits.js';
@@ -25,6 +24,7 @@ import { Watches } from '../watches/watches.js';
 import type { LeaderChoice } from './leader-choice.js';
 import type { MasterKeeper } from './master-keeper.js';
 import { MemberChanges } from './member-changes.js';
+import { VersionRaise, type VersionRaiseComponents } from './version-raise.js';
 
 const MAX_PROPOSAL_BYTES = 64 * 1024 ** 2;
 /** With this spread, a lost leader is replaced after 1.15 election timeouts (median), not 1.3. */
@@ -44,6 +44,7 @@ export interface Consensus {
   readonly raft: RaftNode<LogProposal>;
   readonly transport: PeerTransport;
   readonly changes: MemberChanges;
+  readonly versionRaise: VersionRaise;
   readonly health: NodeHealth;
   readonly leaderChoice: LeaderChoice;
   readonly master: MasterKeeper;
@@ -85,6 +86,7 @@ export interface RaftRunnerComponents extends IdentifyComponents {
   readonly leaderChoice: LeaderChoice;
   readonly master: MasterKeeper;
   readonly snapshots: SnapshotSender;
+  readonly access: VersionRaiseComponents['access'];
   readonly turns: FairTurns;
   readonly busy: Busy;
   readonly patientClock: PatientClock;
@@ -219,7 +221,7 @@ export class RaftRunner {
       drift,
     );
     const changes = new MemberChanges(
-      { ...this.#components, raft, coordinator },
+      { ...this.#components, raft },
       {
         self,
         retryMs: electionTimeoutMs,
@@ -227,11 +229,19 @@ export class RaftRunner {
         maxBacklogMs: 0.8 * waits.forwardMs,
       },
     );
+    const versionRaise = new VersionRaise({
+      ...this.#components,
+      raft,
+      store,
+      changes,
+      coordinator,
+    });
     const consensus = {
       replica,
       raft,
       transport,
       changes,
+      versionRaise,
       health,
       leaderChoice,
       master,
@@ -262,8 +272,7 @@ export class RaftRunner {
       enterRole();
     });
     const reconfigured = (): void => {
-      const level = levelOf(raft.core.configuration?.configuration);
-      if (replica.retention !== undefined) replica.retention.level = level;
+      versionRaise.review();
       this.#options.reconfigured();
     };
     raft.onConfiguration(reconfigured);

@@ -32,9 +32,8 @@ import type { Evaluator } from './evaluator.js';
  */
 const UNMARKED = 'unmarked';
 
-export interface PlainWriteParts {
-  /** Undefined below `LEVELS.coordination`. */
-  readonly requestKeysOf: RequestKeysOf | undefined;
+interface PlainWriteParts {
+  readonly requestKeysOf: RequestKeysOf;
   readonly rehearse: RehearseOnKeys;
 }
 
@@ -221,8 +220,7 @@ export class PutsWrite implements Write {
     this.#caller.requireWaiting();
     this.#caller.authorize(state, this.#request);
     if (state.looksAhead) state.requireOldRecords(puts);
-    const isPlain = requestKeysOf === undefined || !endsLifetime(state, puts);
-    const drafts = isPlain ? undefined : draftsOf(puts, batch, requestKeysOf);
+    const drafts = endsLifetime(state, puts) ? draftsOf(puts, batch, requestKeysOf) : undefined;
     if (drafts && state.looksAhead) state.requireOldRecords(drafts.flatMap(({ open }) => open));
     this.#index = batch.index;
     if (drafts === undefined) batch.addPuts(puts);
@@ -342,11 +340,11 @@ export class DeleteWrite implements Write {
     this.#caller.authorize(batch.state, this.#request);
     let draft = new EntryDraft();
     try {
-      const keys = this.#parts.requestKeysOf?.(batch.state);
-      this.#existed = keys?.delete(key) ?? batch.state.has(key);
-      keys?.deleteExpired(batch);
-      keys?.write(batch, draft);
-      if (draft.isEmpty) draft.delete(keys === undefined ? key : NOOP_KEY);
+      const keys = this.#parts.requestKeysOf(batch.state);
+      this.#existed = keys.delete(key);
+      keys.deleteExpired(batch);
+      keys.write(batch, draft);
+      if (draft.isEmpty) draft.delete(NOOP_KEY);
       draft.requireOldRecords(batch.state);
     } catch (thrown) {
       ignoreDamage(thrown);

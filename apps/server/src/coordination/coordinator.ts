@@ -31,8 +31,8 @@ import { Sessions } from '../sessions/sessions.js';
 import { sessionEnded } from '../sessions/slots.js';
 import type { HeardReading } from '../shared/clock-reading.js';
 import { type DiskRead, DiskWaits } from '../shared/disk-waits.js';
-import { unavailable, upgradeNotFinished } from '../shared/errors.js';
-import { LEVELS, levelOf } from '../shared/level.js';
+import { unavailable } from '../shared/errors.js';
+import { isServed } from '../shared/level.js';
 import type { SessionMirror } from '../shared/session-mirror.js';
 import type { Waits } from '../shared/waits.js';
 import type { WorkComponents } from '../shared/work-meter.js';
@@ -46,7 +46,6 @@ import {
   decodeNumber,
   ownedBy,
   refuseSystemKey,
-  SYSTEM_KEYS,
   sessionKey,
   slotsOf,
 } from '../state/system-keys.js';
@@ -61,7 +60,6 @@ import type { LongPolls } from '../waiting/long-polls.js';
 import {
   DeleteWrite,
   EncodedTransactions,
-  type PlainWriteParts,
   PutsWrite,
   settingWrite,
   TransactionsRequest,
@@ -148,8 +146,8 @@ export class Coordinator {
   readonly #evaluator: Evaluator;
   readonly #waiting: WaitingTransactions;
   /**
-   * Aborts the work of the leader when this node stops leading. Undefined on followers, and below
-   * `LEVELS.coordination`.
+   * Aborts the work of the leader when this node stops leading. Undefined on followers, and until
+   * `VersionRaise` is done.
    */
   #leadership: AbortController | undefined;
   #cancelReview: () => void = () => {};
@@ -176,20 +174,17 @@ export class Coordinator {
       added,
     });
     const push = this.#writes.push.bind(this.#writes);
-    const hasRealTimeClock = (): boolean => this.#level >= LEVELS.redis;
-    this.clock = new ClusterClock({ ...components, hasRealTimeClock }, maxDriftPercent);
+    this.clock = new ClusterClock(components, maxDriftPercent);
     const sessions = new Sessions(components, maxDriftPercent);
     this.#sessions = sessions;
     const lifetimes = new Lifetimes({
       keyStats: this.keyStats,
       clock: this.clock,
       sessions,
-      hasRealTimeClock,
-      canProlong: () => this.#level >= LEVELS.prolonging,
       deadlineSet: (deadline) => this.#expiry.deadlineSet(deadline),
     });
     this.#expiry = new Expiry({ ...components, disk, clock: this.clock, lifetimes, push });
-    this.#requestKeysParts = { ...components, lifetimes, level: () => this.#level };
+    this.#requestKeysParts = { ...components, lifetimes };
     const time = (): KnownTime => this.#timeNow(false);
     const requestKeysOf: RequestKeysOf = (state) =>
       new RequestKeys(this.#requestKeysParts, state, time);
@@ -221,46 +216,17 @@ export class Coordinator {
     this.#readStamp();
   }
 
-  /**
-   * Whether the cluster stores its own records. Until its upgrade is finished, the keys of these
-   * records are ordinary keys of clients.
-   */
-  get isEnabled(): boolean {
-    return this.#level >= LEVELS.coordination;
-  }
-
-  /** Reads the keys in slices, so that `findReservedKey` then finds them in the cache. */
-  prefetchReservedKeys(): Promise<void> {
-    return this.#prefetch([SYSTEM_KEYS]);
-  }
-
-  /**
-   * Returns a key of a client that will belong to the cluster after the upgrade. Undefined if there
-   * is none up to the end of the log.
-   *
-   * @throws DleError `DLE_UNAVAILABLE`
-   */
-  findReservedKey(): Uint8Array | undefined {
-    // Appends all waiting writes to the log, so that their keys are found too.
-    this.#writes.run();
-    if (!this.#writes.isIdle) {
-      throw unavailable('the leader is not ready yet; try again');
-    }
-    this.#state.readLogTail();
-    return this.#state.keysIn(SYSTEM_KEYS, 1)[0];
-  }
-
   /** @throws DleError `DLE_INVALID_ARGUMENT` if a key belongs to the cluster itself */
   put(request: PutRequest, caller: Caller, settle: Settle): void {
     const reserved = systemKeyAmong(request.puts);
-    if (reserved !== undefined && this.isEnabled) refuseSystemKey(reserved);
-    this.#writes.push(new PutsWrite(request, caller, this.#plainParts(), settle));
+    if (reserved !== undefined) refuseSystemKey(reserved);
+    this.#writes.push(new PutsWrite(request, caller, this.writeParts, settle));
   }
 
   /** @throws DleError `DLE_INVALID_ARGUMENT` if the key belongs to the cluster itself */
   delete(request: DelRequest, caller: Caller, settle: Settle): void {
-    if (this.isEnabled) refuseSystemKey(request.key);
-    this.#writes.push(new DeleteWrite(request, caller, this.#plainParts(), settle));
+    refuseSystemKey(request.key);
+    this.#writes.push(new DeleteWrite(request, caller, this.writeParts, settle));
   }
 
   /** Queues the transactions of a request. Behind a long queue, they wait in their encoded form. */
@@ -347,7 +313,7 @@ export class Coordinator {
 
   /** False if this node leads and knows that no stored key has expired. */
   get mayHaveExpired(): boolean {
-    return this.isEnabled && !(this.isLeading && this.#expiry.isIdle(this.clock.now()));
+    return !(this.isLeading && this.#expiry.isIdle(this.clock.now()));
   }
 
   /** See `Expiry.settle`. Rejects with `DLE_UNAVAILABLE` if this node does not lead. */
@@ -365,19 +331,11 @@ export class Coordinator {
     return this.#locks.countWaiting(name);
   }
 
-  /** @throws DleError `DLE_UNSUPPORTED` below `LEVELS.access` */
   changeAccess(options: AccessWriteOptions, settle: Settle): void {
-    const { change } = options;
-    const { databases, noFlush } = change.action === 'setRole' ? change.grants : {};
-    // An older node would ignore the limits of a role.
-    const isNew = databases !== undefined || noFlush === true || change.action === 'noteUse';
-    this.#requireLevel(isNew ? LEVELS.largeSteps : LEVELS.access);
     this.#writes.push(new AccessWrite(options, settle));
   }
 
-  /** @throws DleError `DLE_UNSUPPORTED` below `LEVELS.coordination` */
   store(request: NoteBackupRequest | EventFlagsRequest, caller: Caller, settle: Settle): void {
-    this.#requireLevel(LEVELS.coordination);
     this.#writes.push(settingWrite(request, caller, settle));
   }
 
@@ -434,8 +392,8 @@ export class Coordinator {
     if (raft.stopped !== undefined || !raft.isLeader) return false;
     const { appliedIndex, log } = store;
     if (appliedIndex === 0 || log.termAt(appliedIndex) !== raft.core.term) return false;
-    // Without coordination there are no sessions, locks or deadlines to load.
-    if (!this.isEnabled) return true;
+    // Only `VersionRaise` writes then.
+    if (!this.#isServed()) return true;
     this.clock.startLeading(raft.core.term);
     this.#expiry.startLeading();
     this.#leadership = new AbortController();
@@ -472,7 +430,7 @@ export class Coordinator {
     this.#reviewLater();
     try {
       this.#writes.expire(patientClock.now() - this.#components.waits.commitMs);
-      if (!this.isEnabled) return;
+      if (!this.#isServed()) return;
       if (this.clock.mayHaveNewStamp()) this.clock.update();
       if (this.#isReady()) this.#runLeaderTasks(this.#leadership!.signal);
     } catch (thrown) {
@@ -531,17 +489,9 @@ export class Coordinator {
     return { now, latest: now, isSettled };
   }
 
-  #requireLevel(level: number): void {
-    if (this.#level < level) throw upgradeNotFinished();
-  }
-
-  get #level(): number {
-    return levelOf(this.#components.raft.core.configuration?.configuration);
-  }
-
-  #plainParts(): PlainWriteParts {
-    const { requestKeysOf, rehearse } = this.writeParts;
-    return { requestKeysOf: this.isEnabled ? requestKeysOf : undefined, rehearse };
+  /** Until then, the keys of the cluster's own records may hold values of clients. */
+  #isServed(): boolean {
+    return isServed(this.#components.raft.core.configuration?.configuration);
   }
 
   #rehearse(state: KeyState, round: number, request: (keys: RequestKeys) => void): void {
@@ -555,7 +505,7 @@ export class Coordinator {
    */
   #readStamp(): void {
     const { counts } = this.#components;
-    if (this.#leadership !== undefined || !counts.mayHaveDeadlines || !this.isEnabled) return;
+    if (this.#leadership !== undefined || !counts.mayHaveDeadlines || !this.#isServed()) return;
     try {
       this.clock.update();
       this.#shareClock();

@@ -27,7 +27,7 @@ import { NOT_IN_MEMORY } from '@dle/storage/internal';
 import type { Caller } from '../access/access.js';
 import { authorizeTransaction } from '../access/permissions.js';
 import { noteIfSlow } from '../access/slow-calls.js';
-import type { Jobs, JobsEvaluation } from '../jobs/jobs.js';
+import { type Jobs, type JobsEvaluation, refuseAppendedJob } from '../jobs/jobs.js';
 import { hasLabel } from '../keyspace/key-state.js';
 import type { RehearseOnKeys } from '../keyspace/rehearsal.js';
 import type { RequestKeys, RequestKeysOf } from '../keyspace/request-keys.js';
@@ -290,8 +290,7 @@ export class Evaluator {
    * key sorts right behind them.
    */
   #appendedKey(start: Uint8Array, evaluation: Evaluation): Uint8Array {
-    const serial = this.#components.jobs.appendedSerial(start, evaluation);
-    if (serial !== undefined) return concatBytes([start, toBytes(serial)]);
+    refuseAppendedJob(start);
     for (let earlier = 0; ; earlier++) {
       const key = concatBytes([start, toBytes(serialOf(evaluation.index, earlier))]);
       if (evaluation.keys.stored(key) === undefined) return key;

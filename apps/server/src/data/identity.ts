@@ -37,7 +37,7 @@ export interface Identity {
   readonly voters: readonly number[];
   /** Addresses of the members in that configuration. */
   readonly addresses: readonly string[];
-  /** The members in that configuration. Undefined if an older release wrote the file. */
+  /** The members in that configuration. The file may lack them. */
   readonly members?: readonly Member[];
   /**
    * Id of the newest log segment, or 0 if unknown. The log must have a segment with this id or a

@@ -50,7 +50,7 @@ async function nodeFolderAbove(vfs: NodeVfs, path: string): Promise<string | und
 
 /**
  * A node that has run has an identity. A restored node has none yet, but its manifest has a floor,
- * unlike that of an embedded store, which an older release has let share its directory with
+ * unlike that of an embedded store, which may share its directory with
  * the folders of nodes.
  */
 async function isNodeFolder(vfs: NodeVfs, path: string): Promise<boolean> {

@@ -118,7 +118,6 @@ export class NodeHealth {
       isDegraded: cause !== undefined,
       cause,
       isUnsteady: progress.isUnsteady,
-      isRecovering: false,
       canLead: progress.canLead && !this.#isStuck,
       reaches: this.reaches,
     };

@@ -72,8 +72,7 @@ export async function viewCluster(
 }
 
 /**
- * Asks a node for its usage. Returns undefined for a node of an earlier release, or one whose data
- * is not open.
+ * Asks a node for its usage. Returns undefined if its data is not open.
  */
 export async function usageOf(client: Client, address: string): Promise<NodeUsage | undefined> {
   try {

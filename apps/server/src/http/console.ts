@@ -142,8 +142,6 @@ export class Console {
     const { what, ticket, body } = await this.#callIn(request, name);
     if (what === 'POST login') {
       const cookie = this.#cookie(request, await this.#logins.logIn((await body()).trim()));
-      // Answer with no `consoles`, because pages of earlier releases would send the token to each
-      // of them.
       return { ...json({ consoles: [] }), headers: cookie };
     }
     if (what === 'POST logout') return this.#logOut(request, ticket);

@@ -1,20 +1,13 @@
 import { type Clock, MAX_VALUE_BYTES, toText } from '@dle/common';
 import { timeOfDayOn } from '@dle/common/internal';
-import {
-  CURRENT_WORKER,
-  decodeJob,
-  isPosition,
-  positionIn,
-  stalledJob,
-  WORKER,
-} from '@dle/protocol/internal';
+import { decodeJob, isPosition, positionIn, stalledJob, WORKER } from '@dle/protocol/internal';
 import type { LogStore } from '@dle/storage';
 import type { RehearseOnKeys } from '../keyspace/rehearsal.js';
 import type { RequestKeys, RequestKeysOf } from '../keyspace/request-keys.js';
 import { thresholds } from '../shared/thresholds.js';
 import { type Batch, EntryDraft, type Write } from '../state/batch.js';
 import type { KeyCounts } from '../state/key-counts.js';
-import type { IndexedQueue, Owner } from '../state/queue-index.js';
+import type { IndexedQueue } from '../state/queue-index.js';
 
 /**
  * One review makes at most this many jobs of a queue ready, and checks at most this many of its
@@ -147,7 +140,6 @@ export class JobScheduler {
       if (owner.hasKey) {
         moves.push({ position: '', run: (keys) => isAlive(keys, key) || keys.delete(key) });
       }
-      if (isLeftToWorkers(queue, owner)) continue;
       for (const position of owner.jobs) {
         const run = (keys: RequestKeys): void => {
           if (!isAlive(keys, key)) returnJob(keys, queue, owner.name, position);
@@ -190,19 +182,6 @@ export class JobScheduler {
  */
 function isAlive(keys: RequestKeys, ownerKey: Uint8Array): boolean {
   return keys.stored(ownerKey)?.lifetime !== undefined;
-}
-
-/**
- * Whether the leader leaves the jobs of this owner to the workers. Workers of earlier releases
- * return each other's jobs, and only they know their limit of attempts. If the leader did it for
- * them, a job that crashes its process would never fail.
- */
-function isLeftToWorkers({ owners }: IndexedQueue, { name }: Owner): boolean {
-  if (!name.startsWith(WORKER) || name.startsWith(CURRENT_WORKER)) return false;
-  for (const other of owners.values()) {
-    if (other.hasKey && other.name.startsWith(CURRENT_WORKER)) return false;
-  }
-  return true;
 }
 
 function returnJob(keys: RequestKeys, queue: IndexedQueue, owner: string, position: string): void {

@@ -1,4 +1,4 @@
-import { type Clock, toText } from '@dle/common';
+import { type Clock, DleError, toText } from '@dle/common';
 import { timeOfDayOn } from '@dle/common/internal';
 import type { Operation, QueueCounts } from '@dle/protocol';
 import {
@@ -16,8 +16,8 @@ import { KEY_WORK } from '../shared/work-meter.js';
 import type { KeyCounts } from '../state/key-counts.js';
 import { IndexedQueue, isQueueKey } from '../state/queue-index.js';
 
-/** Clients of earlier releases add a job with an `append` to such a key. */
-const APPENDED_JOB = /^queue\/([^/]+)\/(?:ready|held\/timer-\w+)\/\d$/;
+/** An `append` to such a key would add a job. */
+const APPENDED_JOB = /^queue\/[^/]+\/(?:ready|held\/timer-\w+)\/\d$/;
 
 export interface JobsComponents {
   readonly clock: Clock;
@@ -66,17 +66,10 @@ export class Jobs {
     return id || idOf({}, position);
   }
 
-  /** If an `append` to the key `start` adds a job, returns the serial number of that job. */
-  appendedSerial(start: Uint8Array, evaluation: JobsEvaluation): string | undefined {
-    if (!isQueueKey(start)) return undefined;
-    const name = APPENDED_JOB.exec(toText(start) ?? '')?.[1];
-    return name && nextSerial(this.#components.counts.queues.open(name), evaluation);
-  }
-
   /**
    * Finds a job by its id in the applied state. Returns its key, and the keys to read it from.
-   * Returns false if only a scan can find it: an earlier release has added the job, and it may come
-   * from a dump.
+   * Returns false if only a scan can find it: the key of its id is empty, and the job may come from
+   * a dump.
    */
   find(
     name: string,
@@ -119,6 +112,18 @@ export class Jobs {
     const freeAt = freeAtIn(toText(found.value) ?? '');
     return freeAt === undefined || freeAt > timeOfDayOn(this.#components.clock);
   }
+}
+
+/**
+ * Refuses an `append` that would add a job. Its serial number could be that of a job from a dump,
+ * which it would replace later.
+ *
+ * @throws DleError `DLE_UNSUPPORTED`
+ */
+export function refuseAppendedJob(start: Uint8Array): void {
+  if (!isQueueKey(start) || !APPENDED_JOB.test(toText(start) ?? '')) return;
+  const message = 'this client is too old to add jobs: upgrade the package dle in the application';
+  throw new DleError('DLE_UNSUPPORTED', message);
 }
 
 /**

@@ -102,7 +102,7 @@ export class RequestKeys extends StoredKeys {
   }
 
   get scripts(): StoredScripts {
-    this.#scripts ??= new StoredScripts(this.state, !this.keepsOldFormats);
+    this.#scripts ??= new StoredScripts(this.state);
     return this.#scripts;
   }
 
@@ -120,9 +120,7 @@ export class RequestKeys extends StoredKeys {
 
   /** Returns the draft for the changes of Redis steps. */
   draftOfSteps(batch: Batch): EntryDraft {
-    return this.keepsOldFormats
-      ? new EntryDraft()
-      : new LargeDraft(batch, this.stepLimits, () => this.work.renew());
+    return new LargeDraft(batch, this.stepLimits, () => this.work.renew());
   }
 
   /** Number of changed keys. */
@@ -221,7 +219,7 @@ export class RequestKeys extends StoredKeys {
    * have pages.
    */
   createString(key: Uint8Array, value: Uint8Array): PagedString | undefined {
-    if (this.keepsOldFormats || key.length > MAX_OWNED_KEY_BYTES) return undefined;
+    if (key.length > MAX_OWNED_KEY_BYTES) return undefined;
     if (value.length === 0 || this.hasChanged(key)) return this.openStrings().create(key, value, 0);
     // The string lives as long as the request, so it must not keep the copy of a large value.
     const { unread, index } = this.stored(key)!;
@@ -230,7 +228,7 @@ export class RequestKeys extends StoredKeys {
 
   /** See `StringStore.keep`. */
   keepString(key: Uint8Array, value: Uint8Array): PagedString | undefined {
-    if (!this.canProlong || value.length <= thresholds.rewrittenStringBytes) return undefined;
+    if (value.length <= thresholds.rewrittenStringBytes) return undefined;
     if (this.hasChanged(key)) return undefined;
     return this.openStrings().create(key, value, this.stored(key)!.index, true);
   }

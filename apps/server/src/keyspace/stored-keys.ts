@@ -7,7 +7,6 @@ import type { StoredValue } from '@dle/storage';
 import { Collections, type CollectionsHost } from '../redis-values/collections.js';
 import { PagedEntry, Strings } from '../redis-values/strings.js';
 import { unavailable } from '../shared/errors.js';
-import { LEVELS } from '../shared/level.js';
 import { thresholds } from '../shared/thresholds.js';
 import { KEY_WORK, type WorkComponents, WorkMeter } from '../shared/work-meter.js';
 import { AppliedState } from '../state/applied-state.js';
@@ -62,8 +61,6 @@ export interface StoredKeysComponents extends WorkComponents {
   readonly lifetimes: Lifetimes;
   /** What is known about the applied state. */
   readonly counts: { readonly mayHaveDeadlines: boolean };
-  /** Returns the cluster version. */
-  readonly level: () => number;
 }
 
 /**
@@ -79,10 +76,6 @@ export interface StoredKeysComponents extends WorkComponents {
  */
 export abstract class StoredKeys {
   readonly work: WorkMeter;
-  /** Whether nodes below `LEVELS.largeSteps` may have to read what the request writes. */
-  readonly keepsOldFormats: boolean;
-  /** Whether the cluster has `LEVELS.prolonging`. */
-  protected readonly canProlong: boolean;
   /** For a Redis step on a full disk: see `EntryDraft.weigh`. */
   weighs = false;
   /** Whether the request may use the keys from `databaseKey`. */
@@ -122,9 +115,6 @@ export abstract class StoredKeys {
     this.state = state;
     this.#time = time;
     this.work = new WorkMeter(components);
-    const level = components.level();
-    this.keepsOldFormats = level < LEVELS.largeSteps;
-    this.canProlong = level >= LEVELS.prolonging;
   }
 
   /** Called by collections and paged strings before they change. */
@@ -258,7 +248,6 @@ export abstract class StoredKeys {
       state: this.state,
       spend: (work) => this.work.spend(work),
       changing: (bytes) => this.noteChange(bytes),
-      keepsOldFormats: this.keepsOldFormats,
       isDiskFull: this.weighs,
     };
   }

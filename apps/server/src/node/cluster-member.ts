@@ -3,6 +3,7 @@ import type { FairTurns } from '@dle/net';
 import { DEFAULT_RAFT_CONFIG } from '@dle/raft';
 import type { SlowLog } from '@dle/redis';
 import type { Vfs } from '@dle/storage/internal';
+import type { Access } from '../access/access.js';
 import { LeaderChoice } from '../consensus/leader-choice.js';
 import { MasterKeeper } from '../consensus/master-keeper.js';
 import {
@@ -47,6 +48,7 @@ const REMOVAL_NOTICE_TIMEOUTS = 3;
 
 export interface ClusterMemberComponents extends NodeComponents {
   readonly vfs: Vfs;
+  readonly access: Access;
   readonly metrics: NodeMetrics;
   readonly turns: FairTurns;
   readonly busy: BusySections;

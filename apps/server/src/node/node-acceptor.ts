@@ -29,10 +29,9 @@ import {
   type NodeInfo,
 } from '../peers/identify.js';
 import { BUSY_HEARTBEAT_LANE, SNAPSHOT_LANE } from '../peers/peer.js';
-import { afterReleaseCheck } from '../peers/release-check.js';
 import { REPAIR_PERMIT } from '../repair/repair-permits.js';
 import type { Credentials } from '../security/credentials.js';
-import { OLDEST_PEER, outdated } from '../shared/level.js';
+import { outdated } from '../shared/level.js';
 import { MemberNotices } from './member-notices.js';
 import type { NodeState } from './node-state.js';
 
@@ -100,14 +99,6 @@ export class NodeAcceptor implements Acceptor {
   }
 
   accepted(rpc: Rpc): RpcHandler {
-    const handler = this.#handlerOf(rpc);
-    const { level, lane } = rpc.hello;
-    // The thread of busy heartbeats answers no requests, and sends no data.
-    const carriesData = this.#members.has(rpc) && lane !== BUSY_HEARTBEAT_LANE;
-    return carriesData && level === OLDEST_PEER.level ? afterReleaseCheck(rpc, handler) : handler;
-  }
-
-  #handlerOf(rpc: Rpc): RpcHandler {
     const { api, access, availability, node } = this.#components;
     const { formation, member } = node.parts;
     const { role, lane } = rpc.hello;
@@ -258,12 +249,11 @@ export class NodeAcceptor implements Acceptor {
    * down, and it may learn of that only from them (Raft paper, section 6).
    */
   #refusalOf({ node = 0, instance, level }: Hello, cluster: string): DleError | undefined {
-    const { roster, commit, parts } = this.#components.node;
+    const { roster, commit } = this.#components.node;
     return (
       identityConflict(roster, cluster, { id: node, instance }) ??
       this.#removalOf(node, cluster) ??
-      outdated(node, level, roster.level(commit)) ??
-      (level === OLDEST_PEER.level ? parts.member?.transport.peer(node)?.refusal : undefined)
+      outdated(node, level, roster.level(commit))
     );
   }
 

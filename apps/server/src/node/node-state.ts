@@ -109,6 +109,8 @@ export class NodeState {
   get serving(): Consensus | undefined {
     const { refusal, consensus } = this.parts;
     if (refusal !== undefined) throw refusal;
+    const problem = consensus?.versionRaise.problem;
+    if (problem !== undefined) throw unavailable(`this node serves no client yet: ${problem}`);
     return consensus;
   }
 
@@ -161,7 +163,8 @@ export class NodeState {
     const { member, consensus } = parts;
     const failure = this.failure ?? consensus?.raft.refusal;
     if (failure !== undefined) return member?.withRetryTime(failure.message);
-    if (member === undefined || this.roster.membership !== undefined) return undefined;
+    if (member === undefined) return undefined;
+    if (this.roster.membership !== undefined) return consensus?.versionRaise.problem;
     return `it waits for the leader of cluster ${member.cluster} to send it the log`;
   }
 

@@ -175,8 +175,7 @@ export function answerClock(info: ClockInfo): Answer {
       redisAddress,
       http,
       freeBytes,
-      // `false` is sent instead of nothing, because 0.3.0 takes a missing field for 0.2.0.
-      health: health ?? false,
+      health,
       memory: SMALL_MEMORY,
       ...timing,
     },

@@ -11,11 +11,10 @@ import {
 import { laneTiming } from '@dle/net/internal';
 import { FIRST_LEVEL } from '@dle/protocol/internal';
 import { wipedAdvice } from '../membership/identity-conflicts.js';
-import { OLDEST_PEER, outdated } from '../shared/level.js';
+import { outdated } from '../shared/level.js';
 import type { Member } from '../shared/member.js';
 import type { IdentifyComponents } from './identify.js';
 import { type PeerReport, Probe } from './probe.js';
-import { askRelease } from './release-check.js';
 
 /**
  * A connection for one kind of traffic. Separate connections keep heartbeats and client requests
@@ -50,11 +49,8 @@ export class Peer {
   readonly #faults: FaultLog;
   readonly #refused: (reason: DleError) => void;
   readonly #level: () => number;
-  /**
-   * The open connections on which nothing is sent: with the refusal if the release of the member is
-   * too old, and without one until the member has named its release.
-   */
-  readonly #unusable = new Map<Rpc, DleError | undefined>();
+  /** The open connections on which nothing is sent, with the reason. */
+  readonly #unusable = new Map<Rpc, DleError>();
   /** The client of the last snapshot. */
   #snapshotClient: TcpClient | undefined;
   readonly #clock: Clock;
@@ -132,7 +128,6 @@ export class Peer {
     };
     const open = (lane: Lane): [Lane, TcpClient] => {
       const client = this.#newClient(lane);
-      client.onConnected((rpc) => this.#checkRelease(rpc));
       // Reported at once: a node that is no longer wanted must not take part in an election.
       client.onFailed(({ cause }) => {
         if (cause instanceof DleError) this.#refused(cause);
@@ -293,17 +288,12 @@ export class Peer {
     for (const { rpc } of this.#lanes.values()) if (rpc !== undefined) this.#check(rpc);
   }
 
-  /** Why the process to which this node is connected must not take part. Undefined if it may. */
-  get refusal(): DleError | undefined {
-    const rpc = this.#lanes.get('control')?.rpc;
-    return rpc && this.#unusable.get(rpc);
-  }
-
   /** Describes the member and why it cannot be reached. Undefined if it is reachable. */
   get absence(): string | undefined {
     if (this.reachable) return undefined;
     const { id, address } = this.member;
-    const refusal = this.refusal ?? this.#lanes.get('control')?.lastError?.cause;
+    const { rpc, lastError } = this.#lanes.get('control')!;
+    const refusal = (rpc && this.#unusable.get(rpc)) ?? lastError?.cause;
     const says = refusal instanceof DleError ? ` (${refusal.message})` : '';
     return `node ${id} at ${address}${says}`;
   }
@@ -345,22 +335,7 @@ export class Peer {
     if (conflict !== undefined) rpc.close(conflict);
   }
 
-  #checkRelease(rpc: Rpc): void {
-    if (rpc.welcome.level !== OLDEST_PEER.level || this.#unusable.has(rpc)) return;
-    this.#setUnusable(rpc, undefined);
-    const named = (refusal: DleError | undefined): void => {
-      if (refusal === undefined) this.#unusable.delete(rpc);
-      else this.#setUnusable(rpc, refusal);
-      this.#check(rpc);
-      this.#probe.ask();
-    };
-    // A node that is not in the cluster yet refuses the request, and closes when it has joined.
-    askRelease(rpc, this.member.id).then(named, (error: DleError) => {
-      if (error.code === 'DLE_TIMEOUT') rpc.close(error);
-    });
-  }
-
-  #setUnusable(rpc: Rpc, refusal: DleError | undefined): void {
+  #setUnusable(rpc: Rpc, refusal: DleError): void {
     if (!this.#unusable.has(rpc)) void rpc.gone.then(() => this.#unusable.delete(rpc));
     this.#unusable.set(rpc, refusal);
   }

@@ -2,12 +2,11 @@ import { DleError, isDleError, type Random } from '@dle/common';
 import { assert } from '@dle/common/internal';
 import type { EarlierCall, SessionCall } from '@dle/protocol';
 import type { QueuedCall, RunOptions, Step } from '@dle/redis';
-import { CLIENT_LEFT, drops, isBasic, isListing, STALE_MS, TWO_LEADERS } from '@dle/redis/internal';
+import { CLIENT_LEFT, drops, isListing, STALE_MS, TWO_LEADERS } from '@dle/redis/internal';
 import type { Consensus } from '../consensus/raft-runner.js';
 import { isRoutine } from '../redis-steps/refusals.js';
-import type { SettleSteps, StepsCall, StepsResult } from '../redis-steps/steps-write.js';
-import { unavailable, upgradeNotFinished } from '../shared/errors.js';
-import { LEVELS, levelOf } from '../shared/level.js';
+import type { SettleSteps, StepsResult } from '../redis-steps/steps-write.js';
+import { unavailable } from '../shared/errors.js';
 import { RETRY_MS } from '../shared/waits.js';
 import { type Attempt, Call, lineFrom, mayRetry } from './call.js';
 import { CallFence, type CallFenceComponents } from './call-fence.js';
@@ -54,12 +53,6 @@ export class CommandRunner {
       (write, parts = [write]) => this.#sendWithSlot(write, parts as readonly Call[]),
       (step) => strings.isChangedBy(step),
     );
-  }
-
-  /** Whether the cluster version allows only strings in database 0. */
-  get isOutdated(): boolean {
-    const configuration = this.#components.consensus()?.raft.core.configuration?.configuration;
-    return configuration !== undefined && levelOf(configuration) < LEVELS.redis;
   }
 
   /** See `Backend.leaderTerm`. */
@@ -140,11 +133,7 @@ export class CommandRunner {
   }
 
   #sendWithSlot(write: RedisWrite, calls: readonly Call[]): void {
-    const { clock, consensus } = this.#components;
-    if (levelOf(consensus()?.raft.core.configuration?.configuration) < LEVELS.redis) {
-      this.#send(write, calls, undefined);
-      return;
-    }
+    const { clock } = this.#components;
     this.#session.take(write.caller, clock.now(), (slot) => {
       if (!(slot instanceof DleError)) this.#send(write, calls, slot);
       else if (lacksRoom(slot)) this.#send(write, calls, undefined);
@@ -173,11 +162,7 @@ export class CommandRunner {
     if (state !== 'sent' || earlier?.slot === undefined) return false;
     if (earlier.term !== consensus.raft.core.term) return false;
     if (isListing(call.steps[0]!) || call.isAbandoned(this.leaderTerm())) return false;
-    const lostTerm = this.#suspects.termOf(call.steps);
-    if (lostTerm !== undefined || earlier.isRetry) {
-      const level = levelOf(consensus.raft.core.configuration?.configuration);
-      if (lostTerm === FATAL || level < LEVELS.chainedRetries) return false;
-    }
+    if (this.#suspects.termOf(call.steps) === FATAL) return false;
     const own = this.#session.takeBehind(earlier.slot);
     if (own === undefined) return false;
     let open = 0;
@@ -224,7 +209,7 @@ export class CommandRunner {
       // A client can leave while its call waits for a slot.
       const leaderTerm = this.leaderTerm();
       for (const call of calls) if (call.isAbandoned(leaderTerm)) throw CLIENT_LEFT;
-      commands.run(this.isOutdated ? basicPartOf(attempt) : attempt, settle, round);
+      commands.run(attempt, settle, round);
     } catch (thrown) {
       settle(DleError.from(thrown));
     }
@@ -391,17 +376,6 @@ function isWriteOfGoneClient({ isRead, isGone }: Call): boolean {
 
 function hasAttemptInFlight(first: Call): boolean {
   return lineFrom(first).some(({ state }) => state === 'sent');
-}
-
-/**
- * Returns the call with only its leading steps that every cluster version allows.
- *
- * @throws DleError if there are none
- */
-function basicPartOf(call: StepsCall): StepsCall {
-  const end = call.steps.findIndex((step) => !isBasic(step));
-  if (end === 0) throw upgradeNotFinished();
-  return end < 0 ? call : { ...call, steps: call.steps.slice(0, end) };
 }
 
 /**

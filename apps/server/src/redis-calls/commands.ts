@@ -22,7 +22,7 @@ import {
 import type { Caller } from '../access/access.js';
 import type { Permissions } from '../access/permissions.js';
 import type { ApiParts, MemberCommands } from '../api/client-api.js';
-import { leaderConnection, requireCoordination } from '../api/forwarded-requests.js';
+import { leaderConnection } from '../api/forwarded-requests.js';
 import type { Consensus } from '../consensus/raft-runner.js';
 import { waitForReadIndex } from '../consensus/read-index.js';
 import type { KeyState } from '../keyspace/key-state.js';
@@ -117,7 +117,7 @@ export class Commands implements MemberCommands {
    * @throws DleError `DLE_UNAVAILABLE`, `DLE_MEMBER_REMOVED`
    */
   run(whole: StepsCall, settle: SettleSteps, round?: ReadRound): void {
-    const consensus = this.#consensus();
+    const consensus = this.#components.consensus();
     const settleMapped: SettleSteps = (error, result) => {
       // A large read is sliced here only in its turn. Sent ahead, it gets no reply and is resent.
       if (result?.isLargeRead && whole.after === undefined) this.#readSlices(whole, settleMapped);
@@ -199,7 +199,7 @@ export class Commands implements MemberCommands {
       const id = this.#chunkedTransfers.offer(rpc, replies);
       later.answer(commandsResult([], undefined, { parcel: { id, bytes } }));
     };
-    const consensus = this.#consensus();
+    const consensus = this.#components.consensus();
     const whole: StepsCall = {
       steps,
       protocol: resp3 ? 3 : 2,
@@ -247,7 +247,7 @@ export class Commands implements MemberCommands {
   /** A node without a port for Redis clients has slow requests too, and counts for `WAIT`. */
   #answerWithoutPort(request: Command): Command | Promise<Command> {
     if (latin1(request[0]!) !== 'catchUp') return this.#components.slowLog.answer(request);
-    const { raft } = this.#consensus();
+    const { raft } = this.#components.consensus();
     const level = raft.isLeader ? 'linearizable' : 'follower';
     return waitForReadIndex(raft, level).then(() => [Buffer.from('1')]);
   }
@@ -258,7 +258,7 @@ export class Commands implements MemberCommands {
     caller: Caller,
     database: number = 0,
   ): Promise<KeyWatch> {
-    const consensus = this.#consensus();
+    const consensus = this.#components.consensus();
     const { raft, replica } = consensus;
     await waitForReadIndex(raft, 'followerLease');
     await new Promise<void>((resolve) => whenTime(this.#components, resolve));
@@ -279,7 +279,7 @@ export class Commands implements MemberCommands {
 
   /** Opens a session for this node, and resolves with its id. */
   async openSession(ttlMs: number, random: number, caller: Caller): Promise<Uint8Array> {
-    const consensus = this.#consensus();
+    const consensus = this.#components.consensus();
     const whenMet = [{ type: 'openSession', ttlMs, random }] as const;
     const transactions = [{ call: undefined, conditions: [], whenMet, otherwise: [] }];
     const request = { op: 'txn', raw: encodeTransactions(transactions), repeated: false } as const;
@@ -300,7 +300,7 @@ export class Commands implements MemberCommands {
 
   /** Sets the keyspace events that Redis clients get, for the whole cluster. */
   async setEventFlags(flags: string, caller: Caller): Promise<void> {
-    const consensus = this.#consensus();
+    const consensus = this.#components.consensus();
     const request = { op: 'eventFlags', flags, forwarded: false } as const;
     await this.#atLeader(consensus, request, caller, (settle) =>
       consensus.coordinator.store(request, caller, settle),
@@ -400,7 +400,7 @@ export class Commands implements MemberCommands {
   #readSlices({ steps, protocol, caller }: StepsCall, settle: SettleSteps): void {
     let state: PinnedState | undefined;
     const begin = async (): Promise<StepsResult> => {
-      const consensus = this.#consensus();
+      const consensus = this.#components.consensus();
       const { raft, replica } = consensus;
       await waitForReadIndex(raft, 'followerLease');
       const pin = (): PinnedState => {
@@ -485,7 +485,11 @@ export class Commands implements MemberCommands {
       };
       try {
         // Whether the call may go to another leader is for its runner to decide.
-        if (this.#consensus() !== consensus || core.term !== term || core.leader !== leader)
+        if (
+          this.#components.consensus() !== consensus ||
+          core.term !== term ||
+          core.leader !== leader
+        )
           throw leaderChanged();
         this.#write(consensus, call, end);
       } catch (thrown) {
@@ -548,13 +552,6 @@ export class Commands implements MemberCommands {
         ? (answer.raw as Uint8Array)
         : await fetchInChunks(ask, parcel).catch(replyLost);
     return { replies: readReplies(replies, steps), rest, isLargeRead };
-  }
-
-  /** @throws DleError `DLE_UNSUPPORTED` until the upgrade of the cluster is finished */
-  #consensus(): Consensus {
-    const consensus = this.#components.consensus();
-    requireCoordination(consensus);
-    return consensus;
   }
 }
 

@@ -208,15 +208,13 @@ export class OwnReceipts {
     if (this.#isUpgraded) return this.#cover;
     const { consensus, logger } = this.#components;
     const configuration = consensus()?.raft.core.configuration?.configuration;
-    const level = levelOf(configuration);
-    this.#isUpgraded = level >= LEVELS.witnesses;
+    this.#isUpgraded = levelOf(configuration) >= LEVELS.witnesses;
     if (this.#isUpgraded) return this.#cover;
     if (configuration !== undefined && !this.#hasWarned) {
       this.#hasWarned = true;
       logger.warn({}, "a crash can lose popped jobs until 'dle upgrade finish' has run");
     }
     const { redeliver } = this.#cover;
-    const isAllowed = level >= LEVELS.receipts && redeliver.length > 0;
-    return isAllowed ? { redeliver, atMostOnce: undefined } : undefined;
+    return redeliver.length > 0 ? { redeliver, atMostOnce: undefined } : undefined;
   }
 }

@@ -16,8 +16,8 @@ import type { Subscription, SubscriptionComponents } from '../feed/subscription.
 import type { Peer } from '../peers/peer.js';
 import { CommandRunner, type CommandRunnerComponents } from '../redis-calls/command-runner.js';
 import type { Commands } from '../redis-calls/commands.js';
-import { unavailable, upgradeNotFinished } from '../shared/errors.js';
-import { LEVELS, levelOf } from '../shared/level.js';
+import { unavailable } from '../shared/errors.js';
+import { isServed } from '../shared/level.js';
 import { RETRY_MS } from '../shared/waits.js';
 import { eventFlagsIn } from '../state/key-events.js';
 import { databaseKey } from '../state/system-keys.js';
@@ -54,6 +54,7 @@ export interface NodeBackendOptions {
 
 /** The store of a node and its cluster, as `@dle/redis` sees them. */
 export class NodeBackend implements Omit<Backend, 'provides'> {
+  readonly publishesInSteps = true;
   readonly node: number;
   readonly redisVersion: string;
   readonly masterNames: readonly string[];
@@ -68,7 +69,7 @@ export class NodeBackend implements Omit<Backend, 'provides'> {
    * The number of rejected connections at the last `resetStats`. The metric itself is not reset.
    */
   #rejectedBefore = 0;
-  #supportsLevel5 = false;
+  #hasStarted = false;
 
   constructor(components: NodeBackendComponents, options: NodeBackendOptions) {
     this.#components = components;
@@ -155,7 +156,7 @@ export class NodeBackend implements Omit<Backend, 'provides'> {
   enqueue(
     ...[steps, options, done, after]: Parameters<Backend['enqueue']>
   ): QueuedCall | undefined {
-    if (this.supportsLevel5) return this.#runner.run(steps, options, done, after);
+    if (!this.isStarting) return this.#runner.run(steps, options, done, after);
     this.run(steps, options, done);
     return undefined;
   }
@@ -228,21 +229,13 @@ export class NodeBackend implements Omit<Backend, 'provides'> {
     return role !== undefined && test(role);
   }
 
-  get supportsLevel5(): boolean {
-    // The result is cached, because the cluster version never falls, and a node that is replacing
-    // its data has no configuration.
-    this.#supportsLevel5 ||=
-      levelOf(this.#components.consensus()?.raft.core.configuration?.configuration) >=
-      LEVELS.largeSteps;
-    return this.#supportsLevel5;
-  }
-
-  /**
-   * Whether the cluster version is still unknown. Until a node has caught up, it has no
-   * configuration, or one from before an upgrade.
-   */
+  /** Until a new node has caught up, it has no configuration, or one from before an upgrade. */
   get isStarting(): boolean {
-    return !this.supportsLevel5 && !this.#components.availability.isCaughtUp;
+    // The result is cached, because a node that is replacing its data has no configuration.
+    this.#hasStarted ||= isServed(
+      this.#components.consensus()?.raft.core.configuration?.configuration,
+    );
+    return !this.#hasStarted;
   }
 
   countSubscriber(kind: TopicKind, name: string, by: number): void {
@@ -325,10 +318,6 @@ export class NodeBackend implements Omit<Backend, 'provides'> {
       keyCount: counts.keyCount(database),
       expiring: counts.expiring(consensus.coordinator.ownTime().now, database),
     };
-  }
-
-  requireDatabases(): void {
-    if (this.#runner.isOutdated && !this.isStarting) throw upgradeNotFinished();
   }
 
   get replicas(): number {

@@ -1,7 +1,6 @@
 import type { Clock, Random } from '@dle/common';
 import { type Address, formatAddress, type Listening, parseAddress } from '@dle/net';
 import { RedisPort, type SlowLog } from '@dle/redis';
-import { isOlder } from '../consensus/leader-choice.js';
 import { OwnReceipts, type OwnReceiptsOptions } from '../redis-calls/own-receipts.js';
 import type { StallsComponents } from '../redis-calls/stalls.js';
 import type { Sentinel } from '../shared/named-master.js';
@@ -84,12 +83,8 @@ export class RedisService implements Sentinel {
     const review = (): void => {
       this.#cancelTimer = clock.setTimer(review, electionTimeoutMs);
       if (backend.isCutOff) port.hangUp();
-      // A starting node catches up early, because commands such as `SELECT` check the cluster
-      // version without waiting.
-      if (backend.isStarting) backend.catchUp().catch(() => {});
       port.reviewWaits();
       void port.reviewNodes();
-      if ([...(components.consensus()?.transport.peers ?? [])].some(isOlder)) this.#tellOlder();
     };
     review();
   }
@@ -99,7 +94,7 @@ export class RedisService implements Sentinel {
   }
 
   async whenFlowing(): Promise<unknown> {
-    return this.#port.answerInTurns(wordsOf('catchUp', 'flowing'));
+    return this.#port.answerInTurns([Buffer.from('catchUp'), Buffer.from('flowing')]);
   }
 
   /**
@@ -143,23 +138,10 @@ export class RedisService implements Sentinel {
     await this.#within(leaderMs, Promise.all([port.whenReturned(), confirmed]));
   }
 
-  /** Tells the ports of 0.3.0 the master, in the words that FORMAT.md lists. */
-  #tellOlder(): void {
-    const { master, node: self, isCutOff } = this.#backend;
-    if (master === undefined) return;
-    const { epoch, node, port, host, names } = master;
-    const serves = Number(!isCutOff && this.#finishing === undefined);
-    this.#backend.tell(wordsOf('master', self, serves, 0, epoch, 0, node, port, host, ...names));
-  }
-
   #within(ms: number, work: Promise<unknown>): Promise<void> {
     return new Promise((resolve) => {
       const cancel = this.#clock.setTimer(resolve, ms);
       void work.then(cancel).then(resolve);
     });
   }
-}
-
-function wordsOf(...words: readonly (string | number)[]): Uint8Array[] {
-  return words.map((word) => Buffer.from(`${word}`, 'latin1'));
 }

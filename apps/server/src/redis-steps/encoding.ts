@@ -39,8 +39,7 @@ export function writeSteps(steps: readonly Step[], delivered?: readonly string[]
     writer.key(watch.key);
   }
   if (delivered) {
-    // A leader of 0.6.0 takes a script with an id for a step that undoes a pop. In this form, it
-    // takes the id for a delivered receipt that does not exist.
+    // The id of a script or transaction has a form of its own: a plain id would undo a pop.
     const conditional = steps.flatMap(({ receipt }, at) =>
       receipt?.isConditional ? `${at}=${receipt.id}` : [],
     );

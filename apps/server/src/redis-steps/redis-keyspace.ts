@@ -142,10 +142,6 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
     return this.#components.redisVersion;
   }
 
-  get keepsOldFormats(): boolean {
-    return this.keys.keepsOldFormats;
-  }
-
   get collections(): CollectionStore {
     return this;
   }
@@ -435,7 +431,7 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
     const { maxStepKeys, maxStepBytes } = keys.stepLimits;
     const [changed, bytes] = [keys.changed, keys.bytes];
     const goesOn = (): boolean =>
-      !(this.clearsLittle || keys.keepsOldFormats || keys.work.isLate) &&
+      !(this.clearsLittle || keys.work.isLate) &&
       keys.changed - changed + MAX_CALL_KEYS <= maxStepKeys &&
       keys.bytes - bytes < maxStepBytes / 4;
     this.hasCleared = true;

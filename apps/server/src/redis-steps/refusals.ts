@@ -1,9 +1,6 @@
 import { DleError } from '@dle/common';
 
-/*
- * A healthy leader refuses some calls, and their node sends them again. Members up to 0.5.0 send no
- * `reason` and compare the texts, so these must stay as they are while such members can take part.
- */
+/* A healthy leader refuses some calls, and their node sends them again. */
 
 export const OUT_OF_ORDER: DleError = refusal(
   'outOfOrder',
@@ -16,11 +13,8 @@ export const COLD_GROUP: DleError = refusal(
 );
 
 /** Whether the error is one of these refusals. It may have come from another member. */
-export function isRoutine({ details, message }: DleError): boolean {
-  const reason = details?.reason;
-  return [OUT_OF_ORDER, COLD_GROUP].some((one) =>
-    reason === undefined ? message.includes(one.message) : reason === one.details!.reason,
-  );
+export function isRoutine({ details }: DleError): boolean {
+  return [OUT_OF_ORDER, COLD_GROUP].some((one) => details?.reason === one.details!.reason);
 }
 
 function refusal(reason: string, message: string): DleError {

@@ -35,7 +35,7 @@ import {
 import { unavailable } from '../shared/errors.js';
 import { thresholds } from '../shared/thresholds.js';
 import { type Batch, EntryDraft, type Write } from '../state/batch.js';
-import { LargeDraft, needsUpgrade } from '../state/large-draft.js';
+import { LargeDraft } from '../state/large-draft.js';
 import type { LatestState } from '../state/latest-state.js';
 import { FLUSH_KEY } from '../state/system-keys.js';
 import type { ChainLink } from './call-chains.js';
@@ -350,9 +350,9 @@ class StepsWrite implements Write {
     this.#hasCleared = hasCleared;
     let draft = keys?.draftOfSteps(batch) ?? new EntryDraft();
     try {
-      if (keys?.keepsOldFormats === false) dayClock.reserve(batch);
+      if (keys !== undefined) dayClock.reserve(batch);
       keys?.deleteExpired(batch);
-      if (hasCleared && !keys!.keepsOldFormats) draft.delete(FLUSH_KEY);
+      if (hasCleared) draft.delete(FLUSH_KEY);
       keys?.write(batch, draft, events);
       const { steps, delivered } = this.#call;
       if (delivered)
@@ -367,10 +367,7 @@ class StepsWrite implements Write {
         this.#run(batch, slot, permissions);
         return;
       }
-      [run, draft] = [
-        refused(keys!.keepsOldFormats ? needsUpgrade(error) : error),
-        new EntryDraft(),
-      ];
+      [run, draft] = [refused(error), new EntryDraft()];
     }
     const { slot: call, isRetry, delivered } = this.#call;
     // A key that was put and deleted again has no record, but `WATCH` needs an entry to see it.

@@ -19,10 +19,6 @@ export interface ExpectingState extends Pick<ReadAhead, 'walking'> {
 export interface CollectionsHost extends Pick<CollectionHost, 'spend' | 'changing'> {
   view(key: Uint8Array): Uint8Array | undefined;
   readonly state: ExpectingState;
-  /**
-   * Whether to write only the formats of 0.2.0, which knows neither abandoned pages nor patches.
-   */
-  readonly keepsOldFormats: boolean;
   /** Whether the disk is full. Whole pages are then written, because a patch frees no space. */
   readonly isDiskFull: boolean;
 }
@@ -106,7 +102,7 @@ export class Collections {
 /** Finds the pages of one collection. */
 class PagesHost implements CollectionHost {
   readonly pageBytes = thresholds.collectionPageBytes;
-  readonly sweeps: boolean;
+  readonly sweeps = true;
   readonly takesPatches: boolean;
   readonly spend: CollectionHost['spend'];
   readonly changing: CollectionHost['changing'];
@@ -116,8 +112,7 @@ class PagesHost implements CollectionHost {
   readonly #view: CollectionsHost['view'];
 
   constructor(host: CollectionsHost, id: Uint8Array | undefined) {
-    this.sweeps = !host.keepsOldFormats;
-    this.takesPatches = !host.keepsOldFormats && !host.isDiskFull;
+    this.takesPatches = !host.isDiskFull;
     this.spend = host.spend;
     this.changing = host.changing;
     this.id = id;

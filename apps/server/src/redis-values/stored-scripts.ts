@@ -37,7 +37,6 @@ export class StoredScripts {
    */
   isDiskFull = false;
   readonly #state: State;
-  readonly #hasRing: boolean;
   /** The changed records, by their key as Latin-1 text. A delete has no value. */
   readonly #changes = new Map<string, { key: Uint8Array; value: Uint8Array | undefined }>();
   /** The change of the number of scripts. */
@@ -48,10 +47,8 @@ export class StoredScripts {
    */
   #last: { readonly sha: string; readonly source: Uint8Array | undefined } | undefined;
 
-  /** `hasRing`: whether all nodes that can lead keep the ring. */
-  constructor(state: State, hasRing: boolean) {
+  constructor(state: State) {
     this.#state = state;
-    this.#hasRing = hasRing;
   }
 
   get(sha: string): Uint8Array | undefined {
@@ -63,7 +60,7 @@ export class StoredScripts {
   needsPut(sha: string, source: Uint8Array, isStored: boolean): boolean {
     if (this.isDiskFull) return false;
     if (!isStored) return this.#fits(source, false);
-    if (!this.#hasRing || this.#count < MAX_UNLOADED_SCRIPTS / 2) return false;
+    if (this.#count < MAX_UNLOADED_SCRIPTS / 2) return false;
     const number = this.#numberAt(scriptAgeKey(sha));
     return number !== undefined && this.#numberAt(NEXT_KEY)! - number > MAX_UNLOADED_SCRIPTS / 2;
   }
@@ -75,7 +72,7 @@ export class StoredScripts {
       this.#change(scriptKey(sha), source);
       this.#added++;
     }
-    if (!isLoaded && this.#hasRing) this.#enterRing(sha);
+    if (!isLoaded) this.#enterRing(sha);
     else if (this.#read(scriptAgeKey(sha))) this.#change(scriptAgeKey(sha), undefined);
     return true;
   }
@@ -100,8 +97,7 @@ export class StoredScripts {
 
   #fits(source: Uint8Array, isLoaded: boolean): boolean {
     if (source.length > MAX_SCRIPT_BYTES) return false;
-    if (isLoaded) return this.#count < MAX_SCRIPTS;
-    return this.#hasRing || this.#count < MAX_UNLOADED_SCRIPTS;
+    return !isLoaded || this.#count < MAX_SCRIPTS;
   }
 
   get #count(): number {

@@ -1,8 +1,6 @@
 import type { Clock } from '@dle/common';
 import { quickNow } from '@dle/common/internal';
-import { FIRST_LEVEL } from '@dle/protocol/internal';
 import type { LogStore } from '@dle/storage';
-import { LEVELS } from '../shared/level.js';
 
 /**
  * The least amount of log that is kept: a snapshot has a fixed cost, and watches need some history.
@@ -30,11 +28,6 @@ export interface LogRetentionComponents {
  * at most the default of that option, and in addition what members that respond still need.
  */
 export class LogRetention {
-  /**
-   * The cluster version. Until the upgrade is finished, the log is as long as that of the old
-   * nodes: they let a quiet watch fall further behind, and the watch may continue here.
-   */
-  level: number = FIRST_LEVEL;
   readonly #components: LogRetentionComponents;
   /** Without compression, so that it is about the same at all members. */
   #liveBytes = 0;
@@ -47,9 +40,9 @@ export class LogRetention {
 
   get bytes(): number {
     const now = quickNow(this.#components.clock);
-    const forData = this.bytesForData(now);
-    if (this.level < LEVELS.shortLog || now < this.#slowWatchUntil) return Number.POSITIVE_INFINITY;
-    return this.level < LEVELS.smallLog ? forData : this.commonBytes;
+    // This measures the data for `commonBytes`.
+    this.bytesForData(now);
+    return now < this.#slowWatchUntil ? Number.POSITIVE_INFINITY : this.commonBytes;
   }
 
   /** Returns the size up to which the log is a faster way to catch up than a snapshot. */

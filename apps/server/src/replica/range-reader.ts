@@ -16,8 +16,6 @@ export interface RangeQuery extends Omissions {
   readonly keysOnly: boolean;
   /** Maximum number of entries in all pages together. */
   readonly limit: number;
-  /** Whether the store contains records of the cluster itself, which are left out. */
-  readonly hasSystemKeys: boolean;
   /** Whether a key may be a paged string. */
   readonly hasPagedStrings?: boolean;
   /** Whether a value may be a label. */
@@ -67,10 +65,8 @@ export class RangeReader {
   #failure: DleError | undefined;
 
   constructor(store: LogStore, query: RangeQuery) {
-    const { range, reverse, keysOnly, limit, hasSystemKeys, expiredAt, database = 0 } = query;
-    const parts = (query.parts ?? [range]).flatMap((part) =>
-      hasSystemKeys ? databaseRanges(database, part) : [part],
-    );
+    const { range, reverse, keysOnly, limit, expiredAt, database = 0 } = query;
+    const parts = (query.parts ?? [range]).flatMap((part) => databaseRanges(database, part));
     if (reverse) parts.reverse();
     this.#parts = parts.map(({ gte, lt }) => {
       const options = { gte, lt, reverse };

@@ -14,7 +14,7 @@ export interface ClockReading {
   readonly stamped?: Stamped | undefined;
   readonly slow: number;
   readonly real: number;
-  /** See `RealTimeClock.term`. Releases up to 0.4.0 do not send it. */
+  /** See `RealTimeClock.term`. */
   readonly term?: number | undefined;
 }
 

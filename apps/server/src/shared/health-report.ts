@@ -17,15 +17,13 @@ export interface HealthReport {
   readonly cause?: string | undefined;
   /** See `LeaderChoice`. */
   readonly isUnsteady?: boolean | undefined;
-  /** Only 0.3.0 uses this field, and ignores a report without it. */
-  readonly isRecovering: boolean;
   /** False if the member has a full disk or damaged data, or applies no entries. */
   readonly canLead: boolean;
-  /** The number of other members that answer this member. Earlier releases do not send it. */
+  /** The number of other members that answer this member. */
   readonly reaches?: number | undefined;
 }
 
-/** Returns undefined for a member that stops, or whose release sends no such report. */
+/** Returns undefined for a member that stops. */
 export function parseHealthReport(value: unknown): HealthReport | undefined {
   const { recent, rare, priority, applied, isDegraded, canLead } = Object(value) as HealthReport;
   const hasNumbers = Number.isFinite(priority) && Number.isFinite(applied);

@@ -30,7 +30,7 @@ export interface BeginRequest extends TransferId {
   readonly floor: Floor;
   /** Approximate size of all records in the chunks. */
   readonly bytes: number;
-  /** Their size on the disk of the sender. Releases up to 0.6.0 do not send it. */
+  /** Their size on the disk of the sender. Default: `bytes`. */
   readonly storedBytes?: number | undefined;
 }
 

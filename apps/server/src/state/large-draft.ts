@@ -1,4 +1,3 @@
-import { DleError } from '@dle/common';
 import { MAX_CALL_BYTES } from '@dle/protocol/internal';
 import { GroupProposal } from '@dle/raft';
 import { MAX_ENTRY_RECORDS, NOT_IN_MEMORY, recordBytes } from '@dle/storage/internal';
@@ -122,9 +121,4 @@ export class LargeDraft extends EntryDraft {
       [first, bytes] = [at + 1, 0];
     }
   }
-}
-
-/** Returns the error for a step that does not fit into one entry, before the upgrade is finished. */
-export function needsUpgrade({ message }: DleError): DleError {
-  return new DleError('DLE_LIMIT', `${message}, until 'dle upgrade finish' has run`);
 }

@@ -15,7 +15,7 @@ const JOB_KEY = new RegExp(
 /** The parts of a key: queue, owner. */
 const OTHER_KEY = new RegExp(`^queue/([^/]+)/(?:paused|owner/(${OWNER}))$`);
 
-/** The owner of held jobs: a worker, or a timer of an earlier release. */
+/** The owner of held jobs: a worker, or a timer, which holds one delayed job. */
 export interface Owner {
   readonly name: string;
   /** The positions of the jobs that it holds. */

@@ -42,8 +42,6 @@ interface HeardTime extends SlowTime {
 export interface ClusterClockComponents {
   readonly clock: Clock;
   readonly store: LogStore;
-  /** Whether all members can read a stamp with the real-time clock and the time of day. */
-  readonly hasRealTimeClock: () => boolean;
 }
 
 /**
@@ -63,7 +61,6 @@ export class ClusterClock {
   readonly day: DayClock;
   readonly #clock: Clock;
   readonly #store: LogStore;
-  readonly #mayStampDay: () => boolean;
   readonly #drift: number;
   readonly #real: RealTimeClock;
   #slow: SlowTime;
@@ -83,7 +80,6 @@ export class ClusterClock {
 
   /** `maxDriftPercent`: how much the clocks of members may differ in speed. */
   constructor(components: ClusterClockComponents, maxDriftPercent: number) {
-    this.#mayStampDay = components.hasRealTimeClock;
     this.#clock = components.clock;
     this.#store = components.store;
     this.day = new DayClock(components.clock);
@@ -149,14 +145,12 @@ export class ClusterClock {
   }
 
   stamp(draft: EntryDraft): void {
-    this.#hasRealTimeClock ||= this.#mayStampDay();
+    this.#hasRealTimeClock = true;
     const { slow, real, day } = this.now();
-    const value = pooledBytes(day === undefined ? 8 : 24);
+    const value = pooledBytes(24);
     putNumber(value, 0, Math.floor(slow));
-    if (day !== undefined) {
-      putNumber(value, 8, Math.floor(real));
-      putNumber(value, 16, Math.floor(day));
-    }
+    putNumber(value, 8, Math.floor(real));
+    putNumber(value, 16, Math.floor(day!));
     draft.put(CLOCK_KEY, value);
     draft.isStamped = true;
     draft.whenAccepted(() => {

@@ -37,10 +37,6 @@ export interface LifetimesComponents {
     keyRemoved(session: Uint8Array, key: Uint8Array): void;
   };
   readonly keyStats: KeyStats;
-  /** Whether all members support the real-time clock. */
-  readonly hasRealTimeClock: () => boolean;
-  /** Whether all members support `Deadline.filedAt`. */
-  readonly canProlong: () => boolean;
   /** Called for each deadline that was written. */
   readonly deadlineSet: (deadline: Deadline) => void;
 }
@@ -65,13 +61,8 @@ export class Lifetimes {
 
   /** Returns the deadline of a Redis key that expires in `ttlMs`, at the time of day `expiresAt`. */
   exactlyAfter(ttlMs: number, expiresAt: number, now: Moment): Deadline {
-    const { clock, hasRealTimeClock } = this.#components;
-    if (hasRealTimeClock()) {
-      const due = Math.min(Math.ceil(now.real + ttlMs), Number.MAX_SAFE_INTEGER);
-      return { clock: 'real', due, expiresAt };
-    }
-    const due = Math.floor(now.slow + Math.min(ttlMs, MAX_TTL_MS) * clock.slowness);
-    return { clock: 'slow', due: Math.max(due, Math.floor(now.slow) + 1), expiresAt };
+    const due = Math.min(Math.ceil(now.real + ttlMs), Number.MAX_SAFE_INTEGER);
+    return { clock: 'real', due, expiresAt };
   }
 
   /** Returns the time to live of a key that has not expired, in whole milliseconds: at least 1. */
@@ -156,11 +147,11 @@ export class Lifetimes {
    * never comes due, and the records still give an estimate of the mean time to live.
    */
   #keptTime(before: Deadline, after: Deadline): number | undefined {
-    const { clock, canProlong } = this.#components;
+    const { clock } = this.#components;
     const { due, filedAt = due } = before;
     if (after.due < due || !canBeFiledAt(after, filedAt)) return undefined;
     if (after.due === due) return before.filedAt;
-    const stays = canProlong() && filedAt - clock.now()[after.clock] >= after.due - filedAt;
+    const stays = filedAt - clock.now()[after.clock] >= after.due - filedAt;
     return stays ? filedAt : undefined;
   }
 

@@ -3,7 +3,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type Clock, concatBytes, DleError, SeededRandom, systemClock, toBytes } from '@dle/common';
 import { type KeyEntry, type RangeRequest, readRangeEntries } from '@dle/protocol';
-import { FIRST_LEVEL, NEWEST_LEVEL } from '@dle/protocol/internal';
 import { LogStore } from '@dle/storage';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { pagedRangeOf } from '../../src/api/range-requests.js';
@@ -13,7 +12,6 @@ let directory: string;
 let store: LogStore;
 let cursors: RangeCursors;
 let now: number;
-let level: number;
 /** The only timer that is waiting. */
 let timer: (() => void) | undefined;
 
@@ -48,12 +46,12 @@ const DUMP: RangeRequest = {
 };
 
 function dump(maxBytes: number, caller = connected): Promise<UndoablePage> {
-  return cursors.first(pagedRangeOf(DUMP, level), maxBytes, caller);
+  return cursors.first(pagedRangeOf(DUMP), maxBytes, caller);
 }
 
 function range(query: Partial<RangeRequest>, maxBytes = 100): Promise<UndoablePage> {
   const request: RangeRequest = { ...DUMP, ...query, op: 'range' };
-  return cursors.first(pagedRangeOf(request, level), maxBytes, connected);
+  return cursors.first(pagedRangeOf(request), maxBytes, connected);
 }
 
 function entriesOf({ index, entries }: UndoablePage): KeyEntry[] {
@@ -64,7 +62,6 @@ beforeEach(async () => {
   directory = mkdtempSync(join(tmpdir(), 'dle-ranges-'));
   store = await LogStore.open(directory);
   now = 0;
-  level = NEWEST_LEVEL;
   cursors = new RangeCursors({ store, clock, random: new SeededRandom(1) });
 });
 
@@ -233,14 +230,6 @@ describe('a range', () => {
     expect(await all({ range: inside, reverse: true })).toEqual([]);
     const dumped = entriesOf(await dump(1_000));
     expect(dumped.map(({ key }) => Buffer.from(key).toString('latin1'))).toEqual(own);
-  });
-
-  it('shows keys with the same prefix below the coordination level', async () => {
-    await store.put(Buffer.from('\xffdles', 'latin1'), 'x');
-    expect(await all({})).toEqual([]);
-    level = FIRST_LEVEL;
-    expect(await all({})).toEqual([['\xffdles', 'x', 1]]);
-    expect(entriesOf(await dump(100))).toHaveLength(1);
   });
 
   it('keeps no large values in memory for a slow client, and skips none', async () => {

@@ -109,7 +109,6 @@ it('starts the jobs whose time has come while there was no worker', async () => 
 });
 
 it('measures delays in real time, although the clock of the cluster is slower', async () => {
-  // Clients assume this when they add a delayed job at a leader of an earlier release.
   expect(CLUSTER_CLOCK_LAG).toBe(DEFAULT_RAFT_CONFIG.maxClockDriftPercent / 100);
   const [queue] = queueOf(newClient());
   const { id } = await queue.add({ n: 1 }, { delayMs: 3_600_000 });

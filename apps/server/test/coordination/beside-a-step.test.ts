@@ -144,17 +144,6 @@ it('a client leaves a leader that freezes in a step', LONG, async () => {
   expect(lock.signal.aborted).toBe(false);
 });
 
-it('a client of 0.2.0 gets the status too late to give up on a busy leader', LONG, async () => {
-  const cluster = await start();
-  const rpc = await cluster.connect(2);
-  const over = cluster.step(1, STEP_MS);
-  await world.sleep(500);
-  const since = world.now;
-  await rpc.request({ op: 'status' });
-  expect(world.now - since).toBeGreaterThan(500);
-  await over;
-});
-
 it('steady steps do not keep the lock of a dead client', LONG, async () => {
   const cluster = await start();
   const process = world.process();

@@ -113,7 +113,6 @@ describe('a key that has expired and is not deleted yet', () => {
 });
 
 it('stores the limit for TIME on a full disk too, where a script can still delete', async () => {
-  node.level = 5;
   await node.redis(['SET k 1']);
   node.refusal = new DleError('DLE_DISK_FULL', 'the disk is full', { retryable: true });
   expect(await node.redis(['SET other 1'])).toEqual([expect.stringMatching(/^-OOM/)]);
@@ -168,8 +167,7 @@ describe('the remaining time', () => {
     return [Number(pttl!.slice(1)), await ttlOf(key)] as const;
   };
 
-  it.each([4, 3])('is the same for Redis and the client, at level %d', async (level) => {
-    node.level = level;
+  it('is the same for Redis and the client', async () => {
     await node.redis(['SET r x EX 86400']);
     await node.txn({ do: [put('n', 'x', DAY_MS)] });
     await node.live(2_000);
@@ -307,16 +305,12 @@ describe('commands in a slot', () => {
     expect(node.text('lock')).toBeUndefined();
   });
 
-  it.each([
-    [4, /^-ERR .* has run, but its large reply was lost/],
-    [5, /^\$8388608 /],
-  ])('run once with a reply that is too large for a record, at level %d', async (level, kept) => {
-    node.level = level;
+  it('run once with a reply that is too large for a record', async () => {
     const call = (await node.openSession()).call();
     await node.redis([`SETRANGE k ${8 * 1024 * 1024 - 1} x`]);
     expect((await node.redis(['GETDEL k'], { slot: call }))[0]).toMatch(/^\$8388608 /);
     const [again] = await node.redis(['GETDEL k'], { slot: call, isRetry: true });
-    expect(again).toMatch(kept);
+    expect(again).toMatch(/^\$8388608 /);
   });
 });
 
@@ -326,7 +320,7 @@ describe('the time of a turn', () => {
   /** Lets each read of a large value take `ms`. */
   async function slowValues(count: number, ms: number): Promise<string[]> {
     const keys = Array.from({ length: count }, (_, at) => `large${at}`);
-    for (const key of keys) await node.redis([`SETRANGE ${key} ${MIB} x`]);
+    for (const key of keys) await node.redis([`SET ${key} ${'x'.repeat(MIB)}`]);
     const { reader } = readersOf(node.store);
     const locate = reader.locate.bind(reader);
     vi.spyOn(reader, 'locate').mockImplementation((key, maxCopied) => {

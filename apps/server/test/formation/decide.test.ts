@@ -13,7 +13,7 @@ const member = (id: number, instance = `i${id}`): Member => ({
 const info = (id: number, rest: Partial<NodeInfo> = {}): NodeInfo => ({
   ...member(id),
   met: metOf(member(1), member(2), member(3)),
-  level: 6,
+  level: 9,
   ...rest,
 });
 
@@ -31,7 +31,7 @@ describe('decide', () => {
     expect(decide(member(1), answers(info(3), info(2)))).toEqual({
       kind: 'form',
       members: [member(1), member(2), member(3)],
-      level: 6,
+      level: 9,
     });
   });
 
@@ -44,17 +44,17 @@ describe('decide', () => {
       const decision = decide(member(1), answers(...infos));
       return decision.kind === 'form' ? decision.level : decision.kind;
     };
-    expect(levelWith(info(2, { level: 5 }), info(3))).toBe(5);
+    expect(levelWith(info(2, { level: 8 }), info(3))).toBe(8);
     expect(levelWith(info(2, { level: 10 }), info(3, { level: 10 }))).toBe(9);
   });
 
   // Nodes of the first release do not report a level.
-  it.each([undefined, 4])(
+  it.each([undefined, 7])(
     'forms no cluster with a node of level %s, and names the way',
     (level) => {
       expect(decide(member(1), answers(info(2, { level } as NodeInfo), info(3)))).toEqual({
         kind: 'wait',
-        reason: expect.stringMatching(/node 2 .* to 0\.3\.0 first, .* together/),
+        reason: expect.stringMatching(/node 2 .* to 0\.7\.0 first, .* together/),
         met: metOf(member(1)),
       });
     },

@@ -115,7 +115,7 @@ it('the leader reports how many voters can fail', async () => {
 it('a leader accepts no writes while too few nodes have free disk space', async () => {
   const core = { isClusterFull: true, lostData: false };
   const read = (done: (error: undefined, index: number) => void) => done(undefined, 1);
-  const consensus = { raft: { isLeader: true, core, read } };
+  const consensus = { raft: { isLeader: true, core, read }, versionRaise: {} };
   const node = { running: consensus, isStopping: false } as unknown as NodeView;
   const waits = waitsOf({ electionTimeoutMs: 500, stepTimeoutMs: 500 });
   const health = new Availability({ patientClock: systemClock, waits }, node);

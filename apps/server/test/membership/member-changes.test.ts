@@ -14,6 +14,8 @@ import type { Member } from '../../src/shared/member.js';
 
 type Settle = (error: DleError | undefined, index: number) => void;
 
+const TERM = 3;
+
 const member = (id: number): Member => ({ id, instance: `i${id}`, address: `127.0.0.1:900${id}` });
 
 /** The parts of a leader that membership changes use: Raft and the connections. */
@@ -30,8 +32,6 @@ class Leader {
   unreachable = new Set<number>();
   /** The highest level that each other member supports. */
   levels = new Map<number, number>();
-  /** A key of a client that the new level reserves. */
-  clash: Uint8Array | undefined;
   /** Completes a change. */
   change: (settle: Settle) => void = (settle) => settle(undefined, 11);
   transfer: (settle: Settle) => void = (settle) => settle(undefined, 2);
@@ -49,6 +49,7 @@ class Leader {
   changes(): MemberChanges {
     const leader = this;
     const core = {
+      term: TERM,
       get configuration() {
         return { index: 7, configuration: leader.configuration };
       },
@@ -69,11 +70,7 @@ class Leader {
       const reachable = !leader.unreachable.has(id);
       return { reachable, level: reachable ? (leader.levels.get(id) ?? NEWEST_LEVEL) : undefined };
     };
-    const coordinator = {
-      prefetchReservedKeys: async () => {},
-      findReservedKey: () => leader.clash,
-    };
-    const parts = { transport: { peer }, coordinator };
+    const parts = { transport: { peer } };
     const components = { raft, ...parts, clock: instantClock(), random: systemRandom };
     return new MemberChanges(
       { ...components, logger: silentLogger } as unknown as MemberChangesComponents,
@@ -264,13 +261,12 @@ describe('the end of an upgrade', () => {
     expect(leader.asked).toEqual([]);
   });
 
-  it('is refused while a client has a key in the reserved range', async () => {
-    const leader = new Leader([1]);
-    leader.clash = Buffer.from('ff646c6573', 'hex');
-    const refusal = await refusalOf(leader.changes().finishUpgrade());
-    expect(refusal.details).toEqual({ reason: 'reservedKey' });
-    expect(refusal.message).toContain('ff646c6573');
-    expect(leader.asked).toEqual([]);
+  it('of old data needs no member that is down, and goes no higher than it must', async () => {
+    const leader = new Leader([1, 2, 3]);
+    leader.unreachable.add(2);
+    await refusalOf(leader.changes().raiseOldVersion(TERM - 1));
+    await leader.changes().raiseOldVersion(TERM);
+    expect(leader.asked).toMatchObject([{ members: { level: NEWEST_LEVEL - 1 } }]);
   });
 });
 

@@ -81,13 +81,12 @@ describe('a node that accepts connections from members', () => {
     const upgrading = acceptorWith(roster);
     const closed: DleError[] = [];
     const close = (reason: DleError): void => void closed.push(reason);
-    for (const level of [5, NEWEST_LEVEL]) {
+    for (const level of [8, NEWEST_LEVEL]) {
       const said = { ...hello(2, 'i2'), level };
       upgrading.hello(said);
       upgrading.accepted({
         hello: said,
         close,
-        request: () => new Promise(() => {}),
       } as unknown as Rpc);
     }
     upgrading.review();
@@ -96,13 +95,18 @@ describe('a node that accepts connections from members', () => {
     upgrading.review();
     expect(closed.map(({ code }) => code)).toEqual(['DLE_HELLO_REFUSED']);
     expect(closed[0]!.message).toMatch(
-      new RegExp(`node 2 runs a release that is too old .* version 5, .* version ${NEWEST_LEVEL}`),
+      new RegExp(`node 2 runs a release that is too old .* version 8, .* version ${NEWEST_LEVEL}`),
     );
-    expect(codeOf(() => upgrading.hello({ ...hello(2, 'i2'), level: 5 }))).toBe(
+    expect(codeOf(() => upgrading.hello({ ...hello(2, 'i2'), level: 8 }))).toBe(
       'DLE_HELLO_REFUSED',
     );
     const newest = { level: NEWEST_LEVEL };
     expect(upgrading.hello({ ...hello(2, 'i2'), ...newest })).toMatchObject({ node: 1, ...newest });
+  });
+
+  it.each([undefined, 7])('refuses a member of cluster version %s, and names the way', (level) => {
+    const said = { ...hello(2, 'i2'), level } as ReturnType<typeof hello>;
+    expect(() => acceptor().hello(said)).toThrow(/node 2 .* to 0\.7\.0 first, .* together/);
   });
 
   it('refuses another data directory even before it knows a configuration', () => {

@@ -100,15 +100,15 @@ describe('resolveOptions', () => {
     await expect(settingsOf(words)).rejects.toThrow(error);
   });
 
-  it('accepts the flag spellings of release 0.1: camel case and --no-join', async () => {
-    const words = ['--dataDir=/data', '--no-join', '--segmentSize', '1MB', '--id=7'];
+  it('accepts flags in camel case', async () => {
+    const words = ['--dataDir=/data', '--join=false', '--segmentSize', '1MB', '--id=7'];
     const options = { id: 7, dataDir: '/data', join: false, segmentSize: 1024 ** 2 };
     expect(await settingsOf(words)).toMatchObject(options);
   });
 
   it.each([
-    [['--join', '--no-join'], false],
-    [['--no-join', '--join', '--join'], true],
+    [['--join', '--join=false'], false],
+    [['--join=false', '--join', '--join'], true],
   ])('lets the last of several switches count: %j', async (words, join) => {
     const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
     onTestFinished(() => write.mockRestore());

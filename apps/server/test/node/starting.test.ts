@@ -10,7 +10,6 @@ import { endpointOf, VirtualCluster } from '../support/virtual-cluster.js';
 onVirtualTime();
 
 const LONG = { tags: 'long' };
-/** Each needs a newer cluster version than the first. */
 const DIALOGUES = [
   [['CLIENT TRACKING ON BCAST'], 'OK'],
   [['SELECT 2', 'SET k v'], 'OK'],
@@ -70,8 +69,6 @@ it('a node that joins ignores the cluster version from before an upgrade', LONG,
   await new RaftLog(store).bootstrap(firstConfiguration('c', [member], 3));
   await store.close();
   await cluster.startNode(1, { segmentSize: 1 << 26 });
-  // A cluster that is not upgraded still says so.
-  expect((await askAll(1))[0]).toMatch(/finish the upgrade/);
   for (let at = 0; at < 16; at++) await cluster.client.put(`k${at}`, new Uint8Array(1 << 19));
   await cluster.client.finishUpgrade();
   const id = await cluster.startJoiningNode();

@@ -1,7 +1,6 @@
 import { onVirtualTime, world } from '@dle/virtual/testing';
-import { expect, it, vi } from 'vitest';
-import { LEVELS } from '../../src/shared/level.js';
-import { interceptSteps, startRedisCluster } from './redis-cluster.js';
+import { expect, it } from 'vitest';
+import { startRedisCluster } from './redis-cluster.js';
 
 onVirtualTime();
 
@@ -60,40 +59,6 @@ it('a role has the same keys in each database', async () => {
   expect(await limited.keys('own/*')).toEqual(['own/a']);
   await world.until('the event', () => heard.length > 0);
   expect(heard).toEqual(['__keyspace@3__:own/a']);
-});
-
-it('a cluster with older nodes refuses other types and databases, and names the upgrade', async () => {
-  const { cluster, connect } = await startRedisCluster(2);
-  const { core } = cluster.node(2).internals.consensus!.raft;
-  const entry = core.configuration!;
-  const members = { ...(entry.configuration.members as object), level: LEVELS.redis - 1 };
-  const older = { ...entry, configuration: { ...entry.configuration, members } };
-  vi.spyOn(core, 'configuration', 'get').mockReturnValue(older);
-  const run = interceptSteps();
-  const redis = connect(2);
-  const pipeline = redis.pipeline().incr('n').rpush('q', 'a').incr('n').llen('q').blpop('q', 0);
-  const replies = await pipeline.select(1).incr('n').select(0).get('n').exec();
-  const refused = expect.stringMatching(/^ERR DLE_UNSUPPORTED .* upgrade/);
-  expect(replies!.map(([error, reply]) => error?.message ?? reply)).toEqual([
-    1,
-    refused,
-    2,
-    refused,
-    refused,
-    refused,
-    refused,
-    'OK',
-    '2',
-  ]);
-  expect(await redis.multi().select(0).incr('n').exec()).toEqual([
-    [null, 'OK'],
-    [null, 3],
-  ]);
-  await expect(redis.multi().incr('n').rpush('q', 'a').exec()).rejects.toThrow('upgrade');
-  await expect(redis.copy('n', 'n', 'DB', 1)).rejects.toThrow('upgrade');
-  const sent = run.mock.calls.flatMap(([{ steps }]) => steps.flatMap(({ commands }) => commands));
-  const names = sent.map(([name]) => `${Buffer.from(name!)}`);
-  expect(names.filter((name) => name !== 'get')).toEqual(['incr', 'incr', 'incr']);
 });
 
 it('a message to a shard channel reaches the subscribers of all nodes', async () => {

@@ -2,15 +2,12 @@
 
 import { silentLogger } from '@dle/common';
 import { forwardRequest } from '@dle/protocol';
-import { RaftLog } from '@dle/raft';
-import { LogStore } from '@dle/storage';
+import type { LogStore } from '@dle/storage';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it, onTestFinished } from 'vitest';
-import { firstConfiguration } from '../../src/membership/membership.js';
 import { keySpaceEvents } from '../../src/redis-port/key-space-events.js';
 import { LogRetention } from '../../src/replica/log-retention.js';
-import { LEVELS } from '../../src/shared/level.js';
-import { type ClusterOptions, endpointOf, VirtualCluster } from '../support/virtual-cluster.js';
+import { type ClusterOptions, VirtualCluster } from '../support/virtual-cluster.js';
 
 onVirtualTime();
 
@@ -43,13 +40,10 @@ it('a node with little data keeps 32 MiB of log', async () => {
   expect(cluster.node(1).status().bytes / MIB).toBeLessThan(70);
 });
 
-it('the log follows the uncompressed data, and is as long as that of 0.6.0 until level 8', () => {
+it('the log follows the uncompressed data', () => {
   const stats = () => ({ liveBytes: 400 * MIB, uncompressedLiveBytes: 1_600 * MIB });
   const store = { stats } as unknown as LogStore;
   const retention = new LogRetention({ clock: world.clock, store });
-  retention.level = LEVELS.smallLog - 1;
-  expect([retention.bytes, retention.commonBytes]).toEqual([3_200 * MIB, 100 * MIB]);
-  retention.level = LEVELS.smallLog;
   expect([retention.bytes, retention.bytesForData()]).toEqual([100 * MIB, 3_200 * MIB]);
 });
 
@@ -147,24 +141,4 @@ it('a node keeps the log for key-space events that its port sends slowly', async
   await world.sleep(25_000);
   events.stop();
   expect(seen).toEqual({ events: 112, losses: 0 });
-});
-
-it('a node keeps as much of the log as old nodes do, until the upgrade is finished', async () => {
-  const cluster = new VirtualCluster(1);
-  onTestFinished(() => cluster.close());
-  const { vfs } = cluster.disks[0]!;
-  const store = await LogStore.open(
-    '/data/node-1',
-    { replicated: true },
-    { vfs, clock: world.clock },
-  );
-  const member = { id: 1, instance: store.log.storeId, address: endpointOf(1) };
-  await new RaftLog(store).bootstrap(firstConfiguration('c', [member], LEVELS.shortLog - 1));
-  await store.close();
-  await cluster.startNode(1);
-  await write(cluster, 52, 2);
-  expect(logMib(cluster)).toBeGreaterThan(51);
-  await cluster.client.finishUpgrade();
-  await write(cluster, 1, 1);
-  expect(logMib(cluster)).toBeLessThan(49);
 });

@@ -9,7 +9,7 @@ import { MixedCluster, START_TIMEOUT_MS } from './mixed-cluster.js';
 /** More than one chunk of a chunked transfer. */
 const VALUE_BYTES = 4_500_000;
 
-it('large commands and replies pass between nodes of 0.3.0 and new ones', {
+it('large commands and replies pass between old nodes and new ones', {
   timeout: 5 * START_TIMEOUT_MS,
 }, async () => {
   const mixed = await MixedCluster.start({ keptLog: '256MB', redis: true });
@@ -31,7 +31,7 @@ it('large commands and replies pass between nodes of 0.3.0 and new ones', {
   }
 });
 
-it('large values keep their clients while the leadership moves beside nodes of 0.3.0', {
+it('large values keep their clients while the leadership moves beside old nodes', {
   timeout: 5 * START_TIMEOUT_MS,
 }, async () => {
   const mixed = await MixedCluster.start({ keptLog: '256MB', redis: true });

@@ -1,15 +1,15 @@
 // @module-tag release
 
-/** Holds `json()` and `msgpack()` against those of 0.3.0, in the packages and in their bundle. */
+/** Holds `json()` and `msgpack()` against those of the previous release, in the packages and in their bundle. */
 import { EventEmitter } from 'node:events';
 import { inspect } from 'node:util';
 import * as client from '@dle/client';
 import * as storage from '@dle/storage';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { loadRelease } from './releases.js';
+import { previousRelease } from './releases.js';
 
-const { codecs: released } = await loadRelease('6e94230');
+const { codecs: released } = await previousRelease();
 const bundled = (entry: string): Promise<typeof released> =>
   import(new URL(`../../../dle/dist/${entry}.js`, import.meta.url).href);
 const CURRENT = {
@@ -81,11 +81,11 @@ describe.each(Object.entries(CURRENT))('%s', (_, current) => {
   describe.each(['json', 'msgpack'] as const)('%s()', (name) => {
     const [before, now] = [released[name](), current[name]()];
 
-    it('keeps the byte order mark of a long text that 0.3.0 has stored', () => {
+    it('keeps the byte order mark of a long text that the previous release has stored', () => {
       expect(now.decode(stored(before, { [MARKED]: MARKED })!)).toEqual({ [MARKED]: MARKED });
     });
 
-    it('writes the same bytes as 0.3.0 if those change nothing, and refuses all else', () => {
+    it('writes the same bytes as the previous release if those change nothing, and refuses all else', () => {
       const property = fc.property(sample, (value) => {
         const bytes = stored(before, value);
         const isWhole = bytes !== undefined && shown(before.decode(bytes)) === shown(value);

@@ -13,7 +13,7 @@ import { ProcessCluster } from '../../src/testing/index.js';
 import { freePorts } from '../../src/testing/process-cluster.js';
 import { DLE } from '../support/dle-command.js';
 import { START_TIMEOUT_MS } from './mixed-cluster.js';
-import { loadRelease, OLDEST_PEER_RELEASE, type Release } from './releases.js';
+import { previousRelease, type Release } from './releases.js';
 
 /** The tests choose the leader. A busy machine must not cause another election. */
 const ELECTION_TIMEOUT_MS = 2_500;
@@ -81,7 +81,7 @@ describe('a cluster of the previous release', { timeout: TIMEOUT_MS }, () => {
   };
 
   beforeAll(async () => {
-    old = await loadRelease(OLDEST_PEER_RELEASE);
+    old = await previousRelease();
     cluster = await ProcessCluster.create({ nodes: 2 });
     redisPorts = await freePorts(2);
     for (const id of [1, 2]) start(id, old.server);
@@ -98,7 +98,7 @@ describe('a cluster of the previous release', { timeout: TIMEOUT_MS }, () => {
 
   it('tells its old node from its new one', async () => {
     const upgrade = await dle(DLE, 'upgrade');
-    expect(upgrade).toMatch(/^1 .* old +0\.3\.0\n2 .* new /m);
+    expect(upgrade).toMatch(/^1 .* old +0\.7\.0\n2 .* new /m);
     expect(upgrade).toContain(BUILD_VERSION);
     expect(await dle(DLE, 'status')).toContain('Node 1 runs an old program');
     await expect(dle(DLE, 'upgrade', 'finish')).rejects.toThrow('with the new program: node 1');

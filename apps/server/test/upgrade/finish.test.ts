@@ -1,14 +1,15 @@
+import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Client } from '@dle/client';
 import { comparedWatch } from '@dle/client/testing';
-import { SeededRandom } from '@dle/common';
-import { randomBelow } from '@dle/common/internal';
-import { rounds } from '@dle/common/test-support';
 import { NEWEST_LEVEL } from '@dle/protocol/internal';
+import { LogStore } from '@dle/storage';
 import { Redis } from 'ioredis';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { restoreState } from '../../src/backup/restore.js';
+import { withSurvivingState } from '../../src/backup/surviving-log.js';
 import { createNode, type DleNode, type NodeOptions } from '../../src/index.js';
 import { createClusterOfLevel, freePorts } from '../../src/testing/process-cluster.js';
 
@@ -30,73 +31,9 @@ async function startAt(
   return { node, client };
 }
 
-it('no client key stays in the reserved range, even if it is written during the upgrade', async () => {
-  const random = new SeededRandom(1);
-  for (let round = 0; round < rounds(4); round++) {
-    const { node, client } = await startAt(1);
-    const stored = new Set<string>();
-    /** Puts and deletes keys in the reserved range until they are refused. */
-    const write = async (name: string): Promise<void> => {
-      const writer = new Client(node.address);
-      try {
-        for (let number = 0; ; number++) {
-          const key = `\xffdle${name}${number}`;
-          await writer.put(Buffer.from(key, 'latin1'), 'mine');
-          stored.add(key);
-          await writer.del(Buffer.from(key, 'latin1'));
-          stored.delete(key);
-          // Otherwise one of the two writers might always have such a key stored when the leader
-          // checks.
-          await new Promise((resolve) => setTimeout(resolve, randomBelow(random, 5)));
-        }
-      } catch (thrown) {
-        expect(thrown).toMatchObject({ code: 'DLE_INVALID_ARGUMENT' });
-      } finally {
-        await writer.close();
-      }
-    };
-    const writers = ['a', 'b'].map(write);
-    for (let isFinished = false; !isFinished; ) {
-      isFinished = await client.finishUpgrade().then(
-        () => true,
-        (error: unknown) => {
-          expect(error).toMatchObject({ details: { reason: 'reservedKey' } });
-          return false;
-        },
-      );
-    }
-    await Promise.all(writers);
-    expect([...stored]).toEqual([]);
-    expect(node.status().level).toBe(NEWEST_LEVEL);
-    await client.close();
-    await node.close();
-  }
-});
-
-it('clients can use the keys that a later level reserves, and must delete them before it', async () => {
-  const { client } = await startAt(1);
-  // From level 2 on, the cluster uses deletes of this key as entries without effect.
-  const reserved = Buffer.from('ff646c656e', 'hex');
-  await client.put(reserved, 'mine');
-  expect(await client.del('absent')).toMatchObject({ existed: false });
-  expect(`${await client.get(reserved)}`).toBe('mine');
-  await expect(client.finishUpgrade()).rejects.toMatchObject({
-    code: 'DLE_CHANGE_REFUSED',
-    message: expect.stringContaining(reserved.toString('hex')),
-  });
-  await client.del(reserved);
-  await client.finishUpgrade();
-  await expect(client.del(reserved)).rejects.toMatchObject({ code: 'DLE_INVALID_ARGUMENT' });
-});
-
-it('the leader deletes expired keys as soon as the upgrade is finished', async () => {
+it('the leader deletes expired keys as soon as it has raised the cluster version', async () => {
   const { client } = await startAt(1);
   await client.put('before', '1');
-  await expect(client.session()).rejects.toMatchObject({ code: 'DLE_UNSUPPORTED' });
-  await expect(client.put('a', '1', { ttlMs: 1 })).rejects.toMatchObject({
-    code: 'DLE_UNSUPPORTED',
-  });
-  await client.finishUpgrade();
   await client.put('short', '1', { ttlMs: 200 });
   const session = await client.session();
   await client.put('owned', '1', { session });
@@ -126,22 +63,41 @@ it('a node does not start if its cluster needs a newer release', async () => {
   });
 });
 
-it.each([
-  [6, ['']],
-  [8, ['other']],
-])(
-  'at version %d, pops under %j get receipts only after the upgrade',
-  async (level, redisRedeliver) => {
-    const [redisPort] = (await freePorts(1)) as [number];
-    const { node, client } = await startAt(level, { redisPort, redisRedeliver });
-    const redis = new Redis(redisPort, '127.0.0.1');
-    onTestFinished(() => redis.disconnect());
-    await redis.rpush('jobs', 'a', 'b');
-    const added = vi.spyOn(node.internals.consensus!.replica.counts.receipts as Set<string>, 'add');
-    expect([await redis.lpop('jobs'), added.mock.calls.length]).toEqual(['a', 0]);
-    await client.finishUpgrade();
-    expect([await redis.lpop('jobs'), added.mock.calls.length]).toEqual(['b', 1]);
-    const pops = level === 6 ? 'prefix=,pops=1' : 'prefix=other,pops=0';
-    expect(await redis.info('stats')).toContain(`dle_redeliver0:${pops}\r\n`);
-  },
-);
+it('pops get receipts by default only after the upgrade', async () => {
+  const [redisPort] = (await freePorts(1)) as [number];
+  const { node, client } = await startAt(8, { redisPort, redisRedeliver: ['other'] });
+  const redis = new Redis(redisPort, '127.0.0.1');
+  onTestFinished(() => redis.disconnect());
+  await redis.rpush('jobs', 'a', 'b');
+  const added = vi.spyOn(node.internals.consensus!.replica.counts.receipts as Set<string>, 'add');
+  expect([await redis.lpop('jobs'), added.mock.calls.length]).toEqual(['a', 0]);
+  await client.finishUpgrade();
+  expect([await redis.lpop('jobs'), added.mock.calls.length]).toEqual(['b', 1]);
+  expect(await redis.info('stats')).toContain('dle_redeliver0:prefix=other,pops=0\r\n');
+});
+
+it.each([8, NEWEST_LEVEL])('a node leaves cluster version %d as it is', async (level) => {
+  const { node, client } = await startAt(level);
+  await client.put('short', '1', { ttlMs: 500 });
+  await expect.poll(() => client.get('short'), { timeout: 20_000 }).toBeUndefined();
+  expect(node.status().level).toBe(level);
+  expect(node.internals.consensus!.raft.core.configuration!.index).toBe(1);
+});
+
+it('a survivor of cluster version 1 is recovered with all keys, and raised', async () => {
+  const dataDir = mkdtempSync(join(tmpdir(), 'dle-recovered-'));
+  onTestFinished(() => rmSync(dataDir, { recursive: true }));
+  const archive = join(import.meta.dirname, 'testdata/reserved-keys.tar.gz');
+  execFileSync('tar', ['xzf', archive, '-C', dataDir]);
+  const [port] = (await freePorts(1)) as [number];
+  // Some of the keys look like those of tokens.
+  const made = { id: 1, address: `127.0.0.1:${port}`, keepsTokens: false };
+  await using store = await LogStore.open(join(dataDir, 'data/node-1'), { replicated: true });
+  await withSurvivingState(store, { cluster: 'old', addresses: [] }, (state) =>
+    restoreState(join(dataDir, 'node-1'), state, made),
+  );
+  await using node = await createNode({ id: 1, port, dataDir });
+  await using client = new Client(node.address);
+  await client.increment('new');
+  expect(node.status()).toMatchObject({ level: 8, keys: 12 });
+});

@@ -1,8 +1,14 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import type { Client, NodeStatus } from '@dle/client';
 import { isDleError } from '@dle/common';
+import { RaftLog } from '@dle/raft';
+import { LogStore } from '@dle/storage';
 import { expect, vi } from 'vitest';
+import { firstConfiguration } from '../../src/membership/membership.js';
 import { Certificates, ProcessCluster } from '../../src/testing/index.js';
-import { loadRelease, OLDEST_PEER_RELEASE, type Release, type ReleaseName } from './releases.js';
+import { freePorts } from '../../src/testing/process-cluster.js';
+import { previousRelease, type Release } from './releases.js';
 import { isUnknownOutcome, untilKnown } from './unknown-outcome.js';
 
 /** Timeout for the start of a node on a busy machine. It usually takes a second or two. */
@@ -12,31 +18,33 @@ const MAX_ATTEMPTS = 5;
 const BULK_BYTES = 100_000;
 
 interface MixedOptions {
-  /** Default: the oldest one that runs beside the current one. */
-  readonly release?: ReleaseName;
+  /** The cluster version, if the cluster has not finished its last upgrades. */
+  readonly level?: number;
+  /** With `level`: whether the cluster has a fourth member that never runs. */
+  readonly hasLostLearner?: boolean;
   /** A member that misses more than this needs a snapshot. */
   readonly keptLog?: string;
   readonly segmentSize?: string;
   readonly redis?: boolean;
+  /** The token of an administrator, if the cluster needs one. */
+  readonly token?: string;
+  /** Settings that have no flag. */
+  readonly settings?: object;
   /** Further flags for all nodes. */
   readonly flags?: readonly string[];
 }
 
-/** Three nodes, each with an old release or the current one. */
+/** Three nodes, each with the previous release or the current one. */
 export class MixedCluster {
   readonly cluster: ProcessCluster;
-  /** The release that `restart` calls old. */
-  old: Release;
+  readonly old: Release;
   /** A client of the current release. */
   readonly client: Client;
 
-  /**
-   * Starts all nodes with the old release. The nodes use TLS if they can. Its settings are
-   * environment variables, which the first release ignores.
-   */
+  /** Starts all nodes with the previous release. They use TLS among each other. */
   static async start(options: MixedOptions = {}): Promise<MixedCluster> {
-    const { release = OLDEST_PEER_RELEASE, keptLog = '64KB', redis = false } = options;
-    const old = await loadRelease(release);
+    const { level, keptLog = '64KB', redis = false, token } = options;
+    const old = await previousRelease();
     const flags = [
       '--segment-size',
       options.segmentSize ?? '64KB',
@@ -44,7 +52,17 @@ export class MixedCluster {
       keptLog,
       ...(options.flags ?? []),
     ];
-    const cluster = await ProcessCluster.create({ flags, redis });
+    const cluster = await ProcessCluster.create({
+      flags,
+      redis,
+      http: true,
+      credentials: { token },
+    });
+    if (level !== undefined) await form(cluster, level, options.hasLostLearner);
+    if (token !== undefined) vi.stubEnv('DLE_ADMIN_TOKEN', token);
+    const config = join(cluster.dataDir, 'settings.json');
+    writeFileSync(config, JSON.stringify(options.settings ?? {}));
+    vi.stubEnv('DLE_CONFIG', config);
     const certificates = new Certificates(cluster.dataDir);
     certificates.authority();
     certificates.make('node');
@@ -138,5 +156,26 @@ export class MixedCluster {
     vi.unstubAllEnvs();
     await this.client.close();
     await this.cluster.destroy();
+  }
+}
+
+/** Gives the nodes the data of a new cluster of this cluster version. */
+async function form(
+  { dataDir, endpoints }: ProcessCluster,
+  level: number,
+  hasLostLearner = false,
+): Promise<void> {
+  const stores = await Promise.all(
+    endpoints.map((_, at) => LogStore.open(join(dataDir, `node-${at + 1}`), { replicated: true })),
+  );
+  const members = stores.map(({ log }, at) => {
+    return { id: at + 1, instance: log.storeId, address: endpoints[at]! };
+  });
+  const [port] = await freePorts(1);
+  if (hasLostLearner) members.push({ id: 4, instance: 'lost', address: `127.0.0.1:${port}` });
+  const lists = hasLostLearner && { voters: [1, 2, 3], learners: [4] };
+  for (const store of stores) {
+    await new RaftLog(store).bootstrap({ ...firstConfiguration('c', members, level), ...lists });
+    await store.close();
   }
 }

@@ -4,7 +4,6 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { MixedCluster, START_TIMEOUT_MS } from './mixed-cluster.js';
-import { loadRelease, OLDEST_PEER_RELEASE } from './releases.js';
 import { untilKnown } from './unknown-outcome.js';
 
 const TIMEOUT_MS = 5 * START_TIMEOUT_MS;
@@ -38,7 +37,7 @@ const BURN =
   "local sum = 0 for at = 1, ARGV[1] do sum = sum + at % 7 end return redis.call('INCR', 'runs')";
 
 /** The steps of one upgrade. Each test continues where the previous one has ended. */
-describe('Redis data of ad45459, upgraded through the previous release under load', {
+describe('Redis data of the previous release, upgraded under load', {
   timeout: TIMEOUT_MS,
 }, () => {
   let mixed: MixedCluster;
@@ -80,11 +79,9 @@ describe('Redis data of ad45459, upgraded through the previous release under loa
   };
 
   beforeAll(async () => {
-    mixed = await MixedCluster.start({ release: 'ad45459', keptLog: '32MB', redis: true });
+    mixed = await MixedCluster.start({ keptLog: '32MB', redis: true });
     loops = [1, 2, 3].map(countAt);
     await expectWhole();
-    mixed.old = await loadRelease(OLDEST_PEER_RELEASE);
-    for (const id of [1, 2, 3]) await mixed.restart(id, 'old');
   }, TIMEOUT_MS);
   afterAll(async () => {
     isStopped = true;
@@ -113,10 +110,10 @@ describe('Redis data of ad45459, upgraded through the previous release under loa
     });
   });
 
-  it('stays readable for old nodes until the finish, which a large step asks for', async () => {
+  it('stays readable for old nodes until the finish, also after a large step', async () => {
     for (const id of [2, 3]) await mixed.restart(id, 'new');
     await expectWhole();
-    await expect(run(2, FILL, LARGE_STEP_KEYS)).rejects.toThrow('dle upgrade finish');
+    await run(2, FILL, LARGE_STEP_KEYS);
     await mixed.restart(3, 'old');
     await mixed.ledBy(3, async () => void (await expectWhole()));
     await mixed.restart(3, 'new');

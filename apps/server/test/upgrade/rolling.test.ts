@@ -1,7 +1,7 @@
 // @module-tag release
 
 import { comparedWatch } from '@dle/client/testing';
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ProcessCluster } from '../../src/testing/index.js';
 import { Load } from './load.js';
 import { MixedCluster, START_TIMEOUT_MS } from './mixed-cluster.js';
@@ -65,10 +65,7 @@ describe('a cluster of the previous release, under load', { timeout: TIMEOUT_MS 
     await mixed.restart(3, 'old');
     await mixed.replenish(1, 'new', 2);
     await mixed.restart(2, 'new');
-    // The old release gets this folder below. A compressed file would stop it too early.
-    vi.stubEnv('DLE_COMPRESSION', 'false');
     await mixed.restart(3, 'new');
-    vi.unstubAllEnvs();
   });
 
   it('finishes its upgrade', async () => {

@@ -2,25 +2,39 @@
 
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
+import { type Client, json } from '@dle/client';
 import { parseAddress, type Sockets } from '@dle/net';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import type { Redis } from 'ioredis';
 import { expect, it, onTestFinished } from 'vitest';
+import { OLDEST_SERVED } from '../../src/shared/level.js';
 import { connect, REDIS_PORT } from '../redis/redis-cluster.js';
 import { endpointOf, VirtualCluster } from '../support/virtual-cluster.js';
 
 /**
- * Has a folder for each release with a new format: the directories of three nodes, of which one was
- * killed, and what the clients of that release have read. These files must never change.
+ * Has a folder for each release: the directories of three nodes, of which one was killed, a backup,
+ * and what the clients of that release have read. These files must never change.
  */
 const SAMPLES = join(import.meta.dirname, 'samples');
+/** Clusters of 0.1.0 with special contents, whose nodes were all killed. */
+const TESTDATA = join(import.meta.dirname, 'testdata');
+const DLE_BIN = join(import.meta.dirname, '../../../dle/bin/dle.js');
 const IDS = [1, 2, 3];
 /** Less than a year after the samples were made. They have a key that lives for a year. */
 const SOON_AFTER = Date.UTC(2027, 5, 1);
+
+/** A write to a stored collection of each type. */
+const ADDITIONS: Readonly<Record<string, readonly string[]>> = {
+  hash: ['HSET', 'new', '1'],
+  list: ['RPUSH', 'new'],
+  set: ['SADD', 'new'],
+  zset: ['ZADD', '1', 'new'],
+  stream: ['XADD', '*', 'new', '1'],
+};
 
 interface RedisKey {
   readonly type: string;
@@ -30,11 +44,75 @@ interface RedisKey {
 
 onVirtualTime();
 
-it.each(readdirSync(SAMPLES))('each node serves the stored sample of %s', async (release) => {
+const RELEASES = readdirSync(SAMPLES);
+const backupOf = (release: string): string => join(SAMPLES, release, 'sample.backup.gz');
+const WITH_BACKUP = RELEASES.filter((release) => existsSync(backupOf(release)));
+
+it.each(RELEASES)('each node serves the stored sample of %s', async (release) => {
+  await expectSample(await startFrom(join(SAMPLES, release, 'cluster.tar.gz')), release);
+});
+
+it.each(WITH_BACKUP)('a node serves the restored backup of %s', async (release) => {
+  const cluster = await startRestored(backupOf(release));
+  await expectSample(cluster, release);
+});
+
+it('a stored cluster serves although a member is lost', async () => {
+  const cluster = await startFrom(join(SAMPLES, '2d7d81b/cluster.tar.gz'), SOON_AFTER, [1, 3]);
+  await expectWrites(cluster, cluster.client);
+});
+
+it('a node without a majority serves no old data, and says why', async () => {
+  const root = unpack(join(SAMPLES, '2d7d81b/cluster.tar.gz'));
+  const cluster = await startNodes(root, [1], SOON_AFTER);
+  await expect(cluster.clientOf(1).get('a', { level: 'stale' })).rejects.toThrow(
+    /cluster version 1 is raised to 8, which needs a leader. It cannot reach node 2/,
+  );
+});
+
+it('the keys of clients that the cluster reserves get new names', async () => {
+  const cluster = await startFrom(join(TESTDATA, 'reserved-keys.tar.gz'));
+  // Each value is the old key in hexadecimal digits.
+  const found: Record<string, string> = {};
+  for await (const { key, value } of cluster.client.range({})) {
+    found[Buffer.from(key).toString('latin1')] = Buffer.from(`${value}`, 'hex').toString('latin1');
+  }
+  const rests = ['', 'a', 'd12345678x', 'k1', 'm', 'n', 's1', 't1'];
+  expect(found).toEqual({
+    ...Object.fromEntries(rests.map((rest) => [`\xffdlf${rest}`, `\xffdle${rest}`])),
+    '\xffdlfc': '\xffdlfc',
+    '\xffdlgc': '\xffdlec',
+    plain: 'plain',
+  });
+  await expectWrites(cluster, cluster.client);
+});
+
+it('the stored jobs of 0.1.0 stay whole in every state, and get done', async () => {
+  const { client } = await startFrom(join(TESTDATA, 'jobs.tar.gz'));
+  const queue = client.queue('jobs', json<string>());
+  // The worker of `running` is gone, and `later` has come due.
+  await world.sleep(60_000);
+  expect(await queue.counts()).toMatchObject({ ready: 3, later: 1, running: 0, failed: 1 });
+  expect(await queue.get('failed')).toMatchObject({ tries: 1, error: 'no paper' });
+  expect(await queue.get('auto-13')).toMatchObject({ state: 'later', job: 'much later' });
+  expect(await queue.retry('failed')).toBe(1);
+  const started: string[] = [];
+  await using _ = await queue.work((job) => started.push(job));
+  await world.until('all jobs', () => started.length === 4);
+  expect(started.sort()).toEqual(['failed', 'later', 'ready', 'running']);
+  expect((await queue.add('again', { id: 'ready' })).added).toBe(false);
+  expect(await queue.remove('auto-13')).toBe(true);
+  // The client of that release adds a job in this way.
+  await expect(client.txn({ do: [{ append: 'queue/jobs/ready/4', value: '' }] })).rejects.toThrow(
+    'upgrade the package dle',
+  );
+});
+
+/** Checks that the cluster has the contents of a sample, and takes writes. */
+async function expectSample(cluster: VirtualCluster, release: string): Promise<void> {
   const path = (name: string): string => join(SAMPLES, release, name);
   const unzip = (name: string): string => `${gunzipSync(readFileSync(path(name)))}`.trim();
   const token = existsSync(path('token')) ? readFileSync(path('token'), 'utf8').trim() : undefined;
-  const cluster = await startFrom(path('cluster.tar.gz'));
   const client = cluster.newClient({ token });
   const expected = unzip('cluster.jsonl.gz')
     .split('\n')
@@ -50,9 +128,10 @@ it.each(readdirSync(SAMPLES))('each node serves the stored sample of %s', async 
     }
     expect(found.sort()).toEqual(expected.sort());
   }
+  await expectWrites(cluster, client, token);
   if (!existsSync(path('redis.json.gz'))) return;
   const { script, counter: _, ...keys } = JSON.parse(unzip('redis.json.gz'));
-  const redis = connect(3, token);
+  const redis = connect(cluster.addresses.length, token);
   expect(await redis.evalsha((await redis.get('sample:sha'))!, 1, 'hash:large')).toBe(script);
   for (const [name, { type, expires, value }] of Object.entries<RedisKey>(keys)) {
     const [database, key] = name.split(' ') as [string, string];
@@ -60,8 +139,22 @@ it.each(readdirSync(SAMPLES))('each node serves the stored sample of %s', async 
     expect(await redis.type(key), name).toBe(type);
     expect((await redis.ttl(key)) > 0, name).toBe(expires);
     expect(await contentOf(redis, key, type), name).toEqual(value);
+    if (type in ADDITIONS)
+      await redis.call(ADDITIONS[type]![0]!, key, ...ADDITIONS[type]!.slice(1));
   }
-});
+}
+
+async function expectWrites(cluster: VirtualCluster, client: Client, token?: string) {
+  const { revision } = await client.put('new/key', '1', { ttlMs: 60_000 });
+  const txn = { if: [{ key: 'new/key', revision }], do: [{ increment: 'new/count' }] };
+  expect((await client.txn(txn)).succeeded).toBe(true);
+  await client.withLock('new/lock', (lock) => client.put('new/held', '1', { whileHeld: lock }));
+  const redis = connect(1, token);
+  await redis.select(5);
+  await redis.multi().rpush('new/list', 'a', 'b').hset('new/hash', 'f', 1).exec();
+  expect([await redis.lpop('new/list'), await redis.hget('new/hash', 'f')]).toEqual(['a', '1']);
+  expect(cluster.node(1).status().level).toBe(OLDEST_SERVED.level);
+}
 
 it('a stored key has expired if its year has passed before the start', async () => {
   const sample = join(SAMPLES, 'c970f60');
@@ -92,24 +185,60 @@ it('the sample of cluster version 8 has compressed files', async () => {
   }
 });
 
-async function startFrom(archive: string, date = SOON_AFTER): Promise<VirtualCluster> {
+function newRoot(): string {
   const root = mkdtempSync(join(tmpdir(), 'dle-sample-'));
   onTestFinished(() => rmSync(root, { recursive: true }));
+  return root;
+}
+
+function unpack(archive: string): string {
+  const root = newRoot();
   execFileSync('tar', ['xzf', archive, '-C', root]);
+  return root;
+}
+
+async function startFrom(archive: string, date = SOON_AFTER, ids = IDS): Promise<VirtualCluster> {
+  const cluster = await startNodes(unpack(archive), ids, date);
+  await cluster.leader();
+  await world.sleep(1_000);
+  await cluster.converged();
+  return cluster;
+}
+
+/** Runs `dle restore`, and starts a node on the result. */
+async function startRestored(zipped: string): Promise<VirtualCluster> {
+  const root = newRoot();
+  const backup = join(root, 'backup');
+  writeFileSync(backup, gunzipSync(readFileSync(zipped)));
+  execFileSync(process.execPath, [DLE_BIN, 'restore', backup, '--data-dir', join(root, 'data')]);
+  const cluster = new VirtualCluster(1, { redisPort: REDIS_PORT });
+  onTestFinished(() => cluster.close());
+  await copyToDisk(cluster, root, 1);
+  const started = cluster.startNode(1, { advertise: '127.0.0.1:9001', peers: [] });
+  cluster.processOf(1).stepWallClock(SOON_AFTER - Date.now());
+  await started;
+  return cluster;
+}
+
+async function copyToDisk(cluster: VirtualCluster, root: string, id: number): Promise<void> {
+  const { vfs } = cluster.disks[id - 1]!;
+  const directory = `/data/node-${id}`;
+  await vfs.makeDirectory(directory);
+  for (const name of readdirSync(join(root, directory))) {
+    if (name.startsWith('lock')) continue;
+    const file = vfs.createSync(`${directory}/${name}`);
+    file.writeSync([readFileSync(join(root, directory, name))], 0);
+    await file.close();
+  }
+}
+
+async function startNodes(root: string, ids: number[], date: number): Promise<VirtualCluster> {
   const cluster = new VirtualCluster(3, { redisPort: REDIS_PORT });
   onTestFinished(() => cluster.close());
   const start = async (id: number): Promise<void> => {
-    const { vfs } = cluster.disks[id - 1]!;
-    const directory = `/data/node-${id}`;
-    await vfs.makeDirectory(directory);
-    for (const name of readdirSync(join(root, directory))) {
-      if (name.startsWith('lock')) continue;
-      const file = vfs.createSync(`${directory}/${name}`);
-      file.writeSync([readFileSync(join(root, directory, name))], 0);
-      await file.close();
-    }
+    await copyToDisk(cluster, root, id);
     // The nodes of a sample know each other at ports of 127.0.0.1 that end in their ids.
-    const [, identity] = readFileSync(join(root, directory, 'identity'), 'utf8').split('\n');
+    const [, identity] = readFileSync(join(root, `data/node-${id}/identity`), 'utf8').split('\n');
     const advertise = /127\.0\.0\.1:\d+(?=\d)/.exec(identity!)![0] + id;
     const own = (): Sockets => cluster.processOf(id).components.sockets;
     const sockets: Sockets = {
@@ -120,10 +249,7 @@ async function startFrom(archive: string, date = SOON_AFTER): Promise<VirtualClu
     cluster.processOf(id).stepWallClock(date - Date.now());
     await started;
   };
-  await Promise.all(IDS.map(start));
-  await cluster.leader();
-  await world.sleep(1_000);
-  await cluster.converged();
+  await Promise.all(ids.map(start));
   return cluster;
 }
 

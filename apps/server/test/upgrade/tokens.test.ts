@@ -4,7 +4,7 @@ import { Client } from '@dle/client';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { ProcessCluster } from '../../src/testing/index.js';
 import { START_TIMEOUT_MS } from './mixed-cluster.js';
-import { loadRelease, OLDEST_PEER_RELEASE } from './releases.js';
+import { previousRelease } from './releases.js';
 import { isUnknownOutcome } from './unknown-outcome.js';
 
 const token = 'token-of-an-administrator';
@@ -12,7 +12,7 @@ const token = 'token-of-an-administrator';
 it('a node that requires tokens joins an old leader that requires none, and forwards to it', {
   timeout: 5 * START_TIMEOUT_MS,
 }, async () => {
-  const old = await loadRelease(OLDEST_PEER_RELEASE);
+  const old = await previousRelease();
   const cluster = await ProcessCluster.create({ nodes: 1 });
   onTestFinished(() => cluster.destroy());
   cluster.server(1).start(old.server);

@@ -4,31 +4,17 @@ import { Client } from '@dle/client';
 import { BUILD_VERSION } from '@dle/common/internal';
 import { NEWEST_LEVEL } from '@dle/protocol/internal';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { OLDEST_PEER } from '../../src/shared/level.js';
 import { Applications } from './applications.js';
 import { MixedCluster, START_TIMEOUT_MS } from './mixed-cluster.js';
-import { OLDEST_PEER_RELEASE, type ReleaseName, tagFor } from './releases.js';
+import { PREVIOUS } from './releases.js';
 import { isUnknownOutcome } from './unknown-outcome.js';
 
 const TIMEOUT_MS = 5 * START_TIMEOUT_MS;
 const ALL = /./;
-const PEERS = [
-  [OLDEST_PEER.release, OLDEST_PEER.level, OLDEST_PEER_RELEASE],
-  ['0.4.0', 6, 'c970f60'],
-  ['0.5.0', 6, 'cbb4cdc'],
-  ['0.6.0', 7, 'c86c1dd'],
-  ['0.7.0', 8, '93060cf8'],
-] as const;
-
-for (const [version, level, release] of PEERS) {
-  const options = { timeout: TIMEOUT_MS, tags: tagFor(release) };
-  describe(`a cluster of ${version} with applications`, options, () =>
-    steps(version, level, release),
-  );
-}
+const { version, level } = PREVIOUS;
 
 /** The steps of one upgrade. Each test continues where the previous one has ended. */
-function steps(version: string, level: number, release: ReleaseName): void {
+describe('a cluster of the previous release with applications', { timeout: TIMEOUT_MS }, () => {
   let mixed: MixedCluster;
   let applications: Applications;
 
@@ -47,7 +33,7 @@ function steps(version: string, level: number, release: ReleaseName): void {
   };
 
   beforeAll(async () => {
-    mixed = await MixedCluster.start({ release, keptLog: '256KB', redis: true });
+    mixed = await MixedCluster.start({ keptLog: '256KB', redis: true });
     const options = { endpoints: mixed.cluster.endpoints, requestTimeoutMs: START_TIMEOUT_MS };
     const clients = { old: new mixed.old.Client(options), new: new Client(options) };
     applications = new Applications(mixed.cluster, clients);
@@ -105,4 +91,4 @@ function steps(version: string, level: number, release: ReleaseName): void {
     };
     await vi.waitFor(expectEqual, { timeout: START_TIMEOUT_MS, interval: 1_000 });
   });
-}
+});

@@ -87,15 +87,15 @@ it('a watch goes on if new ones take its place between two polls', async () => {
     return rpc.request(control, raw);
   };
   await cluster.client.put('key', 'x');
-  await ask(1_000);
+  await ask(900);
   await fill(1);
   await ask(2_000);
-  for (const waitMs of [0, 900, 1_000]) {
+  for (const waitMs of [0, 900]) {
     await expect(ask(waitMs)).rejects.toMatchObject({ code: 'DLE_LIMIT', retryable: false });
   }
 });
 
-it('the leader takes as many watches of earlier releases as all members together', async () => {
+it('a node takes as many running watches as all members together', async () => {
   cluster = await VirtualCluster.start(3);
   const leader = await cluster.leader();
   await cluster.client.put('key', 'x');
@@ -103,11 +103,9 @@ it('the leader takes as many watches of earlier releases as all members together
     const { control, raw } = watchRequest({ gte: toBytes('key'), lt: undefined }, 0, waitMs);
     return (await cluster.connect(leader)).request(control, raw);
   };
-  const [first, later] = [1_000, 30_000];
   await fill(leader);
-  await Promise.all([ask(first), ask(later)]);
+  await ask(30_000);
   await fill(leader);
   await fill(leader);
-  await expect(ask(first)).rejects.toMatchObject({ code: 'DLE_LIMIT', retryable: false });
-  await expect(ask(later)).rejects.toMatchObject({ code: 'DLE_UNAVAILABLE', retryable: true });
+  await expect(ask(30_000)).rejects.toMatchObject({ code: 'DLE_UNAVAILABLE', retryable: true });
 });

@@ -135,7 +135,6 @@ export class Access {
    * Ends a login of this client's token to the console.
    *
    * @internal
-   * @throws DleError `DLE_UNSUPPORTED`: the leader runs an earlier release
    */
   async logOut(login: string, options?: CallOptions): Promise<void> {
     await this.#ask({ action: 'logOut', login }, options);

@@ -9,7 +9,7 @@ import { statusesIn } from './survey.js';
  * without.
  */
 export function isUnstable(survey: Survey): boolean {
-  // Count only the nodes that can report instability. Earlier releases cannot.
+  // Count only the nodes that report whether they are stable.
   const able = statusesIn(survey).filter(
     ({ electionTimeoutMs }) => electionTimeoutMs !== undefined,
   );

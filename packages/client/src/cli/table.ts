@@ -35,8 +35,7 @@ function coloured(cell: string): string {
 
 /**
  * Formats one line per node, with a dash for unknown values. The lag is taken from the leader.
- * Nodes of earlier releases do not report the id of their process. Versions are shown if they
- * differ.
+ * Versions are shown if they differ.
  */
 export function statusTable(findings: readonly Finding[], leader: number | undefined): string {
   const members = new Map(statusOf(findings, leader)?.members.map((member) => [member.id, member]));

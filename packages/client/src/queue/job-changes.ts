@@ -1,14 +1,7 @@
 import { type Clock, MAX_VALUE_BYTES, type Random } from '@dle/common';
 import { randomBelow, timeOfDayOn } from '@dle/common/internal';
-import type { Operation } from '@dle/protocol';
-import {
-  CLUSTER_CLOCK_LAG,
-  encodeJob,
-  isPosition,
-  type JobRecord,
-  type QueueKeys,
-} from '@dle/protocol/internal';
-import { QueueOperation, type Txn, type TxnOperation } from '../kv/txn.js';
+import { encodeJob, isPosition, type JobRecord, type QueueKeys } from '@dle/protocol/internal';
+import { QueueOperation, type TxnOperation } from '../kv/txn.js';
 import { describeError, retryAskedBy, stackOf } from './job-errors.js';
 
 /** Longest backoff between two attempts, in milliseconds. */
@@ -33,19 +26,6 @@ export function putJob(
   const id = position.length === 1 ? (record.id ?? '') : '';
   const value = encodeJob(record);
   return new QueueOperation({ type: 'putJob', queue, position, id, delayMs, value });
-}
-
-/** Returns a transaction that adds the job without `putJob`, which a leader of 0.1.0 lacks. */
-export function addingAtOlderNode(keys: QueueKeys, random: Random, adding: QueueOperation): Txn {
-  const { position, id, delayMs, value } = adding.operation as Operation & { type: 'putJob' };
-  const timer = `timer-${random.nextUint32().toString(36)}${random.nextUint32().toString(36)}`;
-  const append = (delayMs > 0 ? keys.heldBy(timer) : keys.ready) + position;
-  const changes: TxnOperation[] = [{ append, value }];
-  const ttlMs = Math.ceil(delayMs * (1 - CLUSTER_CLOCK_LAG));
-  if (delayMs > 0) changes.push({ put: keys.owner(timer), value: '', ttlMs });
-  if (id === '') return { do: changes };
-  const key = keys.id(id);
-  return { if: [{ key, absent: true }], do: [...changes, { put: key, value: '' }] };
 }
 
 /**

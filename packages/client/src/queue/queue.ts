@@ -1,11 +1,4 @@
-import {
-  type Codec,
-  checkOptions,
-  DleError,
-  isDleError,
-  MAX_VALUE_BYTES,
-  type OptionNames,
-} from '@dle/common';
+import { type Codec, checkOptions, DleError, MAX_VALUE_BYTES, type OptionNames } from '@dle/common';
 import { bytesOf, TypedRecords } from '@dle/common/internal';
 import type { FoundEntry, JobState, KeyEntry, QueueCounts } from '@dle/protocol';
 import {
@@ -25,7 +18,7 @@ import { traceCall } from '../base/tracing.js';
 import { QueueOperation, type TxnOperation } from '../kv/txn.js';
 import type { KvCalls } from '../kv-calls.js';
 import type { JobHandler } from './attempt.js';
-import { addingAtOlderNode, MAX_BACKOFF_MS, putJob } from './job-changes.js';
+import { MAX_BACKOFF_MS, putJob } from './job-changes.js';
 import { checkDelay, describeError, stackOf } from './job-errors.js';
 import type { Queues } from './queues.js';
 import { Worker, type WorkOptions } from './worker.js';
@@ -139,15 +132,8 @@ export class Queue<Job> {
     checkOptions(options, ADD_OPTIONS, 'add');
     const { id, delayMs, priority, jobTimeoutMs, ...call } = options;
     const adding = this.#adding(job, options);
-    try {
-      const { results } = await this.#client.txn({ do: [adding] }, call);
-      return { id: id ?? (results[0] as string), added: results[0] !== false };
-    } catch (thrown) {
-      if (!isUnsupported(thrown)) throw thrown;
-      const txn = addingAtOlderNode(this.#keys, this.#queues.components.runtime.random, adding);
-      const { succeeded, revision } = await this.#client.txn(txn, call);
-      return { id: id ?? `auto-${revision}`, added: succeeded };
-    }
+    const { results } = await this.#client.txn({ do: [adding] }, call);
+    return { id: id ?? (results[0] as string), added: results[0] !== false };
   }
 
   /**
@@ -274,13 +260,10 @@ export class Queue<Job> {
   async #find(id: string, options: CallOptions | undefined): Promise<Stored | undefined> {
     checkId(id);
     const find = new QueueOperation({ type: 'findJob', queue: this.#keys.name, id });
-    const found = await this.#client.txn({ do: [find] }, options).then(
-      ({ results }) => results[0] as Required<FoundEntry> | undefined | false,
-      (thrown: unknown) => (isUnsupported(thrown) ? false : Promise.reject(thrown)),
-    );
+    const { results } = await this.#client.txn({ do: [find] }, options);
+    const found = results[0] as Required<FoundEntry> | undefined | false;
     if (found !== false) return found && storedOf(found);
-    // Fall back to a scan. The leader runs an earlier release, or the job comes from the dump of
-    // one.
+    // The key of the id does not say where the job is.
     for await (const entry of this.#allJobs(options)) {
       const stored = storedOf(entry);
       if (idOf(stored.record, positionIn(stored.key)) === id) return stored;
@@ -289,19 +272,10 @@ export class Queue<Job> {
   }
 
   /** Reads the jobs of all states at one revision, because a job can move between two reads. */
-  async *#allJobs(options: CallOptions | undefined): AsyncGenerator<KeyEntry, void, undefined> {
+  #allJobs(options: CallOptions | undefined): AsyncIterable<KeyEntry> {
     const { start } = this.#keys;
     const prefixes = JOB_STATES.map((state) => this.#keys[state]);
-    try {
-      yield* this.#queues.components.readPrefixes(start, prefixes, options);
-    } catch (thrown) {
-      // A node of an earlier release refuses the first request. Read all keys of the queue.
-      if (!`${thrown}`.includes('unknown field: prefixes')) throw thrown;
-      for await (const entry of this.#client.range({ prefix: start }, options)) {
-        const key = entry.key.toString();
-        if (prefixes.some((prefix) => key.startsWith(prefix))) yield entry;
-      }
-    }
+    return this.#queues.components.readPrefixes(start, prefixes, options);
   }
 
   async #retryAll(jobs: readonly Stored[]): Promise<number> {
@@ -356,10 +330,6 @@ export class Queue<Job> {
  */
 export function printable(text: string): string {
   return text.replace(/\p{Cc}/gu, (one) => `\\x${one.charCodeAt(0).toString(16).padStart(2, '0')}`);
-}
-
-function isUnsupported(thrown: unknown): boolean {
-  return isDleError(thrown, 'DLE_UNSUPPORTED') && thrown.effect !== 'unknown';
 }
 
 function storedOf({ key, value, revision }: KeyEntry | Required<FoundEntry>): Stored {

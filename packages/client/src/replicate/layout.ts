@@ -45,8 +45,7 @@ export function originOf(applied: string): string {
 export class MachineKeys {
   readonly prefix: string;
   /**
-   * The prefix of the reports. It and `differs` sort before `head`, because copies of 0.2.0 stop at
-   * an unknown key after `head`.
+   * The prefix of the reports. It and `differs` sort before `head`.
    */
   readonly answers: string;
   readonly answersEnd: string;

@@ -33,18 +33,6 @@ const MAX_BATCH_TRANSACTIONS = 1_024;
  */
 const MIN_ATTEMPT_MS = 50;
 
-/** Conditions and operations that nodes of earlier releases do not know. */
-const RECENT: ReadonlySet<string> = new Set([
-  'exists',
-  'some',
-  'none',
-  'append',
-  'move',
-  'putJob',
-  'findJob',
-  'countJobs',
-]);
-
 const DELETING: ReadonlySet<string> = new Set(['delete', 'deleteRange', 'release', 'closeSession']);
 
 export interface SendOptions {
@@ -131,26 +119,20 @@ type SendBatch = (batch: TransactionBatch, isEndOfTurn: boolean) => void;
 class TransactionBatch implements Batch {
   /** The options of the first transaction. */
   readonly options: SendOptions;
-  /**
-   * Whether nodes of earlier releases refuse the request. Such a batch contains no transaction that
-   * those nodes would accept.
-   */
-  readonly isRecent: boolean;
   waiting: PendingCall[] = [];
   bytes = 0;
   /** The place of the request in the `WriteLine`. Undefined if the transactions keep no order. */
   place: Place | undefined;
   readonly #send: SendBatch;
 
-  constructor(send: SendBatch, options: SendOptions, isRecent: boolean) {
+  constructor(send: SendBatch, options: SendOptions) {
     this.#send = send;
     this.options = options;
-    this.isRecent = isRecent;
   }
 
-  accepts(options: SendOptions, isRecent: boolean): boolean {
+  accepts(options: SendOptions): boolean {
     const hasRoom = this.bytes <= MAX_BATCH_BYTES && this.waiting.length < MAX_BATCH_TRANSACTIONS;
-    return hasRoom && this.isRecent === isRecent && canShareRequest(this.options, options);
+    return hasRoom && canShareRequest(this.options, options);
   }
 
   send(isEndOfTurn: boolean): void {
@@ -221,14 +203,9 @@ export class Transactions {
   }
 
   #add(options: SendOptions, waiting: PendingCall): void {
-    const { conditions, whenMet, otherwise } = waiting;
-    const isRecent =
-      conditions.some(isRecentPart) || whenMet.some(isRecentPart) || otherwise.some(isRecentPart);
     const { open } = this.#batcher;
-    const fits = open instanceof TransactionBatch && open.accepts(options, isRecent);
-    const batch = fits
-      ? open
-      : this.#batcher.begin(new TransactionBatch(this.#sendBatch, options, isRecent));
+    const fits = open instanceof TransactionBatch && open.accepts(options);
+    const batch = fits ? open : this.#batcher.begin(new TransactionBatch(this.#sendBatch, options));
     batch.waiting.push(waiting);
     batch.bytes += sizeOf(waiting);
     options.leave?.(options.session);
@@ -328,11 +305,6 @@ function hasUnavailable(outcomes: TransactionsResult['outcomes']): boolean {
 
 function onlyDeletes({ whenMet }: Transaction): boolean {
   return whenMet.length > 0 && whenMet.every(({ type }) => DELETING.has(type));
-}
-
-/** Whether nodes of earlier releases do not know the condition or operation. */
-function isRecentPart({ type }: Condition | Operation): boolean {
-  return RECENT.has(type);
 }
 
 /** Whether two transactions can be sent, retried and aborted together. */

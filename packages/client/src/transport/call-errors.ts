@@ -2,6 +2,7 @@ import { DleError, type DleErrorCode } from '@dle/common';
 import {
   UNKNOWN_ACTION,
   UNKNOWN_CONDITION,
+  UNKNOWN_FIELD,
   UNKNOWN_OP,
   UNKNOWN_OPERATION,
 } from '@dle/protocol/internal';
@@ -18,9 +19,9 @@ interface FailedCall {
   readonly signal: AbortSignal | undefined;
 }
 
-/** Whether the node runs an earlier release that does not know the request or its condition. */
+/** Whether the node runs an earlier release that does not know the request or a part of it. */
 export function isUnknownRequest(error: DleError): boolean {
-  const texts = [UNKNOWN_OP, UNKNOWN_CONDITION, UNKNOWN_OPERATION, UNKNOWN_ACTION];
+  const texts = [UNKNOWN_OP, UNKNOWN_CONDITION, UNKNOWN_OPERATION, UNKNOWN_ACTION, UNKNOWN_FIELD];
   return (
     hasCode(error, 'DLE_INVALID_ARGUMENT') && texts.some((text) => error.message.includes(text))
   );

@@ -403,7 +403,7 @@ export class NodeConnection {
     this.#refusal = this.#components.expectedCluster?.check(this.address, cluster);
     if (this.#refusal === undefined) {
       this.#member = rpc;
-      // Nodes of earlier releases send no notice, but may name some members in their welcome.
+      // The welcome may name some members, which help until the notice has come.
       const { others } = rpc.welcome;
       if (others !== undefined)
         this.#components.expectedCluster?.learn(-1, [this.address, ...others]);

@@ -98,7 +98,7 @@ export class WriteLine {
     return place.turn;
   }
 
-  /** Notes an attempt. Returns its mark, or undefined for a node of an earlier release. */
+  /** Notes an attempt. Returns its mark, or undefined if the node's welcome has no era. */
   send(place: Place, connection: NodeConnection): OrderMark | undefined {
     const { hasSession, isAlone } = place.kind;
     const isFirst = this.#inFlight++ === 0;

@@ -83,7 +83,7 @@ export class WatchPolls {
         if (page !== undefined) return page;
         if (!isFull || !this.#isRunning) throw thrown;
       }
-      // A running watch is retried, because nodes of earlier releases refuse running watches too.
+      // A running watch is retried: a full cluster of one node refuses it after a reconnect.
       if (refusals > 0)
         await backOff(this.#calls.components, BACKOFFS.state, refusals, this.#signal);
     }

@@ -105,7 +105,7 @@ it.each([
   await expect(client.watch({}, { after: 4 }).next()).rejects.toMatchObject({ code });
 });
 
-it('a running watch waits for room at a node of an earlier release', async () => {
+it('a running watch waits for room at a full node', async () => {
   const { client, nodes } = await start();
   await write(client, 1);
   const events = client.watch({}, { after: 0 });

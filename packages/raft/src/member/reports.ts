@@ -1,4 +1,4 @@
-import { type Clock, isDleError } from '@dle/common';
+import type { Clock } from '@dle/common';
 import type { Control } from '@dle/net';
 import { notLeader } from '../driver/errors.js';
 import type { RaftNode } from '../driver/raft-node.js';
@@ -61,14 +61,13 @@ export class Reports {
     // The end of a turn is reported at once, because the next member waits for it.
     exchange.nextAt = phase === 'idle' ? now + this.#timeoutMs / REPORTS_PER_TIMEOUT : now;
     exchange.isAsking = true;
-    let hasTurn: boolean;
+    let hasTurn = false;
     try {
       const answer = await askLeader({ op: 'report', phase });
       exchange.answer = { health: answer.health as Health, until: now + this.#timeoutMs };
       hasTurn = answer.hasTurn === true;
-    } catch (thrown) {
-      // A leader of release 0.4.0 gives no turns.
-      hasTurn = phase === 'due' && isDleError(thrown, 'DLE_UNSUPPORTED');
+    } catch {
+      // The next report asks again.
     }
     exchange.isAsking = false;
     if (hasTurn && raft.stopped === undefined && exchange === this.#current()) snapshots.begin();

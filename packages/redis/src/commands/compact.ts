@@ -2,7 +2,6 @@ import type { Collection } from '../collections/collection.js';
 import type { Cursor } from '../collections/cursor.js';
 import type { Page } from '../collections/page.js';
 import type { Tree } from '../collections/tree.js';
-import type { Keyspace } from '../keyspace.js';
 
 /*
  * Redis keeps a small hash or set in a listpack, in the order of insertion, and programs rely on
@@ -13,7 +12,7 @@ import type { Keyspace } from '../keyspace.js';
  *     two bytes     a listpack, and the place of its next item
  *     I             an intset, whose order is that of the tree
  *     T             a hash table, which has no order, and never becomes compact again
- *     nothing       not known: written in the format of release 0.2.0
+ *     nothing       not known: the next insert chooses one
  */
 
 export const UNKNOWN_ENCODING = '';
@@ -39,8 +38,8 @@ export function isListpack({ type, facts }: Collection): boolean {
 }
 
 /** Whether no insert can change the encoding any more. The values then have no places. */
-export function isFinal({ facts }: Collection, { keepsOldFormats }: Keyspace): boolean {
-  return facts === UNKNOWN_ENCODING ? keepsOldFormats === true : facts === TABLE;
+export function isFinal({ facts }: Collection): boolean {
+  return facts === TABLE;
 }
 
 /** Returns the value of a hash field, given the value of its item in the tree. */

@@ -131,11 +131,6 @@ function moveToDatabase(words: Command, keyspace: Keyspace, to: Receiver): Repli
   return to.integer(1);
 }
 
-/** Whether a `COPY` names a database other than 0. */
-export function copiesToDatabase(words: Command): boolean {
-  return words.some((word, at) => at > 3 && isWord(words[at - 1]!, 'db') && !isWord(word, '0'));
-}
-
 function copy(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const from = words[1]!;
   const targetKey = words[2]!;

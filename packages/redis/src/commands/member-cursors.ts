@@ -41,7 +41,7 @@ export function positionIn(word: Uint8Array): Position {
   const text = word.length > 21 ? '-' : latin1(word);
   const cursor = Number(text);
   if (!CURSOR.test(text) || !(Math.abs(cursor) < 2 ** 64)) throw INVALID_CURSOR;
-  // A node of release 0.2.0 returns small cursors. The scan then starts over.
+  // No scan returns a cursor outside of this range, so the scan starts over.
   if (cursor < 10 * MARKS || cursor > Number.MAX_SAFE_INTEGER) return undefined;
   const digit = cursor % 10;
   const rest = (cursor - digit) / 10;

@@ -13,7 +13,7 @@ import { GEO_COMMANDS } from './geo/commands.js';
 import { FIELD_COMMANDS } from './hashes/fields.js';
 import { HASH_LISTING_COMMANDS } from './hashes/listing.js';
 import { HYPERLOGLOG_COMMANDS } from './hyperloglog/commands.js';
-import { copiesToDatabase, GENERIC_COMMANDS, MOVE_COMMANDS } from './keys.js';
+import { GENERIC_COMMANDS, MOVE_COMMANDS } from './keys.js';
 import { LCS_COMMAND } from './lcs.js';
 import { ELEMENT_COMMANDS } from './lists/elements.js';
 import { END_COMMANDS } from './lists/ends.js';
@@ -35,14 +35,6 @@ import { CommandTable } from './table.js';
 import { TIME_COMMAND } from './time.js';
 import { wordsWhenWoken } from './woken.js';
 
-/** The commands that the leader of any release can run. */
-const BASIC_COMMANDS = new CommandTable([
-  ...STRING_COMMANDS,
-  ...NUMBER_COMMANDS,
-  ...GENERIC_COMMANDS,
-  ...LISTING_COMMANDS,
-]);
-
 /** The commands on the members of collections. */
 const MEMBER_COMMANDS = new CommandTable([
   ...SORTED_SET_COMMANDS,
@@ -58,7 +50,10 @@ const MEMBER_COMMANDS = new CommandTable([
 
 /** All commands that a backend runs. */
 export const KEY_COMMANDS: CommandTable<KeyCommand> = new CommandTable([
-  ...BASIC_COMMANDS.rows,
+  ...STRING_COMMANDS,
+  ...NUMBER_COMMANDS,
+  ...GENERIC_COMMANDS,
+  ...LISTING_COMMANDS,
   SELECT_COMMAND,
   ...PUBLISH_COMMANDS,
   TIME_COMMAND,
@@ -115,15 +110,6 @@ function runCommand(command: Command, keyspace: Keyspace, protocol: Protocol): U
     if (thrown instanceof Refusal) return thrown.reply;
     throw thrown;
   }
-}
-
-/** Whether the step needs no more than strings in database 0. */
-export function isBasic({ commands, database = 0 }: Step): boolean {
-  for (const words of commands) {
-    const found = BASIC_COMMANDS.find(words[0]!);
-    if (found === undefined || (found.name === 'copy' && copiesToDatabase(words))) return false;
-  }
-  return database === 0;
 }
 
 /** A step with no more commands, words or payload bytes cannot crash a node by its size alone. */

@@ -1,7 +1,7 @@
 import type { Receiver, Replied } from '../protocol/receiver.js';
 import { type KeyCommand, NO_KEYS, read } from './command.js';
 
-/** `TIME` as a step. The port answers `TIME` itself unless `Backend.supportsLevel5` is true. */
+/** `TIME` is a step, so that all nodes answer by the clock of the leader. */
 export const TIME_COMMAND: KeyCommand = read('time', 1, NO_KEYS, (_words, keyspace, to) =>
   giveTime(to, keyspace.microseconds()),
 );

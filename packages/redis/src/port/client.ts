@@ -411,10 +411,8 @@ export class PortClient implements Subscriber, Popper {
     for (const step of steps) {
       const pops = isPop(step);
       if (pops || (backend.receipts !== undefined && mayPop(step))) this.#beginPop(step, !pops);
-      // The flags in `reports` are set only if the leader is new enough to know them.
-      if (pops && backend.supportsLevel5) step.reports = REPORTS_EXPIRY;
-      else if (monitors.isOn && backend.supportsLevel5 && hasScript(step))
-        step.reports = REPORTS_CALLS;
+      if (pops) step.reports = REPORTS_EXPIRY;
+      else if (monitors.isOn && hasScript(step)) step.reports = REPORTS_CALLS;
       if (hasWatchOrFlush(step)) isPlain = false;
     }
     const options = { protocol, caller: caller!, isGone: this.#isGone, late: this.giveBack };

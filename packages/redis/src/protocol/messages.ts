@@ -49,8 +49,7 @@ export interface StepNote {
   readonly step: number;
   /**
    * For `written`: whether the entry changes the key, after this step. It is false if the step has
-   * deleted a key that an earlier step created. Undefined from a leader of an earlier release,
-   * which leaves out the note in that case.
+   * deleted a key that an earlier step created. Undefined for other notes.
    */
   readonly isInEntry: boolean | undefined;
 }

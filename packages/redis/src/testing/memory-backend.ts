@@ -23,6 +23,7 @@ export interface MemoryBackendOptions {
 /** A store in the memory of this process, with one node. */
 export class MemoryBackend implements MinimalBackend {
   readonly node = 0;
+  readonly publishesInSteps = true;
   eventFlags = '';
   /** The Redis port that receives the events of this backend. */
   listener: Listener | undefined;

@@ -11,7 +11,7 @@ export interface TransferCheckComponents {
 
 /**
  * Checks that a member names a chunked transfer only on the connection on which it has got the id.
- * A leader of an older release would take a foreign id for one of its own transfers.
+ * Otherwise a leader could take a foreign id for one of its own transfers.
  */
 export function checkTransferIds(
   { coverage, fail }: TransferCheckComponents,

@@ -37,7 +37,6 @@ export const REASONS: Readonly<Record<string, string>> = {
   'peers/busy-heartbeats/beat-worker.ts': REAL_THREAD,
   'peers/busy-heartbeats/message-port.ts': REAL_THREAD,
   'peers/busy-heartbeats/start-worker.ts': REAL_THREAD,
-  'peers/release-check.ts': ONE_RELEASE,
   'security/': 'TLS needs real sockets.',
   'shared/process-cpu.ts': REAL_PROCESS,
   'shared/size.ts': 'It parses and prints sizes for flags and messages.',

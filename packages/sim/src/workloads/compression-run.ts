@@ -3,6 +3,7 @@ import { RaftLog } from '@dle/raft';
 import { firstConfiguration, LEVELS } from '@dle/server/internal';
 import { payloadOf } from '@dle/server/testing';
 import { LogStore } from '@dle/storage';
+import { EntryBatchBuilder } from '@dle/storage/internal';
 import { MemVfs } from '@dle/storage/testing';
 import { compressedFiles, hasDictionary } from '../checks/compressed-files.js';
 import { leaderOf } from '../cluster/at-rest.js';
@@ -15,11 +16,20 @@ const DELETED = 'deleted';
 /** A value that is compressed, except for its last bytes. */
 const MARKED = { key: 'marked', value: toBytes(`${'-'.repeat(400)} <a marked byte>`) };
 
-/** Upgrades a cluster to the cluster version that compresses, and then damages a value. */
+/** A key of a client that the cluster reserves from its second version on, and its new name. */
+const RESERVED = {
+  key: Buffer.from('ff646c6563', 'hex'),
+  renamed: Buffer.from('ff646c6663', 'hex'),
+};
+
+/** Lets a cluster raise its version to the one that compresses, and then damages a value. */
 class CompressionRun {
   readonly cluster: ScriptedCluster;
   readonly #values = new Map<string, Uint8Array>();
   #writes = 0;
+  #isFirstVersion = false;
+  /** Resolves when the first raise is lost, and the network is whole again. */
+  #lostRaise: Promise<void> | undefined;
 
   constructor(seed: number) {
     const { options, tuning } = planOf(seed, true);
@@ -33,7 +43,7 @@ class CompressionRun {
     });
   }
 
-  /** Gives the machines the disks of a cluster of the previous cluster version. */
+  /** Gives the machines the disks of a cluster of an old cluster version. */
   async prepare(): Promise<void> {
     const { machines, life, dice } = this.cluster;
     const parts = { clock: life.clock, random: dice.random };
@@ -44,8 +54,16 @@ class CompressionRun {
     const members = machines.map(({ id, address }, at) => {
       return { id, address, instance: stores[at]!.log.storeId };
     });
+    this.#isFirstVersion = dice.chance(0.5);
+    const level = this.#isFirstVersion ? 1 : LEVELS.compression - 1;
+    for (let at = 1; at <= KEYS; at++) this.#values.set(`k${at}`, payloadOf(`old${at}`, 300));
     for (const [at, store] of stores.entries()) {
-      await new RaftLog(store).bootstrap(firstConfiguration('c', members, LEVELS.compression - 1));
+      await new RaftLog(store).bootstrap(firstConfiguration('c', members, level));
+      const entry = new EntryBatchBuilder(2, 1);
+      for (const [key, value] of this.#values) entry.put(toBytes(key), value);
+      if (this.#isFirstVersion) entry.put(RESERVED.key, MARKED.value);
+      entry.endEntry();
+      await store.log.whenFlushed(store.log.append(entry.finish()));
       await store.close();
       const machine = machines[at]!;
       for (const path of vfs.paths.filter((one) => one.includes(`/node-${machine.id}/`))) {
@@ -54,18 +72,14 @@ class CompressionRun {
         await file.close();
       }
     }
+    this.#lostRaise = this.#loseRaise();
   }
 
   /** Returns how many files had a dictionary when they were read cold. */
   async run(): Promise<number> {
     const { cluster } = this;
-    await this.#sendSnapshot(false);
-    await this.#compact(cluster.machines, false);
-    await this.#loseFinish();
-    const client = cluster.clientOf(cluster.machines);
-    await client.finishUpgrade();
-    await client.close();
-    await this.#sendSnapshot(true);
+    await this.#lostRaise;
+    await this.#sendSnapshot();
     await this.#compact(cluster.machines, true);
     const dictionaries = await this.#readCold(cluster.dice.pick(cluster.machines));
     await this.#deleteOne();
@@ -90,12 +104,12 @@ class CompressionRun {
   }
 
   /** Keeps a follower down until it needs a snapshot. */
-  async #sendSnapshot(isCompressed: boolean): Promise<void> {
+  async #sendSnapshot(): Promise<void> {
     const { cluster } = this;
     const leader = await cluster.serving();
     const away = cluster.dice.pick(cluster.machines.filter((one) => one !== leader));
     const others = cluster.machines.filter((one) => one !== away);
-    if (isCompressed) await this.#putMarked();
+    await this.#putMarked();
     await new Promise<void>((closed) => away.close(closed));
     const { lastIndex } = leader.store!.log;
     while (others.some(({ store }) => store!.log.firstIndex <= lastIndex + 1)) {
@@ -105,7 +119,7 @@ class CompressionRun {
     cluster.start(away);
     await cluster.serving();
     if (away.node!.status().snapshots.received === 0) throw new Error('no snapshot was needed');
-    this.#check(away, isCompressed);
+    this.#check(away, true);
   }
 
   /** Deletes a key of the large run, and writes until its delete is in a small one. */
@@ -128,22 +142,22 @@ class CompressionRun {
     await client.close();
   }
 
-  /** Cuts the leader off with the new cluster version in its log. Another leader replaces that. */
-  async #loseFinish(): Promise<void> {
+  /** Cuts the first leader off with the new cluster version in its log. Another one replaces that. */
+  async #loseRaise(): Promise<void> {
     const { cluster } = this;
-    const leader = await cluster.serving();
-    await this.#write(60, cluster.machines);
-    const { raft, changes } = leader.node!.internals.consensus!;
-    await new Promise<void>((resolve, reject) => {
-      const before = raft.core.configuration;
-      let isCutOff = false;
+    const hasRaised = ({ node }: Machine): boolean => {
+      const members = node?.internals.consensus?.raft.core.configuration?.configuration.members;
+      return (members as { level?: number } | undefined)?.level === LEVELS.compression;
+    };
+    const leader = await new Promise<Machine>((resolve) => {
+      let first: Machine | undefined;
       cluster.watch(() => {
-        if (isCutOff || raft.core.configuration === before) return;
-        isCutOff = true;
-        cluster.isolate(leader);
-        resolve();
+        if (first !== undefined) return;
+        first = cluster.machines.find(hasRaised);
+        if (first === undefined) return;
+        cluster.isolate(first);
+        resolve(first);
       });
-      changes.finishUpgrade().catch(reject);
     });
     await this.#compact([leader], false);
     const others = cluster.machines.filter((one) => one !== leader);
@@ -211,11 +225,14 @@ class CompressionRun {
     const { bytes } = store!.stats().compression!;
     if (bytes > 0 !== isCompressed) {
       const when = isCompressed ? 'after' : 'before';
-      throw new Error(`${name} has ${bytes} compressed bytes ${when} the upgrade is finished`);
+      throw new Error(`${name} has ${bytes} compressed bytes ${when} the raise`);
     }
     for (const [key, value] of this.#values) {
       const found = store!.getSync(key);
       if (!found || !equalBytes(found, value)) throw new Error(`${name} has lost ${key}`);
+    }
+    if (this.#isFirstVersion && !store!.has(RESERVED.renamed)) {
+      throw new Error(`${name} has lost the key that the cluster reserves`);
     }
   }
 }

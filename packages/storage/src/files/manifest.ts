@@ -31,7 +31,7 @@ import type { SealedFile } from './catalog.js';
  *  replaced: 0 segment   8 from   12 to
  *
  * With a compressed sorted segment, as version 4 in place of 1 and 3, and as 5 in place of 2. That
- * makes earlier releases refuse the store. Such a segment has 1 in its reserved field.
+ * makes a reader without compression refuse the store. Such a segment has 1 in its reserved field.
  */
 export const MANIFEST_NAME = 'manifest';
 const HEADER_BYTES = 64;

@@ -10,7 +10,7 @@ import { headerChecksum, isIntact } from './header.js';
 export const FRAME_HEADER_BYTES = 64;
 export const FRAME_MAGIC = 0x46454c44;
 const VERSION = 1;
-/** Earlier releases would take a large entry for damage. They refuse this version instead. */
+/** A reader of version 1 would take a large entry for damage. It refuses this version instead. */
 const LARGE_VERSION = 2;
 const FLAG_CLEAN_CLOSE = 1;
 

@@ -49,8 +49,6 @@ export interface LogWriterOptions extends MarkKeeperOptions {
   /** Returns the size of the next segment in bytes. */
   readonly nextSegmentBytes: () => number;
   readonly storeId: string;
-  /** As in `Recovered`. */
-  readonly marksSegments: boolean;
   /** The last frame of the recovered log, which is flushed, and the id of the next segment. */
   readonly sequence: number;
   readonly checksum: number;
@@ -386,7 +384,7 @@ export class LogWriter {
       firstSequence: frame.sequence,
       previousChecksum: this.#checksum,
       storeId: this.#options.storeId,
-      isMarked: this.marks.exists && this.#options.marksSegments,
+      isMarked: this.marks.exists,
       isClearing: frame.isClearing,
     });
   }

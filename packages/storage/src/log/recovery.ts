@@ -39,11 +39,6 @@ export interface Recovered {
   /** Number and total size of the segments. */
   readonly segments: number;
   readonly segmentBytes: number;
-  /**
-   * Whether new segment headers say that there is a flush mark. The first release cannot read such
-   * segments, so the headers of a log that this release began do not say it.
-   */
-  readonly marksSegments: boolean;
 }
 
 /** What the manifest and other files say about the log. */
@@ -110,7 +105,6 @@ export async function recover(
       ),
     segments: present.length,
     segmentBytes: present.reduce((sum, { id }) => sum + components.files.get(id).size(), 0),
-    marksSegments: present.length === 0 || present.some(({ header }) => header?.isMarked === true),
   };
 }
 

@@ -21,11 +21,6 @@ export interface NativeBinding extends LookupBinding {
   lockFile(descriptor: number): number;
   /** As `lockFile`, with a lock that others can share. */
   shareFile(descriptor: number): number;
-  /**
-   * Whether any process on this machine, in any container, has the file open for writing: 1 or 0.
-   * Returns a negative errno on failure. The file must be open for reading.
-   */
-  isWritten(descriptor: number): number;
   /** Returns the free bytes of the disk that holds `path`, or a negative errno. */
   freeBytes(path: string): number;
   /** Returns 1 if `path` leads to this inode, 0 if it leads to another one, or a negative errno. */

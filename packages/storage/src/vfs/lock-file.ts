@@ -4,7 +4,7 @@ import { systemCode } from '../shared/errors.js';
 import { createFile } from './file-system.js';
 import { type Holder, parseHolder } from './lock-holder.js';
 
-/** Higher than all pids, which release 0.1 uses in the names of its drafts. */
+/** Higher than all pids, which the names of stale drafts may contain. */
 const FIRST_NUMBER = 2 ** 32;
 
 /** The lock file to create. */

@@ -11,12 +11,9 @@ export interface Holder {
   readonly bootId: string;
   /** Start time of the process in kernel units. It distinguishes processes with the same pid. */
   readonly startTime: string;
-  /**
-   * Host name with the pid namespace. Release 0.1 compares this field with its own host name.
-   * Without the namespace, it would take over the lock of a process in another container.
-   */
+  /** Host name with the pid namespace. A lock file without `hostname` has the plain name here. */
   readonly host: string;
-  /** Release 0.1 writes neither this field nor those below. */
+  /** A lock file may lack this field and all below. */
   readonly hostname?: string;
   /** The namespace in which `pid` is valid. */
   readonly pidNamespace?: string;

@@ -2,7 +2,6 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { type DleError, isDleError } from '@dle/common';
 import { realSleep } from '@dle/common/internal';
-import { nativeBinding } from '../native/native.js';
 import { type DirectorySocket, isListening, listenIn } from './directory-socket.js';
 import { isOfOneMachine } from './file-system.js';
 import { guardDirectory, type KernelGuard, statOf, Taken } from './kernel-guard.js';
@@ -149,24 +148,8 @@ async function isGone(directory: string, holder: Holder, self: Required<Holder>)
   if (isOfThis && guards.some((each) => self.guards.includes(each))) return true;
   if (isOfThis && socket !== undefined) return !(await isListening(directory, socket));
   if (pidNamespace === self.pidNamespace) return !isRunning(holder);
-  // Release 0.1 does not write its pid namespace. But it keeps the log open as long as the store.
-  if (pidNamespace !== undefined || (isOnThisHost && isRunning(holder))) return false;
-  return !(isLogWritten(directory) ?? !isOnThisHost);
-}
-
-/** Whether a process has the newest segment open for writing. Undefined if that is unknown. */
-function isLogWritten(directory: string): boolean | undefined {
-  const native = nativeBinding();
-  const names = fs.readdirSync(directory).filter((name) => name.endsWith('.segment'));
-  const newest = names.sort().at(-1);
-  if (native === undefined || newest === undefined) return undefined;
-  const descriptor = fs.openSync(join(directory, newest), 'r');
-  try {
-    const answer = native.isWritten(descriptor);
-    return answer < 0 ? undefined : answer === 1;
-  } finally {
-    fs.closeSync(descriptor);
-  }
+  // A lock file without a pid namespace has only the host name to tell where its pid is valid.
+  return pidNamespace === undefined && !(isOnThisHost && isRunning(holder));
 }
 
 function selfIn(directory: string, guards: readonly KernelGuard[]): Required<Holder> {

@@ -229,7 +229,7 @@ describe('the flush mark', () => {
     await store.close();
   });
 
-  it('keeps a log of an earlier version readable for that version, also in new segments', async () => {
+  it('is named by the new segments of a log that had none', async () => {
     const machine = await killedLog();
     const headers = async () => {
       const paths = await machine.segments();
@@ -252,6 +252,6 @@ describe('the flush mark', () => {
     await (await machine.open()).close();
     const after = await headers();
     expect(after.length).toBeGreaterThan(before.length);
-    expect(after.filter(({ header }) => header.isMarked)).toEqual([]);
+    expect(after.at(-1)!.header.isMarked).toBe(true);
   });
 });

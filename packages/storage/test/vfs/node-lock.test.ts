@@ -147,10 +147,12 @@ describe('the lock of a directory', () => {
     await expectLockable();
     await writeHolder({ pid: process.ppid, startTime: '1' });
     await expectLockable();
-    // The format of release 0.1.
+    // A file without a pid namespace, also that of another container.
     const told = { hostname: undefined, pidNamespace: undefined, inode: undefined };
     const old = { ...told, guards: undefined, id: undefined, host: hostname() };
     await writeHolder({ ...old, pid: 2 ** 22 + 1 });
+    await expectLockable();
+    await writeHolder({ ...old, host: 'elsewhere', pid: 1 });
     await expectLockable();
   });
 

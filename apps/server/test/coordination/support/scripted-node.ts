@@ -18,6 +18,7 @@ import {
   type Transaction,
   type TransactionsResult,
 } from '@dle/protocol';
+import { NEWEST_LEVEL } from '@dle/protocol/internal';
 import { type LogProposal, RaftLog, type RaftNode } from '@dle/raft';
 import { SlowLog } from '@dle/redis';
 import { LogStore } from '@dle/storage';
@@ -107,7 +108,6 @@ export class ScriptedNode {
   readonly counts: KeyCounts;
   readonly feed: ChangeFeed;
   coordinator: Coordinator;
-  level = 4;
   /** Errors that the coordinator has reported. */
   readonly failures: DleError[] = [];
   /** If set, all proposals fail with this error. With `DLE_DISK_FULL`, deletes still succeed. */
@@ -410,7 +410,7 @@ export class ScriptedNode {
         isClusterFull: false,
         transferTarget: 0,
         get configuration() {
-          return { index: 1, configuration: { voters: [1], members: { level: node.level } } };
+          return { index: 1, configuration: { voters: [1], members: { level: NEWEST_LEVEL } } };
         },
         get term() {
           return node.#term;

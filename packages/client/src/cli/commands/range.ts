@@ -82,13 +82,7 @@ async function* entriesOf(
     for await (const entry of client.range(range, options)) yield shown(entry);
     return;
   }
-  try {
-    yield* client.range(range, { ...options, onOmitted });
-  } catch (thrown) {
-    // Older nodes refuse the option `omitsLabels` in the first request. Read the range without it.
-    if (!`${thrown}`.includes('unknown field: omitsLabels')) throw thrown;
-    yield* client.range(range, options);
-  }
+  yield* client.range(range, { ...options, onOmitted });
 }
 
 interface DumpArguments extends ClusterArguments, ReadLevelArguments, DumpFlags {

@@ -68,8 +68,8 @@ function setFields(words: Command, keyspace: Keyspace): number {
   const before = items.size;
   let at = 2;
   for (; at < words.length; at += 2) {
-    if (words.length - at >= 2 * MANY_MEMBERS && isFinal(hash, keyspace)) break;
-    setField(keyspace, hash, latin1(words[at]!), latin1(words[at + 1]!));
+    if (words.length - at >= 2 * MANY_MEMBERS && isFinal(hash)) break;
+    setField(hash, latin1(words[at]!), latin1(words[at + 1]!));
   }
   if (at < words.length) setMany(hash, words.slice(at));
   save(keyspace, words[1]!, hash, 'hset');
@@ -105,7 +105,7 @@ function addInteger(words: Command, keyspace: Keyspace, to: Receiver): Replied {
     sum = value + BigInt(increment);
     if (!isInt64(sum)) throw OVERFLOW;
   }
-  setField(keyspace, hash, field, `${sum}`);
+  setField(hash, field, `${sum}`);
   save(keyspace, words[1]!, hash, 'hincrby');
   return to.integer(sum);
 }
@@ -122,7 +122,7 @@ function addFloat(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const sum = value === undefined ? alone : addDecimals(value, increment);
   if (sum === undefined) throw NO_FLOAT_VALUE;
   if (sum === 'infinite') throw NO_NUMBER;
-  setField(keyspace, hash, field, sum);
+  setField(hash, field, sum);
   save(keyspace, words[1]!, hash, 'hincrbyfloat');
   return to.text(sum);
 }

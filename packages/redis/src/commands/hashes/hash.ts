@@ -1,5 +1,4 @@
 import type { Collection } from '../../collections/collection.js';
-import type { Keyspace } from '../../keyspace.js';
 import {
   append,
   fitsListpack,
@@ -23,9 +22,9 @@ export function getField(hash: Collection | undefined, field: string): string | 
   return value === undefined ? undefined : withoutPlace(hash!, value);
 }
 
-export function setField(keyspace: Keyspace, hash: Collection, field: string, value: string): void {
+export function setField(hash: Collection, field: string, value: string): void {
   const { items } = hash;
-  if (hash.facts === UNKNOWN_ENCODING && !keyspace.keepsOldFormats) {
+  if (hash.facts === UNKNOWN_ENCODING) {
     if (items.size === 0 || isSmallHash(hash)) makeListpack(hash);
     else makeTable(hash);
   }

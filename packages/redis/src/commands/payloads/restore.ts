@@ -147,16 +147,16 @@ function fillMembers(keyspace: Keyspace, collection: Collection, read: Read, byt
     throw repeated();
   if (type === 'zset') buildSortedSet(collection, keys, scores, order);
   else if (keys.length > (type === 'set' ? INTSET_MEMBERS : LISTPACK_FIELDS)) {
-    if (!keyspace.keepsOldFormats) makeTable(collection);
+    makeTable(collection);
     items.build((builder) => {
       for (const at of order) builder.add(keys[at]!, values[at] ?? '');
     });
   } else if (type === 'hash') {
-    for (const [at, field] of keys.entries()) setField(keyspace, collection, field, values[at]!);
+    for (const [at, field] of keys.entries()) setField(collection, field, values[at]!);
   } else {
     // If the first members are integers, the set would start as an intset, which sorts them.
-    if (!keyspace.keepsOldFormats && !keys.every(isInt64Key)) makeListpack(collection);
-    for (const key of keys) addMember(keyspace, collection, key);
+    if (!keys.every(isInt64Key)) makeListpack(collection);
+    for (const key of keys) addMember(collection, key);
   }
 }
 

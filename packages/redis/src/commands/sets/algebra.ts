@@ -167,8 +167,8 @@ function storing(name: string, operation: Operation): KeyCommand {
     const found = operation(setsOf(words.slice(2), keyspace));
     const result = newCollection(keyspace, 'set');
     if (found instanceof Ordered) {
-      if (!found.isIntset && !keyspace.keepsOldFormats) makeListpack(result);
-      for (const key of found.keys) addMember(keyspace, result, key);
+      if (!found.isIntset) makeListpack(result);
+      for (const key of found.keys) addMember(result, key);
     } else {
       result.items.build((builder) => {
         for (const key of found) if (key !== undefined) builder.add(key, '');

@@ -56,8 +56,8 @@ function add(words: Command, keyspace: Keyspace): number {
   const { items } = set;
   const before = items.size;
   let at = 2;
-  while (at < words.length && (words.length - at < MANY_MEMBERS || !isFinal(set, keyspace))) {
-    addMember(keyspace, set, keyOf(words[at++]!));
+  while (at < words.length && (words.length - at < MANY_MEMBERS || !isFinal(set))) {
+    addMember(set, keyOf(words[at++]!));
   }
   if (at < words.length) updateAll(items, words.slice(at).map(keyOf), () => '');
   if (items.size > before) save(keyspace, words[1]!, set, 'sadd');

@@ -1,5 +1,4 @@
 import type { Collection } from '../../collections/collection.js';
-import type { Keyspace } from '../../keyspace.js';
 import {
   append,
   fitsListpack,
@@ -18,11 +17,11 @@ import { isInt64Key, memberOf } from './member-keys.js';
 /* How a set uses its tree. See `member-keys.ts` for the keys, and `compact.ts` for the values. */
 
 /** Adds the member with this key, unless the set has it. The encoding changes as in Redis. */
-export function addMember(keyspace: Keyspace, set: Collection, key: string): void {
+export function addMember(set: Collection, key: string): void {
   const { items } = set;
   let at = items.find(key);
   if (at.hasKey(key)) return;
-  if (!isFinal(set, keyspace)) {
+  if (!isFinal(set)) {
     const encoding = encodingOfSet(set);
     if (encoding === 'intset' && isInt64Key(key) && items.size < INTSET_MEMBERS) {
       if (set.facts !== INTSET) set.facts = INTSET;

@@ -154,7 +154,7 @@ export class Group {
     const old = value === undefined ? undefined : consumerOf(consumer, value);
     if (old !== undefined && Math.abs(now - old.seenAt) < SEEN_EVERY_MS) return false;
     const activeAt = isActive ? now : (old?.activeAt ?? UNKNOWN);
-    const times = timesText(this.stream, now, activeAt);
+    const times = timesText(now, activeAt);
     if (this.#index.set(item, times) === undefined) keyspace.event('xgroup-createconsumer', key);
     return true;
   }
@@ -243,7 +243,7 @@ export function buildGroups(stream: Stream, groups: ReadonlyMap<string, GroupCon
   stream.collection.index.build((to) => {
     for (const [part, { consumers }] of byPart) {
       for (const [name, { seenAt, activeAt }] of sortedBy(consumers, String)) {
-        to.add(`c${part}${name}`, timesText(stream, seenAt, activeAt));
+        to.add(`c${part}${name}`, timesText(seenAt, activeAt));
       }
     }
     for (const [name, { lastId, entriesRead }] of sortedBy(groups, String)) {
@@ -265,12 +265,12 @@ function sortedBy<T>(map: ReadonlyMap<string, T>, keyOf: (name: string) => strin
   return pairs.sort(([one], [other]) => compareKeys(one, other));
 }
 
-function timesText({ keyspace }: Stream, seenAt: number, activeAt: number): string {
-  return keyspace.keepsOldFormats ? `${seenAt}` : `${seenAt} ${activeAt}`;
+function timesText(seenAt: number, activeAt: number): string {
+  return `${seenAt} ${activeAt}`;
 }
 
 /**
- * Decodes a consumer. Release 0.2.0 stores only one time, which serves as `seenAt` and `activeAt`.
+ * Decodes a consumer. If it has only one time, that serves as `seenAt` and `activeAt`.
  */
 function consumerOf(name: string, value: string): Consumer {
   const space = value.indexOf(' ');

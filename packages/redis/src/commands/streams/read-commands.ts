@@ -19,11 +19,6 @@ import { noGroup, shown } from './words.js';
  * never be read.
  */
 const DEFAULT_BYTES = 32 * 1024 * 1024;
-/**
- * The limit without `COUNT` for the number of entries of one stream. It applies only in a cluster
- * whose steps must still fit into one log entry.
- */
-const OLD_DEFAULT_COUNT = 10_000;
 
 /** Returns whether the reply has enough entries of a stream. */
 type IsFull = (entries: Receiver) => boolean;
@@ -77,7 +72,6 @@ function readAsMember(words: Command, keyspace: Keyspace, to: Receiver): Replied
   let streams = 0;
   const isFull: IsFull = (entries) => {
     if (count !== undefined) return entries.count >= count;
-    if (keyspace.keepsOldFormats && entries.count >= OLD_DEFAULT_COUNT) return true;
     return found.length + entries.length >= DEFAULT_BYTES;
   };
   for (const [at, after] of afters.entries()) {

@@ -13,7 +13,7 @@ export const UNKNOWN = -1;
 /**
  * The stream of a key, for the duration of one command. The `facts` of its collection hold the last
  * id, the highest deleted id, and the number of entries that were ever added, in decimal digits. A
- * `+` before these digits stands for `isCut`. Older releases read the number, and drop the sign.
+ * `+` before these digits stands for `isCut`.
  */
 export class Stream {
   readonly keyspace: Keyspace;

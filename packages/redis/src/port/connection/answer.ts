@@ -1,7 +1,6 @@
-import { latin1, timeOfDay } from '@dle/common/internal';
+import { latin1 } from '@dle/common/internal';
 import type { Command } from '../../backend.js';
 import { hasArity } from '../../commands/command.js';
-import { giveTime, TIME_COMMAND } from '../../commands/time.js';
 import { commandAdvice, MAX_COMMAND_BYTES } from '../../protocol/command-limit.js';
 import {
   errorReply,
@@ -13,7 +12,6 @@ import {
 import { parseInteger } from '../../protocol/integers.js';
 import { errorMessage, QUEUED } from '../../protocol/replies.js';
 import { Dropped } from '../../protocol/request-parser.js';
-import { encodeReply } from '../../protocol/resp-writer.js';
 import { isWord } from '../../protocol/words.js';
 import { answerAtPort } from '../admin/port-subcommands.js';
 import { type Answer, isStep, type PortWork, workOf } from '../answers.js';
@@ -29,7 +27,6 @@ import {
   NO_AUTH,
   NOT_IN_TRANSACTION,
   type PortCommand,
-  portCommand,
 } from '../port-command.js';
 import { COMMANDS } from './commands.js';
 import { refusalOfLong } from './long-commands.js';
@@ -39,14 +36,6 @@ const NOT_ALLOWED = errorMessage('ERR Command not allowed inside a transaction')
 const ABORTED = errorMessage(
   "EXECABORT Transaction discarded because of: wrong number of arguments for 'exec' command",
 );
-
-const OWN_TIME = portCommand('time', 1, ownTime);
-/** The `TIME` of a starting node: it first waits until the node knows its cluster version. */
-const LATER_TIME = portCommand('time', 1, (words, client) => async () => {
-  const { backend } = client.port;
-  await backend.catchUp();
-  return backend.supportsLevel5 ? client.runOne(stepOf(words, client.database)) : ownTime();
-});
 
 /** These commands run at once inside `MULTI`, and are not queued. */
 const UNQUEUED = new Set(['multi', 'exec', 'discard', 'watch', 'quit', 'reset']);
@@ -90,7 +79,6 @@ function decide(words: Command, client: PortClient): Answer {
   if (words instanceof Dropped) return refuseDropped(words, client);
   let command = COMMANDS.find(words[0]!);
   if (command === undefined) return refuseUnknown(words, client);
-  if (command === TIME_COMMAND) command = timeCommandFor(client);
   const { totals } = client.port;
   client.stats = totals.statsOf(command.name);
   if (!hasArity(command, words)) {
@@ -140,15 +128,6 @@ function decide(words: Command, client: PortClient): Answer {
   return command.hasCursor ? () => scan(words, client) : stepOf(words, client.database);
 }
 
-function timeCommandFor({ port: { backend } }: PortClient): AnyCommand {
-  if (backend.supportsLevel5) return TIME_COMMAND;
-  return backend.isStarting ? LATER_TIME : OWN_TIME;
-}
-
-function ownTime(): Uint8Array {
-  return encodeReply(2, (to) => giveTime(to, timeOfDay() * 1_000));
-}
-
 function* afterPause(command: PortCommand, words: Command, client: PortClient): PortWork {
   yield client.port.pause.whenOver();
   return yield* workOf(command.run(words, client));
@@ -164,7 +143,7 @@ function queue(command: AnyCommand, words: Command, client: PortClient): Uint8Ar
   if (selects !== undefined) {
     // A refused `SELECT` aborts the transaction. In Redis, the later commands would run in the
     // previous database.
-    const refusal = refusalOfDatabase(selects, client);
+    const refusal = refusalOfDatabase(selects);
     if (refusal !== undefined) client.databaseRefusal = refusal;
     if (refusal !== undefined) return refuse(client, refusal);
     transaction.hasSelected = true;

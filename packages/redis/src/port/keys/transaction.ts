@@ -137,7 +137,7 @@ function withMessagesInOrder(queued: readonly Queued[], { port }: PortClient): r
   const isScript = ({ words }: Queued): boolean => isWord(words[0]!.subarray(0, 4), 'eval');
   const staysOut = ({ words: [, channel, message] }: Queued): boolean =>
     channel!.length + message!.length > MAX_LOGGED_MESSAGE_BYTES;
-  if (!queued.some(isMessage) || !port.backend.supportsLevel5) return queued;
+  if (!queued.some(isMessage) || !port.backend.publishesInSteps) return queued;
   const hasKeys = queued.some(({ answer }) => answer === undefined);
   if (!queued.some(isScript) && (!hasKeys || queued.filter(isMessage).some(staysOut)))
     return queued;

@@ -21,9 +21,7 @@ export function* packTopics(topics: Topics): Sliced<Command> {
   return [...words, encodeWords(names)];
 }
 
-/** Returns the names in an answer. Older releases answer with a plain list. */
+/** Returns the names in an answer. */
 export function* unpackTopics(answer: Command): Iterable<Uint8Array> {
-  const isPacked = answer[0]?.length === 0 && answer[1]?.length === 0;
-  if (isPacked) for (const word of answer.slice(2)) yield* decodeWords(word);
-  else yield* answer;
+  for (const word of answer.slice(2)) yield* decodeWords(word);
 }

@@ -101,7 +101,7 @@ export async function publishAttached(
       bare[at] = detached.reply;
       detached.notes.forEach(noted);
       // Channels above the limit cannot have subscribers, and would be slow to match with patterns.
-      // A leader of an earlier release lets scripts publish on the channels of the server.
+      // A leader of the previous release lets scripts publish on the channels of the server.
       const messages = detached.messages.filter(
         ({ channel }) => channel.length <= MAX_BYTES.channels && !isServerChannel(channel),
       );

@@ -219,7 +219,7 @@ export class Tracker implements Cache {
       const key = latin1(word);
       if (kind === 'written' && this.noLoop && isComplete) {
         // A key that has changed more than once was also written by another client.
-        if ((isInEntry ?? step === steps.length - 1) && changes.get(key) === 1) own.add(key);
+        if (isInEntry && changes.get(key) === 1) own.add(key);
         else own.delete(key);
       }
       // The notes that are left out may have taken back those of earlier steps.

@@ -96,9 +96,8 @@ async function exists(id: number, { port, id: own }: PortClient): Promise<boolea
 function turnOn(options: Options, client: PortClient): Uint8Array {
   const { switches, prefixes, redirect = 0 } = options;
   const { backend, tracking } = client.port;
-  // Below cluster version 5, the log does not show which entries flush a database.
-  if (!backend.provides('follow') || !backend.supportsLevel5) {
-    return errorMessage('ERR DLE_UNSUPPORTED tracking needs newer nodes: finish the upgrade');
+  if (!backend.provides('follow')) {
+    return errorMessage('ERR DLE_UNSUPPORTED this server cannot track keys');
   }
   const refusal = refusalOfMode(options, client.tracker) ?? refusalOfPrefixes(prefixes, client);
   if (refusal !== undefined) return refusal;

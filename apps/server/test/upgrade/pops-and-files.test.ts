@@ -1,20 +1,11 @@
 // @module-tag long
 
-import { execFile } from 'node:child_process';
-import { createHash } from 'node:crypto';
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
-import { promisify } from 'node:util';
-import { LogStore } from '@dle/storage';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { MixedCluster, START_TIMEOUT_MS } from './mixed-cluster.js';
-import { loadRelease } from './releases.js';
 import { untilKnown } from './unknown-outcome.js';
 
 const OPTIONS = { timeout: 5 * START_TIMEOUT_MS };
-const RELEASE = 'c86c1dd';
 const KEYS = Array.from({ length: 1_000 }, (_, at) => `order/${at}`);
 const TAKE_FIRST = `
   local first = redis.call('zrange', KEYS[1], 0, 0)[1]
@@ -29,45 +20,10 @@ const orderOf = (key: string): string =>
     note: 'ring twice '.repeat(9),
   });
 
-/** Returns the names and the hashes of all files. */
-function filesOf(directory: string): string[] {
-  return readdirSync(directory).map((name) => {
-    const content = readFileSync(join(directory, name));
-    return `${name} ${createHash('sha1').update(content).digest('hex')}`;
-  });
-}
-
-it('0.6.0 refuses a compressed store, and opens it after it is decompressed', OPTIONS, async () => {
-  const { server } = await loadRelease(RELEASE);
-  const program = join(dirname(server), '../../../packages/storage/bin/dle-store.js');
-  const directory = mkdtempSync(join(tmpdir(), 'dle-compressed-'));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
-  const old = (...words: string[]) =>
-    promisify(execFile)(process.execPath, [program, directory, ...words]);
-  const store = await LogStore.open(directory);
-  await store.batch(KEYS.map((key) => ({ type: 'put', key, value: orderOf(key) })));
-  await store.compact();
-  await store.close();
-
-  const files = filesOf(directory);
-  for (const words of [['get', 'order/1'], ['put', 'a', 'b'], ['compact'], ['repair']]) {
-    const stderr = expect.stringMatching(/version 4/);
-    await expect(old(...words), `${words}`).rejects.toMatchObject({ stderr });
-    expect(filesOf(directory), `${words}`).toEqual(files);
-  }
-
-  const plain = await LogStore.open(directory, { compression: false });
-  await plain.compact();
-  await plain.close();
-  await old('verify');
-  expect((await old('get', 'order/999')).stdout.trim()).toBe(orderOf('order/999'));
-});
-
 /** The steps of one upgrade. Each test continues where the previous one has ended. */
-describe('a cluster of 0.6.0', OPTIONS, () => {
+describe('a cluster of the previous release', OPTIONS, () => {
   let mixed: MixedCluster;
 
-  const folderOf = (id: number): string => join(mixed.cluster.dataDir, `node-${id}`);
   /** Writes until node 3 has replaced its log by sorted segments. */
   const write = async (): Promise<void> => {
     const { lastIndex } = (await mixed.cluster.status(3))!;
@@ -81,7 +37,7 @@ describe('a cluster of 0.6.0', OPTIONS, () => {
 
   beforeAll(async () => {
     const flags = ['--redis-redeliver', 'jobs:'];
-    mixed = await MixedCluster.start({ release: RELEASE, redis: true, flags });
+    mixed = await MixedCluster.start({ redis: true, flags });
   }, OPTIONS.timeout);
   afterAll(() => mixed?.destroy(), OPTIONS.timeout);
 
@@ -125,28 +81,5 @@ describe('a cluster of 0.6.0', OPTIONS, () => {
     await mixed.replenish(3, 'new', 1);
     await mixed.restart(3, 'old');
     await mixed.restart(3, 'new');
-  });
-
-  it('refuses the compressed folder of a node after the finish, and changes nothing', async () => {
-    await untilKnown(() => mixed.client.finishUpgrade());
-    await write();
-    const server = mixed.cluster.server(3);
-    await server.stop();
-    const [files, logged] = [filesOf(folderOf(3)), server.log().length];
-    server.start(mixed.old.server);
-    expect(await server.exited()).not.toBe(0);
-    expect(server.log().slice(logged)).toMatch(/version 5/);
-    expect(filesOf(folderOf(3))).toEqual(files);
-    await mixed.restart(3, 'new');
-    const endpoint = server.address;
-    const found: string[] = [];
-    for await (const { key, value } of mixed.client.dump({
-      endpoint,
-      level: 'stale',
-      onOmitted() {},
-    })) {
-      if (`${value}` === orderOf(`${key}`)) found.push(`${key}`);
-    }
-    expect(found.sort()).toEqual(KEYS.toSorted());
   });
 });
