@@ -17,7 +17,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { createNode } from '@dle/server';
-import { createClusterOfLevel, freePorts } from '@dle/server/test-support';
+import { createClusterOfVersion, freePorts } from '@dle/server/test-support';
 import { Certificates } from '@dle/server/testing';
 import { expect, it, onTestFinished } from 'vitest';
 import { nameOfBackup } from '../src/backup/kept-backups.js';
@@ -114,7 +114,7 @@ it('--keep without --every makes one backup in a directory, and deletes old ones
 it('a backup can be made and verified before the upgrade of the cluster is finished', async () => {
   const dataDir = mkdtempSync(join(tmpdir(), 'dle-early-'));
   const [port] = await freePorts(1);
-  await createClusterOfLevel(8, dataDir, port!);
+  await createClusterOfVersion(8, dataDir, port!);
   const node = await createNode({ port: port!, dataDir });
   onTestFinished(async () => {
     await node.close();

@@ -8,7 +8,7 @@ export { writeUint32 } from './integers.js';
 export { notAValue, withLabel } from './labels.js';
 export {
   CLUSTER_CLOCK_LAG,
-  FIRST_LEVEL,
+  FIRST_CLUSTER_VERSION,
   MAX_CALL_BYTES,
   MAX_CALL_KEYS,
   MAX_NODE_ID,
@@ -18,7 +18,7 @@ export {
   MAX_TTL_MS,
   MAX_WAIT_MS,
   MIN_SESSION_TTL_MS,
-  NEWEST_LEVEL,
+  NEWEST_CLUSTER_VERSION,
   SESSION_ID_BYTES,
 } from './limits.js';
 export {

@@ -51,6 +51,6 @@ export const MAX_WAIT_MS = 30_000;
 export const CLUSTER_CLOCK_LAG = 0.1;
 
 /** The cluster version of clusters and nodes that report none. */
-export const FIRST_LEVEL = 1;
+export const FIRST_CLUSTER_VERSION = 1;
 /** The highest cluster version that this release supports. */
-export const NEWEST_LEVEL = 9;
+export const NEWEST_CLUSTER_VERSION = 9;

@@ -6,7 +6,7 @@ import {
   interruptible,
   withoutClusterOptions,
 } from '@dle/client/internal/cli';
-import { NEWEST_LEVEL } from '@dle/protocol/internal';
+import { NEWEST_CLUSTER_VERSION } from '@dle/protocol/internal';
 
 interface RestoreFlags {
   readonly file: string;
@@ -89,7 +89,7 @@ export const restoreCommand: FurtherCommand = {
         ? 'Clients need a token. If the old nodes had --admin-token-file, pass it to this one too\n'
         : 'Clients need no token, unless you start the node with --admin-token-file\n',
     );
-    if (restored.level < NEWEST_LEVEL) {
+    if (restored.level < NEWEST_CLUSTER_VERSION) {
       process.stdout.write(
         `The backup has cluster version ${restored.level}. Once the node runs, ` +
           '"dle upgrade finish" turns on all features of this release\n',

@@ -15,7 +15,7 @@ import {
   transferResult,
   type WaitRequest,
 } from '@dle/protocol';
-import { NEWEST_LEVEL, readLock } from '@dle/protocol/internal';
+import { NEWEST_CLUSTER_VERSION, readLock } from '@dle/protocol/internal';
 import type { SlowLog } from '@dle/redis';
 import type { Access, Caller } from '../access/access.js';
 import { noteIfSlow } from '../access/slow-calls.js';
@@ -295,8 +295,8 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
       case 'finishUpgrade': {
         const { raft, transport, changes } = this.#consensus();
         // A leader of the previous release would take its own cluster version for the newest.
-        const { level = NEWEST_LEVEL } = transport.peer(raft.core.leader) ?? {};
-        if (level < NEWEST_LEVEL) changes.refuseOutdated();
+        const { newestVersion = NEWEST_CLUSTER_VERSION } = transport.peer(raft.core.leader) ?? {};
+        if (newestVersion < NEWEST_CLUSTER_VERSION) changes.refuseOutdated();
         return this.#administer(request, caller, async ({ changes }) =>
           changeResult({ index: await changes.finishUpgrade() }),
         );

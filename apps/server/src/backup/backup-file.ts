@@ -3,7 +3,7 @@ import { type FileHandle, open } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { ReadPart } from '@dle/client';
 import { DleError, toBytes, toText } from '@dle/common';
-import { NEWEST_LEVEL } from '@dle/protocol/internal';
+import { NEWEST_CLUSTER_VERSION } from '@dle/protocol/internal';
 import { type CountedChunk, giveToOwnerOf } from '@dle/storage/internal';
 
 /*
@@ -154,7 +154,7 @@ export class BackupReader {
       const text = await readAt(file, start.length, Math.min(length, MAX_HEADER_BYTES));
       if (length === 0 || text.length !== length) throw incomplete(path);
       const header = parseHeader(path, text);
-      if (header.level > NEWEST_LEVEL) {
+      if (header.level > NEWEST_CLUSTER_VERSION) {
         throw new DleError(
           'DLE_FORMAT',
           `${path} is a backup from a newer release: restore it with that release`,

@@ -2,7 +2,7 @@ import { readdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { DleError, isDleError, systemRandom } from '@dle/common';
 import { randomId } from '@dle/common/internal';
-import { FIRST_LEVEL } from '@dle/protocol/internal';
+import { FIRST_CLUSTER_VERSION } from '@dle/protocol/internal';
 import { encodeBaseState } from '@dle/raft/internal';
 import { LogStore, type LogStoreComponents } from '@dle/storage';
 import {
@@ -13,7 +13,7 @@ import {
   type SnapshotExport,
 } from '@dle/storage/internal';
 import { firstConfiguration, type ReplacedCluster } from '../membership/membership.js';
-import { mayCompress } from '../shared/level.js';
+import { mayCompress } from '../shared/cluster-version.js';
 import { isAccessKey } from '../state/system-keys.js';
 import { BackupReader } from './backup-file.js';
 import { onDiskOf, renameDurably, WorkDirectory } from './work-directory.js';
@@ -133,7 +133,7 @@ export async function createStore(
   const importer = await LogStore.beginImport(directory, importOptions, components);
   try {
     // At the first cluster version, all keys belong to clients.
-    const keepsAll = keepsTokens || state.level === FIRST_LEVEL;
+    const keepsAll = keepsTokens || state.level === FIRST_CLUSTER_VERSION;
     let records = 0;
     let after: Uint8Array | undefined;
     let writing: Promise<void> | undefined;

@@ -2,7 +2,7 @@ import { DleError, type DleErrorCode } from '@dle/common';
 import { sleep } from '@dle/common/internal';
 import { parseAddress } from '@dle/net';
 import type { AddMemberRequest, MembershipRequest } from '@dle/protocol';
-import { LEADER_HINT, NEWEST_LEVEL } from '@dle/protocol/internal';
+import { LEADER_HINT, NEWEST_CLUSTER_VERSION } from '@dle/protocol/internal';
 import type { Configuration, LogProposal, MembershipChange, RaftNode } from '@dle/raft';
 import {
   type Membership,
@@ -13,8 +13,8 @@ import {
 } from '../membership/membership.js';
 import type { IdentifyComponents } from '../peers/identify.js';
 import type { PeerTransport } from '../peers/peer-transport.js';
+import { OLDEST_SERVED, outdated } from '../shared/cluster-version.js';
 import { unavailable } from '../shared/errors.js';
-import { OLDEST_SERVED, outdated } from '../shared/level.js';
 import type { Member } from '../shared/member.js';
 import { checkNewMember, type NewMember, refusedChange, refuseRunningCopy } from './node-checks.js';
 
@@ -106,9 +106,9 @@ export class MemberChanges {
    */
   finishUpgrade(): Promise<number> {
     return this.#change(({ membership }) => {
-      if (membership.level >= NEWEST_LEVEL) return 'done';
+      if (membership.level >= NEWEST_CLUSTER_VERSION) return 'done';
       this.refuseOutdated();
-      return { members: { ...membership, level: NEWEST_LEVEL } };
+      return { members: { ...membership, level: NEWEST_CLUSTER_VERSION } };
     });
   }
 
@@ -119,9 +119,9 @@ export class MemberChanges {
    */
   raiseOldVersion(term: number): Promise<number> {
     return this.#change(({ membership }) => {
-      if (membership.level >= OLDEST_SERVED.level) return 'done';
+      if (membership.level >= OLDEST_SERVED.version) return 'done';
       if (this.#components.raft.core.term !== term) throw unavailable('the leader has changed');
-      return { members: { ...membership, level: OLDEST_SERVED.level } };
+      return { members: { ...membership, level: OLDEST_SERVED.version } };
     });
   }
 
@@ -134,16 +134,18 @@ export class MemberChanges {
   }
 
   /**
-   * @throws DleError `DLE_CHANGE_REFUSED` if a member does not support the newest level or is
+   * @throws DleError `DLE_CHANGE_REFUSED` if a member does not support the newest cluster version or is
    *   unreachable
    */
   refuseOutdated(): void {
     const { transport } = this.#components;
     const { members } = this.#present().membership;
     const others = members.filter(({ id }) => id !== this.#options.self.id);
-    const levelOf = ({ id }: Member): number | undefined => transport.peer(id)?.level;
-    const away = others.filter((member) => levelOf(member) === undefined);
-    const old = others.filter((member) => (levelOf(member) ?? NEWEST_LEVEL) < NEWEST_LEVEL);
+    const newestOf = ({ id }: Member): number | undefined => transport.peer(id)?.newestVersion;
+    const away = others.filter((member) => newestOf(member) === undefined);
+    const old = others.filter(
+      (member) => (newestOf(member) ?? NEWEST_CLUSTER_VERSION) < NEWEST_CLUSTER_VERSION,
+    );
     if (away.length + old.length === 0) return;
     const obstacles = [
       ...old.map(({ id, address }) => `node ${id} at ${address} runs an old release`),

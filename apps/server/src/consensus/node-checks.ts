@@ -1,6 +1,6 @@
 import { DleError, isDleError } from '@dle/common';
 import { FaultLog, sleep } from '@dle/common/internal';
-import { FIRST_LEVEL } from '@dle/protocol/internal';
+import { FIRST_CLUSTER_VERSION } from '@dle/protocol/internal';
 import {
   IDENTIFY_TIMEOUT_MS,
   type IdentifyComponents,
@@ -61,7 +61,7 @@ export async function checkNewMember(
   }
   if (info.address !== address) await checkAdvertised(components, self, info);
   const member = { id, instance: info.instance, address: info.address };
-  return { member, level: info.level ?? FIRST_LEVEL };
+  return { member, level: info.level ?? FIRST_CLUSTER_VERSION };
 }
 
 /**

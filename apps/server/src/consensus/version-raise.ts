@@ -1,12 +1,12 @@
 import { type Clock, DleError, type Logger } from '@dle/common';
 import { FaultLog, sleep } from '@dle/common/internal';
 import { forwardRequest } from '@dle/protocol';
-import { FIRST_LEVEL } from '@dle/protocol/internal';
+import { FIRST_CLUSTER_VERSION } from '@dle/protocol/internal';
 import type { LogProposal, RaftNode } from '@dle/raft';
 import type { LogStore } from '@dle/storage';
 import type { Coordinator } from '../coordination/coordinator.js';
 import type { PeerTransport } from '../peers/peer-transport.js';
-import { isServed, levelOf, OLDEST_SERVED } from '../shared/level.js';
+import { clusterVersionOf, isServed, OLDEST_SERVED } from '../shared/cluster-version.js';
 import { RETRY_MS, type Waits } from '../shared/waits.js';
 import { type Batch, EntryDraft, evaluated, leaderChanged } from '../state/batch.js';
 import { SYSTEM_KEYS } from '../state/system-keys.js';
@@ -52,8 +52,8 @@ export class VersionRaise {
   get problem(): string | undefined {
     if (!this.#isDue()) return undefined;
     const { raft, transport } = this.#components;
-    const level = levelOf(raft.core.configuration?.configuration);
-    const waits = `it waits until its cluster version ${level} is raised to ${OLDEST_SERVED.level}`;
+    const version = clusterVersionOf(raft.core.configuration?.configuration);
+    const waits = `it waits until its cluster version ${version} is raised to ${OLDEST_SERVED.version}`;
     if (raft.core.leader !== 0) return this.#obstacle ? `${waits}: ${this.#obstacle}` : waits;
     const absent = [...transport.peers].flatMap(({ absence }) => absence ?? []);
     const missing = absent.length > 0 ? `. It cannot reach ${absent.join(', ')}` : '';
@@ -98,12 +98,12 @@ export class VersionRaise {
     const { term } = raft.core;
     // The state then has all writes of clients: this leader accepts none before the raise.
     await waitForReadIndex(raft, 'linearizable');
-    const from = levelOf(raft.core.configuration?.configuration);
-    if (from === FIRST_LEVEL) {
+    const from = clusterVersionOf(raft.core.configuration?.configuration);
+    if (from === FIRST_CLUSTER_VERSION) {
       for await (const key of store.keys(SYSTEM_KEYS)) await this.#rename(key, term);
     }
     await changes.raiseOldVersion(term);
-    logger.info({}, `the cluster version is raised from ${from} to ${OLDEST_SERVED.level}`);
+    logger.info({}, `the cluster version is raised from ${from} to ${OLDEST_SERVED.version}`);
   }
 
   /** At cluster version 1, clients can store keys that all later versions reserve. */
@@ -138,7 +138,7 @@ export class VersionRaise {
     const { raft, transport, access, waits } = this.#components;
     const rpc = transport.peer(raft.core.leader)?.rpc('forward');
     // A newer leader would go to its newest version, and so close the way back.
-    if (rpc?.welcome.level !== OLDEST_SERVED.level) return;
+    if (rpc?.welcome.level !== OLDEST_SERVED.version) return;
     const request = { op: 'finishUpgrade', forwarded: false } as const;
     const { control } = forwardRequest(request, access.adminHashes[0]);
     await rpc.request(control, undefined, { timeoutMs: waits.forwardMs });

@@ -1,9 +1,9 @@
 import { DleError, toText } from '@dle/common';
-import { NEWEST_LEVEL } from '@dle/protocol/internal';
+import { NEWEST_CLUSTER_VERSION } from '@dle/protocol/internal';
 import type { IndexedConfiguration } from '@dle/raft';
 import { membershipOf } from '../membership/membership.js';
 import type { Replica } from '../replica/replica.js';
-import { levelOf } from '../shared/level.js';
+import { clusterVersionOf } from '../shared/cluster-version.js';
 import type { Member } from '../shared/member.js';
 import { isDamage } from './damage.js';
 import type { Identity } from './identity.js';
@@ -41,16 +41,16 @@ export async function readStoredMembership(
     if (identity === undefined || !isDamage(thrown)) throw thrown;
     cluster = identity.cluster;
   }
-  refuseNewer(levelOf(configuration?.configuration));
+  refuseNewer(clusterVersionOf(configuration?.configuration));
   if (cluster === undefined) return undefined;
   const { members = [] } = identity?.cluster === cluster ? identity : {};
   return { cluster, configuration, commit: store.log.commit, members };
 }
 
-function refuseNewer(level: number): void {
-  if (level <= NEWEST_LEVEL) return;
+function refuseNewer(version: number): void {
+  if (version <= NEWEST_CLUSTER_VERSION) return;
   const message =
-    `the cluster of this node has been upgraded to cluster version ${level}, but this release supports only ` +
-    `versions up to ${NEWEST_LEVEL}: start the node with a newer release`;
+    `the cluster of this node has been upgraded to cluster version ${version}, but this release supports only ` +
+    `versions up to ${NEWEST_CLUSTER_VERSION}: start the node with a newer release`;
   throw new DleError('DLE_FORMAT', message);
 }

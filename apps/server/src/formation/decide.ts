@@ -1,8 +1,8 @@
 import { DleError, type DleErrorCode } from '@dle/common';
-import { FIRST_LEVEL, NEWEST_LEVEL } from '@dle/protocol/internal';
+import { FIRST_CLUSTER_VERSION, NEWEST_CLUSTER_VERSION } from '@dle/protocol/internal';
 import { wipedAdvice } from '../membership/identity-conflicts.js';
 import type { NodeInfo } from '../peers/identify.js';
-import { outdated } from '../shared/level.js';
+import { outdated } from '../shared/cluster-version.js';
 import type { Member, PeerHint } from '../shared/member.js';
 
 export interface Answer {
@@ -200,7 +200,10 @@ function formTogether(
   const members = [self, ...others]
     .map(({ id, instance, address }) => ({ id, instance, address }))
     .sort((a, b) => a.id - b.id);
-  const level = Math.min(NEWEST_LEVEL, ...others.map((info) => info.level ?? FIRST_LEVEL));
+  const level = Math.min(
+    NEWEST_CLUSTER_VERSION,
+    ...others.map((info) => info.level ?? FIRST_CLUSTER_VERSION),
+  );
   return { kind: 'form', members, level };
 }
 

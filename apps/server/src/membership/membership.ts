@@ -1,6 +1,6 @@
 import type { Configuration } from '@dle/raft';
 import { membersOf } from '@dle/raft/internal';
-import { levelOf } from '../shared/level.js';
+import { clusterVersionOf } from '../shared/cluster-version.js';
 import { isMemberList, type Member } from '../shared/member.js';
 
 /**
@@ -22,7 +22,7 @@ export interface Membership {
   readonly members: readonly Member[];
   /** Ids of removed members, which are never reused. */
   readonly retired: readonly number[];
-  /** What all members support, see `level.ts`. Membership changes keep it. */
+  /** The cluster version. Membership changes keep it. */
   readonly level: number;
   /** Whether clients need a token. */
   readonly wantsTokens?: boolean;
@@ -54,7 +54,7 @@ export function membershipOf(configuration: Configuration | undefined): Membersh
   // The last configuration of a change still lists the members that it has removed.
   const ids = membersOf(configuration!);
   const present = members.filter(({ id }) => ids.includes(id));
-  const known = { cluster, members: present, retired, level: levelOf(configuration) };
+  const known = { cluster, members: present, retired, level: clusterVersionOf(configuration) };
   return {
     ...known,
     ...(membership?.wantsTokens === true && { wantsTokens: true }),

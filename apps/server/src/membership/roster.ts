@@ -1,4 +1,4 @@
-import { FIRST_LEVEL } from '@dle/protocol/internal';
+import { FIRST_CLUSTER_VERSION } from '@dle/protocol/internal';
 import type { IndexedConfiguration } from '@dle/raft';
 import type { Member } from '../shared/member.js';
 import { type Membership, membershipOf, type ReplacedCluster } from './membership.js';
@@ -90,8 +90,8 @@ export class Roster {
   }
 
   /** The committed cluster version, which every member must support. */
-  level(commit: number): number {
-    return this.#committed(commit)?.level ?? FIRST_LEVEL;
+  clusterVersion(commit: number): number {
+    return this.#committed(commit)?.level ?? FIRST_CLUSTER_VERSION;
   }
 
   #committed(commit: number): Membership | undefined {

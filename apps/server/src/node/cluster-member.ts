@@ -139,7 +139,7 @@ export class ClusterMember {
         connectTimeoutMs: 2 * electionTimeoutMs,
         removalNoticeMs: REMOVAL_NOTICE_TIMEOUTS * electionTimeoutMs,
         nodeInfo: options.nodeInfo,
-        level: () => roster.level(this.commit),
+        clusterVersion: () => roster.clusterVersion(this.commit),
         replaced: () => roster.replaced,
         refused: options.refused,
       },

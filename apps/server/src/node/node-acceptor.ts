@@ -11,7 +11,7 @@ import type {
   Welcome,
 } from '@dle/net';
 import { commonProtocol, parseAddress } from '@dle/net';
-import { NEWEST_LEVEL } from '@dle/protocol/internal';
+import { NEWEST_CLUSTER_VERSION } from '@dle/protocol/internal';
 import type { Access } from '../access/access.js';
 import type { ClientApi } from '../api/client-api.js';
 import type { Availability } from '../consensus/availability.js';
@@ -31,7 +31,7 @@ import {
 import { BUSY_HEARTBEAT_LANE, SNAPSHOT_LANE } from '../peers/peer.js';
 import { REPAIR_PERMIT } from '../repair/repair-permits.js';
 import type { Credentials } from '../security/credentials.js';
-import { outdated } from '../shared/level.js';
+import { outdated } from '../shared/cluster-version.js';
 import { MemberNotices } from './member-notices.js';
 import type { NodeState } from './node-state.js';
 
@@ -82,7 +82,7 @@ export class NodeAcceptor implements Acceptor {
     const { id, instance } = self;
     const knowsMarks = hello.role === 'client' && hello.level !== undefined;
     const era = knowsMarks && { era: api.era };
-    const welcome = { protocol, node: id, instance, level: NEWEST_LEVEL, ...era };
+    const welcome = { protocol, node: id, instance, level: NEWEST_CLUSTER_VERSION, ...era };
     if (cluster === undefined) return welcome;
     const others = hello.role === 'client' ? this.#othersFor(hello) : [];
     return { ...welcome, cluster, ...(others.length > 0 && { others }) };
@@ -253,7 +253,7 @@ export class NodeAcceptor implements Acceptor {
     return (
       identityConflict(roster, cluster, { id: node, instance }) ??
       this.#removalOf(node, cluster) ??
-      outdated(node, level, roster.level(commit))
+      outdated(node, level, roster.clusterVersion(commit))
     );
   }
 

@@ -6,14 +6,14 @@ import type { Roster } from '../membership/roster.js';
 import type { NodeMetrics } from '../metrics/node-metrics.js';
 import { type AwaitRepairOptions, awaitRepair } from '../repair/await-repair.js';
 import type { Busy } from '../shared/busy.js';
-import { mayCompress } from '../shared/level.js';
+import { mayCompress } from '../shared/cluster-version.js';
 import type { Life } from './life.js';
 import type { NodeComponents, ResolvedOptions } from './options.js';
 
 export interface NodeDataComponents extends NodeComponents {
   readonly vfs: Vfs;
   readonly life: Life;
-  readonly roster: Pick<Roster, 'level'>;
+  readonly roster: Pick<Roster, 'clusterVersion'>;
   readonly busy: Busy;
   readonly feed: ChangeFeed;
   readonly metrics: NodeMetrics;
@@ -58,7 +58,7 @@ export function openData(
       lost,
       store: { ...tuning?.store, segmentSize },
       compresses: (floor) =>
-        compression && mayCompress(floor, roster.level(life.parts.member?.commit ?? 0)),
+        compression && mayCompress(floor, roster.clusterVersion(life.parts.member?.commit ?? 0)),
       isRetentionFixed: logRetentionBytes !== undefined,
       applied: (index) => life.parts.member?.applied(index),
       appended: (index) => life.parts.member?.appended(index),

@@ -1,6 +1,6 @@
 import type { DleError } from '@dle/common';
 import { type Resolvers, withResolvers } from '@dle/common/internal';
-import { NEWEST_LEVEL } from '@dle/protocol/internal';
+import { NEWEST_CLUSTER_VERSION } from '@dle/protocol/internal';
 import type { LogStore } from '@dle/storage';
 import type { Consensus } from '../consensus/raft-runner.js';
 import { metOf } from '../formation/decide.js';
@@ -174,7 +174,7 @@ export class NodeState {
   /** What this node answers to `identify` requests. */
   get nodeInfo(): NodeInfo {
     const known = this.parts.formation?.known ?? { met: metOf(this.self) };
-    const info = { ...this.self, ...known, level: NEWEST_LEVEL, ...this.clockInfo };
+    const info = { ...this.self, ...known, level: NEWEST_CLUSTER_VERSION, ...this.clockInfo };
     const { cluster } = this;
     if (cluster === undefined) return info;
     const { retired, replaced = [] } = this.roster.membership ?? {};

@@ -8,7 +8,7 @@ import type {
   RepairStatus,
   SnapshotsStatus,
 } from '@dle/protocol';
-import { NEWEST_LEVEL } from '@dle/protocol/internal';
+import { NEWEST_CLUSTER_VERSION } from '@dle/protocol/internal';
 import type { CoreStatus } from '@dle/raft';
 import { longReadsOf } from '@dle/storage/internal';
 import type { ReadableState } from '../access/access.js';
@@ -47,9 +47,10 @@ export function nodeStatus(node: NodeState, uptimeMs: number): NodeStatus {
   const contactOf = ({
     id,
   }: Member): Pick<MemberStatus, 'reachable' | 'caughtUp' | 'busy' | 'level' | 'version'> => {
-    if (id === self.id) return { reachable: true, level: NEWEST_LEVEL, version: BUILD_VERSION };
+    if (id === self.id)
+      return { reachable: true, level: NEWEST_CLUSTER_VERSION, version: BUILD_VERSION };
     const peer = consensus?.transport.peer(id);
-    const { reachable = false, isBusy, isAnswering, level, report } = peer ?? {};
+    const { reachable = false, isBusy, isAnswering, newestVersion: level, report } = peer ?? {};
     const contact = { reachable, ...(isBusy && { busy: true }), level, version: report?.version };
     // Raft misses a hanging member only after an election timeout, which may be long.
     const hangs = reachable && report !== undefined && !isAnswering && !isBusy;

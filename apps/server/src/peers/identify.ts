@@ -10,7 +10,7 @@ import {
   type Sockets,
   TcpClient,
 } from '@dle/net';
-import { NEWEST_LEVEL } from '@dle/protocol/internal';
+import { NEWEST_CLUSTER_VERSION } from '@dle/protocol/internal';
 import { isIdList, isTextList } from '../membership/membership.js';
 import type { ClockReading } from '../shared/clock-reading.js';
 import type { HealthReport } from '../shared/health-report.js';
@@ -91,7 +91,7 @@ export function identifyingClient(
     lane: FORMING_LANE,
     node: id,
     instance,
-    level: NEWEST_LEVEL,
+    level: NEWEST_CLUSTER_VERSION,
   });
   return new TcpClient(
     { ...components, logger: withoutWarnings(components.logger) },

@@ -9,7 +9,7 @@ import {
   type RpcHandler,
 } from '@dle/net';
 import { checkEnds, laneOf, newestFrom, sendOrDrop } from '@dle/net/internal';
-import { NEWEST_LEVEL } from '@dle/protocol/internal';
+import { NEWEST_CLUSTER_VERSION } from '@dle/protocol/internal';
 import { type Message, parseMessage, type Transport } from '@dle/raft';
 import type { ReplacedCluster } from '../membership/membership.js';
 import { unavailable } from '../shared/errors.js';
@@ -59,7 +59,7 @@ export interface PeerTransportOptions {
   /** What this node answers to `identify` requests of the nodes that it connects to. */
   readonly nodeInfo: () => NodeInfo;
   /** The cluster version that every member must support. */
-  readonly level: () => number;
+  readonly clusterVersion: () => number;
   /** The clusters that the cluster of this node has replaced. */
   readonly replaced: () => readonly ReplacedCluster[];
   /** Called with the reason when a node refuses this one. */
@@ -309,7 +309,7 @@ export class PeerTransport implements Transport {
       cluster,
       node: self.id,
       instance: self.instance,
-      level: NEWEST_LEVEL,
+      level: NEWEST_CLUSTER_VERSION,
     };
   }
 
@@ -317,7 +317,7 @@ export class PeerTransport implements Transport {
     const {
       connectTimeoutMs,
       refused,
-      level,
+      clusterVersion,
       waits: { busyHeartbeatValidMs },
     } = this.#options;
     const hello = (lane: Lane): Hello => this.#hello(lane);
@@ -335,7 +335,7 @@ export class PeerTransport implements Transport {
       refused,
       lost,
       probed,
-      level,
+      clusterVersion,
     });
   }
 

@@ -9,9 +9,9 @@ import {
   TcpClient,
 } from '@dle/net';
 import { laneTiming } from '@dle/net/internal';
-import { FIRST_LEVEL } from '@dle/protocol/internal';
+import { FIRST_CLUSTER_VERSION } from '@dle/protocol/internal';
 import { wipedAdvice } from '../membership/identity-conflicts.js';
-import { outdated } from '../shared/level.js';
+import { outdated } from '../shared/cluster-version.js';
 import type { Member } from '../shared/member.js';
 import type { IdentifyComponents } from './identify.js';
 import { type PeerReport, Probe } from './probe.js';
@@ -48,7 +48,7 @@ export class Peer {
   readonly #logger: Logger;
   readonly #faults: FaultLog;
   readonly #refused: (reason: DleError) => void;
-  readonly #level: () => number;
+  readonly #clusterVersion: () => number;
   /** The open connections on which nothing is sent, with the reason. */
   readonly #unusable = new Map<Rpc, DleError>();
   /** The client of the last snapshot. */
@@ -83,7 +83,7 @@ export class Peer {
       /** Called with each result of the probe. */
       readonly probed: (peer: Peer) => void;
       /** The cluster version that the member must support. */
-      readonly level: () => number;
+      readonly clusterVersion: () => number;
     },
   ) {
     const { member, hello, connectTimeoutMs, refused } = options;
@@ -92,7 +92,7 @@ export class Peer {
     this.#refused = refused;
     this.#clock = components.clock;
     this.#busyHeartbeatValidMs = options.busyHeartbeatValidMs;
-    this.#level = options.level;
+    this.#clusterVersion = options.clusterVersion;
     this.#logger = components.logger;
     this.#faults = components.faults;
     this.#addresses = [member.address];
@@ -278,9 +278,9 @@ export class Peer {
   }
 
   /** The highest cluster version that the member supports. Undefined while it is not connected. */
-  get level(): number | undefined {
+  get newestVersion(): number | undefined {
     const rpc = this.#lanes.get('control')?.rpc;
-    return rpc && (rpc.welcome.level ?? FIRST_LEVEL);
+    return rpc && (rpc.welcome.level ?? FIRST_CLUSTER_VERSION);
   }
 
   /** Checks the open connections again after the cluster version may have changed. */
@@ -321,7 +321,7 @@ export class Peer {
     }
   }
 
-  /** Checks identity and level of the node that has accepted the connection. */
+  /** Checks identity and cluster version of the node that has accepted the connection. */
   #check(rpc: Rpc): void {
     const { id } = this.member;
     const subject = `node ${id}`;
@@ -341,7 +341,7 @@ export class Peer {
   }
 
   #outdated({ welcome }: Rpc): DleError | undefined {
-    return outdated(this.member.id, welcome.level, this.#level());
+    return outdated(this.member.id, welcome.level, this.#clusterVersion());
   }
 
   #identityConflict({ welcome }: Rpc): DleError | undefined {

@@ -4,7 +4,7 @@ import type { Step } from '@dle/redis';
 import { type Cover, type CoveredPops, mayCover, type Receipt } from '@dle/redis/internal';
 import type { Availability } from '../consensus/availability.js';
 import type { Consensus } from '../consensus/raft-runner.js';
-import { LEVELS, levelOf } from '../shared/level.js';
+import { clusterVersionOf, VERSION_FOR } from '../shared/cluster-version.js';
 import type { Commands } from './commands.js';
 import { Stalls, type StallsComponents } from './stalls.js';
 import { partsOfId, tellWitnesses } from './witnesses.js';
@@ -208,7 +208,7 @@ export class OwnReceipts {
     if (this.#isUpgraded) return this.#cover;
     const { consensus, logger } = this.#components;
     const configuration = consensus()?.raft.core.configuration?.configuration;
-    this.#isUpgraded = levelOf(configuration) >= LEVELS.witnesses;
+    this.#isUpgraded = clusterVersionOf(configuration) >= VERSION_FOR.witnesses;
     if (this.#isUpgraded) return this.#cover;
     if (configuration !== undefined && !this.#hasWarned) {
       this.#hasWarned = true;

@@ -16,8 +16,8 @@ import type { Subscription, SubscriptionComponents } from '../feed/subscription.
 import type { Peer } from '../peers/peer.js';
 import { CommandRunner, type CommandRunnerComponents } from '../redis-calls/command-runner.js';
 import type { Commands } from '../redis-calls/commands.js';
+import { isServed } from '../shared/cluster-version.js';
 import { unavailable } from '../shared/errors.js';
-import { isServed } from '../shared/level.js';
 import { RETRY_MS } from '../shared/waits.js';
 import { eventFlagsIn } from '../state/key-events.js';
 import { databaseKey } from '../state/system-keys.js';

@@ -12,7 +12,7 @@ import {
   segmentBytesFor,
   type Vfs,
 } from '@dle/storage/internal';
-import { mayCompress } from '../shared/level.js';
+import { mayCompress } from '../shared/cluster-version.js';
 import {
   type BeginRequest,
   type ChunkRequest,

@@ -1,6 +1,6 @@
 /** For the tests of other packages. This folder is not published. */
 
 export type { BeatSettings, StartBeatThread } from '../peers/busy-heartbeats/heartbeat-thread.js';
-export { createClusterOfLevel, freePorts } from '../testing/process-cluster.js';
+export { createClusterOfVersion, freePorts } from '../testing/process-cluster.js';
 export { PinnedClient } from './pinned-client.js';
 export { virtualBeatThread } from './virtual-beat-thread.js';

@@ -268,7 +268,7 @@ function isFree(port: number): Promise<boolean> {
  * Creates the data of node 1 at 127.0.0.1:`port`, in a cluster of one node with this cluster
  * version (`level`).
  */
-export async function createClusterOfLevel(
+export async function createClusterOfVersion(
   level: number,
   dataDir: string,
   port: number,

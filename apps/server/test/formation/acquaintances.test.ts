@@ -3,7 +3,7 @@
 import { SeededRandom } from '@dle/common';
 import { randomBelow } from '@dle/common/internal';
 import { rounds, testSeeds } from '@dle/common/test-support';
-import { NEWEST_LEVEL } from '@dle/protocol/internal';
+import { NEWEST_CLUSTER_VERSION } from '@dle/protocol/internal';
 import { expect, it } from 'vitest';
 import { Acquaintances } from '../../src/formation/acquaintances.js';
 import { decide } from '../../src/formation/decide.js';
@@ -36,7 +36,7 @@ class FormingNode {
     const cluster = this.formed && `c${this.formed.map(({ id }) => id)}`;
     return {
       ...this.self,
-      level: NEWEST_LEVEL,
+      level: NEWEST_CLUSTER_VERSION,
       ...this.acquaintances.known,
       cluster,
       members: this.formed,

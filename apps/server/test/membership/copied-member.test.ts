@@ -1,6 +1,6 @@
 import { DleError, silentLogger } from '@dle/common';
 import { PROTOCOL_RANGE, TcpClient } from '@dle/net';
-import { NEWEST_LEVEL } from '@dle/protocol/internal';
+import { NEWEST_CLUSTER_VERSION } from '@dle/protocol/internal';
 import type { MemVfs } from '@dle/storage/testing';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it } from 'vitest';
@@ -50,7 +50,7 @@ it('a starting node accepts its members, but no node with the data of another me
       addresses: [cluster.addresses[0]!],
       hello: () => {
         const who = { role: 'member', lane: 'log', cluster: name!, node: id, instance } as const;
-        return { protocol: PROTOCOL_RANGE, level: NEWEST_LEVEL, ...who };
+        return { protocol: PROTOCOL_RANGE, level: NEWEST_CLUSTER_VERSION, ...who };
       },
     });
     try {

@@ -6,7 +6,7 @@ import {
   systemClock,
   systemRandom,
 } from '@dle/common';
-import { LEADER_HINT, NEWEST_LEVEL } from '@dle/protocol/internal';
+import { LEADER_HINT, NEWEST_CLUSTER_VERSION } from '@dle/protocol/internal';
 import type { Configuration, MembershipChange } from '@dle/raft';
 import { describe, expect, it } from 'vitest';
 import { MemberChanges, type MemberChangesComponents } from '../../src/consensus/member-changes.js';
@@ -68,7 +68,10 @@ class Leader {
     };
     const peer = (id: number) => {
       const reachable = !leader.unreachable.has(id);
-      return { reachable, level: reachable ? (leader.levels.get(id) ?? NEWEST_LEVEL) : undefined };
+      return {
+        reachable,
+        newestVersion: reachable ? (leader.levels.get(id) ?? NEWEST_CLUSTER_VERSION) : undefined,
+      };
     };
     const parts = { transport: { peer } };
     const components = { raft, ...parts, clock: instantClock(), random: systemRandom };
@@ -236,7 +239,9 @@ describe('the end of an upgrade', () => {
     const leader = new Leader([1, 2], { learners: [3], retired: [9] });
     expect(await leader.changes().finishUpgrade()).toBe(11);
     const { members } = leader.configuration;
-    expect(leader.asked).toEqual([{ members: { ...(members as object), level: NEWEST_LEVEL } }]);
+    expect(leader.asked).toEqual([
+      { members: { ...(members as object), level: NEWEST_CLUSTER_VERSION } },
+    ]);
     leader.configuration = { ...leader.configuration, members: leader.asked[0]!.members };
     leader.unreachable.add(2);
     expect(await leader.changes().finishUpgrade()).toBe(7);
@@ -266,7 +271,7 @@ describe('the end of an upgrade', () => {
     leader.unreachable.add(2);
     await refusalOf(leader.changes().raiseOldVersion(TERM - 1));
     await leader.changes().raiseOldVersion(TERM);
-    expect(leader.asked).toMatchObject([{ members: { level: NEWEST_LEVEL - 1 } }]);
+    expect(leader.asked).toMatchObject([{ members: { level: NEWEST_CLUSTER_VERSION - 1 } }]);
   });
 });
 

@@ -45,15 +45,15 @@ describe('a roster', () => {
 
   it('uses the level of the newest committed configuration', () => {
     const roster = new Roster();
-    expect(roster.level(100)).toBe(1);
+    expect(roster.clusterVersion(100)).toBe(1);
     roster.update(configuration(1, [1, 2]), 1);
     const { index, configuration: raised } = configuration(8, [1, 2]);
     roster.update(
       { index, configuration: { ...raised, members: { ...raised.members, level: 2 } } },
       7,
     );
-    expect([roster.level(7), roster.membership?.level]).toEqual([1, 2]);
-    expect(roster.level(8)).toBe(2);
+    expect([roster.clusterVersion(7), roster.membership?.level]).toEqual([1, 2]);
+    expect(roster.clusterVersion(8)).toBe(2);
   });
 
   it('forgets a configuration that another leader has replaced', () => {

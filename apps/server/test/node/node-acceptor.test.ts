@@ -1,6 +1,6 @@
 import type { DleError } from '@dle/common';
 import { PROTOCOL_RANGE, type Rpc } from '@dle/net';
-import { NEWEST_LEVEL } from '@dle/protocol/internal';
+import { NEWEST_CLUSTER_VERSION } from '@dle/protocol/internal';
 import { describe, expect, it } from 'vitest';
 import { Roster } from '../../src/membership/roster.js';
 import { NodeAcceptor, type NodeAcceptorComponents } from '../../src/node/node-acceptor.js';
@@ -50,7 +50,7 @@ const hello = (node: number, instance: string, cluster = 'c') => {
     cluster,
     node,
     instance,
-    level: NEWEST_LEVEL,
+    level: NEWEST_CLUSTER_VERSION,
   } as const;
 };
 
@@ -75,13 +75,13 @@ describe('a node that accepts connections from members', () => {
 
   it('refuses and disconnects an outdated member when the new level is committed', () => {
     const { index, configuration } = CONFIGURATION;
-    const members = { ...configuration.members, level: NEWEST_LEVEL };
+    const members = { ...configuration.members, level: NEWEST_CLUSTER_VERSION };
     const roster = new Roster();
     roster.update({ index, configuration: { ...configuration, members } }, 4);
     const upgrading = acceptorWith(roster);
     const closed: DleError[] = [];
     const close = (reason: DleError): void => void closed.push(reason);
-    for (const level of [8, NEWEST_LEVEL]) {
+    for (const level of [8, NEWEST_CLUSTER_VERSION]) {
       const said = { ...hello(2, 'i2'), level };
       upgrading.hello(said);
       upgrading.accepted({
@@ -95,12 +95,14 @@ describe('a node that accepts connections from members', () => {
     upgrading.review();
     expect(closed.map(({ code }) => code)).toEqual(['DLE_HELLO_REFUSED']);
     expect(closed[0]!.message).toMatch(
-      new RegExp(`node 2 runs a release that is too old .* version 8, .* version ${NEWEST_LEVEL}`),
+      new RegExp(
+        `node 2 runs a release that is too old .* version 8, .* version ${NEWEST_CLUSTER_VERSION}`,
+      ),
     );
     expect(codeOf(() => upgrading.hello({ ...hello(2, 'i2'), level: 8 }))).toBe(
       'DLE_HELLO_REFUSED',
     );
-    const newest = { level: NEWEST_LEVEL };
+    const newest = { level: NEWEST_CLUSTER_VERSION };
     expect(upgrading.hello({ ...hello(2, 'i2'), ...newest })).toMatchObject({ node: 1, ...newest });
   });
 

@@ -1,4 +1,4 @@
-import { NEWEST_LEVEL } from '@dle/protocol/internal';
+import { NEWEST_CLUSTER_VERSION } from '@dle/protocol/internal';
 import { RaftLog } from '@dle/raft';
 import { LogStore } from '@dle/storage';
 import { onVirtualTime, world } from '@dle/virtual/testing';
@@ -75,7 +75,7 @@ it('a node that joins ignores the cluster version from before an upgrade', LONG,
   world.network.slowDown(1, 20);
   const added = cluster.client.addMember(id, endpointOf(id));
   await world.until('the old configuration', () => cluster.node(id).status().level !== undefined);
-  expect(cluster.node(id).status().level).toBeLessThan(NEWEST_LEVEL);
+  expect(cluster.node(id).status().level).toBeLessThan(NEWEST_CLUSTER_VERSION);
   expect(await askAll(id)).toEqual(RIGHT);
   await added;
 });

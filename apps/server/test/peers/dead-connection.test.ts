@@ -1,7 +1,7 @@
 import { silentLogger } from '@dle/common';
 import { FaultLog } from '@dle/common/internal';
 import { parseAddress, type Socket, type Sockets, TcpServer } from '@dle/net';
-import { NEWEST_LEVEL } from '@dle/protocol/internal';
+import { NEWEST_CLUSTER_VERSION } from '@dle/protocol/internal';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it } from 'vitest';
 import { Peer } from '../../src/peers/peer.js';
@@ -42,7 +42,7 @@ it('a node reconnects to a member whose connections have died silently', async (
       logger: silentLogger,
       sockets,
       acceptor: {
-        hello: () => ({ protocol: 1, node: 2, instance: INSTANCE, level: NEWEST_LEVEL }),
+        hello: () => ({ protocol: 1, node: 2, instance: INSTANCE, level: NEWEST_CLUSTER_VERSION }),
         accepted: () => {
           welcomed++;
           return {};
@@ -69,7 +69,7 @@ it('a node reconnects to a member whose connections have died silently', async (
       refused: () => {},
       lost: () => {},
       probed: () => {},
-      level: () => 1,
+      clusterVersion: () => 1,
     },
   );
   await welcomes(LANES);

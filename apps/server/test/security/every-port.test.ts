@@ -10,7 +10,7 @@ import { silentLogger, systemClock, systemRandom } from '@dle/common';
 import { turns } from '@dle/common/test-support';
 import { PROTOCOL_RANGE, type Sockets, TcpClient } from '@dle/net';
 import { TlsSockets } from '@dle/net/internal';
-import { NEWEST_LEVEL } from '@dle/protocol/internal';
+import { NEWEST_CLUSTER_VERSION } from '@dle/protocol/internal';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { NodeOptions } from '../../src/index.js';
 import { FORMING_LANE } from '../../src/peers/identify.js';
@@ -60,7 +60,7 @@ function asMember(node: ThreePorts, sockets?: Sockets, logger = silentLogger): P
     protocol: PROTOCOL_RANGE,
     role: 'member',
     lane: FORMING_LANE,
-    level: NEWEST_LEVEL,
+    level: NEWEST_CLUSTER_VERSION,
   } as const;
   const client = new TcpClient(
     { clock: systemClock, random: systemRandom, logger, ...(sockets && { sockets }) },

@@ -7,7 +7,7 @@ import { Client, type ClientOptions } from '@dle/client';
 import { type DleError, type Logger, silentLogger, systemClock, systemRandom } from '@dle/common';
 import { type Hello, PROTOCOL_RANGE, type Sockets, TcpClient } from '@dle/net';
 import { TlsSockets } from '@dle/net/internal';
-import { NEWEST_LEVEL } from '@dle/protocol/internal';
+import { NEWEST_CLUSTER_VERSION } from '@dle/protocol/internal';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createNode, type DleNode, type NodeOptions } from '../../src/index.js';
 import { Certificates } from '../../src/testing/index.js';
@@ -95,7 +95,7 @@ async function callAsMember(
     protocol: PROTOCOL_RANGE,
     role: 'member',
     lane: 'log',
-    level: NEWEST_LEVEL,
+    level: NEWEST_CLUSTER_VERSION,
     ...more,
   } as const;
   const client = new TcpClient(

@@ -6,7 +6,7 @@ import { LogStore } from '@dle/storage';
 import { EntryBatchBuilder, type SnapshotExport } from '@dle/storage/internal';
 import { expect, it } from 'vitest';
 import { firstConfiguration } from '../../src/membership/membership.js';
-import { LEVELS } from '../../src/shared/level.js';
+import { VERSION_FOR } from '../../src/shared/cluster-version.js';
 import { encodeSnapshotRequest, type SnapshotRequest } from '../../src/snapshots/messages.js';
 import { SnapshotReceiver } from '../../src/snapshots/snapshot-receiver.js';
 import { diskOf } from '../support/disk.js';
@@ -106,12 +106,12 @@ it('a snapshot that does not fit on the disk leaves the free space unchanged', a
 });
 
 it('a snapshot needs only the space of its compressed files, if its level allows them', async () => {
-  for (const level of [LEVELS.compression - 1, LEVELS.compression]) {
+  for (const level of [VERSION_FOR.compression - 1, VERSION_FOR.compression]) {
     const base = await baseOf(level);
     expect(base.bytes).toBeGreaterThan(400_000);
     const { vfs, receiver, send } = setUp(base);
     vfs.capacityBytes = 250_000;
-    if (level < LEVELS.compression) await expect(send()).rejects.toEqual(full);
+    if (level < VERSION_FOR.compression) await expect(send()).rejects.toEqual(full);
     else await send();
     await receiver.close();
     base.close();

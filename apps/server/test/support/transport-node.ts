@@ -6,7 +6,7 @@ import {
   type Rpc,
   TcpServer,
 } from '@dle/net';
-import { NEWEST_LEVEL } from '@dle/protocol/internal';
+import { NEWEST_CLUSTER_VERSION } from '@dle/protocol/internal';
 import type { IdentifyComponents } from '../../src/peers/identify.js';
 import { PeerTransport } from '../../src/peers/peer-transport.js';
 import { BusySections } from '../../src/shared/busy.js';
@@ -55,14 +55,14 @@ export async function startTransport(
     nodeInfo: () => ({ ...self, met: [] }),
     replaced: () => [],
     refused: () => {},
-    level: () => 1,
+    clusterVersion: () => 1,
   });
   const closed: Rpc[] = [];
   const acceptor: Acceptor = {
     hello: () => ({
       protocol: PROTOCOL_RANGE[1],
       node: id,
-      level: NEWEST_LEVEL,
+      level: NEWEST_CLUSTER_VERSION,
       instance: self.instance,
       cluster: CLUSTER,
     }),

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { Client, json } from '@dle/client';
 import { BUILD_VERSION } from '@dle/common/internal';
-import { NEWEST_LEVEL } from '@dle/protocol/internal';
+import { NEWEST_CLUSTER_VERSION } from '@dle/protocol/internal';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { ProcessCluster } from '../../src/testing/index.js';
@@ -100,8 +100,8 @@ describe('a cluster of the previous release', { timeout: TIMEOUT_MS }, () => {
     const upgrade = await dle(DLE, 'upgrade');
     expect(upgrade).toMatch(/^1 .* old +0\.7\.0\n2 .* new /m);
     expect(upgrade).toContain(BUILD_VERSION);
-    expect(await dle(DLE, 'status')).toContain('Node 1 runs an old program');
-    await expect(dle(DLE, 'upgrade', 'finish')).rejects.toThrow('with the new program: node 1');
+    expect(await dle(DLE, 'status')).toContain('Node 1 runs an old release');
+    await expect(dle(DLE, 'upgrade', 'finish')).rejects.toThrow('with the new release: node 1');
   });
 
   it('serves all under an old leader', () => expectServed(2));
@@ -117,7 +117,9 @@ describe('a cluster of the previous release', { timeout: TIMEOUT_MS }, () => {
   it('finishes its upgrade, and the old command still works', async () => {
     await Promise.all([1, 2].map((id) => restart(id)));
     await lead(1);
-    expect(await dle(DLE, 'upgrade', 'finish')).toContain(`at level ${NEWEST_LEVEL}`);
+    expect(await dle(DLE, 'upgrade', 'finish')).toContain(
+      `the cluster version is ${NEWEST_CLUSTER_VERSION}`,
+    );
     await expectServed(2);
     expect(await dle(old.dle, 'get', 'lives')).toBe('long');
     expect(await dle(old.dle, 'status')).toContain('Clients can read and write');

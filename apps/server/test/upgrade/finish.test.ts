@@ -4,14 +4,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Client } from '@dle/client';
 import { comparedWatch } from '@dle/client/testing';
-import { NEWEST_LEVEL } from '@dle/protocol/internal';
+import { NEWEST_CLUSTER_VERSION } from '@dle/protocol/internal';
 import { LogStore } from '@dle/storage';
 import { Redis } from 'ioredis';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { restoreState } from '../../src/backup/restore.js';
 import { withSurvivingState } from '../../src/backup/surviving-log.js';
 import { createNode, type DleNode, type NodeOptions } from '../../src/index.js';
-import { createClusterOfLevel, freePorts } from '../../src/testing/process-cluster.js';
+import { createClusterOfVersion, freePorts } from '../../src/testing/process-cluster.js';
 
 /** Starts a single node in a cluster of this level. */
 async function startAt(
@@ -21,7 +21,7 @@ async function startAt(
   const dataDir = mkdtempSync(join(tmpdir(), 'dle-level-'));
   onTestFinished(() => rmSync(dataDir, { recursive: true }));
   const [port] = (await freePorts(1)) as [number];
-  await createClusterOfLevel(level, dataDir, port);
+  await createClusterOfVersion(level, dataDir, port);
   const node = await createNode({ id: 1, port, dataDir, ...options });
   const client = new Client(node.address);
   onTestFinished(async () => {
@@ -46,17 +46,17 @@ it('the leader deletes expired keys as soon as it has raised the cluster version
 });
 
 it('the keys of the cluster itself do not prevent the end of an upgrade', async () => {
-  const { node, client } = await startAt(NEWEST_LEVEL - 1);
+  const { node, client } = await startAt(NEWEST_CLUSTER_VERSION - 1);
   const session = await client.session();
   await client.put('owned', '1', { session });
   await client.finishUpgrade();
-  expect(node.status().level).toBe(NEWEST_LEVEL);
+  expect(node.status().level).toBe(NEWEST_CLUSTER_VERSION);
   await session.close();
   expect(await client.get('owned')).toBeUndefined();
 });
 
 it('a node does not start if its cluster needs a newer release', async () => {
-  const { node } = await startAt(NEWEST_LEVEL + 1);
+  const { node } = await startAt(NEWEST_CLUSTER_VERSION + 1);
   await expect(node.closed).rejects.toMatchObject({
     code: 'DLE_FORMAT',
     message: expect.stringContaining('start the node with a newer release'),
@@ -76,7 +76,7 @@ it('pops get receipts by default only after the upgrade', async () => {
   expect(await redis.info('stats')).toContain('dle_redeliver0:prefix=other,pops=0\r\n');
 });
 
-it.each([8, NEWEST_LEVEL])('a node leaves cluster version %d as it is', async (level) => {
+it.each([8, NEWEST_CLUSTER_VERSION])('a node leaves cluster version %d as it is', async (level) => {
   const { node, client } = await startAt(level);
   await client.put('short', '1', { ttlMs: 500 });
   await expect.poll(() => client.get('short'), { timeout: 20_000 }).toBeUndefined();

@@ -11,7 +11,7 @@ import { parseAddress, type Sockets } from '@dle/net';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import type { Redis } from 'ioredis';
 import { expect, it, onTestFinished } from 'vitest';
-import { OLDEST_SERVED } from '../../src/shared/level.js';
+import { OLDEST_SERVED } from '../../src/shared/cluster-version.js';
 import { connect, REDIS_PORT } from '../redis/redis-cluster.js';
 import { endpointOf, VirtualCluster } from '../support/virtual-cluster.js';
 
@@ -153,7 +153,7 @@ async function expectWrites(cluster: VirtualCluster, client: Client, token?: str
   await redis.select(5);
   await redis.multi().rpush('new/list', 'a', 'b').hset('new/hash', 'f', 1).exec();
   expect([await redis.lpop('new/list'), await redis.hget('new/hash', 'f')]).toEqual(['a', '1']);
-  expect(cluster.node(1).status().level).toBe(OLDEST_SERVED.level);
+  expect(cluster.node(1).status().level).toBe(OLDEST_SERVED.version);
 }
 
 it('a stored key has expired if its year has passed before the start', async () => {

@@ -2,7 +2,7 @@
 
 import { Client } from '@dle/client';
 import { BUILD_VERSION } from '@dle/common/internal';
-import { NEWEST_LEVEL } from '@dle/protocol/internal';
+import { NEWEST_CLUSTER_VERSION } from '@dle/protocol/internal';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { Applications } from './applications.js';
 import { MixedCluster, START_TIMEOUT_MS } from './mixed-cluster.js';
@@ -69,7 +69,7 @@ describe('a cluster of the previous release with applications', { timeout: TIMEO
       });
     const finished = async () => (await finish()) ?? undefined;
     await mixed.cluster.eventually('the finish', finished, START_TIMEOUT_MS);
-    await expectNodes({ version: BUILD_VERSION, level: NEWEST_LEVEL });
+    await expectNodes({ version: BUILD_VERSION, level: NEWEST_CLUSTER_VERSION });
     await applications.progress(ALL);
   });
 

@@ -2,7 +2,7 @@ import { timeOfDay } from '@dle/common/internal';
 import type { MemberStatus, NodeStatus } from '@dle/protocol';
 import { spareVoters } from '@dle/protocol/internal';
 import { describeInstability, isUnstable } from './instability.js';
-import { describeUpgrade } from './programs.js';
+import { describeUpgrade } from './releases.js';
 import {
   type Finding,
   followerOf,

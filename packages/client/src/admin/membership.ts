@@ -11,7 +11,7 @@ import {
   statusRequest,
   transferRequest,
 } from '@dle/protocol';
-import { FIRST_LEVEL } from '@dle/protocol/internal';
+import { FIRST_CLUSTER_VERSION } from '@dle/protocol/internal';
 import { CALL_OPTIONS, type CallOptions } from '../base/client-options.js';
 import type { Calls } from '../transport/calls.js';
 import type { NodeConnection } from '../transport/node-connection.js';
@@ -34,8 +34,8 @@ export async function finishUpgrade(
 ): Promise<{ index: number }> {
   const result = await changeMembers(calls, 'end of the upgrade', finishUpgradeRequest(), options);
   // An old leader takes its own cluster version for the newest, and reports success.
-  const { level = FIRST_LEVEL, members } = await askStatus(calls, undefined, options);
-  const newest = Math.max(...members.map((member) => member.level ?? FIRST_LEVEL));
+  const { level = FIRST_CLUSTER_VERSION, members } = await askStatus(calls, undefined, options);
+  const newest = Math.max(...members.map((member) => member.level ?? FIRST_CLUSTER_VERSION));
   const old = members.filter((member) => (member.level ?? newest) < newest);
   if (level >= newest || old.length === 0) return result;
   const obstacles = old.map(({ id, address }) => `node ${id} at ${address} runs an old release`);

@@ -16,7 +16,7 @@ import {
   parseStatus,
   statusRequest,
 } from '@dle/protocol';
-import { DEGRADED_NOTICE, NEWEST_LEVEL } from '@dle/protocol/internal';
+import { DEGRADED_NOTICE, NEWEST_CLUSTER_VERSION } from '@dle/protocol/internal';
 import type { ExpectedCluster } from './expected-cluster.js';
 
 /**
@@ -330,7 +330,7 @@ export class NodeConnection {
             protocol: PROTOCOL_RANGE,
             role: 'client',
             lane: 'client',
-            level: NEWEST_LEVEL,
+            level: NEWEST_CLUSTER_VERSION,
           } as const;
           return token === undefined ? hello : { ...hello, token };
         },

@@ -252,7 +252,7 @@ describe('an upgrade', () => {
   it('names the nodes with an older version than another one', () => {
     const more = { 2: { version: '0.10.0' }, 3: { version: '0.9.0' } };
     expect(said({ kinds: voters(3), leader: 1, more }).slice(1)).toEqual([
-      'Nodes 1, 3 run an old program: "dle upgrade" shows what is left to do.',
+      'Nodes 1, 3 run an old release: "dle upgrade" shows what is left to do.',
     ]);
   });
 

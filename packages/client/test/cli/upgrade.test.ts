@@ -1,7 +1,7 @@
 import { DleError } from '@dle/common';
 import { BUILD_VERSION } from '@dle/common/internal';
 import { changeResult } from '@dle/protocol';
-import { NEWEST_LEVEL } from '@dle/protocol/internal';
+import { NEWEST_CLUSTER_VERSION } from '@dle/protocol/internal';
 import { expect, it, onTestFinished } from 'vitest';
 import { Client } from '../../src/index.js';
 import { runHere } from '../support/run-dle.js';
@@ -11,7 +11,7 @@ import { TestNode } from '../support/test-node.js';
 async function startLeader(
   spoken: number,
   level: number,
-  version = spoken < NEWEST_LEVEL ? '0.1.0' : BUILD_VERSION,
+  version = spoken < NEWEST_CLUSTER_VERSION ? '0.1.0' : BUILD_VERSION,
 ): Promise<TestNode> {
   const node = await TestNode.start();
   onTestFinished(() => node.stop());
@@ -21,37 +21,42 @@ async function startLeader(
   return node;
 }
 
-it('an upgrade is not reported as finished while the leader runs the old program', async () => {
-  const older = NEWEST_LEVEL - 1;
+it('an upgrade is not reported as finished while the leader runs the old release', async () => {
+  const older = NEWEST_CLUSTER_VERSION - 1;
   const { address, requests } = await startLeader(older, older);
   expect(await runHere(['upgrade', 'finish', '--endpoints', address])).toEqual({
     code: 1,
     stdout: '',
     stderr: expect.stringMatching(
-      `^dle: DLE_CHANGE_REFUSED: .*start these nodes with the new program: node 1 at ${address}`,
+      `^dle: DLE_CHANGE_REFUSED: .*start these nodes with the new release: node 1 at ${address}`,
     ),
   });
   expect(requests).toEqual([]);
 });
 
-it('an upgrade can be finished, repeatedly, if all nodes run the new program', async () => {
-  for (const level of [NEWEST_LEVEL - 1, NEWEST_LEVEL]) {
-    const { address } = await startLeader(NEWEST_LEVEL, level);
+it('an upgrade can be finished, repeatedly, if all nodes run the new release', async () => {
+  for (const level of [NEWEST_CLUSTER_VERSION - 1, NEWEST_CLUSTER_VERSION]) {
+    const { address } = await startLeader(NEWEST_CLUSTER_VERSION, level);
     const { code, stdout } = await runHere(['upgrade', 'finish', '--endpoints', address, '--json']);
     expect({ code, result: JSON.parse(stdout) }).toEqual({
       code: 0,
-      result: { index: 1, level: NEWEST_LEVEL },
+      result: { index: 1, level: NEWEST_CLUSTER_VERSION },
     });
   }
 });
 
 it.each([
-  [NEWEST_LEVEL - 1, '0.1.0', 'old', 'start these nodes .* then run "dle upgrade finish": 1'],
-  [NEWEST_LEVEL, '0.1.0+1', 'old', 'start these nodes with the new program: 1'],
-  [NEWEST_LEVEL, BUILD_VERSION, 'new', 'its upgrade is finished'],
-  [NEWEST_LEVEL + 1, '99.0.0', 'new', 'run "dle upgrade finish"'],
+  [
+    NEWEST_CLUSTER_VERSION - 1,
+    '0.1.0',
+    'old',
+    'start these nodes .* then run "dle upgrade finish": 1',
+  ],
+  [NEWEST_CLUSTER_VERSION, '0.1.0+1', 'old', 'start these nodes with the new release: 1'],
+  [NEWEST_CLUSTER_VERSION, BUILD_VERSION, 'new', 'its upgrade is finished'],
+  [NEWEST_CLUSTER_VERSION + 1, '99.0.0', 'new', 'run "dle upgrade finish"'],
 ])('a node of level %i and version %s is %s', async (spoken, version, program, next) => {
-  const { address } = await startLeader(spoken, Math.min(spoken, NEWEST_LEVEL), version);
+  const { address } = await startLeader(spoken, Math.min(spoken, NEWEST_CLUSTER_VERSION), version);
   const { stdout } = await runHere(['upgrade', '--endpoints', address]);
   const [, row, last] = stdout.split('\n');
   expect(row!.split(/ +/)).toEqual(['1', address, program, version]);

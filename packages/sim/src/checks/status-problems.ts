@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { parseStatus } from '@dle/protocol';
-import { NEWEST_LEVEL } from '@dle/protocol/internal';
+import { NEWEST_CLUSTER_VERSION } from '@dle/protocol/internal';
 import { isSettled, leaderOf, membersOf } from '../cluster/at-rest.js';
 import type { Machine } from '../cluster/machine.js';
 import type { SimCluster } from '../cluster/sim-cluster.js';
@@ -58,7 +58,7 @@ function expectedOf(
     node: machine.id,
     instance: log.storeId,
     cluster: leader.node!.status().cluster,
-    level: NEWEST_LEVEL,
+    level: NEWEST_CLUSTER_VERSION,
     role: isLeader ? 'leader' : 'follower',
     reason: undefined,
     term: core.term,
@@ -81,7 +81,7 @@ function expectedOf(
       caughtUp: isLeader ? true : undefined,
       reachable: true,
       busy: undefined,
-      level: NEWEST_LEVEL,
+      level: NEWEST_CLUSTER_VERSION,
       version: undefined,
     })),
   };

@@ -1,6 +1,6 @@
 import { equalBytes, isDleError, toBytes } from '@dle/common';
 import { RaftLog } from '@dle/raft';
-import { firstConfiguration, LEVELS } from '@dle/server/internal';
+import { firstConfiguration, VERSION_FOR } from '@dle/server/internal';
 import { payloadOf } from '@dle/server/testing';
 import { LogStore } from '@dle/storage';
 import { EntryBatchBuilder } from '@dle/storage/internal';
@@ -55,7 +55,7 @@ class CompressionRun {
       return { id, address, instance: stores[at]!.log.storeId };
     });
     this.#isFirstVersion = dice.chance(0.5);
-    const level = this.#isFirstVersion ? 1 : LEVELS.compression - 1;
+    const level = this.#isFirstVersion ? 1 : VERSION_FOR.compression - 1;
     for (let at = 1; at <= KEYS; at++) this.#values.set(`k${at}`, payloadOf(`old${at}`, 300));
     for (const [at, store] of stores.entries()) {
       await new RaftLog(store).bootstrap(firstConfiguration('c', members, level));
@@ -147,7 +147,7 @@ class CompressionRun {
     const { cluster } = this;
     const hasRaised = ({ node }: Machine): boolean => {
       const members = node?.internals.consensus?.raft.core.configuration?.configuration.members;
-      return (members as { level?: number } | undefined)?.level === LEVELS.compression;
+      return (members as { level?: number } | undefined)?.level === VERSION_FOR.compression;
     };
     const leader = await new Promise<Machine>((resolve) => {
       let first: Machine | undefined;

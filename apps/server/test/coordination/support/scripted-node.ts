@@ -18,7 +18,7 @@ import {
   type Transaction,
   type TransactionsResult,
 } from '@dle/protocol';
-import { NEWEST_LEVEL } from '@dle/protocol/internal';
+import { NEWEST_CLUSTER_VERSION } from '@dle/protocol/internal';
 import { type LogProposal, RaftLog, type RaftNode } from '@dle/raft';
 import { SlowLog } from '@dle/redis';
 import { LogStore } from '@dle/storage';
@@ -410,7 +410,10 @@ export class ScriptedNode {
         isClusterFull: false,
         transferTarget: 0,
         get configuration() {
-          return { index: 1, configuration: { voters: [1], members: { level: NEWEST_LEVEL } } };
+          return {
+            index: 1,
+            configuration: { voters: [1], members: { level: NEWEST_CLUSTER_VERSION } },
+          };
         },
         get term() {
           return node.#term;

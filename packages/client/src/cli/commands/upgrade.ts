@@ -1,14 +1,14 @@
 import { DleError } from '@dle/common';
 import type { CommandModule } from 'yargs';
 import {
-  clusterLevel,
+  clusterVersion,
   isOlder,
   newestOf,
-  OWN_PROGRAM,
-  type Program,
-  programOf,
-  programsIn,
-} from '../../admin/programs.js';
+  OWN_RELEASE,
+  type Release,
+  releaseOf,
+  releasesIn,
+} from '../../admin/releases.js';
 import { type Finding, surveyCluster } from '../../admin/survey.js';
 import {
   type ClusterArguments,
@@ -36,8 +36,8 @@ export const upgradeCommand: CommandModule<ClusterArguments, UpgradeArguments> =
         })
         .epilogue(
           'To upgrade a cluster, stop one node after the other and start it with the new ' +
-            'program. Until you finish the upgrade, you can go back in the same way. Afterwards, ' +
-            'nodes with the old program cannot join. Finishing it again changes nothing.',
+            'release. Until you finish the upgrade, you can go back in the same way. Afterwards, ' +
+            'nodes with the old release cannot join. Finishing it again changes nothing.',
         ),
       'the result as JSON',
     ).example([
@@ -50,13 +50,13 @@ export const upgradeCommand: CommandModule<ClusterArguments, UpgradeArguments> =
 async function finish(options: UpgradeArguments): Promise<void> {
   const { index, level } = await withClient(options, async (client) => {
     const { findings } = await surveyCluster(client, options.endpoints, SURVEY_TIMEOUT_MS);
-    const { level } = newestProgram(findings);
+    const { level } = newestRelease(findings);
     // Check here, because a leader of an earlier release would report success as soon as its own,
     // lower cluster version is reached.
     refuseBelow(level, findings);
     return { ...(await client.finishUpgrade()), level };
   });
-  const sentence = `the upgrade is finished, as of index ${index}: the cluster is at level ${level}`;
+  const sentence = `the upgrade is finished, as of index ${index}: the cluster version is ${level}`;
   printResult(options.json, { index, level }, sentence);
 }
 
@@ -65,10 +65,10 @@ async function finish(options: UpgradeArguments): Promise<void> {
  *   cluster version
  */
 function refuseBelow(level: number, findings: readonly Finding[]): void {
-  const old = findings.filter(({ status }) => status && programOf(status).level < level);
-  if (old.length === 0 || clusterLevel(findings) >= level) return;
+  const old = findings.filter(({ status }) => status && releaseOf(status).level < level);
+  if (old.length === 0 || clusterVersion(findings) >= level) return;
   const names = old.map(({ node, address }) => `node ${node} at ${address}`).join(', ');
-  const message = `the upgrade cannot be finished yet: start these nodes with the new program: ${names}`;
+  const message = `the upgrade cannot be finished yet: start these nodes with the new release: ${names}`;
   throw new DleError('DLE_CHANGE_REFUSED', message);
 }
 
@@ -76,8 +76,8 @@ async function show(options: UpgradeArguments) {
   const survey = await surveyFor(options);
   const { findings, leader } = survey;
   if (leader === undefined) return failWithoutLeader(survey);
-  const level = clusterLevel(findings);
-  const newest = newestProgram(findings);
+  const level = clusterVersion(findings);
+  const newest = newestRelease(findings);
   const nodes = findings.map((finding) => viewOf(finding, newest));
   if (options.json) {
     process.stdout.write(`${JSON.stringify({ level, newestLevel: newest.level, nodes })}\n`);
@@ -86,42 +86,42 @@ async function show(options: UpgradeArguments) {
   const rows = nodes.map(({ node = '-', address, program, version = '-' }) => {
     return [`${node}`, address, program, version];
   });
-  process.stdout.write(table(['id', 'address', 'program', 'version'], rows));
+  process.stdout.write(table(['id', 'address', 'release', 'version'], rows));
   const next = nextStep(nodes, level >= newest.level);
-  process.stdout.write(`the cluster is at level ${level}: ${next}\n`);
+  process.stdout.write(`the cluster version is ${level}: ${next}\n`);
 }
 
 /**
  * Returns the release to which the cluster is upgraded: that of this command, or a newer one of a
  * node.
  */
-function newestProgram(findings: readonly Finding[]): Program {
-  return newestOf([OWN_PROGRAM, ...programsIn(findings)]);
+function newestRelease(findings: readonly Finding[]): Release {
+  return newestOf([OWN_RELEASE, ...releasesIn(findings)]);
 }
 
-interface NodeView extends Pick<Finding, 'node' | 'address'>, Partial<Program> {
+interface NodeView extends Pick<Finding, 'node' | 'address'>, Partial<Release> {
   readonly program: 'old' | 'new' | 'unreachable';
 }
 
-function viewOf({ node, address, status }: Finding, newest: Program): NodeView {
+function viewOf({ node, address, status }: Finding, newest: Release): NodeView {
   if (status === undefined) return { node, address, program: 'unreachable' };
-  const own = programOf(status);
+  const own = releaseOf(status);
   return { node, address, ...own, program: isOlder(own, newest) ? 'old' : 'new' };
 }
 
-function nextStep(nodes: readonly NodeView[], hasNewestLevel: boolean): string {
+function nextStep(nodes: readonly NodeView[], hasNewestVersion: boolean): string {
   const namesOf = (...programs: readonly NodeView['program'][]): string =>
     nodes
       .filter(({ program }) => programs.includes(program))
       .map(({ node, address }) => node ?? address)
       .join(', ');
-  if (hasNewestLevel) {
+  if (hasNewestVersion) {
     const old = namesOf('old');
     return old === ''
       ? 'its upgrade is finished'
-      : `start these nodes with the new program: ${old}`;
+      : `start these nodes with the new release: ${old}`;
   }
   const waiting = namesOf('old', 'unreachable');
-  if (waiting === '') return 'run "dle upgrade finish" to use all that the new program can do';
-  return `start these nodes with the new program, then run "dle upgrade finish": ${waiting}`;
+  if (waiting === '') return 'run "dle upgrade finish" to use all that the new release can do';
+  return `start these nodes with the new release, then run "dle upgrade finish": ${waiting}`;
 }
