@@ -37,8 +37,6 @@ export function answerRequest(
     case 'channels':
     case 'shardChannels':
     case 'patterns':
-      // Without the word `packed`, the public `RedisPort.answer` returns a plain list.
-      if (words.length === 0) return Array.from(subscriptions[name].all, ({ bytes }) => bytes);
       return run(packTopics(subscriptions[name]));
     case 'position': {
       const position = cursors.find(numberIn(words[0]));

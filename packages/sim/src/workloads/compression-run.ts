@@ -61,7 +61,7 @@ class CompressionRun {
       await new RaftLog(store).bootstrap(firstConfiguration('c', members, level));
       const entry = new EntryBatchBuilder(2, 1);
       for (const [key, value] of this.#values) entry.put(toBytes(key), value);
-      if (this.#isFirstVersion) entry.put(RESERVED.key, MARKED.value);
+      if (this.#isFirstVersion) entry.put(RESERVED.key, toBytes('mine'));
       entry.endEntry();
       await store.log.whenFlushed(store.log.append(entry.finish()));
       await store.close();
