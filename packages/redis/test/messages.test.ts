@@ -167,11 +167,12 @@ test('CONFIG SET refuses flags that would take long to read', async () => {
 
 test('a port lists its own channels and those of other ports', async () => {
   const other = await startPort();
-  await send(await other.connect(), 'SUBSCRIBE other');
+  const subscriber = await other.connect();
+  for (const name of ['', 'other', 'own']) await subscriber.send([words(`SUBSCRIBE ${name}`)]);
   const { connect } = await startPort({ ask: async (request) => [other.port.answer(request)] });
   await send(await connect(), 'SUBSCRIBE own');
   const [channels] = await (await connect()).send([words('PUBSUB CHANNELS')]);
-  expect(`${channels}`).toBe('*2\r\n$3\r\nown\r\n$5\r\nother\r\n');
+  expect(`${channels}`).toBe('*3\r\n$3\r\nown\r\n$0\r\n\r\n$5\r\nother\r\n');
 });
 
 test.each(['SUBSCRIBE __keyevent@0__:set', 'PSUBSCRIBE *', 'PSUBSCRIBE __key*__:set'])(

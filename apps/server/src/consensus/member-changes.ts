@@ -134,8 +134,8 @@ export class MemberChanges {
   }
 
   /**
-   * @throws DleError `DLE_CHANGE_REFUSED` if a member does not support the newest cluster version or is
-   *   unreachable
+   * @throws DleError `DLE_CHANGE_REFUSED` if a member does not support the newest cluster version
+   *   or is unreachable
    */
   refuseOutdated(): void {
     const { transport } = this.#components;

@@ -23,8 +23,8 @@ export const VERSION_FOR = {
 } as const;
 
 /**
- * Returns the cluster version in `configuration`. A leader uses the newest configuration in its log, because
- * the entries that it writes are committed only together with that configuration.
+ * Returns the cluster version in `configuration`. A leader uses the newest configuration in its
+ * log, because the entries that it writes are committed only together with that configuration.
  */
 export function clusterVersionOf(configuration: Configuration | undefined): number {
   const { level } = (configuration?.members ?? {}) as { readonly level?: unknown };
@@ -38,8 +38,8 @@ export function isServed(configuration: Configuration | undefined): boolean {
 
 /**
  * Whether a node may compress the data below `floor`, which holds a committed configuration.
- * `committed` is the version of a later one. A version that is only in the log does not count: another
- * leader can replace it, and the node must then still be able to return to its old release.
+ * `committed` is the version of a later one. A version that is only in the log does not count:
+ * another leader can replace it, and the node must then still be able to return to its old release.
  */
 export function mayCompress({ state }: Floor, committed: number = FIRST_CLUSTER_VERSION): boolean {
   const version = Math.max(committed, clusterVersionOf(decodeBaseState(state)?.configuration));
