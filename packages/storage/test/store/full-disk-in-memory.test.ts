@@ -3,6 +3,7 @@ import { turns } from '@dle/common/test-support';
 import { expect, it } from 'vitest';
 import type { LogStore } from '../../src/index.js';
 import { keyOf } from '../support/compacting.js';
+import { noise } from '../support/contents.js';
 import { Machine } from '../support/logs.js';
 import { expectReads } from '../support/read-forms.js';
 import { crashStore, openStore } from '../support/stores.js';
@@ -95,19 +96,24 @@ it('frees space also if it was closed without a reserve and the disk is filled a
 });
 
 it('puts after a restart do not take what deletes have left of the reserve', async () => {
-  const machine = new Machine(1, { capacityBytes: CAPACITY_BYTES });
+  const machine = new Machine(1);
   const store = await openStore(machine, OPTIONS);
-  const count = await fill(store);
-  // Deletes of keys that do not exist use the reserve, and free nothing.
-  const hasReserve = () => machine.vfs.paths.some((path) => path.endsWith('/reserve'));
-  for (let n = count; hasReserve(); n++) await store.del(keyOf(n));
+  const count = 300;
+  for (let n = 0; n < count; n++) await store.put(keyOf(n), noise(n, 500));
+  await store.compact();
   await store.close();
+  // The state after deletes have used their part of the reserve, and nothing could be freed.
+  await machine.vfs.unlink(machine.vfs.paths.find((path) => path.endsWith('/reserve'))!);
+  machine.vfs.capacityBytes = machine.vfs.usedBytes + 3.5 * OPTIONS.segmentSize;
+  let next = count;
   const again = await openStore(machine, OPTIONS);
   for (let round = 0; round < 3; round++) {
     machine.clock.pass(2_000);
     do await turns();
     while (again.stats().isCompacting);
-    await fill(again);
+    await expect(async () => {
+      for (; ; next++) await again.put(keyOf(next), noise(next, 500));
+    }).rejects.toEqual(FULL);
   }
   for (let n = 0; n < count; n += 2) await retrying(machine, () => again.del(keyOf(n)));
   await retrying(machine, () => again.put(keyOf(0), contentOf(0)));
