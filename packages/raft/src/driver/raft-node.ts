@@ -290,10 +290,12 @@ export class RaftNode<P extends Proposal> {
    * - `DLE_OUTCOME_UNKNOWN`
    */
   changeMembers(change: MembershipChange, settle: Settle): void {
+    // A full disk accepts a change of only the application's data, which deletes may depend on.
+    const isVital = Object.keys(change).every((field) => field === 'members');
     const error =
       unknownFieldError(change) ??
       this.#leaderError() ??
-      this.#space.reserve(CONFIGURATION_RESERVE) ??
+      this.#space.reserve(CONFIGURATION_RESERVE, undefined, isVital) ??
       this.#calls.change.start(settle, this.#runner.callTime);
     if (error !== undefined) {
       settle(error, 0);

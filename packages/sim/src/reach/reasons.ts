@@ -18,6 +18,7 @@ export const REASONS: Readonly<Record<string, string>> = {
 
   'access/': TOKENS,
   'api/change-access.ts': TOKENS,
+  'consensus/version-raise.ts': 'It needs old data, which only the workload compression has.',
   'api/token-uses.ts': TOKENS,
   'backup/': 'It writes and restores real files, outside of a node. The requests of a backup run.',
   'cli/': 'It reads the flags and signals of a real process. Simulated nodes use createNode.',
