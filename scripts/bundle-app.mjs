@@ -8,8 +8,8 @@ const PACKAGES = '../../packages';
 
 /** The threads that a node starts by their file names. */
 export const SERVER_THREADS = {
-  'background-worker': `${PACKAGES}/storage/dist/compaction/background-worker.js`,
-  'beat-worker': '../server/dist/peers/busy-heartbeats/beat-worker.js',
+  'background-worker': `${PACKAGES}/storage/dist/background/background-worker.js`,
+  'beat-worker': '../server/dist/cluster/peers/busy-heartbeats/beat-worker.js',
 };
 
 /**

@@ -15,7 +15,7 @@ import { publishedExports, readJson } from './workspace.mjs';
  */
 const FOLDER = 'dist/bundle';
 /** Further entry points: the programs that the code starts by a relative file name. */
-const INNER_ENTRIES = ['dist/compaction/background-worker.js', 'dist/cli/lock-watchdog.js'];
+const INNER_ENTRIES = ['dist/background/background-worker.js', 'dist/cli/lock-watchdog.js'];
 /** The libraries that become part of the bundle, because every start loads them. */
 const BUNDLED = ['crc-32', 'msgpackr'];
 

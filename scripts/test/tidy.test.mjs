@@ -97,7 +97,7 @@ describe('layers', () => {
     };
     expect(findings(layerProblems, files)).toEqual([
       expect.stringContaining('src/extra/a.ts:1: the folder extra has no row'),
-      expect.stringContaining('src/log/a.ts:2: log may not import key-files'),
+      expect.stringContaining('src/log/a.ts:2: log may not import hint-files'),
       expect.stringContaining('src/scan/a.ts:1: scan may not import compaction'),
     ]);
   });

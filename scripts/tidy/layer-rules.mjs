@@ -58,11 +58,13 @@ const ROWS = {
     ['key-index', 'vfs'],
     ['log'],
     ['compression'],
-    ['key-files'],
+    ['hint-files'],
     ['files'],
     ['keyspace'],
     ['scan', 'scrub'],
     ['compaction'],
+    ['chunks'],
+    ['background'],
     ['snapshot', 'backup', 'repair'],
     ['store'],
     ['cli'],
@@ -74,7 +76,7 @@ const ROWS = {
     ['sessions'],
     ['kv'],
     ['watch', 'admin'],
-    ['queue', 'replicate'],
+    ['queue', 'replicate', 'survey'],
     ['cli'],
   ],
   'packages/lua': [['runtime'], ['syntax', 'library'], ['compiler']],
@@ -84,25 +86,41 @@ const ROWS = {
     ['commands'],
     ['port'],
   ],
-  'apps/server': [
-    ['shared', 'metrics', 'security'],
-    ['membership', 'state'],
-    ['access', 'peers', 'feed'],
-    ['waiting', 'health'],
-    ['redis-values'],
-    ['time'],
-    ['keyspace'],
-    ['sessions', 'jobs'],
-    ['replica', 'coordination', 'watches'],
-    ['snapshots', 'data', 'redis-steps'],
-    ['consensus'],
-    ['repair'],
-    ['formation', 'api', 'backup'],
-    ['redis-calls'],
-    ['http', 'redis-port'],
-    ['node'],
-    ['cli'],
+  'apps/server': [['base'], ['state'], ['cluster'], ['ports'], ['node'], ['cli']],
+};
+/**
+ * The folders inside the groups of the server. Each imports only those behind it.
+ *
+ * @type {Record<string, readonly string[]>}
+ */
+const GROUPS = {
+  'apps/server/src/ports': ['http', 'redis-port', 'redis-calls', 'api', 'redis-steps'],
+  'apps/server/src/cluster': [
+    'backup',
+    'formation',
+    'repair',
+    'raft',
+    'leader',
+    'membership',
+    'data',
+    'snapshots',
+    'health',
+    'peers',
   ],
+  'apps/server/src/state': [
+    'watches',
+    'replica',
+    'writes',
+    'jobs',
+    'sessions',
+    'keyspace',
+    'time',
+    'redis-values',
+    'feed',
+    'access',
+    'records',
+  ],
+  'apps/server/src/base': ['security', 'metrics', 'shared'],
 };
 const FOLDER = new RegExp(
   `^(${Object.keys(ROWS).join('|')})/src/(?!testing/|test-support/)([^/]+)/`,
@@ -145,7 +163,8 @@ export function* layerProblems(tree) {
       const message =
         layerProblem(owner, packageNameOf(specifier)) ??
         entryPointProblem(path, specifier) ??
-        rowProblem(path, specifier);
+        rowProblem(path, specifier) ??
+        groupProblem(path, specifier);
       if (message) yield { file: path, line, message };
     }
   }
@@ -206,6 +225,23 @@ function rowProblem(path, specifier) {
   return target < row
     ? undefined
     : `${from} may not import ${to}: imports only point to lower rows of ${owner}/README.md`;
+}
+
+/**
+ * @param {string} path
+ * @param {string} specifier
+ */
+function groupProblem(path, specifier) {
+  const group = Object.keys(GROUPS).find((name) => path.startsWith(`${name}/`));
+  const target = posix.join(posix.dirname(path), specifier);
+  if (group === undefined || !specifier.startsWith('.') || !target.startsWith(`${group}/`))
+    return undefined;
+  const [from, to] = [path, target].map((file) => file.slice(group.length + 1).split('/')[0]);
+  const order = GROUPS[group];
+  if (!order.includes(from)) return `the folder ${from} has no place: add it to GROUPS`;
+  return order.indexOf(to) >= order.indexOf(from)
+    ? undefined
+    : `${from} may not import ${to}: in a group, imports only point to later folders of GROUPS`;
 }
 
 /**

@@ -39,14 +39,14 @@ const LOADERS = [
 const GROUPS = Object.entries({
   common: /\/packages\/common\/dist\/|\/node_modules\/msgpackr\//,
   client: /\/packages\/(?:net|protocol|client)\/dist\/(?!cli\/)/,
-  storage: /\/packages\/storage\/dist\/(?!cli\/|compaction\/background-worker)/,
+  storage: /\/packages\/storage\/dist\/(?!cli\/|background\/background-worker)/,
   'cli-kit': /\/packages\/cli-kit\/dist\//,
   raft: /\/packages\/raft\/dist\//,
   // What the thread for busy heartbeats loads must not bring the whole server with it.
   beats:
-    /\/apps\/server\/dist\/(?:peers\/busy-heartbeats\/(?:thread-requests|message-port)|shared\/busy)\.js/,
+    /\/apps\/server\/dist\/(?:cluster\/peers\/busy-heartbeats\/(?:thread-requests|message-port)|base\/shared\/busy)\.js/,
   server:
-    /\/(?:packages\/(?:redis|console)|apps\/server)\/dist\/(?!cli\/|main\.js|peers\/busy-heartbeats\/(?:heartbeat-sender|beat-worker))/,
+    /\/(?:packages\/(?:redis|console)|apps\/server)\/dist\/(?!cli\/|main\.js|cluster\/peers\/busy-heartbeats\/(?:heartbeat-sender|beat-worker))/,
 }).map(([name, pattern], place, all) => ({
   name,
   test: (/** @type {string} */ path) => pattern.test(path.replaceAll('\\', '/')),

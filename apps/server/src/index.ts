@@ -1,4 +1,4 @@
 export { DleError, type DleErrorCode, isDleError } from '@dle/common';
+export type { Member } from './base/shared/member.js';
 export { createNode, DleNode } from './node/node.js';
 export type { NodeComponents, NodeOptions } from './node/options.js';
-export type { Member } from './shared/member.js';

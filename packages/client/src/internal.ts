@@ -3,8 +3,8 @@
  * as `dle status`.
  */
 
-export { describeHealth } from './admin/health.js';
-export { type Finding, refusalIn, type Survey, surveyCluster } from './admin/survey.js';
 export { resolveDifference, skipCommand } from './replicate/operator-calls.js';
+export { describeHealth } from './survey/health.js';
+export { type Finding, refusalIn, type Survey, surveyCluster } from './survey/survey.js';
 export { isUnknownRequest } from './transport/call-errors.js';
 export { FIRST_WAIT_MS } from './watch/watch-polls.js';

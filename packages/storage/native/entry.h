@@ -5,7 +5,7 @@
 
 #include "record.h"
 
-/* An unpacked block of keys and its entries (src/key-files/key-block.ts has the layout). */
+/* An unpacked block of keys and its entries (src/hint-files/key-block.ts has the layout). */
 enum {
   BLOCK = 36864,
   BLOCK_HEADER = 40,

@@ -24,7 +24,7 @@ typedef struct {
 enum { MAX_COMMON = 512 };
 
 /*
- * Merges sorted sources of keys, in ascending or descending order, as src/key-files/key-merge.ts
+ * Merges sorted sources of keys, in ascending or descending order, as src/hint-files/key-merge.ts
  * does. The caller keeps the blocks in memory.
  */
 typedef struct {

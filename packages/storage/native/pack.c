@@ -2,7 +2,7 @@
 #include "index.h"
 #include "pack.h"
 
-/* Bits of a tag, see src/key-files/packed-block.ts. */
+/* Bits of a tag, see src/hint-files/packed-block.ts. */
 enum {
   TAG_PLACES = 3,
   TAG_INDEX = 4,

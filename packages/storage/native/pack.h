@@ -3,7 +3,7 @@
 
 #include "run.h"
 
-/* Blocks of key files on disk (src/key-files/packed-block.ts has the format). */
+/* Blocks of key files on disk (src/hint-files/packed-block.ts has the format). */
 enum { PACKED_BLOCK = 8192, MAX_UNPACKED = 64 * 1024 };
 
 /* Packs entries in ascending key order into a block. */

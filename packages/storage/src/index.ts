@@ -13,7 +13,7 @@ export type { RestoreReport } from './backup/restore.js';
 export type { CompactionProgress, CompactOptions } from './compaction/compactor.js';
 export type { FoundDamage, IndexRange } from './files/damage.js';
 export type { Floor } from './files/log-floor.js';
-export type { KeyFileCounters } from './key-files/key-files.js';
+export type { KeyFileCounters } from './hint-files/hint-files.js';
 export { type NativeStatus, nativeStatus } from './native/native.js';
 export type { Loss, LostKey, RepairReport } from './repair/report.js';
 export type { StoreIterator } from './scan/store-iterator.js';

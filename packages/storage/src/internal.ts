@@ -1,8 +1,8 @@
-export type { CountedChunk, SnapshotChunk } from './compaction/chunks/chunk.js';
+export type { CountedChunk, SnapshotChunk } from './chunks/chunk.js';
 export { decodeManifest, isGone, MANIFEST_NAME, type Manifest } from './files/manifest.js';
 export { refuseOtherDatabase } from './files/other-database.js';
 export { isStoreName } from './files/store-names.js';
-export { sortedName } from './key-files/sorted-segment.js';
+export { sortedName } from './hint-files/sorted-table.js';
 export {
   type ColdReads,
   type KeysRead,

@@ -1,7 +1,7 @@
 import { BASE_BYTES, memoryScale } from '@dle/common/internal';
 import { DEFAULT_MAX_SHARED_BYTES } from '@dle/net/internal';
 import { MAX_COMMAND_BYTES, MAX_REPLY_BYTES } from '@dle/redis/internal';
-import type { StepLimits } from '../shared/step-limits.js';
+import type { StepLimits } from '../base/shared/step-limits.js';
 
 /** Returns a sentence with the limits that follow the memory of this process. */
 export function describeLimits({ maxStepBytes, maxStepKeys }: StepLimits): string {

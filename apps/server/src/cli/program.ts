@@ -6,12 +6,12 @@ import { DleError, isDleError, silentLogger, systemClock } from '@dle/common';
 import { BUILD_VERSION } from '@dle/common/internal';
 import { preloadLua } from '@dle/redis/internal';
 import { type Logger, pino } from 'pino';
-import { refuseNestedNode } from '../data/nested-node.js';
+import { Credentials } from '../base/security/credentials.js';
+import { refuseOpenAccess } from '../base/security/open-access.js';
+import { refuseNestedNode } from '../cluster/data/nested-node.js';
 import type { DleNode } from '../node/node.js';
 import { createNode } from '../node/node.js';
 import { resolveOptions } from '../node/options.js';
-import { Credentials } from '../security/credentials.js';
-import { refuseOpenAccess } from '../security/open-access.js';
 import { changeId, forgetLost, offeredId } from './auto-id.js';
 import {
   type Configuration,

@@ -1,8 +1,8 @@
 import { silentLogger, systemClock } from '@dle/common';
 import { formatAddress } from '@dle/net';
-import { inspectSurvivor, recover } from '../backup/recover.js';
+import { Credentials } from '../base/security/credentials.js';
+import { inspectSurvivor, recover } from '../cluster/backup/recover.js';
 import { resolveOptions } from '../node/options.js';
-import { Credentials } from '../security/credentials.js';
 import type { Configuration } from './configuration.js';
 import { optionsIn } from './configuration.js';
 

@@ -1,5 +1,5 @@
+import { parseSize } from '../base/shared/size.js';
 import { type NodeOptions, schemasOfOptions } from '../node/options.js';
-import { parseSize } from '../shared/size.js';
 
 export const LOG_LEVELS = ['debug', 'info', 'warn', 'error'] as const;
 type LogLevel = (typeof LOG_LEVELS)[number];

@@ -3,44 +3,44 @@ import type { FairTurns } from '@dle/net';
 import { DEFAULT_RAFT_CONFIG } from '@dle/raft';
 import type { SlowLog } from '@dle/redis';
 import type { Vfs } from '@dle/storage/internal';
-import type { Access } from '../access/access.js';
-import { LeaderChoice } from '../consensus/leader-choice.js';
-import { MasterKeeper } from '../consensus/master-keeper.js';
+import type { NodeMetrics } from '../base/metrics/node-metrics.js';
+import type { MemberTls } from '../base/security/credentials.js';
+import type { BusySections } from '../base/shared/busy.js';
+import { unavailable } from '../base/shared/errors.js';
+import type { Member } from '../base/shared/member.js';
+import type { Sentinel } from '../base/shared/named-master.js';
+import type { PatientClock } from '../base/shared/patient-clock.js';
+import { processCpuMs } from '../base/shared/process-cpu.js';
+import type { Waits } from '../base/shared/waits.js';
+import { type DamageFoundBy, hasLostFiles, missingDirectory } from '../cluster/data/damage.js';
+import { IdentityKeeper } from '../cluster/data/identity.js';
+import type { LostData, OpenedReplica } from '../cluster/data/open-replica.js';
+import { NodeHealth, type RaftProgress } from '../cluster/health/node-health.js';
+import type { Ticks } from '../cluster/health/ticks.js';
+import { LeaderChoice } from '../cluster/leader/leader-choice.js';
+import { MasterKeeper } from '../cluster/leader/master-keeper.js';
+import type { CoreView } from '../cluster/peers/busy-heartbeats/busy-heartbeats.js';
+import type { NodeInfo } from '../cluster/peers/identify.js';
+import type { Peer } from '../cluster/peers/peer.js';
+import { PeerTransport } from '../cluster/peers/peer-transport.js';
+import type { Roster } from '../cluster/peers/roster.js';
 import {
   type Consensus,
   failedBecause,
   type MemberState,
   RaftRunner,
-} from '../consensus/raft-runner.js';
-import { type DamageFoundBy, hasLostFiles, missingDirectory } from '../data/damage.js';
-import { IdentityKeeper } from '../data/identity.js';
-import type { LostData, OpenedReplica } from '../data/open-replica.js';
-import type { ChangeFeed } from '../feed/change-feed.js';
-import type { ObservedKeys } from '../feed/observed-keys.js';
-import { NodeHealth, type RaftProgress } from '../health/node-health.js';
-import type { Ticks } from '../health/ticks.js';
-import { membershipOf } from '../membership/membership.js';
-import type { Roster } from '../membership/roster.js';
-import type { NodeMetrics } from '../metrics/node-metrics.js';
-import type { CoreView } from '../peers/busy-heartbeats/busy-heartbeats.js';
-import type { NodeInfo } from '../peers/identify.js';
-import type { Peer } from '../peers/peer.js';
-import { PeerTransport } from '../peers/peer-transport.js';
-import { installSnapshot } from '../repair/install-snapshot.js';
-import { RepairPermits } from '../repair/repair-permits.js';
-import { Repairs } from '../repair/repairs.js';
-import { ReplicaReopener } from '../repair/replica-reopener.js';
-import type { Replica } from '../replica/replica.js';
-import type { MemberTls } from '../security/credentials.js';
-import type { BusySections } from '../shared/busy.js';
-import { unavailable } from '../shared/errors.js';
-import type { Member } from '../shared/member.js';
-import type { Sentinel } from '../shared/named-master.js';
-import type { PatientClock } from '../shared/patient-clock.js';
-import { processCpuMs } from '../shared/process-cpu.js';
-import type { Waits } from '../shared/waits.js';
-import { type DiskShortage, SnapshotReceiver } from '../snapshots/snapshot-receiver.js';
-import { SnapshotSender } from '../snapshots/snapshot-sender.js';
+} from '../cluster/raft/raft-runner.js';
+import { installSnapshot } from '../cluster/repair/install-snapshot.js';
+import { RepairPermits } from '../cluster/repair/repair-permits.js';
+import { Repairs } from '../cluster/repair/repairs.js';
+import { ReplicaReopener } from '../cluster/repair/replica-reopener.js';
+import { type DiskShortage, SnapshotReceiver } from '../cluster/snapshots/snapshot-receiver.js';
+import { SnapshotSender } from '../cluster/snapshots/snapshot-sender.js';
+import type { Access } from '../state/access/access.js';
+import type { ChangeFeed } from '../state/feed/change-feed.js';
+import type { ObservedKeys } from '../state/feed/observed-keys.js';
+import { membershipOf } from '../state/records/membership.js';
+import type { Replica } from '../state/replica/replica.js';
 import type { NodeComponents, ResolvedOptions } from './options.js';
 
 /** How long the connections to a removed member stay open, in election timeouts, as in Raft. */

@@ -1,9 +1,9 @@
 import type { DleError, Logger } from '@dle/common';
 import { assert, Listeners } from '@dle/common/internal';
-import type { Consensus, MemberState } from '../consensus/raft-runner.js';
-import type { OpenedReplica } from '../data/open-replica.js';
-import type { Formation } from '../formation/formation.js';
-import type { RepairWait } from '../repair/await-repair.js';
+import type { OpenedReplica } from '../cluster/data/open-replica.js';
+import type { Formation } from '../cluster/formation/formation.js';
+import type { Consensus, MemberState } from '../cluster/raft/raft-runner.js';
+import type { RepairWait } from '../cluster/repair/await-repair.js';
 import type { ClusterMember } from './cluster-member.js';
 
 /** The states in the life of a node, with what exists in each. Requests get `refusal`, if any. */

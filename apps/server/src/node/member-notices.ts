@@ -1,6 +1,6 @@
 import type { Rpc } from '@dle/net';
 import { membersNotice } from '@dle/protocol';
-import type { Access } from '../access/access.js';
+import type { Access } from '../state/access/access.js';
 import type { NodeState } from './node-state.js';
 
 export interface MemberNoticesComponents {

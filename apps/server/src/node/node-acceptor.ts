@@ -12,14 +12,11 @@ import type {
 } from '@dle/net';
 import { commonProtocol, parseAddress } from '@dle/net';
 import { NEWEST_CLUSTER_VERSION } from '@dle/protocol/internal';
-import type { Access } from '../access/access.js';
-import type { ClientApi } from '../api/client-api.js';
-import type { Availability } from '../consensus/availability.js';
-import { MASTER } from '../consensus/master-keeper.js';
-import { acceptChoice, CHOSEN } from '../consensus/operator-choice.js';
-import { waitForReadIndex } from '../consensus/read-index.js';
-import { identityConflict } from '../membership/identity-conflicts.js';
-import { replacement } from '../membership/membership.js';
+import type { Credentials } from '../base/security/credentials.js';
+import { outdated } from '../base/shared/cluster-version.js';
+import { MASTER } from '../cluster/leader/master-keeper.js';
+import { acceptChoice, CHOSEN } from '../cluster/leader/operator-choice.js';
+import { waitForReadIndex } from '../cluster/leader/read-index.js';
 import {
   answerClock,
   answerIdentify,
@@ -27,11 +24,14 @@ import {
   callerIn,
   FORMING_LANE,
   type NodeInfo,
-} from '../peers/identify.js';
-import { BUSY_HEARTBEAT_LANE, SNAPSHOT_LANE } from '../peers/peer.js';
-import { REPAIR_PERMIT } from '../repair/repair-permits.js';
-import type { Credentials } from '../security/credentials.js';
-import { outdated } from '../shared/cluster-version.js';
+} from '../cluster/peers/identify.js';
+import { identityConflict } from '../cluster/peers/identity-conflicts.js';
+import { BUSY_HEARTBEAT_LANE, SNAPSHOT_LANE } from '../cluster/peers/peer.js';
+import type { Availability } from '../cluster/raft/availability.js';
+import { REPAIR_PERMIT } from '../cluster/repair/repair-permits.js';
+import type { ClientApi } from '../ports/api/client-api.js';
+import type { Access } from '../state/access/access.js';
+import { replacement } from '../state/records/membership.js';
 import { MemberNotices } from './member-notices.js';
 import type { NodeState } from './node-state.js';
 

@@ -1,12 +1,12 @@
 import { withResolvers } from '@dle/common/internal';
 import type { Vfs } from '@dle/storage/internal';
-import { type LostData, type OpenedReplica, openReplica } from '../data/open-replica.js';
-import type { ChangeFeed } from '../feed/change-feed.js';
-import type { Roster } from '../membership/roster.js';
-import type { NodeMetrics } from '../metrics/node-metrics.js';
-import { type AwaitRepairOptions, awaitRepair } from '../repair/await-repair.js';
-import type { Busy } from '../shared/busy.js';
-import { mayCompress } from '../shared/cluster-version.js';
+import type { NodeMetrics } from '../base/metrics/node-metrics.js';
+import type { Busy } from '../base/shared/busy.js';
+import { mayCompress } from '../base/shared/cluster-version.js';
+import { type LostData, type OpenedReplica, openReplica } from '../cluster/data/open-replica.js';
+import type { Roster } from '../cluster/peers/roster.js';
+import { type AwaitRepairOptions, awaitRepair } from '../cluster/repair/await-repair.js';
+import type { ChangeFeed } from '../state/feed/change-feed.js';
 import type { Life } from './life.js';
 import type { NodeComponents, ResolvedOptions } from './options.js';
 

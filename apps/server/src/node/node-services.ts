@@ -1,18 +1,18 @@
 import type { Random } from '@dle/common';
 import { Admission, type FairTurns } from '@dle/net';
 import { SlowLog } from '@dle/redis';
-import { Access } from '../access/access.js';
-import { ChangeFeed } from '../feed/change-feed.js';
-import { ObservedKeys } from '../feed/observed-keys.js';
-import { Ticks } from '../health/ticks.js';
-import { Monitoring } from '../http/monitoring.js';
-import { NodeMetrics } from '../metrics/node-metrics.js';
-import { LONG_PART } from '../peers/election-causes.js';
-import type { IdentifyComponents } from '../peers/identify.js';
-import { Credentials } from '../security/credentials.js';
-import { BusySections } from '../shared/busy.js';
-import { PatientClock } from '../shared/patient-clock.js';
-import { type Waits, waitsOf } from '../shared/waits.js';
+import { NodeMetrics } from '../base/metrics/node-metrics.js';
+import { Credentials } from '../base/security/credentials.js';
+import { BusySections } from '../base/shared/busy.js';
+import { PatientClock } from '../base/shared/patient-clock.js';
+import { type Waits, waitsOf } from '../base/shared/waits.js';
+import { Ticks } from '../cluster/health/ticks.js';
+import { LONG_PART } from '../cluster/peers/election-causes.js';
+import type { IdentifyComponents } from '../cluster/peers/identify.js';
+import { Monitoring } from '../ports/http/monitoring.js';
+import { Access } from '../state/access/access.js';
+import { ChangeFeed } from '../state/feed/change-feed.js';
+import { ObservedKeys } from '../state/feed/observed-keys.js';
 import type { LowerLimits, ResolvedOptions } from './options.js';
 
 /** The services that a node starts before it opens its data, and closes last. */

@@ -2,15 +2,15 @@ import type { DleError } from '@dle/common';
 import { type Resolvers, withResolvers } from '@dle/common/internal';
 import { NEWEST_CLUSTER_VERSION } from '@dle/protocol/internal';
 import type { LogStore } from '@dle/storage';
-import type { Consensus } from '../consensus/raft-runner.js';
-import { metOf } from '../formation/decide.js';
-import type { Roster } from '../membership/roster.js';
-import type { ClockInfo, NodeInfo } from '../peers/identify.js';
-import type { Replica } from '../replica/replica.js';
-import type { BusySections } from '../shared/busy.js';
-import { unavailable } from '../shared/errors.js';
-import type { Member } from '../shared/member.js';
-import { parseNamedMaster, type Sentinel } from '../shared/named-master.js';
+import type { BusySections } from '../base/shared/busy.js';
+import { unavailable } from '../base/shared/errors.js';
+import type { Member } from '../base/shared/member.js';
+import { parseNamedMaster, type Sentinel } from '../base/shared/named-master.js';
+import { metOf } from '../cluster/formation/decide.js';
+import type { ClockInfo, NodeInfo } from '../cluster/peers/identify.js';
+import type { Roster } from '../cluster/peers/roster.js';
+import type { Consensus } from '../cluster/raft/raft-runner.js';
+import type { Replica } from '../state/replica/replica.js';
 import type { Life, Parts } from './life.js';
 
 /** What simulations read about a node. */

@@ -14,11 +14,15 @@ import { REDIS_VERSION } from '@dle/redis/internal';
 import type { LogStoreOptions } from '@dle/storage';
 import { absolutePath, type Vfs } from '@dle/storage/internal';
 import { z } from 'zod';
-import type { CoreTuning } from '../consensus/raft-runner.js';
-import type { StartBeatThread } from '../peers/busy-heartbeats/heartbeat-thread.js';
-import { type CredentialOptions, type TlsMode, TOKEN_PATTERN } from '../security/credentials.js';
-import type { PeerHint } from '../shared/member.js';
-import { DEFAULT_STEP_LIMITS } from '../shared/step-limits.js';
+import {
+  type CredentialOptions,
+  type TlsMode,
+  TOKEN_PATTERN,
+} from '../base/security/credentials.js';
+import type { PeerHint } from '../base/shared/member.js';
+import { DEFAULT_STEP_LIMITS } from '../base/shared/step-limits.js';
+import type { StartBeatThread } from '../cluster/peers/busy-heartbeats/heartbeat-thread.js';
+import type { CoreTuning } from '../cluster/raft/raft-runner.js';
 
 /** For tests, which cannot afford to reach the real limits. */
 export interface LowerLimits {

@@ -11,10 +11,10 @@ import type {
 import { NEWEST_CLUSTER_VERSION } from '@dle/protocol/internal';
 import type { CoreStatus } from '@dle/raft';
 import { longReadsOf } from '@dle/storage/internal';
-import type { ReadableState } from '../access/access.js';
-import { NO_FIGURES, type Replica } from '../replica/replica.js';
-import type { Member } from '../shared/member.js';
-import { BACKUP_KEY } from '../state/system-keys.js';
+import type { Member } from '../base/shared/member.js';
+import type { ReadableState } from '../state/access/access.js';
+import { BACKUP_KEY } from '../state/records/system-keys.js';
+import { NO_FIGURES, type Replica } from '../state/replica/replica.js';
 import type { LifeState, StateName } from './life.js';
 import type { NodeState } from './node-state.js';
 

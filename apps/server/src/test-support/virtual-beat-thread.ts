@@ -1,12 +1,12 @@
 import type { Clock, Random } from '@dle/common';
 import type { Sockets } from '@dle/net';
-import { BusyHeartbeatSender } from '../peers/busy-heartbeats/heartbeat-sender.js';
+import { BusyHeartbeatSender } from '../cluster/peers/busy-heartbeats/heartbeat-sender.js';
 import type {
   BusyHeartbeatNews,
   BusyHeartbeatOrder,
   StartBeatThread,
   ThreadPort,
-} from '../peers/busy-heartbeats/heartbeat-thread.js';
+} from '../cluster/peers/busy-heartbeats/heartbeat-thread.js';
 
 /** Another thread of a process on virtual time. */
 export interface VirtualThread {

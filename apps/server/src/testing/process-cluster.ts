@@ -8,7 +8,7 @@ import { randomBelow } from '@dle/common/internal';
 import type { NodeStatus } from '@dle/protocol';
 import { RaftLog } from '@dle/raft';
 import { LogStore } from '@dle/storage';
-import { firstConfiguration } from '../membership/membership.js';
+import { firstConfiguration } from '../state/records/membership.js';
 import { ServerProcess } from './server-process.js';
 
 export interface ProcessClusterOptions {

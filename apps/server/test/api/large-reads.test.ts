@@ -2,11 +2,11 @@ import { DeferredAnswer, FairTurns, type Rpc } from '@dle/net';
 import { getRequest } from '@dle/protocol';
 import { SlowLog } from '@dle/redis';
 import { expect, it } from 'vitest';
-import { ClientApi, type ClientApiComponents } from '../../src/api/client-api.js';
-import type { Consensus } from '../../src/consensus/raft-runner.js';
-import { RequestMetrics } from '../../src/metrics/request-metrics.js';
-import { Commands } from '../../src/redis-calls/commands.js';
-import type { DiskRead } from '../../src/shared/disk-waits.js';
+import { RequestMetrics } from '../../src/base/metrics/request-metrics.js';
+import type { DiskRead } from '../../src/base/shared/disk-waits.js';
+import type { Consensus } from '../../src/cluster/raft/raft-runner.js';
+import { ClientApi, type ClientApiComponents } from '../../src/ports/api/client-api.js';
+import { Commands } from '../../src/ports/redis-calls/call-router.js';
 import { ManualTurns } from '../coordination/support/manual-turns.js';
 import { ANONYMOUS } from '../support/anonymous-caller.js';
 

@@ -5,8 +5,8 @@ import { type Clock, concatBytes, DleError, SeededRandom, systemClock, toBytes }
 import { type KeyEntry, type RangeRequest, readRangeEntries } from '@dle/protocol';
 import { LogStore } from '@dle/storage';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { pagedRangeOf } from '../../src/api/range-requests.js';
-import { RangeCursors, type UndoablePage } from '../../src/replica/range-cursors.js';
+import { pagedRangeOf } from '../../src/ports/api/range-requests.js';
+import { RangeCursors, type UndoablePage } from '../../src/state/replica/range-cursors.js';
 
 let directory: string;
 let store: LogStore;

@@ -2,7 +2,7 @@ import { SeededRandom, systemClock } from '@dle/common';
 import { EMPTY_BYTES } from '@dle/common/internal';
 import type { LogStore } from '@dle/storage';
 import { expect, it } from 'vitest';
-import { BackupExports } from '../../src/replica/backup-exports.js';
+import { BackupExports } from '../../src/state/replica/backup-exports.js';
 
 const MEMBERSHIP = { cluster: 'c', level: 2, wantsTokens: false };
 

@@ -5,7 +5,7 @@ import { EntryBatchBuilder } from '@dle/storage/internal';
 import { onVirtualTime } from '@dle/virtual/testing';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { BackupParts, MAX_SKIP } from '../../src/replica/backup-parts.js';
+import { BackupParts, MAX_SKIP } from '../../src/state/replica/backup-parts.js';
 import { virtualDisk } from '../support/virtual-cluster.js';
 
 const KEYS = Array.from({ length: 40 }, (_, at) => toBytes(`key ${10 + at}`));

@@ -9,11 +9,11 @@ import { randomBelow } from '@dle/common/internal';
 import { rounds } from '@dle/common/test-support';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { hashOf } from '../../src/access/access.js';
-import { restoreBackup, verifyBackup } from '../../src/backup/restore.js';
-import { writeBackup } from '../../src/backup/write-backup.js';
+import { restoreBackup, verifyBackup } from '../../src/cluster/backup/restore.js';
+import { writeBackup } from '../../src/cluster/backup/write-backup.js';
 import { createNode, type DleNode } from '../../src/index.js';
-import { logoutsKey } from '../../src/state/system-keys.js';
+import { hashOf } from '../../src/state/access/access.js';
+import { logoutsKey } from '../../src/state/records/system-keys.js';
 import { freePorts } from '../../src/testing/process-cluster.js';
 import { eventually } from '../support/eventually.js';
 

@@ -14,9 +14,9 @@ import { join } from 'node:path';
 import { Client } from '@dle/client';
 import { silentLogger, systemClock } from '@dle/common';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { inspectSurvivor, recover } from '../../src/backup/recover.js';
-import { restoreBackup } from '../../src/backup/restore.js';
-import { writeBackup } from '../../src/backup/write-backup.js';
+import { inspectSurvivor, recover } from '../../src/cluster/backup/recover.js';
+import { restoreBackup } from '../../src/cluster/backup/restore.js';
+import { writeBackup } from '../../src/cluster/backup/write-backup.js';
 import { createNode, type DleNode } from '../../src/index.js';
 import { freePorts } from '../../src/testing/process-cluster.js';
 

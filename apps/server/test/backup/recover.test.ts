@@ -6,7 +6,7 @@ import { createServer } from 'node:net';
 import { Client } from '@dle/client';
 import { silentLogger, systemClock } from '@dle/common';
 import { expect, it, onTestFinished } from 'vitest';
-import { inspectSurvivor, recover } from '../../src/backup/recover.js';
+import { inspectSurvivor, recover } from '../../src/cluster/backup/recover.js';
 import { createNode } from '../../src/index.js';
 import { ProcessCluster } from '../../src/testing/index.js';
 import { put } from '../support/content.js';

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Client } from '@dle/client';
 import { expect, it, onTestFinished } from 'vitest';
-import { restoreBackup } from '../../src/backup/restore.js';
+import { restoreBackup } from '../../src/cluster/backup/restore.js';
 import { createNode } from '../../src/index.js';
 import { freePorts } from '../../src/testing/process-cluster.js';
 

@@ -8,7 +8,7 @@ import { newPut, type OrderMark, putRequest } from '@dle/protocol';
 import { orderStateIn, withOrder } from '@dle/protocol/internal';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { WriteOrders } from '../../src/api/write-orders.js';
+import { WriteOrders } from '../../src/state/writes/write-orders.js';
 import { VirtualCluster } from '../support/virtual-cluster.js';
 
 onVirtualTime();

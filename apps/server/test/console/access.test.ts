@@ -6,12 +6,12 @@ import { ManualClock } from '@dle/common/testing';
 import { findAsset } from '@dle/console';
 import type { KeysView } from '@dle/console/internal';
 import { expect, it, onTestFinished } from 'vitest';
-import { ConcurrencyLimit } from '../../src/http/concurrency-limit.js';
-import { fileAnswer } from '../../src/http/console-files.js';
-import type { HttpRequest } from '../../src/http/http-port.js';
-import { listChanges, SEARCH_MS } from '../../src/http/keys-view.js';
 import { openServices } from '../../src/node/node-services.js';
 import { resolveOptions } from '../../src/node/options.js';
+import { ConcurrencyLimit } from '../../src/ports/http/console/concurrency-limit.js';
+import { fileAnswer } from '../../src/ports/http/console/files.js';
+import { listChanges, SEARCH_MS } from '../../src/ports/http/console/keys-view.js';
+import type { HttpRequest } from '../../src/ports/http/http-port.js';
 import { freePorts } from '../../src/testing/process-cluster.js';
 import { ask, type ConsoleCluster, startConsoles } from './console-cluster.js';
 

@@ -1,6 +1,6 @@
 import type { NodeStatus, UsageMinute } from '@dle/protocol';
 import { expect, it } from 'vitest';
-import { figuresOf, type Measured } from '../../src/http/cluster-figures.js';
+import { figuresOf, type Measured } from '../../src/ports/http/console/cluster-figures.js';
 
 function measured(node: number, diskFreeBytes: number, minutes: UsageMinute[]): Measured {
   const usage = { memoryBytes: 0, connections: 0, diskFreeBytes, minutes };

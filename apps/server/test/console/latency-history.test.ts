@@ -1,9 +1,9 @@
 import { DleError } from '@dle/common';
 import { ManualClock } from '@dle/common/testing';
 import { expect, it } from 'vitest';
-import { Histogram } from '../../src/metrics/instruments.js';
-import { LatencyHistory } from '../../src/metrics/latency-history.js';
-import { NodeMetrics } from '../../src/metrics/node-metrics.js';
+import { Histogram } from '../../src/base/metrics/instruments.js';
+import { LatencyHistory } from '../../src/base/metrics/latency-history.js';
+import { NodeMetrics } from '../../src/base/metrics/node-metrics.js';
 
 it('keeps the durations of each minute of the last hour', () => {
   const clock = new ManualClock();

@@ -1,10 +1,10 @@
 // @module-tag long
 
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { hashOf } from '../../src/access/access.js';
-import { isLoggedOut, MAX_LOGOUTS, withLogout } from '../../src/access/logouts.js';
-import { LOGIN_MS } from '../../src/http/console-logins.js';
-import { makeTicket, readTicket } from '../../src/http/console-ticket.js';
+import { LOGIN_MS } from '../../src/ports/http/console/logins.js';
+import { makeTicket, readTicket } from '../../src/ports/http/console/ticket.js';
+import { hashOf } from '../../src/state/access/access.js';
+import { isLoggedOut, MAX_LOGOUTS, withLogout } from '../../src/state/access/logouts.js';
 import { eventually, PATIENCE_MS } from '../support/eventually.js';
 import { ask, type ConsoleCluster, logIn, startConsoles } from './console-cluster.js';
 

@@ -1,7 +1,7 @@
 import { isLoopback, isWildcard } from '@dle/net/internal';
 import { describe, expect, it } from 'vitest';
-import { bearerIn, type Channel, isPrivate } from '../../src/http/channel.js';
-import { ConsoleOrigins } from '../../src/http/console-origins.js';
+import { bearerIn, type Channel, isPrivate } from '../../src/ports/http/channel.js';
+import { ConsoleOrigins } from '../../src/ports/http/console/origins.js';
 
 const plain = (headers: Channel['headers'], isLocal = true): Channel => ({
   headers,

@@ -1,9 +1,11 @@
-/** A leader that gets writes faster than it can commit them keeps them small, and in their order. */
+/**
+ * A leader that gets writes faster than it can commit them keeps them small, and in their order.
+ */
 import { DleError, toBytes } from '@dle/common';
 import { onVirtualTime } from '@dle/virtual/testing';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { EncodedTransactions } from '../../src/coordination/client-writes.js';
-import { Thresholds, thresholds } from '../../src/shared/thresholds.js';
+import { Thresholds, thresholds } from '../../src/base/shared/thresholds.js';
+import { EncodedTransactions } from '../../src/state/writes/client-writes.js';
 import { del, put, type Reply, ScriptedNode, type Wish } from './support/scripted-node.js';
 
 onVirtualTime();

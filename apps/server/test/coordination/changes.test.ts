@@ -1,8 +1,8 @@
 import { SeededRandom, toBytes } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
 import { expect, it } from 'vitest';
-import { Changes } from '../../src/keyspace/changes.js';
-import type { PlainChange } from '../../src/keyspace/packed-changes.js';
+import { Changes } from '../../src/state/keyspace/changes.js';
+import type { PlainChange } from '../../src/state/keyspace/packed-changes.js';
 
 type Change = PlainChange & { readonly isSpecial?: boolean };
 

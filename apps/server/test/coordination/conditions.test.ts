@@ -1,7 +1,7 @@
 import { DleError, toBytes } from '@dle/common';
 import { onVirtualTime } from '@dle/virtual/testing';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { sessionKey } from '../../src/state/system-keys.js';
+import { sessionKey } from '../../src/state/records/system-keys.js';
 import { del, put, revisionIs, ScriptedNode } from './support/scripted-node.js';
 
 onVirtualTime();

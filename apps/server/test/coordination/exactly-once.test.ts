@@ -1,7 +1,7 @@
 import { toBytes } from '@dle/common';
 import { onVirtualTime } from '@dle/virtual/testing';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { Access } from '../../src/access/access.js';
+import { Access } from '../../src/state/access/access.js';
 import { put, revisionIs, ScriptedNode, type TestSession } from './support/scripted-node.js';
 
 onVirtualTime();

@@ -5,8 +5,8 @@ import { LogStore } from '@dle/storage';
 import { MemVfs } from '@dle/storage/testing';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { FirstKeys, type FirstKeysSource } from '../../src/state/first-keys.js';
-import { firstKeysIn } from '../../src/state/latest-state.js';
+import { FirstKeys, type FirstKeysSource } from '../../src/state/records/first-keys.js';
+import { firstKeysIn } from '../../src/state/records/latest-state.js';
 
 /** Some contain others, or have a part in common. */
 const RANGES = [

@@ -6,9 +6,9 @@ import { RecordKind, readersOf } from '@dle/storage/internal';
 import { onVirtualTime } from '@dle/virtual/testing';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { KeyCounts, Tally } from '../../src/state/key-counts.js';
-import { readEvents } from '../../src/state/key-events.js';
-import { EVENTS_KEY, isSystemKey, TIME_LIMIT_KEY } from '../../src/state/system-keys.js';
+import { KeyCounts, Tally } from '../../src/state/records/key-counts.js';
+import { readEvents } from '../../src/state/records/key-events.js';
+import { EVENTS_KEY, isSystemKey, TIME_LIMIT_KEY } from '../../src/state/records/system-keys.js';
 import { ANONYMOUS } from '../support/anonymous-caller.js';
 import { del, put, revisionIs, ScriptedNode } from './support/scripted-node.js';
 

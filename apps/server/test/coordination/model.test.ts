@@ -7,7 +7,7 @@ import type { Condition, Lifetime, Operation, OperationResult } from '@dle/proto
 import { onVirtualTime } from '@dle/virtual/testing';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { sessionKey } from '../../src/state/system-keys.js';
+import { sessionKey } from '../../src/state/records/system-keys.js';
 import { type Expected, idOf, Model, type Step } from './support/model.js';
 import {
   put,

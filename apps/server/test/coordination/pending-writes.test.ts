@@ -3,8 +3,8 @@ import { testSeeds } from '@dle/common/test-support';
 import { Dice } from '@dle/common/testing';
 import { newPut, type PutRequest, parseRequest, putRequest } from '@dle/protocol';
 import { expect, it } from 'vitest';
-import { type PendingWrite, PendingWrites } from '../../src/state/pending-writes.js';
-import { NOOP_KEY } from '../../src/state/system-keys.js';
+import { type PendingWrite, PendingWrites } from '../../src/state/records/pending-writes.js';
+import { NOOP_KEY } from '../../src/state/records/system-keys.js';
 
 it.each([10, 5_000])('pending writes of %i keys equal those in a Map', (keys) => {
   const dice = new Dice(keys);

@@ -1,6 +1,6 @@
 import { systemClock } from '@dle/common';
 import { expect, it } from 'vitest';
-import { RealTimeClock } from '../../src/time/real-time-clock.js';
+import { RealTimeClock } from '../../src/state/time/real-time-clock.js';
 
 const NOW = 1_000;
 const DAY = 1_000_000;

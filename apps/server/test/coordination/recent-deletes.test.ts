@@ -1,6 +1,6 @@
 import { toBytes } from '@dle/common';
 import { expect, it } from 'vitest';
-import { RECENT_DELETES, RecentDeletes } from '../../src/state/recent-deletes.js';
+import { RECENT_DELETES, RecentDeletes } from '../../src/state/records/recent-deletes.js';
 
 it.each([1_000, 2 * RECENT_DELETES + 1_000])(
   'overlooks none of %d deletes, and is certain about recent ones',

@@ -2,8 +2,8 @@ import { MAX_CALL_KEYS, SESSION_ID_BYTES } from '@dle/protocol/internal';
 import { LogStore } from '@dle/storage';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it, vi } from 'vitest';
-import { Sessions } from '../../src/sessions/sessions.js';
-import { encodeNumber, sessionKey } from '../../src/state/system-keys.js';
+import { encodeNumber, sessionKey } from '../../src/state/records/system-keys.js';
+import { Sessions } from '../../src/state/sessions/sessions.js';
 import { virtualDisk } from '../support/virtual-cluster.js';
 
 onVirtualTime();

@@ -2,8 +2,13 @@ import { DleError, toBytes } from '@dle/common';
 import { EMPTY_BYTES } from '@dle/common/internal';
 import { onVirtualTime } from '@dle/virtual/testing';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { encodeLifetime } from '../../src/state/lifetime-records.js';
-import { CLOCK_KEY, deadlineKey, encodeNumber, lifetimeKey } from '../../src/state/system-keys.js';
+import { encodeLifetime } from '../../src/state/records/lifetime-records.js';
+import {
+  CLOCK_KEY,
+  deadlineKey,
+  encodeNumber,
+  lifetimeKey,
+} from '../../src/state/records/system-keys.js';
 import { del, put, revisionIs, ScriptedNode } from './support/scripted-node.js';
 
 onVirtualTime();

@@ -7,7 +7,7 @@ import { Dice } from '@dle/common/testing';
 import type { Condition } from '@dle/protocol';
 import { onVirtualTime } from '@dle/virtual/testing';
 import { afterEach, beforeEach, expect, it, type MockInstance, vi } from 'vitest';
-import { LongPolls } from '../../src/waiting/long-polls.js';
+import { LongPolls } from '../../src/base/shared/long-polls.js';
 import { del, put, type Reply, ScriptedNode } from './support/scripted-node.js';
 
 onVirtualTime();

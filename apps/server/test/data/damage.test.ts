@@ -1,6 +1,6 @@
 import { DleError } from '@dle/common';
 import { describe, expect, it } from 'vitest';
-import { isDamage, isDiskFailure } from '../../src/data/damage.js';
+import { isDamage, isDiskFailure } from '../../src/cluster/data/damage.js';
 
 function failed(operation: string, system: string): DleError {
   const cause = Object.assign(new Error(system), { code: system });

@@ -7,7 +7,7 @@ import {
   type Identity,
   IdentityKeeper,
   readIdentity,
-} from '../../src/data/identity.js';
+} from '../../src/cluster/data/identity.js';
 import { diskOf } from '../support/disk.js';
 
 const DIRECTORY = '/node';

@@ -9,7 +9,7 @@ import { Client } from '@dle/client';
 import { silentLogger } from '@dle/common';
 import { LogStore } from '@dle/storage';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { restoreBackup } from '../../src/backup/restore.js';
+import { restoreBackup } from '../../src/cluster/backup/restore.js';
 import { createNode } from '../../src/index.js';
 import { freePorts } from '../../src/testing/process-cluster.js';
 

@@ -8,7 +8,7 @@ import {
   resetStore,
   resumeStoreReset,
   scheduleStoreReset,
-} from '../../src/data/store-reset.js';
+} from '../../src/cluster/data/store-reset.js';
 import { diskOf } from '../support/disk.js';
 
 const DIRECTORY = '/node';

@@ -1,7 +1,7 @@
 import { silentLogger } from '@dle/common';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { afterEach, it } from 'vitest';
-import { readIdentity } from '../../src/data/identity.js';
+import { readIdentity } from '../../src/cluster/data/identity.js';
 import { endpointOf, VirtualCluster } from '../support/virtual-cluster.js';
 
 onVirtualTime();

@@ -2,7 +2,7 @@ import { systemClock } from '@dle/common';
 import { RaftLog } from '@dle/raft';
 import { LogStore } from '@dle/storage';
 import { expect, it } from 'vitest';
-import { readStoredMembership } from '../../src/data/stored-membership.js';
+import { readStoredMembership } from '../../src/cluster/data/stored-membership.js';
 import { diskOf } from '../support/disk.js';
 
 it('a node that reads its members leaves to Raft how long it was silent', async () => {

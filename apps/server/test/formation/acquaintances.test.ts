@@ -5,10 +5,10 @@ import { randomBelow } from '@dle/common/internal';
 import { rounds, testSeeds } from '@dle/common/test-support';
 import { NEWEST_CLUSTER_VERSION } from '@dle/protocol/internal';
 import { expect, it } from 'vitest';
-import { Acquaintances } from '../../src/formation/acquaintances.js';
-import { decide } from '../../src/formation/decide.js';
-import type { NodeInfo } from '../../src/peers/identify.js';
-import type { Member } from '../../src/shared/member.js';
+import type { Member } from '../../src/base/shared/member.js';
+import { Acquaintances } from '../../src/cluster/formation/acquaintances.js';
+import { decide } from '../../src/cluster/formation/decide.js';
+import type { NodeInfo } from '../../src/cluster/peers/identify.js';
 
 const SHARED = 'shared:9001';
 

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { type Answer, type Decision, decide, metOf } from '../../src/formation/decide.js';
-import type { NodeInfo } from '../../src/peers/identify.js';
-import type { Member } from '../../src/shared/member.js';
+import type { Member } from '../../src/base/shared/member.js';
+import { type Answer, type Decision, decide, metOf } from '../../src/cluster/formation/decide.js';
+import type { NodeInfo } from '../../src/cluster/peers/identify.js';
 
 const member = (id: number, instance = `i${id}`): Member => ({
   id,

@@ -1,9 +1,11 @@
 import { SeededRandom, silentLogger } from '@dle/common';
 import { expect, it } from 'vitest';
-import { NodeHealth } from '../../src/health/node-health.js';
-import type { Peer } from '../../src/peers/peer.js';
+import { NodeHealth } from '../../src/cluster/health/node-health.js';
+import type { Peer } from '../../src/cluster/peers/peer.js';
 
-/** One second of a node: its longest fsync, its longest pause, and its CPU time, in milliseconds. */
+/**
+ * One second of a node: its longest fsync, its longest pause, and its CPU time, in milliseconds.
+ */
 interface Second {
   readonly flushMs?: number;
   readonly lateMs?: number;

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { bestOf, type Candidate } from '../../src/consensus/ranking.js';
+import { bestOf, type Candidate } from '../../src/cluster/leader/ranking.js';
 
 const WORST = {
   isAble: false,

@@ -5,7 +5,12 @@ import { silentLogger, systemClock } from '@dle/common';
 import { turns } from '@dle/common/test-support';
 import { Admission, type AdmissionOptions, parseAddress } from '@dle/net';
 import { expect, it, onTestFinished } from 'vitest';
-import { type HttpAnswer, type HttpHandler, HttpPort, TEXT } from '../../src/http/http-port.js';
+import {
+  type HttpAnswer,
+  type HttpHandler,
+  HttpPort,
+  TEXT,
+} from '../../src/ports/http/http-port.js';
 import { eventually } from '../support/eventually.js';
 
 const MIB = 1024 * 1024;

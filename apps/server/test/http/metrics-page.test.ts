@@ -5,8 +5,8 @@ import { generatedPartOf, HOW_TO_RENEW } from '@dle/harness';
 import type { Admission } from '@dle/net';
 import { exampleStatus } from '@dle/protocol/testing';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { MetricsText } from '../../src/metrics/instruments.js';
-import { NodeMetrics } from '../../src/metrics/node-metrics.js';
+import { MetricsText } from '../../src/base/metrics/instruments.js';
+import { NodeMetrics } from '../../src/base/metrics/node-metrics.js';
 
 const ALERTS = new URL('../../../../deploy/alerts.yaml', import.meta.url);
 

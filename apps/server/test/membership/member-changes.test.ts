@@ -9,8 +9,11 @@ import {
 import { LEADER_HINT, NEWEST_CLUSTER_VERSION } from '@dle/protocol/internal';
 import type { Configuration, MembershipChange } from '@dle/raft';
 import { describe, expect, it } from 'vitest';
-import { MemberChanges, type MemberChangesComponents } from '../../src/consensus/member-changes.js';
-import type { Member } from '../../src/shared/member.js';
+import type { Member } from '../../src/base/shared/member.js';
+import {
+  MemberChanges,
+  type MemberChangesComponents,
+} from '../../src/cluster/membership/member-changes.js';
 
 type Settle = (error: DleError | undefined, index: number) => void;
 

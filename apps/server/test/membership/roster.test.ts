@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { Roster } from '../../src/membership/roster.js';
-import type { Member } from '../../src/shared/member.js';
+import type { Member } from '../../src/base/shared/member.js';
+import { Roster } from '../../src/cluster/peers/roster.js';
 
 const member = (id: number): Member => ({ id, instance: `i${id}`, address: `127.0.0.1:${id}` });
 

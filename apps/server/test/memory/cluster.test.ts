@@ -5,7 +5,7 @@ import { silentLogger } from '@dle/common';
 import { addressOf } from '@dle/virtual';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it, onTestFinished } from 'vitest';
-import { FORGET_EVERY } from '../../src/state/key-counts.js';
+import { FORGET_EVERY } from '../../src/state/records/key-counts.js';
 import { RawConnection, type Value } from '../redis/raw-connection.js';
 import { endpointOf, VirtualCluster } from '../support/virtual-cluster.js';
 import { growthOf, type Round, type Size } from './growth.js';

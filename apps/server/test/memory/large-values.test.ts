@@ -10,7 +10,7 @@ import { MappedValue } from '@dle/storage/internal';
 import { Redis } from 'ioredis';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createNode } from '../../src/index.js';
-import { PinnedState } from '../../src/state/pinned-state.js';
+import { PinnedState } from '../../src/state/records/pinned-state.js';
 import { freePorts } from '../../src/testing/process-cluster.js';
 import { eventually } from '../support/eventually.js';
 

@@ -2,10 +2,10 @@ import type { DleError } from '@dle/common';
 import { PROTOCOL_RANGE, type Rpc } from '@dle/net';
 import { NEWEST_CLUSTER_VERSION } from '@dle/protocol/internal';
 import { describe, expect, it } from 'vitest';
-import { Roster } from '../../src/membership/roster.js';
+import type { Member } from '../../src/base/shared/member.js';
+import { CLOCK } from '../../src/cluster/peers/identify.js';
+import { Roster } from '../../src/cluster/peers/roster.js';
 import { NodeAcceptor, type NodeAcceptorComponents } from '../../src/node/node-acceptor.js';
-import { CLOCK } from '../../src/peers/identify.js';
-import type { Member } from '../../src/shared/member.js';
 
 const member = (id: number): Member => ({ id, instance: `i${id}`, address: `127.0.0.1:${id}` });
 

@@ -1,9 +1,9 @@
 import { resolve } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { parseSize } from '../../src/base/shared/size.js';
 import { readConfiguration } from '../../src/cli/configuration.js';
 import { serverCommandLine, withFlags } from '../../src/cli/flags.js';
 import { resolveOptions } from '../../src/node/options.js';
-import { parseSize } from '../../src/shared/size.js';
 
 async function settingsOf(words: readonly string[]): Promise<object> {
   const flags = await withFlags(serverCommandLine('dle-server', words)).parseAsync();

@@ -2,9 +2,9 @@ import { LogStore } from '@dle/storage';
 import { IndexComparison } from '@dle/storage/test-support';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { beforeEach, expect, it } from 'vitest';
-import { createStore } from '../../src/backup/restore.js';
-import { withSurvivingState } from '../../src/backup/surviving-log.js';
-import { Tally } from '../../src/state/key-counts.js';
+import { createStore } from '../../src/cluster/backup/restore.js';
+import { withSurvivingState } from '../../src/cluster/backup/surviving-log.js';
+import { Tally } from '../../src/state/records/key-counts.js';
 import { endpointOf, VirtualCluster } from '../support/virtual-cluster.js';
 
 onVirtualTime();

@@ -3,7 +3,7 @@ import { RaftLog } from '@dle/raft';
 import { LogStore } from '@dle/storage';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it, onTestFinished } from 'vitest';
-import { firstConfiguration } from '../../src/membership/membership.js';
+import { firstConfiguration } from '../../src/state/records/membership.js';
 import { RawConnection, type Value } from '../redis/raw-connection.js';
 import { endpointOf, VirtualCluster } from '../support/virtual-cluster.js';
 

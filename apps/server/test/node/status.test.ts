@@ -1,9 +1,9 @@
 import { type MemberStatus, parseStatus } from '@dle/protocol';
 import type { CoreStatus } from '@dle/raft';
 import { describe, expect, it } from 'vitest';
+import type { Member } from '../../src/base/shared/member.js';
 import type { NodeState } from '../../src/node/node-state.js';
 import { nodeStatus } from '../../src/node/status.js';
-import type { Member } from '../../src/shared/member.js';
 
 const member = (id: number): Member => ({ id, instance: `i${id}`, address: `127.0.0.1:900${id}` });
 

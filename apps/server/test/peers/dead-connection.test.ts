@@ -4,7 +4,7 @@ import { parseAddress, type Socket, type Sockets, TcpServer } from '@dle/net';
 import { NEWEST_CLUSTER_VERSION } from '@dle/protocol/internal';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it } from 'vitest';
-import { Peer } from '../../src/peers/peer.js';
+import { Peer } from '../../src/cluster/peers/peer.js';
 import { endpointOf } from '../support/virtual-cluster.js';
 
 const INSTANCE = 'b'.repeat(32);

@@ -2,11 +2,11 @@ import { silentLogger } from '@dle/common';
 import { ManualClock } from '@dle/common/testing';
 import type { Message } from '@dle/raft';
 import { describe, expect, it } from 'vitest';
-import { DelayMeter } from '../../src/health/delay-meter.js';
-import { Ticks } from '../../src/health/ticks.js';
-import { Histogram } from '../../src/metrics/instruments.js';
-import { LeaderWatch } from '../../src/peers/leader-watch.js';
-import type { PeerReport } from '../../src/peers/probe.js';
+import { Histogram } from '../../src/base/metrics/instruments.js';
+import { DelayMeter } from '../../src/cluster/health/delay-meter.js';
+import { Ticks } from '../../src/cluster/health/ticks.js';
+import { LeaderWatch } from '../../src/cluster/peers/leader-watch.js';
+import type { PeerReport } from '../../src/cluster/peers/probe.js';
 
 /** Node 1 of three, with the default election timeout. The test plays its Raft messages. */
 function watching() {

@@ -2,7 +2,7 @@ import { turns } from '@dle/common/test-support';
 import { ManualClock } from '@dle/common/testing';
 import type { Control, Waiter } from '@dle/net';
 import { describe, expect, it } from 'vitest';
-import { PATIENCE_MS, PROBE_EVERY_MS, Probe } from '../../src/peers/probe.js';
+import { PATIENCE_MS, PROBE_EVERY_MS, Probe } from '../../src/cluster/peers/probe.js';
 
 /** A probe of a member that the test plays. */
 function probing() {

@@ -6,8 +6,8 @@ import { LogStore } from '@dle/storage';
 import { recordBytes } from '@dle/storage/internal';
 import { MemVfs } from '@dle/storage/testing';
 import { describe, it } from 'vitest';
-import { StoreMachine } from '../../src/replica/replica.js';
-import { writePuts } from '../../src/state/put-entries.js';
+import { writePuts } from '../../src/state/records/put-entries.js';
+import { StoreMachine } from '../../src/state/replica/replica.js';
 
 const TERM = 2;
 const KEYS = ['a', 'b', 'c'];

@@ -1,8 +1,8 @@
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import type { Redis } from 'ioredis';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { RequestMetrics } from '../../src/metrics/request-metrics.js';
-import { unavailable } from '../../src/shared/errors.js';
+import { RequestMetrics } from '../../src/base/metrics/request-metrics.js';
+import { unavailable } from '../../src/base/shared/errors.js';
 import { interceptSteps, startRedisCluster } from './redis-cluster.js';
 
 onVirtualTime();

@@ -4,7 +4,7 @@ import type { Client } from '@dle/client';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import type { Redis } from 'ioredis';
 import { describe, expect, it, vi } from 'vitest';
-import { kindOf, SYSTEM_KEYS } from '../../src/state/system-keys.js';
+import { kindOf, SYSTEM_KEYS } from '../../src/state/records/system-keys.js';
 import type { VirtualCluster } from '../support/virtual-cluster.js';
 import { startRedisCluster } from './redis-cluster.js';
 

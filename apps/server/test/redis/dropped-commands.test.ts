@@ -4,8 +4,8 @@
 import { DleError } from '@dle/common';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { RedisKeyspace } from '../../src/redis-steps/redis-keyspace.js';
-import { isRoutine, OUT_OF_ORDER } from '../../src/redis-steps/refusals.js';
+import { RedisKeyspace } from '../../src/ports/redis-steps/redis-keyspace.js';
+import { isRoutine, OUT_OF_ORDER } from '../../src/ports/redis-steps/refusals.js';
 import { fill, KEY_NAMES, READ_MS, startColdCluster, VALUE } from '../replica/cold-cluster.js';
 import { RawConnection, type Value } from './raw-connection.js';
 import { interceptSteps, startRedisCluster } from './redis-cluster.js';

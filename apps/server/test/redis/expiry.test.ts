@@ -4,7 +4,7 @@ import type { Client } from '@dle/client';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import type { Redis } from 'ioredis';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { Expiry } from '../../src/time/expiry.js';
+import { Expiry } from '../../src/state/time/expiry.js';
 import { startRedisCluster } from './redis-cluster.js';
 
 onVirtualTime();

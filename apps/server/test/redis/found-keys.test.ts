@@ -1,7 +1,7 @@
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { AppliedState } from '../../src/state/applied-state.js';
-import { LatestState } from '../../src/state/latest-state.js';
+import { AppliedState } from '../../src/state/records/applied-state.js';
+import { LatestState } from '../../src/state/records/latest-state.js';
 import { startRedisCluster } from './redis-cluster.js';
 
 onVirtualTime();

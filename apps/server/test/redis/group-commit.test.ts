@@ -1,7 +1,7 @@
 import { ManualClock } from '@dle/common/testing';
 import { expect, it } from 'vitest';
-import type { Caller } from '../../src/access/access.js';
-import { GroupCommit } from '../../src/redis-calls/group-commit.js';
+import { GroupCommit } from '../../src/ports/redis-calls/group-commit.js';
+import type { Caller } from '../../src/state/access/access.js';
 
 function setUp() {
   const clock = new ManualClock();

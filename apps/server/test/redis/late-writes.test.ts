@@ -4,8 +4,8 @@ import { type DelRequest, forwardRequest, parseRequest, putRequest } from '@dle/
 import type { Step } from '@dle/redis';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { Probe } from '../../src/peers/probe.js';
-import { RedisKeyspace } from '../../src/redis-steps/redis-keyspace.js';
+import { Probe } from '../../src/cluster/peers/probe.js';
+import { RedisKeyspace } from '../../src/ports/redis-steps/redis-keyspace.js';
 import type { VirtualCluster } from '../support/virtual-cluster.js';
 import { startRedisCluster } from './redis-cluster.js';
 

@@ -4,12 +4,15 @@ import type { KeyChange } from '@dle/redis';
 import { encodeWords } from '@dle/redis/internal';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it, onTestFinished } from 'vitest';
-import { Availability, type NodeView } from '../../src/consensus/availability.js';
-import type { Peer } from '../../src/peers/peer.js';
-import { keySpaceEvents } from '../../src/redis-port/key-space-events.js';
-import { NodeBackend, type NodeBackendComponents } from '../../src/redis-port/node-backend.js';
-import { PeerQuestions } from '../../src/redis-port/peer-questions.js';
-import { waitsOf } from '../../src/shared/waits.js';
+import { waitsOf } from '../../src/base/shared/waits.js';
+import type { Peer } from '../../src/cluster/peers/peer.js';
+import { Availability, type NodeView } from '../../src/cluster/raft/availability.js';
+import { keySpaceEvents } from '../../src/ports/redis-port/key-space-events.js';
+import {
+  NodeBackend,
+  type NodeBackendComponents,
+} from '../../src/ports/redis-port/node-backend.js';
+import { PeerQuestions } from '../../src/ports/redis-port/peer-questions.js';
 import { ANONYMOUS } from '../support/anonymous-caller.js';
 import { VirtualCluster } from '../support/virtual-cluster.js';
 

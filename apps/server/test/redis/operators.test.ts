@@ -3,7 +3,7 @@
 import type { Clock } from '@dle/common';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { RequestKeys } from '../../src/keyspace/request-keys.js';
+import { RequestKeys } from '../../src/state/keyspace/request-keys.js';
 import { RawConnection, type Value } from './raw-connection.js';
 import { startRedisCluster } from './redis-cluster.js';
 

@@ -7,7 +7,7 @@ import { Dice } from '@dle/common/testing';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import type { Redis } from 'ioredis';
 import { describe, expect, it, vi } from 'vitest';
-import { kindOf, SYSTEM_KEYS } from '../../src/state/system-keys.js';
+import { kindOf, SYSTEM_KEYS } from '../../src/state/records/system-keys.js';
 import type { VirtualCluster } from '../support/virtual-cluster.js';
 import { startBusyRedisCluster, startRedisCluster } from './redis-cluster.js';
 

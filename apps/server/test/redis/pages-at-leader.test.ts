@@ -5,7 +5,7 @@ import { Dice } from '@dle/common/testing';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import type { Redis } from 'ioredis';
 import { expect, it, onTestFinished } from 'vitest';
-import { Thresholds, thresholds } from '../../src/shared/thresholds.js';
+import { Thresholds, thresholds } from '../../src/base/shared/thresholds.js';
 import { startColdCluster } from '../replica/cold-cluster.js';
 import { startRedisCluster } from './redis-cluster.js';
 

@@ -5,7 +5,7 @@ import { DleError } from '@dle/common';
 import { Thresholds, thresholds } from '@dle/redis/internal';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { EntryDraft } from '../../src/state/batch.js';
+import { EntryDraft } from '../../src/state/records/batch.js';
 import { startCountingCluster } from '../support/call-costs.js';
 import { RawConnection, type Value } from './raw-connection.js';
 import { interceptSteps, startRedisCluster } from './redis-cluster.js';

@@ -2,7 +2,7 @@ import { rounds } from '@dle/common/test-support';
 import { Dice } from '@dle/common/testing';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it } from 'vitest';
-import { kindOf, SYSTEM_KEYS } from '../../src/state/system-keys.js';
+import { kindOf, SYSTEM_KEYS } from '../../src/state/records/system-keys.js';
 import type { VirtualCluster } from '../support/virtual-cluster.js';
 import { elect, startRedisCluster } from './redis-cluster.js';
 

@@ -2,7 +2,7 @@
 import { DleError } from '@dle/common';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { beforeEach, describe, expect, it, vi } from 'vitest';
-import { Commands } from '../../src/redis-calls/commands.js';
+import { Commands } from '../../src/ports/redis-calls/call-router.js';
 import type { ClusterOptions } from '../support/virtual-cluster.js';
 import { consensusOf, JOBS, loseReplies, POLL, receiptsAt, returnedIn } from './lost-replies.js';
 import { RawConnection } from './raw-connection.js';

@@ -3,7 +3,7 @@ import { addressOf } from '@dle/virtual';
 import { world } from '@dle/virtual/testing';
 import { AbstractConnector, Redis } from 'ioredis';
 import { type MockInstance, onTestFinished, vi } from 'vitest';
-import * as stepsWrite from '../../src/redis-steps/steps-write.js';
+import * as stepsWrite from '../../src/ports/redis-steps/steps-write.js';
 import type { ClusterOptions } from '../support/virtual-cluster.js';
 import { VirtualCluster } from '../support/virtual-cluster.js';
 

@@ -4,7 +4,7 @@ import type { Clock } from '@dle/common';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import type { Redis } from 'ioredis';
 import { expect, it, onTestFinished } from 'vitest';
-import { Thresholds, thresholds } from '../../src/shared/thresholds.js';
+import { Thresholds, thresholds } from '../../src/base/shared/thresholds.js';
 import { startRedisCluster } from './redis-cluster.js';
 
 onVirtualTime();

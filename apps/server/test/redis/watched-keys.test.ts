@@ -4,9 +4,9 @@ import { toBytes } from '@dle/common';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import type { Redis } from 'ioredis';
 import { describe, expect, it } from 'vitest';
-import { LatestState } from '../../src/state/latest-state.js';
-import { RECENT_DELETES } from '../../src/state/recent-deletes.js';
-import { collectionId, pageKey } from '../../src/state/system-keys.js';
+import { LatestState } from '../../src/state/records/latest-state.js';
+import { RECENT_DELETES } from '../../src/state/records/recent-deletes.js';
+import { collectionId, pageKey } from '../../src/state/records/system-keys.js';
 import { startRedisCluster } from './redis-cluster.js';
 
 onVirtualTime();

@@ -2,7 +2,7 @@ import { toBytes } from '@dle/common';
 import { lostDataStates } from '@dle/raft';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it } from 'vitest';
-import { resetStore } from '../../src/data/store-reset.js';
+import { resetStore } from '../../src/cluster/data/store-reset.js';
 import { VirtualCluster } from '../support/virtual-cluster.js';
 
 onVirtualTime();

@@ -1,6 +1,6 @@
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { afterEach, expect, it, vi } from 'vitest';
-import { RaftRunner } from '../../src/consensus/raft-runner.js';
+import { RaftRunner } from '../../src/cluster/raft/raft-runner.js';
 import { VirtualCluster } from '../support/virtual-cluster.js';
 
 onVirtualTime();

@@ -1,7 +1,7 @@
 import type { Clock } from '@dle/common';
 import { describe, expect, it } from 'vitest';
-import type { Consensus } from '../../src/consensus/raft-runner.js';
-import { RepairPermits } from '../../src/repair/repair-permits.js';
+import type { Consensus } from '../../src/cluster/raft/raft-runner.js';
+import { RepairPermits } from '../../src/cluster/repair/repair-permits.js';
 
 /** A leader that can permit a reset to the members in `spares`, and a clock that the test sets. */
 function setUp(electionTimeoutMs = 500) {

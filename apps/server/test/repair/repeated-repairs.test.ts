@@ -2,9 +2,9 @@ import { DleError, silentLogger } from '@dle/common';
 import { lostDataStates } from '@dle/raft';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it } from 'vitest';
-import { IdentityKeeper } from '../../src/data/identity.js';
-import { resetStore } from '../../src/data/store-reset.js';
-import { Repairs, type RepairsComponents } from '../../src/repair/repairs.js';
+import { IdentityKeeper } from '../../src/cluster/data/identity.js';
+import { resetStore } from '../../src/cluster/data/store-reset.js';
+import { Repairs, type RepairsComponents } from '../../src/cluster/repair/repairs.js';
 import { virtualDisk } from '../support/virtual-cluster.js';
 import { startScriptedMember } from './scripted-member.js';
 

@@ -1,7 +1,7 @@
 import { silentLogger } from '@dle/common';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it } from 'vitest';
-import { requestRepairPermit } from '../../src/repair/repair-permits.js';
+import { requestRepairPermit } from '../../src/cluster/repair/repair-permits.js';
 import { startScriptedMember } from './scripted-member.js';
 
 onVirtualTime();

@@ -2,8 +2,8 @@
 import type { Lock } from '@dle/client';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { Thresholds, thresholds } from '../../src/shared/thresholds.js';
-import { ColdWrites } from '../../src/state/cold-writes.js';
+import { Thresholds, thresholds } from '../../src/base/shared/thresholds.js';
+import { ColdWrites } from '../../src/state/writes/cold-writes.js';
 import {
   fill,
   KEY_NAMES,

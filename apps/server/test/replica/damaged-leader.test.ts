@@ -1,7 +1,7 @@
 import { DleError } from '@dle/common';
 import { expect, it } from 'vitest';
-import { DamagedLeader } from '../../src/consensus/leadership-transfer.js';
-import type { RaftRunner } from '../../src/consensus/raft-runner.js';
+import { DamagedLeader } from '../../src/cluster/raft/leadership-transfer.js';
+import type { RaftRunner } from '../../src/cluster/raft/raft-runner.js';
 
 /** A leader that no voter can replace. */
 function leader() {

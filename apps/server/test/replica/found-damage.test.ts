@@ -1,9 +1,9 @@
 import { toBytes } from '@dle/common';
 import { EntryBatchBuilder } from '@dle/storage/internal';
 import { expect, it } from 'vitest';
-import { ChangeFeed } from '../../src/feed/change-feed.js';
-import { Replica } from '../../src/replica/replica.js';
-import { BusySections } from '../../src/shared/busy.js';
+import { BusySections } from '../../src/base/shared/busy.js';
+import { ChangeFeed } from '../../src/state/feed/change-feed.js';
+import { Replica } from '../../src/state/replica/replica.js';
 import { diskOf } from '../support/disk.js';
 
 it('a damaged frame without needed entries is reported as harmless', async () => {

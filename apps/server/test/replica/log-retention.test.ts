@@ -5,8 +5,8 @@ import { forwardRequest } from '@dle/protocol';
 import type { LogStore } from '@dle/storage';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it, onTestFinished } from 'vitest';
-import { keySpaceEvents } from '../../src/redis-port/key-space-events.js';
-import { LogRetention } from '../../src/replica/log-retention.js';
+import { keySpaceEvents } from '../../src/ports/redis-port/key-space-events.js';
+import { LogRetention } from '../../src/state/replica/log-retention.js';
 import { type ClusterOptions, VirtualCluster } from '../support/virtual-cluster.js';
 
 onVirtualTime();

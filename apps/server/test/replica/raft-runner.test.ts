@@ -5,8 +5,8 @@ import {
   RaftRunner,
   type RaftRunnerComponents,
   type RaftRunnerOptions,
-} from '../../src/consensus/raft-runner.js';
-import type { Replica } from '../../src/replica/replica.js';
+} from '../../src/cluster/raft/raft-runner.js';
+import type { Replica } from '../../src/state/replica/replica.js';
 
 const replica = (name: string): Replica => {
   const close = async (): Promise<void> => void events.push(`close ${name}`);

@@ -1,8 +1,8 @@
 import { type Clock, DleError, silentLogger, systemClock } from '@dle/common';
 import { describe, expect, it } from 'vitest';
-import type { RaftRunner } from '../../src/consensus/raft-runner.js';
-import { ReplicaReopener } from '../../src/repair/replica-reopener.js';
-import type { Replica } from '../../src/replica/replica.js';
+import type { RaftRunner } from '../../src/cluster/raft/raft-runner.js';
+import { ReplicaReopener } from '../../src/cluster/repair/replica-reopener.js';
+import type { Replica } from '../../src/state/replica/replica.js';
 
 const MINUTE = 60_000;
 const POISONED = new DleError('DLE_STORAGE_POISONED', 'a flush has failed');

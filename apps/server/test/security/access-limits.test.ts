@@ -2,9 +2,9 @@ import type { Client } from '@dle/client';
 import { type DleError, SeededRandom, systemClock } from '@dle/common';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { afterEach, expect, it } from 'vitest';
-import { Access } from '../../src/access/access.js';
-import { changeAccess } from '../../src/api/change-access.js';
-import type { Consensus } from '../../src/consensus/raft-runner.js';
+import type { Consensus } from '../../src/cluster/raft/raft-runner.js';
+import { changeAccess } from '../../src/ports/api/change-access.js';
+import { Access } from '../../src/state/access/access.js';
 import { VirtualCluster } from '../support/virtual-cluster.js';
 
 onVirtualTime();

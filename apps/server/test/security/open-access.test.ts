@@ -1,9 +1,9 @@
 import { getRequest } from '@dle/protocol';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import * as storedMembership from '../../src/data/stored-membership.js';
+import { refuseOpenAccess } from '../../src/base/security/open-access.js';
+import * as storedMembership from '../../src/cluster/data/stored-membership.js';
 import { type NodeOptions, resolveOptions } from '../../src/node/options.js';
-import { refuseOpenAccess } from '../../src/security/open-access.js';
 import { VirtualCluster } from '../support/virtual-cluster.js';
 
 onVirtualTime();

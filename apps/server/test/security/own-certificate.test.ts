@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { certificateDefect, readCertificates } from '../../src/security/certificates.js';
+import { certificateDefect, readCertificates } from '../../src/base/security/certificates.js';
 import { Certificates } from '../../src/testing/index.js';
 
 it('a node does not warn about another spelling of the name in its certificate', () => {

@@ -4,7 +4,11 @@ import { compareBytes, toBytes } from '@dle/common';
 import type { ClientRequest, KeyBounds, Transaction } from '@dle/protocol';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { authorize, authorizeTransaction, Permissions } from '../../src/access/permissions.js';
+import {
+  authorize,
+  authorizeTransaction,
+  Permissions,
+} from '../../src/state/access/permissions.js';
 
 const EFFORT = Number(process.env.DLE_TEST_EFFORT ?? 1);
 const SETTINGS = { numRuns: 2_000 * EFFORT };

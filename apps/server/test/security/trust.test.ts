@@ -5,8 +5,8 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import type { PeerCertificate } from '@dle/net';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { CLIENT_PURPOSE, SERVER_PURPOSE } from '../../src/security/certificates.js';
-import { isTrusted } from '../../src/security/trust.js';
+import { CLIENT_PURPOSE, SERVER_PURPOSE } from '../../src/base/security/certificates.js';
+import { isTrusted } from '../../src/base/security/trust.js';
 import { type CertificateOptions, Certificates } from '../../src/testing/certificates.js';
 
 const AUTHORITY = 'basicConstraints=critical,CA:true';

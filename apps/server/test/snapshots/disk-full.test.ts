@@ -5,10 +5,13 @@ import { encodeBaseState } from '@dle/raft/internal';
 import { LogStore } from '@dle/storage';
 import { EntryBatchBuilder, type SnapshotExport } from '@dle/storage/internal';
 import { expect, it } from 'vitest';
-import { firstConfiguration } from '../../src/membership/membership.js';
-import { VERSION_FOR } from '../../src/shared/cluster-version.js';
-import { encodeSnapshotRequest, type SnapshotRequest } from '../../src/snapshots/messages.js';
-import { SnapshotReceiver } from '../../src/snapshots/snapshot-receiver.js';
+import { VERSION_FOR } from '../../src/base/shared/cluster-version.js';
+import {
+  encodeSnapshotRequest,
+  type SnapshotRequest,
+} from '../../src/cluster/snapshots/messages.js';
+import { SnapshotReceiver } from '../../src/cluster/snapshots/snapshot-receiver.js';
+import { firstConfiguration } from '../../src/state/records/membership.js';
 import { diskOf } from '../support/disk.js';
 
 const TERM = 3;

@@ -1,8 +1,11 @@
 import { silentLogger } from '@dle/common';
 import type { SnapshotImporter } from '@dle/storage/internal';
 import { expect, it } from 'vitest';
-import { IdentityKeeper, readIdentity } from '../../src/data/identity.js';
-import { installSnapshot, type ReplacementComponents } from '../../src/repair/install-snapshot.js';
+import { IdentityKeeper, readIdentity } from '../../src/cluster/data/identity.js';
+import {
+  installSnapshot,
+  type ReplacementComponents,
+} from '../../src/cluster/repair/install-snapshot.js';
 import { diskOf } from '../support/disk.js';
 
 const DIRECTORY = '/node';

@@ -5,7 +5,7 @@ import {
   parseProgress,
   parseSnapshotRequest,
   type SnapshotRequest,
-} from '../../src/snapshots/messages.js';
+} from '../../src/cluster/snapshots/messages.js';
 
 const whole = fc.nat(Number.MAX_SAFE_INTEGER);
 const bytes = fc.uint8Array({ maxLength: 20 });

@@ -7,11 +7,11 @@ import { type Floor, LogStore } from '@dle/storage';
 import { EntryBatchBuilder, type SnapshotImporter } from '@dle/storage/internal';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { describe, expect, it } from 'vitest';
-import { ChangeFeed } from '../../src/feed/change-feed.js';
-import { Replica } from '../../src/replica/replica.js';
-import { BusySections } from '../../src/shared/busy.js';
-import { SnapshotReceiver } from '../../src/snapshots/snapshot-receiver.js';
-import { SnapshotSender } from '../../src/snapshots/snapshot-sender.js';
+import { BusySections } from '../../src/base/shared/busy.js';
+import { SnapshotReceiver } from '../../src/cluster/snapshots/snapshot-receiver.js';
+import { SnapshotSender } from '../../src/cluster/snapshots/snapshot-sender.js';
+import { ChangeFeed } from '../../src/state/feed/change-feed.js';
+import { Replica } from '../../src/state/replica/replica.js';
 import { virtualDisk } from '../support/virtual-cluster.js';
 
 const TERM = 3;

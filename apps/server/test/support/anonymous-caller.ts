@@ -1,4 +1,4 @@
-import { Access, type Caller } from '../../src/access/access.js';
+import { Access, type Caller } from '../../src/state/access/access.js';
 
 /** A client without a token, in a cluster that requires none. */
 export const ANONYMOUS: Caller = new Access({

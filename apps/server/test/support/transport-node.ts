@@ -7,12 +7,12 @@ import {
   TcpServer,
 } from '@dle/net';
 import { NEWEST_CLUSTER_VERSION } from '@dle/protocol/internal';
-import type { IdentifyComponents } from '../../src/peers/identify.js';
-import { PeerTransport } from '../../src/peers/peer-transport.js';
-import { BusySections } from '../../src/shared/busy.js';
-import type { Member } from '../../src/shared/member.js';
-import { PatientClock } from '../../src/shared/patient-clock.js';
-import { waitsOf } from '../../src/shared/waits.js';
+import { BusySections } from '../../src/base/shared/busy.js';
+import type { Member } from '../../src/base/shared/member.js';
+import { PatientClock } from '../../src/base/shared/patient-clock.js';
+import { waitsOf } from '../../src/base/shared/waits.js';
+import type { IdentifyComponents } from '../../src/cluster/peers/identify.js';
+import { PeerTransport } from '../../src/cluster/peers/peer-transport.js';
 
 const CLUSTER = 'c1';
 

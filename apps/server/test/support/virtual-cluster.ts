@@ -12,7 +12,7 @@ import { MemVfs } from '@dle/storage/testing';
 import { addressOf, type VirtualProcess } from '@dle/virtual';
 import { world } from '@dle/virtual/testing';
 import { onTestFinished } from 'vitest';
-import type { Consensus } from '../../src/consensus/raft-runner.js';
+import type { Consensus } from '../../src/cluster/raft/raft-runner.js';
 import { createNode, type DleNode, type NodeOptions } from '../../src/index.js';
 import type { NodeComponents } from '../../src/node/options.js';
 import { virtualBeatThread } from '../../src/test-support/virtual-beat-thread.js';

@@ -8,8 +8,8 @@ import { NEWEST_CLUSTER_VERSION } from '@dle/protocol/internal';
 import { LogStore } from '@dle/storage';
 import { Redis } from 'ioredis';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { restoreState } from '../../src/backup/restore.js';
-import { withSurvivingState } from '../../src/backup/surviving-log.js';
+import { restoreState } from '../../src/cluster/backup/restore.js';
+import { withSurvivingState } from '../../src/cluster/backup/surviving-log.js';
 import { createNode, type DleNode, type NodeOptions } from '../../src/index.js';
 import { createClusterOfVersion, freePorts } from '../../src/testing/process-cluster.js';
 

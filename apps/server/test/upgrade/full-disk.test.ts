@@ -3,7 +3,7 @@ import { LogStore } from '@dle/storage';
 import { EntryBatchBuilder } from '@dle/storage/internal';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it, onTestFinished } from 'vitest';
-import { firstConfiguration } from '../../src/membership/membership.js';
+import { firstConfiguration } from '../../src/state/records/membership.js';
 import { endpointOf, VirtualCluster } from '../support/virtual-cluster.js';
 
 onVirtualTime();

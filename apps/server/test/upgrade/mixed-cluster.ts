@@ -5,7 +5,7 @@ import { isDleError } from '@dle/common';
 import { RaftLog } from '@dle/raft';
 import { LogStore } from '@dle/storage';
 import { expect, vi } from 'vitest';
-import { firstConfiguration } from '../../src/membership/membership.js';
+import { firstConfiguration } from '../../src/state/records/membership.js';
 import { Certificates, ProcessCluster } from '../../src/testing/index.js';
 import { freePorts } from '../../src/testing/process-cluster.js';
 import { previousRelease, type Release } from './releases.js';

@@ -11,7 +11,7 @@ import { parseAddress, type Sockets } from '@dle/net';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import type { Redis } from 'ioredis';
 import { expect, it, onTestFinished } from 'vitest';
-import { OLDEST_SERVED } from '../../src/shared/cluster-version.js';
+import { OLDEST_SERVED } from '../../src/base/shared/cluster-version.js';
 import { connect, REDIS_PORT } from '../redis/redis-cluster.js';
 import { endpointOf, VirtualCluster } from '../support/virtual-cluster.js';
 

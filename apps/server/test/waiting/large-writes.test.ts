@@ -2,7 +2,7 @@ import type { DleError } from '@dle/common';
 import { FairTurns } from '@dle/net';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it } from 'vitest';
-import { LargeWrites } from '../../src/waiting/large-writes.js';
+import { LargeWrites } from '../../src/state/writes/large-writes.js';
 
 onVirtualTime();
 

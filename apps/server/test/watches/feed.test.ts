@@ -3,11 +3,11 @@ import { prefixEnd } from '@dle/common/internal';
 import { FairTurns } from '@dle/net';
 import { onVirtualTime } from '@dle/virtual/testing';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { ObservedKeys, onlyKey } from '../../src/feed/observed-keys.js';
-import { Subscription } from '../../src/feed/subscription.js';
-import { followKeys } from '../../src/redis-port/changed-keys.js';
-import { LongPolls } from '../../src/waiting/long-polls.js';
-import { Watches } from '../../src/watches/watches.js';
+import { LongPolls } from '../../src/base/shared/long-polls.js';
+import { followKeys } from '../../src/ports/redis-port/changed-keys.js';
+import { ObservedKeys, onlyKey } from '../../src/state/feed/observed-keys.js';
+import { Subscription } from '../../src/state/feed/subscription.js';
+import { Watches } from '../../src/state/watches/watches.js';
 import { put, ScriptedNode } from '../coordination/support/scripted-node.js';
 
 onVirtualTime();

@@ -3,7 +3,7 @@ import { toBytes } from '@dle/common';
 import { watchRequest } from '@dle/protocol';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { afterEach, expect, it, onTestFinished } from 'vitest';
-import { MAX_POLLS } from '../../src/waiting/long-polls.js';
+import { MAX_POLLS } from '../../src/base/shared/long-polls.js';
 import { VirtualCluster } from '../support/virtual-cluster.js';
 
 onVirtualTime();

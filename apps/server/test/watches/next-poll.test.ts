@@ -3,9 +3,9 @@ import { EMPTY_BYTES } from '@dle/common/internal';
 import { ManualClock } from '@dle/common/testing';
 import { FairTurns } from '@dle/net';
 import { expect, it } from 'vitest';
-import { ChangeFeed } from '../../src/feed/change-feed.js';
-import { LongPolls } from '../../src/waiting/long-polls.js';
-import { Watches, type WatchesComponents } from '../../src/watches/watches.js';
+import { LongPolls } from '../../src/base/shared/long-polls.js';
+import { ChangeFeed } from '../../src/state/feed/change-feed.js';
+import { Watches, type WatchesComponents } from '../../src/state/watches/watches.js';
 
 it('a node does not hang if an answer starts the next poll while a large entry is not applied', () => {
   const clock = new ManualClock();

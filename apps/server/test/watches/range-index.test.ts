@@ -1,7 +1,7 @@
 import { compareBytes, SeededRandom } from '@dle/common';
 import { rounds, testSeeds } from '@dle/common/test-support';
 import { expect, it } from 'vitest';
-import { RangeIndex, type RangeNode } from '../../src/feed/range-index.js';
+import { RangeIndex, type RangeNode } from '../../src/state/feed/range-index.js';
 
 /** Short keys of a few letters, so that many ranges share their bounds. */
 function randomKey(random: SeededRandom): Uint8Array {

@@ -4,10 +4,10 @@ import { FairTurns } from '@dle/net';
 import { parseWatchPage, type WatchPage } from '@dle/protocol';
 import { onVirtualTime } from '@dle/virtual/testing';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { ChangeFeed } from '../../src/feed/change-feed.js';
-import { LongPolls, SWEEP_MS } from '../../src/waiting/long-polls.js';
-import { Poll } from '../../src/watches/poll.js';
-import { Watches } from '../../src/watches/watches.js';
+import { LongPolls, SWEEP_MS } from '../../src/base/shared/long-polls.js';
+import { ChangeFeed } from '../../src/state/feed/change-feed.js';
+import { Poll } from '../../src/state/watches/poll.js';
+import { Watches } from '../../src/state/watches/watches.js';
 import { ManualTurns } from '../coordination/support/manual-turns.js';
 import { put, ScriptedNode } from '../coordination/support/scripted-node.js';
 

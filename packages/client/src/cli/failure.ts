@@ -1,6 +1,6 @@
 import { failureLine } from '@dle/cli-kit/internal';
 import { DleError, type DleErrorCode, isDleError } from '@dle/common';
-import { startOrName } from '../admin/default-endpoints.js';
+import { startOrName } from '../survey/default-endpoints.js';
 import { isUnanswered } from './connection-notice.js';
 
 type Advice = Partial<Record<DleErrorCode, string>>;

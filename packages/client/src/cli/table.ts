@@ -1,5 +1,5 @@
 import { styleText } from 'node:util';
-import { type Finding, refusalIn, statusOf } from '../admin/survey.js';
+import { type Finding, refusalIn, statusOf } from '../survey/survey.js';
 
 const HEADINGS = 'id address role member term commit applied lag keys leader'.split(' ');
 

@@ -1,6 +1,5 @@
 import { type Codec, concatBytes, DleError, isDleError, type StoredBytes } from '@dle/common';
 import { bytesOf, isBytes, storedView, untilAborted, withResolvers } from '@dle/common/internal';
-import { commandError, stoppedError, tooOldError } from './copy-errors.js';
 import { type CommandGroup, type Head, isPlace, type Place, revisionOf, START } from './layout.js';
 import {
   ANSWER_UNKNOWN,
@@ -8,6 +7,7 @@ import {
   isLocalFailure,
   type StateMachine,
 } from './machine.js';
+import { commandError, stoppedError, tooOldError } from './replica-errors.js';
 import { partsOf } from './snapshot-parts.js';
 
 export interface LoggedGroup extends CommandGroup {
@@ -33,7 +33,9 @@ export interface ApplierComponents<Command> {
    * receives the answers, each a result or a `Thrown`.
    */
   readonly claim: (group: CommandGroup) => ((answers: readonly unknown[]) => void) | undefined;
-  /** Called when the state has reached `place`, with the answers to that group if they are known. */
+  /**
+   * Called when the state has reached `place`, with the answers to that group if they are known.
+   */
   readonly observe: (place: Place, answers: readonly unknown[] | undefined, isOwn: boolean) => void;
 }
 
@@ -234,7 +236,9 @@ export class Applier<Command> {
     });
   }
 
-  /** Calls `change` in a transaction of the machine, and makes sure that it ran once, to its end. */
+  /**
+   * Calls `change` in a transaction of the machine, and makes sure that it ran once, to its end.
+   */
   #advance(place: Place, change: () => void): void {
     const { machine } = this.#components;
     let calls = 0;

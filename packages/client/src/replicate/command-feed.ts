@@ -7,9 +7,9 @@ import type { KvCalls } from '../kv-calls.js';
 import type { Change, WatchEvent } from '../watch/watch.js';
 import type { AnswerCheck } from './answer-check.js';
 import type { Applier, LoggedGroup } from './applier.js';
-import { changedKeysError } from './copy-errors.js';
 import { decodeGroup, type Head, type Place, parseHead, START } from './layout.js';
 import type { MachineLog } from './machine-log.js';
+import { changedKeysError } from './replica-errors.js';
 import { chunksOf } from './snapshot-parts.js';
 
 /**

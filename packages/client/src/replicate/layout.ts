@@ -3,7 +3,7 @@
 import { DleError, type StoredBytes } from '@dle/common';
 import { bytesOf, latin1, readUint64, storedView, writeUint64 } from '@dle/common/internal';
 import { sortable } from '@dle/protocol/internal';
-import { changedKeysError, stoppedError } from './copy-errors.js';
+import { changedKeysError, stoppedError } from './replica-errors.js';
 
 /** The value of the key `id`. */
 export const FORMAT = '1';

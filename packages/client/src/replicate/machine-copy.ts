@@ -17,10 +17,10 @@ import type { Calls } from '../transport/calls.js';
 import { AnswerCheck } from './answer-check.js';
 import { Applier } from './applier.js';
 import { CommandFeed } from './command-feed.js';
-import { invalid, messageOf } from './copy-errors.js';
 import { MachineKeys, revisionOf } from './layout.js';
 import { adapterOf, checkMachine, codecFor, isVersion, type StateMachine } from './machine.js';
 import { MachineLog } from './machine-log.js';
+import { invalid, messageOf } from './replica-errors.js';
 import { Sender } from './sender.js';
 import { SnapshotWriter } from './snapshot-writer.js';
 

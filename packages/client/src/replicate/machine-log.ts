@@ -4,7 +4,6 @@ import type { CallOptions } from '../base/client-options.js';
 import type { Test } from '../kv/txn.js';
 import type { KvCalls } from '../kv-calls.js';
 import type { LoggedGroup } from './applier.js';
-import { changedKeysError, stoppedError } from './copy-errors.js';
 import {
   baseOf,
   type Difference,
@@ -20,6 +19,7 @@ import {
   revisionOf,
   START,
 } from './layout.js';
+import { changedKeysError, stoppedError } from './replica-errors.js';
 
 /** A copy that catches up holds up to this many bytes of the log in memory. */
 const PAGE_BYTES: number = 4 * 1024 * 1024;
@@ -35,10 +35,14 @@ export interface LogState {
   readonly asOf: number;
 }
 
-/** The log of a machine in the cluster, from its creation until its keys are deleted or replaced. */
+/**
+ * The log of a machine in the cluster, from its creation until its keys are deleted or replaced.
+ */
 export class MachineLog {
   readonly keys: MachineKeys;
-  /** The revision of the key `id`. A log that is created again or loaded from a dump has another. */
+  /**
+   * The revision of the key `id`. A log that is created again or loaded from a dump has another.
+   */
   readonly id: number;
   /** The condition that the key `id` still has that revision. Every write includes it. */
   readonly isSame: Test;

@@ -2,7 +2,6 @@
 
 import { DleError } from '@dle/common';
 import type { KvCalls } from '../kv-calls.js';
-import { invalid } from './copy-errors.js';
 import {
   decodeGroup,
   MachineKeys,
@@ -11,6 +10,7 @@ import {
   parseSkips,
   revisionOf,
 } from './layout.js';
+import { invalid } from './replica-errors.js';
 
 /**
  * Tells all copies that start from now on to skip a command. `command` counts from 1, and may be

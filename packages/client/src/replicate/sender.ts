@@ -4,9 +4,9 @@ import type { CallLimits } from '../base/client-options.js';
 import { closedError } from '../sessions/shared-session.js';
 import { type LateError, outcomeUnknown } from '../transport/call-errors.js';
 import { Thrown } from './applier.js';
-import { changedKeysError, resultLostError } from './copy-errors.js';
 import { type CommandGroup, encodeGroup, type Place } from './layout.js';
 import type { MachineLog } from './machine-log.js';
+import { changedKeysError, resultLostError } from './replica-errors.js';
 
 /** Limits of a group. A larger command is a group by itself. */
 const GROUP_COMMANDS = 1_000;

@@ -3,8 +3,8 @@
 import { DleError, StoredBytes } from '@dle/common';
 import { bytesOf } from '@dle/common/internal';
 import type { Bytes } from '../base/bytes.js';
-import { changedKeysError } from './copy-errors.js';
 import { LENGTH_BYTES } from './layout.js';
+import { changedKeysError } from './replica-errors.js';
 
 const PART_BYTES: number = 1024 * 1024;
 const MAX_CHUNK_BYTES: number = 2 ** 32 - 1;

@@ -7,9 +7,9 @@ import type { KvCalls } from '../kv-calls.js';
 import type { Lock } from '../sessions/locks.js';
 import type { AnswerCheck } from './answer-check.js';
 import type { Applier } from './applier.js';
-import { lateError } from './copy-errors.js';
 import { type Head, type Place, START } from './layout.js';
 import type { MachineLog } from './machine-log.js';
+import { lateError } from './replica-errors.js';
 
 /** If another copy holds the lock, this copy waits this many milliseconds before it tries again. */
 const TAKEN_MS = 1_000;

@@ -2,9 +2,9 @@ import { inspect, isDeepStrictEqual } from 'node:util';
 import { type Codec, checkOptions, DleError, systemClock } from '@dle/common';
 import { bytesOf, latin1, storedView, timeOfDayOn } from '@dle/common/internal';
 import { Applier, Thrown } from './applier.js';
-import { messageOf } from './copy-errors.js';
 import { type Head, placeOf, START } from './layout.js';
 import { adapterOf, checkMachine, codecFor, type StateMachine } from './machine.js';
+import { messageOf } from './replica-errors.js';
 import { chunksOf } from './snapshot-parts.js';
 
 /** Options of `verifyMachine`. */

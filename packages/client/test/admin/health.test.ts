@@ -1,9 +1,9 @@
 import { DleError } from '@dle/common';
 import { exampleStatus } from '@dle/protocol/testing';
 import { describe, expect, it } from 'vitest';
-import { describeHealth } from '../../src/admin/health.js';
-import { type Finding, surveyOf } from '../../src/admin/survey.js';
 import type { MemberKind, MemberStatus, NodeStatus } from '../../src/index.js';
+import { describeHealth } from '../../src/survey/health.js';
+import { type Finding, surveyOf } from '../../src/survey/survey.js';
 
 const LATE = new DleError('DLE_TIMEOUT', 'no answer');
 

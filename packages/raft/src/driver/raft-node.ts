@@ -17,6 +17,7 @@ import { BatchSubmitter } from './batch-submitter.js';
 import { CoreRunner } from './core-runner.js';
 import { EffectWriter } from './effect-writer.js';
 import { notLeader, transferFailed } from './errors.js';
+import { Responder } from './follower-responses.js';
 import { FollowerRotation } from './follower-rotation.js';
 import { FullLogPolicy } from './full-log-policy.js';
 import { Gatherer } from './gatherer.js';
@@ -27,8 +28,7 @@ import { unknownFieldError } from './pending-change.js';
 import type { Proposal, RaftNodeComponents, RoleChange } from './ports.js';
 import { type RaftConfig, validateRaftConfig } from './raft-config.js';
 import { ReadWatchdog } from './read-watchdog.js';
-import { Responder } from './responder.js';
-import { SnapshotSender } from './snapshot-sender.js';
+import { SnapshotSender } from './snapshot-transfers.js';
 import { SpareFollowers } from './spare-followers.js';
 import { type Settle, settled } from './waiting-calls.js';
 

@@ -7,10 +7,12 @@ import { MESSAGE_KINDS, noteKinds } from './message-kinds.js';
 import { reasonFor } from './reasons.js';
 import type { SourceFiles } from './source-files.js';
 
-/** The plans that are likely to run a rare kind of message or file. They only shorten the search. */
+/**
+ * The plans that are likely to run a rare kind of message or file. They only shorten the search.
+ */
 const LIKELY_PLANS: readonly (readonly [RegExp, SeedFilter['redis'], ...string[]])[] = [
   [/^removeMember$/, false, 'operator.changes=remove', 'operator.lastChanges=3..4'],
-  [/^spare$|^repair\/|store-reset/, false, 'faults=loseEnd'],
+  [/^spare$|\/repair\/|store-reset/, false, 'faults=loseEnd'],
   [/expected-keys/, false, 'coldTimeouts', 'coordination.clients=2..9'],
   [/^question (?:cursor|kill|unblock|monitor|clients)|listings/, true, 'redis.hasInspector'],
   [/Part$/, true, 'redis', 'thresholds.server.transferChunkBytes'],

@@ -16,37 +16,40 @@ export const REASONS: Readonly<Record<string, string>> = {
   term: STEP_OF_SECONDS,
   usage: REAL_PROCESS,
 
-  'access/': TOKENS,
-  'api/change-access.ts': TOKENS,
-  'consensus/version-raise.ts': 'It needs old data, which only the workload compression has.',
-  'api/token-uses.ts': TOKENS,
-  'backup/': 'It writes and restores real files, outside of a node. The requests of a backup run.',
+  'cluster/raft/version-raise.ts': 'It needs old data, which only the workload compression has.',
+  'state/access/': TOKENS,
+  'ports/api/change-access.ts': TOKENS,
+  'ports/api/token-uses.ts': TOKENS,
+  'cluster/backup/':
+    'It writes and restores real files, outside of a node. The requests of a backup run.',
   'cli/': 'It reads the flags and signals of a real process. Simulated nodes use createNode.',
-  'consensus/replace-lost-member.ts':
+  'cluster/membership/replace-lost-member.ts':
     'Only the flag --replace-lost calls it. The simulated operator sends the same requests.',
-  'data/nested-node.ts':
+  'cluster/data/nested-node.ts':
     'It checks a directory of the real disk before the start. ' +
     'apps/server/test/data/nested-node.test.ts runs it.',
-  'http/': 'The port needs the HTTP server of Node, and the console is an ordinary client.',
+  'ports/http/': 'The port needs the HTTP server of Node, and the console is an ordinary client.',
   'main.ts': 'It starts a real process.',
-  'metrics/latency-history.ts': 'Only the HTTP port reads it.',
-  'metrics/node-metrics.ts': 'Most of its functions run when the HTTP port is asked for metrics.',
-  'metrics/resources.ts': REAL_PROCESS,
-  'peers/ask-nodes.ts':
+  'base/metrics/latency-history.ts': 'Only the HTTP port reads it.',
+  'base/metrics/node-metrics.ts':
+    'Most of its functions run when the HTTP port is asked for metrics.',
+  'base/metrics/resources.ts': REAL_PROCESS,
+  'cluster/peers/ask-nodes.ts':
     'Most of it serves host names with several addresses, and virtual hosts have one. ' +
     'apps/server/test/formation/shared-name.test.ts runs that.',
-  'peers/busy-heartbeats/beat-worker.ts': REAL_THREAD,
-  'peers/busy-heartbeats/message-port.ts': REAL_THREAD,
-  'peers/busy-heartbeats/start-worker.ts': REAL_THREAD,
-  'security/': 'TLS needs real sockets.',
-  'shared/process-cpu.ts': REAL_PROCESS,
-  'shared/size.ts': 'It parses and prints sizes for flags and messages.',
-  'shared/step-limits.ts':
+  'cluster/peers/busy-heartbeats/beat-worker.ts': REAL_THREAD,
+  'cluster/peers/busy-heartbeats/message-port.ts': REAL_THREAD,
+  'cluster/peers/busy-heartbeats/start-worker.ts': REAL_THREAD,
+  'base/security/': 'TLS needs real sockets.',
+  'base/shared/process-cpu.ts': REAL_PROCESS,
+  'base/shared/size.ts': 'It parses and prints sizes for flags and messages.',
+  'base/shared/step-limits.ts':
     'It has the errors for steps above a limit. Computing takes no virtual time, and the least ' +
     'limits for keys and bytes are far above a simulated step.',
   'testing/': 'It starts real processes, or describes a history that has failed.',
 };
 
 export function reasonFor(name: string): string | undefined {
-  return REASONS[name] ?? REASONS[name.replace(/\/.*/, '/')];
+  const folder = Object.keys(REASONS).find((key) => key.endsWith('/') && name.startsWith(key));
+  return REASONS[name] ?? REASONS[folder ?? name];
 }

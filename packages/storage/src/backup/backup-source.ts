@@ -8,8 +8,8 @@ import {
   sortedEntryOf,
 } from '../files/manifest.js';
 import type { ManifestWriter } from '../files/manifest-writer.js';
-import { keyFileBytes, keyFileName } from '../key-files/key-file-format.js';
-import { sortedName } from '../key-files/sorted-segment.js';
+import { keyFileBytes, keyFileName } from '../hint-files/hint-file-format.js';
+import { sortedName } from '../hint-files/sorted-table.js';
 import { ChunkReader } from '../log/chunk-reader.js';
 import { encodeFlushMark, FLUSH_MARK_NAME } from '../log/flush-mark.js';
 import { encodeFrameHeader, frameChecksum } from '../log/frame.js';
@@ -216,7 +216,9 @@ interface SegmentPart {
   readonly isCut: boolean;
 }
 
-/** The store never changes the content of a sealed file. Recovery may write the same bytes again. */
+/**
+ * The store never changes the content of a sealed file. Recovery may write the same bytes again.
+ */
 function sealedFile(name: string, bytes: number): FileToCopy {
   return { name, bytes };
 }

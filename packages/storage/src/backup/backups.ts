@@ -3,7 +3,7 @@ import { DleError } from '@dle/common';
 import { linkSignal } from '@dle/common/internal';
 import { isLockName, isStoreName, isVolumeName, storeIdOf } from '../files/store-names.js';
 import { isMarker, readMarker, Unfinished } from '../files/unfinished.js';
-import { parseKeyFileName } from '../key-files/key-file-format.js';
+import { parseKeyFileName } from '../hint-files/hint-file-format.js';
 import type { Scrubber } from '../scrub/scrubber.js';
 import type { TaskOptions } from '../shared/types.js';
 import type { Vfs } from '../vfs/vfs.js';

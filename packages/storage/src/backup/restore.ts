@@ -2,7 +2,7 @@ import { basename, join } from 'node:path';
 import { type Clock, DleError } from '@dle/common';
 import { isLockName, isStoreName, isVolumeName } from '../files/store-names.js';
 import { isMarker, refuseUnfinished, Unfinished } from '../files/unfinished.js';
-import { parseKeyFileName } from '../key-files/key-file-format.js';
+import { parseKeyFileName } from '../hint-files/hint-file-format.js';
 import { type Examined, examine, inTwoPasses } from '../scrub/examine.js';
 import { corrupt } from '../shared/errors.js';
 import type { TaskOptions } from '../shared/types.js';

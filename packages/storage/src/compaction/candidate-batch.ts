@@ -1,5 +1,5 @@
-import type { KeyBlock } from '../key-files/key-block.js';
-import { type KeyFileMerge, type KeyMerge, TypescriptMerge } from '../key-files/key-merge.js';
+import type { KeyBlock } from '../hint-files/key-block.js';
+import { type KeyFileMerge, type KeyMerge, TypescriptMerge } from '../hint-files/key-merge.js';
 import { type HashSeed, halfSipHash } from '../key-index/half-sip-hash.js';
 import { offsetOf, positionOf } from '../key-index/position.js';
 import { RecordKind, recordBytes } from '../log/record.js';

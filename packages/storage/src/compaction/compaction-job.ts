@@ -1,6 +1,6 @@
 import { type Clock, DleError, isDleError } from '@dle/common';
 import { RateLimit, sleep } from '@dle/common/internal';
-import { DONE } from '../key-files/key-merge.js';
+import { DONE } from '../hint-files/key-merge.js';
 import { positionOf } from '../key-index/position.js';
 import { fairPause } from '../shared/fair-pause.js';
 import type { Vfs } from '../vfs/vfs.js';

@@ -1,4 +1,4 @@
-import type { KeyFileHeader } from '../key-files/key-file-format.js';
+import type { KeyFileHeader } from '../hint-files/hint-file-format.js';
 import type { HashSeed } from '../key-index/half-sip-hash.js';
 
 /** A sealed file to rewrite. Positions in the key index contain its slot. */
@@ -95,4 +95,19 @@ export interface CompactionOutcome {
   readonly dropped: number;
   readonly bytesRead: number;
   readonly bytesWritten: number;
+}
+
+/** A running job. */
+export interface RunningCompaction {
+  /** Rejects if the job fails. */
+  readonly done: Promise<CompactionOutcome>;
+  /** Asks the job to stop soon. */
+  stop(): void;
+}
+
+/** What compaction needs of the background thread. `Background` documents it. */
+export interface BackgroundJobs {
+  readonly pause: () => Promise<void>;
+  compact(order: CompactionOrder, host: Omit<CompactionHost, 'stopped'>): RunningCompaction;
+  hold<Result>(work: Promise<Result>): Promise<Result>;
 }

@@ -1,9 +1,9 @@
 import { assert } from '@dle/common/internal';
 import type { SealedFile } from '../files/catalog.js';
-import { ConcatenatedKeyFiles } from '../key-files/concatenated-key-files.js';
-import { KeyBlock } from '../key-files/key-block.js';
-import { KeyFileReader } from '../key-files/key-file-reader.js';
-import { DONE, FOUND, KeyMerge } from '../key-files/key-merge.js';
+import { ConcatenatedKeyFiles } from '../hint-files/concatenated-hint-files.js';
+import { KeyFileReader } from '../hint-files/hint-file-reader.js';
+import { KeyBlock } from '../hint-files/key-block.js';
+import { DONE, FOUND, KeyMerge } from '../hint-files/key-merge.js';
 import type { SegmentSlots } from '../key-index/position.js';
 import { RecordKind } from '../log/record.js';
 import type { Vfs } from '../vfs/vfs.js';

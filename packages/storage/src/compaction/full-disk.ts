@@ -5,7 +5,7 @@ import {
   KEY_FILE_PART,
 } from '../files/disk-reserve.js';
 import type { CompactionScope } from '../files/log-floor.js';
-import type { KeyFiles } from '../key-files/key-files.js';
+import type { KeyFiles } from '../hint-files/hint-files.js';
 import type { Log } from '../log/log.js';
 import { stepBytes } from '../log/segment.js';
 import type { Relocation } from './relocation.js';

@@ -2,10 +2,15 @@ import { DleError, isDleError } from '@dle/common';
 import { type DiskReserve, type DiskSpace, withReserve } from '../files/disk-reserve.js';
 import type { FileRemover } from '../files/file-remover.js';
 import type { Log } from '../log/log.js';
-import type { Background, RunningCompaction } from './background.js';
 import { sum } from './choose-inputs.js';
 import { isInputDamage } from './compaction-job.js';
-import type { CompactionInput, CompactionOrder, CompactionOutcome } from './compaction-order.js';
+import type {
+  BackgroundJobs,
+  CompactionInput,
+  CompactionOrder,
+  CompactionOutcome,
+  RunningCompaction,
+} from './compaction-order.js';
 import type {
   FileStatistics,
   FileStatisticsComponents,
@@ -16,7 +21,7 @@ import type { Plan } from './plan-job.js';
 export interface JobRunnerComponents extends FileStatisticsComponents {
   readonly log: Log;
   readonly reserve: DiskReserve;
-  readonly background: Background;
+  readonly background: BackgroundJobs;
   readonly fileRemover: FileRemover;
   /** See `IndexFile.remove`. Each job outdates that file, and may need its space. */
   readonly removeIndexFile: () => boolean;
@@ -44,7 +49,9 @@ type OnProgress = (doneBytes: number, totalBytes: number) => void;
  * The finished outputs of a job that ends early stay, unless the disk lacks the space for them.
  */
 export class JobRunner {
-  /** See `Situation`. Nothing else tells how well the records of several files compress together. */
+  /**
+   * See `Situation`. Nothing else tells how well the records of several files compress together.
+   */
   maxMergedBytes: number = Number.POSITIVE_INFINITY;
   readonly #components: JobRunnerComponents;
   readonly #options: JobRunnerOptions;

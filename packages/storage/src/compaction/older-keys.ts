@@ -1,11 +1,11 @@
+import { KeyFileReader } from '../hint-files/hint-file-reader.js';
 import {
   type Block,
   compareEntry,
   entryAt,
   firstFrom,
   KeyEntryView,
-} from '../key-files/key-block.js';
-import { KeyFileReader } from '../key-files/key-file-reader.js';
+} from '../hint-files/key-block.js';
 import type { Vfs } from '../vfs/vfs.js';
 import type { OtherFile } from './compaction-order.js';
 

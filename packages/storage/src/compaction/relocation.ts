@@ -2,7 +2,7 @@ import { TaskQueue } from '@dle/common/internal';
 import type { Catalog, SealedFile } from '../files/catalog.js';
 import type { LiveBytes } from '../files/live-bytes.js';
 import type { NativeIndex } from '../files/segment-maps.js';
-import { sortedName } from '../key-files/sorted-segment.js';
+import { sortedName } from '../hint-files/sorted-table.js';
 import { type HashSeed, halfSipHash } from '../key-index/half-sip-hash.js';
 import type { KeyIndex } from '../key-index/key-index.js';
 import { type Position, positionOf, type SegmentSlots, slotOf } from '../key-index/position.js';

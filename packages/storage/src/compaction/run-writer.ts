@@ -4,7 +4,7 @@ import { SAMPLED_BYTES } from '../compression/sample.js';
 import { SegmentCompressor } from '../compression/segment-compressor.js';
 import { StoredRecord } from '../compression/stored-record.js';
 import { FILE_OVERHEAD_BYTES } from '../files/disk-reserve.js';
-import { blockBytesFor } from '../key-files/packed-block.js';
+import { blockBytesFor } from '../hint-files/packed-block.js';
 import { RecordView } from '../log/record.js';
 import { allocate } from '../shared/bytes.js';
 import type { Vfs } from '../vfs/vfs.js';

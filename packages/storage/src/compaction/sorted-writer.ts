@@ -3,20 +3,20 @@ import { encodeDictionary } from '../compression/dictionary.js';
 import {
   createKeyFileEncoder,
   type RecordKeyEncoder,
-} from '../key-files/create-key-file-encoder.js';
+} from '../hint-files/create-hint-file-encoder.js';
 import {
   blockOffset,
   encodeKeyFileHeader,
   type KeyFileHeader,
   keyFileName,
-} from '../key-files/key-file-format.js';
-import { blockBytesFor } from '../key-files/packed-block.js';
+} from '../hint-files/hint-file-format.js';
+import { blockBytesFor } from '../hint-files/packed-block.js';
 import {
   encodeSortedHeader,
   SORTED_HEADER_BYTES,
   sortedCheckpoint,
   sortedName,
-} from '../key-files/sorted-segment.js';
+} from '../hint-files/sorted-table.js';
 import { allocate } from '../shared/bytes.js';
 import type { Vfs, VfsFile } from '../vfs/vfs.js';
 

@@ -1,4 +1,4 @@
-import type { KeyFileHeader } from '../key-files/key-file-format.js';
+import type { KeyFileHeader } from '../hint-files/hint-file-format.js';
 
 /** A complete file of records with a key file. */
 export interface SealedFile {

@@ -1,4 +1,4 @@
-import type { SegmentInfo } from '../key-files/read-log-segment.js';
+import type { SegmentInfo } from '../hint-files/read-log-segment.js';
 import type { Clear } from '../log/clears.js';
 import { includesAll, includesKey, isWhole } from '../log/key-span.js';
 import type { RecordView } from '../log/record.js';
@@ -14,7 +14,9 @@ export class ClearList {
   /** Whether the key index still holds keys that are cleared. Reads have to look for them. */
   isPending = false;
   #pending: readonly Clear[] = [];
-  /** For each clear of a range that is not pending: ids of the files with records that it deletes. */
+  /**
+   * For each clear of a range that is not pending: ids of the files with records that it deletes.
+   */
   readonly #files = new WeakMap<Clear, ReadonlySet<number>>();
 
   /** Clears whose keys are still in the key index. Each change creates a new array. */

@@ -1,8 +1,8 @@
 import { basename } from 'node:path';
 import { DleError, isDleError } from '@dle/common';
 import { Listeners } from '@dle/common/internal';
-import { parseKeyFileName } from '../key-files/key-file-format.js';
-import { parseSortedName } from '../key-files/sorted-segment.js';
+import { parseKeyFileName } from '../hint-files/hint-file-format.js';
+import { parseSortedName } from '../hint-files/sorted-table.js';
 import { parseSegmentName } from '../log/segment-header.js';
 import { isDamage } from '../shared/errors.js';
 import type { Damage } from '../shared/types.js';

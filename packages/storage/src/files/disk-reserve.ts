@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { DleError, isDleError } from '@dle/common';
-import type { KeyFileHeader } from '../key-files/key-file-format.js';
+import type { KeyFileHeader } from '../hint-files/hint-file-format.js';
 import type { WriteNeed } from '../shared/types.js';
 import type { Vfs } from '../vfs/vfs.js';
 

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { keyFileName } from '../key-files/key-file-format.js';
+import { keyFileName } from '../hint-files/hint-file-format.js';
 import type { SegmentSlots } from '../key-index/position.js';
 import type { Log } from '../log/log.js';
 import type { SegmentFiles } from '../log/segment-files.js';

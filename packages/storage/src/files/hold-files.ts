@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { DleError } from '@dle/common';
-import { parseKeyFileName } from '../key-files/key-file-format.js';
-import { parseSortedName } from '../key-files/sorted-segment.js';
+import { parseKeyFileName } from '../hint-files/hint-file-format.js';
+import { parseSortedName } from '../hint-files/sorted-table.js';
 import { FLUSH_MARK_NAME } from '../log/flush-mark.js';
 import { isMilestoneName } from '../log/milestone.js';
 import { parseSegmentName } from '../log/segment-header.js';

@@ -1,19 +1,19 @@
 import { join } from 'node:path';
 import { isDleError } from '@dle/common';
 import {
+  blockOffset,
+  KEY_FILE_HEADER_BYTES,
+  keyFileName,
+  readKeyFileHeader,
+} from '../hint-files/hint-file-format.js';
+import {
   type Block,
   compareEntry,
   entryAt,
   firstFrom,
   KeyEntryView,
-} from '../key-files/key-block.js';
-import {
-  blockOffset,
-  KEY_FILE_HEADER_BYTES,
-  keyFileName,
-  readKeyFileHeader,
-} from '../key-files/key-file-format.js';
-import { readPackedBlock } from '../key-files/packed-block.js';
+} from '../hint-files/key-block.js';
+import { readPackedBlock } from '../hint-files/packed-block.js';
 import type { SegmentFiles } from '../log/segment-files.js';
 import { allocate } from '../shared/bytes.js';
 import type { VfsFile } from '../vfs/vfs.js';

@@ -1,5 +1,5 @@
 import { assert } from '@dle/common/internal';
-import type { KeyFiles } from '../key-files/key-files.js';
+import type { KeyFiles } from '../hint-files/hint-files.js';
 import type { Clear } from '../log/clears.js';
 import type { Log } from '../log/log.js';
 import type { LogGap, SegmentEnd } from '../log/log-options.js';

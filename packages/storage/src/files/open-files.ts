@@ -1,7 +1,7 @@
 import { join } from 'node:path';
-import { parseKeyFileName } from '../key-files/key-file-format.js';
-import { KeyFileReader } from '../key-files/key-file-reader.js';
-import { parseSortedName, sortedName } from '../key-files/sorted-segment.js';
+import { parseKeyFileName } from '../hint-files/hint-file-format.js';
+import { KeyFileReader } from '../hint-files/hint-file-reader.js';
+import { parseSortedName, sortedName } from '../hint-files/sorted-table.js';
 import { FLUSH_MARK_NAME } from '../log/flush-mark.js';
 import { checkMilestone } from '../log/milestone.js';
 import type { SegmentFiles } from '../log/segment-files.js';

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { readSortedHeader, SORTED_HEADER_BYTES, sortedName } from '../key-files/sorted-segment.js';
+import { readSortedHeader, SORTED_HEADER_BYTES, sortedName } from '../hint-files/sorted-table.js';
 import { TransientFile } from '../log/chunk-reader.js';
 import { encodeFrameHeader, FRAME_HEADER_BYTES, frameChecksum } from '../log/frame.js';
 import type { LocalState } from '../log/local-state.js';

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
-import { parseKeyFileName } from '../key-files/key-file-format.js';
-import { parseSortedName, readSortedHeader } from '../key-files/sorted-segment.js';
+import { parseKeyFileName } from '../hint-files/hint-file-format.js';
+import { parseSortedName, readSortedHeader } from '../hint-files/sorted-table.js';
 import { parseEntryFileName } from '../log/entry-file.js';
 import { FLUSH_MARK_NAME } from '../log/flush-mark.js';
 import { FILE_HEADER_BYTES } from '../log/header.js';

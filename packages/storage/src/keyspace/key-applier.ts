@@ -10,8 +10,8 @@ import {
   ENTRY_KIND,
   entryBytes,
   type KeyBlock,
-} from '../key-files/key-block.js';
-import { type KeyFileMerge, TypescriptMerge } from '../key-files/key-merge.js';
+} from '../hint-files/key-block.js';
+import { type KeyFileMerge, TypescriptMerge } from '../hint-files/key-merge.js';
 import type { HashSeed } from '../key-index/half-sip-hash.js';
 import type { KeyIndex } from '../key-index/key-index.js';
 import {
@@ -46,7 +46,9 @@ export interface KeyCounter {
   reset(): void;
   /** The key in `bytes` from `start` to `end` was added or removed. */
   add(bytes: Uint8Array, start: number, end: number, by: 1 | -1): void;
-  /** Returns the counts as a JSON value. The owner must have counted all entries that it applied. */
+  /**
+   * Returns the counts as a JSON value. The owner must have counted all entries that it applied.
+   */
   save(): unknown;
   /** Takes over the result of `save`. Returns false, without any effect, for anything else. */
   load(saved: unknown): boolean;

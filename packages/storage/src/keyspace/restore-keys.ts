@@ -1,9 +1,9 @@
-import { ConcatenatedKeyFiles } from '../key-files/concatenated-key-files.js';
-import { KeyBlock } from '../key-files/key-block.js';
-import type { BlockSource } from '../key-files/key-file-reader.js';
-import type { KeyFiles } from '../key-files/key-files.js';
-import { DONE } from '../key-files/key-merge.js';
-import type { SegmentInfo } from '../key-files/read-log-segment.js';
+import { ConcatenatedKeyFiles } from '../hint-files/concatenated-hint-files.js';
+import type { BlockSource } from '../hint-files/hint-file-reader.js';
+import type { KeyFiles } from '../hint-files/hint-files.js';
+import { KeyBlock } from '../hint-files/key-block.js';
+import { DONE } from '../hint-files/key-merge.js';
+import type { SegmentInfo } from '../hint-files/read-log-segment.js';
 import type { KeyApplier, KeyCounter } from './key-applier.js';
 
 /** The keys of `segment` could not be read. */

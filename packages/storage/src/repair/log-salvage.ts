@@ -1,8 +1,13 @@
 import { join } from 'node:path';
 import { DleError } from '@dle/common';
 import { isGone } from '../files/manifest.js';
-import { findFrame, findRegions, IntactRecords, type Region } from '../key-files/intact-records.js';
-import { parseKeyFileName } from '../key-files/key-file-format.js';
+import { parseKeyFileName } from '../hint-files/hint-file-format.js';
+import {
+  findFrame,
+  findRegions,
+  IntactRecords,
+  type Region,
+} from '../hint-files/intact-records.js';
 import { ChunkReader, TransientFile } from '../log/chunk-reader.js';
 import { clearIn } from '../log/clears.js';
 import type { FoundMark } from '../log/flush-mark.js';
@@ -22,7 +27,7 @@ import { trustedMark } from '../log/torn-write.js';
 import type { Vfs } from '../vfs/vfs.js';
 import { LossTracker } from './loss-tracker.js';
 import type { Salvage } from './salvage.js';
-import { ValidKeyFile } from './valid-key-file.js';
+import { ValidKeyFile } from './valid-hint-file.js';
 
 /** What is known about a segment of the log, or about segments that compaction has removed. */
 interface Place {

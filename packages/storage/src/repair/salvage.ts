@@ -2,8 +2,8 @@ import type { Random } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
 import { StoredRecord } from '../compression/stored-record.js';
 import { SegmentReader } from '../files/segment-reader.js';
-import { undefinedIfDamaged } from '../key-files/intact-records.js';
-import { BLOCK_HEADER_BYTES, KeyEntryView } from '../key-files/key-block.js';
+import { undefinedIfDamaged } from '../hint-files/intact-records.js';
+import { BLOCK_HEADER_BYTES, KeyEntryView } from '../hint-files/key-block.js';
 import { plainMemory } from '../key-index/index-page.js';
 import { drawSeed, KeyIndex } from '../key-index/key-index.js';
 import {
@@ -20,7 +20,7 @@ import { SegmentFiles } from '../log/segment-files.js';
 import { copyOf } from '../shared/bytes.js';
 import type { Vfs } from '../vfs/vfs.js';
 import type { Loss, LostKey } from './report.js';
-import type { ValidKeyFile } from './valid-key-file.js';
+import type { ValidKeyFile } from './valid-hint-file.js';
 
 /**
  * Lost records become one loss if at most this many bytes are between them. A frame header is

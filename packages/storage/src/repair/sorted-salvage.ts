@@ -1,10 +1,10 @@
 import { join } from 'node:path';
-import { IntactRecords, type RecordRange } from '../key-files/intact-records.js';
-import { readSortedHeader, SORTED_HEADER_BYTES, sortedName } from '../key-files/sorted-segment.js';
+import { IntactRecords, type RecordRange } from '../hint-files/intact-records.js';
+import { readSortedHeader, SORTED_HEADER_BYTES, sortedName } from '../hint-files/sorted-table.js';
 import { ChunkReader, TransientFile } from '../log/chunk-reader.js';
 import type { Vfs } from '../vfs/vfs.js';
 import type { Salvage } from './salvage.js';
-import { ValidKeyFile } from './valid-key-file.js';
+import { ValidKeyFile } from './valid-hint-file.js';
 
 /** A sorted segment of a damaged store. */
 export interface SortedPlace {

@@ -1,4 +1,4 @@
-import type { KeyBlock } from '../key-files/key-block.js';
+import type { KeyBlock } from '../hint-files/key-block.js';
 
 /** An upper limit for the number of blocks in a file. */
 const BLOCKS_PER_FILE = 2 ** 21;

@@ -1,5 +1,5 @@
 import { concatBytes } from '@dle/common';
-import { compareRanges } from '../key-files/key-block.js';
+import { compareRanges } from '../hint-files/key-block.js';
 
 /** A fence keeps this many bytes from where it differs from the one before. */
 const DISTINCT_BYTES = 32;

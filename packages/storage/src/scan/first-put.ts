@@ -1,4 +1,4 @@
-import type { KeyBlock } from '../key-files/key-block.js';
+import type { KeyBlock } from '../hint-files/key-block.js';
 import type { SourceList } from './key-source.js';
 import type { Bound } from './range.js';
 import { DONE, MORE, type Scan, type ScanOptions } from './scan.js';

@@ -1,4 +1,4 @@
-import { type KeyBlock, keyAt } from '../key-files/key-block.js';
+import { type KeyBlock, keyAt } from '../hint-files/key-block.js';
 import { partFrom } from './cleared-parts.js';
 import {
   AFTER_ALL,

@@ -1,6 +1,6 @@
 import { StoredRecord } from '../compression/stored-record.js';
-import { DONE, FOUND, KeyMerge } from '../key-files/key-merge.js';
-import { TypescriptSegmentKeys } from '../key-files/typescript-segment-keys.js';
+import { DONE, FOUND, KeyMerge } from '../hint-files/key-merge.js';
+import { TypescriptSegmentKeys } from '../hint-files/typescript-segment-keys.js';
 import { allocate } from '../shared/bytes.js';
 import { lacksBytes, type VfsFile } from '../vfs/vfs.js';
 import { type FoundStarts, findStarts, mostRecords, type RecordPiece } from './find-starts.js';

@@ -1,4 +1,4 @@
-import type { KeyBlock } from '../key-files/key-block.js';
+import type { KeyBlock } from '../hint-files/key-block.js';
 import { BlockCache } from './block-cache.js';
 
 /** Holds the current block of each source for a few passes that continue in a later read. */

@@ -1,4 +1,4 @@
-import type { KeyBlock } from '../key-files/key-block.js';
+import type { KeyBlock } from '../hint-files/key-block.js';
 import type { Lookup } from '../native/lookup.js';
 import type { ScanTask } from './task.js';
 
@@ -34,7 +34,9 @@ export abstract class KeySource {
   /** Returns the block `number` if it is in memory. */
   abstract cached(number: number): KeyBlock | undefined;
 
-  /** Returns the block at which a read from `key` on begins. Its first key may be in a later one. */
+  /**
+   * Returns the block at which a read from `key` on begins. Its first key may be in a later one.
+   */
   abstract findCached(key: Uint8Array, reverse: boolean): number;
 
   /** Returns what the addon searches. It leads to exactly the blocks that `cached` returns. */

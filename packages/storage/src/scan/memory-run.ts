@@ -10,7 +10,7 @@ import {
   lengthAndKindOf,
   PLACE_BYTES,
   PLACE_STEP,
-} from '../key-files/key-block.js';
+} from '../hint-files/key-block.js';
 import type { Lookup } from '../native/lookup.js';
 import { copyRange } from '../shared/bytes.js';
 import { lastWhere } from './fences.js';

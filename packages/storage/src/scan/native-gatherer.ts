@@ -1,6 +1,6 @@
 import { EMPTY_BYTES } from '@dle/common/internal';
 import type { NativeIndex } from '../files/segment-maps.js';
-import { BLOCK_HEADER_BYTES } from '../key-files/key-block.js';
+import { BLOCK_HEADER_BYTES } from '../hint-files/key-block.js';
 import type { Lookup } from '../native/lookup.js';
 import { allocate } from '../shared/bytes.js';
 import { findStarts, mostRecords, type RecordPiece } from './find-starts.js';

@@ -3,7 +3,7 @@ import { EMPTY_BYTES, PackedEntries, PackedReader, untransferable } from '@dle/c
 import type { Wanted } from '../files/record-loader.js';
 import type { NativeIndex } from '../files/segment-maps.js';
 import type { SegmentReader } from '../files/segment-reader.js';
-import type { KeyBlock } from '../key-files/key-block.js';
+import type { KeyBlock } from '../hint-files/key-block.js';
 import { type Position, positionOf } from '../key-index/position.js';
 import type { ValuePool } from '../keyspace/value-pool.js';
 import { SCAN_ASK, SCAN_COLD, SCAN_FLAGS, SCAN_PAGE, SCAN_RESUME } from '../native/lookup.js';

@@ -4,7 +4,7 @@ import {
   type KeyBlock,
   KeyEntryView,
   prefixOf,
-} from '../key-files/key-block.js';
+} from '../hint-files/key-block.js';
 import { type HashSeed, halfSipHash } from '../key-index/half-sip-hash.js';
 import { type Position, positionOf } from '../key-index/position.js';
 import type { Clear } from '../log/clears.js';

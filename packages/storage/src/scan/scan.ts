@@ -1,5 +1,5 @@
 import type { Wanted } from '../files/record-loader.js';
-import type { KeyBlock } from '../key-files/key-block.js';
+import type { KeyBlock } from '../hint-files/key-block.js';
 import type { SourceList } from './key-source.js';
 import type { Bound } from './range.js';
 import type { SourceCursor } from './source-cursor.js';

@@ -1,13 +1,13 @@
 import type { SealedFile } from '../files/catalog.js';
 import { type DamageList, damageIn } from '../files/damage.js';
-import { BLOCK_HEADER_BYTES, KeyBlock, KeyEntryView } from '../key-files/key-block.js';
-import { KeyFileEncoder } from '../key-files/key-file-encoder.js';
-import { type KeyFileHeader, keyFileName } from '../key-files/key-file-format.js';
-import { readPackedBlock } from '../key-files/packed-block.js';
+import { KeyFileEncoder } from '../hint-files/hint-file-encoder.js';
+import { type KeyFileHeader, keyFileName } from '../hint-files/hint-file-format.js';
+import { BLOCK_HEADER_BYTES, KeyBlock, KeyEntryView } from '../hint-files/key-block.js';
+import { readPackedBlock } from '../hint-files/packed-block.js';
 import { SegmentFiles } from '../log/segment-files.js';
 import type { Vfs } from '../vfs/vfs.js';
+import { KeyFileSource, type KeyFileSourceComponents } from './hint-file-source.js';
 import { KeyCache, type KeyCacheOptions } from './key-cache.js';
-import { KeyFileSource, type KeyFileSourceComponents } from './key-file-source.js';
 import type { KeySource } from './key-source.js';
 import type { MemoryRun } from './memory-run.js';
 import { SortedRunSource } from './sorted-run-source.js';

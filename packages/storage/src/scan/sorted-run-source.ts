@@ -1,7 +1,7 @@
-import type { KeyBlock } from '../key-files/key-block.js';
+import type { KeyBlock } from '../hint-files/key-block.js';
 import type { Lookup } from '../native/lookup.js';
 import { lastWhere } from './fences.js';
-import type { KeyFileSource } from './key-file-source.js';
+import type { KeyFileSource } from './hint-file-source.js';
 import { KeySource } from './key-source.js';
 import type { ScanTask } from './task.js';
 

@@ -1,4 +1,4 @@
-import { firstFrom, type KeyBlock } from '../key-files/key-block.js';
+import { firstFrom, type KeyBlock } from '../hint-files/key-block.js';
 import type { KeySource } from './key-source.js';
 import type { Bound } from './range.js';
 import type { ScanTask } from './task.js';

@@ -1,8 +1,8 @@
 import { equalBytes } from '@dle/common';
 import type { RecordLoader } from '../files/record-loader.js';
 import type { SegmentReader } from '../files/segment-reader.js';
-import { compareEntry, type KeyBlock, KeyEntryView } from '../key-files/key-block.js';
-import { FOUND, KeyMerge, DONE as MERGE_DONE } from '../key-files/key-merge.js';
+import { compareEntry, type KeyBlock, KeyEntryView } from '../hint-files/key-block.js';
+import { FOUND, KeyMerge, DONE as MERGE_DONE } from '../hint-files/key-merge.js';
 import { type Position, positionOf } from '../key-index/position.js';
 import type { ValuePool } from '../keyspace/value-pool.js';
 import { RecordKind, type RecordView } from '../log/record.js';

@@ -1,5 +1,5 @@
 import { dictionariesIn, SECOND_COPY_END } from '../compression/dictionary.js';
-import { SORTED_HEADER_BYTES } from '../key-files/sorted-segment.js';
+import { SORTED_HEADER_BYTES } from '../hint-files/sorted-table.js';
 import type { SegmentSlots } from '../key-index/position.js';
 import type { Extent } from '../log/dead-extents.js';
 import type { SegmentFiles } from '../log/segment-files.js';

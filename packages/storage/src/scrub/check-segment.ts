@@ -1,8 +1,8 @@
 import { DleError } from '@dle/common';
 import { damageIn, type FoundDamage } from '../files/damage.js';
-import { createSegmentKeys } from '../key-files/create-segment-keys.js';
-import { findFrame, undefinedIfDamaged } from '../key-files/intact-records.js';
-import type { KeyFileHeader } from '../key-files/key-file-format.js';
+import { createSegmentKeys } from '../hint-files/create-segment-keys.js';
+import type { KeyFileHeader } from '../hint-files/hint-file-format.js';
+import { findFrame, undefinedIfDamaged } from '../hint-files/intact-records.js';
 import { ChunkReader, type ReadableFile } from '../log/chunk-reader.js';
 import { FRAME_HEADER_BYTES, type ReadFrameHeader, readFrameHeader } from '../log/frame.js';
 import type { SealedSegment } from '../log/log-writer.js';

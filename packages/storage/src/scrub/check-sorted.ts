@@ -1,12 +1,12 @@
 import { isDleError } from '@dle/common';
 import { damageIn, type FoundDamage } from '../files/damage.js';
-import { IntactRecords, undefinedIfDamaged } from '../key-files/intact-records.js';
-import { readSortedRecords } from '../key-files/read-sorted-segment.js';
+import { IntactRecords, undefinedIfDamaged } from '../hint-files/intact-records.js';
+import { readSortedRecords } from '../hint-files/read-sorted-table.js';
 import {
   readSortedHeader,
   SORTED_HEADER_BYTES,
   type SortedHeader,
-} from '../key-files/sorted-segment.js';
+} from '../hint-files/sorted-table.js';
 import { ChunkReader, type ReadableFile } from '../log/chunk-reader.js';
 import { copyOf } from '../shared/bytes.js';
 import { corrupt } from '../shared/errors.js';

@@ -1,8 +1,8 @@
 import { type Clock, isDleError } from '@dle/common';
 import { MANIFEST_NAME } from '../files/manifest.js';
 import { openFiles, reachedSegment } from '../files/open-files.js';
-import { keyFileName, parseKeyFileName } from '../key-files/key-file-format.js';
-import { sortedName } from '../key-files/sorted-segment.js';
+import { keyFileName, parseKeyFileName } from '../hint-files/hint-file-format.js';
+import { sortedName } from '../hint-files/sorted-table.js';
 import { DeadExtents } from '../log/dead-extents.js';
 import {
   FLUSH_MARK_NAME,

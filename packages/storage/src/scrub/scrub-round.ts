@@ -2,18 +2,18 @@ import { join } from 'node:path';
 import { type Clock, isDleError } from '@dle/common';
 import { damageIn, type FoundDamage } from '../files/damage.js';
 import { MANIFEST_NAME, type Manifest, readManifest } from '../files/manifest.js';
-import { encodeKeyFile, readSegment } from '../key-files/build-key-file.js';
-import { IntactRecords } from '../key-files/intact-records.js';
+import { encodeKeyFile, readSegment } from '../hint-files/build-hint-file.js';
 import {
   KEY_FILE_HEADER_BYTES,
   type KeyFileHeader,
   keyFileBytes,
   keyFileName,
   readKeyFileHeader,
-} from '../key-files/key-file-format.js';
-import { KeyFileReader } from '../key-files/key-file-reader.js';
-import type { SegmentContent, SegmentInfo } from '../key-files/read-log-segment.js';
-import { sortedName } from '../key-files/sorted-segment.js';
+} from '../hint-files/hint-file-format.js';
+import { KeyFileReader } from '../hint-files/hint-file-reader.js';
+import { IntactRecords } from '../hint-files/intact-records.js';
+import type { SegmentContent, SegmentInfo } from '../hint-files/read-log-segment.js';
+import { sortedName } from '../hint-files/sorted-table.js';
 import { ChunkReader, type ReadableFile } from '../log/chunk-reader.js';
 import { segmentName } from '../log/segment-header.js';
 import { corrupt } from '../shared/errors.js';

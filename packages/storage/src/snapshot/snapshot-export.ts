@@ -1,11 +1,11 @@
 import { DleError } from '@dle/common';
-import type { Background } from '../compaction/background.js';
-import type { CountedChunk } from '../compaction/chunks/chunk.js';
-import type { ExportedChunk, WantedChunk } from '../compaction/chunks/chunk-exporter.js';
-import type { ChunkJob } from '../compaction/chunks/chunk-jobs.js';
+import type { Background } from '../background/background.js';
+import type { CountedChunk } from '../chunks/chunk.js';
+import type { ExportedChunk, WantedChunk } from '../chunks/chunk-exporter.js';
+import type { ChunkJob } from '../chunks/chunk-jobs.js';
 import type { DamageList } from '../files/damage.js';
 import type { LongReads } from '../files/long-reads.js';
-import type { OrderedReads } from '../scan/ordered-reads.js';
+import type { OrderedReads } from '../scan/range-scans.js';
 import type { StoreIterator } from '../scan/store-iterator.js';
 import type { Snapshot } from '../scan/types.js';
 import { copyOf } from '../shared/bytes.js';

@@ -1,13 +1,9 @@
 import { DleError, isDleError, systemClock } from '@dle/common';
 import { TaskQueue } from '@dle/common/internal';
-import { Background } from '../compaction/background.js';
-import { isSameStart, type SnapshotChunk } from '../compaction/chunks/chunk.js';
-import {
-  type ImportState,
-  refused,
-  type StagingProgress,
-} from '../compaction/chunks/chunk-importer.js';
-import type { ChunkJob } from '../compaction/chunks/chunk-jobs.js';
+import { Background } from '../background/background.js';
+import { isSameStart, type SnapshotChunk } from '../chunks/chunk.js';
+import { type ImportState, refused, type StagingProgress } from '../chunks/chunk-importer.js';
+import type { ChunkJob } from '../chunks/chunk-jobs.js';
 import type { Floor } from '../files/log-floor.js';
 import { completeStore, FIRST_SORTED_SEGMENT } from '../files/sorted-store.js';
 import { encodeLocalState, LocalState } from '../log/local-state.js';

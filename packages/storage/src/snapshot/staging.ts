@@ -1,12 +1,12 @@
 import { join } from 'node:path';
-import type { StagingProgress } from '../compaction/chunks/chunk-importer.js';
+import type { StagingProgress } from '../chunks/chunk-importer.js';
 import type { Floor } from '../files/log-floor.js';
 import { type ReplacementMarker, replaceStore } from '../files/replace-store.js';
 import { FIRST_SORTED_SEGMENT } from '../files/sorted-store.js';
 import { isLockName } from '../files/store-names.js';
 import { readMarker, removeMarker, Unfinished, writeMarker } from '../files/unfinished.js';
-import { keyFileName } from '../key-files/key-file-format.js';
-import { sortedName } from '../key-files/sorted-segment.js';
+import { keyFileName } from '../hint-files/hint-file-format.js';
+import { sortedName } from '../hint-files/sorted-table.js';
 import type { Vfs } from '../vfs/vfs.js';
 
 /** Holds a snapshot while it is received, inside the directory of the store that it replaces. */

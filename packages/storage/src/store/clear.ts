@@ -1,12 +1,12 @@
 import { compareBytes, DleError, isDleError } from '@dle/common';
-import type { Background } from '../compaction/background.js';
+import type { Background } from '../background/background.js';
 import type { Compactor } from '../compaction/compactor.js';
 import type { KeyState } from '../keyspace/key-state.js';
 import { isWhole, type KeySpan } from '../log/key-span.js';
 import type { Log } from '../log/log.js';
 import { recordBytes } from '../log/record.js';
-import type { OrderedReads } from '../scan/ordered-reads.js';
 import { keyAfter, type Range, rangeOf, spanOf } from '../scan/range.js';
+import type { OrderedReads } from '../scan/range-scans.js';
 import type { ClearOptions, Snapshot } from '../scan/types.js';
 import { MANY_CLEARS, MAX_BATCH_BYTES, MAX_CLEARS, MAX_ENTRY_RECORDS } from '../shared/limits.js';
 import type { GroupWriter } from './group-writer.js';

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { TaskQueue } from '@dle/common/internal';
-import type { KeyFileHeader } from '../key-files/key-file-format.js';
-import type { KeyFiles } from '../key-files/key-files.js';
+import type { KeyFileHeader } from '../hint-files/hint-file-format.js';
+import type { KeyFiles } from '../hint-files/hint-files.js';
 import { ChunkReader } from '../log/chunk-reader.js';
 import {
   encodeEntryFile,

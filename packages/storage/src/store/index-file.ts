@@ -14,7 +14,7 @@ import {
 } from '../files/index-file-format.js';
 import { isGone, type Manifest } from '../files/manifest.js';
 import type { ManifestWriter } from '../files/manifest-writer.js';
-import type { KeyFiles } from '../key-files/key-files.js';
+import type { KeyFiles } from '../hint-files/hint-files.js';
 import type { HashSeed } from '../key-index/half-sip-hash.js';
 import type { KeyCounter } from '../keyspace/key-applier.js';
 import type { KeyState } from '../keyspace/key-state.js';
@@ -48,7 +48,9 @@ interface ClosedParts {
   readonly reserve: DiskReserve;
 }
 
-/** Returns the hash seed that a key index needs in order to load the index file, if there is one. */
+/**
+ * Returns the hash seed that a key index needs in order to load the index file, if there is one.
+ */
 export async function savedSeed(vfs: Vfs, directory: string): Promise<HashSeed | undefined> {
   const path = join(directory, INDEX_FILE_NAME);
   return (await withFile(vfs, path, readIndexHeader).catch(ignoreFileError))?.seed;

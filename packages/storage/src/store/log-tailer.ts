@@ -6,8 +6,8 @@ import {
   keyFileBytes,
   keyFileName,
   readKeyFileHeader,
-} from '../key-files/key-file-format.js';
-import { parseSortedName } from '../key-files/sorted-segment.js';
+} from '../hint-files/hint-file-format.js';
+import { parseSortedName } from '../hint-files/sorted-table.js';
 import { ChunkReader } from '../log/chunk-reader.js';
 import { type FoundMark, readFlushMarkSync } from '../log/flush-mark.js';
 import { follows } from '../log/frame-chain.js';
@@ -214,7 +214,9 @@ export class LogTailer {
     }
   }
 
-  /** Returns undefined if the key file is damaged or does not match. The segment has the same keys. */
+  /**
+   * Returns undefined if the key file is damaged or does not match. The segment has the same keys.
+   */
   async #headerOf(
     file: VfsFile,
     { id, lastSequence }: SealedSegment,

@@ -1,6 +1,6 @@
 import type { Clock, Random } from '@dle/common';
-import { Background } from '../compaction/background.js';
-import { KeyFiles } from '../key-files/key-files.js';
+import { Background } from '../background/background.js';
+import { KeyFiles } from '../hint-files/hint-files.js';
 import type { KeyCounter } from '../keyspace/key-applier.js';
 import { createKeyState, type KeyState } from '../keyspace/key-state.js';
 import { Log } from '../log/log.js';
@@ -42,7 +42,9 @@ interface FirstParts {
   readonly writes: { gather?: () => void };
 }
 
-/** A store whose log is open and whose key index is complete. Nothing runs in the background yet. */
+/**
+ * A store whose log is open and whose key index is complete. Nothing runs in the background yet.
+ */
 export interface Recovered extends FirstParts {
   readonly log: Log;
   /** The names in the directory. */

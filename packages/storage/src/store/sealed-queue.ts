@@ -1,5 +1,5 @@
-import type { KeyFiles } from '../key-files/key-files.js';
-import type { SegmentInfo } from '../key-files/read-log-segment.js';
+import type { KeyFiles } from '../hint-files/hint-files.js';
+import type { SegmentInfo } from '../hint-files/read-log-segment.js';
 import type { Log } from '../log/log.js';
 
 export interface SealedQueueComponents {

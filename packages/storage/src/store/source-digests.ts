@@ -5,8 +5,8 @@ import {
   KEY_FILE_HEADER_BYTES,
   keyFileName,
   readKeyFileHeader,
-} from '../key-files/key-file-format.js';
-import { PACKED_BLOCK_BYTES, verifyPackedBlock } from '../key-files/packed-block.js';
+} from '../hint-files/hint-file-format.js';
+import { PACKED_BLOCK_BYTES, verifyPackedBlock } from '../hint-files/packed-block.js';
 import type { SegmentFiles } from '../log/segment-files.js';
 import { allEnded } from '../shared/all-ended.js';
 import { allocate } from '../shared/bytes.js';

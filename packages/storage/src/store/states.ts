@@ -1,5 +1,5 @@
 import { TaskQueue } from '@dle/common/internal';
-import type { OrderedReads } from '../scan/ordered-reads.js';
+import type { OrderedReads } from '../scan/range-scans.js';
 import type { Snapshot } from '../scan/types.js';
 import { closeAll } from '../shared/close-all.js';
 import { ReadOnlyVfs } from '../vfs/read-only-vfs.js';

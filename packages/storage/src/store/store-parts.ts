@@ -2,7 +2,7 @@ import { DleError } from '@dle/common';
 import { EMPTY_BYTES, quickNow } from '@dle/common/internal';
 import { Backups } from '../backup/backups.js';
 import { LogFloor } from '../files/log-floor.js';
-import { recordBytesOf } from '../key-files/sorted-segment.js';
+import { recordBytesOf } from '../hint-files/sorted-table.js';
 import type { KeyState } from '../keyspace/key-state.js';
 import type { EntryBatch } from '../log/entry-batch.js';
 import type { Log } from '../log/log.js';

@@ -1,6 +1,6 @@
 import type { Clock, Random, Updater } from '@dle/common';
 import type { FoundDamage } from '../files/damage.js';
-import type { KeyFileCounters } from '../key-files/key-files.js';
+import type { KeyFileCounters } from '../hint-files/hint-files.js';
 import type { KeyCounter } from '../keyspace/key-applier.js';
 import type { SnapshotStats } from '../scan/types.js';
 import type { ScrubCounters } from '../scrub/scrubber.js';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { DleError } from '@dle/common';
 import { describe, expect, it, vi } from 'vitest';
-import { Background } from '../../src/compaction/background.js';
+import { Background } from '../../src/background/background.js';
 import type {
   CompactionHost,
   CompactionOrder,

@@ -3,7 +3,7 @@ import { isDleError } from '@dle/common';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { decodeManifest, encodeManifest, type Manifest } from '../../src/files/manifest.js';
-import { encodeSortedHeader, readSortedHeader } from '../../src/key-files/sorted-segment.js';
+import { encodeSortedHeader, readSortedHeader } from '../../src/hint-files/sorted-table.js';
 
 const ORIGIN = { name: '/store/manifest', offset: 0 };
 const HEADER_BYTES = 64;

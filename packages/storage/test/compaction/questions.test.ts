@@ -9,8 +9,8 @@ import type {
   CompactionOutput,
   Moves,
 } from '../../src/compaction/compaction-order.js';
-import { keyFileName } from '../../src/key-files/key-file-format.js';
-import { sortedName } from '../../src/key-files/sorted-segment.js';
+import { keyFileName } from '../../src/hint-files/hint-file-format.js';
+import { sortedName } from '../../src/hint-files/sorted-table.js';
 import { keyOf } from '../support/compacting.js';
 import { DIRECTORY, Machine } from '../support/logs.js';
 import { openStore } from '../support/stores.js';

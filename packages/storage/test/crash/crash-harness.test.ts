@@ -9,7 +9,7 @@ import type { VfsFile } from '../../src/vfs/vfs.js';
 import { verifyStore } from './check-files.js';
 import { CrashFailure } from './crash-failure.js';
 import { type CrashRunOptions, makeWorld, runCrashes } from './crash-run.js';
-import { damageKeyFiles } from './damage-key-files.js';
+import { damageKeyFiles } from './damage-hint-files.js';
 import { Faults } from './faults.js';
 import { History } from './history.js';
 import { Restores } from './restores.js';

@@ -7,7 +7,7 @@ import { BackupOnDisk } from './backup-on-disk.js';
 import { checkFiles } from './check-files.js';
 import { Coverage, type CrashEvent } from './coverage.js';
 import { CrashFailure } from './crash-failure.js';
-import { damageKeyFiles } from './damage-key-files.js';
+import { damageKeyFiles } from './damage-hint-files.js';
 import { History } from './history.js';
 import { Life, type LifeEnd, type LifePlan } from './life.js';
 import { Model } from './model.js';

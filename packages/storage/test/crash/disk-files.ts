@@ -1,13 +1,13 @@
 import { basename, dirname, join } from 'node:path';
 import { decodeManifest, MANIFEST_NAME, type Manifest } from '../../src/files/manifest.js';
-import { undefinedIfDamaged } from '../../src/key-files/intact-records.js';
 import {
   KEY_FILE_HEADER_BYTES,
   type KeyFileHeader,
   parseKeyFileName,
   readKeyFileHeader,
-} from '../../src/key-files/key-file-format.js';
-import { parseSortedName, sortedName } from '../../src/key-files/sorted-segment.js';
+} from '../../src/hint-files/hint-file-format.js';
+import { undefinedIfDamaged } from '../../src/hint-files/intact-records.js';
+import { parseSortedName, sortedName } from '../../src/hint-files/sorted-table.js';
 import {
   parseSegmentName,
   readSegmentHeader,

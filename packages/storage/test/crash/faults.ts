@@ -1,4 +1,4 @@
-import { keyFileName } from '../../src/key-files/key-file-format.js';
+import { keyFileName } from '../../src/hint-files/hint-file-format.js';
 import type { MemFaults } from '../../src/testing/mem-vfs.js';
 import { DIRECTORY, type World } from './world.js';
 

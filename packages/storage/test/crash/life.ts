@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { isDleError } from '@dle/common';
 import { FEW_RUNS } from '../../src/compaction/choose-inputs.js';
-import { keyFileName } from '../../src/key-files/key-file-format.js';
+import { keyFileName } from '../../src/hint-files/hint-file-format.js';
 import { LogStore } from '../../src/store/log-store.js';
 import { Backups } from './backups.js';
 import { checkAccounts, checkClosed, checkFiles, verifyStore } from './check-files.js';

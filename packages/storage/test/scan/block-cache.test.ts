@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { KeyBlock } from '../../src/key-files/key-block.js';
+import { KeyBlock } from '../../src/hint-files/key-block.js';
 import { BlockCache } from '../../src/scan/block-cache.js';
 
 const BYTES = 100;

@@ -3,9 +3,9 @@ import { readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { getPriority } from 'node:os';
 import { join } from 'node:path';
 import { systemClock } from '@dle/common';
-import { Background } from '../../dist/compaction/background.js';
+import { Background } from '../../dist/background/background.js';
+import { keyFileName, readKeyFileHeader } from '../../dist/hint-files/hint-file-format.js';
 import { LogStore } from '../../dist/index.js';
-import { keyFileName, readKeyFileHeader } from '../../dist/key-files/key-file-format.js';
 import { segmentName } from '../../dist/log/segment-header.js';
 import { NodeVfs } from '../../dist/vfs/node-vfs.js';
 

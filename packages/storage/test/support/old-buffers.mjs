@@ -1,6 +1,6 @@
 /** Drops buffers that have become old, as a job does. Prints the most MiB that they have taken. */
 import { setTimeout } from 'node:timers/promises';
-import { limitGarbage } from '../../dist/compaction/limit-garbage.js';
+import { limitGarbage } from '../../dist/background/limit-garbage.js';
 
 const MIB = 1024 * 1024;
 let most = 0;

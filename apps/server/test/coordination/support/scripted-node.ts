@@ -25,20 +25,20 @@ import { LogStore } from '@dle/storage';
 import { EntryBatchBuilder, Namespace } from '@dle/storage/internal';
 import { MemVfs } from '@dle/storage/testing';
 import { world } from '@dle/virtual/testing';
-import type { Caller } from '../../../src/access/access.js';
-import { Coordinator } from '../../../src/coordination/coordinator.js';
-import { ChangeFeed } from '../../../src/feed/change-feed.js';
-import { ObservedKeys } from '../../../src/feed/observed-keys.js';
+import { BusySections } from '../../../src/base/shared/busy.js';
+import { LongPolls } from '../../../src/base/shared/long-polls.js';
+import { DEFAULT_STEP_LIMITS } from '../../../src/base/shared/step-limits.js';
 import {
   type StepsCall,
   type StepsResult,
   writeAtLeader,
-} from '../../../src/redis-steps/steps-write.js';
-import { BusySections } from '../../../src/shared/busy.js';
-import { DEFAULT_STEP_LIMITS } from '../../../src/shared/step-limits.js';
-import { KeyCounts, Tally } from '../../../src/state/key-counts.js';
-import { isSystemKey } from '../../../src/state/system-keys.js';
-import { LongPolls } from '../../../src/waiting/long-polls.js';
+} from '../../../src/ports/redis-steps/steps-write.js';
+import type { Caller } from '../../../src/state/access/access.js';
+import { ChangeFeed } from '../../../src/state/feed/change-feed.js';
+import { ObservedKeys } from '../../../src/state/feed/observed-keys.js';
+import { KeyCounts, Tally } from '../../../src/state/records/key-counts.js';
+import { isSystemKey } from '../../../src/state/records/system-keys.js';
+import { Coordinator } from '../../../src/state/writes/coordinator.js';
 import { ANONYMOUS } from '../../support/anonymous-caller.js';
 import { ManualTurns } from './manual-turns.js';
 

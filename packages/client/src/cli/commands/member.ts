@@ -4,7 +4,7 @@ import { isAddress } from '@dle/net/internal';
 import type { NodeStatus } from '@dle/protocol';
 import { MAX_NODE_ID } from '@dle/protocol/internal';
 import type { CommandModule } from 'yargs';
-import { statusOf } from '../../admin/survey.js';
+import { statusOf } from '../../survey/survey.js';
 import {
   type ClusterArguments,
   failWithoutLeader,

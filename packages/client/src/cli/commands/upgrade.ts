@@ -8,8 +8,8 @@ import {
   type Release,
   releaseOf,
   releasesIn,
-} from '../../admin/releases.js';
-import { type Finding, surveyCluster } from '../../admin/survey.js';
+} from '../../survey/releases.js';
+import { type Finding, surveyCluster } from '../../survey/survey.js';
 import {
   type ClusterArguments,
   failWithoutLeader,

@@ -4,7 +4,7 @@ import { isDate } from 'node:util/types';
 import type { Codec } from '@dle/common';
 import { isBytes } from '@dle/common/internal';
 import { msgpack } from '../../msgpack.js';
-import { invalid, messageOf } from '../copy-errors.js';
+import { invalid, messageOf } from '../replica-errors.js';
 import type { Stored } from './connection.js';
 import { type Statement, statementsOf } from './statements.js';
 

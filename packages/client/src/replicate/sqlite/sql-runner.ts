@@ -1,6 +1,6 @@
 import { DleError } from '@dle/common';
-import { messageOf } from '../copy-errors.js';
 import { ANSWER_UNKNOWN, type CommandContext } from '../machine.js';
+import { messageOf } from '../replica-errors.js';
 import type { Connection, Row, Stored } from './connection.js';
 import { SharedFunctions } from './functions.js';
 import { isAnswer, refusal } from './result-codes.js';

@@ -2,9 +2,9 @@ import { createReadStream, createWriteStream, readdirSync, rmSync } from 'node:f
 import { basename, dirname, join, resolve } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { checkOptions, DleError, isDleError } from '@dle/common';
-import { messageOf } from '../copy-errors.js';
 import { originOf } from '../layout.js';
 import { ADAPTER, type Adapter, type StateMachine } from '../machine.js';
+import { messageOf } from '../replica-errors.js';
 import { Connection, type DatabaseClass } from './connection.js';
 import { isAnswer } from './result-codes.js';
 import { checkedStatements, type Logged, Migration, sqlCodec } from './sql-codec.js';

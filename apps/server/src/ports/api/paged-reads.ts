@@ -1,0 +1,155 @@
+import { DleError } from '@dle/common';
+import type { RateLimit } from '@dle/common/internal';
+import type { Answer, Rpc } from '@dle/net';
+import type { BackupRequest, RangeRequest, ReleaseRequest } from '@dle/protocol';
+import { backupResult, emptyResult } from '@dle/protocol';
+import { unavailable } from '../../base/shared/errors.js';
+import { atAnyMember, waitForReadIndex } from '../../cluster/leader/read-index.js';
+import type { Consensus } from '../../cluster/raft/raft-runner.js';
+import type { Caller } from '../../state/access/access.js';
+import { membershipOf } from '../../state/records/membership.js';
+import type { Moment } from '../../state/records/system-keys.js';
+import type { UndoablePage } from '../../state/replica/range-cursors.js';
+import type { RangeQuery } from '../../state/replica/range-reader.js';
+import type { Replica } from '../../state/replica/replica.js';
+import type { LeaderTime } from './leader-time.js';
+import { type PageFacts, pageAnswer, pagedRangeOf, rangeLost } from './range-requests.js';
+
+/** A part of a backup waits for the rate limit at most this long, so that no client times out. */
+const MAX_PART_WAIT_MS = 3_000;
+
+type Holder = Pick<Rpc, 'closedReason'>;
+
+export interface PagedReadsComponents {
+  readonly leaderTime: LeaderTime;
+  readonly replica: () => Replica;
+  /** @throws DleError `DLE_UNAVAILABLE` while the cluster is being formed */
+  readonly consensus: () => Consensus;
+  /** The limit that backups share with snapshots. Undefined while this node is no member. */
+  readonly transferLimit: () => RateLimit | undefined;
+  /** Returns the error that the client gets. */
+  readonly toClientError: (thrown: unknown) => DleError;
+}
+
+/**
+ * Answers requests for ranges, dumps and backups. All pages of a request come from the same node. A
+ * follower answers as well, after it has asked the leader for the read index.
+ */
+export class PagedReads {
+  readonly #components: PagedReadsComponents;
+
+  constructor(components: PagedReadsComponents) {
+    this.#components = components;
+  }
+
+  async first(request: RangeRequest, rpc: Rpc, caller: Caller): Promise<Answer> {
+    return pageAnswer(request, await this.open(request, rpc, caller), this.#facts);
+  }
+
+  /**
+   * Returns the first page of a range, whose cursor is released soon after `rpc` has closed. If a
+   * Redis `database` is given, only the keys are reliable: paged strings lack their values and
+   * revisions.
+   */
+  async open(
+    request: RangeRequest,
+    rpc: Holder,
+    caller: Caller,
+    database?: number,
+  ): Promise<UndoablePage> {
+    const { level } = request;
+    const { leaderTime } = this.#components;
+    const consensus = this.#components.consensus();
+    const { raft, coordinator } = consensus;
+    const read = (expiredAt?: Moment) =>
+      this.#readRange(request, rpc, caller, { expiredAt, database });
+    if (level === 'stale') {
+      return read(leaderTime.mayHaveExpired(consensus) ? coordinator.ownTime().now : undefined);
+    }
+    if (!raft.isLeader) {
+      await waitForReadIndex(raft, atAnyMember(level));
+      if (!leaderTime.mayStillHaveExpired(consensus)) return read();
+    }
+    if (leaderTime.mayHaveExpired(consensus)) {
+      const { time, hasBacklog } = await leaderTime.settle(consensus, caller, atAnyMember(level));
+      return read(hasBacklog ? time : undefined);
+    }
+    await waitForReadIndex(raft, level);
+    return await read();
+  }
+
+  /** @throws DleError `DLE_CURSOR_LOST` after any error: the client has to start again */
+  async next(request: RangeRequest, cursor: string, rpc: Rpc): Promise<Answer> {
+    try {
+      const { ranges } = this.#components.replica();
+      return pageAnswer(request, await ranges.next(cursor, request.maxBytes, rpc), this.#facts);
+    } catch (thrown) {
+      const error = DleError.from(thrown);
+      if (error.code === 'DLE_CURSOR_LOST') throw error;
+      throw rangeLost(request.op, this.#components.toClientError(error), error);
+    }
+  }
+
+  async backUp(request: BackupRequest, rpc: Rpc, caller: Caller): Promise<Answer> {
+    const { raft } = this.#components.consensus();
+    if (request.cursor === undefined) await waitForReadIndex(raft, 'follower');
+    const { state, backups } = this.#components.replica();
+    caller.authorize(state, request);
+    const { configuration } = raft.core;
+    const membership = membershipOf(configuration?.configuration);
+    if (membership === undefined) {
+      throw unavailable('this node does not know its cluster yet; try again');
+    }
+    // Tokens may be required only by the settings of this node, which a restored node lacks.
+    const source = { ...membership, wantsTokens: caller.isChecked };
+    const part = await backups.read(request, source, rpc);
+    await this.#components.transferLimit()?.take(part.records.length, MAX_PART_WAIT_MS);
+    // A client that has left before the first part has no cursor with which it could continue.
+    if (request.cursor === undefined && rpc.closedReason) backups.release(part.cursor);
+    return backupResult(part);
+  }
+
+  release({ cursor }: ReleaseRequest): Answer {
+    const { ranges, backups } = this.#components.replica();
+    ranges.release(cursor);
+    backups.release(cursor);
+    return emptyResult();
+  }
+
+  readonly #facts: PageFacts = {
+    otherKeys: () => this.#components.replica().counts.otherKeys,
+    timesOf: (deadlines) => {
+      const { coordinator } = this.#components.consensus();
+      const keys = coordinator.appliedKeys(coordinator.ownTime());
+      const now = Math.floor(keys.timeOfDay);
+      return deadlines.map((lifetime) => (lifetime ? now + keys.ttlMs({ lifetime })! : 0));
+    },
+  };
+
+  #readRange(
+    request: RangeRequest,
+    rpc: Holder,
+    caller: Caller,
+    query: Pick<RangeQuery, 'expiredAt' | 'database'>,
+  ): Promise<UndoablePage> {
+    const { ranges, state, counts } = this.#components.replica();
+    const authorize = (): void => caller.authorize(state, request, query.database);
+    authorize();
+    const range = pagedRangeOf(request);
+    const isExport = request.op === 'dump' || request.omitsLabels === true;
+    const mayHaveLabels = counts.mayHaveLifetimes;
+    const omitsCollections = isExport && mayHaveLabels;
+    const hasLabels = mayHaveLabels && !isExport && !request.keysOnly && !query.database;
+    const hasDeadlines = request.op === 'dump' && omitsCollections;
+    const hasPagedStrings = query.database === undefined && counts.mayHavePagedStrings;
+    // Spreading these objects takes V8 much longer.
+    const all = Object.assign(range, query, {
+      omitsCollections,
+      hasDeadlines,
+      hasPagedStrings,
+      hasLabels,
+      authorize,
+    });
+    return ranges.first(all, request.maxBytes, rpc);
+  }
+}

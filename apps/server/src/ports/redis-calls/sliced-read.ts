@@ -1,0 +1,125 @@
+import { DleError } from '@dle/common';
+import { EMPTY_BYTES, nextTurn } from '@dle/common/internal';
+import type { Protocol, ReplyRest, Step } from '@dle/redis';
+import { readInSlices } from '@dle/redis/internal';
+import { type DiskWaits, Rounds } from '../../base/shared/disk-waits.js';
+import type { PinnedState } from '../../state/records/pinned-state.js';
+import type { ApiParts } from '../api/client-api.js';
+import type { RedisKeyspace } from '../redis-steps/redis-keyspace.js';
+import type { StepsResult } from '../redis-steps/steps-write.js';
+
+/**
+ * A read ends if its client reads nothing for one to two of these periods, in milliseconds, because
+ * its snapshot keeps files on disk that compaction has replaced.
+ */
+const IDLE_MS = 300_000;
+
+/** The maximum number of disk waits before one slice. Each wait loads one more level of a tree. */
+const MAX_WAITS = 8;
+
+interface Components extends Pick<ApiParts, 'busy' | 'clock' | 'toClientError' | 'turns'> {
+  readonly disk: DiskWaits;
+}
+
+/** A large read that is sent in slices. It sees one snapshot, and advances as its client reads. */
+export class SlicedRead implements ReplyRest {
+  readonly #components: Components;
+  readonly #state: PinnedState;
+  readonly #keyspace: RedisKeyspace;
+  readonly #slices: Iterator<Uint8Array>;
+  readonly #first: Uint8Array | undefined;
+  /** Each function prefetches the next pages of one walk through a collection. */
+  #walks: readonly (() => void)[] = [];
+  /** The waits for the disk since the last slice. */
+  #waits = 0;
+  #failure: unknown;
+  #hasMoved = true;
+  #isClosed = false;
+  #cancelTimer: () => void = () => {};
+
+  /** Reads the keys of the step, and the first slice. `keyspace` shows `state`. */
+  constructor(
+    components: Components,
+    state: PinnedState,
+    keyspace: RedisKeyspace,
+    { step, protocol }: { readonly step: Step; readonly protocol: Protocol },
+  ) {
+    this.#components = components;
+    this.#state = state;
+    this.#keyspace = keyspace;
+    this.#slices = readInSlices(step, keyspace, protocol)!;
+    this.#first = this.#read();
+  }
+
+  /**
+   * Resolves with the first bytes of the reply. Until then, an error can still replace the reply.
+   */
+  async begin(): Promise<StepsResult> {
+    await this.#state.prepare();
+    const { clock, turns } = this.#components;
+    let first = this.#first;
+    while (first?.length === 0) {
+      const wait = this.ready() ?? (turns.hasTime(clock.now()) ? undefined : nextTurn(turns));
+      await wait;
+      if (this.#waits === 0) first = this.#read();
+    }
+    this.#review();
+    return { replies: [first ?? EMPTY_BYTES], slices: this };
+  }
+
+  next(): Uint8Array | undefined {
+    if (this.#isClosed) {
+      throw new DleError('DLE_TIMEOUT', `the client has not read its reply for ${IDLE_MS} ms`);
+    }
+    this.#hasMoved = true;
+    try {
+      return this.#read();
+    } catch (thrown) {
+      throw this.#components.toClientError(thrown);
+    }
+  }
+
+  ready(): Promise<void> | undefined {
+    const { disk } = this.#components;
+    const isNeeded = this.#waits > 0 || disk.cold.isLikely;
+    if (this.#isClosed || this.#failure !== undefined || !isNeeded) return undefined;
+    const wanted = disk.missing(new Rounds(), () => {
+      this.#keyspace.keys.beginStep();
+      if (this.#waits < MAX_WAITS) for (const lookAhead of this.#walks) lookAhead();
+    });
+    this.#waits = wanted.size === 0 ? 0 : this.#waits + 1;
+    if (wanted.size === 0) return undefined;
+    return disk.load(wanted).catch((thrown: unknown) => {
+      this.#failure = thrown;
+      this.#waits = 0;
+    });
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#cancelTimer();
+    this.#state.close();
+  }
+
+  #read(): Uint8Array | undefined {
+    this.#failure ??= this.#state.failure;
+    if (this.#failure !== undefined) throw this.#failure;
+    this.#keyspace.keys.beginStep();
+    // A slice is a busy section, because the first slice looks up all keys, which can be many.
+    const { busy } = this.#components;
+    busy.begin();
+    try {
+      const { done, value } = this.#slices.next();
+      this.#walks = this.#state.takeWalks();
+      return done ? undefined : value;
+    } finally {
+      busy.end();
+    }
+  }
+
+  #review(): void {
+    if (!this.#hasMoved) this.close();
+    else this.#cancelTimer = this.#components.clock.setTimer(() => this.#review(), IDLE_MS);
+    this.#hasMoved = false;
+  }
+}
