@@ -91,7 +91,7 @@ describe('layers', () => {
       [STORAGE]: manifest('@dle/storage'),
       'packages/storage/src/index.ts': "export { x } from './store/a.js';",
       'packages/storage/src/log/a.ts':
-        "import { v } from '../vfs/a.js';\nimport { k } from '../key-files/a.js';\n",
+        "import { v } from '../vfs/a.js';\nimport { k } from '../hint-files/a.js';\n",
       'packages/storage/src/scan/a.ts': "import type { c } from '../compaction/a.js';",
       'packages/storage/src/extra/a.ts': "import { v } from '../vfs/a.js';",
     };

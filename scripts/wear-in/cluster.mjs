@@ -101,7 +101,7 @@ async function startCluster() {
   };
 }
 
-/** Compaction writes sorted segments. @param {number} id */
+/** Compaction writes sorted tables. @param {number} id */
 function hasCompacted(id) {
   return readdirSync(join(folder, `node-${id}`)).some((name) => name.endsWith('.sorted'));
 }

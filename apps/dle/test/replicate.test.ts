@@ -166,7 +166,7 @@ it('dle machine skips a command that stops every copy, and resolves a difference
   expect(await dle('skip', 'm', revision, command)).toContain('command 2 of revision');
   expect(await (await client.replicate('m', fragile(), { onError() {} })).submit('3')).toBe(3);
   await client.put('machine/m/differs', JSON.stringify({ revision, command }));
-  expect(await dle('resolve', 'm')).toBe('the copies take snapshots again\n');
+  expect(await dle('resolve', 'm')).toBe('the replicas take snapshots again\n');
   expect(await client.get('machine/m/differs')).toBeUndefined();
 });
 

@@ -272,7 +272,7 @@ for (const [title, driver] of DRIVERS) {
       await expect(rows('DELETE FROM note RETURNING *')).rejects.toThrow('readonly');
       const context = { revision: 2 ** 40, now: 0, version: 1 };
       const call = () => other.apply([0, 'SELECT 1', []] as never, context);
-      expect(call).toThrow('another copy has changed the file');
+      expect(call).toThrow('another replica has changed the file');
     });
 
     test('what cannot work is refused before it reaches the cluster', async () => {

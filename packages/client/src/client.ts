@@ -143,7 +143,7 @@ export class Client implements AsyncDisposable {
   readonly #watches: Watches;
   readonly #liveMaps: LiveMaps;
   readonly #queues: Queues;
-  readonly #copies: CopyComponents['copies'] = new Set();
+  readonly #replicas: CopyComponents['replicas'] = new Set();
 
   readonly #states: StateEvents;
   #idle: Promise<void> | undefined;
@@ -531,7 +531,7 @@ export class Client implements AsyncDisposable {
   ): Promise<MachineCopy<Command, Result>> {
     return this.#calls.run('replicate', name, () => {
       if (this.#closing !== undefined) return Promise.reject(closedError(true, undefined));
-      const components = { client: this, calls: this.#calls, copies: this.#copies };
+      const components = { client: this, calls: this.#calls, replicas: this.#replicas };
       return MachineCopy.open(components, name, machine, options);
     });
   }
@@ -731,7 +731,8 @@ export class Client implements AsyncDisposable {
     const { components } = this.#calls;
     this.#puts.flush();
     this.#gets.flush();
-    if (this.#copies.size > 0) await Promise.all([...this.#copies].map((copy) => copy.close()));
+    if (this.#replicas.size > 0)
+      await Promise.all([...this.#replicas].map((replica) => replica.close()));
     if (this.#queues.workers.size > 0) await this.#queues.close(0);
     if (this.#sessions.isInUse) await this.#sessions.close();
     const closed = components.pool.close();

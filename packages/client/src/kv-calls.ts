@@ -14,7 +14,9 @@ import type { PutOptions, WriteOptions } from './sessions/write-options.js';
 import type { Live, LiveOptions } from './watch/live.js';
 import type { WatchEvent, WatchOptions } from './watch/watch.js';
 
-/** The methods of `Client` that spaces, queues and copies are built on. `Client` documents them. */
+/**
+ * The methods of `Client` that spaces, queues and replicas are built on. `Client` documents them.
+ */
 export interface KvCalls {
   put(key: Bytes, value: Bytes, options?: PutOptions): Promise<Written>;
   del(key: Bytes, options?: WriteOptions): Promise<Written & { existed: boolean }>;

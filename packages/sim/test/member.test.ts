@@ -118,7 +118,7 @@ describe('the log of a RaftMember', { tags: 'long' }, () => {
       on(2, async (cluster, leader, follower) => {
         const { vfs } = role === 'leader' ? leader : follower;
         const rename = vfs.rename.bind(vfs);
-        // Compaction needs the key file of each segment.
+        // Compaction needs the hint file of each segment.
         vi.spyOn(vfs, 'rename').mockImplementation(async (from, to) => {
           if (to.endsWith('.directory')) await cluster.world.sleep(500);
           return rename(from, to);

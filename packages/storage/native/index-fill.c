@@ -1,4 +1,4 @@
-/* Fills the key index with the merged keys of key files. */
+/* Fills the key index with the merged keys of hint files. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -38,7 +38,7 @@ typedef struct {
   pending_key *keys;
 } bin;
 
-/* A merge of key files that fills an empty index. */
+/* A merge of hint files that fills an empty index. */
 struct dle_merge {
   dle_key_merge keys;
   uint32_t sources;

@@ -15,7 +15,7 @@ typedef struct {
   napi_ref live_reference;
   napi_ref *slab_references;
   uint32_t *results;
-  /* The merge of key files in progress, or NULL. */
+  /* The merge of hint files in progress, or NULL. */
   struct dle_merge *merge;
   /* Whether the store is closed. The functions then do nothing. */
   int released;

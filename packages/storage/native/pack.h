@@ -3,7 +3,7 @@
 
 #include "run.h"
 
-/* Blocks of key files on disk (src/hint-files/packed-block.ts has the format). */
+/* Blocks of hint files on disk (src/hint-files/packed-block.ts has the format). */
 enum { PACKED_BLOCK = 8192, MAX_UNPACKED = 64 * 1024 };
 
 /* Packs entries in ascending key order into a block. */
@@ -34,7 +34,7 @@ void dle_pack_begin(dle_packer *packer, uint8_t *target, size_t size);
  */
 int dle_pack_add(dle_packer *packer, const dle_run_entry *entry);
 
-/* Describes the block in `results` (KeyFileResult in src/native/native-binding.ts). */
+/* Describes the block in `results` (HintFileResult in src/native/native-binding.ts). */
 enum { DLE_PACK_RESULTS = 6 };
 void dle_pack_results(const dle_packer *packer, double *results);
 

@@ -1,5 +1,5 @@
 /*
- * Packs the keys of sorted records into the blocks of a key file, while the records are written.
+ * Packs the keys of sorted records into the blocks of a hint file, while the records are written.
  * src/native/native-binding.ts describes the functions.
  */
 #include <stdlib.h>

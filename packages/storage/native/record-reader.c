@@ -10,7 +10,7 @@
 #include "index.h"
 #include "page-cache.h"
 
-/* Descriptions of records, taken from key files (CandidateBatch). */
+/* Descriptions of records, taken from hint files (CandidateBatch). */
 typedef struct {
   const double *positions;
   const uint32_t *lengths;

@@ -70,7 +70,7 @@ static size_t shown_bytes(const dle_scan *scan, const dle_scan_entry *entry) {
 
 /*
  * The kernel does not read ahead in a map for random access. So this function requests a read-ahead
- * whenever a record crosses a multiple of REQUEST_BYTES. Otherwise a sorted segment would be read
+ * whenever a record crosses a multiple of REQUEST_BYTES. Otherwise a sorted table would be read
  * page by page.
  */
 static void read_ahead(const dle_map *map, size_t offset, size_t bytes, int reverse) {

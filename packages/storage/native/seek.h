@@ -7,7 +7,7 @@
  * Finds a key in many sorted sources. Such a search mostly waits for memory, so it compares heads
  * and not keys: the first bytes behind a common prefix, as numbers in flat arrays.
  *
- *   table of a sorted run ─► table of a key file ─► guide of a block ─► entry
+ *   table of a sorted run ─► table of a hint file ─► guide of a block ─► entry
  *
  * All of these are in typed arrays. JavaScript keeps each one while another points to it.
  */

@@ -1,4 +1,4 @@
-/* Collects and sorts the keys of a segment, and packs the blocks of its key file. */
+/* Collects and sorts the keys of a segment, and packs the blocks of its hint file. */
 #define _GNU_SOURCE
 #include <stdlib.h>
 #include <sys/mman.h>
@@ -9,7 +9,7 @@
 #include "record.h"
 #include "sort.h"
 
-/* Results of addFrame, see KeyFileResult in src/native/native-binding.ts. */
+/* Results of addFrame, see HintFileResult in src/native/native-binding.ts. */
 enum { FIRST_INDEX, LAST_INDEX, LAST_TERM };
 
 enum { FIRST_CAPACITY = 1024, FIRST_BYTES = 64 * 1024, AHEAD = 16 };

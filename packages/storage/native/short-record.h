@@ -1,7 +1,7 @@
 #ifndef DLE_SHORT_RECORD_H
 #define DLE_SHORT_RECORD_H
 
-/* The records of a compressed sorted segment. src/compression/short-record.ts has the format. */
+/* The records of a compressed sorted table. src/compression/short-record.ts has the format. */
 #include "lz4.h"
 #include "record.h"
 

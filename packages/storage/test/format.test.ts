@@ -65,7 +65,7 @@ function record({ kind, flags, namespace, key, value, index, term }: RecordField
   return Buffer.concat([bytes, Buffer.alloc((8 - (bytes.length % 8)) % 8)]);
 }
 
-/** Encodes the only block in the key file of `segment`. */
+/** Encodes the only block in the hint file of `segment`. */
 function block(fields: {
   readonly segment: number;
   readonly count: number;
@@ -229,7 +229,7 @@ describe('a log', () => {
     expect(Buffer.from(vfs.contentOf('/log/flushed'))).toEqual(mark);
   });
 
-  it('has a key file for each sealed segment', async () => {
+  it('has a hint file for each sealed segment', async () => {
     const vfs = new MemVfs({ random: new SeededRandom(1), clock: systemClock });
     const store = await LogStore.open(
       '/store',
@@ -296,7 +296,7 @@ describe('a log', () => {
 describe('compaction', () => {
   const COMPACTION = { automatic: false } as const;
 
-  it('writes sorted segments with their key files, and a manifest that names them', async () => {
+  it('writes sorted tables with their hint files, and a manifest that names them', async () => {
     const vfs = new MemVfs({ random: new SeededRandom(1), clock: systemClock });
     // An idle frame would change the following bytes.
     const options = { segmentSize: 4_096, idleFlushMs: 60_000, compaction: COMPACTION };
@@ -314,7 +314,7 @@ describe('compaction', () => {
       record({ kind: 1, flags: 0, key: 'b', value: 'value of b', index: 2 }),
       record({ kind: 1, flags: 1, key: 'c', value: 'new', index: 3 }),
     ]);
-    // The log has segment 1, which was removed, and segment 2. The sorted segment gets the next id.
+    // The log has segment 1, which was removed, and segment 2. The sorted table gets the next id.
     const sorted = header(
       [8, 'DLESORT\n'],
       [1, 1],
@@ -428,13 +428,13 @@ describe('compaction', () => {
     });
     const last = `${'z'.repeat(256)}raw`;
     records.push(short(last, Buffer.from(last), [1, 0xa9], [2, 256], [3, 3], [1, 2]));
-    const [content, keyFile, manifest] = ['3.sorted', '3.directory', 'manifest'].map((end) =>
+    const [content, hintFile, manifest] = ['3.sorted', '3.directory', 'manifest'].map((end) =>
       Buffer.from(vfs.contentOf(vfs.paths.find((path) => path.endsWith(end))!)),
     ) as [Buffer, Buffer, Buffer];
     expect(content.subarray(64)).toEqual(Buffer.concat([copy, copy, ...records]));
     expect([content[8], content.readUInt32LE(28)]).toEqual([2, 33]);
-    const sizes = [keyFile.readUInt32LE(40), keyFile.readUInt32LE(88)];
-    expect([keyFile[9], ...sizes]).toEqual([3, 2 * 48, 32 * 72 + 296]);
+    const sizes = [hintFile.readUInt32LE(40), hintFile.readUInt32LE(88)];
+    expect([hintFile[9], ...sizes]).toEqual([3, 2 * 48, 32 * 72 + 296]);
     const first = encode(
       [1, 1 + 16 + 64],
       [3, 20],
@@ -445,7 +445,7 @@ describe('compaction', () => {
       [1, 0],
       [1, 2],
     );
-    expect(keyFile.subarray(168, 168 + first.length)).toEqual(first);
+    expect(hintFile.subarray(168, 168 + first.length)).toEqual(first);
     expect([manifest[8], manifest.readUInt32LE(64 + 28)]).toEqual([4, 1]);
   });
 });

@@ -8,13 +8,13 @@ const PAGE_ENTRIES = 100;
 const ROUNDS = 5;
 
 export interface OrderedBatches {
-  /** Puts per second in each round without ordered reads. */
+  /** Puts per second in each round without range scans. */
   readonly alone: readonly number[];
   readonly beside: readonly number[];
 }
 
 /**
- * Writes batches into two stores in turns. One has no ordered reads, the other has them all the
+ * Writes batches into two stores in turns. One has no range scans, the other has them all the
  * time. With separate stores, neither has to do deferred work of the other.
  */
 export async function batchesBesideReads(

@@ -7,7 +7,7 @@ import type { Subject, SubjectOptions } from './subject.js';
 /** Entries of one `nextv` call. */
 const PAGE_ENTRIES = 1_000;
 
-/** Ordered reads of dle. The records were written in random order. */
+/** Range scans of dle. The records were written in random order. */
 export function orderedDleSubject({ directory, keys }: SubjectOptions): Subject {
   const draws = new Draws(keys);
   let store: LogStore | undefined;

@@ -5,7 +5,7 @@ import type { Subject, SubjectOptions } from './subject.js';
 
 const FILL_PUTS = 10_000;
 
-/** Ordered reads of lmdb, as in its documentation. */
+/** Range scans of lmdb, as in its documentation. */
 export function orderedLmdbSubject({ directory, keys }: SubjectOptions): Subject {
   const draws = new Draws(keys);
   let database: Lmdb | undefined;

@@ -5,16 +5,16 @@ import { Tally } from './tally.js';
 /** Number of entries in a range. */
 export const RANGE_ENTRIES = 100;
 
-/** Ordered reads of a subject. They add the read entries to `tally`. */
-export interface OrderedReads {
+/** Range scans of a subject. They add the read entries to `tally`. */
+export interface RangeScans {
   /** Reads all entries. */
   readonly scan: (tally: Tally) => unknown;
   /** Reads up to `RANGE_ENTRIES` entries from the existing key `key` on. */
   readonly range: (key: Buffer, tally: Tally) => unknown;
 }
 
-/** Returns the actions for ordered reads. They verify the entries. */
-export function orderedActions(draws: Draws, { scan, range }: OrderedReads): Subject {
+/** Returns the actions for range scans. They verify the entries. */
+export function orderedActions(draws: Draws, { scan, range }: RangeScans): Subject {
   let all: Tally | undefined;
 
   return {

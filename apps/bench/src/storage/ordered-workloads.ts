@@ -22,7 +22,7 @@ export const SCAN: WorkloadPlan = {
 };
 
 /**
- * Ordered reads make a store merge its files in the background. The figures during the merges are
+ * Range scans make a store merge its files in the background. The figures during the merges are
  * for information. The target is for the time after them. All subjects have had the same number of
  * reads by then.
  */

@@ -96,7 +96,7 @@ export async function overwrite(
   };
 }
 
-/** Returns the bytes written to the log and by compaction, without key files. */
+/** Returns the bytes written to the log and by compaction, without hint files. */
 function writtenBy(store: LogStore): number {
   const { compaction, bytes } = store.stats();
   // The written bytes are the present ones and the reclaimed ones.

@@ -85,7 +85,7 @@ export async function queuesSubject(
   };
   return {
     fill: () => take(new Queue(store, 'short'), Math.min(WARM_UP_READS, keys >> 4)),
-    /** No ordered read has seen the deleted keys before. */
+    /** No range scan has seen the deleted keys before. */
     'after-deletes': async () => {
       await long.advance(keys);
       return latencyOf(Float64Array.of(long.timeFirst()));

@@ -20,7 +20,7 @@ import type { Consensus } from '../cluster/raft/raft-runner.js';
 import { ErrorMapper } from '../cluster/repair/error-mapper.js';
 import { ClientApi, type ClientApiComponents } from '../ports/api/client-api.js';
 import type { MonitoredNode } from '../ports/http/monitoring.js';
-import { Commands } from '../ports/redis-calls/call-router.js';
+import { CallRouter } from '../ports/redis-calls/call-router.js';
 import { CommandRunner } from '../ports/redis-calls/command-runner.js';
 import { Redelivery } from '../ports/redis-calls/redelivery.js';
 import { PeerQuestions } from '../ports/redis-port/peer-questions.js';
@@ -185,7 +185,7 @@ export class DleNode {
         isStopping: () => stopping.signal.aborted,
       }),
     };
-    const api = new ClientApi(apiComponents, (parts) => new Commands(parts));
+    const api = new ClientApi(apiComponents, (parts) => new CallRouter(parts));
     this.#api = api;
     const availability = new Availability(services, state);
     const runner = {
@@ -463,7 +463,7 @@ async function openRedisPort(
   options: ResolvedOptions,
   state: NodeState,
   services: NodeServices & { readonly availability: Availability },
-  commands: Commands,
+  commands: CallRouter,
 ): Promise<RedisService | undefined> {
   const { host, redisPort, redisAdvertise } = options;
   if (redisPort === undefined) return undefined;

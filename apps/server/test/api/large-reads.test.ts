@@ -6,7 +6,7 @@ import { RequestMetrics } from '../../src/base/metrics/request-metrics.js';
 import type { DiskRead } from '../../src/base/shared/disk-waits.js';
 import type { Consensus } from '../../src/cluster/raft/raft-runner.js';
 import { ClientApi, type ClientApiComponents } from '../../src/ports/api/client-api.js';
-import { Commands } from '../../src/ports/redis-calls/call-router.js';
+import { CallRouter } from '../../src/ports/redis-calls/call-router.js';
 import { ManualTurns } from '../coordination/support/manual-turns.js';
 import { ANONYMOUS } from '../support/anonymous-caller.js';
 
@@ -38,7 +38,7 @@ it('reads of large values leave time for heartbeats', async () => {
   const components = { clock, consensus: () => consensus, metrics, turns, access: {}, slowLog };
   const api = new ClientApi(
     components as unknown as ClientApiComponents,
-    (parts) => new Commands(parts),
+    (parts) => new CallRouter(parts),
   );
 
   const { control, raw } = getRequest(Buffer.from('k'), 'linearizable');

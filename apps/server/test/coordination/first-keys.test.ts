@@ -125,7 +125,7 @@ it('reports a file that cannot be read, instead of taking it for the end of the 
   const [random, clock] = [new SeededRandom(1), new ManualClock()];
   const vfs = new MemVfs({ random, clock });
   await using store = await LogStore.open('/store', {}, { vfs, clock, random });
-  // A block of the key file has only a few of these keys.
+  // A block of the hint file has only a few of these keys.
   for (let number = 10; number < 50; number++) await store.put(`${number}`.repeat(2_000), '');
   await store.compact();
   const range = { gte: toBytes(''), lt: undefined };

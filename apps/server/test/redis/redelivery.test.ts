@@ -2,7 +2,7 @@
 import { DleError } from '@dle/common';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { beforeEach, describe, expect, it, vi } from 'vitest';
-import { Commands } from '../../src/ports/redis-calls/call-router.js';
+import { CallRouter } from '../../src/ports/redis-calls/call-router.js';
 import type { ClusterOptions } from '../support/virtual-cluster.js';
 import { consensusOf, JOBS, loseReplies, POLL, receiptsAt, returnedIn } from './lost-replies.js';
 import { RawConnection } from './raw-connection.js';
@@ -329,7 +329,7 @@ describe.each([
     const { cluster, redis } = await start();
     await loseReplies(await RawConnection.open(2), ['RPOP jobs'], () => cluster.killNode(2));
     const failure = new DleError('DLE_OVERLOADED', 'no room for the return');
-    const spy = vi.spyOn(Commands.prototype, 'settleReceipts').mockRejectedValue(failure);
+    const spy = vi.spyOn(CallRouter.prototype, 'settleReceipts').mockRejectedValue(failure);
     await world.sleep(10_000);
     spy.mockRestore();
     expect(cluster.logOf(1).filter(({ message }) => message.includes('no room'))).toHaveLength(1);

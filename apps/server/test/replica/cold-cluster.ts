@@ -23,19 +23,19 @@ export async function startColdCluster(
 ) {
   /** `blocked`: the reads for which the thread of a node has waited. */
   const disk = { blocked: 0, blockedNodes: [] as number[], readMs: [READ_MS, READ_MS, READ_MS] };
-  /** The reads of key files that are in progress, and the most that ever were. */
+  /** The reads of hint files that are in progress, and the most that ever were. */
   const keyReads = { now: 0, most: 0 };
   const started = await startRedisCluster(3, options, (cluster, id) => {
     const slow = (file: VfsFile): VfsFile => {
       if (!/\.(segment|sorted|directory)$/.test(file.path)) return file;
-      const isKeyFile = Number(file.path.endsWith('.directory'));
+      const isHintFile = Number(file.path.endsWith('.directory'));
       const { read, readSync } = file;
       file.read = async (target, position) => {
         if (!file.isCached!(position)) {
-          keyReads.now += isKeyFile;
+          keyReads.now += isHintFile;
           keyReads.most = Math.max(keyReads.most, keyReads.now);
           if (disk.readMs[id - 1]! > 0) await world.sleep(disk.readMs[id - 1]!);
-          keyReads.now -= isKeyFile;
+          keyReads.now -= isHintFile;
         }
         return read.call(file, target, position);
       };
@@ -59,7 +59,7 @@ export async function startColdCluster(
   /** Empties the page caches, except for what calls on the key `warm` need. */
   const cool = async (...others: Redis[]): Promise<void> => {
     await cluster.converged();
-    // An ordered read sorts the new keys of the active segment, which it reads for that.
+    // A range scan sorts the new keys of the active segment, which it reads for that.
     for (const node of cluster.nodes) await node!.internals.store.keys({ limit: 1 }).all();
     for (const { vfs } of cluster.disks) vfs.dropCaches();
     // Concurrent writes of one key take a slot each.

@@ -115,7 +115,7 @@ it('a Client reads a cold paged string in a watch and in a range, beside other c
   expect([String(range.value!.value), getSync.mock.calls]).toEqual([present, []]);
 });
 
-describe('cold key files', () => {
+describe('cold hint files', () => {
   const start = async () => {
     const tuning = { store: { keyCacheBytes: 0, compaction: { automatic: false } } };
     const started = await startColdCluster(tuning, { segmentSize: 65_536 });

@@ -115,7 +115,7 @@ it('an operator skips a command that stops every copy, and no other', async () =
   const { revision, command } = (await closed).details;
   await expect(start(cluster, fragile())).rejects.toMatchObject(stopped('apply'));
   const skip = (at: number, number?: number) => skipCommand(cluster.client, 'list', at, number);
-  await expect(skip(applied)).rejects.toThrow('a copy has applied');
+  await expect(skip(applied)).rejects.toThrow('a replica has applied');
   await expect(skip(revision)).rejects.toThrow('has 3 commands');
   await expect(skip(revision + 1)).rejects.toThrow('has no command');
   await skip(revision, command);

@@ -24,7 +24,7 @@ const orderOf = (key: string): string =>
 describe('a cluster of the previous release', OPTIONS, () => {
   let mixed: MixedCluster;
 
-  /** Writes until node 3 has replaced its log by sorted segments. */
+  /** Writes until node 3 has replaced its log by sorted tables. */
   const write = async (): Promise<void> => {
     const { lastIndex } = (await mixed.cluster.status(3))!;
     const isCompacted = async (): Promise<true | undefined> => {

@@ -18,44 +18,44 @@ import {
 import type { MachineLog } from './machine-log.js';
 
 /**
- * A copy collects the answers of its commands for this many milliseconds before it reports them.
+ * A replica collects the answers of its commands for this many milliseconds before it reports them.
  */
 const REPORT_MS = 50;
 /**
  * Within this many milliseconds, the sender of a group has reported its answers, or has stored that
- * they differ from those of another copy.
+ * they differ from those of another replica.
  */
 const SETTLE_MS = 150;
 const RETRY_MS = 1_000;
 /** A report ends with the group that brings its list of thrown commands to this length. */
 const REPORTED_COMMANDS = 10_000;
-/** A copy remembers which commands have thrown for at least this many groups. */
+/** A replica remembers which commands have thrown for at least this many groups. */
 const REMEMBERED_GROUPS = 10_000;
 
 export interface AnswerCheckComponents {
   readonly client: KvCalls;
   readonly clock: Clock;
   readonly log: MachineLog;
-  /** Aborts when the copy ends. */
+  /** Aborts when the replica ends. */
   readonly signal: AbortSignal;
   readonly report: (error: unknown) => void;
 }
 
 /**
- * Detects a command that has succeeded in one copy and thrown in another. The copy that has sent a
- * group of commands makes sure that a report in the cluster says which of them have thrown. Every
- * copy compares the reports with its own answers, and stores the first difference.
+ * Detects a command that has succeeded in one replica and thrown in another. The replica that has
+ * sent a group of commands makes sure that a report in the cluster says which of them have thrown.
+ * Every replica compares the reports with its own answers, and stores the first difference.
  */
 export class AnswerCheck {
   readonly #components: AnswerCheckComponents;
   readonly #hurry: Notifier;
-  /** This copy knows its own answers for the groups after `#since`, up to `#place`. */
+  /** This replica knows its own answers for the groups after `#since`, up to `#place`. */
   #since: Place = START;
   #place: Place = START;
-  /** The commands that have thrown in this copy, in the order of the log. */
+  /** The commands that have thrown in this replica, in the order of the log. */
   #thrown: Commands[] = [];
   /**
-   * `#own` is the last group that this copy has sent, and `#covered` the last one that a report
+   * `#own` is the last group that this replica has sent, and `#covered` the last one that a report
    * covers.
    */
   #own: Place = START;
@@ -71,7 +71,7 @@ export class AnswerCheck {
     this.#hurry = new Notifier(components.clock);
   }
 
-  /** Whether copies differ, and no operator has resolved that. */
+  /** Whether replicas differ, and no operator has resolved that. */
   get isDisputed(): boolean {
     return this.#difference !== undefined;
   }
@@ -107,7 +107,7 @@ export class AnswerCheck {
     else if (value !== undefined && name.startsWith(answers)) this.#compare(name, value);
   }
 
-  /** Compares the stored reports with the groups that the copy has applied without a watch. */
+  /** Compares the stored reports with the groups that the replica has applied without a watch. */
   async catchUp(stored: Difference | undefined, limits: CallOptions): Promise<void> {
     const { client, log } = this.#components;
     const { answers } = log.keys;
@@ -132,7 +132,9 @@ export class AnswerCheck {
     };
   }
 
-  /** Stores the pending report and any difference without delay. Call it when the copy closes. */
+  /**
+   * Stores the pending report and any difference without delay. Call it when the replica closes.
+   */
   async flush(): Promise<void> {
     this.#isClosing = true;
     this.#hurry.notify();
@@ -202,15 +204,16 @@ export class AnswerCheck {
   }
 
   #adopt(difference: Difference | undefined): void {
-    // This copy is still storing a difference that it has found, so the stored value is outdated.
+    // This replica is still storing a difference that it has found, so the stored value is
+    // outdated.
     if (this.#objecting !== undefined) return;
     const isNew = difference !== undefined && !this.isDisputed;
     this.#difference = difference;
     if (!isNew) return;
     const { revision, command } = difference;
     const message =
-      `the copies differ: command ${command} of revision ${revision} has succeeded in one and ` +
-      'thrown in another. No command is deleted until you have replaced the wrong copies and ' +
+      `the replicas differ: command ${command} of revision ${revision} has succeeded in one and ` +
+      'thrown in another. No command is deleted until you have replaced the wrong replicas and ' +
       'run "dle machine resolve"';
     const details = { revision, command };
     this.#components.report(new DleError('DLE_COPIES_DIFFER', message, { details }));
@@ -228,7 +231,7 @@ export class AnswerCheck {
         await client.txn(txn, { signal });
         return;
       } catch (thrown) {
-        // A read-only copy cannot store the difference, so it only calls `onError`.
+        // A read-only replica cannot store the difference, so it only calls `onError`.
         if (isDleError(thrown, 'DLE_FORBIDDEN')) return;
         await sleep(clock, RETRY_MS, signal);
       }

@@ -26,11 +26,11 @@ export class Thrown {
 export interface ApplierComponents<Command> {
   readonly machine: StateMachine<Command>;
   readonly codec: Codec<Command>;
-  /** Aborts when the copy ends. */
+  /** Aborts when the replica ends. */
   readonly signal: AbortSignal;
   /**
-   * Called before a group is applied. If this copy has sent the group, it returns the function that
-   * receives the answers, each a result or a `Thrown`.
+   * Called before a group is applied. If this replica has sent the group, it returns the function
+   * that receives the answers, each a result or a `Thrown`.
    */
   readonly claim: (group: CommandGroup) => ((answers: readonly unknown[]) => void) | undefined;
   /**
@@ -48,12 +48,12 @@ export interface SnapshotReader {
   store(part: Uint8Array): Promise<void>;
 }
 
-/** Replaces a command that an operator has told all copies to skip. */
+/** Replaces a command that an operator has told all replicas to skip. */
 const SKIPPED: unique symbol = Symbol('skipped');
 
 /**
- * The machine objects that a copy uses or has changed. They cannot be used for another copy, which
- * would apply their commands again.
+ * The machine objects that a replica uses or has changed. They cannot be used for another replica,
+ * which would apply their commands again.
  */
 const taken = new WeakSet<object>();
 
@@ -72,7 +72,7 @@ export class Applier<Command> {
   /** @throws DleError `DLE_INVALID_ARGUMENT` */
   constructor(components: ApplierComponents<Command>) {
     if (taken.has(components.machine)) {
-      const message = 'replicate: another copy has used this machine: create a new one';
+      const message = 'replicate: another replica has used this machine: create a new one';
       throw new DleError('DLE_INVALID_ARGUMENT', message);
     }
     taken.add(components.machine);

@@ -19,11 +19,11 @@ import { chunksOf } from './snapshot-parts.js';
  */
 const PATIENCE_MS = 1_000;
 /**
- * After applying commands for this many milliseconds, the copy yields to the event loop, which it
- * may share with a node.
+ * After applying commands for this many milliseconds, the replica yields to the event loop, which
+ * it may share with a node.
  */
 const SLICE_MS = 10;
-/** A copy that catches up puts groups into one transaction until that has this many commands. */
+/** A replica that catches up puts groups into one transaction until that has this many commands. */
 const TRANSACTION_COMMANDS = 250;
 
 export interface CommandFeedComponents {
@@ -32,7 +32,7 @@ export interface CommandFeedComponents {
   readonly log: MachineLog;
   readonly applier: Applier<unknown>;
   readonly check: AnswerCheck;
-  /** Aborts when the copy ends. */
+  /** Aborts when the replica ends. */
   readonly signal: AbortSignal;
   /** Receives unusual errors after which the feed retries. */
   readonly report: (error: unknown) => void;
@@ -46,7 +46,7 @@ export class CommandFeed {
   readonly #progress: Notifier;
   #head: Head | undefined;
   #watch: AsyncGenerator<WatchEvent, void> | undefined;
-  /** When the copy has last made progress or restarted its watch. */
+  /** When the replica has last made progress or restarted its watch. */
   #movedAt = 0;
   #patienceMs = PATIENCE_MS;
   #busyMs = 0;
@@ -56,7 +56,7 @@ export class CommandFeed {
     this.#progress = new Notifier(components.runtime.clock);
   }
 
-  /** The newest snapshot that this copy knows of. */
+  /** The newest snapshot that this replica knows of. */
   get head(): Head | undefined {
     return this.#head;
   }
@@ -71,8 +71,8 @@ export class CommandFeed {
   }
 
   /**
-   * Follows the log from the revision `start`. Resolves when the copy has ended, and rejects with
-   * an error that must end it.
+   * Follows the log from the revision `start`. Resolves when the replica has ended, and rejects
+   * with an error that must end it.
    */
   async follow(start: number): Promise<void> {
     const { client, runtime, log, applier, check, signal, report } = this.#components;
@@ -96,7 +96,7 @@ export class CommandFeed {
         if (isFinal(thrown)) throw thrown;
         if (isDleError(thrown, 'DLE_HISTORY_GONE')) after = undefined;
         else if (!isDleError(thrown, 'DLE_TIMEOUT', 'DLE_CURSOR_LOST')) report(thrown);
-        // Reset the backoff if the copy has made progress by reading the stored keys.
+        // Reset the backoff if the replica has made progress by reading the stored keys.
         failures = after === undefined && applier.place > place ? 0 : failures + 1;
       }
     }
@@ -149,7 +149,7 @@ export class CommandFeed {
   }
 
   /**
-   * Whether the copy must restore the snapshot `head`: if it is new, or if the log may lack
+   * Whether the replica must restore the snapshot `head`: if it is new, or if the log may lack
    * commands that it has not applied.
    */
   #needs(head: Head | undefined): head is Head {

@@ -59,7 +59,7 @@ export class MachineKeys {
   readonly partsEnd: string;
   readonly skip: string;
   readonly unsaved: string;
-  /** The name of the lock of the copy that writes a snapshot. */
+  /** The name of the lock of the replica that writes a snapshot. */
   readonly lock: string;
   readonly #logBytes: number;
 
@@ -131,13 +131,13 @@ export function parseHead(value: StoredBytes | undefined): Head | undefined {
 /** Names some commands of the group at a place, by their numbers, which count from 1. */
 export type Commands = readonly [place: Place, numbers: readonly number[]];
 
-/** Says which commands after `from`, up to the place in its key, have thrown in one copy. */
+/** Says which commands after `from`, up to the place in its key, have thrown in one replica. */
 export interface Report {
   readonly from: Place;
   readonly thrown: readonly Commands[];
 }
 
-/** A command that has succeeded in one copy and thrown in another. */
+/** A command that has succeeded in one replica and thrown in another. */
 export interface Difference {
   readonly revision: number;
   readonly command: number;
@@ -172,9 +172,9 @@ function parsed<Value>(bytes: StoredBytes, isRight: (value: Value) => boolean): 
   throw changedKeysError();
 }
 
-/** The commands that one copy has sent in one transaction. */
+/** The commands that one replica has sent in one transaction. */
 export interface CommandGroup {
-  /** A random number that identifies the copy. */
+  /** A random number that identifies the replica. */
   readonly sender: number;
   /** The sequence number of the group among those of its sender. */
   readonly number: number;

@@ -69,7 +69,7 @@ export interface CopyComponents {
   readonly client: KvCalls;
   readonly calls: Calls;
   /** The replicas of the client that have not ended. */
-  readonly copies: Set<{ close(): Promise<void> }>;
+  readonly replicas: Set<{ close(): Promise<void> }>;
 }
 
 interface Parts {
@@ -116,30 +116,30 @@ export class MachineCopy<Command = unknown, Result = unknown> implements AsyncDi
   ): Promise<MachineCopy<Command, Result>> {
     checkOptions(options as ReplicateOptions, OPTIONS, 'replicate');
     const { timeoutMs, signal } = components.calls.limits(options);
-    const copy = new MachineCopy(components, name, machine, options ?? {});
-    const abort = (): void => copy.#end(closedError(false, signal));
-    components.copies.add(copy);
+    const replica = new MachineCopy(components, name, machine, options ?? {});
+    const abort = (): void => replica.#end(closedError(false, signal));
+    components.replicas.add(replica);
     onAbort(signal, abort);
     if (signal?.aborted === true) abort();
     try {
-      const starting = copy.#start(timeoutMs);
-      copy.#running = starting.catch(() => {});
+      const starting = replica.#start(timeoutMs);
+      replica.#running = starting.catch(() => {});
       await starting;
       await adapterOf(machine)?.start({
-        submit: (command) => copy.submit(command as Command, { timeoutMs }),
-        sync: () => copy.sync({ timeoutMs }),
+        submit: (command) => replica.submit(command as Command, { timeoutMs }),
+        sync: () => replica.sync({ timeoutMs }),
       });
-      copy.#onChange = options?.onChange;
-      return copy;
+      replica.#onChange = options?.onChange;
+      return replica;
     } catch (thrown) {
-      // The start has failed, so the application has no copy on which it could handle the rejection
-      // of `closed`.
-      copy.closed.catch(() => {});
-      copy.#end(DleError.from(thrown));
-      await copy.#running;
-      components.copies.delete(copy);
-      copy.#applier.abandon();
-      throw copy.#ending.signal.reason;
+      // The start has failed, so the application has no replica on which it could handle the
+      // rejection of `closed`.
+      replica.closed.catch(() => {});
+      replica.#end(DleError.from(thrown));
+      await replica.#running;
+      components.replicas.delete(replica);
+      replica.#applier.abandon();
+      throw replica.#ending.signal.reason;
     } finally {
       offAbort(signal, abort);
     }
@@ -173,7 +173,7 @@ export class MachineCopy<Command = unknown, Result = unknown> implements AsyncDi
     this.#components = components;
     this.#codec = new TypedRecords('', codec, 'replicate').codec;
     this.#intervalBytes = snapshotAfterBytes;
-    // An explicit interval turns early snapshots off. A copy that only submits sets a large one,
+    // An explicit interval turns early snapshots off. A replica that only submits sets a large one,
     // because its snapshot would not hold the real state.
     this.#startsEarly = options.snapshotAfterBytes === undefined;
     this.#submitVersion = submitVersion;
@@ -203,7 +203,7 @@ export class MachineCopy<Command = unknown, Result = unknown> implements AsyncDi
   submit(command: Command, options?: CallOptions): Promise<Result> {
     // This throws instead of rejecting, so that the error becomes the answer of the command that is
     // being applied.
-    if (this.#applier.isApplying) throw invalid('apply must not submit: every copy would do so');
+    if (this.#applier.isApplying) throw invalid('apply must not submit: every replica would do so');
     return this.#components.calls.run('submit', this.#name, () => {
       const limits = this.#check(options, 'submit');
       return this.#parts!.sender.submit(this.#encode(command), limits) as Promise<Result>;
@@ -288,7 +288,7 @@ export class MachineCopy<Command = unknown, Result = unknown> implements AsyncDi
       bytes = bytesOf(this.#codec.encode(command), 'the encoded command');
       if (bytes.length <= MAX_COMMAND_BYTES) {
         const own = pooledCopy(bytes);
-        // Check that the bytes decode. In the log, a command that does not would stop all copies.
+        // Check that the bytes decode. In the log, a command that does not would stop all replicas.
         this.#codec.decode(own);
         return own;
       }
@@ -309,7 +309,8 @@ export class MachineCopy<Command = unknown, Result = unknown> implements AsyncDi
     const stop = new AbortController();
     const end = (): void => stop.abort(ending.reason);
     const abort = (): void => stop.abort(closedError(false, signal));
-    const expire = (): void => stop.abort(pool.lateError('the copy has not caught up', timeoutMs));
+    const expire = (): void =>
+      stop.abort(pool.lateError('the replica has not caught up', timeoutMs));
     let cancelTimer: (() => void) | undefined;
     ending.throwIfAborted();
     onAbort(ending, end);
@@ -329,15 +330,15 @@ export class MachineCopy<Command = unknown, Result = unknown> implements AsyncDi
   }
 
   async #close(): Promise<void> {
-    const { copies, calls } = this.#components;
+    const { replicas, calls } = this.#components;
     const { clock, keepAlive } = calls.components;
-    this.#refusal ??= new DleError('DLE_CLOSED', 'the copy is closed');
+    this.#refusal ??= new DleError('DLE_CLOSED', 'the replica is closed');
     this.#parts?.sender.dropQueued(this.#refusal);
     await keepAlive.hold(Promise.race([this.#idle(), sleep(clock, CLOSE_MS, this.#ending.signal)]));
     this.#end(this.#refusal);
     await this.#running;
     await this.#parts?.snapshots.writing;
-    copies.delete(this);
+    replicas.delete(this);
     this.#closed.resolve();
   }
 

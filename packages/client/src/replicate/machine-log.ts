@@ -21,7 +21,7 @@ import {
 } from './layout.js';
 import { changedKeysError, stoppedError } from './replica-errors.js';
 
-/** A copy that catches up holds up to this many bytes of the log in memory. */
+/** A replica that catches up holds up to this many bytes of the log in memory. */
 const PAGE_BYTES: number = 4 * 1024 * 1024;
 const PAGE_GROUPS = 5_000;
 
@@ -30,7 +30,7 @@ export interface LogState {
   /** Bytes of the log since the snapshot. */
   readonly unsaved: number;
   readonly difference: Difference | undefined;
-  /** The commands that an operator has told all copies to skip. */
+  /** The commands that an operator has told all replicas to skip. */
   readonly skips: ReadonlyMap<Place, readonly number[]>;
   readonly asOf: number;
 }

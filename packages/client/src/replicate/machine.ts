@@ -2,7 +2,7 @@ import { type Codec, DleError, isDleError, type StoredBytes } from '@dle/common'
 import type { Bytes } from '../base/bytes.js';
 import { msgpack } from '../msgpack.js';
 
-/** What `apply` may know besides the command and the state. It is the same in all copies. */
+/** What `apply` may know besides the command and the state. It is the same in all replicas. */
 export interface CommandContext {
   /**
    * The revision of the command. It never decreases. Commands that were sent together share one.
@@ -19,7 +19,7 @@ export interface SnapshotContext {
   /** The revision of the last command that the state contains. */
   readonly revision: number;
   /**
-   * Lets the copy apply commands again before the last chunk is read. Call it only when later
+   * Lets the replica apply commands again before the last chunk is read. Call it only when later
    * commands cannot change the chunks.
    */
   readonly resume: () => void;
@@ -65,8 +65,8 @@ export interface StateMachine<Command = unknown, Result = unknown> {
    */
   transaction?(applied: string, run: () => void): unknown;
   /**
-   * Whether an error of `apply` has a local cause, so that other copies may not throw it. The copy
-   * then stops. A machine on disk must have this method.
+   * Whether an error of `apply` has a local cause, so that other replicas may not throw it. The
+   * replica then stops. A machine on disk must have this method.
    */
   isFatal?(error: unknown): boolean;
 }
@@ -74,11 +74,14 @@ export interface StateMachine<Command = unknown, Result = unknown> {
 /** The key of `Adapter` in a machine. It is the same for all copies of this package. */
 export const ADAPTER: unique symbol = Symbol.for('dle.machine.adapter');
 
-/** The hooks through which a built-in machine, such as `sqliteMachine`, works with its copy. */
+/** The hooks through which a built-in machine, such as `sqliteMachine`, works with its replica. */
 export interface Adapter {
   readonly codec: Codec<unknown>;
-  /** Runs when the copy has caught up, before the application gets it. */
-  start(copy: { submit(command: unknown): Promise<unknown>; sync(): Promise<void> }): Promise<void>;
+  /** Runs when the replica has caught up, before the application gets it. */
+  start(replica: {
+    submit(command: unknown): Promise<unknown>;
+    sync(): Promise<void>;
+  }): Promise<void>;
   /** Returns the state, for `verifyMachine`. */
   read(): unknown;
 }
@@ -142,7 +145,9 @@ export function isVersion(version: number, max: number): boolean {
   return Number.isInteger(version) && version >= 1 && version <= max;
 }
 
-/** Whether the error comes from the disk, memory or stack of this process, and not from a command. */
+/**
+ * Whether the error comes from the disk, memory or stack of this process, and not from a command.
+ */
 export function isLocalFailure(error: unknown): boolean {
   if (error instanceof RangeError) return /allocation failed|call stack size/.test(error.message);
   if (typeof (error as NodeJS.ErrnoException | undefined)?.syscall === 'string') return true;

@@ -1,4 +1,4 @@
-/** The calls with which an operator repairs a machine. They need no copy. */
+/** The calls with which an operator repairs a machine. They need no replica. */
 
 import { DleError } from '@dle/common';
 import type { KvCalls } from '../kv-calls.js';
@@ -13,7 +13,7 @@ import {
 import { invalid } from './replica-errors.js';
 
 /**
- * Tells all copies that start from now on to skip a command. `command` counts from 1, and may be
+ * Tells all replicas that start from now on to skip a command. `command` counts from 1, and may be
  * missing if the revision has only one.
  *
  * @throws DleError `DLE_INVALID_ARGUMENT`, `DLE_CONFLICT`
@@ -42,7 +42,7 @@ export async function skipCommand(
   const reports = { gte: keys.answers + place, lt: keys.answersEnd };
   const isReported = !(await client.range(reports, { limit: 1, keysOnly: true }).next()).done;
   if (isReported || (parseHead(head!.value)?.place ?? '') >= place) {
-    throw invalid(`a copy has applied revision ${revision}, so all must: correct the others`);
+    throw invalid(`a replica has applied revision ${revision}, so all must: correct the others`);
   }
   skips.set(place, [...numbers, number]);
   const { succeeded } = await client.txn({
@@ -57,14 +57,15 @@ export async function skipCommand(
 }
 
 /**
- * Clears a stored difference, so that the copies take snapshots again. Returns whether there was
+ * Clears a stored difference, so that the replicas take snapshots again. Returns whether there was
  * one.
  */
 export async function resolveDifference(client: KvCalls, name: string): Promise<boolean> {
   const keys = new MachineKeys(name);
   if ((await client.get(keys.id)) === undefined) throw invalid(`there is no machine ${name}`);
   if ((await client.get(keys.differs)) === undefined) return false;
-  // Delete the reports too. Otherwise each copy that starts would find the same difference in them.
+  // Delete the reports too. Otherwise each replica that starts would find the same difference in
+  // them.
   await client.deleteRange({ prefix: keys.answers }, { inParts: true });
   await client.del(keys.differs);
   return true;

@@ -7,10 +7,14 @@ export type StopReason = 'apply' | 'restore' | 'decode' | 'version' | 'foreignSt
 export function stoppedError(reason: StopReason, why: string, cause?: unknown): DleError {
   const detail = cause === undefined ? '' : `: ${messageOf(cause)}`;
   const options = { cause, details: { reason } };
-  return new DleError('DLE_COPY_STOPPED', `the copy has stopped, because ${why}${detail}`, options);
+  return new DleError(
+    'DLE_COPY_STOPPED',
+    `the replica has stopped, because ${why}${detail}`,
+    options,
+  );
 }
 
-/** The error for a command that stops a copy. It names what `dle machine skip` needs. */
+/** The error for a command that stops a replica. It names what `dle machine skip` needs. */
 export function commandError(
   reason: 'apply' | 'decode',
   what: string,
@@ -36,7 +40,7 @@ export function tooOldError(what: string, needed: number, version: number): DleE
  * `none`, so that no caller retries the command.
  */
 export function resultLostError(cause: DleError | undefined): DleError {
-  const why = cause?.message ?? 'this copy has restored a snapshot that already contains it';
+  const why = cause?.message ?? 'this replica has restored a snapshot that already contains it';
   const message = `the command has taken effect, but its result is not known (${why}): do not retry it`;
   return new DleError('DLE_RESULT_LOST', message, { cause, effect: 'unknown' });
 }

@@ -23,9 +23,9 @@ export interface SenderComponents {
   readonly lateError: LateError;
   readonly log: MachineLog;
   readonly version: number;
-  /** Aborts when the copy ends. */
+  /** Aborts when the replica ends. */
   readonly signal: AbortSignal;
-  /** Resolves when the state contains the command at `place`, or the copy has ended. */
+  /** Resolves when the state contains the command at `place`, or the replica has ended. */
   readonly reach: (place: Place) => Promise<void>;
   /** Called after each group, with the bytes of the log since the snapshot. */
   readonly onAppended: (unsaved: number) => void;
@@ -52,7 +52,7 @@ interface Call extends CallLimits {
 }
 
 /**
- * Appends the commands of a copy to the log, and settles their calls. Only one transaction is in
+ * Appends the commands of a replica to the log, and settles their calls. Only one transaction is in
  * flight at a time, which keeps the commands in order. Meanwhile, new commands collect in the next
  * group.
  */
@@ -76,7 +76,9 @@ export class Sender {
     this.#id = (random.nextUint32() >>> 11) * 2 ** 32 + random.nextUint32();
   }
 
-  /** Resolves when no group is on its way into the log, and the copy has applied the last one. */
+  /**
+   * Resolves when no group is on its way into the log, and the replica has applied the last one.
+   */
   async idle(): Promise<void> {
     await this.#sending;
     await this.#applying;
@@ -206,7 +208,7 @@ export class Sender {
 const LATE: Readonly<Record<Outgoing['state'], string>> = {
   queued: 'the cluster has not taken the commands before this one',
   sent: 'the cluster has not answered',
-  logged: 'this copy has not applied it',
+  logged: 'this replica has not applied it',
 };
 
 /** Ends a call before its answer, with an error that says how far its command has come. */

@@ -11,11 +11,16 @@ import { type Head, type Place, START } from './layout.js';
 import type { MachineLog } from './machine-log.js';
 import { lateError } from './replica-errors.js';
 
-/** If another copy holds the lock, this copy waits this many milliseconds before it tries again. */
+/**
+ * If another replica holds the lock, this replica waits this many milliseconds before it tries
+ * again.
+ */
 const TAKEN_MS = 1_000;
 /** The delay after a failed snapshot, in milliseconds. */
 const FAILED_MS = 5_000;
-/** If `submitVersion` has prevented a snapshot for this many intervals, the copy reports that. */
+/**
+ * If `submitVersion` has prevented a snapshot for this many intervals, the replica reports that.
+ */
 const OVERDUE_INTERVALS = 4;
 
 export interface SnapshotSettings {
@@ -32,7 +37,7 @@ export interface SnapshotWriterComponents {
   readonly log: MachineLog;
   readonly applier: Applier<unknown>;
   readonly check: AnswerCheck;
-  /** Aborts when the copy ends. */
+  /** Aborts when the replica ends. */
   readonly signal: AbortSignal;
   readonly sync: () => Promise<void>;
   readonly report: (error: unknown) => void;
@@ -40,8 +45,8 @@ export interface SnapshotWriterComponents {
 
 /**
  * Keeps the log bounded: it stores a snapshot, and deletes the commands and parts that the snapshot
- * replaces. A lock lets only one copy at a time do so, and fences its writes. Each run also deletes
- * what an interrupted run has left behind.
+ * replaces. A lock lets only one replica at a time do so, and fences its writes. Each run also
+ * deletes what an interrupted run has left behind.
  */
 export class SnapshotWriter {
   readonly #components: SnapshotWriterComponents;
@@ -57,7 +62,7 @@ export class SnapshotWriter {
     this.#patience = new SnapshotPatience(components);
   }
 
-  /** Pending while this copy writes a snapshot. Never rejects. */
+  /** Pending while this replica writes a snapshot. Never rejects. */
   get writing(): Promise<void> | undefined {
     return this.#writing;
   }
@@ -96,7 +101,7 @@ export class SnapshotWriter {
   }
 
   /**
-   * Whether a snapshot of this copy would stop code of `submitVersion`. That code cannot restore
+   * Whether a snapshot of this replica would stop code of `submitVersion`. That code cannot restore
    * it, and may be deployed again.
    */
   #wouldStopOldCode(head: Head | undefined): boolean {
@@ -110,7 +115,7 @@ export class SnapshotWriter {
     if (this.#hasToldOverdue) return;
     this.#hasToldOverdue = true;
     const message =
-      `${unsaved} bytes of commands wait for a snapshot, and a copy with submitVersion takes ` +
+      `${unsaved} bytes of commands wait for a snapshot, and a replica with submitVersion takes ` +
       'none: deploy without that option';
     this.#components.report(new DleError('DLE_LIMIT', message));
   }
@@ -166,10 +171,11 @@ export class SnapshotWriter {
       bytes += value.length;
       return this.#change(lock, [{ put: keys.part(id, parts++), value }]);
     });
-    // Wait for any difference to be found. If this copy has answered a command wrongly, its
+    // Wait for any difference to be found. If this replica has answered a command wrongly, its
     // snapshot must not replace that command.
     await settled();
-    // The commands since the old snapshot stay, so that a copy that lags a little need not restore.
+    // The commands since the old snapshot stay, so that a replica that lags a little need not
+    // restore.
     const floor = old === undefined || old.early !== undefined ? START : old.place;
     return { id, place, floor, parts, bytes, version: applier.version };
   }
@@ -195,9 +201,9 @@ export class SnapshotWriter {
     const { succeeded, results } = await client.txn(txn, { signal });
     if (succeeded) return;
     if ((results[0] as FoundEntry | undefined)?.revision) {
-      throw new DleError('DLE_COPIES_DIFFER', 'copies that differ store no snapshot');
+      throw new DleError('DLE_COPIES_DIFFER', 'replicas that differ store no snapshot');
     }
-    throw new DleError('DLE_LOCK_LOST', 'this copy has lost the lock for writing a snapshot');
+    throw new DleError('DLE_LOCK_LOST', 'this replica has lost the lock for writing a snapshot');
   }
 
   /** Deletes the parts of other snapshots than `head`, and the commands before its floor. */

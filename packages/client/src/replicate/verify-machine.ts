@@ -52,7 +52,7 @@ export async function verifyMachine<Command, Machine extends StateMachine<Comman
       const name = `command ${++number}, ${shown(command)}`;
       const bytes = first.encode(command);
       const second = await start();
-      // No copy restores the snapshot of an empty state.
+      // No replica restores the snapshot of an empty state.
       if (number > 1) await second.restore(await first.snapshot());
       const answer = first.apply(bytes, number);
       // Let the clock advance, so that an `apply` that reads it gives different results in the two
@@ -105,7 +105,7 @@ interface Snapshot {
   readonly parts: readonly Uint8Array[];
 }
 
-/** A machine that is called as a copy would call it. */
+/** A machine that is called as a replica would call it. */
 class Trial<Command, Machine extends StateMachine<Command>> {
   readonly machine: Machine;
   readonly #read: ((machine: Machine) => unknown) | undefined;

@@ -5,7 +5,7 @@ import type { Transport } from './ports.js';
 /** A follower reports its backlog when it exceeds this fraction of `maxInflightBytes`. */
 const PART_OF_WINDOW = 1 / 4;
 
-export interface ResponderComponents {
+export interface FollowerResponsesComponents {
   readonly transport: Pick<Transport, 'send'>;
   readonly applier: Pick<Applier, 'backlogBytes'>;
 }
@@ -14,13 +14,13 @@ export interface ResponderComponents {
  * Sends the responses of a follower. While many committed entries wait to be applied, the responses
  * report their size to the leader. See `Backlog`.
  */
-export class Responder {
-  readonly #components: ResponderComponents;
+export class FollowerResponses {
+  readonly #components: FollowerResponsesComponents;
   readonly #limitBytes: number;
   /** The last response, if it was sent with a backlog. */
   #reported: AppendResponse | HeartbeatResponse | undefined;
 
-  constructor(components: ResponderComponents, maxInflightBytes: number) {
+  constructor(components: FollowerResponsesComponents, maxInflightBytes: number) {
     this.#components = components;
     this.#limitBytes = maxInflightBytes * PART_OF_WINDOW;
   }

@@ -17,7 +17,7 @@ import { BatchSubmitter } from './batch-submitter.js';
 import { CoreRunner } from './core-runner.js';
 import { EffectWriter } from './effect-writer.js';
 import { notLeader, transferFailed } from './errors.js';
-import { Responder } from './follower-responses.js';
+import { FollowerResponses } from './follower-responses.js';
 import { FollowerRotation } from './follower-rotation.js';
 import { FullLogPolicy } from './full-log-policy.js';
 import { Gatherer } from './gatherer.js';
@@ -28,7 +28,7 @@ import { unknownFieldError } from './pending-change.js';
 import type { Proposal, RaftNodeComponents, RoleChange } from './ports.js';
 import { type RaftConfig, validateRaftConfig } from './raft-config.js';
 import { ReadWatchdog } from './read-watchdog.js';
-import { SnapshotSender } from './snapshot-transfers.js';
+import { SnapshotTransfers } from './snapshot-transfers.js';
 import { SpareFollowers } from './spare-followers.js';
 import { type Settle, settled } from './waiting-calls.js';
 
@@ -50,9 +50,9 @@ export class RaftNode<P extends Proposal> {
   readonly #successor: () => NodeId;
   readonly #fullLog: FullLogPolicy;
   readonly #applier: Applier;
-  readonly #responder: Responder;
+  readonly #responder: FollowerResponses;
   /** Undefined without a `SnapshotTransfer`. The log is then never purged. */
-  readonly #snapshots: SnapshotSender | undefined;
+  readonly #snapshots: SnapshotTransfers | undefined;
   readonly #purger: LogPurger | undefined;
   readonly #calls: PendingCalls<P>;
   readonly #submitter: BatchSubmitter<P>;
@@ -100,7 +100,7 @@ export class RaftNode<P extends Proposal> {
     this.#core = core;
     if (snapshots !== undefined) {
       this.#purger = new LogPurger(core, stateMachine, config.logRetentionBytes);
-      this.#snapshots = new SnapshotSender({ ...components, snapshots, core }, (peer, index) =>
+      this.#snapshots = new SnapshotTransfers({ ...components, snapshots, core }, (peer, index) =>
         this.#runner.step({ type: 'snapshotEnded', now: this.#now(), peer, index }),
       );
     } else if (core.baseIndex > 0) {
@@ -158,7 +158,10 @@ export class RaftNode<P extends Proposal> {
       },
       (error) => this.#fail(error),
     );
-    this.#responder = new Responder({ transport, applier: this.#applier }, config.maxInflightBytes);
+    this.#responder = new FollowerResponses(
+      { transport, applier: this.#applier },
+      config.maxInflightBytes,
+    );
     log.listen(
       (ticket) => this.#onFlushed(ticket),
       (error) => this.#fail(error),

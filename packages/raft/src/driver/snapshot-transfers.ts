@@ -4,7 +4,7 @@ import type { RaftCore } from '../core/raft-core.js';
 import type { NodeId } from '../core/types.js';
 import type { SnapshotTransfer, StateMachine } from './ports.js';
 
-export interface SnapshotSenderComponents {
+export interface SnapshotTransfersComponents {
   readonly core: RaftCore;
   readonly stateMachine: StateMachine;
   readonly snapshots: SnapshotTransfer;
@@ -13,8 +13,8 @@ export interface SnapshotSenderComponents {
 }
 
 /** Sends snapshots, at most one to each member at a time, while this node leads. */
-export class SnapshotSender {
-  readonly #components: SnapshotSenderComponents;
+export class SnapshotTransfers {
+  readonly #components: SnapshotTransfersComponents;
   readonly #ended: (peer: NodeId, index: number) => void;
   readonly #faults: FaultLog;
   readonly #transfers = new Map<NodeId, AbortController>();
@@ -23,7 +23,10 @@ export class SnapshotSender {
    * @param ended called after each transfer that was not aborted, with the last index that the
    *   snapshot contains, or 0 if the transfer failed.
    */
-  constructor(components: SnapshotSenderComponents, ended: (peer: NodeId, index: number) => void) {
+  constructor(
+    components: SnapshotTransfersComponents,
+    ended: (peer: NodeId, index: number) => void,
+  ) {
     this.#components = components;
     this.#ended = ended;
     this.#faults = new FaultLog(components);

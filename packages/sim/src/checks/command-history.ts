@@ -10,7 +10,7 @@ interface Command {
 /** Checks the promises of `replicate` for copies of a list, whose `apply` returns its length. */
 export class CommandHistory {
   readonly problems: string[] = [];
-  /** Each command at the position at which a copy has applied it first. */
+  /** Each command at the position at which a replica has applied it first. */
   readonly items: string[] = [];
   restores = 0;
   /** Number of snapshots that copies have begun. */

@@ -1,6 +1,6 @@
 import type { MemVfs } from '@dle/storage/testing';
 
-/** The magic and the version of a compressed sorted segment. */
+/** The magic and the version of a compressed sorted table. */
 const HEADER = Buffer.from('DLESORT\n\x02');
 const HEADER_BYTES = 64;
 /** The tag of a short record, without its width and the size of its index. */

@@ -15,7 +15,7 @@ import type { MemVfs } from '@dle/storage/testing';
 import type { Life } from '@dle/virtual';
 import type { Coverage } from './coverage.js';
 
-/** A segment, a sorted segment or a key file, with its id. */
+/** A segment, a sorted table or a hint file, with its id. */
 const DATA_FILE = /^([0-9a-f]{16})\.(segment|sorted|directory)$/;
 /** While one of these files exists, a snapshot or a repair may replace the whole store. */
 const REPLACEMENT_MARKERS = ['import.unfinished', 'repair'];
@@ -64,7 +64,7 @@ export class FileRemoval {
   readonly #components: FileRemovalComponents;
   readonly #machine: Machine;
   readonly #directory: string;
-  /** The sorted segments that a manifest of the current store has listed. */
+  /** The sorted tables that a manifest of the current store has listed. */
   readonly #wasListed = new Set<string>();
   #held: Held | undefined;
   /** Whether the process has flushed the directory. An earlier one may have been killed before. */
@@ -159,7 +159,7 @@ export class FileRemoval {
     const manifest = this.#manifest();
     const inUse = this.#dataFiles().filter((path) => {
       const records = this.#recordsOf(path);
-      // A key file is removed a moment after its segment.
+      // A hint file is removed a moment after its segment.
       return this.#machine.vfs.exists(records) && isNeeded(records, manifest);
     });
     this.#held = { store, snapshot: store.snapshot(), paths: new Set(inUse) };
@@ -181,7 +181,7 @@ export class FileRemoval {
     }
     const records = this.#recordsOf(path);
     if (!vfs.exists(records)) return undefined;
-    // Recovery removes segments after the end of the log. These have no key file.
+    // Recovery removes segments after the end of the log. These have no hint file.
     const isSealed = records.endsWith('.sorted') || vfs.exists(withKind(path, 'directory'));
     if (!isSealed) return undefined;
     this.#components.coverage.count('replaced file removed');
@@ -192,7 +192,7 @@ export class FileRemoval {
     return `removes ${path} before the manifest without it is durable`;
   }
 
-  /** Notes the sorted segments in the file at `draft`, which is about to become the manifest. */
+  /** Notes the sorted tables in the file at `draft`, which is about to become the manifest. */
   #noteManifest(draft: string): undefined {
     const { sorted } = decode(this.#machine.vfs.contentOf(draft));
     for (const { id } of sorted) this.#wasListed.add(this.#pathOf(sortedName(id)));
@@ -222,7 +222,7 @@ export class FileRemoval {
     );
   }
 
-  /** Returns the segment of a key file, and a segment itself. */
+  /** Returns the segment of a hint file, and a segment itself. */
   #recordsOf(path: string): string {
     if (!path.endsWith('.directory')) return path;
     const sorted = withKind(path, 'sorted');
@@ -234,7 +234,7 @@ export class FileRemoval {
   }
 }
 
-/** Whether a store with this manifest needs the segment or the sorted segment at `path`. */
+/** Whether a store with this manifest needs the segment or the sorted table at `path`. */
 function isNeeded(path: string, manifest: Manifest | undefined): boolean {
   const [, digits, kind] = DATA_FILE.exec(basename(path))!;
   const id = Number.parseInt(digits!, 16);

@@ -1,5 +1,5 @@
 /**
- * The background thread. It creates key files, compacts segments, and reads and writes snapshots,
+ * The background thread. It creates hint files, compacts segments, and reads and writes snapshots,
  * which would block the main thread for hundreds of milliseconds.
  */
 import { constants, getPriority, setPriority } from 'node:os';
@@ -13,7 +13,7 @@ import type {
   CompactionOutput,
   Moves,
 } from '../compaction/compaction-order.js';
-import { buildKeyFile } from '../hint-files/build-hint-file.js';
+import { buildHintFile } from '../hint-files/build-hint-file.js';
 import { FileModes } from '../vfs/file-system.js';
 import { NodeVfs } from '../vfs/node-vfs.js';
 import type {
@@ -140,7 +140,7 @@ parentPort?.on('message', (request: Request) => {
     const { held, directory, segment } = request;
     void settle(
       job,
-      buildKeyFile(new NodeVfs(held, modes), directory, segment, () => undefined),
+      buildHintFile(new NodeVfs(held, modes), directory, segment, () => undefined),
     );
   } else if (request.type === 'compact') {
     void settle(job, compact(request));

@@ -12,8 +12,8 @@ import type {
   CompactionOutcome,
   RunningCompaction,
 } from '../compaction/compaction-order.js';
-import { buildKeyFile } from '../hint-files/build-hint-file.js';
-import type { KeyFileHeader } from '../hint-files/hint-file-format.js';
+import { buildHintFile } from '../hint-files/build-hint-file.js';
+import type { HintFileHeader } from '../hint-files/hint-file-format.js';
 import type { SegmentInfo } from '../hint-files/read-log-segment.js';
 import { sortedName } from '../hint-files/sorted-table.js';
 import { segmentName } from '../log/segment-header.js';
@@ -90,8 +90,8 @@ export class Background implements BackgroundJobs {
     if (isBuilt && vfs instanceof NodeVfs) this.#thread = new BackgroundShare({ yields: rests });
   }
 
-  /** Creates a key file. Rejects with `DLE_CORRUPT`, `DLE_DISK_FULL`, `DLE_IO`. */
-  async build(segment: SegmentInfo): Promise<KeyFileHeader> {
+  /** Creates a hint file. Rejects with `DLE_CORRUPT`, `DLE_DISK_FULL`, `DLE_IO`. */
+  async build(segment: SegmentInfo): Promise<HintFileHeader> {
     const thread = this.#threadFor(() => this.#sizeOf(segment.id, segment.sorted === true));
     if (thread !== undefined) {
       try {
@@ -100,7 +100,7 @@ export class Background implements BackgroundJobs {
         this.#giveUpThread(thrown);
       }
     }
-    return buildKeyFile(this.#vfs, this.#directory, segment, this.#pauseOfJob());
+    return buildHintFile(this.#vfs, this.#directory, segment, this.#pauseOfJob());
   }
 
   compact(order: CompactionOrder, host: Omit<CompactionHost, 'stopped'>): RunningCompaction {
@@ -363,16 +363,16 @@ export class BackgroundShare {
   }
 
   /**
-   * Creates a key file. Rejects with the error of the job, or with `DLE_INTERNAL` if the thread
+   * Creates a hint file. Rejects with the error of the job, or with `DLE_INTERNAL` if the thread
    * itself has failed.
    */
   build(
     held: HeldDirectory | undefined,
     directory: string,
     segment: SegmentInfo,
-  ): Promise<KeyFileHeader> {
+  ): Promise<HintFileHeader> {
     const { done } = this.#begin().run((job) => ({ type: 'build', job, held, directory, segment }));
-    return done as Promise<KeyFileHeader>;
+    return done as Promise<HintFileHeader>;
   }
 
   /** Runs `CompactionJob.run` in the background thread. */

@@ -8,7 +8,7 @@ import {
   sortedEntryOf,
 } from '../files/manifest.js';
 import type { ManifestWriter } from '../files/manifest-writer.js';
-import { keyFileBytes, keyFileName } from '../hint-files/hint-file-format.js';
+import { hintFileBytes, hintFileName } from '../hint-files/hint-file-format.js';
 import { sortedName } from '../hint-files/sorted-table.js';
 import { ChunkReader } from '../log/chunk-reader.js';
 import { encodeFlushMark, FLUSH_MARK_NAME } from '../log/flush-mark.js';
@@ -83,7 +83,7 @@ export class BackupSource {
     for (const { id, kind, header } of this.#hold.files) {
       const name = kind === 'log' ? segmentName(id) : sortedName(id);
       files.push(sealedFile(name, header.segmentBytes));
-      files.push(sealedFile(keyFileName(id), keyFileBytes(header)));
+      files.push(sealedFile(hintFileName(id), hintFileBytes(header)));
     }
     const listed = new Set(this.#hold.files.map(({ id }) => id));
     for (const { id, bytes } of manifest?.sorted ?? []) {
@@ -111,7 +111,7 @@ export class BackupSource {
     return { storeId, nextId: this.#nextId, dropped, sorted: all, gaps, clears };
   }
 
-  /** Returns the log segments without a key file. The last of them ends the backup. */
+  /** Returns the log segments without a hint file. The last of them ends the backup. */
   async #logTail(
     listed: ReadonlySet<number>,
     manifest: Manifest | undefined,
@@ -123,7 +123,7 @@ export class BackupSource {
       .filter((id) => id !== undefined)
       .filter((id) => id <= this.#lastSegment && !listed.has(id) && !isGone(gaps, id))
       .sort((a, b) => a - b);
-    // The ends of the log segments that are not read here, because they have a key file or were
+    // The ends of the log segments that are not read here, because they have a hint file or were
     // compacted. They may lie between those that are read.
     const ends = [
       ...gaps.map(({ end }) => end),

@@ -3,7 +3,7 @@ import { DleError } from '@dle/common';
 import { linkSignal } from '@dle/common/internal';
 import { isLockName, isStoreName, isVolumeName, storeIdOf } from '../files/store-names.js';
 import { isMarker, readMarker, Unfinished } from '../files/unfinished.js';
-import { parseKeyFileName } from '../hint-files/hint-file-format.js';
+import { parseHintFileName } from '../hint-files/hint-file-format.js';
 import type { Scrubber } from '../scrub/scrubber.js';
 import type { TaskOptions } from '../shared/types.js';
 import type { Vfs } from '../vfs/vfs.js';
@@ -85,7 +85,7 @@ export class Backups {
   }
 
   /**
-   * A restore would refuse the copy of a damaged file, which may replace the last intact one. Key
+   * A restore would refuse the copy of a damaged file, which may replace the last intact one. Hint
    * files do not count, because a restore leaves out damaged ones.
    */
   async #refuseDamage(files: readonly FileToCopy[], { signal }: TaskOptions): Promise<void> {
@@ -93,7 +93,7 @@ export class Backups {
     const copied = new Set(files.filter(({ bytes }) => bytes > 0).map(({ name }) => name));
     for (const { file, offset, message } of damage) {
       const name = basename(file);
-      if (!copied.has(name) || parseKeyFileName(name) !== undefined) continue;
+      if (!copied.has(name) || parseHintFileName(name) !== undefined) continue;
       const advice = 'No backup was changed: restore one, or repair the store';
       throw new DleError('DLE_CORRUPT', `${message}. ${advice}`, { details: { file, offset } });
     }

@@ -2,7 +2,7 @@ import { basename, join } from 'node:path';
 import { type Clock, DleError } from '@dle/common';
 import { isLockName, isStoreName, isVolumeName } from '../files/store-names.js';
 import { isMarker, refuseUnfinished, Unfinished } from '../files/unfinished.js';
-import { parseKeyFileName } from '../hint-files/hint-file-format.js';
+import { parseHintFileName } from '../hint-files/hint-file-format.js';
 import { type Examined, examine, inTwoPasses } from '../scrub/examine.js';
 import { corrupt } from '../shared/errors.js';
 import type { TaskOptions } from '../shared/types.js';
@@ -46,7 +46,7 @@ export async function restore(
     const [first, second] = inTwoPasses(options);
     const examined = await examine(components, backup, first);
     refuseDamaged(backup, examined);
-    // The store rebuilds damaged key files, so they are not copied.
+    // The store rebuilds damaged hint files, so they are not copied.
     const damaged = new Set(examined.damage.map(({ file }) => file));
     const files: FileToCopy[] = [];
     for (const name of examined.files) {
@@ -77,7 +77,7 @@ function refuseOtherContent(directory: string, names: readonly string[]): void {
 }
 
 function refuseDamaged(backup: string, { damage, isClean }: Examined): void {
-  const first = damage.find(({ file }) => parseKeyFileName(basename(file)) === undefined);
+  const first = damage.find(({ file }) => parseHintFileName(basename(file)) === undefined);
   if (first !== undefined) {
     const { file, offset, message } = first;
     throw new DleError('DLE_CORRUPT', message, { details: { file, offset } });

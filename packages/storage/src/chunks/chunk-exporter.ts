@@ -30,7 +30,7 @@ export interface WantedChunk {
 }
 
 export interface ExportedChunk extends CountedChunk {
-  /** The key files that this call has found damaged. Their keys were read from the segments. */
+  /** The hint files that this call has found damaged. Their keys were read from the segments. */
   readonly damage: readonly FoundDamage[];
   /** Whether the export has `SortedCopies` on the disk now. */
   readonly hasCopies: boolean;

@@ -21,7 +21,7 @@ export interface StagingProgress {
   readonly storeId: string;
   /** `state` is in base64. */
   readonly floor: { readonly index: number; readonly term: number; readonly state: string };
-  /** Number of complete sorted segments. */
+  /** Number of complete sorted tables. */
   readonly segments: number;
   /** The last key in them, in base64. Absent while there is none. */
   readonly after?: string;
@@ -50,7 +50,7 @@ export interface ImportState {
 }
 
 /**
- * Verifies the chunks of a snapshot, and writes them to sorted segments. This is all the work that
+ * Verifies the chunks of a snapshot, and writes them to sorted tables. This is all the work that
  * an import does for each record, and it can run in the background thread.
  */
 export class ChunkImporter {

@@ -1,6 +1,6 @@
 import { compareBytes } from '@dle/common';
 import { CandidateBatch, candidateMerge } from '../compaction/candidate-batch.js';
-import { DONE, type KeyFileMerge } from '../hint-files/key-merge.js';
+import { DONE, type HintFileMerge } from '../hint-files/key-merge.js';
 import type { Clear } from '../log/clears.js';
 import { clearedAt } from '../scan/cleared-parts.js';
 import type { KeySource } from '../scan/key-source.js';
@@ -20,7 +20,7 @@ export class ExportKeys {
   places: Uint32Array = new Uint32Array(0);
   readonly #sources: readonly BlockSource[];
   readonly #clears: readonly Clear[];
-  readonly #merge: KeyFileMerge;
+  readonly #merge: HintFileMerge;
   /** The number of the next block of each source. */
   readonly #nextBlocks: number[] = [];
   /** Keys up to this one are left out. Undefined as soon as the merge has passed it. */

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { isDleError } from '@dle/common';
 import { assert } from '@dle/common/internal';
 import type { SealedFile } from '../files/catalog.js';
-import { keyFileName } from '../hint-files/hint-file-format.js';
+import { hintFileName } from '../hint-files/hint-file-format.js';
 import { BLOCK_HEADER_BYTES, KeyBlock, KeyEntryView } from '../hint-files/key-block.js';
 import { RecordKind } from '../log/record.js';
 import { run, type ScanTask, type ScanWait } from '../scan/task.js';
@@ -13,7 +13,7 @@ import { type BlockSource, ExportKeys } from './export-keys.js';
 import type { ExportRecords } from './export-records.js';
 
 /** A copy has this name only for a moment. After a crash in it, the next start deletes the file. */
-const NAME = `${keyFileName(0)}${DRAFT_SUFFIX}`;
+const NAME = `${hintFileName(0)}${DRAFT_SUFFIX}`;
 /** The copies take at most this part of the free disk space, and this many file descriptors. */
 const PART_OF_FREE_SPACE = 1 / 4;
 const MAX_COPIES = 64;
@@ -146,7 +146,7 @@ export class SortedCopies {
       await file.datasync();
       flushed = written;
     }
-    assert(written === starts.at(-1), 'a copy has each put of its key file');
+    assert(written === starts.at(-1), 'a copy has each put of its hint file');
     return { file, starts, slot: records.addCopy(id, file) };
   }
 }

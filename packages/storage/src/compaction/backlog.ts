@@ -3,7 +3,9 @@ import { withResolvers } from '@dle/common/internal';
 
 /** Compaction aims at 1.4 at most. At this multiple of the live data, it has fallen behind. */
 const MAX_SPACE = 2.5;
-/** Files that deletes have left too large may still grow by this factor while they are compacted. */
+/**
+ * Files that deletes have left too large may still grow by this factor while they are compacted.
+ */
 const MAX_GROWTH = 1.25;
 /** The room for segments that are being filled, indexed or removed. */
 const SPARE_SEGMENTS = 4;
@@ -24,34 +26,36 @@ interface BacklogSizes {
   readonly segment: number;
 }
 
-export interface BacklogComponents {
+export interface CompactionBacklogComponents {
   readonly clock: Clock;
   sizes(): BacklogSizes;
-  /** Waits for the next piece of upkeep. Resolves with false if there is none, and never rejects. */
+  /**
+   * Waits for the next piece of upkeep. Resolves with false if there is none, and never rejects.
+   */
   advance(): Promise<boolean>;
 }
 
 /**
- * Makes writes wait while they outrun key files and compaction. Upkeep needs many turns of the
+ * Makes writes wait while they outrun hint files and compaction. Upkeep needs many turns of the
  * event loop for a segment that a busy program fills in one.
  *
  * The limit for the files rises with the live data, but falls only as the files shrink. So a large
  * delete or the end of a snapshot stops no write. A start sets it anew, or else short processes
  * would raise it without end.
  */
-export class Backlog {
+export class CompactionBacklog {
   /** Set while writes have to wait. It never rejects. */
   cleared: Promise<void> | undefined;
   /** Gets the duration of each wait, in milliseconds. */
   onWaited: ((ms: number) => void) | undefined;
-  readonly #components: BacklogComponents;
+  readonly #components: CompactionBacklogComponents;
   #maxBytes = 0;
   /** The size of the files at the last check, or at the end of the last wait. */
   #checkedBytes: number;
   #isCatchingUp = false;
   #wait: { readonly since: number; readonly end: () => void; owedBytes: number } | undefined;
 
-  constructor(components: BacklogComponents) {
+  constructor(components: CompactionBacklogComponents) {
     this.#components = components;
     this.#checkedBytes = components.sizes().files;
     this.#isBehind();

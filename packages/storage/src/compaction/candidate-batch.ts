@@ -1,5 +1,5 @@
 import type { KeyBlock } from '../hint-files/key-block.js';
-import { type KeyFileMerge, type KeyMerge, TypescriptMerge } from '../hint-files/key-merge.js';
+import { type HintFileMerge, type KeyMerge, TypescriptMerge } from '../hint-files/key-merge.js';
 import { type HashSeed, halfSipHash } from '../key-index/half-sip-hash.js';
 import { offsetOf, positionOf } from '../key-index/position.js';
 import { RecordKind, recordBytes } from '../log/record.js';
@@ -12,7 +12,7 @@ import type { Candidates } from './compaction-order.js';
 const FIRST_CAPACITY = 4_096;
 const FIRST_KEY_BYTES = 64 * 1024;
 
-/** A record as its key file describes it. */
+/** A record as its hint file describes it. */
 export interface ExpectedRecord {
   readonly key: Uint8Array;
   readonly index: number;
@@ -41,7 +41,7 @@ export class CandidateBatch {
   #live = new Uint8Array(FIRST_CAPACITY);
   #places = new Uint32Array(FIRST_CAPACITY);
 
-  /** Adds the record that a merge of key files has found. */
+  /** Adds the record that a merge of hint files has found. */
   add({ entry, block, index }: KeyMerge, seed: HashSeed): void {
     const at = this.count++;
     if (at === this.#indexes.length) this.#grow();
@@ -230,12 +230,12 @@ export class CandidateBatch {
   }
 }
 
-/** Creates a merge of `sources` key files that adds each record to the current batch. */
+/** Creates a merge of `sources` hint files that adds each record to the current batch. */
 export function candidateMerge(
   sources: number,
   seed: HashSeed,
   batch: () => CandidateBatch,
-): KeyFileMerge {
+): HintFileMerge {
   const native = nativeBinding()?.createCandidateMerge(sources, seed.low, seed.high);
   if (native !== undefined) return new NativeCandidateMerge(native, sources, batch);
   return new TypescriptMerge((found) => batch().add(found, seed));
@@ -245,7 +245,7 @@ export function candidateMerge(
  * The merge in the addon. It is faster, and needs no JIT compilation: V8 took a quarter of a second
  * in other threads to compile the TypeScript merge, which delayed the main thread.
  */
-class NativeCandidateMerge implements KeyFileMerge {
+class NativeCandidateMerge implements HintFileMerge {
   readonly #native: CandidateMerge;
   readonly #batch: () => CandidateBatch;
   /** Keeps the memory of the blocks alive while the addon reads it. */

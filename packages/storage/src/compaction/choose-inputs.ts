@@ -4,7 +4,7 @@ export interface FileStats {
   readonly kind: 'log' | 'sorted';
   readonly run: number;
   /**
-   * Size of the file. For a sorted segment, that is without its header and dictionary: a rewrite
+   * Size of the file. For a sorted table, that is without its header and dictionary: a rewrite
    * would seem to free them each time.
    */
   readonly bytes: number;
@@ -38,7 +38,7 @@ export interface ChoiceLimits {
 
 /** The files may become this many times as large as their live records. */
 const SPACE_RATIO = 1.4;
-/** Up to this number of sorted runs, none are merged. An ordered read searches each of them. */
+/** Up to this number of sorted runs, none are merged. A range scan searches each of them. */
 export const FEW_RUNS = 4;
 /**
  * A run is not merged with smaller ones if it is this many times as large as all of them together.
@@ -80,7 +80,7 @@ export function chooseInputs<File extends FileStats>(
 ): File[] {
   const chosen = chooseByRule(files, limits);
   if (chosen.length > 0 || !limits.isUrgent) return chosen;
-  // No dead records are left to free. Merging still saves the last block and the key file of each
+  // No dead records are left to free. Merging still saves the last block and the hint file of each
   // small file, and log segments shrink unless the sorted ones show that the data does not.
   const sorted = files.filter(({ kind }) => kind === 'sorted');
   const logShrinks = sum(sorted, 'keep') <= sum(sorted, 'work') * MAX_KEPT_SHARE;

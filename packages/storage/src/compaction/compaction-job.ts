@@ -42,7 +42,7 @@ interface AskedBatch {
 }
 
 /**
- * Copies the live records of some sealed files into sorted segments with disjoint keys. It runs in
+ * Copies the live records of some sealed files into sorted tables with disjoint keys. It runs in
  * the background thread or, in small steps, in the main thread. The host decides which records are
  * live and what happens to the outputs, because writes continue during a job. The job deletes
  * nothing except for its own unfinished output. Throws `DLE_CORRUPT` (naming the damaged input),

@@ -1,4 +1,4 @@
-import type { KeyFileHeader } from '../hint-files/hint-file-format.js';
+import type { HintFileHeader } from '../hint-files/hint-file-format.js';
 import type { HashSeed } from '../key-index/half-sip-hash.js';
 
 /** A sealed file to rewrite. Positions in the key index contain its slot. */
@@ -60,11 +60,11 @@ export interface Moves {
 }
 
 /**
- * A sorted segment with its key file. Both are durable, but the manifest does not name them yet.
+ * A sorted table with its hint file. Both are durable, but the manifest does not name them yet.
  */
 export interface CompactionOutput {
   readonly id: number;
-  readonly header: KeyFileHeader;
+  readonly header: HintFileHeader;
   /** Size of all deletes in the segment. */
   readonly tombstoneBytes: number;
 }

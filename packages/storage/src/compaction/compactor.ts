@@ -108,12 +108,12 @@ export class Compactor {
       diskSpace,
     });
     this.#deadAtStart = this.#deadBytes();
-    components.keyFiles.onBuilt.add(() => {
+    components.hintFiles.onBuilt.add(() => {
       this.diskSpace.createReserve();
-      // The segment that has just got its key file can now be compacted.
+      // The segment that has just got its hint file can now be compacted.
       this.touch(0);
     });
-    components.keyFiles.onRebuilt.add((id) => {
+    components.hintFiles.onRebuilt.add((id) => {
       this.#statistics.trust(id);
       this.touch();
     });
@@ -153,17 +153,17 @@ export class Compactor {
    * `DLE_IO`, `DLE_STORAGE_POISONED`, `DLE_CLOSED`, or the reason of `signal`.
    */
   async compact(options: CompactOptions = {}): Promise<void> {
-    const { background, keyFiles, log } = this.#components;
+    const { background, hintFiles, log } = this.#components;
     const { signal } = options;
     signal?.throwIfAborted();
     this.#components.removeIndexFile();
-    // Only sealed segments with a key file can be rewritten.
+    // Only sealed segments with a hint file can be rewritten.
     const { retention } = this.#components;
     const until = <T>(work: Promise<T>): Promise<T> => untilAborted(signal, work);
     if (this.#lastMayHoldRecords() && retention.coversAll()) await until(log.rollOver());
     else await until(log.whenFlushed(log.accepted));
-    keyFiles.build();
-    await until(keyFiles.idle());
+    hintFiles.build();
+    await until(hintFiles.idle());
     // An error of another job is reported to its own caller.
     while (this.#job !== undefined) {
       // Stop an automatic job, because this call would rewrite its outputs at once.
@@ -176,14 +176,16 @@ export class Compactor {
     await this.#components.fileRemover.idle();
   }
 
-  /** See `BacklogComponents.advance`. It starts a job that is due without the usual delay. */
+  /**
+   * See `CompactionBacklogComponents.advance`. It starts a job that is due without the usual delay.
+   */
   async advance(): Promise<boolean> {
-    const { background, fileRemover, keyFiles, log } = this.#components;
+    const { background, fileRemover, hintFiles, log } = this.#components;
     try {
       // The log calls in the middle of a write, when it must not be asked for a flush.
       await background.pause();
       await log.whenFlushed(log.rolledAt);
-      await keyFiles.idle();
+      await hintFiles.idle();
       this.#giveWay();
       this.#checkNow('writes');
       if (this.#job === undefined) return false;
@@ -232,7 +234,7 @@ export class Compactor {
    * compacted. A failure leaves the files to the next start.
    */
   async doShare(): Promise<void> {
-    const { log, keyFiles, background, relocation } = this.#components;
+    const { log, hintFiles, background, relocation } = this.#components;
     const { automatic, segmentBytes } = this.#options;
     if (!automatic || log.failure !== undefined) return;
     try {
@@ -243,9 +245,9 @@ export class Compactor {
         garbageBytes > 0 ? live.tombstonesOf(relocation.slotOf(log.lastSegment)) : 0;
       const hasSealedDeletes =
         !this.diskSpace.isFull && hasManyDeletes(deleteBytes, live.total, segmentBytes());
-      // Only sealed segments with a key file can be rewritten.
+      // Only sealed segments with a hint file can be rewritten.
       if (hasSealedDeletes) await log.rollOver();
-      await keyFiles.idle();
+      await hintFiles.idle();
       const debt = { sealedSegments: this.#sealedSegments, garbageBytes, hasSealedDeletes };
       for (let paidBytes = 0; ; ) {
         const plan = this.#plan({ is: 'close', ...debt, paidBytes });
@@ -301,7 +303,7 @@ export class Compactor {
       );
       return;
     }
-    // Try to create the reserve, because the floor may have risen since the last key file was
+    // Try to create the reserve, because the floor may have risen since the last hint file was
     // written.
     this.diskSpace.createReserve();
     const plan = this.#plan({ is: reason });

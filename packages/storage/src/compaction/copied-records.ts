@@ -1,7 +1,7 @@
 import { assert } from '@dle/common/internal';
 import type { SealedFile } from '../files/catalog.js';
-import { ConcatenatedKeyFiles } from '../hint-files/concatenated-hint-files.js';
-import { KeyFileReader } from '../hint-files/hint-file-reader.js';
+import { ConcatenatedHintFiles } from '../hint-files/concatenated-hint-files.js';
+import { HintFileReader } from '../hint-files/hint-file-reader.js';
 import { KeyBlock } from '../hint-files/key-block.js';
 import { DONE, FOUND, KeyMerge } from '../hint-files/key-merge.js';
 import type { SegmentSlots } from '../key-index/position.js';
@@ -9,7 +9,7 @@ import { RecordKind } from '../log/record.js';
 import type { Vfs } from '../vfs/vfs.js';
 import { runsOf } from './job-inputs.js';
 
-export interface KeyFilePlace {
+export interface HintFilePlace {
   readonly vfs: Vfs;
   readonly directory: string;
   readonly slots: SegmentSlots;
@@ -18,10 +18,10 @@ export interface KeyFilePlace {
 
 /**
  * Calls `visit` for each put in the outputs of a job, with the record in the inputs that it was
- * copied from. It reads only key files. Rejects with `DLE_CORRUPT`, `DLE_IO`.
+ * copied from. It reads only hint files. Rejects with `DLE_CORRUPT`, `DLE_IO`.
  */
 export async function forEachCopy(
-  place: KeyFilePlace,
+  place: HintFilePlace,
   inputs: readonly SealedFile[],
   outputs: readonly SealedFile[],
   visit: (copy: KeyMerge, original: KeyMerge) => void,
@@ -44,12 +44,12 @@ export async function forEachCopy(
 
 /** Stops at the newest record of each key, which is the one that a job takes from these files. */
 async function* newestRecords(
-  { vfs, directory, slots, pause }: KeyFilePlace,
+  { vfs, directory, slots, pause }: HintFilePlace,
   files: readonly SealedFile[],
 ): AsyncGenerator<KeyMerge, undefined> {
   const runs = runsOf(files);
-  const open = ({ id }: SealedFile) => KeyFileReader.open(vfs, directory, id, runs.length);
-  const sources = runs.map((run) => new ConcatenatedKeyFiles(run, open));
+  const open = ({ id }: SealedFile) => HintFileReader.open(vfs, directory, id, runs.length);
+  const sources = runs.map((run) => new ConcatenatedHintFiles(run, open));
   const merge = new KeyMerge();
   const fill = async (number: number): Promise<void> => {
     const source = sources[number]!;

@@ -1,9 +1,9 @@
 import { type ErrorDetails, MAX_VALUE_BYTES } from '@dle/common';
 import type { Catalog, SealedFile } from '../files/catalog.js';
-import { keyFileFactor } from '../files/disk-reserve.js';
+import { hintFileFactor } from '../files/disk-reserve.js';
 import type { CompactionScope } from '../files/log-floor.js';
 import type { ManifestWriter } from '../files/manifest-writer.js';
-import type { KeyFiles } from '../hint-files/hint-files.js';
+import type { HintFiles } from '../hint-files/hint-files.js';
 import { recordBytesOf } from '../hint-files/sorted-table.js';
 import type { KeyApplier } from '../keyspace/key-applier.js';
 import type { PlannedFile } from './plan-job.js';
@@ -11,7 +11,7 @@ import type { Relocation } from './relocation.js';
 
 export interface FileStatisticsComponents {
   readonly catalog: Catalog;
-  readonly keyFiles: KeyFiles;
+  readonly hintFiles: HintFiles;
   readonly relocation: Relocation;
   readonly manifestWriter: ManifestWriter;
   readonly keys: KeyApplier;
@@ -46,7 +46,7 @@ export class FileStatistics {
   }
 
   /**
-   * Clears the mark after the key file was rebuilt, because that may have been the damaged file.
+   * Clears the mark after the hint file was rebuilt, because that may have been the damaged file.
    */
   trust(id: number): void {
     this.#damaged.delete(id);
@@ -58,16 +58,16 @@ export class FileStatistics {
 
   /**
    * Whether there are files with unknown keys that may hold older records of a deleted key. These
-   * are files with a missing or damaged key file. Log segments that were sealed after all the
+   * are files with a missing or damaged hint file. Log segments that were sealed after all the
    * others hold only newer records.
    */
   hasUnknownKeys(): boolean {
-    const { catalog, keyFiles } = this.#components;
+    const { catalog, hintFiles } = this.#components;
     if (this.#damaged.size > 0) return true;
     const known = catalog.files.filter(({ kind }) => kind === 'log').at(-1)?.id ?? 0;
     const gone = this.#components.manifestWriter.lastGone;
     const newest = Math.max(known, gone);
-    return keyFiles.missing.some(({ id, sorted }) => sorted === true || id < newest);
+    return hintFiles.missing.some(({ id, sorted }) => sorted === true || id < newest);
   }
 
   /** Returns the statistics of all files that a job may rewrite, with or without compression. */
@@ -124,7 +124,7 @@ export class FileStatistics {
       bytes: kind === 'sorted' ? recordBytes : header.segmentBytes,
       recordBytes,
       keep: keepAtMost - gone,
-      keepAtMost: keepAtMost * (compresses ? 1 : expansion) * keyFileFactor(header),
+      keepAtMost: keepAtMost * (compresses ? 1 : expansion) * hintFileFactor(header),
       isCompressed: header.compressed !== undefined,
       hasLargeValues: recordBytes > header.keys * MAX_VALUE_BYTES,
       hasDictionary: (header.compressed?.dictionaryBytes ?? 0) > 0,

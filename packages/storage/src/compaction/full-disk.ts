@@ -2,10 +2,10 @@ import {
   type DiskReserve,
   type DiskSpace,
   FILE_OVERHEAD_BYTES,
-  KEY_FILE_PART,
+  HINT_FILE_PART,
 } from '../files/disk-reserve.js';
 import type { CompactionScope } from '../files/log-floor.js';
-import type { KeyFiles } from '../hint-files/hint-files.js';
+import type { HintFiles } from '../hint-files/hint-files.js';
 import type { Log } from '../log/log.js';
 import { stepBytes } from '../log/segment.js';
 import type { Relocation } from './relocation.js';
@@ -16,7 +16,7 @@ const FIRST_FULL_MS = 5;
 
 export interface FullDiskComponents {
   readonly log: Log;
-  readonly keyFiles: KeyFiles;
+  readonly hintFiles: HintFiles;
   readonly relocation: Relocation;
   readonly reserve: DiskReserve;
   readonly removeIndexFile: () => boolean;
@@ -48,7 +48,7 @@ export class FullDisk implements DiskSpace {
   readonly #jobs: FullDiskJobs;
   readonly #segmentBytes: () => number;
   #isFull = false;
-  /** Number of missing key files when their space was last checked. */
+  /** Number of missing hint files when their space was last checked. */
   #missing = 0;
   #lacksSpace = false;
   /** Whether the last job has freed nothing. */
@@ -60,8 +60,8 @@ export class FullDisk implements DiskSpace {
     this.#components = components;
     this.#segmentBytes = segmentBytes;
     this.#jobs = jobs;
-    components.keyFiles.hasDiskSpace = () => this.#hasSpaceForKeyFile();
-    // Create the reserve at once, because a small disk may be full before there is a key file.
+    components.hintFiles.hasDiskSpace = () => this.#hasSpaceForHintFile();
+    // Create the reserve at once, because a small disk may be full before there is a hint file.
     components.log.onSealed(() => this.createReserve());
     this.createReserve();
   }
@@ -73,7 +73,7 @@ export class FullDisk implements DiskSpace {
 
   isReserved(bytes: number, isDelete: boolean): boolean {
     const { log, reserve } = this.#components;
-    if (!isDelete) return this.#lacksSpaceForKeyFiles() || reserve.lacksSpaceFor(bytes);
+    if (!isDelete) return this.#lacksSpaceForHintFiles() || reserve.lacksSpaceFor(bytes);
     // A write into space that the segment has already allocated needs no free space. So a store
     // that is full of live data accepts deletes, until compaction can free something.
     return reserve.lacksSpaceForDeletes(bytes) && !reserve.needsNoSpace(log.space.hasTaken(bytes));
@@ -129,21 +129,21 @@ export class FullDisk implements DiskSpace {
 
   /**
    * Frees space step by step until puts are accepted again: the reserve exists, and the missing
-   * key files have their space. Returns whether there is more free space than before.
+   * hint files have their space. Returns whether there is more free space than before.
    */
   async recover(): Promise<boolean> {
     const { reserve } = this.#components;
     // Another process may have freed space.
     let hasFreed = !reserve.isHeld && (await reserve.restore());
-    let isWhole = hasFreed && !this.#needsSpaceForKeyFiles();
+    let isWhole = hasFreed && !this.#needsSpaceForHintFiles();
     while (!isWhole && !this.#closed && (await this.#freeSome())) {
       hasFreed = true;
-      isWhole = (await reserve.restore()) && !this.#needsSpaceForKeyFiles();
+      isWhole = (await reserve.restore()) && !this.#needsSpaceForHintFiles();
     }
     if (this.#closed) return hasFreed;
     reserve.stopAwaiting();
     this.#isFull = !isWhole && !(await reserve.restore());
-    // Check again whether the missing key files have enough space.
+    // Check again whether the missing hint files have enough space.
     this.#missing = 0;
     this.#lacksSpace = false;
     return hasFreed;
@@ -155,27 +155,27 @@ export class FullDisk implements DiskSpace {
   }
 
   /**
-   * Whether the remaining free space must be kept for key files that are still missing. A segment
-   * without a key file cannot be compacted. If fast writers used up that space, the disk would stay
-   * full.
+   * Whether the remaining free space must be kept for hint files that are still missing. A segment
+   * without a hint file cannot be compacted. If fast writers used up that space, the disk would
+   * stay full.
    */
-  #lacksSpaceForKeyFiles(): boolean {
-    const { missingCount } = this.#components.keyFiles;
+  #lacksSpaceForHintFiles(): boolean {
+    const { missingCount } = this.#components.hintFiles;
     // Cache the result: each put calls this, and asking the system is slow.
     if (missingCount === this.#missing) return this.#lacksSpace;
     this.#missing = missingCount;
-    this.#lacksSpace = this.#needsSpaceForKeyFiles();
+    this.#lacksSpace = this.#needsSpaceForHintFiles();
     return this.#lacksSpace;
   }
 
-  #needsSpaceForKeyFiles(): boolean {
-    const { keyFiles, reserve } = this.#components;
-    const each = this.#segmentBytes() * KEY_FILE_PART + FILE_OVERHEAD_BYTES;
-    return keyFiles.missingCount > 0 && reserve.leavesLessThan(keyFiles.missingCount * each);
+  #needsSpaceForHintFiles(): boolean {
+    const { hintFiles, reserve } = this.#components;
+    const each = this.#segmentBytes() * HINT_FILE_PART + FILE_OVERHEAD_BYTES;
+    return hintFiles.missingCount > 0 && reserve.leavesLessThan(hintFiles.missingCount * each);
   }
 
   async #freeSome(): Promise<boolean> {
-    const { keyFiles, relocation, reserve } = this.#components;
+    const { hintFiles, relocation, reserve } = this.#components;
     if (await this.#jobs.endReads()) return true;
     if (this.#jobs.canFreeSpace()) {
       // Even the removal of dead files needs space for a new manifest.
@@ -183,14 +183,14 @@ export class FullDisk implements DiskSpace {
       this.#freedNothing = !(await this.#jobs.freeSpace());
       if (!this.#freedNothing) return true;
     }
-    // Segments without a key file could not be chosen. Write these key files now.
-    const missing = keyFiles.missingCount;
+    // Segments without a hint file could not be chosen. Write these hint files now.
+    const missing = hintFiles.missingCount;
     if (missing === 0) return this.#sealGarbage();
     reserve.release();
     // Start with the segments that have the fewest live bytes, since they free the most space.
-    keyFiles.buildMissing((id) => relocation.live.liveOf(relocation.slotOf(id)));
-    await keyFiles.idle();
-    return keyFiles.missingCount < missing;
+    hintFiles.buildMissing((id) => relocation.live.liveOf(relocation.slotOf(id)));
+    await hintFiles.idle();
+    return hintFiles.missingCount < missing;
   }
 
   /**
@@ -198,7 +198,7 @@ export class FullDisk implements DiskSpace {
    * the next segment takes. Returns whether it has.
    */
   async #sealGarbage(): Promise<boolean> {
-    const { log, keyFiles, relocation, reserve, retention } = this.#components;
+    const { log, hintFiles, relocation, reserve, retention } = this.#components;
     const { activeBytes } = log.space;
     if (activeBytes === 0 || !reserve.lacksSpaceForDeletes(0) || !retention.coversAll())
       return false;
@@ -208,20 +208,20 @@ export class FullDisk implements DiskSpace {
     // No other file has dead records left, so these deletes hide none, and a rewrite drops them.
     const freed = activeBytes - relocation.live.liveOf(slot);
     if (freed <= cost || !this.#jobs.canRewrite(kept, cost)) return false;
-    if (!reserve.hasSpaceForKeyFile(true, cost)) return false;
+    if (!reserve.hasSpaceForHintFile(true, cost)) return false;
     await log.rollOver();
-    await keyFiles.idle();
+    await hintFiles.idle();
     return true;
   }
 
   /**
-   * Whether there is space for a key file. If nothing else can be compacted, the missing key file
+   * Whether there is space for a hint file. If nothing else can be compacted, the missing hint file
    * may be the reason, and it may use the space for compaction.
    */
-  #hasSpaceForKeyFile(): boolean {
+  #hasSpaceForHintFile(): boolean {
     const { reserve } = this.#components;
-    if (reserve.hasSpaceForKeyFile(false)) return true;
-    if (!this.#isFull || !reserve.hasSpaceForKeyFile(true)) return false;
+    if (reserve.hasSpaceForHintFile(false)) return true;
+    if (!this.#isFull || !reserve.hasSpaceForHintFile(true)) return false;
     return this.#freedNothing || !this.#jobs.canFreeSpace();
   }
 }

@@ -3,10 +3,10 @@ import { equalBytes, isDleError } from '@dle/common';
 import { assert } from '@dle/common/internal';
 import { Dictionaries } from '../compression/dictionary.js';
 import { StoredRecord } from '../compression/stored-record.js';
-import { ConcatenatedKeyFiles } from '../hint-files/concatenated-hint-files.js';
-import { KeyFileReader } from '../hint-files/hint-file-reader.js';
+import { ConcatenatedHintFiles } from '../hint-files/concatenated-hint-files.js';
+import { HintFileReader } from '../hint-files/hint-file-reader.js';
 import { KeyBlock } from '../hint-files/key-block.js';
-import type { KeyFileMerge } from '../hint-files/key-merge.js';
+import type { HintFileMerge } from '../hint-files/key-merge.js';
 import { sortedName } from '../hint-files/sorted-table.js';
 import { slotOf } from '../key-index/position.js';
 import { recordBytes } from '../log/record.js';
@@ -46,7 +46,7 @@ export class JobInputs {
    * one.
    */
   readonly count: number;
-  readonly #sources: readonly ConcatenatedKeyFiles<CompactionInput>[];
+  readonly #sources: readonly ConcatenatedHintFiles<CompactionInput>[];
   readonly #files: SegmentFiles;
   readonly #bySlot = new Map<number, Source>();
   readonly #records: InputRecords[] = [];
@@ -75,14 +75,14 @@ export class JobInputs {
         this.#bySlot.set(slot, { id, records, input });
       }
     }
-    const open = async ({ id }: CompactionInput): Promise<KeyFileReader> => {
-      const file = await KeyFileReader.open(vfs, directory, id, runs.length);
+    const open = async ({ id }: CompactionInput): Promise<HintFileReader> => {
+      const file = await HintFileReader.open(vfs, directory, id, runs.length);
       this.#keys += file.header.keys;
       return file.reusingBlocks();
     };
     this.firstIndex = inputs.reduce((least, input) => Math.min(least, input.firstIndex), Infinity);
     this.count = runs.length;
-    this.#sources = runs.map((run) => new ConcatenatedKeyFiles(run, open));
+    this.#sources = runs.map((run) => new ConcatenatedHintFiles(run, open));
   }
 
   /** Number of records in the files read so far. */
@@ -95,7 +95,7 @@ export class JobInputs {
   }
 
   /** Passes the next block of keys to the merge. Throws `DLE_CORRUPT`, `DLE_FORMAT`, `DLE_IO`. */
-  async fill(merge: KeyFileMerge, place: number): Promise<void> {
+  async fill(merge: HintFileMerge, place: number): Promise<void> {
     const source = this.#sources[place]!;
     const block = await source.next();
     if (block === undefined) return;
@@ -187,8 +187,8 @@ export const RUN_BYTES: number = 256 * 1024;
 const SINGLE_BYTES = 4 * 1024;
 
 /**
- * Reads records of some files, verifies them, and compares them with the key files. Reads the files
- * of a sorted run in large pieces, because their records are needed in order.
+ * Reads records of some files, verifies them, and compares them with the hint files. Reads the
+ * files of a sorted run in large pieces, because their records are needed in order.
  */
 export class InputRecords {
   readonly #files: Pick<SegmentFiles, 'get'>;
@@ -227,7 +227,7 @@ export class InputRecords {
     const isRight = view.index === expected.index && equalBytes(view.key, expected.key);
     const plainBytes = recordBytes(view.keyLength, view.valueLength);
     if (!isRight || view.end - at !== bytes || plainBytes !== expected.plainBytes) {
-      throw corrupt(view.origin, at, 'the record does not match its key file');
+      throw corrupt(view.origin, at, 'the record does not match its hint file');
     }
     return asStored ? this.#window.subarray(at, view.end) : view.expanded();
   }

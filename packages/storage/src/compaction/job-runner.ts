@@ -43,7 +43,7 @@ type OnProgress = (doneBytes: number, totalBytes: number) => void;
 /**
  * Runs one job at a time:
  *
- * 1. Copy the live records of its inputs into new sorted segments, in the background thread.
+ * 1. Copy the live records of its inputs into new sorted tables, in the background thread.
  * 2. Write a manifest with the new files, and delete the old ones.
  *
  * The finished outputs of a job that ends early stay, unless the disk lacks the space for them.

@@ -1,4 +1,4 @@
-import { KeyFileReader } from '../hint-files/hint-file-reader.js';
+import { HintFileReader } from '../hint-files/hint-file-reader.js';
 import {
   type Block,
   compareEntry,
@@ -13,17 +13,17 @@ import type { OtherFile } from './compaction-order.js';
 class KeySeeker {
   /** No record has a lower index. */
   readonly firstIndex: number;
-  readonly #open: (id: number) => Promise<KeyFileReader>;
+  readonly #open: (id: number) => Promise<HintFileReader>;
   /** The files that may have the next key, in the order of their keys. */
   readonly #ids: number[];
-  #file: KeyFileReader | undefined;
+  #file: HintFileReader | undefined;
   /** The first keys of all blocks of that file. */
   #fences: readonly Block[] = [];
   #number = -1;
   #block: Block | undefined;
   #entry: KeyEntryView | undefined;
 
-  constructor(files: readonly OtherFile[], open: (id: number) => Promise<KeyFileReader>) {
+  constructor(files: readonly OtherFile[], open: (id: number) => Promise<HintFileReader>) {
     this.#open = open;
     this.#ids = files.map(({ id }) => id).sort((a, b) => a - b);
     this.firstIndex = files.reduce((least, file) => Math.min(least, file.firstIndex), Infinity);
@@ -95,7 +95,7 @@ export class OlderKeys {
       const name = file.run === 0 ? -file.id : file.run;
       if (!sources.get(name)?.push(file)) sources.set(name, [file]);
     }
-    const open = (id: number) => KeyFileReader.open(vfs, directory, id, sources.size);
+    const open = (id: number) => HintFileReader.open(vfs, directory, id, sources.size);
     this.#seekers = Array.from(sources.values(), (files) => new KeySeeker(files, open));
   }
 

@@ -23,7 +23,7 @@ const SHARE_OF_GARBAGE = 4;
 /**
  * The share of the free space that the live records of a job may take, with several input files and
  * with a single one. A single file may take more, because every file must fit into the reserve;
- * otherwise its space could never be freed. The rest is for key files.
+ * otherwise its space could never be freed. The rest is for hint files.
  */
 const KEPT_PART_OF_MANY = 0.6;
 const KEPT_PART_OF_ONE = 0.7;

@@ -1,14 +1,14 @@
 import { join } from 'node:path';
 import { encodeDictionary } from '../compression/dictionary.js';
 import {
-  createKeyFileEncoder,
+  createHintFileEncoder,
   type RecordKeyEncoder,
 } from '../hint-files/create-hint-file-encoder.js';
 import {
   blockOffset,
-  encodeKeyFileHeader,
-  type KeyFileHeader,
-  keyFileName,
+  encodeHintFileHeader,
+  type HintFileHeader,
+  hintFileName,
 } from '../hint-files/hint-file-format.js';
 import { blockBytesFor } from '../hint-files/packed-block.js';
 import {
@@ -37,21 +37,21 @@ export interface SortedOptions {
   readonly firstIndex: number;
   /** Undefined if the segment is not compressed. */
   readonly dictionary: Uint8Array | undefined;
-  /** The size of the blocks of the key file. */
+  /** The size of the blocks of the hint file. */
   readonly blockBytes: number;
   /** Gets the records as they are written, with the offset of the first one. */
   readonly onWritten?: ((records: Uint8Array, offset: number) => void) | undefined;
 }
 
 /**
- * Writes a sorted segment and its key file. Neither is read before `finish` resolves. Until the
+ * Writes a sorted table and its hint file. Neither is read before `finish` resolves. Until the
  * manifest names the segment, the next start deletes both.
  */
 export class SortedWriter {
   readonly #vfs: Vfs;
   readonly #options: SortedOptions;
   readonly #file: VfsFile;
-  readonly #keyFile: VfsFile;
+  readonly #hintFile: VfsFile;
   readonly #keys: RecordKeyEncoder;
   readonly #piece: Uint8Array = allocate(PIECE_BYTES);
   readonly #sizes = { dictionaryBytes: 0, plainBytes: 0 };
@@ -70,15 +70,15 @@ export class SortedWriter {
     this.#options = options;
     const { directory, id } = options;
     this.#file = vfs.createSync(join(directory, sortedName(id)));
-    this.#keyFile = vfs.createSync(join(directory, keyFileName(id)));
-    this.#keys = createKeyFileEncoder(id, options.firstIndex, options.blockBytes);
+    this.#hintFile = vfs.createSync(join(directory, hintFileName(id)));
+    this.#keys = createHintFileEncoder(id, options.firstIndex, options.blockBytes);
     if (options.dictionary === undefined) return;
     this.#copies = encodeDictionary(options.dictionary);
     this.#sizes.dictionaryBytes = this.#copies.length;
   }
 
   /**
-   * The size of the segment so far. A compressed segment counts with its key file, which can be
+   * The size of the segment so far. A compressed segment counts with its hint file, which can be
    * just as large. The reserve must have room for both.
    */
   get size(): number {
@@ -96,7 +96,7 @@ export class SortedWriter {
     return blockBytesFor(keyLength) <= blockBytes && isCompressed === (dictionary !== undefined);
   }
 
-  /** Estimated bytes that are not written yet: records, and the last blocks of the key file. */
+  /** Estimated bytes that are not written yet: records, and the last blocks of the hint file. */
   get unwrittenBytes(): number {
     return this.#pieceEnd + 2 * this.#options.blockBytes;
   }
@@ -130,7 +130,7 @@ export class SortedWriter {
   }
 
   /** Completes both files. They are durable if the promise resolves, and else deleted. */
-  async finish(): Promise<KeyFileHeader> {
+  async finish(): Promise<HintFileHeader> {
     try {
       return await this.#finish();
     } catch (thrown) {
@@ -139,7 +139,7 @@ export class SortedWriter {
     }
   }
 
-  async #finish(): Promise<KeyFileHeader> {
+  async #finish(): Promise<HintFileHeader> {
     this.#writePiece();
     const { id, run, storeId, firstIndex, directory, dictionary } = this.#options;
     const isCompressed = dictionary !== undefined;
@@ -154,19 +154,19 @@ export class SortedWriter {
       storeId,
     });
     this.#file.writeSync([head], 0);
-    const header: KeyFileHeader = {
+    const header: HintFileHeader = {
       ...sortedCheckpoint(id, storeId, this.#written, highestIndex),
       ...counts,
       sorted: true,
       compressed: isCompressed ? this.#sizes : undefined,
       firstIndex,
     };
-    this.#keyFile.writeSync([encodeKeyFileHeader(header)], 0);
+    this.#hintFile.writeSync([encodeHintFileHeader(header)], 0);
     await this.#flushing;
     // The order does not matter, because neither file is used before both are flushed.
-    await Promise.all([this.#file.datasync(), this.#keyFile.datasync()]);
+    await Promise.all([this.#file.datasync(), this.#hintFile.datasync()]);
     await this.#file.close();
-    await this.#keyFile.close();
+    await this.#hintFile.close();
     await this.#vfs.syncDirectory(directory);
     return header;
   }
@@ -174,10 +174,10 @@ export class SortedWriter {
   /** Deletes both files. Ignores errors. */
   async discard(): Promise<void> {
     await this.#file.close().catch(() => undefined);
-    await this.#keyFile.close().catch(() => undefined);
+    await this.#hintFile.close().catch(() => undefined);
     const { directory, id } = this.#options;
     await this.#vfs.unlink(join(directory, sortedName(id))).catch(() => undefined);
-    await this.#vfs.unlink(join(directory, keyFileName(id))).catch(() => undefined);
+    await this.#vfs.unlink(join(directory, hintFileName(id))).catch(() => undefined);
   }
 
   #end(): number {
@@ -198,7 +198,7 @@ export class SortedWriter {
 
   #writeBlocks(blocks: Iterable<Uint8Array>): void {
     for (const block of blocks) {
-      this.#keyFile.writeSync([block], blockOffset(this.#blocks++, block.length));
+      this.#hintFile.writeSync([block], blockOffset(this.#blocks++, block.length));
     }
   }
 

@@ -8,7 +8,7 @@ import { Form, formOf, isShort, MAX_SHORT_HEADER_BYTES, writeShortRecord } from 
 import { NO_DICTIONARY, StoredRecord } from './stored-record.js';
 
 /*
- * The dictionary of a compressed sorted segment is a sample of its own values. Every compressed
+ * The dictionary of a compressed sorted table is a sample of its own values. Every compressed
  * record needs it, so the file begins with two copies, each in a short record.
  */
 

@@ -5,7 +5,7 @@ import { BLOCK_BYTES } from '../vfs/vfs.js';
 import { createRecordCompressor } from './record-compressor.js';
 import { sampleOf } from './sample.js';
 
-/** Compresses the records of one sorted segment after the other, and chooses their dictionaries. */
+/** Compresses the records of one sorted table after the other, and chooses their dictionaries. */
 export class SegmentCompressor {
   readonly #current = createRecordCompressor();
   readonly #other = createRecordCompressor();

@@ -1,7 +1,7 @@
 import { crc32Between } from '@dle/common/internal';
 
 /*
- * A record of a compressed sorted segment. It has no term, and its header takes 10 to 22 bytes.
+ * A record of a compressed sorted table. It has no term, and its header takes 10 to 22 bytes.
  * Only the value is compressed, so that an overwrite or a repair needs no dictionary to learn the
  * key. `native/short-record.c` reads the same bytes.
  *

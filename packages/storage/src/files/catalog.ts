@@ -1,15 +1,15 @@
-import type { KeyFileHeader } from '../hint-files/hint-file-format.js';
+import type { HintFileHeader } from '../hint-files/hint-file-format.js';
 
-/** A complete file of records with a key file. */
+/** A complete file of records with a hint file. */
 export interface SealedFile {
   readonly id: number;
   /** `log`: a segment of the log. `sorted`: an output of compaction, sorted by key. */
   readonly kind: 'log' | 'sorted';
   /**
-   * The sorted run of the file. Sorted segments of one run have disjoint keys. 0 for log segments.
+   * The sorted run of the file. Sorted tables of one run have disjoint keys. 0 for log segments.
    */
   readonly run: number;
-  readonly header: KeyFileHeader;
+  readonly header: HintFileHeader;
 }
 
 /** Keeps all files that were in use when it was taken from being deleted. */
@@ -70,7 +70,7 @@ export class Catalog {
 
   /**
    * The files without the outputs of the running compaction, whose inputs have the same records.
-   * Ordered reads would otherwise search and cache these keys twice.
+   * Range scans would otherwise search and cache these keys twice.
    */
   get originals(): readonly SealedFile[] {
     this.#originals ??= this.#files.filter(({ id }) => this.#copying?.outputs.has(id) !== true);

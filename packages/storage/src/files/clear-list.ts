@@ -51,7 +51,7 @@ export class ClearList {
 
   /**
    * Returns the clears that matter as long as there are `files`, and the segments in `unlisted`,
-   * which have no key file.
+   * which have no hint file.
    */
   neededBy(files: readonly SealedFile[], unlisted: readonly SegmentInfo[]): readonly Clear[] {
     if (this.all.length === 0) return this.all;

@@ -1,7 +1,7 @@
 import { basename } from 'node:path';
 import { DleError, isDleError } from '@dle/common';
 import { Listeners } from '@dle/common/internal';
-import { parseKeyFileName } from '../hint-files/hint-file-format.js';
+import { parseHintFileName } from '../hint-files/hint-file-format.js';
 import { parseSortedName } from '../hint-files/sorted-table.js';
 import { parseSegmentName } from '../log/segment-header.js';
 import { isDamage } from '../shared/errors.js';
@@ -17,8 +17,8 @@ export interface IndexRange {
 /** Damage in a file that an open store uses. */
 export interface FoundDamage extends Damage {
   /**
-   * The kind of file: a log segment, a sorted segment, a key file (`directory`) or the manifest.
-   * The store rebuilds key files and the manifest without loss.
+   * The kind of file: a log segment, a sorted table, a hint file (`directory`) or the manifest.
+   * The store rebuilds hint files and the manifest without loss.
    */
   readonly kind: 'segment' | 'sorted' | 'directory' | 'manifest';
   /**
@@ -27,7 +27,7 @@ export interface FoundDamage extends Damage {
    */
   readonly indexes?: IndexRange | undefined;
   /**
-   * The intact keys before and after the damage, for a sorted segment. A missing bound means the
+   * The intact keys before and after the damage, for a sorted table. A missing bound means the
    * start or the end of the segment.
    */
   readonly keys?: { readonly gt?: Uint8Array; readonly lt?: Uint8Array } | undefined;
@@ -92,7 +92,7 @@ export function damageNamedIn(thrown: unknown, { files }: Catalog): FoundDamage 
   if (!isDleError(thrown, 'DLE_CORRUPT')) return undefined;
   const file = String(thrown.details?.file ?? '');
   const name = basename(file);
-  if (parseKeyFileName(name) !== undefined) return damageIn('directory', file, thrown);
+  if (parseHintFileName(name) !== undefined) return damageIn('directory', file, thrown);
   if (parseSortedName(name) !== undefined) return damageIn('sorted', file, thrown);
   const segment = parseSegmentName(name);
   if (segment === undefined) return undefined;

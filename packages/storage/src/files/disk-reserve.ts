@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { DleError, isDleError } from '@dle/common';
-import type { KeyFileHeader } from '../hint-files/hint-file-format.js';
+import type { HintFileHeader } from '../hint-files/hint-file-format.js';
 import type { WriteNeed } from '../shared/types.js';
 import type { Vfs } from '../vfs/vfs.js';
 
@@ -12,17 +12,17 @@ export const RESERVE_NAME = 'reserve';
  */
 export const RESERVED_SEGMENTS = 2;
 
-/** Extra space that a file and its key file take, since the file system allocates whole blocks. */
+/** Extra space that a file and its hint file take, since the file system allocates whole blocks. */
 export const FILE_OVERHEAD_BYTES: number = 12 * 1024;
 
-/** The usual limit for the size of a key file, relative to its segment. */
-export const KEY_FILE_PART: number = 1 / 3;
+/** The usual limit for the size of a hint file, relative to its segment. */
+export const HINT_FILE_PART: number = 1 / 3;
 
-/** Returns how many times the usual space a rewrite needs, because the key file is larger. */
-export function keyFileFactor({ blocks, fences, blockBytes, end }: KeyFileHeader): number {
+/** Returns how many times the usual space a rewrite needs, because the hint file is larger. */
+export function hintFileFactor({ blocks, fences, blockBytes, end }: HintFileHeader): number {
   // The last block of each kind counts as the overhead of a file.
   const bytes = Math.max(0, blocks + fences - 2) * blockBytes;
-  return Math.max(1, (1 + bytes / end) / (1 + KEY_FILE_PART));
+  return Math.max(1, (1 + bytes / end) / (1 + HINT_FILE_PART));
 }
 
 /** Bytes allocated at a time. Other work can run between two steps. */
@@ -32,14 +32,14 @@ const STEP_BYTES = 4 * 1024 * 1024;
 const TOLERANCE = 1.25;
 
 /**
- * Key files must leave this share of the space for compaction free, so that a segment can still be
+ * Hint files must leave this share of the space for compaction free, so that a segment can still be
  * rewritten.
  */
 const KEPT_OF_COMPACTION = 0.8;
 
 /** Sizes of the parts of the reserve in bytes. */
 export interface ReserveSizes {
-  /** For outputs of compaction and their key files. */
+  /** For outputs of compaction and their hint files. */
   readonly compaction: number;
   /** For the new manifest, which exists beside the old one for a moment. */
   readonly manifest: number;
@@ -172,10 +172,10 @@ export class DiskReserve {
   }
 
   /**
-   * Whether a key file may be written. It must leave the whole reserve free, or if it is needed for
-   * compaction, most of the part for compaction, after `takenBytes` more are in use.
+   * Whether a hint file may be written. It must leave the whole reserve free, or if it is needed
+   * for compaction, most of the part for compaction, after `takenBytes` more are in use.
    */
-  hasSpaceForKeyFile(isNeeded: boolean, takenBytes: number = 0): boolean {
+  hasSpaceForHintFile(isNeeded: boolean, takenBytes: number = 0): boolean {
     if (this.#state !== 'released') return true;
     const { compaction, manifest } = this.#sizes;
     if (!isNeeded) return this.hasSpaceFor(0, false);

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { keyFileName } from '../hint-files/hint-file-format.js';
+import { hintFileName } from '../hint-files/hint-file-format.js';
 import type { SegmentSlots } from '../key-index/position.js';
 import type { Log } from '../log/log.js';
 import type { SegmentFiles } from '../log/segment-files.js';
@@ -70,6 +70,6 @@ export class FileRemover {
     await vfs.unlink(path).catch(() => undefined);
     // A read of log entries that began before the floor rose may have opened the file again.
     await log.forgetFile(id).catch(() => undefined);
-    await vfs.unlink(join(this.#directory, keyFileName(id))).catch(() => undefined);
+    await vfs.unlink(join(this.#directory, hintFileName(id))).catch(() => undefined);
   }
 }

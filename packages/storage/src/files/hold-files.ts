@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { DleError } from '@dle/common';
-import { parseKeyFileName } from '../hint-files/hint-file-format.js';
+import { parseHintFileName } from '../hint-files/hint-file-format.js';
 import { parseSortedName } from '../hint-files/sorted-table.js';
 import { FLUSH_MARK_NAME } from '../log/flush-mark.js';
 import { isMilestoneName } from '../log/milestone.js';
@@ -51,10 +51,10 @@ async function tryToHold(vfs: Vfs, directory: string): Promise<HeldFiles | undef
     if (mark !== undefined) files.set(FLUSH_MARK_NAME, await inMemory(mark));
     const later = await vfs.list(directory);
     const tellsEnd = (name: string): boolean =>
-      parseKeyFileName(name) !== undefined || isMilestoneName(name);
+      parseHintFileName(name) !== undefined || isMilestoneName(name);
     const names = [...earlier.filter(tellsEnd), ...later.filter((name) => !tellsEnd(name))];
     for (const name of names) {
-      const isData = [parseSegmentName, parseSortedName, parseKeyFileName].some(
+      const isData = [parseSegmentName, parseSortedName, parseHintFileName].some(
         (parse) => parse(name) !== undefined,
       );
       const file = isData || name === INDEX_FILE_NAME ? open(name) : undefined;

@@ -28,7 +28,7 @@ const STEP_BYTES = 1024 * 1024;
 /** A file from which a rebuild of the index would take keys. */
 export interface IndexSource {
   readonly id: number;
-  /** The length of the covered part of the segment. If it is absent, the key file is meant. */
+  /** The length of the covered part of the segment. If it is absent, the hint file is meant. */
   readonly bytes?: number;
 }
 

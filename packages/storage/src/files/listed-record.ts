@@ -2,9 +2,9 @@ import { join } from 'node:path';
 import { isDleError } from '@dle/common';
 import {
   blockOffset,
-  KEY_FILE_HEADER_BYTES,
-  keyFileName,
-  readKeyFileHeader,
+  HINT_FILE_HEADER_BYTES,
+  hintFileName,
+  readHintFileHeader,
 } from '../hint-files/hint-file-format.js';
 import {
   type Block,
@@ -19,7 +19,7 @@ import { allocate } from '../shared/bytes.js';
 import type { VfsFile } from '../vfs/vfs.js';
 
 /**
- * Asks the key file of a segment whether the record at `offset` belongs to `key`, and returns the
+ * Asks the hint file of a segment whether the record at `offset` belongs to `key`, and returns the
  * size of that record if so. It serves for damaged records, and waits for the disk.
  */
 export function listedBytes(
@@ -30,7 +30,7 @@ export function listedBytes(
 ): number | undefined {
   let file: VfsFile | undefined;
   try {
-    file = vfs.openSync(join(directory, keyFileName(segment)), { readOnly: true });
+    file = vfs.openSync(join(directory, hintFileName(segment)), { readOnly: true });
     const entry = findEntry(file, segment, key);
     return entry?.recordOffset === offset ? entry.storedBytes : undefined;
   } catch (thrown) {
@@ -47,7 +47,7 @@ function findEntry(file: VfsFile, segment: number, key: Uint8Array): KeyEntryVie
     return bytes.subarray(0, file.readSync(bytes, offset));
   };
   const origin = { name: file.path, offset: 0 };
-  const header = readKeyFileHeader(read(0, KEY_FILE_HEADER_BYTES), segment, origin);
+  const header = readHintFileHeader(read(0, HINT_FILE_HEADER_BYTES), segment, origin);
   const { blockBytes } = header;
   const blockAt = (number: number): Block =>
     readPackedBlock(read(blockOffset(number, blockBytes), blockBytes), segment, number, origin);

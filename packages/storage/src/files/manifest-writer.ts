@@ -1,5 +1,5 @@
 import { assert } from '@dle/common/internal';
-import type { KeyFiles } from '../hint-files/hint-files.js';
+import type { HintFiles } from '../hint-files/hint-files.js';
 import type { Clear } from '../log/clears.js';
 import type { Log } from '../log/log.js';
 import type { LogGap, SegmentEnd } from '../log/log-options.js';
@@ -25,7 +25,7 @@ export interface ManifestWriterComponents {
   readonly log: Log;
   readonly catalog: Catalog;
   readonly files: SegmentFiles;
-  readonly keyFiles: KeyFiles;
+  readonly hintFiles: HintFiles;
   readonly clears: ClearList;
   /** Returns the live bytes of a file. */
   readonly liveBytesOf: (id: number) => number;
@@ -64,7 +64,7 @@ export class ManifestWriter {
   /** For each file, the value of `#dropped` when the file was created. */
   readonly #droppedBefore = new Map<number, number>();
   #dropped: number;
-  /** The highest id of a sorted segment that a manifest may list, also one whose write failed. */
+  /** The highest id of a sorted table that a manifest may list, also one whose write failed. */
   #lastListed = 0;
   /** Manifests are written one after the other. */
   #writing: Promise<void> = Promise.resolve();
@@ -80,7 +80,7 @@ export class ManifestWriter {
     this.#dropped = manifest?.dropped ?? 0;
     for (const { id, dropped } of manifest?.sorted ?? []) this.#droppedBefore.set(id, dropped);
     // Count from the moment a segment is sealed: compaction may drop the records that its deletes
-    // hide before the segment has a key file.
+    // hide before the segment has a hint file.
     components.log.onSealed(({ id }) => this.droppedSince(id));
   }
 
@@ -107,7 +107,7 @@ export class ManifestWriter {
     return this.#dropped - (before ?? this.#dropped);
   }
 
-  /** Writes the first manifest, which must exist before the first sorted segment. */
+  /** Writes the first manifest, which must exist before the first sorted table. */
   async prepare(): Promise<void> {
     if (this.#manifest !== undefined) return;
     assert(this.#components.floor === undefined, 'there is nothing to compact above the floor');
@@ -198,7 +198,7 @@ export class ManifestWriter {
     gaps: readonly LogGap[] = [],
     dropped = 0,
   ): Promise<void> {
-    const { vfs, log, catalog, clears, keyFiles } = this.#components;
+    const { vfs, log, catalog, clears, hintFiles } = this.#components;
     const leaving = new Set(gone.map(({ id }) => id));
     const total = this.#dropped + dropped;
     const entries = new Map<number, SortedEntry>();
@@ -210,7 +210,7 @@ export class ManifestWriter {
     }
     const sorted = [...entries.values()].filter(({ id }) => !leaving.has(id));
     const rest = catalog.files.filter(({ id }) => !leaving.has(id));
-    const needed = clears.neededBy(rest, keyFiles.missing);
+    const needed = clears.neededBy(rest, hintFiles.missing);
     const manifest: Manifest = {
       storeId: log.storeId,
       nextId: log.space.lastId + 1,

@@ -15,8 +15,8 @@ import type { SealedFile } from './catalog.js';
 /*
  *  0 "DLEMANI\n"   8 version   9 flags   10 headerLength   12 sorted   16 gaps   20 reserved
  *  24 store   40 nextId   48 dropped   56 checksum of what follows   60 headerChecksum   64
- *  64 ├─ sorted segment, 32 ─┼ … ┼─ gap, 72 ─┼ … ┤
- *  sorted segment: 0 id   8 bytes   16 dropped   24 run   28 reserved
+ *  64 ├─ sorted table, 32 ─┼ … ┼─ gap, 72 ─┼ … ┤
+ *  sorted table: 0 id   8 bytes   16 dropped   24 run   28 reserved
  *  gap: 0 firstSegment   8 lastSegment   16 firstSequence   24 lastSequence   32 lastIndex
  *       40 lastTerm   48 commit   56 previousChecksum   60 lastChecksum   64 end
  *
@@ -27,10 +27,10 @@ import type { SealedFile } from './catalog.js';
  *  0 … 48 as above   56 floor index   64 floor term   72 floor segment   80 applied
  *  88 replaced   92 state   96 reserved   100 reserved
  *  104 checksum of what follows   108 headerChecksum   112
- *  112 ├─ sorted segment, 32 ─┼ … ┼─ gap, 72 ─┼ … ┼─ replaced, 16 ─┼ … ┼─ state ─┤
+ *  112 ├─ sorted table, 32 ─┼ … ┼─ gap, 72 ─┼ … ┼─ replaced, 16 ─┼ … ┼─ state ─┤
  *  replaced: 0 segment   8 from   12 to
  *
- * With a compressed sorted segment, as version 4 in place of 1 and 3, and as 5 in place of 2. That
+ * With a compressed sorted table, as version 4 in place of 1 and 3, and as 5 in place of 2. That
  * makes a reader without compression refuse the store. Such a segment has 1 in its reserved field.
  */
 export const MANIFEST_NAME = 'manifest';
@@ -54,7 +54,7 @@ const MAX_MANIFEST_BYTES: number =
   MAX_CLEARS * (CLEAR_BYTES + 2 * MAX_STORE_KEY_BYTES) +
   MAX_FLOOR_STATE_BYTES;
 
-/** A sorted segment in use. */
+/** A sorted table in use. */
 export interface SortedEntry {
   readonly id: number;
   /** Size of the file. */
@@ -67,7 +67,7 @@ export interface SortedEntry {
   readonly isCompressed?: boolean | undefined;
 }
 
-/** Returns the entry of the manifest for a sorted segment. */
+/** Returns the entry of the manifest for a sorted table. */
 export function sortedEntryOf({ id, run, header }: SealedFile, dropped: number): SortedEntry {
   const entry = { id, bytes: header.segmentBytes, run, dropped };
   return header.compressed ? { ...entry, isCompressed: true } : entry;
@@ -82,7 +82,7 @@ export interface ManifestFloor {
   readonly state: Uint8Array;
   /**
    * Log segments up to this id hold no live entry above `index`. A start restores their keys from
-   * their key files.
+   * their hint files.
    */
   readonly segment: number;
   /**
@@ -96,8 +96,8 @@ export interface ManifestFloor {
 }
 
 /**
- * Lists the sorted segments in use and the log segments that compaction has removed. Other sorted
- * segments are leftovers of a crash.
+ * Lists the sorted tables in use and the log segments that compaction has removed. Other sorted
+ * tables are leftovers of a crash.
  */
 export interface Manifest {
   /** 32 hexadecimal digits. */

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
-import { parseKeyFileName } from '../hint-files/hint-file-format.js';
-import { KeyFileReader } from '../hint-files/hint-file-reader.js';
+import { parseHintFileName } from '../hint-files/hint-file-format.js';
+import { HintFileReader } from '../hint-files/hint-file-reader.js';
 import { parseSortedName, sortedName } from '../hint-files/sorted-table.js';
 import { FLUSH_MARK_NAME } from '../log/flush-mark.js';
 import { checkMilestone } from '../log/milestone.js';
@@ -15,7 +15,7 @@ import { storeIdIn } from './store-names.js';
 import { refuseUnfinished } from './unfinished.js';
 
 /**
- * Reads the manifest of a locked store and deletes what a crash has left: sorted segments that the
+ * Reads the manifest of a locked store and deletes what a crash has left: sorted tables that the
  * manifest does not name, and log segments that it says were removed. Returns undefined if nothing
  * has been compacted yet. Throws `DLE_CORRUPT`, `DLE_FORMAT`, `DLE_IO`, and `DLE_INVALID_ARGUMENT`
  * if an operation on the directory is unfinished.
@@ -31,13 +31,9 @@ export async function openFiles(
   const manifest = await readManifest(vfs, directory);
   const present = new Set(names.filter((name) => parseSortedName(name) !== undefined));
   if (manifest === undefined && present.size > 0) {
-    // The manifest is written before the first sorted segment.
+    // The manifest is written before the first sorted table.
     const path = join(directory, MANIFEST_NAME);
-    throw corrupt(
-      { name: path, offset: 0 },
-      0,
-      'the manifest is missing, but sorted segments exist',
-    );
+    throw corrupt({ name: path, offset: 0 }, 0, 'the manifest is missing, but sorted tables exist');
   }
   for (const { id, bytes } of manifest?.sorted ?? []) {
     files.name(id, sortedName(id));
@@ -69,8 +65,8 @@ function leftOvers(manifest: Manifest | undefined): (name: string) => boolean {
 }
 
 /**
- * Returns the highest segment id that the log must have reached, concluded from key files and the
- * manifest. Returns 0 if nothing is known. A segment gets a key file, and is compacted, only after
+ * Returns the highest segment id that the log must have reached, concluded from hint files and the
+ * manifest. Returns 0 if nothing is known. A segment gets a hint file, and is compacted, only after
  * the next segment has begun on the disk. So a log that ends with such a segment has lost its end.
  */
 export async function reachedSegment(
@@ -82,7 +78,7 @@ export async function reachedSegment(
   const lastGone = manifest?.gaps.at(-1)?.end.segment ?? 0;
   const sorted = new Set(manifest?.sorted.map(({ id }) => id));
   const listed = names
-    .map(parseKeyFileName)
+    .map(parseHintFileName)
     .filter((id) => id !== undefined)
     .filter((id) => id > lastGone && !sorted.has(id))
     .sort((a, b) => b - a);
@@ -92,9 +88,9 @@ export async function reachedSegment(
 }
 
 /**
- * Returns the lowest id for new segments that the manifest and the key files allow. An unfinished
- * compaction can leave a key file with an id that the manifest does not know. A log segment with
- * the same id would stand beside a key file that is not its own.
+ * Returns the lowest id for new segments that the manifest and the hint files allow. An unfinished
+ * compaction can leave a hint file with an id that the manifest does not know. A log segment with
+ * the same id would stand beside a hint file that is not its own.
  */
 export async function firstUnusedId(
   vfs: Vfs,
@@ -102,11 +98,12 @@ export async function firstUnusedId(
   manifest: Manifest,
 ): Promise<number> {
   const names = await vfs.list(directory);
-  const after = (least: number, name: string) => Math.max(least, (parseKeyFileName(name) ?? 0) + 1);
+  const after = (least: number, name: string) =>
+    Math.max(least, (parseHintFileName(name) ?? 0) + 1);
   return names.reduce(after, manifest.nextId);
 }
 
-/** Whether the key file `id` belongs to a log segment of this store. */
+/** Whether the hint file `id` belongs to a log segment of this store. */
 async function isOfLog(
   vfs: Vfs,
   directory: string,
@@ -114,7 +111,7 @@ async function isOfLog(
   storeId: string | undefined,
 ): Promise<boolean> {
   try {
-    const file = await KeyFileReader.open(vfs, directory, id);
+    const file = await HintFileReader.open(vfs, directory, id);
     await file.close();
     const { header } = file;
     return !header.sorted && (storeId === undefined || header.storeId === storeId);

@@ -231,7 +231,7 @@ export class SegmentMaps {
     return this.#lookup.unmapSome() !== 0;
   }
 
-  /** A sorted segment does not grow. Its exact size keeps C inside the file, whatever the damage. */
+  /** A sorted table does not grow. Its exact size keeps C inside the file, whatever the damage. */
   #mapBytes(slot: number, fileBytes: number): number {
     const isSorted = this.#files.isSorted(this.#slots.segmentAt(slot));
     return isSorted ? fileBytes : Math.max(fileBytes, this.#segmentSize);

@@ -124,7 +124,7 @@ export class SegmentReader {
 
   /**
    * Whether the record at `position` belongs to `key`. Does not read the value. For a damaged
-   * record, the key file tells. Without one, it returns false, and reading the record reports the
+   * record, the hint file tells. Without one, it returns false, and reading the record reports the
    * damage. Throws `DLE_IO`, `DLE_CLOSED`.
    */
   holds(position: Position, key: Uint8Array): boolean {

@@ -10,11 +10,11 @@ import { type SortedEntry, writeManifest } from './manifest.js';
 
 /*
  * Segment 1 is a gap in the log: it stands for all entries up to an index, which this store never
- * had. The sorted segments 2 to n hold the keys that these entries have left. The log begins with
+ * had. The sorted tables 2 to n hold the keys that these entries have left. The log begins with
  * segment n + 1: a frame with the local state, and the frame of a clean close.
  */
 const GAP_SEGMENT = 1;
-export const FIRST_SORTED_SEGMENT: number = GAP_SEGMENT + 1;
+export const FIRST_SORTED_TABLE: number = GAP_SEGMENT + 1;
 
 /** The log treats the gap as one frame. */
 const GAP_SEQUENCE = 1;
@@ -22,15 +22,15 @@ const GAP_CHECKSUM = 0;
 
 export interface SortedStore {
   readonly storeId: string;
-  /** The last entry that the sorted segments stand for. With a state, it is the floor of a node. */
+  /** The last entry that the sorted tables stand for. With a state, it is the floor of a node. */
   readonly last: Floor | { readonly index: number; readonly term: 0 };
-  /** Number of sorted segments. They must be durable. */
+  /** Number of sorted tables. They must be durable. */
   readonly segments: number;
   readonly localState: LocalState;
 }
 
 /**
- * Adds a log and a manifest to the sorted segments in `directory`, which makes them a complete
+ * Adds a log and a manifest to the sorted tables in `directory`, which makes them a complete
  * store. It is durable when the promise resolves. Idempotent. Rejects with `DLE_DISK_FULL`,
  * `DLE_IO`.
  */
@@ -39,10 +39,10 @@ export async function completeStore(
   directory: string,
   { storeId, last, segments, localState }: SortedStore,
 ): Promise<void> {
-  const logSegment = FIRST_SORTED_SEGMENT + segments;
+  const logSegment = FIRST_SORTED_TABLE + segments;
   await writeLog(vfs, directory, { id: logSegment, storeId, commit: last.index }, localState);
   const sorted: SortedEntry[] = [];
-  for (let id = FIRST_SORTED_SEGMENT; id < logSegment; id++) {
+  for (let id = FIRST_SORTED_TABLE; id < logSegment; id++) {
     const file = new TransientFile(vfs, join(directory, sortedName(id)));
     const head = new Uint8Array(SORTED_HEADER_BYTES);
     await file.read(head, 0);

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { parseKeyFileName } from '../hint-files/hint-file-format.js';
+import { parseHintFileName } from '../hint-files/hint-file-format.js';
 import { parseSortedName, readSortedHeader } from '../hint-files/sorted-table.js';
 import { parseEntryFileName } from '../log/entry-file.js';
 import { FLUSH_MARK_NAME } from '../log/flush-mark.js';
@@ -35,7 +35,7 @@ export function isStoreName(name: string): boolean {
     parseSegmentName(name) !== undefined ||
     parseEntryFileName(name) !== undefined ||
     parseSortedName(name) !== undefined ||
-    parseKeyFileName(name.replace(DRAFT_SUFFIX, '')) !== undefined
+    parseHintFileName(name.replace(DRAFT_SUFFIX, '')) !== undefined
   );
 }
 

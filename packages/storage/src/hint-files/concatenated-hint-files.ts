@@ -2,10 +2,10 @@ import type { BlockSource } from './hint-file-reader.js';
 import type { Block } from './key-block.js';
 
 /**
- * Reads the key files of a sorted run one after the other, as if they were one. Their keys are
+ * Reads the hint files of a sorted run one after the other, as if they were one. Their keys are
  * disjoint and ascending. Only one of them is open at a time.
  */
-export class ConcatenatedKeyFiles<File> implements BlockSource {
+export class ConcatenatedHintFiles<File> implements BlockSource {
   readonly #files: Iterator<File>;
   readonly #open: (file: File) => Promise<BlockSource>;
   #file: File | undefined;

@@ -3,15 +3,15 @@ import { nativeBinding } from '../native/native.js';
 import {
   type NativeBinding,
   type RecordPacker,
-  KeyFileResult as Result,
+  HintFileResult as Result,
 } from '../native/native-binding.js';
-import { Fences, KeyFileEncoder } from './hint-file-encoder.js';
-import type { KeyFileCounts } from './hint-file-format.js';
+import { FenceBlocks, HintFileEncoder } from './hint-file-encoder.js';
+import type { HintFileCounts } from './hint-file-format.js';
 import { PACKED_BLOCK_BYTES, sealPackedBlock } from './packed-block.js';
 
-/** Encodes the key file of records that are written in key order. */
+/** Encodes the hint file of records that are written in key order. */
 export type RecordKeyEncoder = Pick<
-  KeyFileEncoder,
+  HintFileEncoder,
   'addRecords' | 'finish' | 'counts' | 'highestIndex'
 >;
 
@@ -19,23 +19,23 @@ export type RecordKeyEncoder = Pick<
  * Creates an encoder, in the addon if that is loaded. No log index may be lower than `firstIndex`,
  * which the header must repeat.
  */
-export function createKeyFileEncoder(
+export function createHintFileEncoder(
   segment: number,
   firstIndex: number,
   blockBytes: number = PACKED_BLOCK_BYTES,
 ): RecordKeyEncoder {
   const binding = nativeBinding();
-  if (binding === undefined) return new KeyFileEncoder(segment, firstIndex, blockBytes);
-  return new NativeKeyFileEncoder(binding, segment, firstIndex, blockBytes);
+  if (binding === undefined) return new HintFileEncoder(segment, firstIndex, blockBytes);
+  return new NativeHintFileEncoder(binding, segment, firstIndex, blockBytes);
 }
 
-/** Completes the blocks of a key file that C packs. */
+/** Completes the blocks of a hint file that C packs. */
 export class NativeBlocks {
   /** The current block, which C fills. */
   readonly bytes: Uint8Array;
   readonly #segment: number;
   readonly #results: Float64Array;
-  readonly #fences: Fences;
+  readonly #fences: FenceBlocks;
   #keys = 0;
   #tombstones = 0;
   #blocks = 0;
@@ -45,10 +45,10 @@ export class NativeBlocks {
     this.bytes = new Uint8Array(blockBytes);
     this.#segment = segment;
     this.#results = results;
-    this.#fences = new Fences(segment, blockBytes);
+    this.#fences = new FenceBlocks(segment, blockBytes);
   }
 
-  get counts(): KeyFileCounts {
+  get counts(): HintFileCounts {
     const [fences, blockBytes] = [this.#fences.count, this.bytes.length];
     return {
       keys: this.#keys,
@@ -87,7 +87,7 @@ export class NativeBlocks {
  * The encoder in C. Compaction uses it because V8 compiles the TypeScript encoder in other threads
  * during the first job, which delays the main thread.
  */
-class NativeKeyFileEncoder implements RecordKeyEncoder {
+class NativeHintFileEncoder implements RecordKeyEncoder {
   readonly #firstIndex: number;
   readonly #results = new Float64Array(Result.count);
   readonly #packer: RecordPacker;
@@ -100,7 +100,7 @@ class NativeKeyFileEncoder implements RecordKeyEncoder {
     this.#blocks = new NativeBlocks(segment, this.#results, blockBytes);
   }
 
-  get counts(): KeyFileCounts {
+  get counts(): HintFileCounts {
     return this.#blocks.counts;
   }
 

@@ -3,11 +3,11 @@ import { nativeBinding } from '../native/native.js';
 import {
   type KeyCollector,
   type NativeBinding,
-  KeyFileResult as Result,
+  HintFileResult as Result,
   UNSORTED,
 } from '../native/native-binding.js';
 import { NativeBlocks } from './create-hint-file-encoder.js';
-import type { KeyFileCounts } from './hint-file-format.js';
+import type { HintFileCounts } from './hint-file-format.js';
 import { blockBytesFor } from './packed-block.js';
 import type { FrameEntries, Pause, SegmentKeys } from './segment-keys.js';
 import { TypescriptSegmentKeys } from './typescript-segment-keys.js';
@@ -20,7 +20,7 @@ export function createSegmentKeys(): SegmentKeys {
 
 /**
  * `SegmentKeys` in C. A segment of 64 MiB with 360,000 records takes 130 ms, and 680 ms in
- * TypeScript. Compaction needs the key file of a segment first, so a slower build would let the
+ * TypeScript. Compaction needs the hint file of a segment first, so a slower build would let the
  * garbage of an overwritten store grow.
  */
 class NativeSegmentKeys implements SegmentKeys {
@@ -61,7 +61,7 @@ class NativeSegmentKeys implements SegmentKeys {
     this.#size = size;
   }
 
-  *blocks(segment: number, firstIndex: number): Generator<Uint8Array, KeyFileCounts> {
+  *blocks(segment: number, firstIndex: number): Generator<Uint8Array, HintFileCounts> {
     const blocks = new NativeBlocks(segment, this.#results, blockBytesFor(this.#longestKey));
     while (blocks.counts.keys < this.#size) {
       this.#collector.fillBlock(blocks.bytes, blocks.counts.keys, firstIndex);

@@ -1,16 +1,16 @@
 import { assert } from '@dle/common/internal';
 import { StoredRecord } from '../compression/stored-record.js';
 import { RecordKind, recordBytes } from '../log/record.js';
-import type { KeyFileCounts } from './hint-file-format.js';
+import type { HintFileCounts } from './hint-file-format.js';
 import { type KeyEntry, reusableEntry } from './key-block.js';
 import { PACKED_BLOCK_BYTES } from './packed-block.js';
 import { PackedBlockBuilder } from './packed-block-builder.js';
 
 /**
- * The fences of a key file: the first key of each block, in blocks of their own. Readers search
+ * The fences of a hint file: the first key of each block, in blocks of their own. Readers search
  * them to find the block of a key.
  */
-export class Fences {
+export class FenceBlocks {
   readonly #segment: number;
   readonly #blockBytes: number;
   readonly #builders: PackedBlockBuilder[] = [];
@@ -21,7 +21,7 @@ export class Fences {
     this.#segment = segment;
   }
 
-  /** Number of fence blocks. A key file with a single block of keys needs none. */
+  /** Number of fence blocks. A hint file with a single block of keys needs none. */
   get count(): number {
     return this.#blocks < 2 ? 0 : this.#builders.length;
   }
@@ -47,10 +47,10 @@ export class Fences {
 }
 
 /**
- * Encodes the blocks of a key file from keys in ascending order. The caller writes the header at
+ * Encodes the blocks of a hint file from keys in ascending order. The caller writes the header at
  * the end, because it contains the counts.
  */
-export class KeyFileEncoder {
+export class HintFileEncoder {
   /** The highest log index so far; 0 if there are no keys. */
   highestIndex = 0;
   readonly #segment: number;
@@ -59,7 +59,7 @@ export class KeyFileEncoder {
   #filling: PackedBlockBuilder;
   /** The block that was returned last. It is reused after the next one. */
   #full: PackedBlockBuilder;
-  readonly #fences: Fences;
+  readonly #fences: FenceBlocks;
   #keys = 0;
   #tombstones = 0;
   #blocks = 0;
@@ -71,11 +71,11 @@ export class KeyFileEncoder {
     this.#blockBytes = blockBytes;
     this.#filling = new PackedBlockBuilder(blockBytes);
     this.#full = new PackedBlockBuilder(blockBytes);
-    this.#fences = new Fences(segment, blockBytes);
+    this.#fences = new FenceBlocks(segment, blockBytes);
   }
 
   /** The counts for the header, complete after `finish`. */
-  get counts(): KeyFileCounts {
+  get counts(): HintFileCounts {
     const [fences, blockBytes] = [this.#fences.count, this.#blockBytes];
     return {
       keys: this.#keys,
@@ -92,7 +92,7 @@ export class KeyFileEncoder {
    */
   add(entry: KeyEntry): Uint8Array | undefined {
     const relativeIndex = entry.index - this.#firstIndex;
-    assert(relativeIndex >= 0, 'a record is older than the first index of its key file');
+    assert(relativeIndex >= 0, 'a record is older than the first index of its hint file');
     let full: Uint8Array | undefined;
     if (!this.#filling.add(entry, relativeIndex)) {
       full = this.#seal();

@@ -5,12 +5,12 @@ import { corrupt, type Origin, unknownFormat } from '../shared/errors.js';
 import { PACKED_BLOCK_BYTES, WIDE_BLOCK_BYTES } from './packed-block.js';
 
 /*
- * A key file has a header with the checkpoint of its segment, and blocks of equal size. The blocks
+ * A hint file has a header with the checkpoint of its segment, and blocks of equal size. The blocks
  * of keys come first, then the fences with the first key of each block.
  *
  *   ├─ header, 128 ─┼─ keys, 8192 ─┼─ keys, 8192 ─┼ … ┼─ fences, 8192 ─┼ … ┤
  */
-export const KEY_FILE_HEADER_BYTES = 128;
+export const HINT_FILE_HEADER_BYTES = 128;
 const VERSION = 2;
 const FLAG_SORTED = 1;
 const FLAG_COMPRESSED = 2;
@@ -23,7 +23,7 @@ export interface Checkpoint extends SegmentEnd {
   readonly tailChecksum: number;
 }
 
-/** Sizes in a compressed sorted segment. */
+/** Sizes in a compressed sorted table. */
 export interface CompressedSizes {
   /** The records of both copies of the dictionary. */
   readonly dictionaryBytes: number;
@@ -31,10 +31,10 @@ export interface CompressedSizes {
   readonly plainBytes: number;
 }
 
-export interface KeyFileHeader extends Checkpoint {
-  /** Set for a compressed sorted segment. */
+export interface HintFileHeader extends Checkpoint {
+  /** Set for a compressed sorted table. */
   readonly compressed?: CompressedSizes | undefined;
-  /** Whether it belongs to a sorted segment and not to a log segment. */
+  /** Whether it belongs to a sorted table and not to a log segment. */
   readonly sorted: boolean;
   /** Number of keys, and number of blocks with keys. */
   readonly keys: number;
@@ -50,41 +50,41 @@ export interface KeyFileHeader extends Checkpoint {
 }
 
 /** Numbers in the header that are known when all blocks are complete. */
-export type KeyFileCounts = Pick<
-  KeyFileHeader,
+export type HintFileCounts = Pick<
+  HintFileHeader,
   'keys' | 'tombstones' | 'blocks' | 'fences' | 'blockBytes'
 >;
 
-/** Returns the size of the key file. */
-export function keyFileBytes({ blocks, fences, blockBytes }: KeyFileHeader): number {
+/** Returns the size of the hint file. */
+export function hintFileBytes({ blocks, fences, blockBytes }: HintFileHeader): number {
   return blockOffset(blocks + fences, blockBytes);
 }
 
 /** Returns the offset of the block `number`. */
 export function blockOffset(number: number, blockBytes: number): number {
-  return KEY_FILE_HEADER_BYTES + number * blockBytes;
+  return HINT_FILE_HEADER_BYTES + number * blockBytes;
 }
 
-export function keyFileName(segment: number): string {
+export function hintFileName(segment: number): string {
   return `${segment.toString(16).padStart(16, '0')}.directory`;
 }
 
 /**
- * Returns the segment of the key file `name`, or `undefined` if it is not the name of a key file.
+ * Returns the segment of the hint file `name`, or `undefined` if it is not the name of a hint file.
  */
-export function parseKeyFileName(name: string): number | undefined {
+export function parseHintFileName(name: string): number | undefined {
   const digits = NAME.exec(name)?.[1];
   return digits === undefined ? undefined : Number.parseInt(digits, 16);
 }
 
-export function encodeKeyFileHeader(header: KeyFileHeader): Uint8Array {
-  const bytes = new Uint8Array(KEY_FILE_HEADER_BYTES);
+export function encodeHintFileHeader(header: HintFileHeader): Uint8Array {
+  const bytes = new Uint8Array(HINT_FILE_HEADER_BYTES);
   const view = new DataView(bytes.buffer);
   bytes.set(MAGIC);
   view.setUint8(8, VERSION);
   const { compressed } = header;
   view.setUint8(9, (header.sorted ? FLAG_SORTED : 0) + (compressed ? FLAG_COMPRESSED : 0));
-  view.setUint16(10, KEY_FILE_HEADER_BYTES, true);
+  view.setUint16(10, HINT_FILE_HEADER_BYTES, true);
   view.setUint32(12, header.blockBytes, true);
   writeUint64(view, 16, header.segment);
   bytes.set(Buffer.from(header.storeId, 'hex'), 24);
@@ -101,36 +101,36 @@ export function encodeKeyFileHeader(header: KeyFileHeader): Uint8Array {
   view.setUint32(112, header.blocks, true);
   view.setUint32(116, header.fences, true);
   view.setUint32(120, header.tombstones, true);
-  view.setUint32(124, headerChecksum(bytes, 0, KEY_FILE_HEADER_BYTES), true);
+  view.setUint32(124, headerChecksum(bytes, 0, HINT_FILE_HEADER_BYTES), true);
   return bytes;
 }
 
 /**
- * Reads the header of the key file of `segment`. Throws `DLE_CORRUPT`, and `DLE_FORMAT` if an
+ * Reads the header of the hint file of `segment`. Throws `DLE_CORRUPT`, and `DLE_FORMAT` if an
  * intact header has an unknown version.
  */
-export function readKeyFileHeader(
+export function readHintFileHeader(
   bytes: Uint8Array,
   segment: number,
   origin: Origin,
-): KeyFileHeader {
+): HintFileHeader {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  const whole = bytes.length >= KEY_FILE_HEADER_BYTES;
+  const whole = bytes.length >= HINT_FILE_HEADER_BYTES;
   const begins = whole && Buffer.compare(bytes.subarray(0, MAGIC.length), MAGIC) === 0;
   const headerLength = begins ? view.getUint16(10, true) : 0;
   if (!isIntact(bytes, view, 0, headerLength))
-    throw corrupt(origin, 0, 'the header of the key file is damaged');
+    throw corrupt(origin, 0, 'the header of the hint file is damaged');
   const version = view.getUint8(8);
   const flags = view.getUint8(9);
   const blockBytes = view.getUint32(12, true);
   const isCompressed = flags === FLAG_SORTED + FLAG_COMPRESSED;
   const hasKnownFlags = flags <= FLAG_SORTED || isCompressed;
-  if (version !== VERSION || headerLength !== KEY_FILE_HEADER_BYTES || !hasKnownFlags) {
-    throw unknownFormat(origin, 0, `key file version ${version}, flags ${flags}`);
+  if (version !== VERSION || headerLength !== HINT_FILE_HEADER_BYTES || !hasKnownFlags) {
+    throw unknownFormat(origin, 0, `hint file version ${version}, flags ${flags}`);
   }
   if (blockBytes !== PACKED_BLOCK_BYTES && blockBytes !== WIDE_BLOCK_BYTES)
     throw unknownFormat(origin, 0, `blocks of ${blockBytes} bytes`);
-  const header: KeyFileHeader = {
+  const header: HintFileHeader = {
     sorted: flags !== 0,
     compressed: isCompressed
       ? { dictionaryBytes: readUint64(view, 40), plainBytes: readUint64(view, 88) }
@@ -153,7 +153,7 @@ export function readKeyFileHeader(
     tombstones: view.getUint32(120, true),
   };
   if (header.segment !== segment) {
-    throw corrupt(origin, 0, `the key file belongs to segment ${header.segment}`);
+    throw corrupt(origin, 0, `the hint file belongs to segment ${header.segment}`);
   }
   return header;
 }

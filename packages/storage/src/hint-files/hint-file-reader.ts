@@ -9,11 +9,11 @@ import { allocate } from '../shared/bytes.js';
 import { corrupt, type Origin } from '../shared/errors.js';
 import {
   blockOffset,
-  KEY_FILE_HEADER_BYTES,
-  type KeyFileHeader,
-  keyFileBytes,
-  keyFileName,
-  readKeyFileHeader,
+  HINT_FILE_HEADER_BYTES,
+  type HintFileHeader,
+  hintFileBytes,
+  hintFileName,
+  readHintFileHeader,
 } from './hint-file-format.js';
 import type { Block } from './key-block.js';
 import { PACKED_BLOCK_BYTES, readPackedBlock } from './packed-block.js';
@@ -32,14 +32,14 @@ export interface BlockSource {
 /** Number of bytes that are read at once. */
 const READ_AHEAD_BYTES = 256 * 1024;
 /**
- * Limits for all key files that are read side by side: bytes that are read ahead, and open files.
+ * Limits for all hint files that are read side by side: bytes that are read ahead, and open files.
  */
 const MAX_READ_AHEAD_BYTES = 64 * 1024 * 1024;
 const MAX_OPEN = 128;
 
-/** Reads and verifies a key file from the beginning to the end. */
-export class KeyFileReader implements BlockSource {
-  readonly header: KeyFileHeader;
+/** Reads and verifies a hint file from the beginning to the end. */
+export class HintFileReader implements BlockSource {
+  readonly header: HintFileHeader;
   readonly #file: ReadableFile;
   readonly #reader: ChunkReader;
   #blocks = 0;
@@ -47,7 +47,7 @@ export class KeyFileReader implements BlockSource {
   #memoryFor: (bytes: number) => Uint8Array = allocate;
 
   /**
-   * `together` is the number of key files that are read side by side. Throws `DLE_CORRUPT`,
+   * `together` is the number of hint files that are read side by side. Throws `DLE_CORRUPT`,
    * `DLE_IO`, and `DLE_FORMAT` for an unknown version.
    */
   static async open(
@@ -55,28 +55,28 @@ export class KeyFileReader implements BlockSource {
     directory: string,
     segment: number,
     together = 1,
-  ): Promise<KeyFileReader> {
-    const path = join(directory, keyFileName(segment));
+  ): Promise<HintFileReader> {
+    const path = join(directory, hintFileName(segment));
     const isOpen = together <= MAX_OPEN;
     const file = isOpen ? vfs.openSync(path, { readOnly: true }) : new TransientFile(vfs, path);
     try {
       const share = Math.floor(MAX_READ_AHEAD_BYTES / together);
       const ahead = Math.max(Math.min(READ_AHEAD_BYTES, share), PACKED_BLOCK_BYTES);
       const reader = ChunkReader.reusing(file, ahead, blockOffset(1, PACKED_BLOCK_BYTES));
-      const head = await reader.read(0, KEY_FILE_HEADER_BYTES);
-      const header = readKeyFileHeader(head, segment, { name: path, offset: 0 });
-      const size = keyFileBytes(header);
+      const head = await reader.read(0, HINT_FILE_HEADER_BYTES);
+      const header = readHintFileHeader(head, segment, { name: path, offset: 0 });
+      const size = hintFileBytes(header);
       if (reader.size !== size) {
         throw corrupt({ name: path, offset: 0 }, 0, `${reader.size} bytes instead of ${size}`);
       }
-      return new KeyFileReader(header, file, reader);
+      return new HintFileReader(header, file, reader);
     } catch (thrown) {
       await file.close();
       throw thrown;
     }
   }
 
-  private constructor(header: KeyFileHeader, file: ReadableFile, reader: ChunkReader) {
+  private constructor(header: HintFileHeader, file: ReadableFile, reader: ChunkReader) {
     this.header = header;
     this.#file = file;
     this.#reader = reader;

@@ -8,67 +8,68 @@ import type { Damage } from '../shared/types.js';
 import { DRAFT_SUFFIX } from '../vfs/replace-file.js';
 import { unlessMissing } from '../vfs/system-error.js';
 import { type Vfs, withFile } from '../vfs/vfs.js';
-import { encodeKeyFile, type Piece, readSegment } from './build-hint-file.js';
-import { type KeyFileHeader, keyFileName, parseKeyFileName } from './hint-file-format.js';
-import { type BlockSource, KeyFileReader } from './hint-file-reader.js';
+import { encodeHintFile, type Piece, readSegment } from './build-hint-file.js';
+import { type HintFileHeader, hintFileName, parseHintFileName } from './hint-file-format.js';
+import { type BlockSource, HintFileReader } from './hint-file-reader.js';
 import type { Block } from './key-block.js';
 import { readPackedBlock } from './packed-block.js';
 import type { SegmentContent, SegmentInfo } from './read-log-segment.js';
 import { parseSortedName } from './sorted-table.js';
 
-/** Does the long work for `KeyFiles`, in another thread if possible. */
-export interface KeyFileBuilder {
-  build(segment: SegmentInfo): Promise<KeyFileHeader>;
+/** Does the long work for `HintFiles`, in another thread if possible. */
+export interface HintFileBuilder {
+  build(segment: SegmentInfo): Promise<HintFileHeader>;
   pause(): Promise<void>;
   hold<Result>(work: Promise<Result>): Promise<Result>;
 }
 
 /** What has happened to hint files since the store was opened. */
 export interface KeyFileCounters {
-  /** Number of key files created. */
+  /** Number of hint files created. */
   built: number;
-  /** Key files that were loaded at the start, so that their segments need not be read. */
+  /** Hint files that were loaded at the start, so that their segments need not be read. */
   loaded: number;
   /**
-   * Key files that were damaged. The store read the segment instead and creates the key file again.
+   * Hint files that were damaged. The store read the segment instead and creates the hint file
+   * again.
    */
   damaged: number;
   /**
-   * Key files that could not be created. The store retries with the next key file, unless the
+   * Hint files that could not be created. The store retries with the next hint file, unless the
    * segment is damaged.
    */
   failed: number;
 }
 
 /**
- * The key files of a store. The store loads them at the start and creates one in the background for
- * each sealed segment. They contain nothing that the segments do not contain, so losing them loses
- * no data.
+ * The hint files of a store. The store loads them at the start and creates one in the background
+ * for each sealed segment. They contain nothing that the segments do not contain, so losing them
+ * loses no data.
  */
-export class KeyFiles {
+export class HintFiles {
   readonly counters: KeyFileCounters = { built: 0, loaded: 0, damaged: 0, failed: 0 };
-  /** Damaged key files that the store creates again. */
+  /** Damaged hint files that the store creates again. */
   readonly healed: Damage[] = [];
-  /** Called for each new key file. */
-  readonly onBuilt: Listeners<KeyFileHeader> = new Listeners();
-  /** Called for each key file that replaces a damaged one. */
+  /** Called for each new hint file. */
+  readonly onBuilt: Listeners<HintFileHeader> = new Listeners();
+  /** Called for each hint file that replaces a damaged one. */
   readonly onRebuilt: Listeners<number> = new Listeners();
-  /** Called with the error if a key file cannot be created. */
+  /** Called with the error if a hint file cannot be created. */
   readonly onFailed: Listeners<unknown> = new Listeners();
   readonly #vfs: Vfs;
   readonly #directory: string;
-  readonly #builder: KeyFileBuilder;
-  /** Headers of the existing key files, without the damaged ones. */
-  readonly #headers = new Map<number, KeyFileHeader>();
-  /** Segments without a valid key file, read at the start. */
+  readonly #builder: HintFileBuilder;
+  /** Headers of the existing hint files, without the damaged ones. */
+  readonly #headers = new Map<number, HintFileHeader>();
+  /** Segments without a valid hint file, read at the start. */
   readonly #contents = new Map<number, SegmentContent>();
   #present: ReadonlySet<number> | undefined;
   readonly #queue: SegmentInfo[] = [];
-  /** Queued segments whose old key file is damaged. */
+  /** Queued segments whose old hint file is damaged. */
   readonly #rebuilding = new Set<number>();
   /** Segments to retry later. */
   #failed: SegmentInfo[] = [];
-  /** Damaged segments. Their key files cannot be created until the segment is queued again. */
+  /** Damaged segments. Their hint files cannot be created until the segment is queued again. */
   readonly #unbuildable = new Map<number, SegmentInfo>();
   #building: Promise<void> | undefined;
   #current: SegmentInfo | undefined;
@@ -76,11 +77,11 @@ export class KeyFiles {
   #waiting: { readonly last: SegmentInfo; resolve(): void }[] = [];
   #closed = false;
 
-  /** Whether there is enough free disk space for key files. */
+  /** Whether there is enough free disk space for hint files. */
   hasDiskSpace: () => boolean = () => true;
 
   constructor(
-    { vfs, builder }: { readonly vfs: Vfs; readonly builder: KeyFileBuilder },
+    { vfs, builder }: { readonly vfs: Vfs; readonly builder: HintFileBuilder },
     directory: string,
   ) {
     this.#vfs = vfs;
@@ -88,27 +89,27 @@ export class KeyFiles {
     this.#directory = directory;
   }
 
-  /** Headers of the key files that the start has found. */
-  get headers(): Iterable<KeyFileHeader> {
+  /** Headers of the hint files that the start has found. */
+  get headers(): Iterable<HintFileHeader> {
     return this.#headers.values();
   }
 
-  /** Number of key files that still have to be created. Excludes damaged segments. */
+  /** Number of hint files that still have to be created. Excludes damaged segments. */
   get missingCount(): number {
     return (this.#current === undefined ? 0 : 1) + this.#queue.length + this.#failed.length;
   }
 
-  /** All segments without a key file. */
+  /** All segments without a hint file. */
   get missing(): readonly SegmentInfo[] {
     const current = this.#current === undefined ? [] : [this.#current];
     return [...current, ...this.#queue, ...this.#failed, ...this.#unbuildable.values()];
   }
 
   /**
-   * Reads the header of the key file of `segment`. Returns `undefined` if there is no key file or
+   * Reads the header of the hint file of `segment`. Returns `undefined` if there is no hint file or
    * if its header is damaged. Throws `DLE_FORMAT` for an unknown version, `DLE_IO`.
    */
-  async checkpointOf(segment: number): Promise<KeyFileHeader | undefined> {
+  async checkpointOf(segment: number): Promise<HintFileHeader | undefined> {
     try {
       const header = await this.#readHeader(segment);
       if (header !== undefined) this.use(header);
@@ -119,8 +120,8 @@ export class KeyFiles {
     }
   }
 
-  /** As `checkpointOf`, but neither uses the key file nor notes its damage. */
-  headerOf(segment: number): Promise<KeyFileHeader | undefined> {
+  /** As `checkpointOf`, but neither uses the hint file nor notes its damage. */
+  headerOf(segment: number): Promise<HintFileHeader | undefined> {
     return this.#readHeader(segment).catch((thrown: unknown) => {
       if (!isDamage(thrown)) throw thrown;
       return undefined;
@@ -128,15 +129,15 @@ export class KeyFiles {
   }
 
   /**
-   * Remembers the header of a key file, so that recovery reads the keys of the segment from that
+   * Remembers the header of a hint file, so that recovery reads the keys of the segment from that
    * file.
    */
-  use(header: KeyFileHeader): void {
+  use(header: HintFileHeader): void {
     this.#headers.set(header.segment, header);
   }
 
   /**
-   * Reads a segment that has no key file and keeps its keys for the start. Returns `undefined` if
+   * Reads a segment that has no hint file and keeps its keys for the start. Returns `undefined` if
    * the segment is damaged.
    */
   async readSealed(
@@ -154,9 +155,9 @@ export class KeyFiles {
   }
 
   /**
-   * Opens the keys of a sealed segment: from its key file or, if that is damaged, from the segment
-   * itself. `together` is the number of key files that are read side by side. Throws `DLE_CORRUPT`,
-   * `DLE_FORMAT`, `DLE_IO`.
+   * Opens the keys of a sealed segment: from its hint file or, if that is damaged, from the segment
+   * itself. `together` is the number of hint files that are read side by side. Throws
+   * `DLE_CORRUPT`, `DLE_FORMAT`, `DLE_IO`.
    */
   async open(segment: SegmentInfo, together: number): Promise<BlockSource> {
     const { id } = segment;
@@ -164,7 +165,9 @@ export class KeyFiles {
     if (read !== undefined) return new SegmentBlocks(read);
     if (this.#headers.has(id)) {
       try {
-        return (await KeyFileReader.open(this.#vfs, this.#directory, id, together)).reusingBlocks();
+        return (
+          await HintFileReader.open(this.#vfs, this.#directory, id, together)
+        ).reusingBlocks();
       } catch (thrown) {
         this.noteDamage(id, thrown);
       }
@@ -184,20 +187,22 @@ export class KeyFiles {
     return this.#contents.get(segment.id)!.checkpoint.lastIndex;
   }
 
-  /** Ignores the key file of `id`, which does not match its segment. The store creates it again. */
+  /**
+   * Ignores the hint file of `id`, which does not match its segment. The store creates it again.
+   */
   discard(id: number): void {
     this.#headers.delete(id);
   }
 
   /**
-   * Notes a damaged key file. `thrown` is the error of reading it, and is thrown again if it is not
-   * about damage.
+   * Notes a damaged hint file. `thrown` is the error of reading it, and is thrown again if it is
+   * not about damage.
    */
   noteDamage(segment: number, thrown: unknown): void {
     if (!isDamage(thrown)) throw thrown;
     this.counters.damaged++;
     this.#headers.delete(segment);
-    const file = join(this.#directory, keyFileName(segment));
+    const file = join(this.#directory, hintFileName(segment));
     const offset = Number(thrown.details?.offset ?? 0);
     this.healed.push({ file, offset, message: `${thrown.message}; the store rebuilds it` });
   }
@@ -208,13 +213,13 @@ export class KeyFiles {
     this.#contents.clear();
   }
 
-  /** Retries the failed key files, the segments with the lowest weight first. */
+  /** Retries the failed hint files, the segments with the lowest weight first. */
   buildMissing(weightOf: (id: number) => number): void {
     this.#failed.sort((a, b) => weightOf(a.id) - weightOf(b.id));
     this.build();
   }
 
-  /** Creates the key files of `segments` in the background, and retries the failed ones. */
+  /** Creates the hint files of `segments` in the background, and retries the failed ones. */
   build(...segments: readonly SegmentInfo[]): void {
     if (this.#closed) return;
     for (const { id } of segments) this.#unbuildable.delete(id);
@@ -223,7 +228,7 @@ export class KeyFiles {
     if (this.#queue.length > 0) this.#building ??= this.#build();
   }
 
-  /** Replaces the damaged key file of a segment that is in use. */
+  /** Replaces the damaged hint file of a segment that is in use. */
   rebuild(segment: SegmentInfo): void {
     if (this.#closed || this.#rebuilding.has(segment.id)) return;
     this.#rebuilding.add(segment.id);
@@ -237,11 +242,11 @@ export class KeyFiles {
     this.#rebuilding.delete(id);
   }
 
-  /** Deletes drafts, and key files without a segment. `names` lists the directory. */
+  /** Deletes drafts, and hint files without a segment. `names` lists the directory. */
   async removeStale(names: readonly string[]): Promise<void> {
     const owners = new Set(names.map((name) => parseSegmentName(name) ?? parseSortedName(name)));
     const stale = names.filter((name) => {
-      const owner = parseKeyFileName(name.replace(DRAFT_SUFFIX, ''));
+      const owner = parseHintFileName(name.replace(DRAFT_SUFFIX, ''));
       if (owner === undefined) return false;
       return name.endsWith(DRAFT_SUFFIX) || !owners.has(owner);
     });
@@ -262,14 +267,14 @@ export class KeyFiles {
     await this.#builder.hold(waiting);
   }
 
-  /** Waits for all queued key files. */
+  /** Waits for all queued hint files. */
   async close(): Promise<void> {
     this.#closed = true;
     await this.idle();
   }
 
   /**
-   * Cancels all queued key files. Their segments still count as missing, because compaction must
+   * Cancels all queued hint files. Their segments still count as missing, because compaction must
    * keep deletes that may hide records in them.
    */
   abandon(): void {
@@ -277,16 +282,16 @@ export class KeyFiles {
     this.#rebuilding.clear();
   }
 
-  async #readHeader(segment: number): Promise<KeyFileHeader | undefined> {
+  async #readHeader(segment: number): Promise<HintFileHeader | undefined> {
     this.#present ??= await this.#list();
     if (!this.#present.has(segment)) return undefined;
-    const file = await KeyFileReader.open(this.#vfs, this.#directory, segment);
+    const file = await HintFileReader.open(this.#vfs, this.#directory, segment);
     await file.close();
     return file.header;
   }
 
   async #list(): Promise<ReadonlySet<number>> {
-    const ids = (await this.#vfs.list(this.#directory)).map(parseKeyFileName);
+    const ids = (await this.#vfs.list(this.#directory)).map(parseHintFileName);
     return new Set(ids.filter((id) => id !== undefined));
   }
 
@@ -300,7 +305,7 @@ export class KeyFiles {
         continue;
       }
       this.#current = next;
-      let header: KeyFileHeader | undefined;
+      let header: HintFileHeader | undefined;
       try {
         header = await this.#find(next);
         if (header !== undefined) this.counters.loaded++;
@@ -324,10 +329,10 @@ export class KeyFiles {
     this.#resolveWaiting(() => true);
   }
 
-  /** Finds a key file that was created before the store was opened, and verifies all of it. */
-  async #find(segment: SegmentInfo): Promise<KeyFileHeader | undefined> {
-    const { id, lastSequence, mayHaveKeyFile = false } = segment;
-    if (!mayHaveKeyFile) return undefined;
+  /** Finds a hint file that was created before the store was opened, and verifies all of it. */
+  async #find(segment: SegmentInfo): Promise<HintFileHeader | undefined> {
+    const { id, lastSequence, mayHaveHintFile = false } = segment;
+    if (!mayHaveHintFile) return undefined;
     const header = await this.checkpointOf(id);
     if (header?.lastSequence !== lastSequence || header.sorted) return undefined;
     // The sizes can differ, because a crash can cut allocated space off the end of a segment.
@@ -335,7 +340,7 @@ export class KeyFiles {
     const bytes = await withFile(this.#vfs, path, (file) => file.size());
     if (header.segmentBytes !== bytes) return undefined;
     try {
-      const file = await KeyFileReader.open(this.#vfs, this.#directory, id);
+      const file = await HintFileReader.open(this.#vfs, this.#directory, id);
       try {
         while ((await file.next()) !== undefined) await this.#builder.pause();
         await file.verifyFences();
@@ -356,7 +361,7 @@ export class KeyFiles {
   }
 }
 
-/** The blocks of a key file that is missing or damaged, made from the segment. */
+/** The blocks of a hint file that is missing or damaged, made from the segment. */
 class SegmentBlocks implements BlockSource {
   readonly segment: number;
   readonly firstIndex: number;
@@ -368,7 +373,7 @@ class SegmentBlocks implements BlockSource {
   constructor(content: SegmentContent) {
     this.segment = content.checkpoint.segment;
     this.firstIndex = content.firstIndex;
-    this.#pieces = encodeKeyFile(content);
+    this.#pieces = encodeHintFile(content);
     this.#keys = content.keys.size;
   }
 

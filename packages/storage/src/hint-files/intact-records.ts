@@ -158,7 +158,7 @@ export class IntactRecords {
   }
 
   /**
-   * As `walk`, for a sorted segment: a record that does not follow the last key is damage too. An
+   * As `walk`, for a sorted table: a record that does not follow the last key is damage too. An
    * intact copy of the dictionary is left out.
    */
   async *walkSorted(

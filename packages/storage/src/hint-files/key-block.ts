@@ -70,7 +70,7 @@ export class KeyBlock implements Block {
   }
 }
 
-/** What a key file says about the newest record of a key. */
+/** What a hint file says about the newest record of a key. */
 export interface KeyEntry {
   /** The key is in `bytes` from `keyStart` to `keyEnd`. */
   readonly bytes: Uint8Array;

@@ -154,7 +154,7 @@ export class KeyMerge {
 }
 
 /** A merge that handles each key itself, in TypeScript or in the addon. */
-export interface KeyFileMerge {
+export interface HintFileMerge {
   /** Continues `source` with `block`. */
   fill(source: number, block: KeyBlock): void;
   /** Runs until a source needs its next block and returns the number of that source, or `DONE`. */
@@ -164,7 +164,7 @@ export interface KeyFileMerge {
 }
 
 /** Calls `onNewest` with the newest record of each key. */
-export class TypescriptMerge implements KeyFileMerge {
+export class TypescriptMerge implements HintFileMerge {
   readonly #merge = new KeyMerge();
   readonly #onNewest: (merge: KeyMerge) => void;
 

@@ -16,7 +16,7 @@ import {
 } from './key-block.js';
 
 /*
- * A block of a key file on disk. Each entry stores only what differs from the entry before. An
+ * A block of a hint file on disk. Each entry stores only what differs from the entry before. An
  * entry with a key of 16 bytes takes 7 to 10 bytes, and 38 in an unpacked block. Each reader
  * unpacks a block once.
  *
@@ -25,7 +25,7 @@ import {
  *     … ┼ storedBytes / 8, 0 1 3 4 ┼ shared, 1 2 ┼ rest, 1 2 ┼ the rest of the key ┤
  */
 export const PACKED_BLOCK_BYTES = 8_192;
-/** The blocks of a key file that has a key which is too long for a node. */
+/** The blocks of a hint file that has a key which is too long for a node. */
 export const WIDE_BLOCK_BYTES = 36_864;
 
 export function blockBytesFor(keyLength: number): number {
@@ -115,7 +115,7 @@ export function verifyPackedBlock(
 }
 
 /**
- * Verifies and unpacks the block `number` of the key file of `segment`. The result is in memory
+ * Verifies and unpacks the block `number` of the hint file of `segment`. The result is in memory
  * from `memoryFor`. Throws `DLE_CORRUPT`, `DLE_FORMAT`.
  */
 export function readPackedBlock(

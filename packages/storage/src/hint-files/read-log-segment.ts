@@ -14,7 +14,7 @@ import type { FrameEntries, Pause, SegmentKeys } from './segment-keys.js';
 
 const STEP_BYTES = 1024 * 1024;
 
-/** The content of a sealed segment, as its key file describes it. */
+/** The content of a sealed segment, as its hint file describes it. */
 export interface SegmentContent {
   readonly checkpoint: Checkpoint;
   readonly keys: Pick<SegmentKeys, 'size' | 'blocks' | 'release'>;
@@ -23,11 +23,11 @@ export interface SegmentContent {
   readonly firstIndex: number;
   /** Number of records, including replaced ones. */
   readonly records: number;
-  /** Whether it is a sorted segment and not a log segment. */
+  /** Whether it is a sorted table and not a log segment. */
   readonly sorted: boolean;
-  /** The highest frame number that the frames report as flushed; 0 for a sorted segment. */
+  /** The highest frame number that the frames report as flushed; 0 for a sorted table. */
   readonly flushed: number;
-  /** The last frame before the segment. `undefined` for a sorted segment. */
+  /** The last frame before the segment. `undefined` for a sorted table. */
   readonly previous?: ChainEnd;
 }
 
@@ -35,10 +35,10 @@ export interface SegmentContent {
 export interface SegmentInfo extends SealedSegment {
   /** Positions of replaced entries. Default: none. */
   readonly dead?: readonly Extent[];
-  /** Whether it is a sorted segment, which has no frames. Default false. */
+  /** Whether it is a sorted table, which has no frames. Default false. */
   readonly sorted?: boolean;
-  /** Whether an earlier run may have created the key file. Default false. */
-  readonly mayHaveKeyFile?: boolean;
+  /** Whether an earlier run may have created the hint file. Default false. */
+  readonly mayHaveHintFile?: boolean;
 }
 
 /**

@@ -6,7 +6,7 @@ import { ChunkReader, type ReadableFiles } from '../log/chunk-reader.js';
 import { changesKey, RECORD_HEADER_BYTES, recordBytes } from '../log/record.js';
 import { copyOf } from '../shared/bytes.js';
 import { corrupt } from '../shared/errors.js';
-import { createKeyFileEncoder } from './create-hint-file-encoder.js';
+import { createHintFileEncoder } from './create-hint-file-encoder.js';
 import type { CompressedSizes } from './hint-file-format.js';
 import { compareRanges } from './key-block.js';
 import { blockBytesFor } from './packed-block.js';
@@ -24,10 +24,10 @@ import {
 const STEP_BYTES = 128 * 1024;
 
 /**
- * Reads and verifies a whole sorted segment. Used if its key file is damaged. Throws `DLE_CORRUPT`,
+ * Reads and verifies a whole sorted table. Used if its hint file is damaged. Throws `DLE_CORRUPT`,
  * `DLE_FORMAT`, `DLE_IO`.
  */
-export async function readSortedSegment(
+export async function readSortedTable(
   vfs: ReadableFiles,
   directory: string,
   id: number,
@@ -39,17 +39,16 @@ export async function readSortedSegment(
     const reader = new ChunkReader(file);
     const origin = { name: path, offset: 0 };
     const header = readSortedHeader(await reader.read(0, SORTED_HEADER_BYTES), id, origin);
-    if (header === undefined)
-      throw corrupt(origin, 0, 'the header of the sorted segment is damaged');
+    if (header === undefined) throw corrupt(origin, 0, 'the header of the sorted table is damaged');
     const { firstIndex, records, storeId, isCompressed } = header;
-    let encoder = createKeyFileEncoder(id, firstIndex);
+    let encoder = createHintFileEncoder(id, firstIndex);
     const blocks: Uint8Array[] = [];
     const sizes = await readSortedRecords(reader, path, header, pause, (bytes, offset) => {
       if (encoder.highestIndex === 0 && bytes.length > 0) {
-        // A sorted segment with long keys begins with one.
+        // A sorted table with long keys begins with one.
         const first = new StoredRecord(bytes);
         first.moveTo(0);
-        encoder = createKeyFileEncoder(id, firstIndex, blockBytesFor(first.keyLength));
+        encoder = createHintFileEncoder(id, firstIndex, blockBytesFor(first.keyLength));
       }
       for (const block of encoder.addRecords(bytes, offset)) blocks.push(copyOf(block));
     });
@@ -71,7 +70,7 @@ export async function readSortedSegment(
 }
 
 /**
- * Reads and verifies all records of a sorted segment. `visit` gets the puts and deletes, many at a
+ * Reads and verifies all records of a sorted table. `visit` gets the puts and deletes, many at a
  * time. Throws `DLE_CORRUPT`, `DLE_FORMAT`, `DLE_IO`.
  */
 export async function readSortedRecords(
@@ -110,7 +109,7 @@ export async function readSortedRecords(
         count === 0 || compareRanges(last, lastStart, lastLength, bytes, keyStart, keyLength) < 0;
       const isOwn = index >= header.firstIndex && record.isShort === header.isCompressed;
       if (!isNext || !isOwn || !changesKey(record)) {
-        throw corrupt(record.origin, at, 'unexpected record in a sorted segment');
+        throw corrupt(record.origin, at, 'unexpected record in a sorted table');
       }
       last = bytes;
       lastStart = keyStart;

@@ -1,5 +1,5 @@
 import type { RecordView } from '../log/record.js';
-import type { KeyFileCounts } from './hint-file-format.js';
+import type { HintFileCounts } from './hint-file-format.js';
 
 /** Lets other work of the thread run. Returns nothing in a thread without other work. */
 export type Pause = () => Promise<void> | undefined;
@@ -12,7 +12,7 @@ export interface FrameEntries {
   readonly records: number;
 }
 
-/** The newest record of each key of a segment, from which its key file is made. */
+/** The newest record of each key of a segment, from which its hint file is made. */
 export interface SegmentKeys {
   /** Number of keys, known after `sort`. */
   readonly size: number;
@@ -26,11 +26,11 @@ export interface SegmentKeys {
   /** Sorts the keys and keeps the newest record of each. */
   sort(pause: Pause): Promise<void>;
   /**
-   * Returns the blocks of the key file of `segment`, with the fences last. Each block is valid
+   * Returns the blocks of the hint file of `segment`, with the fences last. Each block is valid
    * until the next one is returned. No log index is lower than `firstIndex`. The same keys always
    * give the same bytes.
    */
-  blocks(segment: number, firstIndex: number): Generator<Uint8Array, KeyFileCounts>;
+  blocks(segment: number, firstIndex: number): Generator<Uint8Array, HintFileCounts>;
   /** Frees the memory of the keys. */
   release(): void;
 }

@@ -6,7 +6,7 @@ import {
   readFileHeader,
 } from '../log/header.js';
 import type { Origin } from '../shared/errors.js';
-import type { Checkpoint, KeyFileHeader } from './hint-file-format.js';
+import type { Checkpoint, HintFileHeader } from './hint-file-format.js';
 
 /*
  *  0               8         9       10             12         16
@@ -19,7 +19,7 @@ import type { Checkpoint, KeyFileHeader } from './hint-file-format.js';
  */
 export const SORTED_HEADER_BYTES: number = FILE_HEADER_BYTES;
 const FORMAT: FileHeaderFormat = {
-  name: 'sorted segment',
+  name: 'sorted table',
   magic: 'DLESORT\n',
   version: 2,
   reserved: [12, 56],
@@ -27,7 +27,7 @@ const FORMAT: FileHeaderFormat = {
 const NAME = /^([0-9a-f]{16})\.sorted$/;
 
 /**
- * The header of a sorted segment, which compaction writes. The segment contains records with
+ * The header of a sorted table, which compaction writes. The segment contains records with
  * their log indexes, sorted by key, one for each key.
  */
 export interface SortedHeader {
@@ -46,7 +46,7 @@ export function sortedName(id: number): string {
   return `${id.toString(16).padStart(16, '0')}.sorted`;
 }
 
-/** Returns the id in a file name, or `undefined` if it is not the name of a sorted segment. */
+/** Returns the id in a file name, or `undefined` if it is not the name of a sorted table. */
 export function parseSortedName(name: string): number | undefined {
   const digits = NAME.exec(name)?.[1];
   return digits === undefined ? undefined : Number.parseInt(digits, 16);
@@ -63,7 +63,7 @@ export function encodeSortedHeader(header: SortedHeader): Uint8Array {
 }
 
 /**
- * Reads the header of the sorted segment `id`. Returns `undefined` if it is damaged or has another
+ * Reads the header of the sorted table `id`. Returns `undefined` if it is damaged or has another
  * id. Throws `DLE_FORMAT` if an intact header has an unknown version.
  */
 export function readSortedHeader(
@@ -85,7 +85,7 @@ export function readSortedHeader(
   return header.id === id ? header : undefined;
 }
 
-/** Returns the checkpoint for the key file of a sorted segment. The fields of the log are 0. */
+/** Returns the checkpoint for the hint file of a sorted table. The fields of the log are 0. */
 export function sortedCheckpoint(
   id: number,
   storeId: string,
@@ -109,6 +109,6 @@ export function sortedCheckpoint(
 /**
  * Returns the size of the puts and deletes of a sealed file. For a log segment, with its frames.
  */
-export function recordBytesOf({ end, sorted, compressed }: KeyFileHeader): number {
+export function recordBytesOf({ end, sorted, compressed }: HintFileHeader): number {
   return end - (sorted ? SORTED_HEADER_BYTES : 0) - (compressed?.dictionaryBytes ?? 0);
 }

@@ -1,7 +1,7 @@
 import type { RecordKind, RecordView } from '../log/record.js';
 import { allocate, copyInto } from '../shared/bytes.js';
-import { KeyFileEncoder } from './hint-file-encoder.js';
-import type { KeyFileCounts } from './hint-file-format.js';
+import { HintFileEncoder } from './hint-file-encoder.js';
+import type { HintFileCounts } from './hint-file-format.js';
 import { type KeyEntry, reusableEntry } from './key-block.js';
 import { blockBytesFor } from './packed-block.js';
 import type { Pause, SegmentKeys } from './segment-keys.js';
@@ -87,8 +87,8 @@ export class TypescriptSegmentKeys implements SegmentKeys {
     return entry;
   }
 
-  *blocks(segment: number, firstIndex: number): Generator<Uint8Array, KeyFileCounts> {
-    const encoder = new KeyFileEncoder(segment, firstIndex, blockBytesFor(this.#longestKey));
+  *blocks(segment: number, firstIndex: number): Generator<Uint8Array, HintFileCounts> {
+    const encoder = new HintFileEncoder(segment, firstIndex, blockBytesFor(this.#longestKey));
     for (let place = 0; place < this.size; place++) {
       const bytes = encoder.add(this.entryAt(place));
       if (bytes !== undefined) yield bytes;

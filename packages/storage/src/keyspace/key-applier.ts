@@ -11,7 +11,7 @@ import {
   entryBytes,
   type KeyBlock,
 } from '../hint-files/key-block.js';
-import { type KeyFileMerge, TypescriptMerge } from '../hint-files/key-merge.js';
+import { type HintFileMerge, TypescriptMerge } from '../hint-files/key-merge.js';
 import type { HashSeed } from '../key-index/half-sip-hash.js';
 import type { KeyIndex } from '../key-index/key-index.js';
 import {
@@ -203,8 +203,8 @@ export class KeyApplier {
     await this.#native?.maps.begin();
   }
 
-  /** Creates a merge of `sources` key files that fills the index. The index must be empty. */
-  merge(sources: number, counter?: KeyCounter): KeyFileMerge {
+  /** Creates a merge of `sources` hint files that fills the index. The index must be empty. */
+  merge(sources: number, counter?: KeyCounter): HintFileMerge {
     assert(this.#index.size === 0, 'the index is not empty');
     if (this.#native !== undefined)
       return new NativeMerge(this.#native, this.#index, sources, counter);
@@ -320,8 +320,8 @@ export class KeyApplier {
   }
 }
 
-/** Merges key files in C and adds their keys to the index. TypeScript splits full pages. */
-class NativeMerge implements KeyFileMerge {
+/** Merges hint files in C and adds their keys to the index. TypeScript splits full pages. */
+class NativeMerge implements HintFileMerge {
   readonly #native: NativeIndex;
   readonly #index: KeyIndex;
   /** The current block of each source. C reads these blocks, so they must stay in memory. */

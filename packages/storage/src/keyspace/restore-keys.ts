@@ -1,6 +1,6 @@
-import { ConcatenatedKeyFiles } from '../hint-files/concatenated-hint-files.js';
+import { ConcatenatedHintFiles } from '../hint-files/concatenated-hint-files.js';
 import type { BlockSource } from '../hint-files/hint-file-reader.js';
-import type { KeyFiles } from '../hint-files/hint-files.js';
+import type { HintFiles } from '../hint-files/hint-files.js';
 import { KeyBlock } from '../hint-files/key-block.js';
 import { DONE } from '../hint-files/key-merge.js';
 import type { SegmentInfo } from '../hint-files/read-log-segment.js';
@@ -17,24 +17,24 @@ class SourceFailed extends Error {
 }
 
 /**
- * Fills the key index from the key files. It merges all key files, which finds the newest record of
- * each key without reading records. If a key file is damaged, it reads the segment instead. Each
- * element of `runs` holds segments with disjoint keys in ascending order. Throws `DLE_CORRUPT`,
- * `DLE_FORMAT`, `DLE_IO`.
+ * Fills the key index from the hint files. It merges all hint files, which finds the newest record
+ * of each key without reading records. If a hint file is damaged, it reads the segment instead.
+ * Each element of `runs` holds segments with disjoint keys in ascending order. Throws
+ * `DLE_CORRUPT`, `DLE_FORMAT`, `DLE_IO`.
  */
 export async function restoreKeys(
   keys: KeyApplier,
-  keyFiles: KeyFiles,
+  hintFiles: HintFiles,
   runs: readonly (readonly SegmentInfo[])[],
   counter?: KeyCounter,
 ): Promise<void> {
   for (let left = runs.length; left > 0; ) {
     try {
-      await merge(keys, keyFiles, runs, counter);
+      await merge(keys, hintFiles, runs, counter);
       left = 0;
     } catch (thrown) {
       if (!(thrown instanceof SourceFailed)) throw thrown;
-      keyFiles.noteDamage(thrown.segment, thrown.cause);
+      hintFiles.noteDamage(thrown.segment, thrown.cause);
       keys.clear();
       counter?.reset();
     }
@@ -43,13 +43,13 @@ export async function restoreKeys(
 
 async function merge(
   keys: KeyApplier,
-  keyFiles: KeyFiles,
+  hintFiles: HintFiles,
   runs: readonly (readonly SegmentInfo[])[],
   counter: KeyCounter | undefined,
 ): Promise<void> {
   const open = async (file: SegmentInfo): Promise<BlockSource> =>
-    tracing(await keyFiles.open(file, runs.length));
-  const sources = runs.map((files) => new ConcatenatedKeyFiles(files, open));
+    tracing(await hintFiles.open(file, runs.length));
+  const sources = runs.map((files) => new ConcatenatedHintFiles(files, open));
   const running = keys.merge(sources.length, counter);
   const fill = async (place: number): Promise<void> => {
     const source = sources[place]!;

@@ -35,7 +35,7 @@ export function isIntact(
  *  ├ magic ┼ version ┼ flags ┼ headerLength ┼ it varies ┼ store ┼ it varies ┼ headerChecksum ┤
  */
 
-/** Size of the header of every segment, sorted segment and flush mark. */
+/** Size of the header of every segment, sorted table and flush mark. */
 export const FILE_HEADER_BYTES = 64;
 
 const STORE_OFFSET = 40;

@@ -79,7 +79,7 @@ export interface SegmentEnd {
 }
 
 /**
- * Consecutive log segments that compaction has removed. Their live records are in sorted segments.
+ * Consecutive log segments that compaction has removed. Their live records are in sorted tables.
  */
 export interface LogGap {
   readonly firstSegment: number;

@@ -195,7 +195,7 @@ async function writeAgain(vfs: Vfs, path: string, from: number, to: number): Pro
     for (let at = from; at < to; at += STEP_BYTES) {
       file.writeSync([await reader.read(at, Math.min(STEP_BYTES, to - at))], at);
     }
-    // Rewrites the last byte too, so that the file size is flushed. The key file will record that
+    // Rewrites the last byte too, so that the file size is flushed. The hint file will record that
     // size.
     const last = reader.size - 1;
     if (to <= last) file.writeSync([await reader.read(last, 1)], last);

@@ -41,7 +41,7 @@ export class SegmentFiles {
     this.#names.set(segment, name);
   }
 
-  /** Whether `segment` is a sorted segment. Only those have names of their own. */
+  /** Whether `segment` is a sorted table. Only those have names of their own. */
   isSorted(segment: number): boolean {
     return this.#names.has(segment);
   }

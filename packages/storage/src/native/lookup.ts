@@ -64,7 +64,9 @@ export const SCAN_ASK = -3;
 /** The scan has stopped in front of records that the page cache lacks. */
 export const SCAN_COLD = -4;
 
-/** What has happened since the last `runScan`: nothing, a record was read, or records were loaded. */
+/**
+ * What has happened since the last `runScan`: nothing, a record was read, or records were loaded.
+ */
 export const SCAN_RESUME: {
   readonly plain: number;
   readonly skip: number;
@@ -237,7 +239,7 @@ export interface Lookup extends PageListener {
    * first read of each takes `usualBytes`. A record that cannot be read is left out.
    */
   load(records: Uint32Array, usualBytes: number): Promise<void> | undefined;
-  /** Begins a merge of this number of key files; 0 ends it. */
+  /** Begins a merge of this number of hint files; 0 ends it. */
   beginMerge(sources: number): void;
   /**
    * Continues `source` with a verified block. The caller must keep the block until the next one.
@@ -266,7 +268,7 @@ export interface Lookup extends PageListener {
     firstIndex: number,
   ): ArrayBuffer | undefined;
   /**
-   * Returns the table for the `Fences` of a key file, without blocks. Tables and lists point to
+   * Returns the table for the `Fences` of a hint file, without blocks. Tables and lists point to
    * what they were made from, so the caller must keep that as long as it uses them.
    */
   tableOfFile(keys: Uint8Array, offsets: Uint32Array): ArrayBuffer;

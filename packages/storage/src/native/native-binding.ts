@@ -15,8 +15,8 @@ export interface NativeBinding extends LookupBinding {
    */
   preallocate(descriptor: number, position: number, length: number): number;
   /**
-   * Locks the open file exclusively until `descriptor` is closed. Returns an errno: `EWOULDBLOCK` if
-   * the file is locked already.
+   * Locks the open file exclusively until `descriptor` is closed. Returns an errno: `EWOULDBLOCK`
+   * if the file is locked already.
    */
   lockFile(descriptor: number): number;
   /** As `lockFile`, with a lock that others can share. */
@@ -43,15 +43,15 @@ export interface NativeBinding extends LookupBinding {
   bootTime(): number;
   /** Does the same as `crc32Between` of `@dle/common`. */
   crc32(bytes: Uint8Array, start: number, end: number, seed: number): number;
-  /** `results` receives the results that do not fit into one number, see `KeyFileResult`. */
+  /** `results` receives the results that do not fit into one number, see `HintFileResult`. */
   collectKeys(results: Float64Array): KeyCollector;
   /**
-   * Unpacks the entries of a key file block into `target`, which must have exactly the unpacked
+   * Unpacks the entries of a hint file block into `target`, which must have exactly the unpacked
    * size. `packed` must end after the last entry. Returns false if TypeScript has to unpack the
    * block and report the error.
    */
   unpackBlock(packed: Uint8Array, target: Uint8Array, count: number): boolean;
-  /** `results` receives the description of the current block, see `KeyFileResult`. */
+  /** `results` receives the description of the current block, see `HintFileResult`. */
   createRecordPacker(results: Float64Array): RecordPacker;
   /** The seed is for the hashes of the keys. */
   createCandidateMerge(sources: number, seedLow: number, seedHigh: number): CandidateMerge;
@@ -74,7 +74,7 @@ export interface RecordCompressor {
 }
 
 /** Positions in the results of a `KeyCollector` and a `RecordPacker`. */
-export const KeyFileResult = {
+export const HintFileResult = {
   // Results of `addFrame`.
   firstIndex: 0,
   lastIndex: 1,
@@ -144,7 +144,9 @@ export const BATCH_FULL = -2;
 
 /** Merges the keys of the inputs of a compaction (`native/candidate-merge.c`). */
 export interface CandidateMerge {
-  /** Continues `source` with a verified block. The caller must keep the block until the next one. */
+  /**
+   * Continues `source` with a verified block. The caller must keep the block until the next one.
+   */
   fill(source: number, block: Uint8Array, count: number, slot: number, firstIndex: number): void;
   /**
    * Appends the newest record of each key to the first `count` elements of the arrays, until a
@@ -161,7 +163,9 @@ export interface CandidateMerge {
     storedBytes: Uint32Array,
     keys: Uint8Array,
   ): number;
-  /** Returns why `collect` has stopped: the number of the source, -1 at the end, or `BATCH_FULL`. */
+  /**
+   * Returns why `collect` has stopped: the number of the source, -1 at the end, or `BATCH_FULL`.
+   */
   stop(): number;
 }
 

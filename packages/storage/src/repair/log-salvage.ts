@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { DleError } from '@dle/common';
 import { isGone } from '../files/manifest.js';
-import { parseKeyFileName } from '../hint-files/hint-file-format.js';
+import { parseHintFileName } from '../hint-files/hint-file-format.js';
 import {
   findFrame,
   findRegions,
@@ -27,14 +27,14 @@ import { trustedMark } from '../log/torn-write.js';
 import type { Vfs } from '../vfs/vfs.js';
 import { LossTracker } from './loss-tracker.js';
 import type { Salvage } from './salvage.js';
-import { ValidKeyFile } from './valid-hint-file.js';
+import { ValidHintFile } from './valid-hint-file.js';
 
 /** What is known about a segment of the log, or about segments that compaction has removed. */
 interface Place {
   readonly id: number;
   /** Size of the file. Undefined if the file is missing. */
   readonly bytes?: number;
-  readonly keyFile?: ValidKeyFile | undefined;
+  readonly hintFile?: ValidHintFile | undefined;
   /** The removed segments. `id` is the last one. */
   readonly gap?: LogGap;
   readonly header?: SegmentHeader | undefined;
@@ -112,20 +112,20 @@ export class LogSalvage {
       else behindLast ??= place;
       onDone(place.id);
     }
-    // The log has always begun another segment after a gap or a segment with a key file.
-    if (last?.gap !== undefined || last?.keyFile !== undefined) {
+    // The log has always begun another segment after a gap or a segment with a hint file.
+    if (last?.gap !== undefined || last?.hintFile !== undefined) {
       const { id, bytes } = behindLast ?? { id: last.id + 1 };
       this.#losses.addMissingFile(this.#pathOf(id), bytes);
     }
     this.#end(places);
   }
 
-  /** Finds all segments, also missing ones that have a key file, and the gaps. */
+  /** Finds all segments, also missing ones that have a hint file, and the gaps. */
   async #places(): Promise<Place[]> {
     const { names, gaps } = this.#contents;
     const ids = new Set<number>();
     for (const name of names) {
-      const id = parseSegmentName(name) ?? parseKeyFileName(name);
+      const id = parseSegmentName(name) ?? parseHintFileName(name);
       if (id !== undefined && !isGone(gaps, id)) ids.add(id);
     }
     const places: Place[] = gaps.map((gap) => {
@@ -141,13 +141,13 @@ export class LogSalvage {
 
   async #inspect(id: number): Promise<Place | undefined> {
     const { names, storeId } = this.#contents;
-    const found = await ValidKeyFile.open(this.#vfs, this.#directory, id, { sorted: false });
+    const found = await ValidHintFile.open(this.#vfs, this.#directory, id, { sorted: false });
     const isOwn = storeId === undefined || found?.header.storeId === storeId;
-    const keyFile = isOwn ? found : undefined;
+    const hintFile = isOwn ? found : undefined;
     // 0 means that the segment holds no entry.
-    const listedIndex = keyFile?.header.firstIndex || undefined;
+    const listedIndex = hintFile?.header.firstIndex || undefined;
     const path = this.#pathOf(id);
-    if (!names.has(segmentName(id))) return keyFile && { id, keyFile, firstIndex: listedIndex };
+    if (!names.has(segmentName(id))) return hintFile && { id, hintFile, firstIndex: listedIndex };
     const reader = this.#open(id);
     const head = await reader.read(0, SEGMENT_HEADER_BYTES);
     const read = readSegmentHeader(head, id, { name: path, offset: 0 });
@@ -160,7 +160,7 @@ export class LogSalvage {
       firstIndex = await firstIndexIn(regions, new IntactRecords(reader, path));
     }
     const firstSequence = header?.firstSequence ?? frame?.sequence;
-    return { id, bytes: reader.size, keyFile, header, firstSequence, firstIndex };
+    return { id, bytes: reader.size, hintFile, header, firstSequence, firstIndex };
   }
 
   #skip({ header, end }: LogGap): void {
@@ -177,13 +177,13 @@ export class LogSalvage {
     const path = this.#pathOf(id);
     if ((place.firstSequence ?? 0) > this.#sequence + 1) this.#losses.addMissingFrames(path);
     if (place.bytes === undefined) {
-      await this.#takeKeyFile(place, undefined);
+      await this.#takeHintFile(place, undefined);
       return;
     }
     const source = this.#salvage.open(segmentName(id));
     const reader = this.#open(id);
     const from = await this.#takeChain(place, reader, { source, nextSequence });
-    if (from === undefined || (await this.#takeKeyFile(place, source))) return;
+    if (from === undefined || (await this.#takeHintFile(place, source))) return;
     const bounds = { from, above: this.#sequence, below: nextSequence };
     const regions = await findRegions(reader, { id, path }, bounds);
     // Without a header and frames, the file may never have been a part of the log.
@@ -229,13 +229,13 @@ export class LogSalvage {
     return flushed <= chain.sequence ? undefined : offset;
   }
 
-  /** Takes the records that the key file lists. Returns false if there is no valid key file. */
-  async #takeKeyFile({ id, keyFile }: Place, source: number | undefined): Promise<boolean> {
-    if (keyFile === undefined) return false;
-    const { firstIndex, lastIndex, lastSequence } = keyFile.header;
+  /** Takes the records that the hint file lists. Returns false if there is no valid hint file. */
+  async #takeHintFile({ id, hintFile }: Place, source: number | undefined): Promise<boolean> {
+    if (hintFile === undefined) return false;
+    const { firstIndex, lastIndex, lastSequence } = hintFile.header;
     const path = this.#pathOf(id);
-    await this.#salvage.takeKeyFile(keyFile, path, source);
-    this.#losses.addKeyFile(path, firstIndex, lastIndex);
+    await this.#salvage.takeHintFile(hintFile, path, source);
+    this.#losses.addHintFile(path, firstIndex, lastIndex);
     this.#sequence = Math.max(this.#sequence, lastSequence);
     return true;
   }

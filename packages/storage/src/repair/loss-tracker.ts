@@ -64,8 +64,8 @@ export class LossTracker {
     this.#offset = offset;
   }
 
-  /** A key file lists the entries from `first` to `last`. Both are 0 if it lists none. */
-  addKeyFile(file: string, first: number, last: number): void {
+  /** A hint file lists the entries from `first` to `last`. Both are 0 if it lists none. */
+  addHintFile(file: string, first: number, last: number): void {
     if (first === 0) return;
     if (first > this.#lastIndex) this.#reportUpTo(file, first);
     this.#damaged = [];

@@ -4,7 +4,7 @@ import { randomId } from '@dle/common/internal';
 import { MANIFEST_NAME, type Manifest, readManifest } from '../files/manifest.js';
 import { isStoreName, storeIdIn, storeIdOf } from '../files/store-names.js';
 import { refuseUnfinished, Unfinished } from '../files/unfinished.js';
-import { parseKeyFileName } from '../hint-files/hint-file-format.js';
+import { parseHintFileName } from '../hint-files/hint-file-format.js';
 import { parseSortedName, sortedName } from '../hint-files/sorted-table.js';
 import { TransientFile } from '../log/chunk-reader.js';
 import { encodeFlushMark, FLUSH_MARK_NAME, readFlushMark } from '../log/flush-mark.js';
@@ -79,8 +79,8 @@ async function repairLocked(
   if (damage.length === 0) return report;
   options.signal?.throwIfAborted();
   const damaged = [...new Set(damage.map(({ file }) => basename(file)))];
-  if (damaged.every((name) => parseKeyFileName(name) !== undefined)) {
-    // The next start rebuilds key files from their segments.
+  if (damaged.every((name) => parseHintFileName(name) !== undefined)) {
+    // The next start rebuilds hint files from their segments.
     for (const name of damaged) await vfs.unlink(join(directory, name));
     await vfs.syncDirectory(directory);
     return report;
@@ -193,7 +193,7 @@ class Repair {
   }
 
   /**
-   * Returns the sorted segments in the manifest, and newer ones, which an interrupted compaction
+   * Returns the sorted tables in the manifest, and newer ones, which an interrupted compaction
    * was about to add. Older ones were replaced by compaction. Their records must not come back,
    * because the deletes of their keys may be gone.
    */

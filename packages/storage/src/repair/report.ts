@@ -14,7 +14,7 @@ export interface Loss {
   /** Offset and length in bytes. The length is 0 if the whole file is missing. */
   readonly offset: number;
   readonly length: number;
-  /** All lost keys of this place. Only known if the key file of the segment is undamaged. */
+  /** All lost keys of this place. Only known if the hint file of the segment is undamaged. */
   readonly keys?: readonly LostKey[];
   /** Lowest and highest log index that a lost record may have, as far as they are known. */
   readonly firstIndex?: number;
@@ -27,7 +27,9 @@ export interface Loss {
 export interface Repaired {
   /** All damage that was found. If there is none, the repair has changed nothing. */
   readonly damage: readonly Damage[];
-  /** Number of keys in the repaired store. Without a new store: number of records that were read. */
+  /**
+   * Number of keys in the repaired store. Without a new store: number of records that were read.
+   */
   readonly records: number;
   /** Empty if the damage has hit no live data. */
   readonly lost: readonly Loss[];

@@ -20,7 +20,7 @@ import { SegmentFiles } from '../log/segment-files.js';
 import { copyOf } from '../shared/bytes.js';
 import type { Vfs } from '../vfs/vfs.js';
 import type { Loss, LostKey } from './report.js';
-import type { ValidKeyFile } from './valid-hint-file.js';
+import type { ValidHintFile } from './valid-hint-file.js';
 
 /**
  * Lost records become one loss if at most this many bytes are between them. A frame header is
@@ -28,7 +28,7 @@ import type { ValidKeyFile } from './valid-hint-file.js';
  */
 const MAX_BYTES_BETWEEN = 128;
 
-/** A record that a key file lists, but that cannot be read. */
+/** A record that a hint file lists, but that cannot be read. */
 interface LostRecord extends LostKey {
   readonly file: string;
   readonly offset: number;
@@ -48,7 +48,7 @@ export class Salvage {
   readonly #files: SegmentFiles;
   readonly #reader: SegmentReader;
   readonly #index: KeyIndex;
-  /** Log indexes of deletes whose records are lost, by key. Key files list them. */
+  /** Log indexes of deletes whose records are lost, by key. Hint files list them. */
   readonly #lostDeletes = new Map<string, number>();
   /** The clears, in ascending order of their log indexes. */
   #clears: readonly Clear[] = [];
@@ -89,21 +89,21 @@ export class Salvage {
   }
 
   /**
-   * Takes the records that a key file lists. Remembers those that cannot be read. `source` is
+   * Takes the records that a hint file lists. Remembers those that cannot be read. `source` is
    * undefined if the segment `file` is missing.
    */
-  async takeKeyFile(
-    keyFile: ValidKeyFile,
+  async takeHintFile(
+    hintFile: ValidHintFile,
     file: string,
     source: number | undefined,
   ): Promise<void> {
-    for await (const block of keyFile.blocks()) {
+    for await (const block of hintFile.blocks()) {
       const entry = new KeyEntryView(block.bytes);
       for (let at = BLOCK_HEADER_BYTES; at < block.end; at = entry.end) {
         entry.moveTo(at);
         const { recordOffset: offset, storedBytes: length } = entry;
         const key = copyOf(entry.key);
-        const index = keyFile.header.firstIndex + entry.relativeIndex;
+        const index = hintFile.header.firstIndex + entry.relativeIndex;
         const position = source === undefined ? NO_POSITION : this.#positionOf(source, offset);
         if (this.#isValid(position, entry, index)) this.#add(position, key, index);
         else if (entry.kind === RecordKind.delete) {
@@ -171,7 +171,7 @@ export class Salvage {
     if (isNewer) this.#index.set(key, position);
   }
 
-  /** Whether the record that a key file lists as `entry` can be read at `position`. */
+  /** Whether the record that a hint file lists as `entry` can be read at `position`. */
   #isValid(position: Position, entry: KeyEntryView, index: number): boolean {
     if (position === NO_POSITION) return false;
     const record = undefinedIfDamaged(() => this.#reader.readSync(position));

@@ -4,9 +4,9 @@ import { readSortedHeader, SORTED_HEADER_BYTES, sortedName } from '../hint-files
 import { ChunkReader, TransientFile } from '../log/chunk-reader.js';
 import type { Vfs } from '../vfs/vfs.js';
 import type { Salvage } from './salvage.js';
-import { ValidKeyFile } from './valid-hint-file.js';
+import { ValidHintFile } from './valid-hint-file.js';
 
-/** A sorted segment of a damaged store. */
+/** A sorted table of a damaged store. */
 export interface SortedPlace {
   readonly id: number;
   readonly hasFile: boolean;
@@ -14,7 +14,7 @@ export interface SortedPlace {
   readonly bytes: number | undefined;
 }
 
-/** Saves all valid records of a sorted segment, and reports what is lost. */
+/** Saves all valid records of a sorted table, and reports what is lost. */
 export async function salvageSorted(
   vfs: Vfs,
   directory: string,
@@ -29,9 +29,9 @@ export async function salvageSorted(
       ? [{ offset: 0, end: 0 }]
       : await takeRecords(new TransientFile(vfs, path), place, { salvage, source });
   if (damaged.length === 0) return;
-  const keyFile = await ValidKeyFile.open(vfs, directory, id, { sorted: true });
-  if (keyFile !== undefined) {
-    await salvage.takeKeyFile(keyFile, path, source);
+  const hintFile = await ValidHintFile.open(vfs, directory, id, { sorted: true });
+  if (hintFile !== undefined) {
+    await salvage.takeHintFile(hintFile, path, source);
     return;
   }
   for (const { offset, end } of damaged) {

@@ -1,6 +1,6 @@
 import { compareBytes } from '@dle/common';
 import { RunWriter } from '../compaction/run-writer.js';
-import { completeStore, FIRST_SORTED_SEGMENT } from '../files/sorted-store.js';
+import { completeStore, FIRST_SORTED_TABLE } from '../files/sorted-store.js';
 import { LocalState } from '../log/local-state.js';
 import { copyOf } from '../shared/bytes.js';
 import type { Vfs } from '../vfs/vfs.js';
@@ -19,7 +19,7 @@ export interface SavedStore {
 
 /**
  * Writes the saved values as a new store, and returns their number. They go straight to sorted
- * segments, because a log would need the space of the uncompressed records. A store that was not
+ * tables, because a log would need the space of the uncompressed records. A store that was not
  * compressed stays so.
  */
 export async function writeSaved(vfs: Vfs, salvage: Salvage, store: SavedStore): Promise<number> {
@@ -31,7 +31,7 @@ export async function writeSaved(vfs: Vfs, salvage: Salvage, store: SavedStore):
       run: ++runs,
       firstIndex: 1,
       compresses: salvage.hasCompressed,
-      nextId: () => FIRST_SORTED_SEGMENT + segments++,
+      nextId: () => FIRST_SORTED_TABLE + segments++,
       onFull: async (writer) => void (await writer.finish()),
     });
   await vfs.makeDirectory(directory);

@@ -15,7 +15,7 @@ interface Held {
 export const USED = 0;
 
 /**
- * A cache of key file blocks with the clock algorithm: a used block gets a second chance before it
+ * A cache of hint file blocks with the clock algorithm: a used block gets a second chance before it
  * is evicted. Each read looks at a block of each source, so recording a use must be cheap.
  */
 export class BlockCache {

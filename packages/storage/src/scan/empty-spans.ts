@@ -23,7 +23,7 @@ interface Indexed {
 }
 
 /**
- * Remembers the key ranges in which ordered reads have found nothing but deleted keys. Such a range
+ * Remembers the key ranges in which range scans have found nothing but deleted keys. Such a range
  * is an "empty span", and later reads skip it.
  *
  * A span describes the state after one log entry, and not a file. That state never changes, so

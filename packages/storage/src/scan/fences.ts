@@ -5,7 +5,7 @@ import { compareRanges } from '../hint-files/key-block.js';
 const DISTINCT_BYTES = 32;
 
 /**
- * The first key of each block of a key file. Fences stay in memory, so long ones are shortened.
+ * The first key of each block of a hint file. Fences stay in memory, so long ones are shortened.
  * `native/seek.c` searches them in the same way.
  */
 export class Fences {

@@ -20,12 +20,12 @@ export interface RecordPiece {
   /** Slot of the segment. */
   readonly slot: number;
   /**
-   * Offset of the next frame in the segment; infinite for a sorted segment, which has no frames.
+   * Offset of the next frame in the segment; infinite for a sorted table, which has no frames.
    */
   readonly frameEnd: number;
-  /** Set for a sorted segment. See `StoredRecord.dictionaries`. */
+  /** Set for a sorted table. See `StoredRecord.dictionaries`. */
   readonly dictionaries?: (() => readonly Uint8Array[]) | undefined;
-  /** Whether the piece reaches the end of a sorted segment. */
+  /** Whether the piece reaches the end of a sorted table. */
   readonly isLast?: boolean;
 }
 
@@ -74,7 +74,7 @@ export function findStarts(
   const record = dictionaries
     ? Object.assign(new StoredRecord(bytes, origin), { dictionaries })
     : new RecordView(bytes, origin);
-  // In a sorted segment, each key has only one record.
+  // In a sorted table, each key has only one record.
   const hasEntries = Number.isFinite(piece.frameEnd);
   let { frameEnd } = piece;
   let [at, count] = [0, 0];

@@ -13,7 +13,7 @@ export interface Gathered extends FoundStarts {
   readonly run: MemoryRun | undefined;
 }
 
-/** Sorts the keys of segments that have no key file, in TypeScript or in the addon. */
+/** Sorts the keys of segments that have no hint file, in TypeScript or in the addon. */
 export interface KeyGatherer {
   /** Size of the pieces in which to read a file. Each takes a few milliseconds. */
   readonly pieceBytes: number;

@@ -20,8 +20,8 @@ import type { ReadFrom, ScanTask } from './task.js';
 const UNPACKED = allocate(MAX_UNPACKED_BYTES);
 const reusedMemory = (bytes: number): Uint8Array => UNPACKED.subarray(0, bytes);
 
-export interface KeyFileSourceComponents {
-  readonly keyFiles: SegmentFiles;
+export interface HintFileSourceComponents {
+  readonly hintFiles: SegmentFiles;
   readonly slots: SegmentSlots;
   readonly cache: KeyCache;
   /** Set if the addon scans the blocks. */
@@ -34,15 +34,15 @@ export interface KeyFileSourceComponents {
    */
   readonly readCached: (file: VfsFile, length: number, position: number) => Uint8Array | undefined;
   readonly readFrom: ReadFrom;
-  /** Reads the keys of a segment from its records, because its key file is damaged. */
+  /** Reads the keys of a segment from its records, because its hint file is damaged. */
   readonly rebuild: (file: SealedFile, damage: Error) => ScanTask<readonly KeyBlock[]>;
 }
 
 /**
- * The keys of a sealed file, read from its key file. If a block is damaged or cannot be read, the
+ * The keys of a sealed file, read from its hint file. If a block is damaged or cannot be read, the
  * keys are read from the segment instead.
  */
-export class KeyFileSource extends KeySource {
+export class HintFileSource extends KeySource {
   readonly file: SealedFile;
   readonly count: number;
   readonly lastIndex: number;
@@ -50,12 +50,12 @@ export class KeyFileSource extends KeySource {
   fences: Fences | undefined;
   /** All blocks, if they were made from the segment. */
   rebuilt: readonly KeyBlock[] | undefined;
-  readonly #components: KeyFileSourceComponents;
+  readonly #components: HintFileSourceComponents;
   /** The blocks that are in the cache. The table points to them. */
   readonly #blocks: (KeyBlock | undefined)[];
   #table: ArrayBuffer | undefined;
 
-  constructor(components: KeyFileSourceComponents, file: SealedFile) {
+  constructor(components: HintFileSourceComponents, file: SealedFile) {
     super();
     this.#components = components;
     this.file = file;
@@ -66,7 +66,7 @@ export class KeyFileSource extends KeySource {
 
   override get isSpent(): boolean {
     const { file } = this;
-    // A new sorted segment has no live records until the key index is updated.
+    // A new sorted table has no live records until the key index is updated.
     if (file.kind !== 'log' || file.header.tombstones > 0) return false;
     return !this.#components.hasLiveRecords(file);
   }
@@ -113,7 +113,7 @@ export class KeyFileSource extends KeySource {
   *#prepare(): ScanTask<void> {
     if (this.fences !== undefined) return;
     const { blocks, fences } = this.file.header;
-    // A key file with a single block has no fences.
+    // A hint file with a single block has no fences.
     const read = yield* fences === 0 ? this.#read(0, 1) : this.#read(blocks, blocks + fences);
     if (this.fences !== undefined) return;
     const hasFences = read !== undefined && fences > 0;
@@ -126,17 +126,17 @@ export class KeyFileSource extends KeySource {
   /** Reads the blocks from `first` to `end`. Returns undefined if `rebuilt` replaces the file. */
   *#read(first: number, end: number, lookup?: Lookup): ScanTask<KeyBlock[] | undefined> {
     if (this.rebuilt !== undefined) return undefined;
-    const { keyFiles, readCached, readFrom, slots, rebuild } = this.#components;
+    const { hintFiles, readCached, readFrom, slots, rebuild } = this.#components;
     const { id, header } = this.file;
     const { blockBytes } = header;
     const [offset, length] = [blockOffset(first, blockBytes), (end - first) * blockBytes];
     try {
-      let bytes = readCached(keyFiles.get(id), length, offset);
+      let bytes = readCached(hintFiles.get(id), length, offset);
       if (bytes === undefined) {
         bytes = allocate(length);
-        bytes = bytes.subarray(0, yield* readFrom(() => keyFiles.get(id), bytes, offset));
+        bytes = bytes.subarray(0, yield* readFrom(() => hintFiles.get(id), bytes, offset));
       }
-      const { path: name } = keyFiles.get(id);
+      const { path: name } = hintFiles.get(id);
       const blocks: KeyBlock[] = [];
       for (let at = 0; at < length; at += blockBytes) {
         const packed = bytes.subarray(at, at + blockBytes);
@@ -158,7 +158,7 @@ export class KeyFileSource extends KeySource {
     const { count, slot, firstIndex } = block;
     const buffer = lookup.guideBlock(block.bytes, count, slot, firstIndex);
     if (buffer === undefined) {
-      const name = this.#components.keyFiles.pathOf(this.file.id);
+      const name = this.#components.hintFiles.pathOf(this.file.id);
       throw corrupt({ name, offset: 0 }, 0, 'the keys of a block are not in order');
     }
     const bytes = new Uint8Array(buffer);

@@ -7,7 +7,7 @@ const PASSING_BYTES = 4 * 1024 * 1024;
 type Show = (number: number, block: KeyBlock | undefined) => void;
 
 export interface KeyCacheOptions {
-  /** Memory for blocks of key files. */
+  /** Memory for blocks of hint files. */
   readonly keyCacheBytes: number;
   /**
    * Whether a pass over many keys fills the cache. An application may repeat its passes all the
@@ -17,7 +17,7 @@ export interface KeyCacheOptions {
 }
 
 /**
- * Decides which blocks of key files stay in memory. A pass, even one of many short reads, shows
+ * Decides which blocks of hint files stay in memory. A pass, even one of many short reads, shows
  * itself by reading the neighbour of a block that was just read. Such blocks stay only briefly.
  */
 export class KeyCache {

@@ -25,7 +25,7 @@ export function nativeGatherer(native: NativeCalls, pieceBytes: number = PIECE_B
   const memory = new Memory();
   return {
     pieceBytes,
-    // The addon sorts only records of the log. A sorted segment seldom lacks its key file.
+    // The addon sorts only records of the log. A sorted table seldom lacks its hint file.
     gather: (piece) =>
       piece.dictionaries ? typescriptGatherer.gather(piece) : gather(native, piece, memory),
     merge: (runs, slot, pause) => merge(lookup, runs, { slot, pause, memory }),

@@ -66,13 +66,13 @@ export interface OrderedComponents {
       readonly isExact: boolean;
       readonly clears: ClearList;
     };
-  /** Receives damaged key files. */
+  /** Receives damaged hint files. */
   readonly damages: DamageList;
 }
 
 export interface OrderedOptions extends KeyCacheOptions {
   readonly directory: string;
-  /** Segments without a key file when the store is opened, except for the active segment. */
+  /** Segments without a hint file when the store is opened, except for the active segment. */
   readonly unindexed: readonly UnindexedSegment[];
   /** Whether a server's requests share the thread, so that keys are sorted in smaller steps. */
   readonly sharesThread: boolean;
@@ -92,10 +92,10 @@ const METHODS: Readonly<Record<Shape, string>> = {
 
 /**
  * Reads in key order, and reads of snapshots. Both use views of the store: the keys of all sealed
- * files, and the keys of the segments that have no key file yet. Views never change. Taking one is
+ * files, and the keys of the segments that have no hint file yet. Views never change. Taking one is
  * cheap, because the first read prepares what it needs.
  */
-export class OrderedReads implements IteratorHost {
+export class RangeScans implements IteratorHost {
   readonly slices: TimeSlices;
   readonly #components: OrderedComponents;
   readonly #sealed: SealedSources;
@@ -165,7 +165,7 @@ export class OrderedReads implements IteratorHost {
     );
   }
 
-  /** Memory of the cached blocks, and of the sorted keys of segments without a key file. */
+  /** Memory of the cached blocks, and of the sorted keys of segments without a hint file. */
   get bytes(): number {
     return this.#sealed.cacheBytes + this.#unindexed.bytes;
   }
@@ -352,15 +352,15 @@ export class OrderedReads implements IteratorHost {
     if (isNewest) applied.clearKeys({ ...clear, from: EMPTY_BYTES, to: undefined });
   }
 
-  /** Call it when the catalog contains the segment `id`, which has a key file now. */
-  keyFileBuilt(id: number): void {
-    this.#unindexed.keyFileBuilt(id);
+  /** Call it when the catalog contains the segment `id`, which has a hint file now. */
+  hintFileBuilt(id: number): void {
+    this.#unindexed.hintFileBuilt(id);
     this.dropView();
   }
 
-  /** Call it when a new key file replaces the damaged key file of the segment `id`. */
-  keyFileRebuilt(id: number): void {
-    this.#sealed.keyFileRebuilt(id);
+  /** Call it when a new hint file replaces the damaged hint file of the segment `id`. */
+  hintFileRebuilt(id: number): void {
+    this.#sealed.hintFileRebuilt(id);
   }
 
   /** Call it when the file is deleted. */

@@ -1,12 +1,12 @@
 import type { SealedFile } from '../files/catalog.js';
 import { type DamageList, damageIn } from '../files/damage.js';
-import { KeyFileEncoder } from '../hint-files/hint-file-encoder.js';
-import { type KeyFileHeader, keyFileName } from '../hint-files/hint-file-format.js';
+import { HintFileEncoder } from '../hint-files/hint-file-encoder.js';
+import { type HintFileHeader, hintFileName } from '../hint-files/hint-file-format.js';
 import { BLOCK_HEADER_BYTES, KeyBlock, KeyEntryView } from '../hint-files/key-block.js';
 import { readPackedBlock } from '../hint-files/packed-block.js';
 import { SegmentFiles } from '../log/segment-files.js';
 import type { Vfs } from '../vfs/vfs.js';
-import { KeyFileSource, type KeyFileSourceComponents } from './hint-file-source.js';
+import { HintFileSource, type HintFileSourceComponents } from './hint-file-source.js';
 import { KeyCache, type KeyCacheOptions } from './key-cache.js';
 import type { KeySource } from './key-source.js';
 import type { MemoryRun } from './memory-run.js';
@@ -20,31 +20,31 @@ const ENCODED_AT_ONCE = 8;
 export interface SealedSourcesComponents {
   readonly vfs: Vfs;
   readonly damages: DamageList;
-  /** Reads the keys of a segment whose key file is damaged. */
+  /** Reads the keys of a segment whose hint file is damaged. */
   readonly unindexed: UnindexedFileComponents;
-  readonly readCached: KeyFileSourceComponents['readCached'];
-  readonly lookup?: KeyFileSourceComponents['lookup'];
-  readonly hasLiveRecords: KeyFileSourceComponents['hasLiveRecords'];
+  readonly readCached: HintFileSourceComponents['readCached'];
+  readonly lookup?: HintFileSourceComponents['lookup'];
+  readonly hasLiveRecords: HintFileSourceComponents['hasLiveRecords'];
 }
 
 /** The keys of all sealed files: a source for each log segment and for each sorted run. */
 export class SealedSources {
   readonly #components: SealedSourcesComponents;
-  readonly #keyFiles: SegmentFiles;
+  readonly #hintFiles: SegmentFiles;
   readonly #cache: KeyCache;
-  readonly #sourceComponents: KeyFileSourceComponents;
-  readonly #byFile = new WeakMap<SealedFile, KeyFileSource>();
+  readonly #sourceComponents: HintFileSourceComponents;
+  readonly #byFile = new WeakMap<SealedFile, HintFileSource>();
   /** The files of the last call of `sourcesOf`, and their sources. */
   #latest: { readonly files: readonly SealedFile[]; readonly sources: readonly KeySource[] };
 
   constructor(components: SealedSourcesComponents, directory: string, options: KeyCacheOptions) {
     const { vfs, unindexed, readCached, hasLiveRecords } = components;
     this.#components = components;
-    this.#keyFiles = new SegmentFiles(vfs, directory, keyFileName);
+    this.#hintFiles = new SegmentFiles(vfs, directory, hintFileName);
     this.#cache = new KeyCache(options);
     this.#latest = { files: [], sources: [] };
     this.#sourceComponents = {
-      keyFiles: this.#keyFiles,
+      hintFiles: this.#hintFiles,
       slots: unindexed.slots,
       cache: this.#cache,
       readCached,
@@ -69,9 +69,9 @@ export class SealedSources {
     return this.#sourceOf(file).isSpent;
   }
 
-  /** Switches to the rebuilt key file of the segment `id`. */
-  keyFileRebuilt(id: number): void {
-    this.#keyFiles.forget(id).catch(() => undefined);
+  /** Switches to the rebuilt hint file of the segment `id`. */
+  hintFileRebuilt(id: number): void {
+    this.#hintFiles.forget(id).catch(() => undefined);
     const file = this.#latest.files.find((each) => each.id === id);
     if (file !== undefined) this.#sourceOf(file).rebuilt = undefined;
   }
@@ -80,18 +80,18 @@ export class SealedSources {
   forget({ id, header }: SealedFile): void {
     this.#cache.forget(id, header.blocks);
     // An error of closing a file that was only read is harmless.
-    this.#keyFiles.forget(id).catch(() => undefined);
+    this.#hintFiles.forget(id).catch(() => undefined);
   }
 
   close(): Promise<void> {
     this.#cache.clear();
-    return this.#keyFiles.close();
+    return this.#hintFiles.close();
   }
 
   /** As `sourcesOf`, for files that are not those of the current view. */
   group(files: readonly SealedFile[]): KeySource[] {
     const sources: KeySource[] = [];
-    const runs = new Map<number, KeyFileSource[]>();
+    const runs = new Map<number, HintFileSource[]>();
     for (const file of files) {
       if (file.header.blocks === 0) continue;
       const source = this.#sourceOf(file);
@@ -106,19 +106,19 @@ export class SealedSources {
     return sources;
   }
 
-  #sourceOf(file: SealedFile): KeyFileSource {
+  #sourceOf(file: SealedFile): HintFileSource {
     let source = this.#byFile.get(file);
     if (source === undefined) {
-      source = new KeyFileSource(this.#sourceComponents, file);
+      source = new HintFileSource(this.#sourceComponents, file);
       this.#byFile.set(file, source);
     }
     return source;
   }
 
-  /** Reads the keys of a segment from its records, and reports the damaged key file. */
+  /** Reads the keys of a segment from its records, and reports the damaged hint file. */
   *#rebuild({ id, kind, header }: SealedFile, damage: Error): ScanTask<KeyBlock[]> {
     const { damages, unindexed } = this.#components;
-    const found = damageIn('directory', this.#keyFiles.pathOf(id), damage);
+    const found = damageIn('directory', this.#hintFiles.pathOf(id), damage);
     if (found !== undefined) damages.add(found);
     const file = new UnindexedFile(unindexed, id, kind === 'sorted');
     const run = yield* file.allKeys(header.end);
@@ -130,16 +130,16 @@ export class SealedSources {
 }
 
 /**
- * Divides the keys of a run into the same blocks as the damaged key file with this header. A reader
- * of the key file can therefore continue at the next block.
+ * Divides the keys of a run into the same blocks as the damaged hint file with this header. A
+ * reader of the hint file can therefore continue at the next block.
  */
 function* encodeBlocks(
   run: MemoryRun,
-  header: KeyFileHeader,
+  header: HintFileHeader,
   pause: ScanWait,
 ): ScanTask<KeyBlock[]> {
   const { segment, firstIndex } = header;
-  const encoder = new KeyFileEncoder(segment, firstIndex, header.blockBytes);
+  const encoder = new HintFileEncoder(segment, firstIndex, header.blockBytes);
   const blocks: KeyBlock[] = [];
   const origin = { name: `keys of segment ${segment}`, offset: 0 };
   const add = (packed: Uint8Array): void => {

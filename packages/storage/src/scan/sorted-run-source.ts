@@ -1,25 +1,25 @@
 import type { KeyBlock } from '../hint-files/key-block.js';
 import type { Lookup } from '../native/lookup.js';
 import { lastWhere } from './fences.js';
-import type { KeyFileSource } from './hint-file-source.js';
+import type { HintFileSource } from './hint-file-source.js';
 import { KeySource } from './key-source.js';
 import type { ScanTask } from './task.js';
 
 /**
- * The sorted segments of a run as one source. Their keys are disjoint and ascend with the segment
+ * The sorted tables of a run as one source. Their keys are disjoint and ascend with the segment
  * ids.
  */
 export class SortedRunSource extends KeySource {
   readonly count: number = 0;
   readonly lastIndex: number = 0;
-  readonly #files: readonly KeyFileSource[];
+  readonly #files: readonly HintFileSource[];
   /** Number of the first block of each file. */
   readonly #starts: number[] = [];
-  #unprepared: readonly KeyFileSource[];
+  #unprepared: readonly HintFileSource[];
   #table: ArrayBuffer | undefined;
 
   /** `files` must be sorted by id. */
-  constructor(files: readonly KeyFileSource[]) {
+  constructor(files: readonly HintFileSource[]) {
     super();
     this.#files = files;
     this.#unprepared = files;

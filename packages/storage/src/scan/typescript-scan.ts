@@ -141,5 +141,5 @@ export function readEntry(
   const record = segments.readSync(entry.position);
   const isRight = record.kind === RecordKind.put && record.index === entry.index;
   if (isRight && equalBytes(record.key, entry.key)) return record;
-  throw corrupt(segments.originOf(entry.position), 0, 'the record does not match its key file');
+  throw corrupt(segments.originOf(entry.position), 0, 'the record does not match its hint file');
 }

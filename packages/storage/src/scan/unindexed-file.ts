@@ -13,7 +13,7 @@ import type { ReadFrom, ScanTask, ScanWait } from './task.js';
 /** Number of runs that are merged if they are together about as large as the run before them. */
 const MERGED_RUNS = 8;
 
-/** The size of a piece of a sorted segment, whose values may have to be decoded. */
+/** The size of a piece of a sorted table, whose values may have to be decoded. */
 const SORTED_PIECE_BYTES = 128 * 1024;
 
 /** The cost of opening a file, expressed in gathered bytes. */
@@ -45,8 +45,8 @@ export interface FilePrefix {
 }
 
 /**
- * A segment without a valid key file: the active segment, a segment that was sealed recently, or
- * one with a damaged key file. Its keys are read from the records when a view needs them, and
+ * A segment without a valid hint file: the active segment, a segment that was sealed recently, or
+ * one with a damaged hint file. Its keys are read from the records when a view needs them, and
  * sorted into small runs. Many small runs are merged. The runs of a view never change, because new
  * records go into new runs.
  */
@@ -66,7 +66,7 @@ export class UnindexedFile {
   /** The cost of opening the file, which the first piece adds to `unpaused`. */
   #openingBytes = OPENING_BYTES;
 
-  /** `sorted` is true for a sorted segment, which has no frames. */
+  /** `sorted` is true for a sorted table, which has no frames. */
   constructor(components: UnindexedFileComponents, id: number, sorted: boolean) {
     this.#components = components;
     this.id = id;

@@ -1,7 +1,7 @@
 import type { AppliedEnd } from '../keyspace/key-applier.js';
 import { type FilePrefix, UnindexedFile, type UnindexedFileComponents } from './unindexed-file.js';
 
-/** A segment that had no key file when the store was opened. */
+/** A segment that had no hint file when the store was opened. */
 export interface UnindexedSegment {
   readonly id: number;
   readonly sorted: boolean;
@@ -27,7 +27,7 @@ export interface AppliedLog {
 }
 
 /**
- * The segments that are not in the catalog: the active segment, and sealed segments without a key
+ * The segments that are not in the catalog: the active segment, and sealed segments without a hint
  * file.
  */
 export class UnindexedFiles {
@@ -39,7 +39,7 @@ export class UnindexedFiles {
     { readonly file: UnindexedFile; readonly end: number; readonly lastIndex: number }
   >();
   #active: UnindexedFile | undefined;
-  /** Segments that got a key file before `AppliedLog` reported their end. */
+  /** Segments that got a hint file before `AppliedLog` reported their end. */
   readonly #builtEarly = new Set<number>();
 
   constructor(
@@ -75,7 +75,7 @@ export class UnindexedFiles {
   }
 
   /** Call it when the catalog contains the segment `id`. */
-  keyFileBuilt(id: number): void {
+  hintFileBuilt(id: number): void {
     this.#follow();
     if (this.#ended.delete(id)) return;
     if (id === this.#log.end.segment) this.#builtEarly.add(id);

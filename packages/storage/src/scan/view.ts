@@ -11,7 +11,7 @@ import type { UnindexedPart } from './unindexed-files.js';
 export interface ViewFiles {
   readonly directory: string;
   readonly sealed: readonly SealedFile[];
-  /** The segments without a key file, each with the end of its applied records. */
+  /** The segments without a hint file, each with the end of its applied records. */
   readonly unindexed: readonly (Pick<SealedFile, 'id' | 'kind'> & { readonly end: number })[];
   /** The positions of replaced entries, by segment. */
   readonly dead: ReadonlyMap<number, readonly Extent[]>;
@@ -27,7 +27,7 @@ export interface ViewState {
   readonly lastId: number;
   /** Sources of the sealed files. */
   readonly sealed: readonly KeySource[];
-  /** The applied parts of the segments without a key file. */
+  /** The applied parts of the segments without a hint file. */
   readonly unindexed: readonly UnindexedPart[];
   readonly clears: readonly Clear[];
 }

@@ -1,7 +1,7 @@
 import { DleError } from '@dle/common';
 import { damageIn, type FoundDamage } from '../files/damage.js';
 import { createSegmentKeys } from '../hint-files/create-segment-keys.js';
-import type { KeyFileHeader } from '../hint-files/hint-file-format.js';
+import type { HintFileHeader } from '../hint-files/hint-file-format.js';
 import { findFrame, undefinedIfDamaged } from '../hint-files/intact-records.js';
 import { ChunkReader, type ReadableFile } from '../log/chunk-reader.js';
 import { FRAME_HEADER_BYTES, type ReadFrameHeader, readFrameHeader } from '../log/frame.js';
@@ -16,8 +16,8 @@ export const READ_BYTES: number = 256 * 1024;
 /** What is known of a segment before it is read. */
 export interface KnownSegment extends SealedSegment {
   readonly storeId: string;
-  /** From the key file. `undefined` if there is none. */
-  readonly header?: KeyFileHeader | undefined;
+  /** From the hint file. `undefined` if there is none. */
+  readonly header?: HintFileHeader | undefined;
 }
 
 /** Damage whose extent is still unknown. The next intact entry will show where it ends. */
@@ -28,7 +28,7 @@ interface OpenDamage {
 
 /**
  * Reads the frames of a log segment up to `known.lastSequence` and reports each damaged place. If
- * the key file is known, the report includes the entries that may be affected. Throws `DLE_IO`.
+ * the hint file is known, the report includes the entries that may be affected. Throws `DLE_IO`.
  */
 export async function checkSegment(
   file: ReadableFile,
@@ -67,7 +67,7 @@ class SegmentCheck {
         if (scan.chain.sequence >= lastSequence) {
           const isExpected = header === undefined || scan.chain.checksum === header.lastChecksum;
           if (!isExpected)
-            this.#fail(this.#corrupt(scan.offset, 'the last frame does not match the key file'));
+            this.#fail(this.#corrupt(scan.offset, 'the last frame does not match the hint file'));
           break;
         }
         from = await this.#skipDamage(scan);

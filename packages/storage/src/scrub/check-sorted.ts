@@ -13,7 +13,7 @@ import { corrupt } from '../shared/errors.js';
 import { type KnownSegment, READ_BYTES } from './check-segment.js';
 
 /**
- * Reads all records of a sorted segment and reports each damaged place, with the intact keys before
+ * Reads all records of a sorted table and reports each damaged place, with the intact keys before
  * and after it. Throws `DLE_IO`.
  */
 export async function checkSorted(
@@ -31,7 +31,7 @@ export async function checkSorted(
   const found = undefinedIfDamaged(() => readSortedHeader(head, id, { name: path, offset: 0 }));
   const header = found?.storeId === storeId ? found : undefined;
   if (header === undefined)
-    reportAt(0, 'the sorted segment header is damaged or belongs to another store');
+    reportAt(0, 'the sorted table header is damaged or belongs to another store');
   else if (await isIntact(reader, path, header)) return;
   const ranges = new IntactRecords(reader, path).walkSorted(
     SORTED_HEADER_BYTES,

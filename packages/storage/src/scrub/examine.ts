@@ -1,7 +1,7 @@
 import { type Clock, isDleError } from '@dle/common';
 import { MANIFEST_NAME } from '../files/manifest.js';
 import { openFiles, reachedSegment } from '../files/open-files.js';
-import { keyFileName, parseKeyFileName } from '../hint-files/hint-file-format.js';
+import { hintFileName, parseHintFileName } from '../hint-files/hint-file-format.js';
 import { sortedName } from '../hint-files/sorted-table.js';
 import { DeadExtents } from '../log/dead-extents.js';
 import {
@@ -71,10 +71,10 @@ export async function examine(
     });
     const { storeId = '', sequence, lastSegment, withoutCheckpoint } = recovered;
     const names = await vfs.list(directory);
-    const keyFiles = new Set(names.map(parseKeyFileName));
+    const hintFiles = new Set(names.map(parseHintFileName));
     const dead = new DeadExtents();
     for (const extent of floor?.dead ?? []) dead.add(extent, 0);
-    // Key files leave out replaced entries. Which entries these are is known only up to the floor.
+    // Hint files leave out replaced entries. Which entries these are is known only up to the floor.
     const lastListed = isReplicated ? (floor?.segment ?? 0) : lastSegment;
     const last = { id: lastSegment, lastSequence: sequence };
     const segments = [
@@ -86,7 +86,7 @@ export async function examine(
       })),
     ].map((segment) => {
       const isListed = segment.sorted || segment.id <= lastListed;
-      return { ...segment, hasKeyFile: isListed && keyFiles.has(segment.id) };
+      return { ...segment, hasHintFile: isListed && hintFiles.has(segment.id) };
     });
     const totalBytes = sorted.reduce((sum, { bytes }) => sum + bytes, recovered.segmentBytes);
     const toCheck = { storeId, manifest, segments, totalBytes };
@@ -98,7 +98,7 @@ export async function examine(
       files: [
         ...names.filter((name) => name === FLUSH_MARK_NAME || name === MANIFEST_NAME),
         ...segments.map(({ id, sorted }) => (sorted ? sortedName(id) : segmentName(id))),
-        ...segments.filter(({ hasKeyFile }) => hasKeyFile).map(({ id }) => keyFileName(id)),
+        ...segments.filter(({ hasHintFile }) => hasHintFile).map(({ id }) => hintFileName(id)),
       ],
       end: isReplicated
         ? undefined

@@ -2,15 +2,15 @@ import { join } from 'node:path';
 import { type Clock, isDleError } from '@dle/common';
 import { damageIn, type FoundDamage } from '../files/damage.js';
 import { MANIFEST_NAME, type Manifest, readManifest } from '../files/manifest.js';
-import { encodeKeyFile, readSegment } from '../hint-files/build-hint-file.js';
+import { encodeHintFile, readSegment } from '../hint-files/build-hint-file.js';
 import {
-  KEY_FILE_HEADER_BYTES,
-  type KeyFileHeader,
-  keyFileBytes,
-  keyFileName,
-  readKeyFileHeader,
+  HINT_FILE_HEADER_BYTES,
+  type HintFileHeader,
+  hintFileBytes,
+  hintFileName,
+  readHintFileHeader,
 } from '../hint-files/hint-file-format.js';
-import { KeyFileReader } from '../hint-files/hint-file-reader.js';
+import { HintFileReader } from '../hint-files/hint-file-reader.js';
 import { IntactRecords } from '../hint-files/intact-records.js';
 import type { SegmentContent, SegmentInfo } from '../hint-files/read-log-segment.js';
 import { sortedName } from '../hint-files/sorted-table.js';
@@ -25,11 +25,11 @@ import { PacedFiles } from './paced-files.js';
 
 const OTHER_STORE = 'belongs to another store, or to another copy of this one';
 
-/** A log segment, to be read up to the frame `lastSequence`, or a sorted segment. */
+/** A log segment, to be read up to the frame `lastSequence`, or a sorted table. */
 export interface SegmentToCheck extends SegmentInfo {
-  readonly hasKeyFile: boolean;
-  /** The header of the key file. `undefined` if it has not been read. */
-  readonly header?: KeyFileHeader;
+  readonly hasHintFile: boolean;
+  /** The header of the hint file. `undefined` if it has not been read. */
+  readonly header?: HintFileHeader;
   /** Returns whether the log may have written frames after `lastSequence`. */
   readonly isWritten?: () => boolean;
 }
@@ -46,7 +46,7 @@ export interface FilesToCheck {
 /** What a round found in one file. */
 export interface CheckedFile {
   readonly kind: FoundDamage['kind'];
-  /** The segment, also of a key file. `undefined` for the manifest. */
+  /** The segment, also of a hint file. `undefined` for the manifest. */
   readonly segment: SegmentToCheck | undefined;
   readonly path: string;
   bytes: number;
@@ -62,7 +62,7 @@ type Check = (file: ReadableFile, found: CheckedFile) => Promise<void>;
 
 /**
  * Reads all files of a store once and verifies their checksums. A strict round also compares each
- * key file with its segment, and each log segment with the previous one. That needs memory for the
+ * hint file with its segment, and each log segment with the previous one. That needs memory for the
  * keys of one segment.
  */
 export class ScrubRound {
@@ -85,7 +85,7 @@ export class ScrubRound {
   }
 
   /**
-   * Checks the manifest, then each segment and its key file. Rejects with `DLE_IO`, the reason of
+   * Checks the manifest, then each segment and its hint file. Rejects with `DLE_IO`, the reason of
    * the signal and, in a strict round, `DLE_FORMAT`.
    */
   async *run({ storeId, manifest, segments }: FilesToCheck): AsyncGenerator<CheckedFile, void> {
@@ -99,13 +99,13 @@ export class ScrubRound {
       }
     }
     for (const segment of segments) {
-      const { id, sorted = false, hasKeyFile } = segment;
+      const { id, sorted = false, hasHintFile } = segment;
       let content: SegmentContent | undefined;
       const read: Check = async (file, found) => {
         content = await this.#read(file, segment, storeId);
         found.records = content?.records ?? 0;
         const end = content?.checkpoint.end ?? 0;
-        if (!sorted && !hasKeyFile) await this.#findRemains(file, segment, end, found);
+        if (!sorted && !hasHintFile) await this.#findRemains(file, segment, end, found);
       };
       const locate: Check = (file, { damage }) => {
         const check = sorted ? checkSorted : checkSegment;
@@ -115,10 +115,10 @@ export class ScrubRound {
         ? (['sorted', sortedName(id)] as const)
         : (['segment', segmentName(id)] as const);
       yield this.#check(kind, name, segment, ...(this.#isStrict ? [read, locate] : [locate]));
-      if (hasKeyFile) {
+      if (hasHintFile) {
         const compare: Check = (file, found) => this.#compare(file, content!, found);
-        const checks = content === undefined ? [this.#readKeyFile] : [compare, this.#readKeyFile];
-        yield this.#check('directory', keyFileName(id), segment, ...checks);
+        const checks = content === undefined ? [this.#readHintFile] : [compare, this.#readHintFile];
+        yield this.#check('directory', hintFileName(id), segment, ...checks);
       }
       content?.keys.release();
     }
@@ -190,29 +190,33 @@ export class ScrubRound {
     harmless.push(damageAt(path, end, 'belongs to no flushed write'));
   }
 
-  /** Verifies that a key file has exactly the bytes that a rebuild from its segment would give. */
+  /** Verifies that a hint file has exactly the bytes that a rebuild from its segment would give. */
   async #compare(file: ReadableFile, content: SegmentContent, found: CheckedFile): Promise<void> {
     const { checkpoint } = content;
     const { segment, end } = checkpoint;
     const origin = { name: file.path, offset: 0 };
     const reader = new ChunkReader(file);
-    const header = readKeyFileHeader(await reader.read(0, KEY_FILE_HEADER_BYTES), segment, origin);
-    if (reader.size !== keyFileBytes(header)) throw corrupt(origin, 0, 'wrong file size');
+    const header = readHintFileHeader(
+      await reader.read(0, HINT_FILE_HEADER_BYTES),
+      segment,
+      origin,
+    );
+    if (reader.size !== hintFileBytes(header)) throw corrupt(origin, 0, 'wrong file size');
     const { tailChecksum } = header;
     if (tailChecksum !== checkpoint.tailChecksum) {
       const path = join(this.#directory, segmentName(segment));
       found.harmless.push(damageAt(path, end, 'the bytes after the last frame have changed'));
     }
     const expected = { ...content, checkpoint: { ...checkpoint, tailChecksum } };
-    for (const { offset, bytes } of encodeKeyFile(expected)) {
+    for (const { offset, bytes } of encodeHintFile(expected)) {
       const isSame = Buffer.compare(await reader.read(offset, bytes.length), bytes) === 0;
       if (!isSame) throw corrupt(origin, offset, 'does not match the segment');
       await this.#files.pause();
     }
   }
 
-  readonly #readKeyFile: Check = async (_, { segment }) => {
-    const reader = await KeyFileReader.open(this.#files, this.#directory, segment!.id);
+  readonly #readHintFile: Check = async (_, { segment }) => {
+    const reader = await HintFileReader.open(this.#files, this.#directory, segment!.id);
     while ((await reader.next()) !== undefined);
     await reader.verifyFences();
   };

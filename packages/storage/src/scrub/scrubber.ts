@@ -4,8 +4,8 @@ import { sleep, withSignals } from '@dle/common/internal';
 import type { Catalog, SealedFile } from '../files/catalog.js';
 import type { DamageList, FoundDamage } from '../files/damage.js';
 import type { ManifestWriter } from '../files/manifest-writer.js';
-import { keyFileBytes, keyFileName, parseKeyFileName } from '../hint-files/hint-file-format.js';
-import type { KeyFiles } from '../hint-files/hint-files.js';
+import { hintFileBytes, hintFileName, parseHintFileName } from '../hint-files/hint-file-format.js';
+import type { HintFiles } from '../hint-files/hint-files.js';
 import type { SegmentInfo } from '../hint-files/read-log-segment.js';
 import { FLUSH_MARK_NAME, findMarkDamage, flushMarkPath } from '../log/flush-mark.js';
 import type { Log } from '../log/log.js';
@@ -59,9 +59,9 @@ export interface ScrubberComponents {
   readonly clock: Clock;
   readonly log: Log;
   readonly catalog: Catalog;
-  readonly keyFiles: KeyFiles;
-  /** Returns the sealed segments without a key file. */
-  readonly withoutKeyFile: () => readonly SegmentInfo[];
+  readonly hintFiles: HintFiles;
+  /** Returns the sealed segments without a hint file. */
+  readonly withoutHintFile: () => readonly SegmentInfo[];
   readonly damages: DamageList;
   readonly manifestWriter: ManifestWriter;
 }
@@ -76,7 +76,7 @@ export interface ScrubberOptions {
 
 /**
  * Reads all flushed data in the background to find damage before a read needs the data. Rebuilds
- * damaged key files and the manifest.
+ * damaged hint files and the manifest.
  */
 export class Scrubber {
   readonly #components: ScrubberComponents;
@@ -88,9 +88,9 @@ export class Scrubber {
   constructor(components: ScrubberComponents, options: ScrubberOptions) {
     this.#components = components;
     this.#options = options;
-    const { damages, keyFiles } = components;
+    const { damages, hintFiles } = components;
     damages.onDamage((damage) => this.#rebuild(damage));
-    keyFiles.onRebuilt.add((id) => damages.clear(join(options.directory, keyFileName(id))));
+    hintFiles.onRebuilt.add((id) => damages.clear(join(options.directory, hintFileName(id))));
     if (options.automatic) void this.#track(this.#repeat());
   }
 
@@ -110,17 +110,19 @@ export class Scrubber {
    * with `DLE_IO`, `DLE_FORMAT` or the reason of the signal.
    */
   async verify(options?: TaskOptions): Promise<VerifyReport> {
-    const { vfs, log, catalog, keyFiles, manifestWriter } = this.#components;
+    const { vfs, log, catalog, hintFiles, manifestWriter } = this.#components;
     const { directory } = this.#options;
-    await keyFiles.idle();
+    await hintFiles.idle();
     const { storeId } = log;
     const hold = catalog.hold();
     try {
       const listed = hold.files.map((file) => this.#toCheck(file));
-      const segments = [...listed, ...this.#withoutKeyFile(hold.files)].sort((a, b) => a.id - b.id);
+      const segments = [...listed, ...this.#withoutHintFile(hold.files)].sort(
+        (a, b) => a.id - b.id,
+      );
       const { manifest } = manifestWriter;
       const totalBytes = log.counters.bytes;
-      const harmless: Damage[] = [...keyFiles.healed];
+      const harmless: Damage[] = [...hintFiles.healed];
       if ((await vfs.list(directory)).includes(FLUSH_MARK_NAME)) {
         const offset = findMarkDamage(vfs, directory, storeId);
         const file = flushMarkPath(directory);
@@ -189,7 +191,7 @@ export class Scrubber {
       const segment = this.#toCheck(file);
       if (this.#isInUse(segment)) yield segment;
     }
-    for (const segment of this.#withoutKeyFile(catalog.files)) {
+    for (const segment of this.#withoutHintFile(catalog.files)) {
       if (segment.sorted === true || segment.lastSequence > 0) yield segment;
     }
   }
@@ -197,12 +199,12 @@ export class Scrubber {
   #toCheck({ id, kind, header }: SealedFile): SegmentToCheck {
     const dead = this.#components.log.entries.dead.of(id);
     const { lastSequence } = header;
-    return { id, lastSequence, dead, sorted: kind === 'sorted', hasKeyFile: true, header };
+    return { id, lastSequence, dead, sorted: kind === 'sorted', hasHintFile: true, header };
   }
 
-  /** Returns the segments that have no key file yet. `files` are those that have one. */
-  #withoutKeyFile(files: readonly SealedFile[]): SegmentToCheck[] {
-    const { log, withoutKeyFile } = this.#components;
+  /** Returns the segments that have no hint file yet. `files` are those that have one. */
+  #withoutHintFile(files: readonly SealedFile[]): SegmentToCheck[] {
+    const { log, withoutHintFile } = this.#components;
     const listed = new Set(files.map(({ id }) => id));
     const unsealed = log.unsealed.map(({ id, lastSequence }) => {
       // Another process may write to a read-only log.
@@ -210,19 +212,19 @@ export class Scrubber {
         log.isReadOnly || (log.failure === undefined && log.accepted > lastSequence);
       return { id, lastSequence, isWritten };
     });
-    return [...withoutKeyFile(), ...unsealed]
+    return [...withoutHintFile(), ...unsealed]
       .filter(({ id }) => !listed.has(id))
-      .map((segment) => ({ ...segment, hasKeyFile: false }));
+      .map((segment) => ({ ...segment, hasHintFile: false }));
   }
 
-  #isInUse({ id, hasKeyFile }: SegmentToCheck): boolean {
+  #isInUse({ id, hasHintFile }: SegmentToCheck): boolean {
     const { files } = this.#components.catalog;
-    return (hasKeyFile ? files : this.#withoutKeyFile(files)).some((each) => each.id === id);
+    return (hasHintFile ? files : this.#withoutHintFile(files)).some((each) => each.id === id);
   }
 
-  /** Rebuilds a damaged key file or manifest. The segments have the same data. */
+  /** Rebuilds a damaged hint file or manifest. The segments have the same data. */
   #rebuild({ kind, file }: FoundDamage): void {
-    const { damages, catalog, keyFiles, manifestWriter, log } = this.#components;
+    const { damages, catalog, hintFiles, manifestWriter, log } = this.#components;
     if (log.failure !== undefined) return;
     if (kind === 'manifest') {
       manifestWriter.rewrite().then(
@@ -230,16 +232,16 @@ export class Scrubber {
         () => undefined,
       );
     }
-    const id = kind === 'directory' ? parseKeyFileName(basename(file)) : undefined;
+    const id = kind === 'directory' ? parseHintFileName(basename(file)) : undefined;
     const damaged = catalog.files.find((each) => each.id === id);
     if (damaged === undefined) return;
-    keyFiles.rebuild(this.#toCheck(damaged));
+    hintFiles.rebuild(this.#toCheck(damaged));
   }
 
   /** Returns the speed at which a round takes one day. */
   #dailySpeed(): number {
     const { files } = this.#components.catalog;
-    const sizes = files.map(({ header }) => header.segmentBytes + keyFileBytes(header));
+    const sizes = files.map(({ header }) => header.segmentBytes + hintFileBytes(header));
     const bytes = sizes.reduce((sum, size) => sum + size, 0);
     return Math.max(1, bytes / PERIOD_SECONDS);
   }

@@ -98,7 +98,7 @@ export const DEFAULT_KEY_CACHE_BYTES: number = Math.min(
 );
 
 /**
- * Ordered reads slow down with each clear whose cleared records are still in the files. Once there
+ * Range scans slow down with each clear whose cleared records are still in the files. Once there
  * are this many such clears, a clear record is written only if a batch of deletes cannot hold all
  * the keys.
  */

@@ -55,7 +55,7 @@ export interface VerifyReport {
   /** Empty if the store is undamaged. */
   readonly damage: readonly Damage[];
   /**
-   * Differences that do no harm: the rest of a torn write, or a key file that was damaged when the
+   * Differences that do no harm: the rest of a torn write, or a hint file that was damaged when the
    * store was opened and has been rebuilt.
    */
   readonly harmless: readonly Damage[];

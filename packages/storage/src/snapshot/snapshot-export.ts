@@ -5,7 +5,7 @@ import type { ExportedChunk, WantedChunk } from '../chunks/chunk-exporter.js';
 import type { ChunkJob } from '../chunks/chunk-jobs.js';
 import type { DamageList } from '../files/damage.js';
 import type { LongReads } from '../files/long-reads.js';
-import type { OrderedReads } from '../scan/range-scans.js';
+import type { RangeScans } from '../scan/range-scans.js';
 import type { StoreIterator } from '../scan/store-iterator.js';
 import type { Snapshot } from '../scan/types.js';
 import { copyOf } from '../shared/bytes.js';
@@ -40,7 +40,7 @@ export interface SnapshotExport {
 }
 
 export interface ExportComponents {
-  readonly ordered: OrderedReads;
+  readonly ordered: RangeScans;
   readonly background: Background;
   readonly damages: DamageList;
   readonly compactor: { readonly longReads: LongReads };

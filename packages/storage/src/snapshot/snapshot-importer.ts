@@ -5,7 +5,7 @@ import { isSameStart, type SnapshotChunk } from '../chunks/chunk.js';
 import { type ImportState, refused, type StagingProgress } from '../chunks/chunk-importer.js';
 import type { ChunkJob } from '../chunks/chunk-jobs.js';
 import type { Floor } from '../files/log-floor.js';
-import { completeStore, FIRST_SORTED_SEGMENT } from '../files/sorted-store.js';
+import { completeStore, FIRST_SORTED_TABLE } from '../files/sorted-store.js';
 import { encodeLocalState, LocalState } from '../log/local-state.js';
 import { copyOf } from '../shared/bytes.js';
 import { DEFAULT_SEGMENT_BYTES, MAX_FLOOR_STATE_BYTES } from '../shared/limits.js';
@@ -206,7 +206,7 @@ export class SnapshotImporter {
     // A job that has failed may have left segments that the marker does not list.
     await clearStaging(this.#vfs, staging, progress);
     const order = {
-      firstId: FIRST_SORTED_SEGMENT,
+      firstId: FIRST_SORTED_TABLE,
       run: 1,
       staging,
       progress,

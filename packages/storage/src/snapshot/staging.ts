@@ -2,10 +2,10 @@ import { join } from 'node:path';
 import type { StagingProgress } from '../chunks/chunk-importer.js';
 import type { Floor } from '../files/log-floor.js';
 import { type ReplacementMarker, replaceStore } from '../files/replace-store.js';
-import { FIRST_SORTED_SEGMENT } from '../files/sorted-store.js';
+import { FIRST_SORTED_TABLE } from '../files/sorted-store.js';
 import { isLockName } from '../files/store-names.js';
 import { readMarker, removeMarker, Unfinished, writeMarker } from '../files/unfinished.js';
-import { keyFileName } from '../hint-files/hint-file-format.js';
+import { hintFileName } from '../hint-files/hint-file-format.js';
 import { sortedName } from '../hint-files/sorted-table.js';
 import type { Vfs } from '../vfs/vfs.js';
 
@@ -55,7 +55,7 @@ export async function clearStaging(
   const kept = new Set<string>();
   if (progress !== undefined) {
     kept.add(Unfinished.import);
-    for (const id of segmentIds(progress)) kept.add(sortedName(id)).add(keyFileName(id));
+    for (const id of segmentIds(progress)) kept.add(sortedName(id)).add(hintFileName(id));
   }
   const names = await vfs.list(staging);
   const removed = new Set(names.filter((name) => !isLockName(name) && !kept.has(name)));
@@ -116,5 +116,5 @@ export async function installSnapshot(vfs: Vfs, directory: string): Promise<void
 }
 
 function segmentIds({ segments }: StagingProgress): number[] {
-  return Array.from({ length: segments }, (_, at) => FIRST_SORTED_SEGMENT + at);
+  return Array.from({ length: segments }, (_, at) => FIRST_SORTED_TABLE + at);
 }

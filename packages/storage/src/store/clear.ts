@@ -6,7 +6,7 @@ import { isWhole, type KeySpan } from '../log/key-span.js';
 import type { Log } from '../log/log.js';
 import { recordBytes } from '../log/record.js';
 import { keyAfter, type Range, rangeOf, spanOf } from '../scan/range.js';
-import type { OrderedReads } from '../scan/range-scans.js';
+import type { RangeScans } from '../scan/range-scans.js';
 import type { ClearOptions, Snapshot } from '../scan/types.js';
 import { MANY_CLEARS, MAX_BATCH_BYTES, MAX_CLEARS, MAX_ENTRY_RECORDS } from '../shared/limits.js';
 import type { GroupWriter } from './group-writer.js';
@@ -24,7 +24,7 @@ interface ClearedParts {
   readonly keys: KeyState;
   readonly background: Background;
   readonly compactor: Compactor;
-  readonly ordered: OrderedReads;
+  readonly ordered: RangeScans;
 }
 
 /**

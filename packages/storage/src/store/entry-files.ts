@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { TaskQueue } from '@dle/common/internal';
-import type { KeyFileHeader } from '../hint-files/hint-file-format.js';
-import type { KeyFiles } from '../hint-files/hint-files.js';
+import type { HintFileHeader } from '../hint-files/hint-file-format.js';
+import type { HintFiles } from '../hint-files/hint-files.js';
 import { ChunkReader } from '../log/chunk-reader.js';
 import {
   encodeEntryFile,
@@ -19,7 +19,7 @@ export const LEAST_LISTED: { segmentBytes: number } = { segmentBytes: 6 * 1024 *
 
 export interface EntryFilesComponents {
   readonly vfs: Vfs;
-  readonly keyFiles: Pick<KeyFiles, 'hasDiskSpace'>;
+  readonly hintFiles: Pick<HintFiles, 'hasDiskSpace'>;
   readonly pause: () => Promise<void>;
 }
 
@@ -70,17 +70,17 @@ export class EntryFiles {
     }
   }
 
-  /** Creates the entry file for the segment of a key file in the background, if it needs one. */
-  add(header: KeyFileHeader, entries: LogEntries): void {
+  /** Creates the entry file for the segment of a hint file in the background, if it needs one. */
+  add(header: HintFileHeader, entries: LogEntries): void {
     const { segment, sorted, end, firstIndex, lastIndex } = header;
     if (sorted || end < LEAST_LISTED.segmentBytes || firstIndex < entries.firstIndex) return;
     // Recovery must see replaced entries, because the next segment may continue them.
     if (this.#lastIndexes.has(segment) || entries.dead.of(segment).length > 0) return;
-    const { vfs, keyFiles, pause } = this.#components;
+    const { vfs, hintFiles, pause } = this.#components;
     this.#lastIndexes.set(segment, lastIndex);
     this.#inBackground(async () => {
       const parts = await encodeEntryFile(entries, header, pause);
-      if (parts === undefined || !keyFiles.hasDiskSpace()) return;
+      if (parts === undefined || !hintFiles.hasDiskSpace()) return;
       const file = vfs.createSync(this.#pathOf(segment));
       try {
         file.writeSync(parts, 0);

@@ -1,6 +1,6 @@
 import { DleError, isDleError } from '@dle/common';
 import { type Resolvers, transientBytesOf, withResolvers } from '@dle/common/internal';
-import type { Backlog } from '../compaction/backlog.js';
+import type { CompactionBacklog } from '../compaction/backlog.js';
 import { checkSpace, type DiskSpace, withSpace } from '../files/disk-reserve.js';
 import type { EntryBatch } from '../log/entry-batch.js';
 import { checkLengths, EntryBatchBuilder } from '../log/entry-batch-builder.js';
@@ -82,7 +82,7 @@ class WriteGroup {
 interface GroupWriterComponents {
   readonly log: Log;
   readonly diskSpace: DiskSpace;
-  readonly backlog: Backlog;
+  readonly backlog: CompactionBacklog;
 }
 
 /**
@@ -96,7 +96,7 @@ export class GroupWriter {
   #gathering: WriteGroup | undefined;
   /** Groups that are appended and not applied yet, in order. */
   #groups: WriteGroup[] = [];
-  readonly #backlog: Backlog;
+  readonly #backlog: CompactionBacklog;
   readonly #diskSpace: DiskSpace;
   /**
    * Whether the last append has met a full disk. Then deletes get their own groups, because puts
@@ -248,7 +248,9 @@ export class GroupWriter {
     if (flushed < this.#resolvedTo) throw failure;
   }
 
-  /** Notes that the store is shared, so the user who closes it may not know of a reported failure. */
+  /**
+   * Notes that the store is shared, so the user who closes it may not know of a reported failure.
+   */
   noteSeveralUsers(): void {
     this.#hasSeveralUsers = true;
   }

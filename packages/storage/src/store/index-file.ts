@@ -14,7 +14,7 @@ import {
 } from '../files/index-file-format.js';
 import { isGone, type Manifest } from '../files/manifest.js';
 import type { ManifestWriter } from '../files/manifest-writer.js';
-import type { KeyFiles } from '../hint-files/hint-files.js';
+import type { HintFiles } from '../hint-files/hint-files.js';
 import type { HashSeed } from '../key-index/half-sip-hash.js';
 import type { KeyCounter } from '../keyspace/key-applier.js';
 import type { KeyState } from '../keyspace/key-state.js';
@@ -33,7 +33,7 @@ const APPLY_COST = 8;
 interface IndexFileComponents {
   readonly vfs: Vfs;
   readonly files: SegmentFiles;
-  readonly keyFiles: KeyFiles;
+  readonly hintFiles: HintFiles;
   readonly keys: KeyState;
   readonly counter: KeyCounter | undefined;
   readonly pause: () => Promise<void>;
@@ -150,11 +150,11 @@ export class IndexFile {
     this.wasLoaded = true;
   }
 
-  /** Whether recovery accepts the same key files, and will apply all that came after the save. */
+  /** Whether recovery accepts the same hint files, and will apply all that came after the save. */
   #fits({ applied, lowestIndex, sources }: IndexSummary, ends: readonly SegmentEnd[]): boolean {
-    const { keyFiles, keys } = this.#components;
+    const { hintFiles, keys } = this.#components;
     const { clears } = keys.space;
-    const accepted = new Set(Array.from(keyFiles.headers, ({ segment }) => segment));
+    const accepted = new Set(Array.from(hintFiles.headers, ({ segment }) => segment));
     return (
       sources.every(({ id, bytes }) => (bytes === undefined) === accepted.has(id)) &&
       ends.every(({ lastIndex }) => lastIndex <= applied) &&
@@ -195,18 +195,18 @@ export class IndexFile {
     }
   }
 
-  /** Lists the key files, and the applied parts of the segments that have none. */
+  /** Lists the hint files, and the applied parts of the segments that have none. */
   async #sources({ log, catalog, manifestWriter }: ClosedParts): Promise<IndexSource[]> {
     const { vfs, files, keys } = this.#components;
     const { sorted = [], gaps = [] } = manifestWriter.manifest ?? {};
     const { end } = keys.space;
-    const withKeyFile = new Set(catalog.files.map(({ id }) => id));
+    const withHintFile = new Set(catalog.files.map(({ id }) => id));
     const segments = (await vfs.list(files.directory))
       .map(parseSegmentName)
       .filter((id) => id !== undefined)
       .filter((id) => !isGone(gaps, id) && (id < log.lastSegment || id === end.segment));
     return [...segments.sort((a, b) => b - a), ...sorted.map(({ id }) => id)].map((id) => {
-      if (withKeyFile.has(id)) return { id };
+      if (withHintFile.has(id)) return { id };
       return { id, bytes: id === end.segment ? end.offset : files.get(id).size() };
     });
   }

@@ -329,7 +329,7 @@ export class LogStore {
       const mayShare = options === DECODED_AT_ONCE;
       const snapshot = mayShare ? undefined : snapshotOf(options, 'get');
       if (snapshot !== undefined) {
-        return await this.#states.orderedReads(snapshot).get(this.#encoder.key(key), snapshot);
+        return await this.#states.rangeScans(snapshot).get(this.#encoder.key(key), snapshot);
       }
       const { reader } = this.#parts.keys;
       const bytes = this.#encoder.key(key);
@@ -358,7 +358,7 @@ export class LogStore {
   getSync(key: BytesLike, options?: ReadOptions): StoredBytes | undefined {
     const snapshot = snapshotOf(options, 'getSync');
     if (snapshot !== undefined) {
-      return this.#states.orderedReads(snapshot).getSync(this.#encoder.key(key), snapshot);
+      return this.#states.rangeScans(snapshot).getSync(this.#encoder.key(key), snapshot);
     }
     return this.#parts.keys.reader.getSync(this.#encoder.key(key));
   }
@@ -395,7 +395,7 @@ export class LogStore {
   has(key: BytesLike, options?: ReadOptions): boolean {
     const snapshot = snapshotOf(options, 'has');
     if (snapshot !== undefined) {
-      return this.#states.orderedReads(snapshot).has(this.#encoder.key(key), snapshot);
+      return this.#states.rangeScans(snapshot).has(this.#encoder.key(key), snapshot);
     }
     return this.#parts.keys.reader.has(this.#encoder.key(key));
   }
@@ -469,27 +469,27 @@ export class LogStore {
    * writes do not change the result. Throws `DLE_CLOSED`, `DLE_INVALID_ARGUMENT`.
    */
   iterator(options: IteratorOptions = {}): StoreIterator<[StoredBytes, StoredBytes]> {
-    return this.#states.orderedReads(options?.snapshot).iterator(options, 'pairs');
+    return this.#states.rangeScans(options?.snapshot).iterator(options, 'pairs');
   }
 
   /** Returns the keys of a range without reading any value. */
   keys(options: IteratorOptions = {}): StoreIterator<StoredBytes> {
-    return this.#states.orderedReads(options?.snapshot).iterator(options, 'keys');
+    return this.#states.rangeScans(options?.snapshot).iterator(options, 'keys');
   }
 
   /** Returns the values of a range. */
   values(options: IteratorOptions = {}): StoreIterator<StoredBytes> {
-    return this.#states.orderedReads(options?.snapshot).iterator(options, 'values');
+    return this.#states.rangeScans(options?.snapshot).iterator(options, 'values');
   }
 
   /** As `iterator`, with the index of the log entry that wrote each value. */
   entries(options: IteratorOptions = {}): StoreIterator<StoredEntry<StoredBytes>> {
-    return this.#states.orderedReads(options?.snapshot).iterator(options, 'entries');
+    return this.#states.rangeScans(options?.snapshot).iterator(options, 'entries');
   }
 
   /** As `entries`, without reading any value. */
   keyEntries(options: IteratorOptions = {}): StoreIterator<StoredKey<StoredBytes>> {
-    return this.#states.orderedReads(options?.snapshot).iterator(options, 'keyEntries');
+    return this.#states.rangeScans(options?.snapshot).iterator(options, 'keyEntries');
   }
 
   /**
@@ -497,7 +497,7 @@ export class LogStore {
    * range and a snapshot, it reads nothing. Rejects as iterators do.
    */
   async count(options: IteratorOptions = {}): Promise<number> {
-    return this.#paced(() => this.#states.orderedReads(options?.snapshot).count(options));
+    return this.#paced(() => this.#states.rangeScans(options?.snapshot).count(options));
   }
 
   /**
@@ -650,7 +650,7 @@ export class LogStore {
 
   /**
    * Calls `listener` once for each damaged place that the store finds in its files. The scrub,
-   * compaction, range scans and the creation of key files find such places. A read of a single key
+   * compaction, range scans and the creation of hint files find such places. A read of a single key
    * throws the damage instead. `stats().damage` lists earlier damage. Returns a function that
    * removes the listener.
    */

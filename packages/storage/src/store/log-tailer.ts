@@ -1,11 +1,11 @@
 import { join } from 'node:path';
 import { DleError } from '@dle/common';
 import {
-  KEY_FILE_HEADER_BYTES,
-  type KeyFileHeader,
-  keyFileBytes,
-  keyFileName,
-  readKeyFileHeader,
+  HINT_FILE_HEADER_BYTES,
+  type HintFileHeader,
+  hintFileBytes,
+  hintFileName,
+  readHintFileHeader,
 } from '../hint-files/hint-file-format.js';
 import { parseSortedName } from '../hint-files/sorted-table.js';
 import { ChunkReader } from '../log/chunk-reader.js';
@@ -46,8 +46,8 @@ export class LogTailer {
   readonly #directory: string;
   /** Size of the last segment as the log has counted it. */
   #countedBytes: number;
-  /** Sealed segments whose key files the writer has yet to create. */
-  readonly #withoutKeyFile: Set<SealedSegment>;
+  /** Sealed segments whose hint files the writer has yet to create. */
+  readonly #withoutHintFile: Set<SealedSegment>;
   /** Whether a frame was applied in part. */
   #isBroken = false;
 
@@ -58,7 +58,7 @@ export class LogTailer {
     this.#vfs = vfs;
     this.#directory = place.directory;
     this.#countedBytes = log.lastSegment === 0 ? 0 : files.get(log.lastSegment).size();
-    this.#withoutKeyFile = new Set(log.withoutCheckpoint);
+    this.#withoutHintFile = new Set(log.withoutCheckpoint);
   }
 
   /**
@@ -74,7 +74,7 @@ export class LogTailer {
       const names = new Set(await source.list(this.#directory));
       if (!(await this.#areFilesInPlace(names))) return false;
       if (!(await this.#readLog(names)) || !this.#reaches(mark)) return false;
-      await this.#addKeyFiles(names);
+      await this.#addHintFiles(names);
       return true;
     } catch (thrown) {
       if (isDamage(thrown) || isMissing(thrown)) return false;
@@ -171,7 +171,7 @@ export class LogTailer {
   #begin(id: number, file: VfsFile): void {
     const { log } = this.#parts;
     this.#vfs.hold(segmentName(id), file);
-    this.#withoutKeyFile.add(log.followInto(id));
+    this.#withoutHintFile.add(log.followInto(id));
     this.#countedBytes = 0;
   }
 
@@ -197,37 +197,37 @@ export class LogTailer {
     return mark.lastSequence < end.sequence || mark.lastChecksum === end.checksum;
   }
 
-  /** Without its key file, ordered reads would keep all keys of a segment in memory. */
-  async #addKeyFiles(names: ReadonlySet<string>): Promise<void> {
+  /** Without its hint file, range scans would keep all keys of a segment in memory. */
+  async #addHintFiles(names: ReadonlySet<string>): Promise<void> {
     const { catalog, ordered } = this.#parts;
-    for (const segment of this.#withoutKeyFile) {
+    for (const segment of this.#withoutHintFile) {
       const { id } = segment;
-      const name = keyFileName(id);
+      const name = hintFileName(id);
       if (!names.has(name)) continue;
       const file = this.#vfs.source.openSync(this.#pathOf(name), { readOnly: true });
       this.#vfs.hold(name, file);
       const header = await this.#headerOf(file, segment);
-      this.#withoutKeyFile.delete(segment);
+      this.#withoutHintFile.delete(segment);
       if (header === undefined) continue;
       catalog.change([{ id, kind: 'log', run: 0, header }]);
-      ordered.keyFileBuilt(id);
+      ordered.hintFileBuilt(id);
     }
   }
 
   /**
-   * Returns undefined if the key file is damaged or does not match. The segment has the same keys.
+   * Returns undefined if the hint file is damaged or does not match. The segment has the same keys.
    */
   async #headerOf(
     file: VfsFile,
     { id, lastSequence }: SealedSegment,
-  ): Promise<KeyFileHeader | undefined> {
+  ): Promise<HintFileHeader | undefined> {
     const { log, files } = this.#parts;
     try {
-      const bytes = new Uint8Array(KEY_FILE_HEADER_BYTES);
+      const bytes = new Uint8Array(HINT_FILE_HEADER_BYTES);
       const head = bytes.subarray(0, await file.read(bytes, 0));
-      const header = readKeyFileHeader(head, id, { name: file.path, offset: 0 });
+      const header = readHintFileHeader(head, id, { name: file.path, offset: 0 });
       const isOwn = header.storeId === log.storeId && header.lastSequence === lastSequence;
-      const isWhole = file.size() === keyFileBytes(header);
+      const isWhole = file.size() === hintFileBytes(header);
       return isOwn && isWhole && header.segmentBytes === files.get(id).size() ? header : undefined;
     } catch (thrown) {
       if (isDamage(thrown)) return undefined;

@@ -1,12 +1,12 @@
 /** The parts of a store that only a node needs, and that the public `LogStore` does not offer. */
-import type { Backlog } from '../compaction/backlog.js';
+import type { CompactionBacklog } from '../compaction/backlog.js';
 import type { LongReads } from '../files/long-reads.js';
 import type { KeyReader } from '../keyspace/key-reader.js';
 import type { ManyReader } from '../keyspace/many-reader.js';
 
 interface NodeParts {
   readonly keys: { readonly reader: KeyReader; readonly many: ManyReader };
-  readonly backlog: Backlog;
+  readonly backlog: CompactionBacklog;
   readonly compactor: { readonly longReads: LongReads };
 }
 
@@ -28,6 +28,6 @@ export function longReadsOf(store: object): LongReads {
   return partsOf(store).compactor.longReads;
 }
 
-export function backlogOf(store: object): Pick<Backlog, 'cleared' | 'onWaited'> {
+export function backlogOf(store: object): Pick<CompactionBacklog, 'cleared' | 'onWaited'> {
   return partsOf(store).backlog;
 }

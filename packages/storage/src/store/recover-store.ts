@@ -1,6 +1,6 @@
 import type { Clock, Random } from '@dle/common';
 import { Background } from '../background/background.js';
-import { KeyFiles } from '../hint-files/hint-files.js';
+import { HintFiles } from '../hint-files/hint-files.js';
 import type { KeyCounter } from '../keyspace/key-applier.js';
 import { createKeyState, type KeyState } from '../keyspace/key-state.js';
 import { Log } from '../log/log.js';
@@ -34,7 +34,7 @@ interface FirstParts {
   readonly files: SegmentFiles;
   readonly sizes: SegmentSizes;
   readonly background: Background;
-  readonly keyFiles: KeyFiles;
+  readonly hintFiles: HintFiles;
   readonly entryFiles: EntryFiles;
   readonly indexFile: IndexFile;
   readonly start: Start;
@@ -67,7 +67,7 @@ export function abandonStore(
   parts: FirstParts & { readonly log?: Log | undefined },
 ): Promise<void> {
   return closeAll(
-    () => parts.keyFiles.close(),
+    () => parts.hintFiles.close(),
     () => parts.entryFiles.idle(),
     () => parts.background.close(),
     () => parts.log?.close(),
@@ -85,7 +85,7 @@ async function attempt(
   const { directory, readOnly = false, replicated = false, isWritten } = options;
   const { idleFlushMs, tailCacheBytes, reachesSegment, isOnlyCopy } = options;
   const parts = await createFirstParts(components, options, isCautious);
-  const { keys, sizes, start, keyFiles, indexFile, writes } = parts;
+  const { keys, sizes, start, hintFiles, indexFile, writes } = parts;
   let log: Log | undefined;
   try {
     log = await Log.open(
@@ -108,7 +108,7 @@ async function attempt(
     start.confirm(log.entries);
     await keys.space.recovered();
     const names = await vfs.list(directory);
-    await keyFiles.removeStale(names);
+    await hintFiles.removeStale(names);
     indexFile.removeUnused(names, readOnly);
     for (const { bytes } of start.manifest?.sorted ?? []) log.space.adjust(1, bytes);
     return { ...parts, log, names };
@@ -128,14 +128,14 @@ async function createFirstParts(
   const keys = createKeyState({ files, random, clock }, segmentSize, seed);
   const background = new Background({ vfs, clock }, directory, replicated);
   const { pause } = background;
-  const keyFiles = new KeyFiles({ vfs, builder: background }, directory);
-  const entryFiles = new EntryFiles({ vfs, keyFiles, pause }, directory);
-  const indexFile = new IndexFile({ vfs, files, keyFiles, keys, counter, pause });
+  const hintFiles = new HintFiles({ vfs, builder: background }, directory);
+  const entryFiles = new EntryFiles({ vfs, hintFiles, pause }, directory);
+  const indexFile = new IndexFile({ vfs, files, hintFiles, keys, counter, pause });
   const start = new Start(
-    { vfs, files, keyFiles, entryFiles, indexFile, keys: keys.space, counter },
+    { vfs, files, hintFiles, entryFiles, indexFile, keys: keys.space, counter },
     { directory, replicated, isCautious },
   );
   const sizes = new SegmentSizes(keys.live, segmentSize, replicated);
-  const shared = { keys, files, sizes, background, keyFiles, entryFiles, indexFile, start };
+  const shared = { keys, files, sizes, background, hintFiles, entryFiles, indexFile, start };
   return { place: { vfs, clock, directory }, ...shared, writes: {} };
 }

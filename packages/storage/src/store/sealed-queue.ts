@@ -1,16 +1,16 @@
-import type { KeyFiles } from '../hint-files/hint-files.js';
+import type { HintFiles } from '../hint-files/hint-files.js';
 import type { SegmentInfo } from '../hint-files/read-log-segment.js';
 import type { Log } from '../log/log.js';
 
 export interface SealedQueueComponents {
   readonly log: Log;
-  readonly keyFiles: KeyFiles;
+  readonly hintFiles: HintFiles;
   readonly applied: { readonly appliedIndex: number };
 }
 
 /**
- * Sealed segments of a replicated store that cannot have a key file yet. A segment gets one once
- * all its entries are final: they are applied, or replaced by a frame that is flushed. The key
+ * Sealed segments of a replicated store that cannot have a hint file yet. A segment gets one once
+ * all its entries are final: they are applied, or replaced by a frame that is flushed. The hint
  * files are created in the order of the log.
  */
 export class SealedQueue {
@@ -20,9 +20,9 @@ export class SealedQueue {
   constructor(components: SealedQueueComponents) {
     this.#components = components;
     const { log } = components;
-    // Segments that were read at the start may already have a key file.
+    // Segments that were read at the start may already have a hint file.
     for (const segment of log.withoutCheckpoint)
-      this.#waiting.push({ ...segment, mayHaveKeyFile: true });
+      this.#waiting.push({ ...segment, mayHaveHintFile: true });
     log.onSealed((segment) => {
       this.#waiting.push(segment);
       this.check();
@@ -36,14 +36,14 @@ export class SealedQueue {
     return this.#waiting;
   }
 
-  /** Creates the key files that have become possible. */
+  /** Creates the hint files that have become possible. */
   check(): void {
-    const { log, keyFiles } = this.#components;
+    const { log, hintFiles } = this.#components;
     if (log.failure !== undefined) return;
     const { dead } = log.entries;
     while (this.#waiting.length > 0 && this.#isSettled(this.#waiting[0]!.id)) {
       const segment = this.#waiting.shift()!;
-      keyFiles.build({ ...segment, dead: dead.of(segment.id) });
+      hintFiles.build({ ...segment, dead: dead.of(segment.id) });
     }
   }
 

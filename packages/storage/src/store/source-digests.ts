@@ -2,9 +2,9 @@ import { createCipheriv } from 'node:crypto';
 import { join } from 'node:path';
 import type { IndexSource } from '../files/index-file-format.js';
 import {
-  KEY_FILE_HEADER_BYTES,
-  keyFileName,
-  readKeyFileHeader,
+  HINT_FILE_HEADER_BYTES,
+  hintFileName,
+  readHintFileHeader,
 } from '../hint-files/hint-file-format.js';
 import { PACKED_BLOCK_BYTES, verifyPackedBlock } from '../hint-files/packed-block.js';
 import type { SegmentFiles } from '../log/segment-files.js';
@@ -34,20 +34,20 @@ export async function digestSources(
   const work = async (): Promise<void> => {
     const buffer = allocate(STEP_BYTES);
     for (const [place, { id, bytes }] of queue) {
-      const isKeyFile = bytes === undefined;
-      const path = isKeyFile ? join(files.directory, keyFileName(id)) : files.pathOf(id);
+      const isHintFile = bytes === undefined;
+      const path = isHintFile ? join(files.directory, hintFileName(id)) : files.pathOf(id);
       digests[place] = await withFile(vfs, path, async (file) => {
         const end = bytes ?? file.size();
         let digest: Buffer = Buffer.alloc(DIGEST_BYTES);
         let blockBytes = PACKED_BLOCK_BYTES;
-        // After the first step, each one has whole blocks of a key file.
+        // After the first step, each one has whole blocks of a hint file.
         const step = (): number => STEP_BYTES - (STEP_BYTES % blockBytes);
-        for (let from = 0, to = KEY_FILE_HEADER_BYTES; from < end; from = to, to += step()) {
+        for (let from = 0, to = HINT_FILE_HEADER_BYTES; from < end; from = to, to += step()) {
           const count = await file.read(buffer.subarray(0, Math.min(to, end) - from), from);
           const part = buffer.subarray(0, count);
           const origin = { name: path, offset: from };
-          if (isKeyFile && from === 0) ({ blockBytes } = readKeyFileHeader(part, id, origin));
-          else if (isKeyFile && verifies) verifyBlocks(part, id, blockBytes, origin);
+          if (isHintFile && from === 0) ({ blockBytes } = readHintFileHeader(part, id, origin));
+          else if (isHintFile && verifies) verifyBlocks(part, id, blockBytes, origin);
           digest = extend(digest, part);
         }
         return digest.toString('hex');
@@ -72,7 +72,7 @@ function extend(digest: Buffer, bytes: Uint8Array): Buffer {
 function verifyBlocks(bytes: Uint8Array, segment: number, blockBytes: number, from: Origin): void {
   for (let at = 0; at < bytes.length; at += blockBytes) {
     const origin = { ...from, offset: from.offset + at };
-    const number = (origin.offset - KEY_FILE_HEADER_BYTES) / blockBytes;
+    const number = (origin.offset - HINT_FILE_HEADER_BYTES) / blockBytes;
     verifyPackedBlock(bytes.subarray(at, at + blockBytes), segment, number, origin);
   }
 }

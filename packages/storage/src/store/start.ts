@@ -2,8 +2,8 @@ import { DleError } from '@dle/common';
 import type { Catalog } from '../files/catalog.js';
 import { isGone, type Manifest } from '../files/manifest.js';
 import { firstUnusedId, openFiles, reachedSegment } from '../files/open-files.js';
-import type { KeyFileHeader } from '../hint-files/hint-file-format.js';
-import type { KeyFiles } from '../hint-files/hint-files.js';
+import type { HintFileHeader } from '../hint-files/hint-file-format.js';
+import type { HintFiles } from '../hint-files/hint-files.js';
 import type { SegmentInfo } from '../hint-files/read-log-segment.js';
 import type { KeyApplier, KeyCounter, OnCounted } from '../keyspace/key-applier.js';
 import { restoreKeys } from '../keyspace/restore-keys.js';
@@ -22,7 +22,7 @@ import type { IndexFile } from './index-file.js';
 interface StartComponents {
   readonly vfs: Vfs;
   readonly files: SegmentFiles;
-  readonly keyFiles: KeyFiles;
+  readonly hintFiles: HintFiles;
   readonly entryFiles: EntryFiles;
   readonly indexFile: IndexFile;
   readonly keys: KeyApplier;
@@ -32,7 +32,7 @@ interface StartComponents {
 export interface StartOptions {
   readonly directory: string;
   readonly replicated: boolean;
-  /** Whether to use only the key files that the manifest vouches for, and no index file. */
+  /** Whether to use only the hint files that the manifest vouches for, and no index file. */
   readonly isCautious: boolean;
 }
 
@@ -41,7 +41,7 @@ export const NEEDS_CAUTION: DleError = new DleError('DLE_INTERNAL', 'the start m
 
 /**
  * Restores the state of a store when it is opened. The keys come from the index file, or else from
- * the key files of the sealed segments. A replicated store also needs the entries above the floor
+ * the hint files of the sealed segments. A replicated store also needs the entries above the floor
  * for Raft. Their positions come from entry files, or else from the segments.
  */
 export class Start {
@@ -49,8 +49,8 @@ export class Start {
   readonly #components: StartComponents;
   readonly #options: StartOptions;
   readonly #dead = new DeadExtents();
-  /** Key files above the floor. They count only if recovery accepts them. */
-  readonly #aboveFloor = new Map<number, KeyFileHeader>();
+  /** Hint files above the floor. They count only if recovery accepts them. */
+  readonly #aboveFloor = new Map<number, HintFileHeader>();
   /** Those of them that are newer than the manifest. */
   readonly #afterManifest = new Set<number>();
   readonly #onCounted: OnCounted | undefined;
@@ -84,29 +84,29 @@ export class Start {
     };
   }
 
-  /** The restored files without a valid key file. */
+  /** The restored files without a valid hint file. */
   get unindexed(): readonly UnindexedSegment[] {
-    const listed = new Set(Array.from(this.#components.keyFiles.headers, (each) => each.segment));
+    const listed = new Set(Array.from(this.#components.hintFiles.headers, (each) => each.segment));
     return this.#restored.filter(({ id }) => !listed.has(id));
   }
 
-  /** Adds all files with a key file to the catalog. Returns a listener that adds later ones. */
-  listed(catalog: Catalog): (header: KeyFileHeader) => void {
+  /** Adds all files with a hint file to the catalog. Returns a listener that adds later ones. */
+  listed(catalog: Catalog): (header: HintFileHeader) => void {
     const { manifest } = this;
     const runs = new Map(manifest?.sorted.map(({ id, run }) => [id, run]));
-    const fileOf = (header: KeyFileHeader) => ({
+    const fileOf = (header: HintFileHeader) => ({
       id: header.segment,
       kind: header.sorted ? ('sorted' as const) : ('log' as const),
       run: runs.get(header.segment) ?? 0,
       header,
     });
-    catalog.change(Array.from(this.#components.keyFiles.headers, fileOf));
+    catalog.change(Array.from(this.#components.hintFiles.headers, fileOf));
     return (header) => catalog.change([fileOf(header)]);
   }
 
   /**
    * Throws `NEEDS_CAUTION` if the keys are ahead of the recovered commit index. That happens after
-   * a crash just behind a new key file, whose segment may end within an atomic entry group. It
+   * a crash just behind a new hint file, whose segment may end within an atomic entry group. It
    * also happens if the index file reflects entries whose commit the log has not recorded.
    */
   confirm({ commit }: LogEntries): void {
@@ -134,21 +134,22 @@ export class Start {
 
   async #endOf(segment: number): Promise<SegmentEnd | undefined> {
     if (!this.#isBelowFloor(segment)) return undefined;
-    const end = await this.#components.keyFiles.checkpointOf(segment);
+    const end = await this.#components.hintFiles.checkpointOf(segment);
     if (end === undefined || this.#reaches(end)) return end;
-    this.#components.keyFiles.discard(segment);
+    this.#components.hintFiles.discard(segment);
     return undefined;
   }
 
   /**
-   * Returns the checkpoint of a segment above the floor. Its key file was made when all its entries
-   * were final. If that file turns out to be damaged, the keys come from the segment, without the
-   * replaced entries. The manifest lists all of those only if it knows a later applied entry.
+   * Returns the checkpoint of a segment above the floor. Its hint file was made when all its
+   * entries were final. If that file turns out to be damaged, the keys come from the segment,
+   * without the replaced entries. The manifest lists all of those only if it knows a later applied
+   * entry.
    */
   async #appliedEndOf(segment: number): Promise<SegmentEnd | undefined> {
     const { replicated, isCautious } = this.#options;
     if (!replicated) return undefined;
-    const end = await this.#components.keyFiles.headerOf(segment);
+    const end = await this.#components.hintFiles.headerOf(segment);
     if (end === undefined || end.sorted) return undefined;
     if (end.lastIndex === 0 || end.lastIndex >= (this.manifest?.floor?.applied ?? 0)) {
       if (isCautious) return undefined;
@@ -162,7 +163,7 @@ export class Start {
     segment: SealedSegment,
   ): Promise<{ readonly end: SegmentEnd; readonly flushed: number } | undefined> {
     if (!this.#isBelowFloor(segment.id)) return undefined;
-    return this.#components.keyFiles.readSealed(this.#toRead(segment));
+    return this.#components.hintFiles.readSealed(this.#toRead(segment));
   }
 
   #toRead({ id, lastSequence }: SealedSegment): SegmentInfo {
@@ -184,7 +185,7 @@ export class Start {
   }
 
   async #restore(ends: readonly SegmentEnd[], found: readonly Clear[]): Promise<void> {
-    const { keyFiles, indexFile, keys, counter } = this.#components;
+    const { hintFiles, indexFile, keys, counter } = this.#components;
     const { gaps = [], sorted = [], clears = [], storeId } = this.manifest ?? {};
     // A clear can be both in the manifest and in the log.
     for (const clear of [...clears, ...found].sort((a, b) => a.index - b.index)) {
@@ -194,11 +195,11 @@ export class Start {
     const runs = new Map<number, SegmentInfo[]>();
     const unindexed: UnindexedSegment[] = [];
     for (const { id, run, bytes } of sorted) {
-      const header = await keyFiles.checkpointOf(id);
+      const header = await hintFiles.checkpointOf(id);
       const isRight = header?.sorted && header.storeId === storeId && header.segmentBytes === bytes;
-      if (isRight !== true) keyFiles.discard(id);
+      if (isRight !== true) hintFiles.discard(id);
       const info = { id, lastSequence: 0, sorted: true };
-      const lastIndex = await keyFiles.lastIndexOf(info);
+      const lastIndex = await hintFiles.lastIndexOf(info);
       if (lastIndex < lowestIndex) continue;
       const files = runs.get(run) ?? [];
       runs.set(run, files);
@@ -211,7 +212,7 @@ export class Start {
     );
     for (const { segment } of log) {
       const header = this.#aboveFloor.get(segment);
-      if (header !== undefined) keyFiles.use(header);
+      if (header !== undefined) hintFiles.use(header);
     }
     const segments = log.map(({ segment, lastSequence }) => [
       this.#toRead({ id: segment, lastSequence }),
@@ -222,14 +223,14 @@ export class Start {
     // the job.
     const sources = [...[...runs.values()].reverse(), ...segments];
     if (this.#options.isCautious || !(await indexFile.load(this.manifest, ends))) {
-      await restoreKeys(keys, keyFiles, sources, counter).finally(() => {
-        const intact = new Set(Array.from(keyFiles.headers, ({ segment }) => segment));
+      await restoreKeys(keys, hintFiles, sources, counter).finally(() => {
+        const intact = new Set(Array.from(hintFiles.headers, ({ segment }) => segment));
         if (log.some(({ segment }) => this.#afterManifest.has(segment) && !intact.has(segment))) {
           throw NEEDS_CAUTION;
         }
       });
     }
-    keyFiles.restored();
+    hintFiles.restored();
     for (const { lastIndex } of ends) keys.restored(lastIndex);
     for (const { segment, end, lastIndex } of log) {
       unindexed.push({ id: segment, sorted: false, end, lastIndex });

@@ -1,5 +1,5 @@
 import { TaskQueue } from '@dle/common/internal';
-import type { OrderedReads } from '../scan/range-scans.js';
+import type { RangeScans } from '../scan/range-scans.js';
 import type { Snapshot } from '../scan/types.js';
 import { closeAll } from '../shared/close-all.js';
 import { ReadOnlyVfs } from '../vfs/read-only-vfs.js';
@@ -55,7 +55,7 @@ export class StoreStates {
   }
 
   /** Returns the part for reads from `snapshot`, or for those of the current state. */
-  orderedReads(snapshot?: Snapshot): OrderedReads {
+  rangeScans(snapshot?: Snapshot): RangeScans {
     if (snapshot !== undefined) {
       for (const { ordered } of this.#earlier) if (ordered.hasTaken(snapshot)) return ordered;
     }

@@ -90,7 +90,7 @@ async function connectParts(
   options: RecoveryOptions,
 ): Promise<StoreParts> {
   const recovered = await recoverStore(components, options);
-  const { log, keys, keyFiles, indexFile, start } = recovered;
+  const { log, keys, hintFiles, indexFile, start } = recovered;
   try {
     const scrub = backgroundOptions('scrub', options);
     const floor = options.replicated
@@ -100,15 +100,15 @@ async function connectParts(
     const parts = { ...listed, ...(await startCompaction(listed, floor, options)) };
     await settleClears(parts);
     const replicated = floor && (await connectReplicated(parts, floor));
-    const withoutKeyFile = () => {
+    const withoutHintFile = () => {
       const waiting = options.readOnly ? log.withoutCheckpoint : (replicated?.sealed.waiting ?? []);
-      return [...keyFiles.missing, ...waiting];
+      return [...hintFiles.missing, ...waiting];
     };
     const { directory, ...place } = parts.place;
-    const scrubber = new Scrubber({ ...parts, ...place, withoutKeyFile }, { directory, ...scrub });
+    const scrubber = new Scrubber({ ...parts, ...place, withoutHintFile }, { directory, ...scrub });
     const standalone = floor ? undefined : connectStandalone(parts, scrubber, options);
     log.onSealed(() => indexFile.remove());
-    log.onFailed(() => keyFiles.abandon());
+    log.onFailed(() => hintFiles.abandon());
     return { ...parts, scrubber, standalone, replicated };
   } catch (thrown) {
     await abandonStore(recovered);
@@ -121,7 +121,7 @@ function connectStandalone(
   scrubber: Scrubber,
   { readOnly }: LogStoreOptions,
 ): StandaloneParts {
-  const { place, log, keys, keyFiles, catalog, manifestWriter, backlog, compactor } = parts;
+  const { place, log, keys, hintFiles, catalog, manifestWriter, backlog, compactor } = parts;
   const { vfs, directory } = place;
   const applied = keys.space;
   const backups = new Backups({ vfs, log, catalog, manifestWriter, applied, scrubber }, directory);
@@ -130,22 +130,22 @@ function connectStandalone(
     { prepare: (batch) => applied.prepare(batch), apply: (batch) => apply(keys, log, batch) },
   );
   parts.writes.gather = () => writer.append();
-  if (!readOnly) keyFiles.build(...log.withoutCheckpoint);
-  log.onSealed((segment) => keyFiles.build(segment));
+  if (!readOnly) hintFiles.build(...log.withoutCheckpoint);
+  log.onSealed((segment) => hintFiles.build(segment));
   const clears = new Clears(parts, writer, parts.sizes.most);
   return { writer, dependent: new DependentWrites(writer, keys.reader), clears, backups };
 }
 
 async function connectReplicated(parts: CommonParts, floor: LogFloor): Promise<ReplicatedParts> {
-  const { place, log, keys, keyFiles, entryFiles, catalog, compactor, sizes } = parts;
+  const { place, log, keys, hintFiles, entryFiles, catalog, compactor, sizes } = parts;
   const { clock } = place;
   const maps = keys.native?.maps;
   entryFiles.removeUnused(parts.names);
-  for (const header of keyFiles.headers) entryFiles.add(header, log.entries);
-  keyFiles.onBuilt.add((header) => entryFiles.add(header, log.entries));
-  keyFiles.build();
+  for (const header of hintFiles.headers) entryFiles.add(header, log.entries);
+  hintFiles.onBuilt.add((header) => entryFiles.add(header, log.entries));
+  hintFiles.build();
   keys.cold.turnOn();
-  const sealed = new SealedQueue({ log, keyFiles, applied: keys.space });
+  const sealed = new SealedQueue({ log, hintFiles, applied: keys.space });
   const { counters } = compactor;
   const written = () => log.counters.bytes + counters.bytesFreed - counters.bytesWritten;
   const growth = new GrowthRate(clock, written());
@@ -154,14 +154,14 @@ async function connectReplicated(parts: CommonParts, floor: LogFloor): Promise<R
     maps?.releaseSparse(catalog.files);
   });
   if (maps !== undefined) log.onFlushed(() => maps.releaseInTime(quickNow(clock)));
-  // An ordered read would sort the keys of each segment whose key file is not loaded yet.
-  await keyFiles.idle();
+  // A range scan would sort the keys of each segment whose hint file is not loaded yet.
+  await hintFiles.idle();
   return { floor, entryFiles, sealed };
 }
 
 /** Flushes all writes and unlocks the directory. */
 export function closeParts({ standalone, log, keys, ...parts }: StoreParts): Promise<void> {
-  const { ordered, compactor, manifestWriter, keyFiles, background } = parts;
+  const { ordered, compactor, manifestWriter, hintFiles, background } = parts;
   const { fileRemover, files, scrubber } = parts;
   standalone?.writer.append();
   return closeAll(
@@ -172,7 +172,7 @@ export function closeParts({ standalone, log, keys, ...parts }: StoreParts): Pro
     () => compactor.close(),
     () => standalone && compactor.doShare(),
     () => manifestWriter.idle(),
-    () => keyFiles.close(),
+    () => hintFiles.close(),
     () => parts.replicated?.entryFiles.idle(),
     () => background.close(),
     // All files must be deleted before the directory is unlocked.
@@ -212,7 +212,7 @@ export function uncompressedLiveBytes({ keys, catalog }: StoreParts): number {
 
 /** Collects the values for `LogStore.stats`. */
 export function statsOf(parts: StoreParts): LogStoreStats {
-  const { log, keys, keyFiles, compactor, ordered, catalog, scrubber, damages } = parts;
+  const { log, keys, hintFiles, compactor, ordered, catalog, scrubber, damages } = parts;
   const sorted = catalog.files.filter(({ kind }) => kind === 'sorted');
   const { segments, bytes, flushes, frames } = log.counters;
   const compression = { bytes: 0, uncompressedBytes: 0 };
@@ -229,7 +229,7 @@ export function statsOf(parts: StoreParts): LogStoreStats {
     keys: keys.space.size,
     indexBytes: keys.space.indexBytes,
     sortedKeyBytes: ordered.bytes,
-    keyFiles: { ...keyFiles.counters },
+    keyFiles: { ...hintFiles.counters },
     compaction: { ...compactor.counters },
     isCompacting: compactor.isRunning,
     sortedRuns: new Set(sorted.map(({ run }) => run)).size,

@@ -1,5 +1,5 @@
 import type { SealedFile } from '../files/catalog.js';
-import { FILE_OVERHEAD_BYTES, keyFileFactor, type ReserveSizes } from '../files/disk-reserve.js';
+import { FILE_OVERHEAD_BYTES, hintFileFactor, type ReserveSizes } from '../files/disk-reserve.js';
 import type { LiveBytes } from '../files/live-bytes.js';
 import type { Log } from '../log/log.js';
 import { stepBytes } from '../log/segment.js';
@@ -39,7 +39,7 @@ export class SegmentSizes {
   reserve(files: readonly SealedFile[]): ReserveSizes {
     const { space, counters } = this.log!;
     const largest = files.reduce(
-      (most, { header }) => Math.max(most, Math.ceil(header.segmentBytes * keyFileFactor(header))),
+      (most, { header }) => Math.max(most, Math.ceil(header.segmentBytes * hintFileFactor(header))),
       0,
     );
     const segment = Math.max(
@@ -70,7 +70,7 @@ interface FileBytes {
 const DELETES_PART = 1 / 64;
 
 /**
- * Computes the reserve: space for one segment with its key file, which takes at most a third of
+ * Computes the reserve: space for one segment with its hint file, which takes at most a third of
  * that, for a manifest, and for some deletes.
  */
 function reserveFor({ segment, bytes, files }: FileBytes, isReplicated: boolean): ReserveSizes {

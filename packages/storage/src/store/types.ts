@@ -55,7 +55,7 @@ export interface LogStoreOptions {
    */
   readonly tailCacheBytes?: number;
   /**
-   * Largest memory for sorted keys in bytes. It fills up as ordered reads search for their first
+   * Largest memory for sorted keys in bytes. It fills up as range scans search for their first
    * key, with about 36 bytes for each key of 16 bytes. Default: 1/16 of the memory that the process
    * may use, at most 512 MiB.
    */
@@ -144,7 +144,7 @@ export interface LogStoreStats {
    * for growth.
    */
   readonly indexBytes: number;
-  /** Memory of the keys that are kept for ordered reads, in bytes. */
+  /** Memory of the keys that are kept for range scans, in bytes. */
   readonly sortedKeyBytes: number;
   readonly keyFiles: Readonly<KeyFileCounters>;
   readonly compaction: Readonly<CompactionCounters>;

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { Backlog } from '../compaction/backlog.js';
+import { CompactionBacklog } from '../compaction/backlog.js';
 import { Compactor } from '../compaction/compactor.js';
 import { Relocation } from '../compaction/relocation.js';
 import { Catalog } from '../files/catalog.js';
@@ -8,8 +8,8 @@ import { DiskReserve, RESERVED_SEGMENTS } from '../files/disk-reserve.js';
 import { FileRemover } from '../files/file-remover.js';
 import { type LogFloor, WHOLE_STORE } from '../files/log-floor.js';
 import { ManifestWriter } from '../files/manifest-writer.js';
-import { keyFileName } from '../hint-files/hint-file-format.js';
-import { OrderedReads } from '../scan/range-scans.js';
+import { hintFileName } from '../hint-files/hint-file-format.js';
+import { RangeScans } from '../scan/range-scans.js';
 import { checkBytes, DEFAULT_KEY_CACHE_BYTES } from '../shared/limits.js';
 import type { Recovered } from './recover-store.js';
 import type { LogStoreOptions } from './types.js';
@@ -18,7 +18,7 @@ import type { LogStoreOptions } from './types.js';
 export interface SealedParts {
   readonly catalog: Catalog;
   readonly fileRemover: FileRemover;
-  readonly ordered: OrderedReads;
+  readonly ordered: RangeScans;
   readonly damages: DamageList;
 }
 
@@ -27,12 +27,12 @@ export interface CompactionParts {
   readonly reserve: DiskReserve;
   readonly manifestWriter: ManifestWriter;
   readonly compactor: Compactor;
-  readonly backlog: Backlog;
+  readonly backlog: CompactionBacklog;
 }
 
-/** Lists the sealed files, and keeps that list current when a segment gets its key file. */
+/** Lists the sealed files, and keeps that list current when a segment gets its hint file. */
 export function listSealedFiles(
-  { place, log, keys, files, background, keyFiles, indexFile, start }: Recovered,
+  { place, log, keys, files, background, hintFiles, indexFile, start }: Recovered,
   { replicated = false, keyCacheBytes = DEFAULT_KEY_CACHE_BYTES }: LogStoreOptions,
 ): SealedParts {
   const { vfs, clock, directory } = place;
@@ -47,13 +47,13 @@ export function listSealedFiles(
     lastId: () => log.space.lastId,
     free: (file) => {
       damages.clear(files.pathOf(file.id));
-      damages.clear(join(directory, keyFileName(file.id)));
-      keyFiles.forget(file.id);
+      damages.clear(join(directory, hintFileName(file.id)));
+      hintFiles.forget(file.id);
       fileRemover.free(file);
       ordered.forget(file);
     },
   });
-  const ordered = new OrderedReads(
+  const ordered = new RangeScans(
     { vfs, clock, files, catalog, dead: log.entries.dead, applied: keys.space, damages, ...keys },
     {
       directory,
@@ -64,11 +64,11 @@ export function listSealedFiles(
     },
   );
   keys.loader.catalog = catalog;
-  keyFiles.onFailed.add((thrown) => noteDamage({ catalog, damages }, thrown));
-  keyFiles.onBuilt.add(() => indexFile.remove());
-  keyFiles.onBuilt.add(start.listed(catalog));
-  keyFiles.onBuilt.add(({ segment }) => ordered.keyFileBuilt(segment));
-  keyFiles.onRebuilt.add((id) => ordered.keyFileRebuilt(id));
+  hintFiles.onFailed.add((thrown) => noteDamage({ catalog, damages }, thrown));
+  hintFiles.onBuilt.add(() => indexFile.remove());
+  hintFiles.onBuilt.add(start.listed(catalog));
+  hintFiles.onBuilt.add(({ segment }) => ordered.hintFileBuilt(segment));
+  hintFiles.onRebuilt.add((id) => ordered.hintFileRebuilt(id));
   return { catalog, fileRemover, ordered, damages };
 }
 
@@ -78,7 +78,7 @@ export async function startCompaction(
   floor: LogFloor | undefined,
   options: LogStoreOptions,
 ): Promise<CompactionParts> {
-  const { place, log, keys, files, sizes, background, keyFiles, indexFile, catalog } = parts;
+  const { place, log, keys, files, sizes, background, hintFiles, indexFile, catalog } = parts;
   const { vfs, clock, directory } = place;
   const { pause } = background;
   const { automatic, bytesPerSecond } = backgroundOptions('compaction', options);
@@ -88,7 +88,7 @@ export async function startCompaction(
   const relocation = new Relocation({ ...keys, vfs, pause, log, catalog, files });
   const liveBytesOf = (id: number): number => keys.live.liveOf(relocation.slotOf(id));
   const manifestWriter = new ManifestWriter(
-    { vfs, log, catalog, files, keyFiles, clears: keys.space.clears, liveBytesOf, floor },
+    { vfs, log, catalog, files, hintFiles, clears: keys.space.clears, liveBytesOf, floor },
     directory,
     parts.start.manifest,
   );
@@ -113,7 +113,7 @@ export async function startCompaction(
       compresses: typeof compression === 'function' ? compression : () => compression,
     },
   );
-  const backlog: Backlog = new Backlog({
+  const backlog: CompactionBacklog = new CompactionBacklog({
     clock,
     sizes: () => ({
       files: log.counters.bytes - relocation.outputBytes,

@@ -72,7 +72,7 @@ export class IndexComparison {
   }
 }
 
-function stateOf({ keys: { index, slots, live, space }, catalog, keyFiles }: StoreParts) {
+function stateOf({ keys: { index, slots, live, space }, catalog, hintFiles }: StoreParts) {
   const records = Array.from(
     index.positions(),
     (position) => `${slots.segmentAt(slotOf(position))}:${offsetOf(position)}`,
@@ -82,6 +82,6 @@ function stateOf({ keys: { index, slots, live, space }, catalog, keyFiles }: Sto
     live: [live.total, ...catalog.files.map(({ id }) => live.liveOf(slots.slotOf(id)))],
     applied: [space.appliedIndex, space.end],
     clears: space.clears.all,
-    damagedKeyFiles: keyFiles.counters.damaged,
+    damagedHintFiles: hintFiles.counters.damaged,
   };
 }

@@ -34,7 +34,7 @@ export function vfsComplianceSuite(test: TestFunction, create: () => Promise<Vfs
 type Check = (name: string, body: (vfs: Vfs, directory: string) => Promise<void>) => void;
 
 function filesAndNames(check: Check): void {
-  check('makes keyFiles, also again', async (vfs, directory) => {
+  check('makes hintFiles, also again', async (vfs, directory) => {
     await vfs.makeDirectory(join(directory, 'a', 'b'));
     await vfs.makeDirectory(join(directory, 'a', 'b'));
     assert.deepEqual(await vfs.list(join(directory, 'a', 'b')), []);

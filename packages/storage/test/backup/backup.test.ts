@@ -86,7 +86,7 @@ describe('a backup', () => {
     await write(store, 0, 400);
     await store.compact();
     await write(store, 400, 800);
-    // Wait for the key files.
+    // Wait for the hint files.
     await store.verify();
     const first = await store.backup(place('backup'));
     const { copiedFiles, files } = first;
@@ -210,7 +210,7 @@ describe('a backup', () => {
     await copy.close();
   });
 
-  it('is complete if some key files are missing', async () => {
+  it('is complete if some hint files are missing', async () => {
     const machine = new Machine();
     const options = { ...OPTIONS, idleFlushMs: 60_000 };
     const store = await LogStore.open(DIRECTORY, options, machine);
@@ -231,7 +231,7 @@ describe('a backup', () => {
       const copy = await LogStore.open('/backup', options, machine);
       expect(await pairsOf(copy)).toEqual(model);
       await copy.close();
-      // Rebuild the key files.
+      // Rebuild the hint files.
       const whole = await LogStore.open(DIRECTORY, options, machine);
       await whole.verify();
       await whole.close();

@@ -224,7 +224,7 @@ describe('a crash in any operation', () => {
     await makeStore(first, history, 28);
     const files = new Map(filesOf(first, DIRECTORY));
     const segments = [...files.keys()].filter((path) => path.endsWith('.segment')).sort();
-    // Only the key file still has the keys of this segment.
+    // Only the hint file still has the keys of this segment.
     files.set(segments[0]!, files.get(segments[0]!)!.slice().fill(0, 200));
     const whole = await machineWith(files, 1);
     const expected = await LogStore.repair(DIRECTORY, {}, whole);

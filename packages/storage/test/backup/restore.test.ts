@@ -107,7 +107,7 @@ describe('a restore', () => {
     expect(await contentOf('restored')).toEqual(history.values);
   });
 
-  it('leaves out a damaged key file, and the store rebuilds it', async () => {
+  it('leaves out a damaged hint file, and the store rebuilds it', async () => {
     const name = await firstOf('.directory');
     await flip(name, 300);
     await LogStore.restore(place('backup'), place('restored'));

@@ -123,7 +123,7 @@ describe('automatic compaction', () => {
     const keys = 9_000;
     const first = await open(machine, { automatic: false });
     await overwrite(first, 1, keys);
-    // With all key files there, the next job takes most of the store.
+    // With all hint files there, the next job takes most of the store.
     await passUntil(machine, 100, () => first.stats().keyFiles.built >= first.stats().segments - 1);
     await first.close();
     const store = await open(machine, { bytesPerSecond: 100_000 });

@@ -2,7 +2,7 @@
 
 import { turns } from '@dle/common/test-support';
 import { expect, it, vi } from 'vitest';
-import { Backlog } from '../../src/compaction/backlog.js';
+import { CompactionBacklog } from '../../src/compaction/backlog.js';
 import type { LogStore, LogStoreOptions } from '../../src/index.js';
 import { backlogOf } from '../../src/internal.js';
 import { fairPause } from '../../src/shared/fair-pause.js';
@@ -54,7 +54,7 @@ it('writes go on if upkeep fails', async () => {
   await using store = await open({}, machine);
   const rename = machine.vfs.rename.bind(machine.vfs);
   vi.spyOn(machine.vfs, 'rename').mockImplementation((from, to) =>
-    to.endsWith('.directory') ? Promise.reject(new Error('no key file')) : rename(from, to),
+    to.endsWith('.directory') ? Promise.reject(new Error('no hint file')) : rename(from, to),
   );
   expect(await write(store, 20)).toBeGreaterThan(20);
 });
@@ -70,7 +70,11 @@ it('writes that wait succeed when the store is closed', async () => {
 it('writes go on in step with a long job, and do not wait for its end', () => {
   const { clock } = new Machine();
   const sizes = { files: 0, live: 100 * MIB, retained: 0, segment: 4 * MIB };
-  const backlog = new Backlog({ clock, sizes: () => sizes, advance: () => new Promise(() => {}) });
+  const backlog = new CompactionBacklog({
+    clock,
+    sizes: () => sizes,
+    advance: () => new Promise(() => {}),
+  });
   const waits: number[] = [];
   backlog.onWaited = (ms) => waits.push(ms);
   for (; waits.length < 3; sizes.files += sizes.segment) {

@@ -24,7 +24,7 @@ const shareKept = fc.oneof(
   fc.double({ min: 0, max: 1, noNaN: true }),
 );
 
-/** The live share of each log segment and of each sorted segment. */
+/** The live share of each log segment and of each sorted table. */
 const store = fc
   .record({
     log: fc.array(shareKept, { maxLength: 80 }),

@@ -50,7 +50,7 @@ class Counted {
     this.#compression = compression;
   }
 
-  /** A start counts the bytes anew, from the key files. */
+  /** A start counts the bytes anew, from the hint files. */
   async open(): Promise<void> {
     const before = this.#store?.stats().liveBytes ?? 0;
     await this.#store?.close();

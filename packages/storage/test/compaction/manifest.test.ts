@@ -112,7 +112,7 @@ describe('a manifest', () => {
   });
 });
 
-describe('the header of a sorted segment', () => {
+describe('the header of a sorted table', () => {
   const written = {
     id: 7,
     run: 3,

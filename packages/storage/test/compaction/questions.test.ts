@@ -9,7 +9,7 @@ import type {
   CompactionOutput,
   Moves,
 } from '../../src/compaction/compaction-order.js';
-import { keyFileName } from '../../src/hint-files/hint-file-format.js';
+import { hintFileName } from '../../src/hint-files/hint-file-format.js';
 import { sortedName } from '../../src/hint-files/sorted-table.js';
 import { keyOf } from '../support/compacting.js';
 import { DIRECTORY, Machine } from '../support/logs.js';
@@ -153,7 +153,7 @@ describe('a compaction job', () => {
     for (const { reject } of others) reject(new DleError('DLE_CLOSED', 'it is closed'));
     first!.reject(new DleError('DLE_IO', 'it has failed'));
     expect(await failure).toMatchObject({ code: 'DLE_IO' });
-    const finished = host.outputs.flatMap(({ id }) => [sortedName(id), keyFileName(id)]);
+    const finished = host.outputs.flatMap(({ id }) => [sortedName(id), hintFileName(id)]);
     expect(await outputsLeft(machine)).toEqual(finished.sort());
   });
 

@@ -43,7 +43,7 @@ describe('compaction ends', () => {
   it.each([
     ['until the next start, for it cannot be made again', true],
     ['and is made again', false],
-  ])('if the key file of an unchanged segment is damaged, %s', async (_, stays) => {
+  ])('if the hint file of an unchanged segment is damaged, %s', async (_, stays) => {
     const machine = new Machine();
     const store = await openStore(machine);
     // All of segment 1 is live, except for an old value that a later delete hides.

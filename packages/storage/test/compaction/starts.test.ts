@@ -63,7 +63,7 @@ describe('a start after a compaction', () => {
     }
   });
 
-  it('counts sorted segments as segments', async () => {
+  it('counts sorted tables as segments', async () => {
     const machine = new Machine();
     const store = await openStore(machine, OPTIONS);
     await overwrite(store);
@@ -101,7 +101,7 @@ describe('compact', () => {
     const value = await overwrite(await openStore(machine, OPTIONS));
     machine.vfs.restart();
     const store = await openStore(machine, { ...OPTIONS, idleFlushMs: 10 });
-    // The key files that the crash has lost exist again, and an idle frame has begun a segment.
+    // The hint files that the crash has lost exist again, and an idle frame has begun a segment.
     await store.verify();
     machine.clock.pass(10);
     expect(store.log.flushed).toBeLessThan(store.log.accepted);
@@ -127,7 +127,7 @@ describe('compact', () => {
     await store.close();
   });
 
-  it('first creates the key files for which there was no space', async () => {
+  it('first creates the hint files for which there was no space', async () => {
     const machine = new Machine();
     const { vfs } = machine;
     const store = await openStore(machine, OPTIONS);
@@ -138,7 +138,7 @@ describe('compact', () => {
     };
     const value = await overwrite(store);
     await store.compact();
-    expect(store.stats()).toMatchObject({ sortedRuns: 0, keyFiles: { built: 0 } });
+    expect(store.stats()).toMatchObject({ sortedRuns: 0, hintFiles: { built: 0 } });
     vfs.createSync = create;
     await store.compact();
     expectAll(store, value);

@@ -32,7 +32,7 @@ it.each([
   [60, 0],
   [1, 1],
 ])('a store that fills a segment every %i s starts %i threads', async (seconds, threads) => {
-  const child = await Child.start('key-file-threads.mjs', directory(), `${seconds}`);
+  const child = await Child.start('hint-file-threads.mjs', directory(), `${seconds}`);
   expect(await child.ends()).toBe(0);
   expect(child.lines).toEqual([`${threads} threads`]);
 });

@@ -13,7 +13,7 @@ const SEGMENT = { segmentSize: 2 * 1024 * 1024 };
 const BLOCK = 4_096;
 const row = (n: number): string => rowOf(n % 3, n);
 
-/** Returns the path of the only sorted segment. */
+/** Returns the path of the only sorted table. */
 async function compacted(keys: number): Promise<string> {
   await desk.open(SEGMENT);
   await desk.put(0, keys, row);

@@ -146,7 +146,7 @@ describe('a compressed segment', () => {
     await expectOrders(store);
     expect((await store.verify()).damage).toMatchObject([{ file: named('.sorted')[0] }]);
     await store.close();
-    // Without its key file, the segment alone must show that no record is missing.
+    // Without its hint file, the segment alone must show that no record is missing.
     rmSync(named('.sorted')[0]!.replace('.sorted', '.directory'));
     expect((await LogStore.repair(desk.directory)).lost).toEqual([]);
     await expectOrders(await desk.open(SEGMENT));
@@ -176,7 +176,7 @@ describe('a compressed segment', () => {
     expect((await desk.open(SEGMENT)).stats().keys).toBe(KEYS - 1);
   });
 
-  it('gives the same key file again, and serves ranges without one', async () => {
+  it('gives the same hint file again, and serves ranges without one', async () => {
     const store = await compacted();
     const path = named('.sorted')[0]!.replace('.sorted', '.directory');
     const before = readFileSync(path);

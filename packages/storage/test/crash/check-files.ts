@@ -43,9 +43,9 @@ export function checkFiles({ vfs }: World, hasFailed = false): void {
   if (unknown.length > 0) throw new Broken(`left behind: ${unknown.join(', ')}`);
   const { unnamed, gone, orphans } = new DiskFiles(vfs);
   if (unnamed.length > 0 && !hasFailed)
-    throw new Broken(`sorted segments that the manifest does not name: ${unnamed.join(', ')}`);
+    throw new Broken(`sorted tables that the manifest does not name: ${unnamed.join(', ')}`);
   if (gone.length > 0) throw new Broken(`segments that should be deleted: ${gone.join(', ')}`);
-  if (orphans.length > 0) throw new Broken(`key files without a segment: ${orphans.join(', ')}`);
+  if (orphans.length > 0) throw new Broken(`hint files without a segment: ${orphans.join(', ')}`);
 }
 
 /** Checks that a store which was just opened counts all segments. */

@@ -74,12 +74,12 @@ export class CompactionWatch {
   }
 
   #countDeletes(files: DiskFiles): void {
-    for (const id of files.keyFiles) {
+    for (const id of files.hintFiles) {
       if (this.#deletes.has(id)) continue;
       try {
         this.#deletes.set(id, files.headerOf(id).tombstones);
       } catch {
-        // The key file is incomplete or damaged.
+        // The hint file is incomplete or damaged.
       }
     }
   }

@@ -9,7 +9,7 @@ import type { VfsFile } from '../../src/vfs/vfs.js';
 import { verifyStore } from './check-files.js';
 import { CrashFailure } from './crash-failure.js';
 import { type CrashRunOptions, makeWorld, runCrashes } from './crash-run.js';
-import { damageKeyFiles } from './damage-hint-files.js';
+import { damageHintFiles } from './damage-hint-files.js';
 import { Faults } from './faults.js';
 import { History } from './history.js';
 import { Restores } from './restores.js';
@@ -97,7 +97,7 @@ describe('the crash harness', () => {
     }
   });
 
-  it('damages only the parts of a key file that the next start reads, and not its fences', async () => {
+  it('damages only the parts of a hint file that the next start reads, and not its fences', async () => {
     const world = makeWorld(9, new History(undefined), {});
     const { vfs, time: clock, storeRandom: random } = world;
     const patience = new TurnRunner(world);
@@ -114,7 +114,7 @@ describe('the crash harness', () => {
       }
       await verifyStore(world, patience, store);
       await patience.outcomeOf(store.close(), 'close');
-      damageKeyFiles(world);
+      damageHintFiles(world);
     }
   });
 });

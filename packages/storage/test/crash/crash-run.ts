@@ -7,7 +7,7 @@ import { BackupOnDisk } from './backup-on-disk.js';
 import { checkFiles } from './check-files.js';
 import { Coverage, type CrashEvent } from './coverage.js';
 import { CrashFailure } from './crash-failure.js';
-import { damageKeyFiles } from './damage-hint-files.js';
+import { damageHintFiles } from './damage-hint-files.js';
 import { History } from './history.js';
 import { Life, type LifeEnd, type LifePlan } from './life.js';
 import { Model } from './model.js';
@@ -167,7 +167,7 @@ class CrashRun {
     const isWhole = end === 'closed' && vfs.capacityBytes === Number.POSITIVE_INFINITY;
     if (isWhole && dice.chance(0.12)) await repairDamaged(this.#world);
     await this.#startAgain(end);
-    if (dice.chance(0.15)) damageKeyFiles(this.#world);
+    if (dice.chance(0.15)) damageHintFiles(this.#world);
     if (dice.chance(0.5)) vfs.capacityBytes = Number.POSITIVE_INFINITY;
     return life;
   }

@@ -1,37 +1,37 @@
 import { join } from 'node:path';
 import {
   blockOffset,
-  KEY_FILE_HEADER_BYTES,
-  keyFileName,
+  HINT_FILE_HEADER_BYTES,
+  hintFileName,
 } from '../../src/hint-files/hint-file-format.js';
 import { undefinedIfDamaged } from '../../src/hint-files/intact-records.js';
 import { DiskFiles } from './disk-files.js';
 import { DIRECTORY, type World } from './world.js';
 
 /**
- * Damages or deletes key files between two lives of a store. No data may be lost, because segments
- * contain everything that key files do.
+ * Damages or deletes hint files between two lives of a store. No data may be lost, because segments
+ * contain everything that hint files do.
  */
-export function damageKeyFiles({ dice, vfs, history, coverage }: World): void {
+export function damageHintFiles({ dice, vfs, history, coverage }: World): void {
   const files = new DiskFiles(vfs);
-  const { keyFiles, sorted } = files;
-  if (keyFiles.length === 0) return;
+  const { hintFiles, sorted } = files;
+  if (hintFiles.length === 0) return;
   // A start reads only the headers of files whose keys were all cleared.
   const hasClears = files.hasClear || (files.manifest?.clears?.length ?? 0) > 0;
   for (let left = dice.magnitude(4); left > 0; left--) {
-    const id = dice.pick(keyFiles);
-    const path = join(DIRECTORY, keyFileName(id));
+    const id = dice.pick(hintFiles);
+    const path = join(DIRECTORY, hintFileName(id));
     if (!vfs.paths.includes(path) || vfs.sizeOf(path) === 0) continue;
-    const kind = sorted.includes(id) ? 'a sorted segment' : 'the log';
+    const kind = sorted.includes(id) ? 'a sorted table' : 'the log';
     if (dice.chance(0.3)) {
       vfs.unlinkSync(path);
       history.add(`${path} is removed`);
-      coverage.count(`key file of ${kind} removed`);
+      coverage.count(`hint file of ${kind} removed`);
       continue;
     }
     // The beginning is read first, and the first block is the fullest one.
     const wholeSize = readAtStart(files, id) ?? vfs.sizeOf(path);
-    const size = hasClears ? Math.min(KEY_FILE_HEADER_BYTES, wholeSize) : wholeSize;
+    const size = hasClears ? Math.min(HINT_FILE_HEADER_BYTES, wholeSize) : wholeSize;
     const position = dice.pick([
       dice.below(128),
       dice.below(Math.min(size, 800)),
@@ -39,7 +39,7 @@ export function damageKeyFiles({ dice, vfs, history, coverage }: World): void {
     ]);
     vfs.flipBit(path, Math.min(position, size - 1), dice.below(8));
     history.add(`${path}: a bit of byte ${position} of ${size} is flipped`);
-    coverage.count(`key file of ${kind} damaged`);
+    coverage.count(`hint file of ${kind} damaged`);
   }
 }
 

@@ -1,10 +1,10 @@
 import { basename, dirname, join } from 'node:path';
 import { decodeManifest, MANIFEST_NAME, type Manifest } from '../../src/files/manifest.js';
 import {
-  KEY_FILE_HEADER_BYTES,
-  type KeyFileHeader,
-  parseKeyFileName,
-  readKeyFileHeader,
+  HINT_FILE_HEADER_BYTES,
+  type HintFileHeader,
+  parseHintFileName,
+  readHintFileHeader,
 } from '../../src/hint-files/hint-file-format.js';
 import { undefinedIfDamaged } from '../../src/hint-files/intact-records.js';
 import { parseSortedName, sortedName } from '../../src/hint-files/sorted-table.js';
@@ -23,8 +23,8 @@ export class DiskFiles {
   /** Ordered by id. */
   readonly segments: readonly number[];
   readonly sorted: readonly number[];
-  /** Ids of the segments to which the key files belong. */
-  readonly keyFiles: readonly number[];
+  /** Ids of the segments to which the hint files belong. */
+  readonly hintFiles: readonly number[];
   readonly #vfs: MemVfs;
 
   constructor(vfs: MemVfs) {
@@ -38,7 +38,7 @@ export class DiskFiles {
         .sort((a, b) => a - b);
     this.segments = idsOf(parseSegmentName);
     this.sorted = idsOf(parseSortedName);
-    this.keyFiles = idsOf(parseKeyFileName);
+    this.hintFiles = idsOf(parseHintFileName);
     const path = join(DIRECTORY, MANIFEST_NAME);
     const isThere = names.includes(MANIFEST_NAME);
     const origin = { name: path, offset: 0 };
@@ -51,7 +51,7 @@ export class DiskFiles {
     return names.reduce((sum, name) => sum + this.#vfs.sizeOf(join(DIRECTORY, name)), 0);
   }
 
-  /** Sorted segments that are not in the manifest. */
+  /** Sorted tables that are not in the manifest. */
   get unnamed(): number[] {
     const named = new Set(this.manifest?.sorted.map(({ id }) => id));
     return this.sorted.filter((id) => !named.has(id));
@@ -77,16 +77,16 @@ export class DiskFiles {
     });
   }
 
-  /** Key files without a segment. */
+  /** Hint files without a segment. */
   get orphans(): number[] {
     const owners = new Set([...this.segments, ...this.sorted]);
-    return this.keyFiles.filter((id) => !owners.has(id));
+    return this.hintFiles.filter((id) => !owners.has(id));
   }
 
-  /** Returns the header of the key file `id`, which must be valid. */
-  headerOf(id: number): KeyFileHeader {
+  /** Returns the header of the hint file `id`, which must be valid. */
+  headerOf(id: number): HintFileHeader {
     const path = join(DIRECTORY, `${id.toString(16).padStart(16, '0')}.directory`);
-    const bytes = this.#vfs.contentOf(path).subarray(0, KEY_FILE_HEADER_BYTES);
-    return readKeyFileHeader(bytes, id, { name: path, offset: 0 });
+    const bytes = this.#vfs.contentOf(path).subarray(0, HINT_FILE_HEADER_BYTES);
+    return readHintFileHeader(bytes, id, { name: path, offset: 0 });
   }
 }

@@ -1,4 +1,4 @@
-import { keyFileName } from '../../src/hint-files/hint-file-format.js';
+import { hintFileName } from '../../src/hint-files/hint-file-format.js';
 import type { MemFaults } from '../../src/testing/mem-vfs.js';
 import { DIRECTORY, type World } from './world.js';
 
@@ -128,11 +128,11 @@ export class Faults {
     });
   }
 
-  /** Prevents the creation of the key file of `segment` during this life. */
+  /** Prevents the creation of the hint file of `segment` during this life. */
   refuseDirectory(segment: number): void {
     if (this.#quiet) return;
     const { vfs, history } = this.#world;
-    const name = keyFileName(segment);
+    const name = hintFileName(segment);
     vfs.unwritable = (path) => path.includes(name);
     this.ioError = true;
     history.add(`${name} cannot be written`);

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { isDleError } from '@dle/common';
 import { FEW_RUNS } from '../../src/compaction/choose-inputs.js';
-import { keyFileName } from '../../src/hint-files/hint-file-format.js';
+import { hintFileName } from '../../src/hint-files/hint-file-format.js';
 import { LogStore } from '../../src/store/log-store.js';
 import { Backups } from './backups.js';
 import { checkAccounts, checkClosed, checkFiles, verifyStore } from './check-files.js';
@@ -163,15 +163,15 @@ export class Life {
     this.#faults.makeRoom();
   }
 
-  /** Deletes a key file that cannot be created again, so the keys of its segment stay unknown. */
-  #loseDirectory({ segments, keyFiles }: DiskFiles): void {
+  /** Deletes a hint file that cannot be created again, so the keys of its segment stay unknown. */
+  #loseDirectory({ segments, hintFiles }: DiskFiles): void {
     const { dice, vfs, coverage } = this.#world;
     if (this.#plan.quiet || segments.length === 0) return;
     const id = dice.pick(segments);
-    const path = join(DIRECTORY, keyFileName(id));
-    if (keyFiles.includes(id)) vfs.unlinkSync(path);
+    const path = join(DIRECTORY, hintFileName(id));
+    if (hintFiles.includes(id)) vfs.unlinkSync(path);
     this.#faults.refuseDirectory(id);
-    coverage.count('key file cannot be created');
+    coverage.count('hint file cannot be created');
   }
 
   #countFound({ manifest, unnamed, gone }: DiskFiles): void {
@@ -182,7 +182,7 @@ export class Life {
     if ((manifest?.clears?.length ?? 0) > 0) {
       coverage.count('recovery with a clear in the manifest');
     }
-    if ((manifest?.sorted.length ?? 0) > 0) coverage.count('recovery with sorted segments');
+    if ((manifest?.sorted.length ?? 0) > 0) coverage.count('recovery with sorted tables');
   }
 
   /** Checks that the store holds the result of an allowed number of writes. */
@@ -196,7 +196,7 @@ export class Life {
     coverage.count(found === count ? 'recovered all writes' : 'recovered without the last writes');
     if (found > kept) coverage.count('recovered a write that was not acknowledged');
     if (store.stats().keyFiles.damaged > 0) {
-      coverage.count('damaged key file rebuilt');
+      coverage.count('damaged hint file rebuilt');
     }
     checkFiles(this.#world);
     // On a full disk, a file may have grown although the log does not use the space.

@@ -82,7 +82,7 @@ function sealed(bytes: Uint8Array): Uint8Array {
   return bytes;
 }
 
-describe('a packed block of a key file', () => {
+describe('a packed block of a hint file', () => {
   it('returns all entries and finds each key', () => {
     let full = 0;
     const property = fc.property(entries, (entries) => {

@@ -1,9 +1,9 @@
 import { compareBytes, concatBytes } from '@dle/common';
 import fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
-import { createKeyFileEncoder } from '../../src/hint-files/create-hint-file-encoder.js';
+import { createHintFileEncoder } from '../../src/hint-files/create-hint-file-encoder.js';
 import { createSegmentKeys } from '../../src/hint-files/create-segment-keys.js';
-import type { KeyFileCounts } from '../../src/hint-files/hint-file-format.js';
+import type { HintFileCounts } from '../../src/hint-files/hint-file-format.js';
 import { entryAt, KeyEntryView } from '../../src/hint-files/key-block.js';
 import { readPackedBlock } from '../../src/hint-files/packed-block.js';
 import { nativeStatus } from '../../src/index.js';
@@ -11,7 +11,7 @@ import { EntryBatch, EntryBatchBuilder, Namespace, RecordKind } from '../../src/
 import { nativeBinding } from '../../src/native/native.js';
 
 const SEGMENT = 7;
-const ORIGIN = { name: 'a key file', offset: 0 };
+const ORIGIN = { name: 'a hint file', offset: 0 };
 
 /** Few different keys, so that they are written again: short, long, and with common prefixes. */
 function keyOf(draw: number): Uint8Array {
@@ -45,7 +45,7 @@ interface Entry {
 }
 
 /** Reads the keys of all blocks, and verifies the fences. */
-function entriesOf(blocks: readonly Uint8Array[], counts: KeyFileCounts, firstIndex: number) {
+function entriesOf(blocks: readonly Uint8Array[], counts: HintFileCounts, firstIndex: number) {
   expect(blocks).toHaveLength(counts.blocks + counts.fences);
   const entries: Entry[] = [];
   const firstKeys: Uint8Array[] = [];
@@ -74,7 +74,7 @@ function sorted(newest: ReadonlyMap<string, Entry>): Entry[] {
   return [...newest.values()].sort((a, b) => compareBytes(a.key, b.key));
 }
 
-describe('the key file of a segment', () => {
+describe('the hint file of a segment', () => {
   it('lists the newest record of each key', async () => {
     let most = 0;
     const frames = fc.array(draws, { minLength: 1, maxLength: 20 });
@@ -170,7 +170,7 @@ describe('the key file of a segment', () => {
         const entry = { key, recordOffset: 0, index: 5 + draw, valueLength, kind };
         newest.set(Buffer.from(key).toString('hex'), entry);
       }
-      const encoder = createKeyFileEncoder(SEGMENT, 5);
+      const encoder = createHintFileEncoder(SEGMENT, 5);
       const blocks: Uint8Array[] = [];
       const expected: Entry[] = [];
       let offset = 64;
@@ -203,7 +203,7 @@ describe('the key file of a segment', () => {
 
   it('refuses a record with a lower index than the first one', () => {
     const { bytes } = encode([1], 4, 1);
-    const encoder = createKeyFileEncoder(SEGMENT, 5);
+    const encoder = createHintFileEncoder(SEGMENT, 5);
     expect(() => [...encoder.addRecords(bytes, 64)]).toThrow(/index/);
   });
 });

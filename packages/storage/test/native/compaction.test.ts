@@ -20,7 +20,10 @@ beforeEach(async () => {
 
 afterEach(() => rm(directory, { recursive: true }));
 
-/** Writes and deletes few keys again and again. Some values are larger than a read of the compaction. */
+/**
+ * Writes and deletes few keys again and again. Some values are larger than a read of the
+ * compaction.
+ */
 async function write(store: LogStore, seed: number): Promise<void> {
   const random = new SeededRandom(seed);
   const below = (limit: number) => randomBelow(random, limit);
@@ -38,7 +41,7 @@ async function contentOf(store: LogStore): Promise<string[]> {
   return pairs.map(([key, value]) => `${Buffer.from(key)} ${value.length} ${crc32(value)}`);
 }
 
-/** Creates log segments and sorted segments. */
+/** Creates log segments and sorted tables. */
 async function fill(store: LogStore): Promise<void> {
   await write(store, 1);
   await store.compact();

@@ -33,8 +33,8 @@ interface Vector {
   readonly records: string;
   /** The newest record of each key: key, log index, offset, kind and length of the value. */
   readonly newest: readonly string[];
-  /** Checksum of the blocks of the key file. */
-  readonly keyFile: string;
+  /** Checksum of the blocks of the hint file. */
+  readonly hintFile: string;
   /** Checksums of the sorted run of each frame, and of all runs merged. */
   readonly runs: readonly string[];
   readonly merged: string;
@@ -125,7 +125,7 @@ async function resultOf({ name, frames, damage }: Vector): Promise<Vector> {
   const newest: string[] = [];
   for (const [number, packed] of blocks.entries()) {
     if (newest.length === keys.size) break;
-    const block = readPackedBlock(packed, SEGMENT, number, { name: 'a key file', offset: 0 });
+    const block = readPackedBlock(packed, SEGMENT, number, { name: 'a hint file', offset: 0 });
     const view = new KeyEntryView(block.bytes);
     for (let place = 0; place < block.count; place++) {
       view.moveTo(entryAt(block, place));
@@ -153,7 +153,7 @@ async function resultOf({ name, frames, damage }: Vector): Promise<Vector> {
     frames,
     records: checksum(concatBytes(encoded)),
     newest,
-    keyFile: checksum(concatBytes(blocks)),
+    hintFile: checksum(concatBytes(blocks)),
     runs: runs.map(({ bytes }) => checksum(bytes)),
     merged: checksum(runSync(gatherer.merge(runs, 0, PAUSE)).bytes),
     candidates: candidatesOf(runs),

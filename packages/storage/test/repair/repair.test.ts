@@ -28,7 +28,7 @@ beforeEach(async () => {
 });
 afterEach(() => rm(root, { recursive: true }));
 
-/** Creates a store with log segments and sorted segments. Both hold deletes. */
+/** Creates a store with log segments and sorted tables. Both hold deletes. */
 async function fill(directory: string, history: History): Promise<void> {
   const store = await LogStore.open(directory, { ...OPTIONS, idleFlushMs: 60_000 });
   await history.write(store, 700);
@@ -123,7 +123,7 @@ describe('a repair', () => {
         { type: 'put', key: 'saved', value: 'second' },
         { type: 'del', key: 'gone' },
       ]);
-      // These values begin new segments, so the earlier ones get key files.
+      // These values begin new segments, so the earlier ones get hint files.
       await store.put('large', 'elsewhere'.repeat(400));
       await store.put('last', 'x'.repeat(4_000));
       await store.verify();
@@ -164,7 +164,7 @@ describe('a repair', () => {
     }
   });
 
-  it('only removes the key file if nothing else is damaged', async () => {
+  it('only removes the hint file if nothing else is damaged', async () => {
     const history = new History();
     await fill(place('store'), history);
     const names = (await readdir(place('store'))).sort();

@@ -184,15 +184,15 @@ describe('a floor', () => {
     await store.close();
   });
 
-  it('is still valid if key files are damaged or missing', async () => {
+  it('is still valid if hint files are damaged or missing', async () => {
     const member = await filled(200);
     const { vfs } = member;
     await member.raiseFloor(150);
     await member.pass();
     await member.store.close();
-    const keyFiles = vfs.paths.filter((path) => path.endsWith('.directory'));
-    expect(keyFiles.length).toBeGreaterThan(6);
-    for (const [place, path] of keyFiles.entries()) {
+    const hintFiles = vfs.paths.filter((path) => path.endsWith('.directory'));
+    expect(hintFiles.length).toBeGreaterThan(6);
+    for (const [place, path] of hintFiles.entries()) {
       if (place % 3 === 0) await vfs.unlink(path);
       else if (place % 3 === 1) vfs.flipBit(path, 300, 3);
     }
@@ -211,7 +211,7 @@ describe('a floor', () => {
   });
 });
 
-describe('a key file', () => {
+describe('a hint file', () => {
   it('does not leave out replaced entries before their replacement is flushed', async () => {
     let lost = 0;
     for (const seed of coveringSeeds(12, 12, () => lost > 0)) {

@@ -102,11 +102,11 @@ describe('a full disk', () => {
     await store.close();
   });
 
-  it('accepts deletes after a start without a reserve and without space for key files', async () => {
+  it('accepts deletes after a start without a reserve and without space for hint files', async () => {
     await store.close();
-    const keyFiles = vfs.paths.filter((path) => path.endsWith('.directory'));
+    const hintFiles = vfs.paths.filter((path) => path.endsWith('.directory'));
     const reserve = vfs.paths.filter((path) => path.endsWith('/reserve'));
-    for (const path of [...keyFiles.slice(-4), ...reserve]) await vfs.unlink(path);
+    for (const path of [...hintFiles.slice(-4), ...reserve]) await vfs.unlink(path);
     vfs.capacityBytes = vfs.usedBytes + SEGMENT_BYTES;
     vfs.unwritable = (path) => path.includes('.directory');
     store = await open();

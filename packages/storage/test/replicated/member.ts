@@ -52,12 +52,12 @@ export interface Tally {
   /** Compactions that freed space. */
   freed: number;
   crashes: number;
-  /** Starts that used a key file. */
-  keyFilesUsed: number;
+  /** Starts that used a hint file. */
+  hintFilesUsed: number;
   /** Starts that used the index file. */
   indexesLoaded: number;
-  /** Key files that were damaged or deleted. */
-  keyFilesDamaged: number;
+  /** Hint files that were damaged or deleted. */
+  hintFilesDamaged: number;
 }
 
 export const newTally = (): Tally => ({
@@ -66,9 +66,9 @@ export const newTally = (): Tally => ({
   compacted: 0,
   freed: 0,
   crashes: 0,
-  keyFilesUsed: 0,
+  hintFilesUsed: 0,
   indexesLoaded: 0,
-  keyFilesDamaged: 0,
+  hintFilesDamaged: 0,
 });
 
 class Counter implements KeyCounter {
@@ -177,12 +177,12 @@ export class Member {
     return store;
   }
 
-  /** Damages or deletes some key files and entry files. The store must not need them. */
-  async damageKeyFiles(): Promise<void> {
-    const keyFiles = this.vfs.paths.filter((path) => /\.(directory|entries)$/.test(path)).sort();
-    for (const path of keyFiles) {
+  /** Damages or deletes some hint files and entry files. The store must not need them. */
+  async damageHintFiles(): Promise<void> {
+    const hintFiles = this.vfs.paths.filter((path) => /\.(directory|entries)$/.test(path)).sort();
+    for (const path of hintFiles) {
       const choice = this.below(6);
-      if (choice < 2) this.tally.keyFilesDamaged++;
+      if (choice < 2) this.tally.hintFilesDamaged++;
       if (choice === 0) await this.vfs.unlink(path);
       else if (choice === 1 && this.vfs.sizeOf(path) > 0) {
         this.vfs.flipBit(path, this.below(this.vfs.sizeOf(path)), this.below(8));
@@ -399,7 +399,7 @@ export class Member {
     if (floor.index > 0) {
       expect(floor.term).toBe(state.entries[floor.index - 1]!.term);
       expect(textOf(floor.state)).toBe(`state at ${floor.index}`);
-      this.tally.keyFilesUsed += store.stats().keyFiles.loaded > 0 ? 1 : 0;
+      this.tally.hintFilesUsed += store.stats().keyFiles.loaded > 0 ? 1 : 0;
     }
     expect(store.appliedIndex).toBe(log.commit);
     expect(store.appliedIndex).toBeGreaterThanOrEqual(floor.index);

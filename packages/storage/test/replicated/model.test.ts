@@ -39,7 +39,7 @@ it(`a replicated store holds what its log says after replaced entries, floors an
       for (let life = 0; life < LIVES; life++) {
         if (member.below(3) > 0) member.vfs.plan({ crashAtOperation: 1 + member.below(300) });
         await member.runAndCrash(80);
-        if (member.below(3) === 0) await member.damageKeyFiles();
+        if (member.below(3) === 0) await member.damageHintFiles();
       }
       const store = await member.open();
       await member.check();

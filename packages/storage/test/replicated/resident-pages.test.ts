@@ -31,7 +31,7 @@ it.runIf(process.platform === 'linux' && nativeStatus().loaded)(
       store.log.setCommit(index);
       await store.flush();
       store.apply(index);
-      // Waits for the key files. Without a floor, nothing is rewritten.
+      // Waits for the hint files. Without a floor, nothing is rewritten.
       await store.compact();
     };
     await write(1, ['old']);

@@ -29,7 +29,7 @@ it('a segment whose first flush has failed keeps its size after recovery and a c
   expect(machine.vfs.sizeOf(second!)).toBe(size);
 });
 
-it('a key file is created again if its segment has lost allocated space', async () => {
+it('a hint file is created again if its segment has lost allocated space', async () => {
   const machine = new Machine();
   const store = await openStore(machine, REPLICATED);
   for (const index of [1, 2, 3]) await write(store, index, 3_000);
@@ -41,7 +41,7 @@ it('a key file is created again if its segment has lost allocated space', async 
   expect(again.stats().keyFiles).toMatchObject({ built: 1, loaded: 1 });
 });
 
-it('the key files above the floor are loaded before the first ordered read', async () => {
+it('the hint files above the floor are loaded before the first range scan', async () => {
   const machine = new Machine();
   const store = await openStore(machine, REPLICATED);
   for (let index = 1; index <= 20; index++) await write(store, index, 3_000);

@@ -28,7 +28,7 @@ async function write(store: LogStore, from: number, to: number, term = 1): Promi
 }
 
 it.each([60, 5, 0])(
-  'a start applies only the entries that the key files cannot give it, with a manifest of %d entries',
+  'a start applies only the entries that the hint files cannot give it, with a manifest of %d entries',
   async (floorAt) => {
     const machine = new Machine();
     const store = await openStore(machine, REPLICATED);
@@ -46,7 +46,7 @@ it.each([60, 5, 0])(
   },
 );
 
-it('a start finds damage above the floor in a segment that has a key file, but no entry file', async () => {
+it('a start finds damage above the floor in a segment that has a hint file, but no entry file', async () => {
   const machine = new Machine();
   const store = await openStore(machine, REPLICATED);
   await write(store, 1, 30);
@@ -56,7 +56,7 @@ it('a start finds damage above the floor in a segment that has a key file, but n
   await expect(crashStore(machine, REPLICATED)).rejects.toMatchObject({ code: 'DLE_CORRUPT' });
 });
 
-it('an entry that was replaced after the last manifest stays out if its key file is damaged', async () => {
+it('an entry that was replaced after the last manifest stays out if its hint file is damaged', async () => {
   const machine = new Machine();
   const store = await openStore(machine, REPLICATED);
   await write(store, 1, 5);
@@ -73,7 +73,7 @@ it('an entry that was replaced after the last manifest stays out if its key file
   expect(again.stats().keys).toBe(12);
 });
 
-it('a start is not ahead of its commit index if a key file is', async () => {
+it('a start is not ahead of its commit index if a hint file is', async () => {
   const machine = new Machine();
   const store = await openStore(machine, REPLICATED);
   for (let index = 1; index <= 9; index++) append(store, index, 1);

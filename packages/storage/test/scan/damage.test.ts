@@ -8,7 +8,7 @@ import { openStore, textOf } from '../support/stores.js';
 const keyOf = (i: number) => `${i}`.padStart(2, '0').padEnd(2_000, '0');
 const KEYS = 60;
 
-/** Creates two sealed log segments, or a sorted segment. Writes some keys twice. */
+/** Creates two sealed log segments, or a sorted table. Writes some keys twice. */
 async function filled(machine: Machine, sorted: boolean): Promise<LogStore> {
   const store = await openStore(machine, { segmentSize: 64 * 1024 });
   for (let i = 0; i < KEYS; i++) await store.put(keyOf((i * 7) % KEYS), `value ${(i * 7) % KEYS}`);
@@ -17,7 +17,7 @@ async function filled(machine: Machine, sorted: boolean): Promise<LogStore> {
   return store;
 }
 
-async function keyFiles({ vfs }: Machine): Promise<string[]> {
+async function hintFiles({ vfs }: Machine): Promise<string[]> {
   const names = await vfs.list(DIRECTORY);
   const found = names.filter((name) => name.endsWith('.directory')).sort();
   return found.map((name) => `${DIRECTORY}/${name}`);
@@ -37,15 +37,15 @@ async function expectWhole(store: LogStore): Promise<void> {
 describe.each([
   ['log', false],
   ['sorted', true],
-])('a %s segment with a key file that is damaged while the store is open', (_, sorted) => {
+])('a %s segment with a hint file that is damaged while the store is open', (_, sorted) => {
   it.each([
     ['its first block', 200],
     ['another block', 128 + 8_192 + 300],
     ['its fences', -40],
-  ])('is read instead of the key file: damage in %s', async (_, at) => {
+  ])('is read instead of the hint file: damage in %s', async (_, at) => {
     const machine = new Machine();
     const store = await filled(machine, sorted);
-    const paths = await keyFiles(machine);
+    const paths = await hintFiles(machine);
     expect(paths.length).toBeGreaterThan(0);
     for (const path of paths) {
       const { length } = machine.vfs.contentOf(path);
@@ -56,10 +56,10 @@ describe.each([
     await store.close();
   });
 
-  it('is read instead of a missing key file', async () => {
+  it('is read instead of a missing hint file', async () => {
     const machine = new Machine();
     const store = await filled(machine, sorted);
-    for (const path of await keyFiles(machine)) await machine.vfs.unlink(path);
+    for (const path of await hintFiles(machine)) await machine.vfs.unlink(path);
     await expectWhole(store);
     await store.close();
   });
@@ -69,7 +69,7 @@ describe.each([
     const store = await filled(machine, sorted);
     const snapshot = store.snapshot();
     for (let i = 0; i < KEYS; i += 2) await store.del(keyOf(i));
-    for (const path of await keyFiles(machine)) machine.vfs.flipBit(path, 200, 0);
+    for (const path of await hintFiles(machine)) machine.vfs.flipBit(path, 200, 0);
     for (let i = 0; i < KEYS; i++) {
       expect(textOf(store.getSync(keyOf(i), { snapshot }))).toBe(`value ${i}`);
       expect(textOf(await store.get(keyOf(i), { snapshot }))).toBe(`value ${i}`);
@@ -135,7 +135,7 @@ describe('a record that is damaged while the store is open', () => {
     await store.close();
   });
 
-  it('does not hide its key, which is in the key file', async () => {
+  it('does not hide its key, which is in the hint file', async () => {
     const { store } = await rotten();
     expect(await store.keys().all()).toHaveLength(50);
     await store.close();
@@ -172,10 +172,10 @@ it('an iterator returns the results that it has read ahead before an error', asy
   await store.close();
 });
 
-it('a store with an unreadable key file can be opened and repaired', async () => {
+it('a store with an unreadable hint file can be opened and repaired', async () => {
   const machine = new Machine();
   await (await filled(machine, false)).close();
-  const [path] = await keyFiles(machine);
+  const [path] = await hintFiles(machine);
   machine.vfs.restart();
   machine.vfs.unreadable = (one) => one === path;
   const store = await openStore(machine, { segmentSize: 64 * 1024 });

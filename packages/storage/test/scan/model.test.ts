@@ -7,7 +7,7 @@ import { DIRECTORY, Machine } from '../support/logs.js';
 import { change, SortedModel as Model, type SortedModel, shown } from '../support/sorted-model.js';
 import { compareIndexes, crashStore, openStore } from '../support/stores.js';
 
-/** The cache is smaller than the key files. */
+/** The cache is smaller than the hint files. */
 const OPTIONS = { keyCacheBytes: 5_000 };
 
 /**
@@ -229,7 +229,7 @@ async function expectGet(
   expect(store.has(key, { snapshot })).toBe(expected !== undefined);
 }
 
-describe('ordered reads', () => {
+describe('range scans', () => {
   it('match a sorted list through writes, snapshots, clears, compactions and crashes', async () => {
     onTestFinished(IndexComparison.saveAlways());
     let loaded = 0;

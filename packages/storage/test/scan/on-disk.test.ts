@@ -66,8 +66,8 @@ async function expectAll(
   }
 }
 
-// The addon maps real files only. Other tests of ordered reads use files in memory.
-describe('ordered reads of files on a disk', () => {
+// The addon maps real files only. Other tests of range scans use files in memory.
+describe('range scans of files on a disk', () => {
   it('return what a sorted list contains', { timeout: 120_000 }, async () => {
     await fc.assert(
       fc.asyncProperty(

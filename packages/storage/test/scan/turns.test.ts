@@ -49,7 +49,7 @@ async function turnsOf(work: () => Promise<unknown>): Promise<number> {
   return turns;
 }
 
-/** Creates a store with many segments of one record, and prevents the creation of key files. */
+/** Creates a store with many segments of one record, and prevents the creation of hint files. */
 async function withoutDirectories(machine: Machine, count: number): Promise<LogStore> {
   machine.vfs.unwritable = (path) => path.includes('.directory');
   const store = await openStore(machine, {

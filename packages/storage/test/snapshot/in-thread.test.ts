@@ -121,7 +121,7 @@ it.each([
   await expect(pairsIn(snapshot)).rejects.toMatchObject(error);
 });
 
-it('an export is complete despite a damaged key file, which it reports', async () => {
+it('an export is complete despite a damaged hint file, which it reports', async () => {
   const { store, snapshot, sorted } = await openCopy();
   const file = sorted.replace('.sorted', '.directory');
   const found: string[] = [];

@@ -24,7 +24,7 @@ const STRIDE = stride(4);
 
 const refused = expect.objectContaining({ code: 'DLE_INVALID_ARGUMENT', effect: 'none' });
 
-/** Returns a member with replaced entries, sorted segments and a floor. */
+/** Returns a member with replaced entries, sorted tables and a floor. */
 async function source(actions = 120): Promise<Member> {
   const member = new Member(3);
   await member.open();

@@ -41,7 +41,7 @@ async function fill(store: LogStore): Promise<number> {
     } catch (thrown) {
       expect(thrown).toEqual(FULL);
       if (isSettled) return n;
-      // Some space may have been reserved for key files until these were written.
+      // Some space may have been reserved for hint files until these were written.
       await store.verify();
       isSettled = true;
     }
@@ -229,8 +229,8 @@ describe.runIf(probe)('a store on a full disk (needs root)', () => {
     await expectAll(store, count + 1);
   });
 
-  it('works without key files that do not fit, and creates them when there is space', async () => {
-    // Compaction would replace the segments whose key files are counted.
+  it('works without hint files that do not fit, and creates them when there is space', async () => {
+    // Compaction would replace the segments whose hint files are counted.
     const options = { ...OPTIONS, compaction: { automatic: false } };
     const store = await LogStore.open(directory, options);
     const count = await fill(store);

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { keyFileName } from '../../src/hint-files/hint-file-format.js';
+import { hintFileName } from '../../src/hint-files/hint-file-format.js';
 import type { LogStore } from '../../src/index.js';
 import { DIRECTORY, Machine } from '../support/logs.js';
 import { crashStore, openStore, textOf } from '../support/stores.js';
@@ -10,7 +10,7 @@ const WHOLE_LOG = { compaction: { automatic: false } } as const;
 
 type Model = Map<string, string>;
 
-/** Writes and deletes keys until some segments are sealed and have key files. */
+/** Writes and deletes keys until some segments are sealed and have hint files. */
 async function fill(store: LogStore, model: Model, from: number, count: number): Promise<void> {
   for (let i = from; i < from + count; i++) {
     const key = `key ${(i * 7) % 29}`;
@@ -40,15 +40,15 @@ async function filled(machine: Machine): Promise<Model> {
   return model;
 }
 
-const keyFiles = async ({ vfs }: Machine): Promise<string[]> =>
+const hintFiles = async ({ vfs }: Machine): Promise<string[]> =>
   (await vfs.list(DIRECTORY)).filter((name) => name.endsWith('.directory')).sort();
 
-describe('key files', () => {
+describe('hint files', () => {
   it('are created for sealed segments, and read in their place', async () => {
     const machine = new Machine();
     const model = await filled(machine);
     const segments = await machine.segments();
-    expect(await keyFiles(machine)).toHaveLength(segments.length - 1);
+    expect(await hintFiles(machine)).toHaveLength(segments.length - 1);
     // Damages a value in the first segment. A start that reads the segment would fail.
     const first = machine.vfs.contentOf(segments[0]!);
     machine.vfs.flipBit(segments[0]!, Buffer.from(first).indexOf('key ') + 5, 0);
@@ -66,10 +66,10 @@ describe('key files', () => {
   it('are created after a crash if they are missing or damaged', async () => {
     const machine = new Machine();
     const model = await filled(machine);
-    const names = await keyFiles(machine);
+    const names = await hintFiles(machine);
     await machine.vfs.unlink(`${DIRECTORY}/${names[0]}`);
     await machine.vfs.syncDirectory(DIRECTORY);
-    // Damages the header of one key file and a block of another.
+    // Damages the header of one hint file and a block of another.
     machine.vfs.flipBit(`${DIRECTORY}/${names[1]}`, 50, 3);
     machine.vfs.flipBit(`${DIRECTORY}/${names[2]}`, 200, 3);
     const store = await crashStore(machine, WHOLE_LOG);
@@ -91,9 +91,9 @@ describe('key files', () => {
   it('are ignored if they do not belong to their segments', async () => {
     const machine = new Machine();
     const model = await filled(machine);
-    const [first, second] = await keyFiles(machine);
+    const [first, second] = await hintFiles(machine);
     const { vfs } = machine;
-    // Simulates a user who has copied one key file over another.
+    // Simulates a user who has copied one hint file over another.
     const content = vfs.contentOf(`${DIRECTORY}/${second}`);
     await vfs.unlink(`${DIRECTORY}/${first}`);
     const file = vfs.createSync(`${DIRECTORY}/${first}`);
@@ -127,7 +127,7 @@ describe('key files', () => {
       names.flatMap((name) => (/^[0-9a-f]{16}\./.test(name) ? Number.parseInt(name, 16) : []));
     machine.vfs.restart();
     const id = Math.max(...idsOf(await machine.vfs.list(DIRECTORY))) + 1;
-    await machine.vfs.createSync(`${DIRECTORY}/${keyFileName(id)}`).close();
+    await machine.vfs.createSync(`${DIRECTORY}/${hintFileName(id)}`).close();
     const store = await openStore(machine, WHOLE_LOG);
     await fill(store, model, 150, 50);
     expect(idsOf(await machine.vfs.list(DIRECTORY))).not.toContain(id);
@@ -151,7 +151,7 @@ describe('key files', () => {
     const again = await openStore(machine, WHOLE_LOG);
     expectModel(again, model);
     await again.verify();
-    expect(await keyFiles(machine)).toHaveLength((await machine.segments()).length - 1);
+    expect(await hintFiles(machine)).toHaveLength((await machine.segments()).length - 1);
     await again.close();
   });
 

@@ -116,7 +116,7 @@ describe('the index file', () => {
     ['the kind of a record', (store, side) => (side ? store.del('a1') : store.put('a1', ''))],
     ['the end of a key', (store, side) => (side ? store.put('a1', '1') : store.put('a', '11'))],
     ['a sealed segment', (store, side) => store.del(`a${side}`).then(() => fill(store, 'c'))],
-    ['a sorted segment', (store, side) => store.del(`a${side}`).then(() => store.compact())],
+    ['a sorted table', (store, side) => store.del(`a${side}`).then(() => store.compact())],
   ])('is not loaded by a copy that differs only in %s', async (_, diverge) => {
     const copy = (side: number) =>
       use(new Machine(), (store) => fill(store).then(() => diverge(store, side)));

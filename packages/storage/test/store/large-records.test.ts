@@ -34,7 +34,7 @@ async function expectPairs(store: LogStore, pairs: Pairs): Promise<void> {
   }
 }
 
-/** Checks the records in the log, in tables, without key files, and after a repair. */
+/** Checks the records in the log, in tables, without hint files, and after a repair. */
 async function expectEverywhere(pairs: Pairs): Promise<void> {
   pairs.sort(([a], [b]) => Buffer.compare(a, b));
   await desk.open(OPTIONS);
@@ -45,11 +45,11 @@ async function expectEverywhere(pairs: Pairs): Promise<void> {
   await expectPairs(desk.store, pairs);
   expect((await desk.store.verify()).damage).toEqual([]);
   await desk.store.close();
-  const keyFiles = named('.directory').map((path) => [path, readFileSync(path)] as const);
-  for (const [path] of keyFiles) rmSync(path);
+  const hintFiles = named('.directory').map((path) => [path, readFileSync(path)] as const);
+  for (const [path] of hintFiles) rmSync(path);
   await expectPairs(await desk.open(OPTIONS), pairs);
   await desk.store.close();
-  expect(keyFiles.every(([path, bytes]) => bytes.equals(readFileSync(path)))).toBe(true);
+  expect(hintFiles.every(([path, bytes]) => bytes.equals(readFileSync(path)))).toBe(true);
   const [table] = named('.sorted') as [string];
   writeFileSync(table, readFileSync(table).fill(0, 0, 8));
   expect(await LogStore.repair(desk.directory)).toMatchObject({ records: pairs.length, lost: [] });

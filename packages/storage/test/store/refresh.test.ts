@@ -97,7 +97,7 @@ describe('a refresh', () => {
     expect(await reader.refresh()).toBeLessThan(10_000);
   });
 
-  it('uses the new key files for ordered reads', async () => {
+  it('uses the new hint files for range scans', async () => {
     const machine = new Machine();
     const writer = await openStore(machine, { ...MANUAL, segmentSize: 256 * 1024 });
     const reader = await Reader.open(machine);

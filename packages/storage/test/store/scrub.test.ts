@@ -10,7 +10,7 @@ const KEYS = 120;
 const keyOf = (i: number) => `key ${i}`.padEnd(40 + (i % 60), '.');
 const QUIET = { idleFlushMs: 60_000, compaction: { automatic: false } } as const;
 
-/** Fills a store with log segments and, if `sorted`, with sorted segments. */
+/** Fills a store with log segments and, if `sorted`, with sorted tables. */
 async function filled(
   machine: Machine,
   sorted: boolean,
@@ -101,7 +101,7 @@ describe('a scrub', () => {
     ]);
   });
 
-  it('finds any changed bit in a sorted segment, and names the keys around it', async () => {
+  it('finds any changed bit in a sorted table, and names the keys around it', async () => {
     const machine = new Machine();
     await using store = await filled(machine, true);
     const keys = Array.from({ length: KEYS }, (_, i) => keyOf(i)).sort();
@@ -159,7 +159,7 @@ describe('a scrub', () => {
     },
   );
 
-  it('finds a missing segment without a key file', async () => {
+  it('finds a missing segment without a hint file', async () => {
     const machine = new Machine();
     await using store = await filled(machine, false);
     const active = (await machine.segments()).at(-1)!;
@@ -170,7 +170,7 @@ describe('a scrub', () => {
     expect(damage).toMatchObject([{ kind: 'segment', file: active, offset: 0 }]);
   });
 
-  it('reads large records of sorted segments', async () => {
+  it('reads large records of sorted tables', async () => {
     const machine = new Machine();
     const compaction = { automatic: false, bytesPerSecond: 0 };
     await using store = await openStore(machine, { ...QUIET, compaction });
@@ -187,7 +187,7 @@ describe('a scrub', () => {
 
   it.each([
     ['log segment', /segment$/, 'segment'],
-    ['sorted segment', /sorted$/, 'sorted'],
+    ['sorted table', /sorted$/, 'sorted'],
   ])('finds a missing %s', async (_, pattern, kind) => {
     const machine = new Machine();
     await using store = await filled(machine, true);
@@ -199,7 +199,7 @@ describe('a scrub', () => {
   it.each([
     ['a block', 200],
     ['the header', 17],
-  ])('rebuilds a damaged key file at once: %s', async (_, offset) => {
+  ])('rebuilds a damaged hint file at once: %s', async (_, offset) => {
     const machine = new Machine();
     await using store = await filled(machine, true);
     const paths = await pathsOf(machine, /directory$/);
@@ -212,7 +212,7 @@ describe('a scrub', () => {
       told.map(({ file }) => [file, 'directory']),
     );
     expect(told.map(({ file }) => file).sort()).toEqual(paths);
-    // `verify` waits for the key files.
+    // `verify` waits for the hint files.
     const { damage: left, harmless } = await store.verify();
     expect([left, harmless]).toEqual([[], []]);
     expect(paths.map((path) => machine.vfs.contentOf(path))).toEqual(contents);
@@ -298,7 +298,7 @@ describe('a scrub', () => {
 });
 
 describe('a scrub of a replicated store', () => {
-  it('rebuilds the key file of a segment with replaced entries exactly', async () => {
+  it('rebuilds the hint file of a segment with replaced entries exactly', async () => {
     const machine = new Machine();
     await using store = await openStore(machine, {
       ...QUIET,
@@ -333,7 +333,7 @@ describe('a scrub of a replicated store', () => {
 });
 
 describe('damage that is found by other parts of an open store', () => {
-  it('is reported by ordered reads, and repaired', async () => {
+  it('is reported by range scans, and repaired', async () => {
     const machine = new Machine();
     await using store = await filled(machine, true);
     const told = listen(store);

@@ -32,7 +32,7 @@ it('an idle frame during the start of a store hides no segment from it', async (
   await opening;
   clock.pass(1_000);
   await turns(50);
-  // Compaction does not know the keys of a segment without a key file. It would drop deletes that
+  // Compaction does not know the keys of a segment without a hint file. It would drop deletes that
   // hide records in it.
   expect(vfs.paths).toContain(`${DIRECTORY}/0000000000000001.directory`);
   await store.close();

@@ -102,7 +102,7 @@ describe.each<[string, (store: LogStore) => unknown]>([
     async function damaged() {
       const machine = new Machine();
       const { store, subject } = await opened(machine);
-      // The first ordered read would verify all records while it gathers their keys.
+      // The first range scan would verify all records while it gathers their keys.
       await store.keys().all();
       const [path = ''] = await machine.segments();
       const at = Buffer.from(machine.vfs.contentOf(path)).indexOf('value of b');

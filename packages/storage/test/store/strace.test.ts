@@ -183,7 +183,7 @@ describe.runIf(traced)('a process whose system calls fail (needs strace)', () =>
     expect(lines).toContainEqual(expect.stringMatching(/^refused \d+ DLE_STORAGE_POISONED/));
   });
 
-  it('counts the failed flush of a key file, and accepts all writes', async () => {
+  it('counts the failed flush of a hint file, and accepts all writes', async () => {
     const fault = { call: 'fdatasync', error: 'EIO', when: '1' };
     const { lines } = await run(fault, 'after open', '.directory.tmp');
     expect(lines.filter((line) => !FINE.test(line))).toEqual([]);

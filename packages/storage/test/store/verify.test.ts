@@ -121,7 +121,7 @@ describe('verify', () => {
     const machine = new Machine();
     await using store = await openStore(machine, QUIET);
     for (let n = 0; n < 8; n++) await store.put(`key ${n}`, 'x'.repeat(1_500));
-    // Wait for the key files, so that the failing flush is one of the log.
+    // Wait for the hint files, so that the failing flush is one of the log.
     await store.verify();
     machine.vfs.plan({ failFlush: 1 });
     await expect(store.put('key', 'value')).rejects.toMatchObject({ code: 'DLE_STORAGE_POISONED' });
@@ -169,7 +169,7 @@ describe('verify and scrub', () => {
         expect(damage, `${name} ${places}`).toEqual(found);
         expect(damage.length).toBeGreaterThan(0);
         expect(damage.every(({ file }) => file === path)).toBe(true);
-        // The store rebuilds key files and the manifest on its own.
+        // The store rebuilds hint files and the manifest on its own.
         if (/segment|sorted/.test(name)) flip();
         expect((await store.verify()).damage).toEqual([]);
       }

@@ -1,5 +1,5 @@
 // Compacts the store in the given directory. Prints how many jobs were completed, and how many
-// sorted segments the worker thread has reported.
+// sorted tables the worker thread has reported.
 import { systemClock } from '@dle/common';
 import { LogStore } from '../../dist/index.js';
 
@@ -12,7 +12,7 @@ process.on('worker', (worker) => {
     postMessage.call(worker, message, buffers);
   };
   worker.on('message', ({ type, question }) => {
-    // The same thread creates key files, which do not count here.
+    // The same thread creates hint files, which do not count here.
     if (type === 'ask' && question.about === 'finished') written++;
   });
 });

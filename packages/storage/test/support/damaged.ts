@@ -129,7 +129,9 @@ export async function wholeRecords(
   return newest;
 }
 
-/** Returns the put or delete at `at` of an undamaged file, in the form of the log or a short one. */
+/**
+ * Returns the put or delete at `at` of an undamaged file, in the form of the log or a short one.
+ */
 function recordAt(bytes: Uint8Array, at: number): StoredRecord | undefined {
   if (bytes[at] !== RECORD_MAGIC && !isShort(bytes[at])) return undefined;
   const record = new StoredRecord(bytes);
@@ -143,7 +145,7 @@ function recordAt(bytes: Uint8Array, at: number): StoredRecord | undefined {
 }
 
 /**
- * Checks that no valid record is lost: the store shows the newest one of each key, unless a key
+ * Checks that no valid record is lost: the store shows the newest one of each key, unless a hint
  * file contains a later delete.
  */
 export function expectNewest(

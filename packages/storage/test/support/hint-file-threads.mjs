@@ -12,12 +12,12 @@ let skippedMs = 0;
 const clock = { ...systemClock, now: () => skippedMs };
 const options = { segmentSize: 6 * 1024 ** 2, compaction: { automatic: false } };
 const store = await LogStore.open(directory, options, { clock });
-const keyFiles = () => readdirSync(directory).filter((name) => name.endsWith('.directory')).length;
+const hintFiles = () => readdirSync(directory).filter((name) => name.endsWith('.directory')).length;
 const value = Buffer.alloc(5 * 1024 ** 2);
 for (let full = 1; full <= 3; full++) {
   skippedMs += 1_000 * seconds;
   await store.put('key', value);
-  while (keyFiles() < full) await setTimeout(5);
+  while (hintFiles() < full) await setTimeout(5);
 }
 console.log(`${threads} threads`);
 await store.close();

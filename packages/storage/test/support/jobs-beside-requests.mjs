@@ -1,10 +1,10 @@
-// Creates the key file of a segment of 7 MiB as a node or a store does, and prints one aspect.
+// Creates the hint file of a segment of 7 MiB as a node or a store does, and prints one aspect.
 import { readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { getPriority } from 'node:os';
 import { join } from 'node:path';
 import { systemClock } from '@dle/common';
 import { Background } from '../../dist/background/background.js';
-import { keyFileName, readKeyFileHeader } from '../../dist/hint-files/hint-file-format.js';
+import { hintFileName, readHintFileHeader } from '../../dist/hint-files/hint-file-format.js';
 import { LogStore } from '../../dist/index.js';
 import { segmentName } from '../../dist/log/segment-header.js';
 import { NodeVfs } from '../../dist/vfs/node-vfs.js';
@@ -23,8 +23,11 @@ await store.close();
 // A batch that does not fit into a segment gets one of its own size.
 let id = 1;
 while (statSync(join(directory, segmentName(id))).size < 7 * MIB) id++;
-const keyFile = join(directory, keyFileName(id));
-const { lastSequence } = readKeyFileHeader(readFileSync(keyFile), id, { name: keyFile, offset: 0 });
+const hintFile = join(directory, hintFileName(id));
+const { lastSequence } = readHintFileHeader(readFileSync(hintFile), id, {
+  name: hintFile,
+  offset: 0,
+});
 
 let [now, timers, threads] = [0, 0, 0];
 process.on('worker', () => threads++);
@@ -40,7 +43,7 @@ const clock = {
 const background = new Background({ vfs: new NodeVfs(), clock }, directory, kind === 'node');
 const alive = setInterval(() => undefined, 1_000);
 const build = () => {
-  rmSync(keyFile);
+  rmSync(hintFile);
   return background.build({ id, lastSequence });
 };
 

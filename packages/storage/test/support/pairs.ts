@@ -3,7 +3,7 @@ import type { LogStore } from '../../src/index.js';
 const textOf = (bytes: Uint8Array | undefined): string | undefined =>
   bytes && Buffer.from(bytes).toString();
 
-/** Returns all pairs of a store as text. Throws if ordered reads and the key index disagree. */
+/** Returns all pairs of a store as text. Throws if range scans and the key index disagree. */
 export async function pairsOf(store: LogStore): Promise<Map<string, string>> {
   const found = new Map<string, string>();
   for await (const [key, bytes] of store.iterator()) {

@@ -3,7 +3,7 @@ import type { KeyRange, LogStore } from '../../src/index.js';
 
 export type Pair = readonly [key: Uint8Array, value: Uint8Array];
 
-/** A simple model of ordered reads. */
+/** A simple model of range scans. */
 export class SortedModel {
   readonly #values: Map<string, Uint8Array>;
 

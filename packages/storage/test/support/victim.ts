@@ -71,7 +71,7 @@ class Victim {
 
 async function killStore(directory: string, round: number, compacts: boolean): Promise<void> {
   const victim = new Victim(directory, {
-    // With the smallest segments, key files are created too slowly for much compaction.
+    // With the smallest segments, hint files are created too slowly for much compaction.
     segmentSize: (compacts ? [32_768, 65_536, 131_072] : [4_096, 16_384, 65_536])[round % 3]!,
     durability: round % 4 === 3 ? 'none' : 'flush',
     compacts,

@@ -16,7 +16,7 @@ export const OLDEST_SERVED = { version: 8, release: '0.7.0' } as const;
  * on disk, is a part of the configuration.
  */
 export const VERSION_FOR = {
-  /** A node compresses its sorted segments. An older release cannot open its data then. */
+  /** A node compresses its sorted tables. An older release cannot open its data then. */
   compression: 8,
   /**
    * Pops have receipts by default. An older leader would not ask the witnesses of their replies.

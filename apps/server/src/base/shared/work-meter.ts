@@ -10,7 +10,7 @@ import { thresholds } from './thresholds.js';
 
 /** The work of looking up or changing a key, without its bytes. */
 export const KEY_WORK = 1_024;
-/** The work of beginning an ordered read. */
+/** The work of beginning a range scan. */
 export const LIST_WORK: number = 64 * KEY_WORK;
 
 /**

@@ -44,7 +44,7 @@ export interface NodeDamage {
  */
 export function isDamage(thrown: unknown): boolean {
   if (!(thrown instanceof DleError)) return false;
-  if (thrown.code === 'DLE_CORRUPT') return !isKeyFileDamage(thrown);
+  if (thrown.code === 'DLE_CORRUPT') return !isHintFileDamage(thrown);
   if (thrown.code !== 'DLE_IO' || !READ_OPERATIONS.has(thrown.details?.operation)) return false;
   return DAMAGE_CODES.has(systemCode(thrown.cause));
 }
@@ -85,8 +85,8 @@ export function missingDirectory(directory: string, cause?: unknown): DleError {
   return new DleError('DLE_IO', message, { cause });
 }
 
-/** Whether a key file is damaged. The store rebuilds key files by itself. */
-export function isKeyFileDamage({ code, details }: DleError): boolean {
+/** Whether a hint file is damaged. The store rebuilds hint files by itself. */
+export function isHintFileDamage({ code, details }: DleError): boolean {
   return code === 'DLE_CORRUPT' && String(details?.file).endsWith('.directory');
 }
 

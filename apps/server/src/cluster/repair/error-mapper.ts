@@ -1,7 +1,7 @@
 import { DleError, type DleErrorCode } from '@dle/common';
 import { LEADER_HINT } from '@dle/protocol/internal';
 import { unavailable } from '../../base/shared/errors.js';
-import { isKeyFileDamage } from '../data/damage.js';
+import { isHintFileDamage } from '../data/damage.js';
 import type { Consensus } from '../raft/raft-runner.js';
 
 /** Field in the details of an error: the code of a failure that only the answering node has. */
@@ -42,8 +42,8 @@ export class ErrorMapper {
     }
     if (isStopping() || error.effect === 'unknown') return error;
     if (error.code === 'DLE_UNAVAILABLE') return this.#withUnreachable(error);
-    // The replica is being replaced, or the store is rebuilding a damaged key file.
-    if (error.code === 'DLE_CLOSED' || isKeyFileDamage(error)) {
+    // The replica is being replaced, or the store is rebuilding a damaged hint file.
+    if (error.code === 'DLE_CLOSED' || isHintFileDamage(error)) {
       return unavailable('this node was briefly unavailable; try again', error);
     }
     const { stopped } = this.#components.consensus()?.raft ?? {};

@@ -7,7 +7,7 @@ import type { Consensus } from '../../cluster/raft/raft-runner.js';
 import type { Access } from '../../state/access/access.js';
 import type { StepsCall } from '../redis-steps/steps-write.js';
 import { type Attempt, type Call, lineFrom, mayRetry } from './call.js';
-import type { Commands } from './call-router.js';
+import type { CallRouter } from './call-router.js';
 import { type NodeSession, SESSION_TTL_MS } from './node-session.js';
 import { FATAL, type Suspects } from './suspects.js';
 
@@ -20,7 +20,7 @@ export interface CallFenceComponents {
   readonly patientClock: Clock;
   readonly waits: Waits;
   readonly access: Pick<Access, 'member'>;
-  readonly commands: Commands;
+  readonly commands: CallRouter;
   readonly consensus: () => Consensus | undefined;
 }
 

@@ -80,7 +80,7 @@ export interface ReadRound {
 }
 
 /** Runs the commands of Redis clients: reads at this node, and everything else at the leader. */
-export class Commands implements MemberCommands {
+export class CallRouter implements MemberCommands {
   /** Undefined if this node has no port for Redis clients. */
   port: Pick<RedisPort, 'answerInTurns'> | undefined;
   /** Undefined if this node has no port for Redis clients. */

@@ -2,7 +2,7 @@ import { type Clock, DleError, type Random } from '@dle/common';
 import type { SessionCall } from '@dle/protocol';
 import { MAX_SLOTS } from '@dle/protocol/internal';
 import type { Caller } from '../../state/access/access.js';
-import type { Commands } from './call-router.js';
+import type { CallRouter } from './call-router.js';
 
 /** The time to live of a session of a node, in milliseconds. Nothing keeps it alive. */
 export const SESSION_TTL_MS = 120_000;
@@ -12,7 +12,7 @@ const USED_MS = 60_000;
 export interface NodeSessionComponents {
   readonly clock: Clock;
   readonly random: Random;
-  readonly commands: Pick<Commands, 'openSession'>;
+  readonly commands: Pick<CallRouter, 'openSession'>;
 }
 
 /** Called with a call in a free slot, or with the reason why no session could be opened. */

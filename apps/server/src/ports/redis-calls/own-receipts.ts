@@ -5,7 +5,7 @@ import { type Cover, type CoveredPops, mayCover, type Receipt } from '@dle/redis
 import { clusterVersionOf, VERSION_FOR } from '../../base/shared/cluster-version.js';
 import type { Availability } from '../../cluster/raft/availability.js';
 import type { Consensus } from '../../cluster/raft/raft-runner.js';
-import type { Commands } from './call-router.js';
+import type { CallRouter } from './call-router.js';
 import { Stalls, type StallsComponents } from './stalls.js';
 import { partsOfId, tellWitnesses } from './witnesses.js';
 
@@ -17,7 +17,7 @@ export interface OwnReceiptsComponents extends StallsComponents {
   readonly availability: Pick<Availability, 'isCutOff'>;
   readonly random: Random;
   readonly logger: Logger;
-  readonly commands: Pick<Commands, 'settleReceipts'>;
+  readonly commands: Pick<CallRouter, 'settleReceipts'>;
   readonly consensus: () => Consensus | undefined;
 }
 

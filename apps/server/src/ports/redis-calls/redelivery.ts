@@ -5,7 +5,7 @@ import { failureOf, isError, splitArray } from '@dle/redis/internal';
 import { askMember } from '../../cluster/leader/operator-choice.js';
 import type { Consensus } from '../../cluster/raft/raft-runner.js';
 import { readReceipt } from '../redis-steps/receipts.js';
-import { type Commands, HELD, type Known } from './call-router.js';
+import { type CallRouter, HELD, type Known } from './call-router.js';
 import { partsOfId } from './witnesses.js';
 
 /**
@@ -22,7 +22,7 @@ export interface RedeliveryComponents {
   readonly clock: Clock;
   readonly turns: TimeBudget;
   readonly logger: Logger;
-  readonly commands: Pick<Commands, 'settleReceipts' | 'knownOf'>;
+  readonly commands: Pick<CallRouter, 'settleReceipts' | 'knownOf'>;
   readonly consensus: () => Consensus | undefined;
 }
 

@@ -19,7 +19,7 @@ import type { Subscription, SubscriptionComponents } from '../../state/feed/subs
 import { eventFlagsIn } from '../../state/records/key-events.js';
 import { databaseKey } from '../../state/records/system-keys.js';
 import { killScripts } from '../api/busy-leader.js';
-import type { Commands } from '../redis-calls/call-router.js';
+import type { CallRouter } from '../redis-calls/call-router.js';
 import { CommandRunner, type CommandRunnerComponents } from '../redis-calls/command-runner.js';
 import { followKeys } from './changed-keys.js';
 import { PeerQuestions } from './peer-questions.js';
@@ -33,7 +33,7 @@ export interface NodeBackendComponents extends CommandRunnerComponents, Subscrip
   readonly logger: Logger;
   readonly access: Access;
   readonly admission: Admission;
-  readonly commands: Commands;
+  readonly commands: CallRouter;
   readonly availability: Availability;
   readonly observed: ObservedKeys;
   readonly consensus: () => Consensus | undefined;

@@ -43,9 +43,9 @@ export class Tally implements KeyCounter {
   all = 0;
   /** The number of records of each kind, indexed by `kindOf(key)`. */
   readonly kinds: Float64Array = new Float64Array(256);
-  /** The ids of the sessions as Latin-1 text. A new leader needs them before any ordered read. */
+  /** The ids of the sessions as Latin-1 text. A new leader needs them before any range scan. */
   readonly sessions: Set<string> = new Set();
-  /** The ids of the receipts of pops. An ordered read would have to skip all deleted ones. */
+  /** The ids of the receipts of pops. A range scan would have to skip all deleted ones. */
   readonly receipts: Set<string> = new Set();
   deadlines = 0;
   /** By Redis database: the numbers of deadlines, and the sums of their times. */
@@ -246,7 +246,7 @@ export class KeyCounts {
   /** Indexes the existing queues. The iterator sees a snapshot, and `count` adds later changes. */
   async #count(signal: AbortSignal): Promise<void> {
     this.#queues = new QueueIndex();
-    // An empty store is skipped, because an ordered read first sorts the newest segments' keys.
+    // An empty store is skipped, because a range scan first sorts the newest segments' keys.
     if (this.#store.stats().keys > 0) await this.#listQueues(this.#queues, signal);
     this.#isComplete = !signal.aborted;
   }

@@ -68,7 +68,7 @@ export class RangeStrings {
     return { bytes: own, count: 1, paged: { bytes: size, assemble } };
   }
 
-  /** Assembles a paged string with one ordered read, which loads cold pages without blocking. */
+  /** Assembles a paged string with one range scan, which loads cold pages without blocking. */
   async #valueOf(stored: StoredPages, base: Uint8Array): Promise<Uint8Array> {
     const { id, head } = stored;
     if (head.length > MAX_VALUE_BYTES) return STRING_LABEL;

@@ -284,7 +284,7 @@ export class Replica {
 }
 
 /**
- * Whether other members must repair the damage. The store rebuilds key files and manifests by
+ * Whether other members must repair the damage. The store rebuilds hint files and manifests by
  * itself. A damaged frame may hold nothing that is needed, but the scrub would report its file for
  * as long as it exists.
  */

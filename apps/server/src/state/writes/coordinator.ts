@@ -397,7 +397,7 @@ export class Coordinator {
     this.clock.startLeading(raft.core.term);
     this.#expiry.startLeading();
     this.#leadership = new AbortController();
-    // The first ordered read sorts the keys of the active segment. That would delay the clients
+    // The first range scan sorts the keys of the active segment. That would delay the clients
     // that are reconnecting now, so the tasks of a leader begin after a whole interval.
     this.#loadSessions(this.#leadership.signal, REVIEW_MS);
     this.#reviewLater();

@@ -17,11 +17,11 @@ const NAME = operand('Name of the machine');
 
 const skip: CommandModule<ClusterArguments, SkipArguments> = {
   command: 'skip <name> <revision> [number]',
-  describe: 'Let all copies leave out a command that stops each of them',
+  describe: 'Let all replicas leave out a command that stops each of them',
   builder: (yargs) =>
     yargs
       .positional('name', NAME)
-      .positional('revision', operand('The revision that the error of the copies names'))
+      .positional('revision', operand('The revision that the error of the replicas names'))
       .positional('number', {
         describe: 'The command that it names, if the revision has several',
         type: 'string',
@@ -32,14 +32,14 @@ const skip: CommandModule<ClusterArguments, SkipArguments> = {
     const number = options.number === undefined ? undefined : numberOf('number')(options.number);
     await withClient(options, (client) => skipCommand(client, options.name, revision, number));
     process.stdout.write(
-      `command ${number ?? 1} of revision ${revision} is skipped: start the copies again\n`,
+      `command ${number ?? 1} of revision ${revision} is skipped: start the replicas again\n`,
     );
   },
 };
 
 const resolve: CommandModule<ClusterArguments, MachineArguments> = {
   command: 'resolve <name>',
-  describe: 'Let copies that have differed take snapshots again; replace the wrong ones first',
+  describe: 'Let replicas that have differed take snapshots again; replace the wrong ones first',
   builder: (yargs) =>
     yargs
       .positional('name', NAME)
@@ -49,7 +49,9 @@ const resolve: CommandModule<ClusterArguments, MachineArguments> = {
       resolveDifference(client, options.name),
     );
     process.stdout.write(
-      hasDiffered ? 'the copies take snapshots again\n' : 'no copy has reported a difference\n',
+      hasDiffered
+        ? 'the replicas take snapshots again\n'
+        : 'no replica has reported a difference\n',
     );
   },
 };

@@ -16,7 +16,7 @@ const MAX_RANDOM_BYTES: number = 16 * 1024 * 1024;
 
 /**
  * Replaces the SQL functions that read the clock or draw random numbers, so that they return the
- * same values in all copies.
+ * same values in all replicas.
  */
 export class SharedFunctions {
   /** A connection that still has the original functions of SQLite. */
@@ -43,7 +43,9 @@ export class SharedFunctions {
     });
   }
 
-  /** Sets the time and the random seed for the next command. All copies pass the same arguments. */
+  /**
+   * Sets the time and the random seed for the next command. All replicas pass the same arguments.
+   */
   begin(now: number, seed: string): void {
     this.#now = now;
     this.#seed = seed;
@@ -66,7 +68,7 @@ export class SharedFunctions {
     const places = TIME_AT[name]!;
     const values = given.length === places[0] ? [...given, 'now'] : [...given];
     if (values.slice(places.at(-1)! + 1).some((value) => /^(localtime|utc)$/.test(wordOf(value)))) {
-      throw refusal(`the time zone is not the same in all copies: give ${name}() an offset`);
+      throw refusal(`the time zone is not the same in all replicas: give ${name}() an offset`);
     }
     for (const at of places) {
       const word = wordOf(values[at]);

@@ -1,5 +1,5 @@
 /**
- * Distinguishes the errors of SQLite that are the same in every copy, and so are the answer of a
+ * Distinguishes the errors of SQLite that are the same in every replica, and so are the answer of a
  * command, from those that depend on one disk or process.
  */
 
@@ -39,7 +39,7 @@ const EXCEPTIONS: readonly (readonly [name: string, number: number, isAnswer: bo
   ['LOCKED_SHAREDCACHE', 262, false],
 ];
 
-/** Whether every copy that runs the same SQL on the same data gets this error. */
+/** Whether every replica that runs the same SQL on the same data gets this error. */
 export function isAnswer(error: unknown): boolean {
   // `node:sqlite` gives the number, and `better-sqlite3` the name.
   const { code, errcode } = Object(error) as { code?: unknown; errcode?: unknown };

@@ -1,4 +1,4 @@
-/** A command carries its SQL. So copies run the same statements, whatever code they have. */
+/** A command carries its SQL. So replicas run the same statements, whatever code they have. */
 
 import { isDate } from 'node:util/types';
 import type { Codec } from '@dle/common';

@@ -48,7 +48,7 @@ export class SqlRunner {
     const names = writer.query('SELECT name FROM sqlite_schema').map(({ name }) => name);
     if (names.length > 0 && !names.includes('dle_progress')) {
       const message =
-        'sqliteMachine: the file has tables that other copies lack: begin with a new file, and ' +
+        'sqliteMachine: the file has tables that other replicas lack: begin with a new file, and ' +
         'submit the data';
       throw new DleError('DLE_INVALID_ARGUMENT', message);
     }
@@ -120,7 +120,7 @@ export class SqlRunner {
 
   #migrate(number: number, sql: string): void {
     const writer = this.#writer;
-    // Copies that start together all submit the same migration. Only the first one runs.
+    // Replicas that start together all submit the same migration. Only the first one runs.
     if (this.migration(number) !== undefined) return;
     const statements = statementsOf(sql, true);
     // Turn foreign keys off, so that a migration can rebuild a table. Otherwise dropping the old
@@ -192,7 +192,7 @@ export class SqlRunner {
     }
     const [revision, number] = this.#stored;
     if (Number(rows[0]?.revision) !== revision || Number(rows[0]?.number) !== number) {
-      throw new Error('another copy has changed the file: give each copy a file of its own');
+      throw new Error('another replica has changed the file: give each replica a file of its own');
     }
   }
 

@@ -17,9 +17,9 @@ export type { SqlResult };
 export interface SqliteOptions<Database, Name extends string> {
   /** `Database` of `better-sqlite3`, or `DatabaseSync` of `node:sqlite`. */
   readonly Database: DatabaseClass<Database>;
-  /** Each copy needs a file of its own. */
+  /** Each replica needs a file of its own. */
   readonly file: string;
-  /** SQL by number, from 1 on. Each runs once for all copies, and must then stay as it is. */
+  /** SQL by number, from 1 on. Each runs once for all replicas, and must then stay as it is. */
   readonly migrations: Readonly<Record<number, string>>;
   /** SQL by name: one statement or several, with parameters such as `:id`. */
   readonly commands: Readonly<Record<Name, string>>;
@@ -34,7 +34,7 @@ export interface SqliteMachine<Database, Name extends string = string>
     Disposable {
   /** A connection for your queries. It cannot write. */
   readonly db: Database;
-  /** Closes the file. Close the copy first. Idempotent. */
+  /** Closes the file. Close the replica first. Idempotent. */
   close(): void;
 }
 
@@ -82,7 +82,7 @@ export function sqliteMachine<Database, Name extends string>(
     const reader = open(file);
     reader.exec('PRAGMA query_only = ON');
     removeAll(file + SCRATCH);
-    const start: Adapter['start'] = (copy) => migrate(runner, migrations, copy);
+    const start: Adapter['start'] = (replica) => migrate(runner, migrations, replica);
     const adapter: Adapter = { codec, start, read: () => runner.content() };
     const machine = { ...membersOf(runner, Database, file), [ADAPTER]: adapter };
     return { ...machine, db: reader.database, close, [Symbol.dispose]: close };
@@ -115,7 +115,7 @@ function membersOf(
       const scratch = newScratch();
       try {
         await withConnection(Database, file, (source) => {
-          // Begin a read transaction. It does not see later commands, so the copy can resume.
+          // Begin a read transaction. It does not see later commands, so the replica can resume.
           source.exec('BEGIN; SELECT * FROM dle_progress');
           resume();
           return source.copyTo(scratch);
@@ -131,7 +131,7 @@ function membersOf(
         await pipeline(chunks, createWriteStream(scratch));
         await withConnection(Database, scratch, (source) => {
           // Clear `applied`, which may name the cluster from before a backup. If the process
-          // crashes before the new value is stored, the copy restores again.
+          // crashes before the new value is stored, the replica restores again.
           source.exec('UPDATE dle_progress SET applied = NULL');
           return source.copyTo(file);
         });
@@ -147,15 +147,15 @@ function membersOf(
 async function migrate(
   runner: SqlRunner,
   migrations: readonly Migration[],
-  copy: Parameters<Adapter['start']>[0],
+  replica: Parameters<Adapter['start']>[0],
 ): Promise<void> {
   for (const migration of migrations) {
     const { number, sql } = migration;
     if (runner.migration(number) === undefined) {
       try {
-        await copy.submit(migration);
+        await replica.submit(migration);
       } catch (cause) {
-        if (isDleError(cause, 'DLE_RESULT_LOST')) await copy.sync();
+        if (isDleError(cause, 'DLE_RESULT_LOST')) await replica.sync();
         const why = `migration ${number} has failed, and changed nothing: ${messageOf(cause)}`;
         const error = isDleError(cause) ? cause : invalid(why, cause);
         if (runner.migration(number) === undefined) throw error;

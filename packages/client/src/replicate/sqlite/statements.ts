@@ -1,6 +1,6 @@
 /**
  * Splits SQL into statements, finds their parameters, and refuses SQL whose result could differ
- * between copies.
+ * between replicas.
  */
 
 import { refusal } from './result-codes.js';
@@ -41,7 +41,7 @@ export function statementsOf(sql: string, isMigration: boolean): Statement[] {
     const local = words.find(
       (word, at) => LOCAL_TABLE.test(word) || (words[at + 1] === '(' && LOCAL_FUNCTION.test(word)),
     );
-    if (local !== undefined) throw refusal(`${local} is not the same in all copies`);
+    if (local !== undefined) throw refusal(`${local} is not the same in all replicas`);
   }
   return statements;
 }

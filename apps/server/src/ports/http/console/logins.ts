@@ -148,7 +148,7 @@ export class ConsoleLogins {
       ...this.#components.access.adminHashes.filter(isLike),
       ...used.filter((hash) => this.state.read(tokenKey(hash)) !== undefined),
     ];
-    // Scan the store only if necessary, because an ordered read costs more than reading one key.
+    // Scan the store only if necessary, because a range scan costs more than reading one key.
     if (found.length > 0) return found;
     const gte = tokenKey(start);
     for await (const key of this.#node.replica()?.store.keys({ gte, lt: prefixEnd(gte)! }) ?? []) {
