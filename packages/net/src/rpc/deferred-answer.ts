@@ -13,7 +13,7 @@ export type WaitingChanged = (bytes: number) => void;
 
 /**
  * An answer that the handler gives later. It calls back synchronously. Promises need several extra
- * microtasks, which took a sixth of the leader's time for a put.
+ * microtasks, which are a large part of the leader's work for a put.
  */
 export class DeferredAnswer {
   #outcome: Outcome | undefined;

@@ -47,8 +47,7 @@ const EXTENSION_MS = 250;
  *
  * The low bits of an id select a slot of an array. Ids whose slot is occupied are skipped. A `Map`
  * with as many inserts as deletes is rebuilt frequently, and its old tables keep deleted entries
- * alive in the old generation of the garbage collector. This took a third of a client's time for a
- * put.
+ * alive in the old generation of the garbage collector.
  */
 export class PendingRequests {
   readonly #clock: Clock;

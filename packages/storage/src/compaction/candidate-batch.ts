@@ -242,8 +242,8 @@ export function candidateMerge(
 }
 
 /**
- * The merge in the addon. It is faster, and needs no JIT compilation: V8 took a quarter of a second
- * in other threads to compile the TypeScript merge, which delayed the main thread.
+ * The merge in the addon. It is faster, and needs no JIT compilation: V8 compiles the TypeScript
+ * merge in other threads, which delays the main thread.
  */
 class NativeCandidateMerge implements HintFileMerge {
   readonly #native: CandidateMerge;

@@ -446,7 +446,7 @@ const MAX_KEPT = 8;
 
 /**
  * Reuses memory for batches. New memory for each batch would come from the system, and would count
- * towards the next garbage collection. That took a third of the time of writing.
+ * towards the next garbage collection.
  */
 class BatchBuffers {
   readonly #free: Uint8Array[] = [];
