@@ -9,7 +9,7 @@ const PROTOCOL = new URL('../../protocol/src/message.ts', import.meta.url);
 
 it('each reason names a kind of message, a file or a folder that exists', () => {
   const paths = sourcePaths();
-  const names = [...MESSAGE_KINDS, ...paths, ...paths.map((path) => path.replace(/\/.*/, '/'))];
+  const names = [...MESSAGE_KINDS, ...paths, ...paths.map((path) => path.replace(/[^/]*$/, ''))];
   expect(Object.keys(REASONS).filter((name) => !names.includes(name))).toEqual([]);
 });
 

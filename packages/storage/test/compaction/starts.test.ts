@@ -138,7 +138,7 @@ describe('compact', () => {
     };
     const value = await overwrite(store);
     await store.compact();
-    expect(store.stats()).toMatchObject({ sortedRuns: 0, hintFiles: { built: 0 } });
+    expect(store.stats()).toMatchObject({ sortedRuns: 0, keyFiles: { built: 0 } });
     vfs.createSync = create;
     await store.compact();
     expectAll(store, value);

@@ -95,8 +95,8 @@ try {
 } catch (thrown) {
   say('unclosed', named(thrown));
 }
-const { hintFiles, poisoned, compaction } = store.stats();
-say('stats', JSON.stringify({ ...hintFiles, poisoned, failedJobs: compaction.failed }));
+const { keyFiles, poisoned, compaction } = store.stats();
+say('stats', JSON.stringify({ ...keyFiles, poisoned, failedJobs: compaction.failed }));
 try {
   const again = await LogStore.open(directory, options);
   say('again', again.stats().keys);
