@@ -144,10 +144,10 @@ describe('behind a dropped command', () => {
   });
 });
 
-it('a routine refusal is known by its reason, and by its text only if it has none', () => {
+it('a routine refusal is known by its reason, and not by its text', () => {
   const { code, message, details } = OUT_OF_ORDER;
   expect(isRoutine(new DleError(code, 'another text', { details }))).toBe(true);
-  expect(isRoutine(new DleError(code, message))).toBe(true);
+  expect(isRoutine(new DleError(code, message))).toBe(false);
   expect(isRoutine(new DleError(code, message, { details: { reason: 'other' } }))).toBe(false);
 });
 
