@@ -256,7 +256,7 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
       }
       case 'get':
       case 'read':
-        return this.#reads.get(request, request.level, caller);
+        return this.#reads.get(request, request.level, rpc, caller);
       case 'txn':
         return this.#atLeader(request, caller, (consensus) => {
           const transactions = readTransactions(request.raw);

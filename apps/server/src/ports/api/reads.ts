@@ -1,6 +1,6 @@
 import { FIRST_WAIT_MS } from '@dle/client/internal';
 import { DleError, isDleError } from '@dle/common';
-import { quickNow, type TurnComponents, whenTime } from '@dle/common/internal';
+import { quickNow, type TurnComponents } from '@dle/common/internal';
 import { type Answer, type Control, DeferredAnswer, type Rpc } from '@dle/net';
 import {
   type ClientRequest,
@@ -40,6 +40,7 @@ import type { Replica } from '../../state/replica/replica.js';
 import type { SettlePoll } from '../../state/watches/poll.js';
 import { historyReplaced } from '../../state/watches/watches.js';
 import type { Coordinator } from '../../state/writes/coordinator.js';
+import { ConnectionTurns } from './connection-turns.js';
 import type { LeaderTime } from './leader-time.js';
 import type { Responder } from './responder.js';
 
@@ -51,6 +52,9 @@ type IndexedLevel = Exclude<ReadLevel, 'stale'>;
  * the refusal of a call that asks for too many large values.
  */
 const READ_AT_ONCE = 16;
+
+/** Ends a read whose answer nobody would get. */
+const CLIENT_GONE = unavailable('the connection was closed while the read waited');
 
 export interface ReadsComponents extends TurnComponents {
   readonly responder: Responder;
@@ -77,14 +81,17 @@ export class Reads {
   readonly #components: ReadsComponents;
   /** The connections on which this node has answered a watch. */
   readonly #watching = new WeakSet<Rpc>();
+  readonly #turns: ConnectionTurns;
 
   constructor(components: ReadsComponents) {
     this.#components = components;
+    this.#turns = new ConnectionTurns(components);
   }
 
   get(
     request: GetRequest | ReadRequest,
     level: ReadLevel,
+    rpc: Rpc,
     caller: Caller,
   ): Answer | DeferredAnswer | Promise<Answer> {
     const { consensus, atLeader } = this.#components;
@@ -95,7 +102,7 @@ export class Reads {
       return coordinator?.read(rehearsalOf(request), (disk) => disk.attempt(read)) ?? read();
     }
     const serve = (serving: Consensus): DeferredAnswer =>
-      this.#read(serving, request, level, caller);
+      this.#read(serving, request, level, rpc, caller);
     // While this node applies entries late because it waits for cold records, a read here would be
     // late too, so the leader serves it.
     const isDelayed = !request.forwarded && consensus().replica.store.cold.delaysEntries;
@@ -228,6 +235,7 @@ export class Reads {
     consensus: Consensus,
     request: GetRequest | ReadRequest,
     level: IndexedLevel,
+    rpc: Rpc,
     caller: Caller,
   ): DeferredAnswer {
     const { responder, clock, slowLog } = this.#components;
@@ -235,13 +243,17 @@ export class Reads {
     const isStart = request.op === 'read' && request.raw.length === 0;
     const start = isStart ? watchStart(consensus) : undefined;
     const respond = (): void => {
+      if (rpc.closedReason !== undefined) {
+        responder.fail(later, CLIENT_GONE);
+        return;
+      }
       const beganAt = quickNow(clock);
       responder.respond(later, () => this.#answer(consensus, request, caller, start));
       noteIfSlow(slowLog, quickNow(clock) - beganAt, caller, request);
     };
     consensus.raft.read((error) => {
       if (error !== undefined) responder.fail(later, error);
-      else whenTime(this.#components, respond);
+      else this.#turns.whenTime(rpc, respond);
     }, level);
     return later;
   }
