@@ -371,6 +371,7 @@ describe('dle member and dle transfer', () => {
     const commands: readonly (readonly [string, string, object])[] = [
       ['member add 4 127.0.0.1:9004', 'node 4 is a learner', { index: 7 }],
       ['member add 3 127.0.0.1:9013', 'node 3 is at 127.0.0.1:9013, as of index 7', { index: 7 }],
+      ['member add 4 127.0.0.1:9004 --promote', 'node 4 is a voter, as of index 7', { index: 7 }],
       ['member promote 4', 'node 4 is a voter, as of index 7', { index: 7 }],
       ['member remove 2', 'node 2 is removed, as of index 7', { index: 7 }],
       ['member replace 2 4@127.0.0.1:9004', 'node 4 has replaced node 2', { index: 7 }],

@@ -4,6 +4,7 @@ import { isAddress } from '@dle/net/internal';
 import type { NodeStatus } from '@dle/protocol';
 import { MAX_NODE_ID } from '@dle/protocol/internal';
 import type { CommandModule } from 'yargs';
+import type { Client } from '../../client.js';
 import { statusOf } from '../../survey/survey.js';
 import {
   type ClusterArguments,
@@ -47,26 +48,36 @@ function rows({ members, node }: NodeStatus): string[][] {
 interface AddArguments extends ClusterArguments, JsonArguments {
   readonly id: string;
   readonly address: string;
+  readonly promote: boolean | undefined;
 }
 
 const addCommand: CommandModule<ClusterArguments, AddArguments> = {
   command: 'add <id> <address>',
-  describe: 'Add a new, empty node as a learner, or change the address of a member',
+  describe: 'Add a new, empty node, or change the address of a member',
   builder: (yargs) =>
     withJson(
       yargs
         .positional('id', operand('The --id of the new node, which was never used in this cluster'))
-        .positional('address', operand('host:port of the new node; start it first, with --join')),
+        .positional('address', operand('host:port of the new node; start it first, with --join'))
+        .option('promote', {
+          describe: 'Make the node a voter, once it has caught up',
+          type: 'boolean',
+        })
+        .describe('timeout', 'How long to retry [default: 10s, with --promote 60s]')
+        .epilogue(
+          'The new node becomes a learner, which receives all data but does not vote. With ' +
+            '--promote, retry the command to continue after a timeout.',
+        ),
       '{"index":…}',
     ).example([
       ['dle-server --id 4 --port 9004 --join', 'start it'],
-      ['$0 member add 4 127.0.0.1:9004', 'add it'],
-      ['$0 member promote 4', 'make it a voter'],
+      ['$0 member add 4 127.0.0.1:9004 --promote', 'add it as a voter'],
     ]),
   async handler(options) {
-    const { json } = options;
+    const { json, promote } = options;
     const id = parseMemberId(options.id);
     const address = parseMemberAddress(options.address);
+    if (promote) return promoteMember(options, id, (client) => client.addMember(id, address));
     const { result, isVoter } = await withClient(options, async (client) => {
       const { members } = await client.status();
       const isVoter = members.some((member) => member.id === id && member.kind === 'voter');
@@ -98,12 +109,23 @@ const promoteCommand: CommandModule<ClusterArguments, PromoteArguments> = {
       '{"index":…}',
     ).example('$0 member promote 4 --timeout 10m', 'wait longer'),
   async handler(options) {
-    const { json, timeout = CATCH_UP_TIMEOUT_MS } = options;
-    const id = parseMemberId(options.id);
-    const result = await withClient({ ...options, timeout }, (client) => client.promoteMember(id));
-    printResult(json, result, `node ${id} is a voter, as of index ${result.index}`);
+    await promoteMember(options, parseMemberId(options.id));
   },
 };
+
+/** Runs `prepare`, waits until the node has caught up, and makes it a voter. */
+async function promoteMember(
+  options: ClusterArguments & JsonArguments,
+  id: number,
+  prepare?: (client: Client) => Promise<unknown>,
+): Promise<void> {
+  const { json, timeout = CATCH_UP_TIMEOUT_MS } = options;
+  const result = await withClient({ ...options, timeout }, async (client) => {
+    await prepare?.(client);
+    return client.promoteMember(id);
+  });
+  printResult(json, result, `node ${id} is a voter, as of index ${result.index}`);
+}
 
 interface RemoveArguments extends ClusterArguments, JsonArguments {
   readonly id: string;
