@@ -148,6 +148,9 @@ importers:
       '@dle/common':
         specifier: workspace:*
         version: link:../../packages/common
+      '@dle/net':
+        specifier: workspace:*
+        version: link:../../packages/net
       '@dle/protocol':
         specifier: workspace:*
         version: link:../../packages/protocol

@@ -65,7 +65,7 @@ const ROWS = {
     ['compaction'],
     ['chunks'],
     ['background'],
-    ['snapshot', 'backup', 'repair'],
+    ['snapshot', 'backup', 'repair', 'sharing'],
     ['store'],
     ['cli'],
   ],

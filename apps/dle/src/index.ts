@@ -29,3 +29,4 @@ export { DELETE_KEY, DleError, type DleErrorCode, isDleError } from '@dle/common
 export type { NodeOptions } from '@dle/server';
 export { LogStore, type LogStoreOptions, nativeStatus } from '@dle/storage';
 export { createNode, DleNode } from './node.js';
+export { type OpenOptions, open } from './open/open.js';

@@ -2,34 +2,9 @@
  * `createNode` and `DleNode` of `@dle/server`, without loading it before a node starts. The server
  * is more than half of the package, and most applications only connect to one.
  */
-import { DleError } from '@dle/common';
 import type { NodeStatus } from '@dle/protocol';
 import type { NodeComponents, NodeOptions, DleNode as ServerNode } from '@dle/server';
-import loadServer from './load-server.cjs';
-
-type Server = ReturnType<typeof loadServer>;
-
-/** Bundlers must not follow the `import()`, so the path is put together when it runs. */
-const SERVER_PATH = ['.', 'embedded-server.js'];
-
-function importServer(): Promise<Server> {
-  return import(/* webpackIgnore: true */ /* @vite-ignore */ SERVER_PATH.join('/'));
-}
-
-/** Calls `start` with the server: at once if `require` can load it, and else after an `import()`. */
-function withServer(start: (server: Server) => Promise<ServerNode>): Promise<ServerNode> {
-  let server: Server;
-  try {
-    server = loadServer();
-  } catch (thrown) {
-    // Some runtimes cannot `require` an ES module, and Node cannot while it is still importing a
-    // part of that module.
-    return importServer().then(start, () => Promise.reject(thrown));
-  }
-  // Under tsx, `require` loads a second copy of all modules, with another `DleError`. Use
-  // `import()` then.
-  return server.DleError === DleError ? start(server) : importServer().then(start);
-}
+import { withServer } from './with-server.js';
 
 let wrap: (node: ServerNode) => DleNode;
 

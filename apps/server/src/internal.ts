@@ -16,5 +16,6 @@ export {
   type WrittenBackup,
   writeBackup,
 } from './cluster/backup/write-backup.js';
+export { type Holder, startHolder } from './node/holder.js';
 export { Tally } from './state/records/key-counts.js';
 export { firstConfiguration } from './state/records/membership.js';

@@ -19,5 +19,4 @@ export { isFile, print } from './output.js';
 export { linkedPath } from './output-file.js';
 export { bytesToJson, jsonlWriter } from './records/json.js';
 export { tsvWriter } from './records/tsv.js';
-export { variableIn, withoutQuotes } from './variable.js';
 export { wordsBehind } from './words.js';

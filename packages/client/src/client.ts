@@ -92,7 +92,6 @@ import { logState, StateEvents, type StateListener } from './sessions/state-even
 import { Transactions } from './sessions/transactions.js';
 import { WriteGate } from './sessions/write-gate.js';
 import {
-  isPlain,
   PUT_OPTIONS,
   type PutOptions,
   WRITE_OPTIONS,
@@ -101,6 +100,7 @@ import {
 import { Space } from './space.js';
 import { perform } from './transport/call.js';
 import { Calls, openTransport } from './transport/calls.js';
+import type { LocalNode } from './transport/local-node.js';
 import type { NodeConnection } from './transport/node-connection.js';
 import { PLAIN_DELETE } from './transport/write-line.js';
 import type { Live, LiveOptions } from './watch/live.js';
@@ -114,6 +114,8 @@ export interface ClientComponents {
   readonly logger?: Logger;
   /** Default: TCP or TLS sockets of the operating system. */
   readonly sockets?: Sockets;
+  /** Set by `open`. @internal */
+  readonly local?: LocalNode;
 }
 
 /**
@@ -170,7 +172,7 @@ export class Client implements AsyncDisposable {
     const { clock = systemClock, random = systemRandom, logger = own ?? silentLogger } = given;
     const { sockets = tls === undefined ? idleSockets : new TlsSockets(tls) } = given;
     const warn = warningsTo(own);
-    const shared = { clock, random, logger, warn, sockets, token };
+    const shared = { clock, random, logger, warn, sockets, token, local: given.local };
     const states = new StateEvents({ clock, warn });
     if (own !== undefined) states.on('state', (state) => logState(own, state));
     const components = openTransport({ ...shared, states, keepAlive: new KeepAlive() }, endpoints);
@@ -236,7 +238,7 @@ export class Client implements AsyncDisposable {
 
   #put(key: Bytes, value: Bytes, options: PutOptions | undefined): Promise<Written> {
     try {
-      if ((options && !isPlain(options)) || this.#writes.isLed(key)) {
+      if (!this.#writes.isPlain(options) || this.#writes.isLed(key)) {
         return this.#calls.components.pending.add(
           this.#writes.put(transientKeyOf(key), transientBytesOf(value, 'value'), options ?? {}),
         );
@@ -274,7 +276,7 @@ export class Client implements AsyncDisposable {
   }
 
   #del(key: Bytes, options: WriteOptions | undefined): Promise<Written & { existed: boolean }> {
-    if (options && !isPlain(options)) return this.#writes.del(keyOf(key), options);
+    if (!this.#writes.isPlain(options)) return this.#writes.del(keyOf(key), options ?? {});
     checkGuarded(options, WRITE_OPTIONS, 'del');
     const envelope = delRequest(bytesOf(key, 'key'));
     const send = ({ timeoutMs, signal }: CallLimits) => {
@@ -739,6 +741,7 @@ export class Client implements AsyncDisposable {
     this.#gate.close();
     components.queue.close();
     await closed;
+    await components.local?.close();
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -66,6 +66,7 @@ export * from './turns.js';
 export { TypedRecords } from './typed-records.js';
 export { untilAborted } from './until-aborted.js';
 export { valueAfterUpdate } from './update.js';
+export { variableIn, withoutQuotes } from './variable.js';
 export { BUILD_VERSION, compareVersions, VERSION } from './version.js';
 export { type ObserveLine, WaitingLines } from './waiting-lines.js';
 export { type Resolvers, withResolvers } from './with-resolvers.js';

@@ -5,10 +5,12 @@
 
 export { maxDescriptors } from './admission/max-connections.js';
 export { checkEnds, laneOf, laneTiming, newestFrom, sendOrDrop } from './members/lanes.js';
-export { isAddress } from './sockets/address.js';
+export { DIRECTORY_ADDRESS, isAddress } from './sockets/address.js';
 export { certificateProblem } from './sockets/connect-error.js';
+export { withDirectIo } from './sockets/direct-io.js';
 export { canonicalHost, isLoopback, isWildcard } from './sockets/hosts.js';
 export { listenError } from './sockets/listen-error.js';
+export { memorySockets } from './sockets/memory-sockets.js';
 export { openSocket } from './sockets/open-socket.js';
 export { idleSockets } from './sockets/sockets.js';
 export { certificatesIn, chainOf, textIn } from './tls/pem.js';
@@ -17,4 +19,4 @@ export { encodeControl } from './wire/control.js';
 export { FRAME_HEADER_BYTES, FrameKind, viewed, writeFrameHeader } from './wire/frame.js';
 export { FrameParser } from './wire/frame-parser.js';
 export { DEFAULT_MAX_SHARED_BYTES } from './wire/limits.js';
-export { EMPTY_CONTROL } from './wire/types.js';
+export { DIRECTORY_LANE, EMPTY_CONTROL } from './wire/types.js';

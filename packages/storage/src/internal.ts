@@ -35,9 +35,11 @@ export {
   MAX_ENTRY_RECORDS,
   segmentBytesFor,
 } from './shared/limits.js';
+export { type Hold, SharedDirectory } from './sharing/shared-directory.js';
 export type { SnapshotExport } from './snapshot/snapshot-export.js';
 export type { ImportOptions, SnapshotImporter } from './snapshot/snapshot-importer.js';
 export { abandonSnapshot, discardImport } from './snapshot/staging.js';
+export { waitForLock } from './store/lock-wait.js';
 export { backlogOf, longReadsOf, readersOf } from './store/node-parts.js';
 export { absolutePath } from './vfs/absolute-path.js';
 export { isRunning } from './vfs/lock-holder.js';

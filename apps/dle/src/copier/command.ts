@@ -8,7 +8,6 @@ import {
   isFile,
   isStandardInput,
   switchOption,
-  variableIn,
 } from '@dle/cli-kit/internal';
 import {
   type ClusterArguments,
@@ -17,6 +16,7 @@ import {
   interruptible,
 } from '@dle/client/internal/cli';
 import { DleError, isDleError } from '@dle/common';
+import { variableIn } from '@dle/common/internal';
 import { type Address, DATABASES, isAddress, parseAddress, socketAt } from './address.js';
 import type { Server } from './connection.js';
 import type { Report } from './report.js';

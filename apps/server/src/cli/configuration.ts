@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs';
 import { inspect, isDeepStrictEqual } from 'node:util';
 import { UsageError } from '@dle/cli-kit';
-import { readWholeText, variableIn, withoutQuotes } from '@dle/cli-kit/internal';
+import { readWholeText } from '@dle/cli-kit/internal';
 import { DleError } from '@dle/common';
-import { closest } from '@dle/common/internal';
+import { closest, variableIn, withoutQuotes } from '@dle/common/internal';
 import { formatAddress } from '@dle/net';
 import { type NameOption, type NodeOptions, resolveOptions } from '../node/options.js';
 import { type ChosenId, chooseId } from './auto-id.js';

@@ -11,6 +11,7 @@ import type {
   Welcome,
 } from '@dle/net';
 import { commonProtocol, parseAddress } from '@dle/net';
+import { DIRECTORY_LANE } from '@dle/net/internal';
 import { NEWEST_CLUSTER_VERSION } from '@dle/protocol/internal';
 import type { Credentials } from '../base/security/credentials.js';
 import { outdated } from '../base/shared/cluster-version.js';
@@ -105,7 +106,8 @@ export class NodeAcceptor implements Acceptor {
     if (role === 'client') {
       const caller = access.callerWith(rpc.hello.token);
       caller.address = rpc.remote;
-      if (rpc.hello.level !== undefined) this.#notices.add(rpc);
+      // The client of a directory has no other way in.
+      if (rpc.hello.level !== undefined && lane !== DIRECTORY_LANE) this.#notices.add(rpc);
       return {
         request: (control, raw, rpc) => {
           availability.notifyIfUnfit(rpc);

@@ -1,5 +1,6 @@
 import type { DleError } from '@dle/common';
 import { type Resolvers, withResolvers } from '@dle/common/internal';
+import type { FairTurns } from '@dle/net';
 import { NEWEST_CLUSTER_VERSION } from '@dle/protocol/internal';
 import type { LogStore } from '@dle/storage';
 import type { BusySections } from '../base/shared/busy.js';
@@ -12,11 +13,20 @@ import type { Roster } from '../cluster/peers/roster.js';
 import type { Consensus } from '../cluster/raft/raft-runner.js';
 import type { Replica } from '../state/replica/replica.js';
 import type { Life, Parts } from './life.js';
+import type { NodeServices } from './node-services.js';
 
-/** What simulations read about a node. */
+/** What simulations and the holder of a directory read about a node. */
 export type NodeInternals = Pick<
   NodeState,
-  'busy' | 'cluster' | 'consensus' | 'failure' | 'handled' | 'isWaiting' | 'life' | 'store'
+  | 'busy'
+  | 'cluster'
+  | 'consensus'
+  | 'failure'
+  | 'handled'
+  | 'isWaiting'
+  | 'life'
+  | 'store'
+  | 'turns'
 >;
 
 /** The state of a node, as its parts read it. */
@@ -31,13 +41,20 @@ export class NodeState {
   requests: { readonly total: number } | undefined;
   readonly life: Life;
   readonly busy: BusySections;
+  readonly turns: FairTurns;
   /** The members that this node knows. */
   readonly roster: Roster;
   #self: Member;
   /** Resolves when the cluster and the members in the files of this node are known. */
   readonly stored: Resolvers<void> = withResolvers();
 
-  constructor(life: Life, roster: Roster, self: Member, busy: BusySections) {
+  constructor(
+    life: Life,
+    roster: Roster,
+    self: Member,
+    { busy, turns }: Pick<NodeServices, 'busy' | 'turns'>,
+  ) {
+    this.turns = turns;
     this.busy = busy;
     this.life = life;
     this.roster = roster;

@@ -27,6 +27,7 @@ import { PeerQuestions } from '../ports/redis-port/peer-questions.js';
 import { RedisService } from '../ports/redis-port/redis-service.js';
 import { replacement } from '../state/records/membership.js';
 import { ClusterMember } from './cluster-member.js';
+import { DirectoryPort } from './directory-port.js';
 import { CLOSING_STEPS, type ClosingStep, Life } from './life.js';
 import { NodeAcceptor } from './node-acceptor.js';
 import { type NodeData, openData } from './node-data.js';
@@ -93,13 +94,29 @@ export class DleNode {
     options: ResolvedOptions,
     components: NodeComponents & LowerLimits,
   ): Promise<DleNode> {
+    // Resolved once, because the working directory of the process can change.
+    const directory = resolve(options.dataDir, `node-${options.id}`);
+    // An injected file system has no folders that people have restored or moved.
+    const isReal = components.vfs === undefined;
+    if (isReal) await refuseNestedNode(components.logger, directory);
+    refuseOpenAccess(options);
+    const { directoryPort = isReal ? await DirectoryPort.takeOver(directory) : undefined } =
+      components;
+    try {
+      return await DleNode.#startIn(directory, options, { ...components, directoryPort });
+    } catch (thrown) {
+      await directoryPort?.release();
+      throw thrown;
+    }
+  }
+
+  static async #startIn(
+    directory: string,
+    options: ResolvedOptions,
+    components: NodeComponents & LowerLimits,
+  ): Promise<DleNode> {
     const { vfs = new NodeVfs() } = components;
     const { id, host, port, advertise } = options;
-    // Resolved once, because the working directory of the process can change.
-    const directory = resolve(options.dataDir, `node-${id}`);
-    // An injected file system has no folders that people have restored or moved.
-    if (components.vfs === undefined) await refuseNestedNode(components.logger, directory);
-    refuseOpenAccess(options);
     const roster = new Roster();
     const services = await openServices(components, options, () => roster.wantsTokens);
     const { sockets = services.credentials.sockets } = components;
@@ -121,7 +138,7 @@ export class DleNode {
       throw thrown;
     });
     const self = { id, instance, address: advertise ?? formatAddress({ host, port }) };
-    const state = new NodeState(life, roster, self, busy);
+    const state = new NodeState(life, roster, self, services);
     state.requests = metrics.requests;
     state.http = services.monitoring?.address;
     const node = new DleNode(options, parts, data, services, state, stopping);
@@ -249,7 +266,7 @@ export class DleNode {
       closeIdentityFile: () => state.parts.member?.identity.close(),
       closeServices: () => {
         availability.close();
-        return services.close();
+        return services.close().finally(() => components.directoryPort?.release());
       },
     };
     // Prevents an unhandled rejection in programs that do not use `closed`.
@@ -327,6 +344,11 @@ export class DleNode {
     const { port } = await this.#server.listen();
     const { host, advertise } = this.#options;
     if (advertise === undefined) this.#state.setAddress(formatAddress({ host, port }));
+    const { directoryPort, sockets } = this.#components;
+    if (directoryPort !== undefined && directoryPort !== sockets) {
+      await this.#server.listenOn(directoryPort, 'directory');
+      directoryPort.open(this.#state);
+    }
     this.#redis = await this.#openRedisPort();
     const { id, instance, address } = this.#state.self;
     this.#components.logger.info({ id, instance, address }, `listening on ${address}`);

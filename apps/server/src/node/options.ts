@@ -23,6 +23,7 @@ import type { PeerHint } from '../base/shared/member.js';
 import { DEFAULT_STEP_LIMITS } from '../base/shared/step-limits.js';
 import type { StartBeatThread } from '../cluster/peers/busy-heartbeats/heartbeat-thread.js';
 import type { CoreTuning } from '../cluster/raft/raft-runner.js';
+import type { DirectoryPort } from './directory-port.js';
 
 /** For tests, which cannot afford to reach the real limits. */
 export interface LowerLimits {
@@ -189,6 +190,8 @@ export interface NodeComponents {
   readonly sockets?: Sockets;
   /** Default: a real thread, unless `sockets` is set. @internal */
   readonly startBeatThread?: StartBeatThread | undefined;
+  /** The socket in a directory that `open` holds. Default: taken over from it. @internal */
+  readonly directoryPort?: DirectoryPort | undefined;
   /** The defaults suit every deployment; simulations draw unusual values. @internal */
   readonly tuning?: {
     readonly store?: Omit<LogStoreOptions, 'segmentSize' | 'replicated'>;

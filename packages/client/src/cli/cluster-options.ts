@@ -1,5 +1,6 @@
 import { UsageError } from '@dle/cli-kit';
-import { complain, EXIT_FAILED, variableIn } from '@dle/cli-kit/internal';
+import { complain, EXIT_FAILED } from '@dle/cli-kit/internal';
+import { variableIn } from '@dle/common/internal';
 import { isAddress } from '@dle/net/internal';
 import type { Argv, CommandModule } from 'yargs';
 import { describeDuration, NO_TIMEOUT_MS } from '../base/duration.js';

@@ -83,6 +83,12 @@ export class Gets {
     timeoutMs: number,
     signal: AbortSignal | undefined,
   ): Promise<Value> {
+    if (this.#calls.components.local?.isHere === true) {
+      // A node in this thread answers at once, so a batch would gain nothing.
+      return new Promise((resolve, reject) => {
+        this.#sendOne({ key, resolve, reject }, { level, timeoutMs, signal }, 0, false);
+      });
+    }
     const { open } = this.#batcher;
     const fits = open instanceof GetBatch && open.accepts(level, timeoutMs, signal);
     if (!fits) this.#calls.components.pending.begin();
@@ -144,8 +150,13 @@ export class Gets {
     });
   }
 
-  #sendEach(
-    { level, timeoutMs, signal, gets }: GetBatch,
+  #sendEach(batch: GetBatch, spentMs: number, isBatched: boolean): void {
+    for (const get of batch.gets) this.#sendOne(get, batch, spentMs, isBatched);
+  }
+
+  #sendOne(
+    { key, resolve, reject }: Get,
+    { level, timeoutMs, signal }: Pick<GetBatch, 'level' | 'timeoutMs' | 'signal'>,
     spentMs: number,
     isBatched: boolean,
   ): void {
@@ -156,32 +167,30 @@ export class Gets {
       return value;
     };
     const { pending } = this.#calls.components;
-    for (const { key, resolve, reject } of gets) {
-      const call = {
-        name: 'get',
-        envelope: getRequest(key, level),
-        idempotent: true,
-        isBatched,
-        route,
-        parse,
-        spentMs,
-        timeoutMs,
-        signal,
-      };
-      pending.begin();
-      begin(
-        this.#calls.components,
-        call,
-        (value) => {
-          pending.end();
-          resolve(value);
-        },
-        (error) => {
-          pending.end();
-          reject(error);
-        },
-      );
-    }
+    const call = {
+      name: 'get',
+      envelope: getRequest(key, level),
+      idempotent: true,
+      isBatched,
+      route,
+      parse,
+      spentMs,
+      timeoutMs,
+      signal,
+    };
+    pending.begin();
+    begin(
+      this.#calls.components,
+      call,
+      (value) => {
+        pending.end();
+        resolve(value);
+      },
+      (error) => {
+        pending.end();
+        reject(error);
+      },
+    );
   }
 
   #answered(

@@ -17,6 +17,7 @@ import {
   checkFlag,
   checkSession,
   conditionsOf,
+  isPlain,
   PUT_OPTIONS,
   type PutOptions,
   throwIfFailed,
@@ -119,19 +120,40 @@ export class Writes {
     return this.#led.size > 0 && this.#led.has(latin1(bytesOf(key, 'key')));
   }
 
+  /** Whether a put or delete needs no transaction. */
+  isPlain(options: PutOptions | undefined): boolean {
+    return !this.#isNodeElsewhere() && (!options || isPlain(options));
+  }
+
+  /** Another process holds the directory. Its end is ordinary, and must fail no write. */
+  #isNodeElsewhere(): boolean {
+    return this.#components.calls.components.local?.isHere === false;
+  }
+
+  #sessionFor(options: WriteOptions | undefined): 'own' | undefined {
+    const { exactlyOnce = false } = options ?? {};
+    return checkFlag(exactlyOnce, 'exactlyOnce') || this.#isNodeElsewhere() ? 'own' : undefined;
+  }
+
   put(key: Uint8Array, value: Uint8Array, options: PutOptions): Promise<Written> {
     checkGuarded(options, PUT_OPTIONS, 'put');
     const usual = this.#usualLifetime(options.whileHeld !== undefined);
     const whenMet = [putOf(key, value, options, usual(key))];
     const content = { conditions: conditionsOf(key, options), whenMet, otherwise: NOTHING };
-    return this.#send('put', content, options, options.session ?? ownSessionIf(options), readPut);
+    return this.#send(
+      'put',
+      content,
+      options,
+      options.session ?? this.#sessionFor(options),
+      readPut,
+    );
   }
 
   del(key: Uint8Array, options: WriteOptions): Promise<Written & { existed: boolean }> {
     checkGuarded(options, WRITE_OPTIONS, 'del');
     const whenMet = [{ type: 'delete', key } as const];
     const content = { conditions: conditionsOf(key, options), whenMet, otherwise: NOTHING };
-    return this.#send('del', content, options, ownSessionIf(options), readDel);
+    return this.#send('del', content, options, this.#sessionFor(options), readDel);
   }
 
   async deleteRange(
@@ -151,7 +173,7 @@ export class Writes {
       return done;
     };
     if (!inParts) {
-      const session = ownSessionIf(options);
+      const session = this.#sessionFor(options);
       return report(await this.#send('deleteRange', content, options, session, readDeleteRange));
     }
     const deleteKeys: PartsOptions['deleteKeys'] = (keys, conditions) => {
@@ -320,10 +342,6 @@ function overtakenError(name: string, cause: DleError): DleError {
     `the ${name} had no effect, because the session of the client had ended. ` +
     'It was not sent again, since later writes have passed it: call again';
   return new DleError('DLE_UNAVAILABLE', message, { cause, retryable: true });
-}
-
-function ownSessionIf({ exactlyOnce = false }: WriteOptions = {}): 'own' | undefined {
-  return checkFlag(exactlyOnce, 'exactlyOnce') ? 'own' : undefined;
 }
 
 /** @throws DleError `DLE_INVALID_ARGUMENT` */

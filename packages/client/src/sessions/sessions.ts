@@ -18,6 +18,8 @@ const DEFAULT_TTL_MS = 30_000;
  * late after the machine has slept.
  */
 const CHECK_MS = 500;
+/** Of one pause, a node counts at most half this time against its sessions, in milliseconds. */
+const MAX_SHARED_PAUSE_MS = 2_000;
 /**
  * After a call has waited for a session, its remaining time is rounded up to a multiple of this
  * many milliseconds. Calls with the same remaining time are sent together.
@@ -70,6 +72,7 @@ export class Sessions {
   readonly #lockSessions = new WeakMap<Session, SharedSession[]>();
   #connections: CallComponents | undefined;
   #isCheckScheduled = false;
+  #checkedAt = 0;
   #lateCheck: Promise<void> | undefined;
   #isClosed = false;
 
@@ -223,12 +226,17 @@ export class Sessions {
 
   async #openWithRetries(ttlMs: number, { timeoutMs, signal }: CallLimits): Promise<Session> {
     const { calls, transactions } = this.#components;
-    const { clock, random, pool } = calls.components;
+    const { clock, random, pool, local } = calls.components;
     const deadline = clock.now() + timeoutMs;
     if (this.#isClosed) throw closedError(true, signal);
+    const mark = local && (await local.sessionMark());
     for (let remainingMs = timeoutMs; ; remainingMs = Math.max(1, deadline - clock.now())) {
       const sentAt = clock.now();
-      const operation = { type: 'openSession', ttlMs, random: random.nextUint32() } as const;
+      const operation = {
+        type: 'openSession',
+        ttlMs,
+        random: mark ?? random.nextUint32(),
+      } as const;
       const content = { conditions: [], whenMet: [operation], otherwise: [] };
       const sending = { name: 'opening of a session', session: undefined, signal };
       try {
@@ -357,11 +365,25 @@ export class Sessions {
   }
 
   #endExpiring(): void {
+    this.#skipSharedPause();
     for (const session of this.#open) {
       if (!this.#mayExpire(session)) continue;
       const why =
         'no keep-alive was answered in time: the cluster was out of reach, or this process was paused or busy';
       session.markEnded(sessionEndedError(why));
+    }
+  }
+
+  /** A node in this thread has paused with it, and has not counted that time. */
+  #skipSharedPause(): void {
+    const { clock, local } = this.#components.calls.components;
+    const now = clock.now();
+    const countedUntil = this.#checkedAt + MAX_SHARED_PAUSE_MS;
+    this.#checkedAt = now;
+    if (local?.isHere !== true || now <= countedUntil) return;
+    for (const session of this.#open) {
+      const counted = Math.max(0, countedUntil - session.renewedAt);
+      session.renewedAt = Math.max(session.renewedAt, now - Math.max(counted, MAX_SHARED_PAUSE_MS));
     }
   }
 
@@ -376,6 +398,7 @@ export class Sessions {
 
   /** Sends keep-alive requests, and ends the sessions that may expire before the next check. */
   #check(): void {
+    if (this.#isNodeStalled()) for (const session of this.#renewing) session.renewedAt += CHECK_MS;
     this.#endExpiring();
     const now = this.#components.calls.components.clock.now();
     for (const session of this.#open) {
@@ -389,6 +412,16 @@ export class Sessions {
     if (this.#isCheckScheduled) this.#scheduleCheck();
   }
 
+  /**
+   * Whether the node of a directory has a keep-alive request to read, and does not run. No other
+   * node can take its place, and it does not count that time against a session.
+   */
+  #isNodeStalled(): boolean {
+    if (this.#connections?.local === undefined) return false;
+    const [connection] = this.#connections.pool.leaderRoute.connections();
+    return connection!.isConnecting || (connection!.rpc?.silentMs ?? 0) > 0;
+  }
+
   /** Renews a session. A keep-alive request that fails is retried after the next check. */
   async #keepAlive(session: Session): Promise<void> {
     const leftMs =
@@ -396,7 +429,8 @@ export class Sessions {
     this.#renewing.add(session);
     try {
       this.#connections ??= this.#components.openConnections();
-      session.renewedAt = await sendKeepAlive(this.#connections, session, leftMs);
+      const sentAt = await sendKeepAlive(this.#connections, session, leftMs);
+      session.renewedAt = Math.max(session.renewedAt, sentAt);
     } catch (thrown) {
       if (isDleError(thrown, 'DLE_SESSION_ENDED')) session.markEnded(thrown);
     } finally {

@@ -50,7 +50,7 @@ export function finalError(
   if (!mayHaveEffect(error) || hasCode(error, 'DLE_OUTCOME_UNKNOWN')) return error;
   const reason = isClosed ? 'the client was closed before the answer arrived' : describe(error);
   const message =
-    `the ${call.name} was sent to ${connection.address}, and it is not known whether it took effect ` +
+    `the ${call.name} was sent to ${connection.name}, and it is not known whether it took effect ` +
     `(${reason})`;
   return new DleError('DLE_OUTCOME_UNKNOWN', message, { cause: error, effect: 'unknown' });
 }
@@ -109,12 +109,12 @@ function describeAll(
   errors: readonly (DleError | undefined)[],
 ): string[] {
   const addresses = new Map<string, string[]>();
-  for (const [index, { address }] of connections.entries()) {
+  for (const [index, { address, name }] of connections.entries()) {
     const error = errors[index];
     // Many messages contain the address. It is removed, so that equal errors can be merged.
     const report = error === undefined ? 'no answer yet' : describe(error);
     const shared = report.replace(`: ${address} `, ': ').replace(` to ${address}`, '');
-    addresses.set(shared, [...(addresses.get(shared) ?? []), address]);
+    addresses.set(shared, [...(addresses.get(shared) ?? []), name]);
   }
   return [...addresses].map(([report, those]) => `${those.join(', ')} (${report})`);
 }

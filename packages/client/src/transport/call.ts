@@ -19,6 +19,7 @@ import {
 } from './call-errors.js';
 import type { CallQueue, QueuedCall } from './call-queue.js';
 import type { ConnectionPool } from './connection-pool.js';
+import type { LocalNode } from './local-node.js';
 import type { NodeConnection } from './node-connection.js';
 import type { Route } from './route.js';
 import type { WatchStarts } from './watch-starts.js';
@@ -101,6 +102,7 @@ export interface CallComponents {
   readonly watchStarts: WatchStarts;
   readonly pending: PendingCalls;
   readonly warn: Warn;
+  readonly local?: LocalNode | undefined;
 }
 
 /**
@@ -317,6 +319,7 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
       patienceMs,
       signal,
       late: late && ((reply: Reply) => late(reply, connection)),
+      mayOvertake: !this.#isWrite && !this.#waits && this.#call.place === undefined,
     };
     const request = isMarkedRetry ? retryEnvelope() : (renewed?.() ?? envelope);
     const { place } = this.#call;

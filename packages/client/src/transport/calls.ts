@@ -8,7 +8,6 @@ import {
   checkSignal,
   checkTimeout,
 } from '../base/client-options.js';
-import type { Warn } from '../base/logging.js';
 import { PendingCalls } from '../base/pending-calls.js';
 import { traceCall } from '../base/tracing.js';
 import { type Call, type CallComponents, perform } from './call.js';
@@ -25,17 +24,17 @@ export type Request<Result> = Omit<Call<Result>, keyof CallLimits | 'route'> & {
 
 /** Creates the components that all calls to `endpoints` share. The first call connects. */
 export function openTransport(
-  components: PoolComponents & { readonly warn: Warn },
+  components: PoolComponents & Pick<CallComponents, 'warn' | 'local'>,
   endpoints: readonly string[],
 ): CallComponents {
-  const { clock, random, keepAlive, warn } = components;
+  const { clock, random, keepAlive, warn, local } = components;
   // Each client starts at a random endpoint. This spreads the clients over the nodes until they
   // know the leader.
   const pool = new ConnectionPool(components, endpoints, randomBelow(random, endpoints.length));
   const queue = new CallQueue({ clock });
   const line = new WriteLine({ clock, random });
   const [watchStarts, pending] = [new WatchStarts({ clock }), new PendingCalls()];
-  return { clock, random, pool, queue, line, keepAlive, watchStarts, pending, warn };
+  return { clock, random, pool, queue, line, keepAlive, watchStarts, pending, warn, local };
 }
 
 /** Sends the requests of a client, with the timeout and the signal of each caller. */

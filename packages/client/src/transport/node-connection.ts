@@ -8,6 +8,7 @@ import {
   TcpClient,
   type Waiter,
 } from '@dle/net';
+import { DIRECTORY_LANE } from '@dle/net/internal';
 import {
   type Envelope,
   type MembersNotice,
@@ -17,6 +18,7 @@ import {
   statusRequest,
 } from '@dle/protocol';
 import { DEGRADED_NOTICE, NEWEST_CLUSTER_VERSION } from '@dle/protocol/internal';
+import { NO_TIMEOUT_MS } from '../base/duration.js';
 import type { ExpectedCluster } from './expected-cluster.js';
 
 /**
@@ -42,6 +44,16 @@ const AVOID_MS = 5_000;
  * seconds, and other nodes have to forward the client's requests until then.
  */
 const BACKOFF = { minMs: 50, maxMs: 1_000 };
+
+/**
+ * The system closes a connection on this machine when its process ends, and the next process takes
+ * over at once. So the client waits for a silent node, and reconnects without much backoff.
+ */
+const LOCAL = {
+  backoff: { minMs: 2, maxMs: 100 },
+  connectTimeoutMs: NO_TIMEOUT_MS,
+  keepaliveMs: NO_TIMEOUT_MS,
+};
 
 /** Timeout for asking a node for its cluster, in milliseconds. */
 const IDENTIFY_TIMEOUT_MS = 2_000;
@@ -123,6 +135,11 @@ export class NodeConnection {
     this.#events = events;
     this.#clock = components.clock;
     this.#client = this.#newClient();
+  }
+
+  /** The node, for messages. */
+  get name(): string {
+    return this.#components.sockets?.describe?.() ?? this.address;
   }
 
   /** The current connection, to a node of any cluster. Undefined if there is none. */
@@ -306,6 +323,7 @@ export class NodeConnection {
   }
 
   #newClient(): TcpClient {
+    const isLocal = this.#components.sockets?.isLocal === true;
     const handler: RpcHandler = {
       silent: (rpc) => this.#events.silent?.(this, rpc),
       message: (control) => {
@@ -329,12 +347,12 @@ export class NodeConnection {
           const hello = {
             protocol: PROTOCOL_RANGE,
             role: 'client',
-            lane: 'client',
+            lane: isLocal ? DIRECTORY_LANE : 'client',
             level: NEWEST_CLUSTER_VERSION,
           } as const;
           return token === undefined ? hello : { ...hello, token };
         },
-        backoff: BACKOFF,
+        ...(isLocal ? LOCAL : { backoff: BACKOFF }),
       },
     );
     const failed = (): void => {

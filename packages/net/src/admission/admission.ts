@@ -65,6 +65,7 @@ const MAX_PROBES = 256;
 
 interface Port extends PortStats {
   readonly listener: Listener;
+  readonly isLocal: boolean;
   /** The connections without a slot, the oldest first. */
   readonly withoutSlot: Set<Entry>;
   readonly refused: Record<RefusalReason, number>;
@@ -132,12 +133,16 @@ export class Admission {
     return this.#idleBytes;
   }
 
-  /** Opens a port. Rejects with the error of the operating system. */
-  async listen(address: Address, listener: Listener): Promise<Listening> {
-    const { sockets = nodeSockets } = this.#components;
+  /**
+   * Opens a port, by default on the `sockets` of the components. Rejects with the error of the
+   * operating system.
+   */
+  async listen(address: Address, listener: Listener, on?: Sockets): Promise<Listening> {
+    const sockets = on ?? this.#components.sockets ?? nodeSockets;
     const port: Port = {
       name: listener.name,
       listener,
+      isLocal: sockets.isLocal === true,
       withoutSlot: new Set(),
       refused: { limit: 0, tls: 0, timeout: 0 },
       connections: 0,
@@ -251,7 +256,7 @@ export class Admission {
 
   #admitClient(entry: Entry, socket: Socket): void {
     try {
-      this.#components.checkClient?.(tlsOf(socket));
+      if (!entry.port.isLocal) this.#components.checkClient?.(tlsOf(socket));
     } catch (thrown) {
       count(entry, 'tls');
       throw thrown;

@@ -1,5 +1,5 @@
 import { type Clock, DleError, type Logger } from '@dle/common';
-import type { FaultLog } from '@dle/common/internal';
+import { type FaultLog, quickNow } from '@dle/common/internal';
 import { remoteOf, type Socket } from '../sockets/sockets.js';
 import { FrameKind } from '../wire/frame.js';
 import { FrameParser } from '../wire/frame-parser.js';
@@ -63,6 +63,8 @@ export class Connection {
   /** The address of the other side. */
   readonly remote: string;
   readonly memory: MemoryAccount;
+  /** See `Socket.pair`. */
+  readonly pair: Socket['pair'];
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #faults: FaultLog;
@@ -90,6 +92,7 @@ export class Connection {
     this.#user = components.user;
     this.#turns = components.turns;
     this.remote = remoteOf(socket);
+    this.pair = socket.pair;
     this.#outboxOptions = { maxBodyBytes: MAX_HELLO_BYTES, maxQueuedBytes: options.maxQueuedBytes };
     this.memory = components.memory.open(this);
     const { memory } = this;
@@ -189,6 +192,11 @@ export class Connection {
     this.memory.close();
     if (this.#turns !== undefined) this.#socket.lend?.(this.#borrow);
     this.#turns = undefined;
+  }
+
+  /** Whether a request may be handled now: this side reads, and the turn has time left. */
+  hasTime(): boolean {
+    return this.#isTaking() && this.#turns?.hasTime(quickNow(this.#clock)) !== false;
   }
 
   /** Handles no more frames in this turn. */

@@ -34,6 +34,7 @@ export class FairTurns {
    * Whether the running work has called `hasTime`. The first call returns true, to ensure progress.
    */
   #hasAsked = false;
+  #isPaused = false;
   readonly #endTurn = (): void => this.#next();
 
   constructor(components: { readonly clock: Clock }) {
@@ -42,6 +43,7 @@ export class FairTurns {
 
   /** Whether there is time for more requests in this turn. `now` is the time of the clock. */
   hasTime(now: number): boolean {
+    if (this.#isPaused) return false;
     if (this.#shareEndsAt !== undefined) {
       const isFirst = !this.#hasAsked;
       this.#hasAsked = true;
@@ -75,6 +77,16 @@ export class FairTurns {
     this.#nextTurnMs = HURRIED_TURN_MS;
   }
 
+  /**
+   * Lets all work wait, or go on. Work that waits in this way does not keep the process running.
+   *
+   * @internal
+   */
+  setPaused(isPaused: boolean): void {
+    this.#isPaused = isPaused;
+    if (!isPaused && this.#beganAt === undefined) this.#begin(this.#clock.now());
+  }
+
   #begin(now: number): void {
     this.#beganAt = now;
     this.#clock.defer(this.#endTurn);
@@ -84,7 +96,7 @@ export class FairTurns {
     this.#beganAt = undefined;
     this.#turnMs = this.#count === 0 ? MAX_TURN_MS : this.#nextTurnMs;
     this.#nextTurnMs = MAX_TURN_MS;
-    if (this.#count === 0) return;
+    if (this.#count === 0 || this.#isPaused) return;
     let now = this.#clock.now();
     this.#beganAt = now;
     const endsAt = now + this.#turnMs;

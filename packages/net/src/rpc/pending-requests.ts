@@ -32,6 +32,7 @@ interface Pending {
 }
 
 export interface PendingOptions {
+  /** 0 for a request without a frame. */
   readonly frame: number;
   readonly timeoutMs: number;
   /** See `RequestOptions`. */
@@ -101,7 +102,7 @@ export class PendingRequests {
     const abort = signal && this.#failOnAbort(id, signal);
     const slot = this.#slotOf(id);
     assert(this.#slots[slot] === undefined, 'the request has no slot');
-    const position = ++this.#lastPosition;
+    const position = frame === 0 ? 0 : ++this.#lastPosition;
     this.#slots[slot] = {
       id,
       waiter,

@@ -1,5 +1,18 @@
-import { type Clock, checkOptions, DleError, type Logger, type OptionNames } from '@dle/common';
-import { EMPTY_BYTES, isBytes, type Resolvers, withResolvers } from '@dle/common/internal';
+import {
+  type Clock,
+  checkOptions,
+  concatBytes,
+  DleError,
+  type Logger,
+  type OptionNames,
+} from '@dle/common';
+import {
+  EMPTY_BYTES,
+  isBytes,
+  pooledCopy,
+  type Resolvers,
+  withResolvers,
+} from '@dle/common/internal';
 import { FrameKind } from '../wire/frame.js';
 import type { FrameParser } from '../wire/frame-parser.js';
 import { MAX_CLIENT_BODY_BYTES, MAX_MEMBER_BODY_BYTES } from '../wire/limits.js';
@@ -36,6 +49,11 @@ export interface RequestOptions {
    * The response may refer to a resource that has to be released.
    */
   readonly late?: ((reply: Reply) => void) | undefined;
+  /**
+   * Whether the request may overtake earlier ones. If the other side is in this thread, its handler
+   * is then called without a frame, and may answer before `ask` returns. @internal
+   */
+  readonly mayOvertake?: boolean;
 }
 
 const REQUEST_OPTIONS: OptionNames<RequestOptions> = {
@@ -43,6 +61,7 @@ const REQUEST_OPTIONS: OptionNames<RequestOptions> = {
   patienceMs: true,
   signal: true,
   late: true,
+  mayOvertake: true,
 };
 
 /**
@@ -118,6 +137,8 @@ export class Rpc {
     if (bytes > 0) this.#applyBackpressure();
   };
   #draining: (() => void) | undefined;
+  /** The side that listens, if it is in this thread. */
+  readonly #near: Rpc | undefined;
 
   constructor(components: RpcComponents, options: RpcOptions) {
     const { connection, clock } = components;
@@ -126,6 +147,9 @@ export class Rpc {
     this.remote = connection.remote;
     this.#logger = components.logger;
     this.#connection = connection;
+    // The side that listens is created first.
+    this.#near = connection.pair?.served as Rpc | undefined;
+    if (connection.pair !== undefined) connection.pair.served ??= this;
     this.#pending = new PendingRequests({ clock, isReceiving: () => connection.isReceiving });
     // Half of the queue, so that reading stops well before an answer does not fit.
     this.#maxAnswerBytes = options.maxQueuedBytes / 2;
@@ -195,18 +219,59 @@ export class Rpc {
     waiter: Waiter,
     options: RequestOptions = {},
   ): void {
+    let reply: Reply | undefined;
     try {
       const { signal, timeoutMs = DEFAULT_TIMEOUT_MS, patienceMs = timeoutMs, late } = options;
       checkTimeout(timeoutMs);
       if (signal?.aborted) throw aborted(signal, 'none');
       const id = this.#pending.nextId();
-      const frame = this.#connection.send(FrameKind.request, id, control, raw);
-      this.#pending.wait(id, waiter, { frame, timeoutMs, patienceMs, signal });
-      if (late !== undefined) this.#late.set(id, late);
-      this.#silence?.begin();
+      let frame = 0;
+      if (options.mayOvertake === true && this.#canAskNear()) {
+        reply = this.#askNear(id, control, raw);
+      } else frame = this.#connection.send(FrameKind.request, id, control, raw);
+      if (reply === undefined) {
+        this.#pending.wait(id, waiter, { frame, timeoutMs, patienceMs, signal });
+        if (late !== undefined) this.#late.set(id, late);
+        this.#silence?.begin();
+      }
     } catch (thrown) {
       waiter.fail(DleError.from(thrown));
     }
+    if (reply !== undefined) waiter.succeed(reply);
+  }
+
+  /** When the turn has no time left, a frame lets timers and other connections have theirs. */
+  #canAskNear(): boolean {
+    const near = this.#near;
+    return near !== undefined && this.closedReason === undefined && near.#connection.hasTime();
+  }
+
+  /** Returns the reply if it is there at once. Otherwise request `id` is settled later. */
+  #askNear(id: number, control: Control, raw: RawParts | undefined): Reply | undefined {
+    const answer = this.#near!.#handle(control, joined(raw));
+    if (answer instanceof DeferredAnswer) {
+      // The handler's side may settle it in the middle of its work, where no caller must run.
+      const settled = new Promise<Answer>((resolve, reject) =>
+        answer.onSettled((error, found) => (found === undefined ? reject(error) : resolve(found))),
+      );
+      this.#follow(id, settled);
+    } else if (isPromise(answer)) this.#follow(id, answer);
+    else return replyOf(answer);
+    return undefined;
+  }
+
+  #follow(id: number, answer: Promise<Answer>): void {
+    answer.then(
+      (found) => {
+        const late = this.#takeLate(id);
+        if (this.#pending.has(id)) this.#pending.succeed(id, replyOf(found));
+        else late?.(replyOf(found));
+      },
+      (error: unknown) => {
+        this.#takeLate(id);
+        this.#pending.fail(id, DleError.from(error));
+      },
+    );
   }
 
   /**
@@ -315,10 +380,7 @@ export class Rpc {
     this.#hold(bytes);
     let answer: Answer | DeferredAnswer | Promise<Answer>;
     try {
-      if (this.#handler.request === undefined) {
-        throw new DleError('DLE_INVALID_ARGUMENT', 'this side has no request handler');
-      }
-      answer = this.#handler.request(control, raw, this);
+      answer = this.#handle(control, raw);
     } catch (error) {
       this.#answerError(id, error, bytes);
       return;
@@ -339,6 +401,11 @@ export class Rpc {
     } else {
       this.#answer(id, answer, bytes);
     }
+  }
+
+  #handle(control: Control, raw: Uint8Array): Answer | DeferredAnswer | Promise<Answer> {
+    if (this.#handler.request !== undefined) return this.#handler.request(control, raw, this);
+    throw new DleError('DLE_INVALID_ARGUMENT', 'this side has no request handler');
   }
 
   #answer(id: number, answer: Answer, bytes: number): void {
@@ -418,6 +485,16 @@ export class Rpc {
       );
     }
   }
+}
+
+function joined(raw: RawParts = EMPTY_BYTES): Uint8Array {
+  if (isBytes(raw)) return raw;
+  return raw.length === 1 ? raw[0]! : concatBytes(raw);
+}
+
+/** Copies the bytes, because the receiver of a reply owns them. */
+function replyOf({ control, raw }: Answer): Reply {
+  return { control, raw: pooledCopy(joined(raw)) };
 }
 
 function isLarge(raw: RawParts | undefined): boolean {

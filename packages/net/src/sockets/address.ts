@@ -42,3 +42,6 @@ export function isAddress(text: string): boolean {
     return false;
   }
 }
+
+/** Stands for the address of a node that has no port, and is reached through its directory. */
+export const DIRECTORY_ADDRESS = 'directory:1';

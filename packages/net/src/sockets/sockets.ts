@@ -23,6 +23,8 @@ export interface SocketEvents {
 
 /** The part of `net.Socket` of Node that dle uses. */
 export interface Socket extends DirectIo {
+  /** Set if both ends are in this thread. They share the object. @internal */
+  readonly pair?: { served?: unknown };
   readonly remoteAddress?: string | undefined;
   readonly remotePort?: number | undefined;
   readonly destroyed: boolean;
@@ -83,6 +85,13 @@ export interface Listening {
  * network.
  */
 export interface Sockets {
+  /**
+   * Whether the connections stay on this machine, and the system decides who may open them. They
+   * need no TLS, and the end of the other process closes them at once. @internal
+   */
+  readonly isLocal?: boolean;
+  /** Names the other side in messages, if its address would not. @internal */
+  describe?(): string;
   /** The event that a socket emits when it is connected. Default `connect`. */
   readonly openedBy?: 'connect' | 'secureConnect';
   /** The fallback if the other side responds, but does not support this kind of connection. */

@@ -43,7 +43,8 @@ export async function dial(components: DialComponents, options: DialOptions): Pr
   };
   const socket = await open();
   const { token, protocol, role, lane } = options.hello;
-  if (token === undefined || 'encrypted' in socket) return greet(components, options, socket);
+  const isPrivate = 'encrypted' in socket || components.sockets.isLocal === true;
+  if (token === undefined || isPrivate) return greet(components, options, socket);
   // A node that requires TLS says so only after the hello, so the first one has no token. Nodes
   // read a token only in a hello, which therefore takes a second connection.
   const anonymous = { ...options, hello: { protocol, role, lane } };

@@ -1,6 +1,7 @@
 import { type Clock, checkOptions, DleError, type Logger, type OptionNames } from '@dle/common';
 import { Admission, type AdmissionOptions } from '../admission/admission.js';
 import type { Admitted } from '../admission/listener.js';
+import type { Address } from '../sockets/address.js';
 import { listenError } from '../sockets/listen-error.js';
 import type { Listening, Sockets } from '../sockets/sockets.js';
 import {
@@ -76,7 +77,7 @@ export class TcpServer {
   readonly #admission: Admission;
   readonly #options: Required<Omit<TcpServerOptions, keyof AdmissionOptions>>;
   readonly #connections = new Map<IncomingConnection, Admitted>();
-  #listening: Promise<Listening> | undefined;
+  readonly #listening: Promise<Listening>[] = [];
   #welcomed = 0;
   #refused = 0;
   #closing: Promise<void> | undefined;
@@ -102,18 +103,20 @@ export class TcpServer {
    * user may not use the port.
    */
   async listen(): Promise<{ host: string; port: number }> {
-    const { host, port, helloTimeoutMs } = this.#options;
-    this.#listening = this.#admission.listen(
+    return this.listenOn(undefined, 'dle');
+  }
+
+  /** As `listen`, also on further `sockets`. `name` is for logs and metrics. @internal */
+  async listenOn(sockets: Sockets | undefined, name: string): Promise<Address> {
+    const { host, port, helloTimeoutMs: authenticateMs } = this.#options;
+    const listening = this.#admission.listen(
       { host, port },
-      {
-        name: 'dle',
-        others: 'members',
-        authenticateMs: helloTimeoutMs,
-        serve: (admitted) => this.#serve(admitted),
-      },
+      { name, others: 'members', authenticateMs, serve: (admitted) => this.#serve(admitted) },
+      sockets,
     );
+    this.#listening.push(listening);
     try {
-      return { host, port: (await this.#listening).port };
+      return { host, port: (await listening).port };
     } catch (thrown) {
       throw listenError(thrown as Error, host, port);
     }
@@ -136,14 +139,16 @@ export class TcpServer {
   }
 
   async #close(): Promise<void> {
-    const stopped = this.#listening?.then(
-      (listening) => listening.close(),
-      () => {},
+    const stopped = this.#listening.map((started) =>
+      started.then(
+        (listening) => listening.close(),
+        () => {},
+      ),
     );
     await this.#drained();
     const connections = [...this.#connections.keys()];
     for (const connection of connections) connection.close(serverClosing());
-    await Promise.all([stopped, ...connections.map((connection) => connection.gone())]);
+    await Promise.all([...stopped, ...connections.map((connection) => connection.gone())]);
     if (this.#components.admission === undefined) this.#admission.close();
   }
 

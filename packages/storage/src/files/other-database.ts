@@ -15,7 +15,9 @@ const KINDS: Readonly<Record<Kind, string>> = {
   store:
     'an embedded store: open it with LogStore.open, or choose another directory. To move its ' +
     'data into a cluster, pass the output of "dle-store DIR dump" to "dle load"',
-  node: 'the data of a node: start that node and connect to it, or choose another directory',
+  node:
+    'the data of a node: start that node and connect to it, use open() of the package dle, or ' +
+    'choose another directory',
   member: 'the data of a RaftMember: open it with RaftMember.start, or choose another directory',
 };
 

@@ -1,13 +1,15 @@
 import * as fs from 'node:fs';
 import * as net from 'node:net';
 import { join } from 'node:path';
+import { systemRandom } from '@dle/common';
+import { randomId } from '@dle/common/internal';
 import { systemCode } from '../shared/errors.js';
 
 /** Error codes for a socket on which no process listens. */
 const SILENT = new Set(['ECONNREFUSED', 'ENOENT', 'ENOTSOCK']);
 
 /** Windows has pipes instead of sockets in a directory. All of them are in this place. */
-const PIPES = process.platform === 'win32' ? '\\\\.\\pipe' : undefined;
+export const PIPES: string | undefined = process.platform === 'win32' ? '\\\\.\\pipe' : undefined;
 
 /** A Unix socket in a directory, or a pipe of Windows, on which this process listens. */
 export interface DirectorySocket {
@@ -18,20 +20,22 @@ export interface DirectorySocket {
 /**
  * Listens on the socket `name` in `directory`. The kernel closes it when the process ends, so other
  * processes can see whether this one is still running. They need write permission for the socket,
- * which gets `mode`. Returns undefined if the file system does not support sockets.
+ * which gets `mode`. `accept` receives each connection, paused. Returns undefined if the file
+ * system does not support sockets.
  */
 export async function listenIn(
   directory: string,
   name: string,
   mode: number,
+  accept: (socket: net.Socket) => void = (socket) => socket.destroy(),
 ): Promise<DirectorySocket | undefined> {
   const place = openPlace(directory);
   if (place === undefined) return undefined;
   const path = join(place.path, name);
-  const server = net.createServer((socket) => socket.destroy());
+  const server = net.createServer({ pauseOnConnect: true }, accept);
   server.unref();
   const listens = await new Promise<boolean>((resolve) => {
-    server.once('error', () => resolve(false));
+    server.on('error', () => resolve(false));
     server.listen({ path, exclusive: true }, () => resolve(true));
   });
   if (!listens) {
@@ -54,20 +58,24 @@ export async function listenIn(
  * determined.
  */
 export async function isListening(directory: string, name: string): Promise<boolean> {
-  const place = openPlace(directory);
-  if (place === undefined) return true;
-  try {
-    return await new Promise<boolean>((resolve) => {
-      const socket = net.connect({ path: join(place.path, name) });
-      socket.once('connect', () => {
-        resolve(true);
-        socket.destroy();
-      });
-      socket.once('error', (error) => resolve(!SILENT.has(systemCode(error))));
+  return new Promise<boolean>((resolve) => {
+    const socket = connectIn(directory, name);
+    socket.once('connect', () => {
+      resolve(true);
+      socket.destroy();
     });
-  } finally {
-    place.close();
-  }
+    socket.once('error', (error) => resolve(!SILENT.has(systemCode(error))));
+  });
+}
+
+/** Starts to connect to the socket `name` in `directory`. */
+export function connectIn(directory: string, name: string): net.Socket {
+  const place = openPlace(directory);
+  if (place === undefined) return new net.Socket().destroy(new Error(`cannot open ${directory}`));
+  // Node has used the path when it returns.
+  const socket = net.connect({ path: join(place.path, name) });
+  place.close();
+  return socket;
 }
 
 /**
@@ -76,6 +84,11 @@ export async function isListening(directory: string, name: string): Promise<bool
 function openPlace(directory: string): { readonly path: string; close(): void } | undefined {
   if (PIPES !== undefined) return { path: PIPES, close: () => {} };
   try {
+    if (process.platform !== 'linux') {
+      const link = `/tmp/dle-${randomId(systemRandom)}`;
+      fs.symlinkSync(directory, link);
+      return { path: link, close: () => fs.rmSync(link, { force: true }) };
+    }
     const descriptor = fs.openSync(directory, 'r');
     return { path: `/proc/self/fd/${descriptor}`, close: () => fs.closeSync(descriptor) };
   } catch {

@@ -115,15 +115,17 @@ export function lockedBy(
   holder: Holder | undefined,
   path: string | undefined,
 ): DleError {
-  const process =
-    holder === undefined
-      ? 'another process'
-      : `process ${holder.pid} on ${holder.hostname ?? holder.host}`;
   const advice =
     path === undefined
-      ? 'one process at a time can open it: stop that one, or choose another directory'
+      ? 'one process at a time can open it: stop that one, or choose another directory. For a ' +
+        "database that several processes share, use open() of the package 'dle'"
       : `stop that process; if it is certainly gone, remove ${path}`;
-  return locked(`${directory} is in use by ${process}; ${advice}`);
+  return locked(`${directory} is in use by ${nameOf(holder)}; ${advice}`);
+}
+
+export function nameOf(holder: Holder | undefined): string {
+  if (holder === undefined) return 'another process';
+  return `process ${holder.pid} on ${holder.hostname ?? holder.host}`;
 }
 
 export function lockedByThisProcess(directory: string): DleError {
@@ -131,7 +133,8 @@ export function lockedByThisProcess(directory: string): DleError {
   return locked(
     `${directory} is open already in this process (${self}): use the store that is open, or close ` +
       'it first; if a framework loads your module twice, open the store with { shared: true }; ' +
-      'another worker thread may also have it',
+      'another worker thread may also have it. For a database that several threads share, use ' +
+      "open() of the package 'dle'",
   );
 }
 

@@ -16,7 +16,7 @@ import {
 } from './lock-holder.js';
 import { fromSystemError } from './system-error.js';
 
-const LOCK_FILE = 'lock';
+export const LOCK_FILE = 'lock';
 
 /** The initial pid namespace. Its number is the same on every Linux. */
 const FIRST_PID_NAMESPACE = 'pid:[4026531836]';

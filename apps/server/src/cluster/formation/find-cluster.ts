@@ -1,5 +1,6 @@
 import { DleError, toBytes } from '@dle/common';
 import { randomId, sleep } from '@dle/common/internal';
+import { DIRECTORY_ADDRESS } from '@dle/net/internal';
 import { firstConfiguration } from '../../state/records/membership.js';
 import { CLUSTER_STATE, type OpenedReplica } from '../data/open-replica.js';
 import { readStoredMembership } from '../data/stored-membership.js';
@@ -103,6 +104,7 @@ async function askAround(
   }
   const addresses = new Set([...peers, ...roster.members].map(({ address }) => address));
   addresses.delete(self.address);
+  addresses.delete(DIRECTORY_ADDRESS);
   const ask = async (address: string): Promise<readonly NodeInfo[]> => {
     try {
       return await askNodes(components, self, address, { signal, caller: nodeInfo() });

@@ -85,6 +85,7 @@ export class MemberChanges {
       case 'addMember': {
         const newMember = await this.#newMember(request);
         if (newMember === undefined) return this.#change(() => 'done');
+        await this.#change((present) => ownMove(present, this.#options.self));
         return this.#change((present) => addition(present, newMember));
       }
       case 'promoteMember':
@@ -292,6 +293,13 @@ export class MemberChanges {
     }
     return { ...configuration, membership };
   }
+}
+
+/** The only member may have started at another address, which its first companion must know. */
+function ownMove({ membership }: Present, self: Member): Plan {
+  const [first, second] = membership.members;
+  if (second !== undefined || first?.address === self.address) return 'done';
+  return { members: withMoved(membership, self) };
 }
 
 function addition({ membership }: Present, { member, level }: NewMember): Plan {

@@ -1,7 +1,9 @@
 import { DleError, isDleError } from '@dle/common';
 import { FaultLog, sleep } from '@dle/common/internal';
+import { DIRECTORY_ADDRESS } from '@dle/net/internal';
 import { FIRST_CLUSTER_VERSION } from '@dle/protocol/internal';
 import type { Member } from '../../base/shared/member.js';
+import { askNode } from '../peers/ask-nodes.js';
 import {
   IDENTIFY_TIMEOUT_MS,
   type IdentifyComponents,
@@ -76,9 +78,9 @@ export async function refuseRunningCopy(
   known: Member,
   address: string,
 ): Promise<void> {
-  if (known.address === address) return;
+  if (known.address === address || known.address === DIRECTORY_ADDRESS) return;
   // If the same process answers at both addresses, it advertises the new one.
-  const info = await askNodeInfo(components, self, known.address).catch(() => undefined);
+  const info = await askNode(components, self, known.address).catch(() => undefined);
   if (info?.instance !== known.instance || info.address !== known.address) return;
   throw refusedChange(
     'invalid',

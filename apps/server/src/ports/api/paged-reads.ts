@@ -4,7 +4,7 @@ import type { Answer, Rpc } from '@dle/net';
 import type { BackupRequest, RangeRequest, ReleaseRequest } from '@dle/protocol';
 import { backupResult, emptyResult } from '@dle/protocol';
 import { unavailable } from '../../base/shared/errors.js';
-import { atAnyMember, waitForReadIndex } from '../../cluster/leader/read-index.js';
+import { atAnyMember, isCurrentAlone, waitForReadIndex } from '../../cluster/leader/read-index.js';
 import type { Consensus } from '../../cluster/raft/raft-runner.js';
 import type { Caller } from '../../state/access/access.js';
 import { membershipOf } from '../../state/records/membership.js';
@@ -74,7 +74,7 @@ export class PagedReads {
       const { time, hasBacklog } = await leaderTime.settle(consensus, caller, atAnyMember(level));
       return read(hasBacklog ? time : undefined);
     }
-    await waitForReadIndex(raft, level);
+    if (!isCurrentAlone(consensus)) await waitForReadIndex(raft, level);
     return await read();
   }
 

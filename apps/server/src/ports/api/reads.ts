@@ -25,7 +25,7 @@ import {
 import type { SlowLog } from '@dle/redis';
 import { unavailable } from '../../base/shared/errors.js';
 import { MAX_POLLS } from '../../base/shared/long-polls.js';
-import { atAnyMember, waitForReadIndex } from '../../cluster/leader/read-index.js';
+import { atAnyMember, isCurrentAlone, waitForReadIndex } from '../../cluster/leader/read-index.js';
 import type { Consensus } from '../../cluster/raft/raft-runner.js';
 import { isNodeFailure } from '../../cluster/repair/error-mapper.js';
 import type { Caller, ReadableState } from '../../state/access/access.js';
@@ -94,19 +94,23 @@ export class Reads {
     rpc: Rpc,
     caller: Caller,
   ): Answer | DeferredAnswer | Promise<Answer> {
-    const { consensus, atLeader } = this.#components;
+    const { consensus, atLeader, turns, clock } = this.#components;
     if (level === 'stale') {
       // There is no coordinator if the node has not joined its cluster yet.
       const coordinator = this.#components.coordinator();
       const read = (): Answer => this.#readStale(request, caller);
       return coordinator?.read(rehearsalOf(request), (disk) => disk.attempt(read)) ?? read();
     }
+    const here = consensus();
+    if (isCurrentAlone(here) && turns.hasTime(quickNow(clock))) {
+      return this.#answer(here, request, caller);
+    }
     const serve = (serving: Consensus): DeferredAnswer =>
       this.#read(serving, request, level, rpc, caller);
     // While this node applies entries late because it waits for cold records, a read here would be
     // late too, so the leader serves it.
-    const isDelayed = !request.forwarded && consensus().replica.store.cold.delaysEntries;
-    if (!isLeadersRead(level) && !isDelayed) return serve(consensus());
+    const isDelayed = !request.forwarded && here.replica.store.cold.delaysEntries;
+    if (!isLeadersRead(level) && !isDelayed) return serve(here);
     const answer = atLeader(request, caller, serve);
     if (!(answer instanceof Promise)) return answer;
     return answer.catch((thrown: unknown) => this.#readHere(request, thrown, caller));

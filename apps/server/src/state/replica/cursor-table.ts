@@ -48,6 +48,11 @@ export class CursorTable<Entry extends Cursor> {
     this.#limits = limits;
   }
 
+  /** Whether a client that is still connected has a cursor. */
+  get isInUse(): boolean {
+    return [...this.#cursors.values()].some(({ owner }) => owner.closedReason === undefined);
+  }
+
   /** Makes room for a new cursor, and returns its id. @throws DleError `DLE_OVERLOADED` */
   newId(): string {
     if (this.#cursors.size >= this.#limits.maxCursors) this.#evict();

@@ -146,6 +146,11 @@ export class RangeCursors {
     return { ...read, undo };
   }
 
+  /** Whether a client is between two pages of a range. */
+  get isInUse(): boolean {
+    return this.#cursors.isInUse;
+  }
+
   release(cursor: string): void {
     this.#cursors.close(cursor.split('.')[0] ?? '');
   }

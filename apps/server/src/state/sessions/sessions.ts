@@ -54,6 +54,8 @@ export class Sessions {
   readonly #live = new Map<string, LiveSession>();
   /** Sessions that ended while `load` was running. */
   readonly #endedWhileLoading = new Set<string>();
+  /** Sessions whose clients are known to be gone. */
+  readonly #abandoned = new Set<string>();
   #slots = 0;
   /** The session clock at its last step, and the monotonic time of that step. */
   #now = 0;
@@ -137,6 +139,7 @@ export class Sessions {
     this.#live.clear();
     this.#mirror.clear();
     this.#endedWhileLoading.clear();
+    this.#abandoned.clear();
     this.#slots = 0;
     this.#isLoaded = false;
     this.#beganWithoutKeys = false;
@@ -158,6 +161,7 @@ export class Sessions {
     const text = latin1(id);
     this.#slots -= this.#live.get(text)?.slots ?? 0;
     this.#live.delete(text);
+    this.#abandoned.delete(text);
     this.#mirror.delete(text);
     if (!this.#isLoaded) this.#endedWhileLoading.add(text);
   }
@@ -213,9 +217,18 @@ export class Sessions {
     );
   }
 
+  /** Makes the sessions overdue that a client has opened with the number `mark`, and returns them. */
+  abandon(mark: number): Uint8Array[] {
+    const ids = [...this.#counts.sessions].map((text) => Buffer.from(text, 'latin1'));
+    const own = ids.filter((id) => id.readUInt32BE(id.length - 4) === mark);
+    for (const id of own) this.#abandoned.add(latin1(id));
+    return own;
+  }
+
   /** Whether the time to live of a session is over. The heartbeat thread then stops renewing it. */
   isOverdue(id: Uint8Array): boolean {
     const text = latin1(id);
+    if (this.#abandoned.has(text)) return true;
     const session = this.#live.get(text);
     if (session === undefined || session.endsAt > this.#now) return false;
     // In this order, no renewal is missed: see `BusyHeartbeatSender`.

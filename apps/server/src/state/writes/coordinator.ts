@@ -359,6 +359,19 @@ export class Coordinator {
     throw unavailable('the session is about to end; try again');
   }
 
+  /**
+   * Begins to end the sessions of a client that is gone, which has opened them with the number
+   * `mark`. Returns whether this node leads, and knows that none is left.
+   */
+  endSessionsOf(mark: number): boolean {
+    if (!this.isLeading) return false;
+    const { signal } = this.#leadership!;
+    const ids = this.#sessions.abandon(mark);
+    if (ids.length === 0) return true;
+    this.#endSessions(ids, signal).catch((thrown: unknown) => this.#failed(thrown, signal));
+    return false;
+  }
+
   /** To be called when more entries have been applied. */
   applied(): void {
     this.#readStamp();

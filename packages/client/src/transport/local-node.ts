@@ -1,0 +1,23 @@
+import { DleError } from '@dle/common';
+
+/** The node of a directory, which `open` gives to its client. It runs in one of their processes. */
+export interface LocalNode {
+  /**
+   * Whether it runs in the thread of the client. Otherwise its process may end at any time, and the
+   * client makes every write safe to retry.
+   */
+  readonly isHere: boolean;
+  /** Returns the number for the ids of sessions, by which the node sees that this client is gone. */
+  sessionMark(): Promise<number>;
+  /** Called when the client has closed its connections. */
+  close(): Promise<void>;
+}
+
+/** @throws DleError `DLE_INVALID_ARGUMENT` if the node in `directory` has other members */
+export function refuseCluster(directory: string, addresses: readonly string[]): void {
+  if (addresses.length <= 1) return;
+  const message =
+    `${directory} belongs to one of the ${addresses.length} nodes of a cluster: keep them running ` +
+    `with dle-server, and open 'dle://${addresses.join(',')}'`;
+  throw new DleError('DLE_INVALID_ARGUMENT', message);
+}

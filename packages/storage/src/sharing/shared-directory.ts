@@ -1,0 +1,205 @@
+import * as fs from 'node:fs';
+import type { Socket } from 'node:net';
+import { join } from 'node:path';
+import { systemRandom } from '@dle/common';
+import { randomId, realSleep, withResolvers } from '@dle/common/internal';
+import {
+  connectIn,
+  type DirectorySocket,
+  isListening,
+  listenIn,
+  PIPES,
+} from '../vfs/directory-socket.js';
+import { statOf } from '../vfs/kernel-guard.js';
+import { holderIn } from '../vfs/lock-file.js';
+import { nameOf } from '../vfs/lock-holder.js';
+import { LOCK_FILE } from '../vfs/node-lock.js';
+import { NodeVfs } from '../vfs/node-vfs.js';
+
+const FOLDER = 'open';
+/** The socket of the node. */
+const NODE = 'node';
+/** A connection to this socket asks the holder to leave. It is closed when the holder has left. */
+const LEAVE = 'leave';
+/** A client listens on this socket while it lives. The number is in the ids of its sessions. */
+const CLIENT = /^client-(\d+)$/;
+
+/** The time for the one that has asked the holder to leave, before the others compete with it. */
+const HEAD_START_MS = 100;
+
+/** The right to run the node of a shared directory. */
+export interface Hold {
+  /** Resolves when a server has asked for the directory. */
+  readonly wanted: Promise<void>;
+  /** Passes on the connections, paused. Without `accept`, they wait, as they do at first. */
+  acceptWith(accept: ((socket: Socket) => void) | undefined): void;
+  /** Lets another process hold the directory, and closes the connections that wait. Idempotent. */
+  release(): Promise<void>;
+}
+
+/**
+ * The folder of a node in which the processes that share its directory meet. Its lock elects the
+ * **holder**, which runs the node. The others connect to the holder's socket.
+ */
+export class SharedDirectory {
+  readonly #folder: string;
+  /** Windows has all pipes in one place, so their names say which folder they belong to. */
+  readonly #prefix: string = '';
+
+  /** Creates the folder in the folder of a node, if it is missing. */
+  static async create(nodeFolder: string): Promise<SharedDirectory> {
+    await new NodeVfs().makeDirectory(join(nodeFolder, FOLDER));
+    return new SharedDirectory(nodeFolder);
+  }
+
+  /** Returns undefined if no process has ever shared the directory. */
+  static find(nodeFolder: string): SharedDirectory | undefined {
+    return fs.existsSync(join(nodeFolder, FOLDER)) ? new SharedDirectory(nodeFolder) : undefined;
+  }
+
+  private constructor(nodeFolder: string) {
+    this.#folder = join(nodeFolder, FOLDER);
+    if (PIPES === undefined) return;
+    const { dev, ino } = statOf(this.#folder);
+    this.#prefix = `dle-${dev}-${ino}-`;
+  }
+
+  /** The process that has the lock, for messages. */
+  get holder(): string {
+    return nameOf(holderIn(join(this.#folder, LOCK_FILE)));
+  }
+
+  /** Whether a holder accepts connections. It may be starting, stopping or stalled. */
+  isHeld(): Promise<boolean> {
+    return isListening(this.#folder, this.#prefix + NODE);
+  }
+
+  /** Starts to connect to the holder. The socket does not keep the process running. */
+  connect(): Socket {
+    return connectIn(this.#folder, this.#prefix + NODE).unref();
+  }
+
+  /**
+   * Takes the lock, and listens at once, so that the others wait for the node and not for the lock.
+   * `leaves`: whether this process gives way to a server.
+   *
+   * @throws DleError `DLE_LOCKED`, `DLE_IO`
+   */
+  async hold({ leaves }: { readonly leaves: boolean }): Promise<Hold> {
+    const lock = await new NodeVfs().lock(this.#folder);
+    const waiting: Socket[] = [];
+    const servers: Socket[] = [];
+    const wanted = withResolvers<void>();
+    let accept: ((socket: Socket) => void) | undefined;
+    const sockets = [
+      await this.#listen(NODE, (socket) => (accept ? accept(socket) : waiting.push(socket))),
+      leaves &&
+        (await this.#listen(LEAVE, (socket) => {
+          servers.push(socket);
+          wanted.resolve();
+        })),
+    ];
+    let releasing: Promise<void> | undefined;
+    const release = async (): Promise<void> => {
+      // The names are removed under the lock, because they belong to the next holder afterwards.
+      for (const socket of sockets) if (socket) socket.close();
+      // The kernel's locks are free even if the lock file could not be removed.
+      await lock.release().catch(ignore);
+      for (const socket of servers) socket.destroy();
+      if (servers.length > 0) await realSleep(HEAD_START_MS);
+      for (const socket of waiting) socket.destroy();
+    };
+    return {
+      wanted: wanted.promise,
+      acceptWith: (next) => {
+        accept = next;
+        if (next !== undefined) for (const socket of waiting.splice(0)) next(socket);
+      },
+      release: () => (releasing ??= release()),
+    };
+  }
+
+  /** Resolves when the holder has left, or with false if there is no holder that would. */
+  askToLeave(timeoutMs: number): Promise<boolean> {
+    return new Promise((resolve) => {
+      const socket = connectIn(this.#folder, this.#prefix + LEAVE).resume();
+      let wasHeard = false;
+      socket.once('connect', () => (wasHeard = true));
+      socket.setTimeout(timeoutMs, () => socket.destroy());
+      socket.on('error', ignore).once('close', () => resolve(wasHeard));
+    });
+  }
+
+  /** Shows that the client with this number lives, until `close` or the end of its thread. */
+  announce(mark: number): Promise<DirectorySocket | undefined> {
+    return this.#listen(`client-${mark}`, (socket) => socket.destroy());
+  }
+
+  /** Returns the numbers of the clients that have announced themselves, and are gone. */
+  async goneClients(): Promise<number[]> {
+    const gone: number[] = [];
+    for (const name of await fs.promises.readdir(this.#folder)) {
+      const mark = CLIENT.exec(name)?.[1];
+      if (mark !== undefined && !(await isListening(this.#folder, name))) gone.push(Number(mark));
+    }
+    return gone;
+  }
+
+  forgetClient(mark: number): void {
+    this.#remove(`client-${mark}`);
+  }
+
+  /**
+   * A socket gets its name when it listens and has its permissions. That replaces the socket of a
+   * process that has crashed, and Node does not remove the name when its process exits.
+   */
+  async #listen(
+    name: string,
+    accept: (socket: Socket) => void,
+  ): Promise<DirectorySocket | undefined> {
+    const idle = (socket: Socket): void => accept(socket.unref().on('error', ignore));
+    if (PIPES !== undefined) return listenIn(this.#folder, this.#prefix + name, 0, idle);
+    const draft = `${randomId(systemRandom)}.new`;
+    let socket: DirectorySocket | undefined;
+    try {
+      socket = await listenIn(this.#folder, draft, OWNER, idle);
+      if (socket === undefined) return undefined;
+      admitWriters(this.#folder, join(this.#folder, draft));
+      fs.renameSync(join(this.#folder, draft), join(this.#folder, name));
+    } catch {
+      // The file system has no sockets, or no space. One process can use the directory without.
+      socket?.close();
+      return undefined;
+    }
+    const close = (): void => {
+      this.#remove(name);
+      socket.close();
+    };
+    return { name, close };
+  }
+
+  #remove(name: string): void {
+    try {
+      fs.unlinkSync(join(this.#folder, name));
+    } catch {
+      // A socket without a listener does no harm.
+    }
+  }
+}
+
+const OWNER = 0o600;
+
+/** Gives a socket the owner and group of `folder`, and opens it to those who may write there. */
+function admitWriters(folder: string, socket: string): void {
+  const { uid, gid, mode } = fs.statSync(folder);
+  try {
+    fs.lchownSync(socket, process.getuid?.() === 0 ? uid : -1, gid);
+  } catch {
+    // This user is not in that group, so the socket stays with its owner.
+    return;
+  }
+  const writers = mode & 0o022;
+  if (writers !== 0) fs.chmodSync(socket, OWNER | writers | (writers << 1));
+}
+
+function ignore(): void {}
