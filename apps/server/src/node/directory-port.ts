@@ -105,7 +105,7 @@ export class DirectoryPort implements Sockets {
     this.#arrivals = undefined;
     this.#node = undefined;
     this.#cancelSweep?.();
-    // Connections wait from now on, so that their clients elect a holder only when the lock is free.
+    // New connections wait, so that their clients elect a holder only when the lock is free.
     this.#hold.acceptWith(undefined);
     if (!this.hasOthers) return;
     const { promise, resolve } = withResolvers<void>();
