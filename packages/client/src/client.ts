@@ -61,16 +61,26 @@ import { warningsTo } from './base/logging.js';
 import { quietly } from './base/quiet-end.js';
 import { areCallsTraced, traceCall } from './base/tracing.js';
 import { type Written, writtenWith } from './base/written.js';
+import {
+  type CountOptions,
+  countKeys,
+  hasKey,
+  type MeasureOptions,
+  measureRange,
+  type RangeSize,
+} from './kv/counts.js';
 import { Gets } from './kv/gets.js';
 import { Puts } from './kv/puts.js';
 import { type DumpedPair, type RangeOptions, readDump, readRange } from './kv/ranges.js';
 import { type Entry, readEntries, readEntry } from './kv/reads.js';
-import type { Txn } from './kv/txn.js';
+import { type ResultsIn, type Spaces, sendInSpaces, type TxnInSpaces } from './kv/space-txn.js';
+import type { Txn, TxnResult } from './kv/txn.js';
 import { UpdateOrder } from './kv/update-order.js';
 import { type Change, type UpdateOptions, Updates } from './kv/updates.js';
 import {
   type IncrementOptions,
   type RangeWriteOptions,
+  type TouchOptions,
   type TxnAnswer,
   type TxnOptions,
   Writes,
@@ -340,6 +350,24 @@ export class Client implements AsyncDisposable {
     });
   }
 
+  /** Returns whether `key` exists, without transferring its value. */
+  has(key: Bytes, options?: ReadOptions): Promise<boolean> {
+    return this.#calls.run('has', key, () => hasKey(this.#calls, key, options));
+  }
+
+  /**
+   * Returns the number of keys in a range, at one revision. Default: all keys. A node counts them
+   * in steps, and `timeoutMs` applies to each step.
+   */
+  count(range: KeyRange = {}, options?: CountOptions): Promise<number> {
+    return countKeys(this.#calls, range, options);
+  }
+
+  /** @internal Like `count`, with the size of the keys and values. */
+  measure(range: KeyRange, options: MeasureOptions): Promise<RangeSize> {
+    return measureRange(this.#calls, range, options);
+  }
+
   /**
    * Returns the entries of a range in key order, all read at one revision. They arrive in pages
    * from one node, so memory use is bounded. Leaving the loop early releases the cursor on that
@@ -404,10 +432,34 @@ export class Client implements AsyncDisposable {
     );
   }
 
-  /** Tests and changes several keys atomically. */
-  txn<Given extends Fields>(txn: Guarded<Given, Txn>, options?: TxnOptions): Promise<TxnAnswer>;
-  txn(txn: Txn, options?: TxnOptions): Promise<TxnAnswer> {
-    return this.#calls.run('txn', undefined, () => this.#writes.txn(txn, options));
+  /**
+   * Extends the time to live of `key` to at least `ttlMs` from now, without writing its value. The
+   * key keeps its revision, and watches report nothing. A key without a time to live stays as it
+   * is. The call takes effect once, even if the request is sent several times.
+   *
+   * @returns `existed`: false if the key is missing or has expired
+   */
+  touch(key: Bytes, options: TouchOptions): Promise<Written & { existed: boolean }> {
+    return this.#calls.run('touch', key, () => this.#writes.touch(transientKeyOf(key), options));
+  }
+
+  /**
+   * Tests and changes several keys atomically. A test or operation that names a `space` has the
+   * keys and values of that namespace.
+   */
+  txn<
+    Given extends Fields,
+    If extends Spaces = [],
+    Do extends Spaces = [],
+    Else extends Spaces = [],
+  >(
+    txn: Guarded<Given, TxnInSpaces<Txn, If, Do, Else>>,
+    options?: TxnOptions,
+  ): Promise<TxnAnswer<TxnResult | ResultsIn<Do> | ResultsIn<Else>>>;
+  txn(txn: Txn, options?: TxnOptions): Promise<TxnAnswer<unknown>> {
+    return this.#calls.run('txn', undefined, () =>
+      sendInSpaces(this, txn, (whole) => this.#writes.txn(whole, options)),
+    );
   }
 
   /**

@@ -44,12 +44,20 @@ export type { SpaceChange } from './base/space-change.js';
 export type { CallTrace, JobTrace } from './base/tracing.js';
 export type { Written } from './base/written.js';
 export { Client, type ClientComponents, connect } from './client.js';
+export type { CountOptions } from './kv/counts.js';
 export type { DeleteProgress } from './kv/range-deletes.js';
 export type { DumpedPair, RangeOptions } from './kv/ranges.js';
 export type { Entry } from './kv/reads.js';
+export type { SpaceRange, SpaceTxnResult } from './kv/space-conversion.js';
 export type { QueueOperation, Test, Txn, TxnOperation, TxnResult } from './kv/txn.js';
 export type { UpdateOptions } from './kv/updates.js';
-export type { IncrementOptions, RangeWriteOptions, TxnAnswer, TxnOptions } from './kv/writes.js';
+export type {
+  IncrementOptions,
+  RangeWriteOptions,
+  TouchOptions,
+  TxnAnswer,
+  TxnOptions,
+} from './kv/writes.js';
 export { msgpack } from './msgpack.js';
 export type { JobHandler, JobRun } from './queue/attempt.js';
 export { NoRetryError, RetryAfterError } from './queue/job-errors.js';
@@ -80,9 +88,7 @@ export type {
   Space,
   SpaceEntry,
   SpaceKeyEntry,
-  SpaceRange,
   SpaceTxn,
-  SpaceTxnResult,
   SpaceWatchEvent,
   SpaceWatchOptions,
 } from './space.js';

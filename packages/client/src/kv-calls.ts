@@ -4,11 +4,18 @@ import type { Bytes } from './base/bytes.js';
 import type { ReadOptions } from './base/client-options.js';
 import type { KeyRange } from './base/key-range.js';
 import type { Written } from './base/written.js';
+import type { CountOptions } from './kv/counts.js';
 import type { RangeOptions } from './kv/ranges.js';
 import type { Entry } from './kv/reads.js';
 import type { Txn } from './kv/txn.js';
 import type { Change, UpdateOptions } from './kv/updates.js';
-import type { IncrementOptions, RangeWriteOptions, TxnAnswer, TxnOptions } from './kv/writes.js';
+import type {
+  IncrementOptions,
+  RangeWriteOptions,
+  TouchOptions,
+  TxnAnswer,
+  TxnOptions,
+} from './kv/writes.js';
 import type { Lock, LockOptions } from './sessions/locks.js';
 import type { PutOptions, WriteOptions } from './sessions/write-options.js';
 import type { Live, LiveOptions } from './watch/live.js';
@@ -23,6 +30,9 @@ export interface KvCalls {
   get(key: Bytes, options?: ReadOptions): Promise<StoredBytes | undefined>;
   entry(key: Bytes, options?: ReadOptions): Promise<Entry>;
   getMany(keys: readonly Bytes[], options?: ReadOptions): Promise<readonly Entry[]>;
+  has(key: Bytes, options?: ReadOptions): Promise<boolean>;
+  count(range: KeyRange, options?: CountOptions): Promise<number>;
+  touch(key: Bytes, options: TouchOptions): Promise<Written & { existed: boolean }>;
   range(range: KeyRange, options?: RangeOptions): AsyncGenerator<KeyEntry, void, undefined>;
   watch(range: KeyRange, options?: WatchOptions): AsyncGenerator<WatchEvent, void, undefined>;
   live<Value>(prefix: string, codec: Codec<Value>, options?: LiveOptions): Promise<Live<Value>>;

@@ -1,41 +1,38 @@
-import {
-  type AsyncUpdater,
-  type Codec,
-  checkOptions,
-  DELETE_KEY,
-  DleError,
-  toBytes,
-} from '@dle/common';
-import { pooledCopy, prefixEnd, TypedRecords, valueAfterUpdate } from '@dle/common/internal';
-import type { FoundEntry, KeyEntry } from '@dle/protocol';
+import { type AsyncUpdater, type Codec, checkOptions, DELETE_KEY, DleError } from '@dle/common';
+import { TypedRecords, valueAfterUpdate } from '@dle/common/internal';
+import type { KeyEntry } from '@dle/protocol';
 import { notAValue } from '@dle/protocol/internal';
 import { keyOf } from './base/bytes.js';
 import type { ReadOptions } from './base/client-options.js';
 import { inThisContext } from './base/context.js';
 import type { Fields, Guarded } from './base/guards.js';
-import { guardedBoundsOf, type KeyRange } from './base/key-range.js';
 import { quietly } from './base/quiet-end.js';
 import type { SpaceChange } from './base/space-change.js';
-import { type Written, writtenWith } from './base/written.js';
+import type { Written } from './base/written.js';
+import type { CountOptions } from './kv/counts.js';
 import type { RangeOptions } from './kv/ranges.js';
 import type { Entry } from './kv/reads.js';
-import type { Test, Txn, TxnOperation, TxnResult } from './kv/txn.js';
+import {
+  SpaceConversion,
+  type SpaceRange,
+  type SpaceTxnResult,
+  type Typed,
+} from './kv/space-conversion.js';
+import { inSpace, type ResultsIn, type Spaces, type TxnInSpaces } from './kv/space-txn.js';
+import type { Txn } from './kv/txn.js';
 import type { UpdateOptions } from './kv/updates.js';
-import type { IncrementOptions, RangeWriteOptions, TxnAnswer, TxnOptions } from './kv/writes.js';
+import type {
+  IncrementOptions,
+  RangeWriteOptions,
+  TouchOptions,
+  TxnAnswer,
+  TxnOptions,
+} from './kv/writes.js';
 import type { KvCalls } from './kv-calls.js';
 import type { Lock, LockOptions } from './sessions/locks.js';
 import type { PutOptions, WriteOptions } from './sessions/write-options.js';
 import { checkListener, type Live, type LiveOptions } from './watch/live.js';
 import { type Change, WATCH_OPTIONS, type WatchEvent, type WatchOptions } from './watch/watch.js';
-
-/** A `KeyRange` in a namespace. */
-export type SpaceRange =
-  | { readonly key: string }
-  | { readonly prefix: string }
-  | { readonly gte?: string | undefined; readonly lt?: string | undefined };
-
-/** The entry `Found` with its value decoded by the codec of the namespace. */
-type Typed<Found, Value> = Omit<Found, 'value'> & { readonly value: Value | undefined };
 
 /** The decoded value of a key with its revision. */
 export type SpaceEntry<Value> = Typed<Entry, Value>;
@@ -47,10 +44,6 @@ export interface SpaceKeyEntry<Value> extends Omit<KeyEntry, 'key' | 'value' | '
 
 /** A transaction in a namespace. */
 export type SpaceTxn<Value> = Txn<string, Value, SpaceRange>;
-/** The result of an operation in a namespace. */
-export type SpaceTxnResult<Value> = TxnResult<
-  Typed<Omit<FoundEntry, 'key'>, Value> & { readonly key?: string }
->;
 
 /** Options of `watch` in a namespace. */
 export interface SpaceWatchOptions extends WatchOptions {
@@ -79,13 +72,14 @@ export class Space<Value> {
   readonly prefix: string;
   readonly #client: KvCalls;
   readonly #records: TypedRecords<Value>;
-  #readsCounters: boolean | undefined;
+  readonly #conversion: SpaceConversion<Value>;
 
   /** @internal */
   constructor(client: KvCalls, prefix: string, codec: Codec<Value>) {
     this.#records = new TypedRecords(prefix, codec);
     keyOf(prefix, 'prefix');
     this.#client = client;
+    this.#conversion = new SpaceConversion(client, this.#records);
     this.prefix = prefix;
   }
 
@@ -106,7 +100,7 @@ export class Space<Value> {
 
   /** Resolves with the decoded value and its revision. */
   async entry(key: string, options?: ReadOptions): Promise<SpaceEntry<Value>> {
-    return this.#typed(key, await this.#client.entry(this.#records.keyOf(key), options));
+    return this.#conversion.typed(key, await this.#client.entry(this.#records.keyOf(key), options));
   }
 
   /** Resolves with the entries of `keys`, as of one moment. */
@@ -115,7 +109,17 @@ export class Space<Value> {
     options?: ReadOptions,
   ): Promise<readonly SpaceEntry<Value>[]> {
     const entries = await this.#client.getMany(keys.map(this.#records.keyOf), options);
-    return entries.map((entry, at) => this.#typed(keys[at]!, entry));
+    return entries.map((entry, at) => this.#conversion.typed(keys[at]!, entry));
+  }
+
+  /** Resolves with whether `key` exists. */
+  async has(key: string, options?: ReadOptions): Promise<boolean> {
+    return this.#client.has(this.#records.keyOf(key), options);
+  }
+
+  /** Resolves with the number of keys in a range. Default: all keys of this namespace. */
+  async count(range: SpaceRange = {}, options?: CountOptions): Promise<number> {
+    return this.#client.count(this.#conversion.rangeOf(range), options);
   }
 
   /** Returns the entries of a range in key order. With `keysOnly`, `value` is `undefined`. */
@@ -131,7 +135,7 @@ export class Space<Value> {
     range: SpaceRange = {},
     options?: RangeOptions,
   ): AsyncGenerator<SpaceKeyEntry<Value | undefined>, void, undefined> {
-    return mapped(this.#client.range(this.#rangeOf(range), options), (entry) => {
+    return mapped(this.#client.range(this.#conversion.rangeOf(range), options), (entry) => {
       const key = this.#records.relative(entry.key);
       return { ...entry, key, value: this.#valueOf(key, entry) };
     });
@@ -147,7 +151,7 @@ export class Space<Value> {
     if (onError !== undefined) checkListener(onError, 'watch: onError');
     const report = onError && inThisContext(onError);
     const plain = { after, initial, until, ...(signal !== undefined && { signal }) };
-    const events = this.#client.watch(this.#rangeOf(range), plain);
+    const events = this.#client.watch(this.#conversion.rangeOf(range), plain);
     return mapped(events, (event) => this.#eventOf(event, report));
   }
 
@@ -175,6 +179,11 @@ export class Space<Value> {
     return this.#client.del(this.#records.keyOf(key), options);
   }
 
+  /** Extends the time to live of `key`. */
+  async touch(key: string, options: TouchOptions): Promise<Written & { existed: boolean }> {
+    return this.#client.touch(this.#records.keyOf(key), options);
+  }
+
   /** Deletes the keys of a range. */
   deleteRange<Bounds extends Fields, Given extends Fields>(
     range: Guarded<Bounds, SpaceRange>,
@@ -184,7 +193,7 @@ export class Space<Value> {
     range: SpaceRange,
     options?: RangeWriteOptions,
   ): Promise<Written & { deleted: number }> {
-    return this.#client.deleteRange(this.#guardedRangeOf(range, 'deleteRange'), options);
+    return this.#client.deleteRange(this.#conversion.guardedRangeOf(range, 'deleteRange'), options);
   }
 
   /**
@@ -196,7 +205,7 @@ export class Space<Value> {
     by?: number,
     options?: IncrementOptions,
   ): Promise<Written & { value: number }> {
-    return this.#client.increment(this.#counterKeyOf(key), by, options);
+    return this.#client.increment(this.#conversion.counterKeyOf(key), by, options);
   }
 
   /** Replaces the value by the result of `change`. */
@@ -223,23 +232,23 @@ export class Space<Value> {
     return Object.assign(written, { value: next });
   }
 
-  /** Tests and changes several keys atomically. */
-  txn<Given extends Fields>(
-    txn: Guarded<Given, SpaceTxn<Value>>,
+  /** Tests and changes several keys atomically. A test or operation can name another `space`. */
+  txn<
+    Given extends Fields,
+    If extends Spaces = [],
+    Do extends Spaces = [],
+    Else extends Spaces = [],
+  >(
+    txn: Guarded<Given, TxnInSpaces<SpaceTxn<Value>, If, Do, Else>>,
     options?: TxnOptions,
-  ): Promise<TxnAnswer<SpaceTxnResult<Value>>>;
-  async txn(txn: SpaceTxn<Value>, options?: TxnOptions): Promise<TxnAnswer<SpaceTxnResult<Value>>> {
-    const answer = await this.#client.txn(this.#txnOf(txn), options);
-    const done = (answer.succeeded ? txn.do : txn.else) ?? [];
-    const results = answer.results.map((result, at) => {
-      const operation = done[at]!;
-      if (typeof result !== 'object') return result;
-      const { key, ...found } = result;
-      if (key === undefined) return this.#typed('get' in operation ? operation.get : '', found);
-      const moved = this.#records.relative(key);
-      return { ...this.#typed(moved, found), key: moved };
-    });
-    return writtenWith(answer.revision, { succeeded: answer.succeeded, results });
+  ): Promise<TxnAnswer<SpaceTxnResult<Value> | ResultsIn<Do> | ResultsIn<Else>>>;
+  async txn(txn: object, options?: TxnOptions): Promise<TxnAnswer<unknown>> {
+    return this.#client.txn(inSpace(txn, this), options);
+  }
+
+  /** @internal */
+  conversion(): SpaceConversion<Value> {
+    return this.#conversion;
   }
 
   // As in `Client`, the application need not handle the error of a wait that `close` ends.
@@ -267,79 +276,6 @@ export class Space<Value> {
     return quietly(async () =>
       this.#client.campaign(this.#records.keyOf(key), this.#records.encode(key, value), options),
     );
-  }
-
-  #counterKeyOf(key: string): string {
-    this.#readsCounters ??= readsDecimalText(this.#records.codec);
-    if (this.#readsCounters) return this.#records.keyOf(key);
-    const message =
-      `space "${this.prefix}": increment stores decimal text, which this codec does not read: ` +
-      'use update, or keep counters in a space with json()';
-    throw new DleError('DLE_INVALID_ARGUMENT', message);
-  }
-
-  #rangeOf(range: SpaceRange): KeyRange {
-    // The client reports the invalid range.
-    if (typeof range !== 'object' || range === null) return range;
-    if ('key' in range && range.key !== undefined)
-      return { ...range, key: this.#records.keyOf(range.key) };
-    if ('prefix' in range && range.prefix !== undefined)
-      return { ...range, prefix: this.#records.keyOf(range.prefix) };
-    const { gte = '', lt } = range as { readonly gte?: string; readonly lt?: string };
-    const end = lt === undefined ? prefixEnd(toBytes(this.prefix)) : this.#records.keyOf(lt);
-    return { ...range, gte: this.#records.keyOf(gte), ...(end !== undefined && { lt: end }) };
-  }
-
-  #guardedRangeOf(range: SpaceRange, call: 'deleteRange' | 'txn'): KeyRange {
-    // Without this check, an undefined bound would become the beginning or the end of the space.
-    guardedBoundsOf(range, call);
-    return this.#rangeOf(range);
-  }
-
-  /** Leaves invalid parts as they are. The client reports them. */
-  #txnOf(txn: SpaceTxn<Value>): Txn {
-    if (typeof txn !== 'object' || txn === null) return txn;
-    const given: Record<string, unknown> = { ...txn };
-    for (const [part, list] of Object.entries(given)) {
-      if (!Array.isArray(list)) continue;
-      given[part] = list.map((one) => (part === 'if' ? this.#testOf(one) : this.#operationOf(one)));
-    }
-    return given;
-  }
-
-  #testOf(test: Test<string, Value, SpaceRange>): Test {
-    if (typeof test !== 'object' || test === null || 'held' in test) return test;
-    if ('range' in test) return { ...test, range: this.#guardedRangeOf(test.range, 'txn') };
-    const key = this.#records.keyOf(test.key);
-    return 'value' in test
-      ? { ...test, key, value: this.#records.encode(test.key, test.value) }
-      : { ...test, key };
-  }
-
-  #operationOf(operation: TxnOperation<string, Value, SpaceRange>): TxnOperation {
-    if (typeof operation !== 'object' || operation === null) return operation;
-    if ('put' in operation) {
-      const value = this.#records.encode(operation.put, operation.value);
-      return { ...operation, put: this.#records.keyOf(operation.put), value };
-    }
-    if ('del' in operation) return { ...operation, del: this.#records.keyOf(operation.del) };
-    if ('get' in operation) return { ...operation, get: this.#records.keyOf(operation.get) };
-    if ('append' in operation) {
-      const value = this.#records.encode(operation.append, operation.value);
-      return { ...operation, append: this.#records.keyOf(operation.append), value };
-    }
-    if ('move' in operation) {
-      const { move, to } = operation;
-      return { move: this.#records.keyOf(move), to: this.#records.keyOf(to) };
-    }
-    if ('increment' in operation) {
-      return { ...operation, increment: this.#counterKeyOf(operation.increment) };
-    }
-    if (!('deleteRange' in operation)) return operation;
-    return {
-      ...operation,
-      deleteRange: this.#guardedRangeOf(operation.deleteRange, 'deleteRange'),
-    };
   }
 
   async #eventOf(
@@ -370,21 +306,6 @@ export class Space<Value> {
   #valueOf(key: string, found: KeyEntry | Change): Value | undefined {
     if (found.label !== undefined) throw notAValue(key, found.label);
     return this.#records.decode(key, found.value);
-  }
-
-  #typed<Found extends { readonly value: Uint8Array | undefined }>(
-    key: string,
-    found: Found,
-  ): Typed<Found, Value> {
-    return { ...found, value: this.#records.decode(key, found.value) };
-  }
-}
-
-function readsDecimalText(codec: Pick<Codec<unknown>, 'decode'>): boolean {
-  try {
-    return String(codec.decode(pooledCopy(toBytes('10')))) === '10';
-  } catch {
-    return false;
   }
 }
 

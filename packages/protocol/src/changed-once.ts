@@ -39,6 +39,7 @@ function addChanged(operation: Operation, all: Changed[]): void {
     case 'put':
     case 'delete':
     case 'increment':
+    case 'touch':
       all.push({ gte: operation.key, lt: undefined, isRange: false });
       return;
     case 'append':

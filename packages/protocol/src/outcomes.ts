@@ -21,7 +21,7 @@ export interface FoundEntry {
 }
 
 /**
- * The result of an operation. `delete`: whether the key existed. `deleteRange`: the number of
+ * The result of an operation. `delete`, `touch`: whether the key existed. `deleteRange`: the number of
  * deleted keys. `increment`: the new value. `get`: the entry. `append`: nothing. `move`: the
  * entry with its new key, or nothing if there was none. `openSession`: the id of the session. `release`: whether the
  * lock was held.

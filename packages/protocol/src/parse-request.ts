@@ -81,6 +81,7 @@ const FIELDS: Readonly<Record<MappedOp, ReadonlySet<string>>> = {
     'omitsLabels',
     'prefixes',
   ]),
+  count: new Set(['op', 'cursor', 'maxBytes', 'level', 'limit', 'reverse', 'keysOnly']),
   watch: new Set(['op', 'after', 'waitMs']),
   del: new Set(['op', 'keyLength', 'checksum', 'order', 'forwarded', 'caller']),
   get: new Set(['op', 'level', 'forwarded', 'caller']),
@@ -108,6 +109,7 @@ const WITH_RAW: ReadonlySet<MappedOp> = new Set<MappedOp>([
   'locks',
   'keepAlive',
   'range',
+  'count',
   'watch',
   'del',
   'get',
@@ -164,7 +166,8 @@ export function parseRequest(control: unknown, raw: Uint8Array): ClientRequest {
     case 'access':
       return { op, change: parseAccessChange(fields.value('change')), ...readForwarding(fields) };
     case 'range':
-      return parseRange(fields, raw);
+    case 'count':
+      return parseRange(op, fields, raw);
     case 'watch': {
       const after = fields.integer('after');
       return { op, range: parseBounds(raw), after, waitMs: fields.integer('waitMs', MAX_WAIT_MS) };
@@ -246,12 +249,12 @@ function readOrder(fields: FieldReader): OrderMark | undefined {
   throw badRequest(`order must have ${ORDER_MARK_BYTES} bytes`);
 }
 
-function parseRange(fields: FieldReader, raw: Uint8Array): RangeRequest {
+function parseRange(op: 'range' | 'count', fields: FieldReader, raw: Uint8Array): RangeRequest {
   const cursor = readOptionalCursor(fields);
   if (cursor !== undefined && raw.length > 0)
     throw badRequest('a request with a cursor must not have a range');
   return {
-    op: 'range',
+    op,
     range: cursor === undefined ? parseBounds(raw) : ALL_KEYS,
     cursor,
     maxBytes: readMaxBytes(fields),

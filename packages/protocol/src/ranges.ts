@@ -20,8 +20,11 @@ export interface KeyBounds {
  * it.
  */
 export interface RangeRequest {
-  /** A dump is a range of all keys without a timeout. Its pages contain pairs. */
-  readonly op: 'range' | 'dump';
+  /**
+   * A dump is a range of all keys without a timeout. Its pages contain pairs. The pages of a count
+   * contain only the number and the size of their entries.
+   */
+  readonly op: 'range' | 'dump' | 'count';
   readonly range: KeyBounds;
   /** The cursor of the previous page. Undefined for the first page, which fixes the revision. */
   readonly cursor: string | undefined;

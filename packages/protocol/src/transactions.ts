@@ -74,6 +74,8 @@ export type Operation =
       /** Time to live of the key, if the increment creates it. */
       readonly ttlMs: number | undefined;
     }
+  /** Extends the time to live of the key to at least `ttlMs`, if it has one. */
+  | { readonly type: 'touch'; readonly key: Uint8Array; readonly ttlMs: number }
   | { readonly type: 'get'; readonly key: Uint8Array }
   /** Puts a new key: `key`, followed by the revision of the transaction as text. */
   | {
@@ -150,6 +152,7 @@ const OPERATIONS = [
   'putJob',
   'findJob',
   'countJobs',
+  'touch',
 ] as const;
 const NONE: readonly never[] = [];
 const LIFETIMES = ['unlimited', 'keep', 'session'] as const;
@@ -243,6 +246,10 @@ function writeOperation(writer: ByteWriter, operation: Operation): void {
     case 'increment':
       writer.float64(operation.by);
       writeLifetime(writer, operation.ttlMs ?? 'unlimited');
+      writer.key(operation.key);
+      break;
+    case 'touch':
+      writer.uint64(operation.ttlMs);
       writer.key(operation.key);
       break;
     case 'deleteRange':
@@ -355,6 +362,8 @@ function readOperation(reader: ByteReader): Operation {
       const ttlMs = typeof lifetime === 'number' ? lifetime : undefined;
       return { type, key: readKey(reader), by, ttlMs };
     }
+    case 'touch':
+      return { type, ttlMs: readTtl(reader), key: readKey(reader) };
     case 'deleteRange':
       return { type, range: readBounds(reader) };
     case 'openSession':
@@ -415,13 +424,15 @@ function readText(reader: ByteReader): string {
   return text;
 }
 
+function readTtl(reader: ByteReader): number {
+  const ttlMs = reader.uint64();
+  if (ttlMs === 0) throw reader.invalid('the time to live must not be 0');
+  return ttlMs;
+}
+
 function readLifetime(reader: ByteReader): Lifetime {
   const kind = reader.uint8();
-  if (kind === TTL_LIFETIME) {
-    const ttlMs = reader.uint64();
-    if (ttlMs === 0) throw reader.invalid('the time to live must not be 0');
-    return ttlMs;
-  }
+  if (kind === TTL_LIFETIME) return readTtl(reader);
   const lifetime = LIFETIMES[kind];
   if (lifetime === undefined) throw reader.invalid('unknown lifetime');
   return lifetime;

@@ -6,6 +6,7 @@ export { giveBackOf, isPop, mayCover } from './commands/give-back.js';
 export { matchesGlob } from './commands/glob.js';
 export { isListing, type KeyListing, listingOf } from './commands/key-listing.js';
 export { isFlush } from './commands/keys.js';
+export { memoryUsageOf } from './commands/memory.js';
 export { readInSlices } from './commands/read-in-slices.js';
 export { Removals } from './commands/removals.js';
 export {

@@ -139,6 +139,15 @@ it('dle incr counts up and down', async () => {
   expect(await fieldOf('calls', 'ttl')).toMatch(/ms$/);
 });
 
+it('dle du prints the number and the size of keys', async () => {
+  for (const key of ['du/a', 'du/b', 'du0']) await seen('put', key, 'value');
+  expect(await seen('du', 'du/')).toBe('2 keys, 18 bytes\nexit code 0');
+  expect(await seen('du', 'du/none', '--stale')).toBe('0 keys, 0 bytes\nexit code 0');
+  expect(await seen('du', '--from', 'du/b', '--to', 'du0', '--json')).toMatch(
+    /^{"keys":1,"bytes":9,"revision":\d+}\nexit code 0$/,
+  );
+});
+
 it('dle range prints keys in order, in the format of dle dump', async () => {
   for (const name of ['a', 'b', 'c']) await seen('put', `jobs/${name}`, `job\n${name}`);
   await seen('put', 'jobs0', 'behind the prefix');

@@ -167,7 +167,7 @@ it('refuses invalid prefixes, keys and ranges', async () => {
   expect(() => client.space('a', json as never)).toThrow('the codec must be utf8, bytes, json()');
   expect(() => client.space(7 as never, utf8)).toThrow('the prefix must be a string');
   await expect(jobs.get(7 as never)).rejects.toThrow('the key of a space must be a string');
-  const wrong = [{ from: 'a' }, null, 'a', { prefix: 'a', gte: 'b' }] as never[];
+  const wrong = [{ from: 'a' }, null, 'a', { key: 'a', gte: 'b' }] as never[];
   for (const range of wrong) {
     await expect(jobs.deleteRange(range)).rejects.toMatchObject({ code: 'DLE_INVALID_ARGUMENT' });
   }

@@ -55,6 +55,22 @@ it('the keys of the cluster itself do not prevent the end of an upgrade', async 
   expect(await client.get('owned')).toBeUndefined();
 });
 
+it('touch waits for the end of the upgrade, and holds up no later write', async () => {
+  const { client } = await startAt(8);
+  await client.put('key', '1', { ttlMs: 60_000 });
+  const [touched, later] = await Promise.allSettled([
+    client.touch('key', { ttlMs: 600_000 }),
+    client.increment('later'),
+  ]);
+  expect([touched, later]).toMatchObject([
+    { reason: { code: 'DLE_UNSUPPORTED', message: expect.stringContaining('dle upgrade finish') } },
+    { value: { value: 1 } },
+  ]);
+  await client.finishUpgrade();
+  await client.touch('key', { ttlMs: 600_000 });
+  expect((await client.entry('key')).ttlMs).toBeGreaterThan(60_000);
+});
+
 it('a node does not start if its cluster needs a newer release', async () => {
   const { node } = await startAt(NEWEST_CLUSTER_VERSION + 1);
   await expect(node.closed).rejects.toMatchObject({

@@ -13,8 +13,10 @@ const GUARDS = [
   'role',
   'key',
   'prefix',
+  'gt',
   'gte',
   'lt',
+  'lte',
 ] as const;
 
 /** The constraint of `Given`. It takes the place of a type such as `Omit<Generic, 'name'>`. */
@@ -44,7 +46,7 @@ type UnsetAt<Given, Name extends keyof Given> =
 type Defined<Given> = {
   [Name in keyof Given]: Name extends (typeof GUARDS)[number]
     ? NonNullable<unknown>
-    : Name extends 'do' | 'else' | 'deleteRange' | number
+    : Name extends 'do' | 'else' | 'deleteRange' | number | `${number}`
       ? Defined<Given[Name]>
       : unknown;
 };

@@ -1,25 +1,40 @@
-import { checkOptions, concatBytes, DleError, MAX_KEY_BYTES, type OptionNames } from '@dle/common';
+import {
+  checkOptions,
+  compareBytes,
+  concatBytes,
+  DleError,
+  MAX_KEY_BYTES,
+  type OptionNames,
+} from '@dle/common';
 import { EMPTY_BYTES, prefixEnd } from '@dle/common/internal';
 import type { KeyBounds } from '@dle/protocol';
 import { type Bytes, keyOf } from './bytes.js';
 import { checkGuarded } from './guards.js';
 
 /**
- * One key, all keys that begin with `prefix`, or the keys from `gte` up to but not including `lt`.
+ * One key, or the keys that begin with `prefix` and lie within the bounds. The bounds are whole
+ * keys, and combine with each other and with `prefix`.
  */
 export type KeyRange =
   | { readonly key: Bytes }
   | { readonly prefix: Bytes }
-  | { readonly gte?: Bytes | undefined; readonly lt?: Bytes | undefined };
+  | {
+      readonly gt?: Bytes | undefined;
+      readonly gte?: Bytes | undefined;
+      readonly lt?: Bytes | undefined;
+      readonly lte?: Bytes | undefined;
+    };
 
-interface AnyRange {
-  readonly key?: Bytes;
-  readonly prefix?: Bytes;
-  readonly gte?: Bytes;
-  readonly lt?: Bytes;
-}
+type AnyRange = Readonly<Partial<Record<'key' | 'prefix' | 'gt' | 'gte' | 'lt' | 'lte', Bytes>>>;
 
-const NAMES: OptionNames<AnyRange> = { key: true, prefix: true, gte: true, lt: true };
+const NAMES: OptionNames<AnyRange> = {
+  key: true,
+  prefix: true,
+  gt: true,
+  gte: true,
+  lt: true,
+  lte: true,
+};
 
 /**
  * Returns the bounds of a range that decides what a write does. Refuses a bound that is named but
@@ -39,24 +54,42 @@ export function boundsOf(range: KeyRange, call: string): KeyBounds {
     const message = `${call}: a range must be { key }, { prefix }, { gte, lt }, or {} for all keys`;
     throw new DleError('DLE_INVALID_ARGUMENT', message);
   }
-  const { key, prefix, gte, lt } = range as AnyRange;
-  const hasBounds = gte !== undefined || lt !== undefined;
-  if ([key !== undefined, prefix !== undefined, hasBounds].filter(Boolean).length > 1) {
-    const message = `${call}: key, prefix and bounds exclude each other: set only one of them`;
-    throw new DleError('DLE_INVALID_ARGUMENT', message);
-  }
+  const { key, prefix, gt, gte, lt, lte } = range as AnyRange;
   if (key !== undefined) {
-    const bytes = new Uint8Array(keyOf(key, 'key'));
+    if ([prefix, gt, gte, lt, lte].some((other) => other !== undefined)) {
+      const message = `${call}: key and prefix or bounds exclude each other: leave out one of them`;
+      throw new DleError('DLE_INVALID_ARGUMENT', message);
+    }
+    const bytes = ownKey(key, 'key');
     return { gte: bytes, lt: nextKey(bytes) };
   }
-  if (prefix !== undefined) {
-    const bytes = new Uint8Array(keyOf(prefix, 'prefix'));
-    return { gte: bytes, lt: prefixEnd(bytes) };
+  let from = prefix === undefined ? EMPTY_BYTES : ownKey(prefix, 'prefix');
+  let to = prefix === undefined ? undefined : prefixEnd(from);
+  if (lt !== undefined) to = lower(to, ownKey(lt, 'lt'));
+  if (lte !== undefined) to = lower(to, nextKey(ownKey(lte, 'lte')));
+  if (gte !== undefined) from = higher(from, ownKey(gte, 'gte'));
+  if (gt !== undefined) {
+    const bytes = ownKey(gt, 'gt');
+    const next = nextKey(bytes);
+    from = higher(from, next ?? bytes);
+    // No key follows the highest one, so the range is empty.
+    if (next === undefined) to = lower(to, bytes);
   }
-  return {
-    gte: gte === undefined ? EMPTY_BYTES : new Uint8Array(keyOf(gte, 'gte')),
-    lt: lt === undefined ? undefined : new Uint8Array(keyOf(lt, 'lt')),
-  };
+  return { gte: from, lt: to };
+}
+
+function ownKey(key: Bytes, name: string): Uint8Array {
+  return new Uint8Array(keyOf(key, name));
+}
+
+function higher(one: Uint8Array, other: Uint8Array): Uint8Array {
+  return compareBytes(one, other) > 0 ? one : other;
+}
+
+/** Returns the stricter of two upper bounds. `undefined` is no bound. */
+function lower(one: Uint8Array | undefined, other: Uint8Array | undefined): Uint8Array | undefined {
+  if (one === undefined || other === undefined) return one ?? other;
+  return compareBytes(one, other) < 0 ? one : other;
 }
 
 /**

@@ -3,6 +3,7 @@ import { wordsBehind } from '@dle/cli-kit/internal';
 import { DleError } from '@dle/common';
 import { type FurtherCommand, withClusterOptions } from './cluster-options.js';
 import { completionCommand } from './commands/completion.js';
+import { duCommand } from './commands/du.js';
 import { getCommand } from './commands/get.js';
 import { incrCommand } from './commands/incr.js';
 import { loadCommand } from './commands/load.js';
@@ -71,6 +72,7 @@ function parser(words: readonly string[], furtherCommands: readonly FurtherComma
     .command(getCommand)
     .command(delCommand)
     .command(rangeCommand)
+    .command(duCommand)
     .command(watchCommand)
     .command(incrCommand)
     .command(txnCommand)

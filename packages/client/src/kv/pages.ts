@@ -15,7 +15,7 @@ export interface Page {
 }
 
 export interface PagesCall<P extends Page> {
-  readonly name: 'dump' | 'range';
+  readonly name: 'count' | 'dump' | 'range';
   /** The nodes that can answer the first request. The node that answers it serves all pages. */
   readonly route: Route;
   /** Timeout for each page. */

@@ -27,7 +27,7 @@ import { PAGE_BYTES, pagesOf } from './pages.js';
 
 /** Options of `range`. */
 export interface RangeOptions extends ReadOptions {
-  /** Returns at most this number of entries, the first ones in the chosen order. Default: all. */
+  /** Returns at most this number of entries, the first in the chosen order. Default `Infinity`. */
   readonly limit?: number | undefined;
   /** Returns the entries from the highest key to the lowest. Default `false`. */
   readonly reverse?: boolean;
@@ -65,8 +65,8 @@ async function* readPages(
   prefixes: readonly string[] | undefined,
 ): AsyncGenerator<Chunk<KeyEntry>, void, undefined> {
   checkOptions(options, OPTIONS, 'range');
-  const { level = 'linearizable', limit, reverse = false, keysOnly = false } = options ?? {};
-  checkLimit(limit);
+  const { level = 'linearizable', reverse = false, keysOnly = false } = options ?? {};
+  const limit = limitOf(options?.limit, 'range');
   const omitsLabels = options?.onOmitted === undefined ? undefined : true;
   const common = { range: boundsOf(range, 'range'), limit, reverse, keysOnly, level, omitsLabels };
   const signal = checkSignal(options?.signal);
@@ -144,8 +144,10 @@ function refuseOmission({ collections, otherKeys }: Omitted): never {
   throw new DleError('DLE_WRONG_TYPE', message);
 }
 
-function checkLimit(limit: number | undefined): void {
-  if (limit === undefined || (Number.isSafeInteger(limit) && limit >= 0)) return;
-  const message = `range: limit must be a whole number from 0, not ${String(limit)}`;
+/** Returns `undefined` for no limit. @throws DleError `DLE_INVALID_ARGUMENT` */
+export function limitOf(limit: number | undefined, call: string): number | undefined {
+  if (limit === undefined || limit === Number.POSITIVE_INFINITY) return undefined;
+  if (Number.isSafeInteger(limit) && limit >= 0) return limit;
+  const message = `${call}: limit must be a whole number from 0, or Infinity, not ${String(limit)}`;
   throw new DleError('DLE_INVALID_ARGUMENT', message);
 }

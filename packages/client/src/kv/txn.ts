@@ -61,7 +61,9 @@ export type TxnOperation<Key = Bytes, Value = Bytes, Range = KeyRange> =
    * has no time to live, and belongs to no session.
    */
   | { readonly move: Key; readonly to: Key }
-  | QueueOperation;
+  | QueueOperation
+  /** Extends a time to live, as `touch` does. */
+  | { readonly touch: Key; readonly ttlMs: number };
 
 /** A transaction: its conditions, and the operations for both outcomes. */
 export interface Txn<Key = Bytes, Value = Bytes, Range = KeyRange> {
@@ -73,10 +75,10 @@ export interface Txn<Key = Bytes, Value = Bytes, Range = KeyRange> {
 }
 
 /**
- * The result of an operation. `put`: nothing. `del`: whether the key existed. `deleteRange`: the
- * number of deleted keys. `increment`: the new value. `get`: the entry. `append`: nothing. `move`:
- * the entry with its new `key`, or nothing if there was none. `queue.adding`: the id of the job, or
- * false if that id is taken.
+ * The result of an operation. `put`: nothing. `del`, `touch`: whether the key existed.
+ * `deleteRange`: the number of deleted keys. `increment`: the new value. `get`: the entry.
+ * `append`: nothing. `move`: the entry with its new `key`, or nothing if there was none.
+ * `queue.adding`: the id of the job, or false if that id is taken.
  */
 export type TxnResult<Found = FoundEntry> = undefined | boolean | number | string | Found;
 
@@ -94,6 +96,7 @@ const OPERATIONS = {
   del: { del: true },
   deleteRange: { deleteRange: true },
   increment: { increment: true, by: true, ttlMs: true },
+  touch: { touch: true, ttlMs: true },
   get: { get: true },
   append: { append: true, value: true, ttlMs: true, session: true },
   move: { move: true, to: true },
@@ -127,7 +130,7 @@ function isAbsent(test: object): boolean {
 }
 
 /** Also recognizes an operation from another copy of this package, such as the one inside `dle`. */
-function isQueueOperation(operation: TxnOperation): operation is QueueOperation {
+export function isQueueOperation(operation: unknown): operation is QueueOperation {
   return (operation as Partial<QueueOperation> | null)?.isQueueOperation === true;
 }
 
@@ -138,13 +141,15 @@ export type UsualLifetime = (key: Uint8Array) => 'keep' | 'unlimited';
 export function operationOf(operation: TxnOperation, usual: UsualLifetime): Operation {
   if (isQueueOperation(operation)) return operation.operation;
   const kinds =
-    '{ put, value }, { del }, { deleteRange }, { increment }, { get }, { append, value } or { move, to }';
+    '{ put, value }, { del }, { deleteRange }, { increment }, { touch, ttlMs }, { get }, ' +
+    '{ append, value } or { move, to }';
   checkKind(operation, OPERATIONS, kinds);
   if ('put' in operation) {
     const key = keyOf(operation.put);
     return putOf(key, bytesOf(operation.value, 'value'), operation, usual(key));
   }
   if ('del' in operation) return { type: 'delete', key: keyOf(operation.del) };
+  if ('touch' in operation) return touchOf(keyOf(operation.touch), operation.ttlMs);
   if ('get' in operation) return { type: 'get', key: keyOf(operation.get) };
   if ('append' in operation) {
     const [key, value] = [keyOf(operation.append), bytesOf(operation.value, 'value')];
@@ -195,4 +200,9 @@ export function incrementOf(key: Uint8Array, by: number, ttlMs: number | undefin
     throw new DleError('DLE_INVALID_ARGUMENT', `by must be a safe integer, not ${by}`);
   }
   return { type: 'increment', key, by, ttlMs: ttlMs === undefined ? undefined : checkTtl(ttlMs) };
+}
+
+/** @throws DleError `DLE_INVALID_ARGUMENT` */
+export function touchOf(key: Uint8Array, ttlMs: number): Operation {
+  return { type: 'touch', key, ttlMs: checkTtl(ttlMs) };
 }

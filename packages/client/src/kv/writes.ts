@@ -34,6 +34,7 @@ import {
   type Txn,
   type TxnOperation,
   type TxnResult,
+  touchOf,
   type UsualLifetime,
 } from './txn.js';
 
@@ -41,6 +42,12 @@ import {
 export interface IncrementOptions extends CallOptions {
   /** Time to live of the key in milliseconds, if the increment creates it. */
   readonly ttlMs?: number;
+}
+
+/** Options of `touch`. */
+export interface TouchOptions extends CallOptions {
+  /** The key lives for at least this number of milliseconds from now. */
+  readonly ttlMs: number;
 }
 
 /** Options of `deleteRange`. */
@@ -76,6 +83,7 @@ export interface TxnAnswer<Result = TxnResult> extends Written {
 }
 
 const INCREMENT_OPTIONS: OptionNames<IncrementOptions> = { ttlMs: true, ...CALL_OPTIONS };
+const TOUCH_OPTIONS: OptionNames<TouchOptions> = { ttlMs: true, ...CALL_OPTIONS };
 const RANGE_WRITE_OPTIONS: OptionNames<RangeWriteOptions> = {
   whileHeld: true,
   exactlyOnce: true,
@@ -153,7 +161,7 @@ export class Writes {
     checkGuarded(options, WRITE_OPTIONS, 'del');
     const whenMet = [{ type: 'delete', key } as const];
     const content = { conditions: conditionsOf(key, options), whenMet, otherwise: NOTHING };
-    return this.#send('del', content, options, this.#sessionFor(options), readDel);
+    return this.#send('del', content, options, this.#sessionFor(options), readExisted);
   }
 
   async deleteRange(
@@ -212,6 +220,16 @@ export class Writes {
     const whenMet = [incrementOf(key, by, options?.ttlMs)];
     const content = { conditions: [], whenMet, otherwise: NOTHING };
     return this.#send('increment', content, options, 'own', readIncrement);
+  }
+
+  touch(key: Uint8Array, options: TouchOptions): Promise<Written & { existed: boolean }> {
+    if (options?.ttlMs === undefined) {
+      const message = 'touch needs a time to live: write touch(key, { ttlMs })';
+      throw new DleError('DLE_INVALID_ARGUMENT', message);
+    }
+    checkGuarded(options, TOUCH_OPTIONS, 'touch');
+    const content = { conditions: [], whenMet: [touchOf(key, options.ttlMs)], otherwise: NOTHING };
+    return this.#send('touch', content, options, 'own', readExisted);
   }
 
   /**
@@ -360,7 +378,7 @@ const readPut: ReadOutcome<Written> = (outcome, revision, { conditions }) => {
   return written(revision);
 };
 
-const readDel: ReadOutcome<Written & { existed: boolean }> = (
+const readExisted: ReadOutcome<Written & { existed: boolean }> = (
   outcome,
   revision,
   { conditions },

@@ -72,8 +72,8 @@ describe('a range', () => {
     const wrong: AsyncGenerator<KeyEntry>[] = [
       client.range(null as never),
       client.range('k' as never),
-      client.range({ prefix: 'a', lt: 'b' } as never),
-      client.range({ gt: 'b' } as never),
+      client.range({ key: 'a', lt: 'b' } as never),
+      client.range({ after: 'b' } as never),
       client.range({ prefix: 7 as never }),
       client.range(all, { limit: -1 }),
       client.range(all, { limit: 1.5 }),

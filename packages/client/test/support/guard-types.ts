@@ -1,5 +1,13 @@
 /** guard-types.test.ts compiles this file with the settings of a usual application. */
-import type { Client, KeyRange, Lock, PutOptions, Space, Txn } from '../../dist/index.js';
+import type {
+  Client,
+  KeyRange,
+  Lock,
+  PutOptions,
+  Space,
+  Txn,
+  TxnAnswer,
+} from '../../dist/index.js';
 
 declare const [client, space]: [Client, Space<string>];
 declare const [number, text, lock]: [number | undefined, string | undefined, Lock | undefined];
@@ -15,6 +23,8 @@ void client.put('a', 'b', { ifRevision: JSON.parse('1') });
 void client.del('a', options);
 void client.deleteRange(range, { onProgress: ({ deleted }) => deleted.toFixed() });
 void client.deleteRange(text ? { prefix: text } : { gte: 'a' });
+void client.deleteRange({ prefix: 'a', gt: 'ab', lte: 'ac' });
+void space.count({ prefix: 'a', gt: text });
 void client.txn(txn);
 void client.txn({ if: [{ key: 'a', absent: true }], do: [{ deleteRange: range }] });
 // @ts-expect-error
@@ -57,3 +67,64 @@ void class extends Base {
     return super.put(key, value, own);
   }
 };
+
+// A test or operation has the types of its space.
+declare const users: Space<{ mail: string }>;
+void client.txn({
+  if: [{ space, key: 'a', value: 'b' }, { held: { key: 'a', token: 1 } }],
+  do: [
+    { space: users, put: '17', value: { mail: 'a' } },
+    { space, put: 'a', value: '17' },
+    { put: 'a', value: new Uint8Array() },
+  ],
+});
+void users.txn({
+  do: [
+    { put: '17', value: { mail: 'a' } },
+    { space, touch: 'a', ttlMs: 1 },
+  ],
+});
+void client.txn({ do: ['a', 'b'].map((del) => ({ space, del })) });
+void client.txn({
+  do: [{ space, del: 'a' }, ...['a'].map((put) => ({ space: users, put, value: { mail: put } }))],
+});
+void client
+  .txn({ do: [{ get: 'a' }] })
+  .then(({ results: [found] }) => typeof found === 'object' && found.value?.byteLength);
+void users
+  .txn({ do: [{ get: 'a' }] })
+  .then(({ results: [found] }) => typeof found === 'object' && found.value?.mail);
+void client
+  .txn({ do: [{ space: users, get: 'a' }] })
+  .then(
+    ({ results: [found] }) =>
+      typeof found === 'object' && found.value && 'mail' in found.value && found.value.mail.length,
+  );
+void ((...given: Parameters<Client['txn']>) => client.txn(...given));
+void ((given: Parameters<Client['txn']>[0] = { do: [{ del: 'a' }, { del: 'b' }] }) =>
+  client.txn(given));
+void ((): Promise<TxnAnswer> => client.txn(txn));
+void ((answer: Awaited<ReturnType<Client['txn']>>): TxnAnswer => answer);
+client.txn = (given, own) => client.txn(given, own);
+void class extends Base {
+  override txn(given: Txn) {
+    return super.txn(given);
+  }
+};
+// @ts-expect-error
+void client.txn({ do: [{ space: users, put: '17', value: 'text' }] });
+void client.txn({
+  do: [
+    { space: users, del: 'a' },
+    // @ts-expect-error
+    { space, put: 'a', value: { mail: 'a' } },
+  ],
+});
+// @ts-expect-error
+void client.txn({ if: [{ space: users, key: '17', value: { mail: 1 } }] });
+// @ts-expect-error
+void users.txn({ else: [{ space, put: '17', value: { mail: 'a' } }] });
+// @ts-expect-error
+void client.txn({ do: [{ put: '17', value: { mail: 'a' } }] });
+// @ts-expect-error
+void client.txn({ do: [{ space, deleteRange: { lte: text } }] });

@@ -53,11 +53,18 @@ function usage(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   }
   const key = words[2]!;
   const found = keyspace.get(key);
-  if (found === undefined) return to.null();
-  const { value, collection, paged } = found;
-  const bytes = paged?.storedBytes ?? value.length + (collection?.bytes ?? 0);
+  return found === undefined ? to.null() : to.integer(memoryUsageOf(key, found));
+}
+
+/** Returns the bytes that a key takes in the store. It reads no page. */
+export function memoryUsageOf(
+  key: Uint8Array,
+  found: Pick<NonNullable<ReturnType<Keyspace['get']>>, 'value' | 'collection' | 'paged'>,
+): number {
+  const { collection, paged } = found;
+  const bytes = paged?.storedBytes ?? found.value.length + (collection?.bytes ?? 0);
   const pageCount = (paged ?? collection)?.pageCount ?? 0;
-  return to.integer((1 + pageCount) * RECORD_BYTES + key.length + bytes);
+  return (1 + pageCount) * RECORD_BYTES + key.length + bytes;
 }
 
 function stats(_words: Command, keyspace: Keyspace, to: Receiver): Replied {

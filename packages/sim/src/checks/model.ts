@@ -29,7 +29,10 @@ export type Operation =
   /** All keys with this prefix. */
   | { readonly deleteRange: string }
   | { readonly increment: string; readonly by: number; readonly ttlMs: number | undefined }
+  | { readonly touch: string; readonly ttlMs: number }
   | { readonly get: string }
+  /** The number of keys with this prefix. */
+  | { readonly count: string }
   /** The first or last keys with this prefix. */
   | { readonly range: string; readonly limit: number; readonly reverse: boolean };
 
@@ -121,6 +124,13 @@ export class Model {
       const found = this.#keys.get(key)!;
       this.#keys.set(key, { ...found, endsAt: Math.min(found.endsAt!, now) });
     }
+  }
+
+  /** Lets `key` live until `endsAt` at least, if it has a time to live. */
+  extend(key: string, endsAt: number): void {
+    const found = this.#keys.get(key);
+    if (found?.endsAt === undefined || found.endsAt >= endsAt) return;
+    this.#keys.set(key, { ...found, endsAt });
   }
 
   /** Returns a model for evaluations in which `keys` are absent. */
@@ -228,6 +238,10 @@ export class Model {
       const isNew = found === undefined && ttlMs !== undefined;
       lifetimes.set(key, isNew ? { ttlMs } : 'keep');
       return value;
+    }
+    if ('touch' in operation) return this.#keys.has(operation.touch);
+    if ('count' in operation) {
+      return [...this.#keys.keys()].filter((key) => key.startsWith(operation.count)).length;
     }
     if ('range' in operation) return this.#range(operation);
     const found = this.#keys.get(operation.get);

@@ -30,13 +30,14 @@ interface Step {
  * - Each acknowledged call has exactly one entry, or has changed nothing.
  * - Each answer must be that of the model at its revision. A read may miss a key that had expired
  *   when that revision was written, and then no later call may see the key.
+ * - A touch writes no value, and no key expires before the time that a touch has promised.
  * - A call that waits for its conditions is done soon after they are met.
  */
 export function replayProblems(ledger: Ledger, calls: readonly RecordedCall[]): string[] {
   const replay = new Replay(calls);
   const downtimes = ledger.downtimes.toSorted((one, other) => one - other);
   const passDowntimes = (index: number): void => {
-    for (; downtimes[0]! <= index; downtimes.shift()) replay.passDowntime();
+    while (downtimes[0]! <= index) replay.passDowntime(downtimes.shift()!);
   };
   for (const entry of ledger.entries) {
     passDowntimes(entry.index);
@@ -65,6 +66,8 @@ class Replay {
   readonly #missed = new Map<string, number>();
   /** When the last entry was written. */
   #writtenAt = 0;
+  /** The index of the last downtime, which ends the promises of earlier touches. */
+  #downtime = 0;
 
   constructor(calls: readonly RecordedCall[]) {
     this.#calls = calls;
@@ -76,7 +79,8 @@ class Replay {
   }
 
   /** See `Ledger.downtimes`. */
-  passDowntime(): void {
+  passDowntime(index: number): void {
+    this.#downtime = index;
     this.#model.endAllBy(this.#writtenAt);
   }
 
@@ -258,13 +262,26 @@ class Replay {
   }
 
   #compareAnswer(call: Done, evaluation: Evaluation): void {
-    if (isAnswer(call, evaluation)) return;
+    if (isAnswer(call, evaluation)) {
+      this.#extend(call);
+      return;
+    }
     const { succeeded, results } = evaluation;
     const { answer } = call.outcome;
     this.#complain(
       call,
       `answered ${brief(answer)}, but the model has ${brief({ succeeded, results })}`,
     );
+  }
+
+  /** An unanswered touch promises nothing, and the model knows only the earliest end of a key. */
+  #extend({ outcome, whenMet, otherwise, began }: Done): void {
+    const { revision, answer } = outcome;
+    if (revision <= this.#downtime) return;
+    for (const [at, operation] of (answer.succeeded ? whenMet : otherwise).entries()) {
+      if (!('touch' in operation) || answer.results[at] !== true) continue;
+      this.#model.extend(operation.touch, began + operation.ttlMs);
+    }
   }
 
   /** Checks that a refused condition was really not met at some time during the call. */

@@ -54,6 +54,8 @@ const DATABASES = 16;
 const MIN_COLLECTION_BYTES = 18;
 /** Added to the first byte of the lifetime record of a paged string. */
 const STRING_FLAG = 128;
+/** Added to the first byte of a lifetime record that `touch` has written. */
+const TOUCHED_FLAG = 64;
 
 /** Whether a stored key is that of a client, in any Redis database. */
 export function isOfClient(key: string): boolean {
@@ -75,7 +77,8 @@ export interface LifetimeParts {
 
 export function partsOf(record: Uint8Array): LifetimeParts {
   if (record.length < MIN_COLLECTION_BYTES) return { lifetime: record };
-  const end = 1 + (record[0]! % STRING_FLAG);
+  const end = 1 + (record[0]! % TOUCHED_FLAG);
   const [lifetime, rest] = [record.subarray(1, end), record.subarray(end)];
-  return record[0]! < STRING_FLAG ? { lifetime, idAndHead: rest } : { lifetime, stringHead: rest };
+  if (record[0]! >= STRING_FLAG) return { lifetime, stringHead: rest };
+  return record[0]! >= TOUCHED_FLAG ? { lifetime } : { lifetime, idAndHead: rest };
 }

@@ -181,6 +181,7 @@ export class CoordinatingClient implements ClientProcess {
   #scan(): Promise<boolean> {
     const { dice } = this.#components;
     const range = COORDINATED + dice.pick(['', 'k', 'n', 'k1']);
+    if (dice.chance(0.3)) return this.#call(content([{ count: range }]));
     const limit = dice.pick([1, 3, 1_000]);
     return this.#call(content([{ range, limit, reverse: dice.chance(0.3) }]));
   }
@@ -190,6 +191,7 @@ export class CoordinatingClient implements ClientProcess {
     const { dice } = this.#components;
     const key = this.#key();
     if (dice.chance(PLAIN)) return this.#putPlain(key);
+    if (dice.chance(0.15)) return this.#call(content([this.#touch(key)]));
     const session = await this.#ownSession();
     if (session !== undefined && dice.chance(0.05)) return this.#disown(key, session);
     const operation = dice.chance(0.8) ? this.#put(key, session) : { del: key };
@@ -217,6 +219,7 @@ export class CoordinatingClient implements ClientProcess {
     const change = (key: string): Operation => {
       const lot = dice.between(0, 9);
       if (lot < 2) return { get: key };
+      if (lot === 9) return this.#touch(key);
       return lot < 7 ? this.#put(key, session) : { del: key };
     };
     const whenMet = [...keys.map(change), this.#increment()];
@@ -390,6 +393,10 @@ export class CoordinatingClient implements ClientProcess {
 
   #put(put: string, session: Session | undefined): Operation {
     return { put, value: this.#value(), lifetime: this.#lifetime(session) };
+  }
+
+  #touch(touch: string): Operation {
+    return { touch, ttlMs: this.#components.dice.within(1, this.#plan.maxTtlMs) };
   }
 
   #lifetime(session: Session | undefined): Lifetime {

@@ -35,6 +35,11 @@ export async function perform(
   const { conditions, whenMet, otherwise } = content;
   const [operation] = whenMet;
   if (operation !== undefined && 'range' in operation) return readRange(client, operation);
+  if (operation !== undefined && 'count' in operation) {
+    // This is `count`, with the revision that the model needs.
+    const { keys, asOf } = await client.measure({ prefix: operation.count }, { keysOnly: true });
+    return { revision: asOf, succeeded: true, results: [keys] };
+  }
   const gets = whenMet.flatMap((each) => ('get' in each ? [each.get] : []));
   if (conditions.length === 0 && gets.length === whenMet.length) {
     const entries = await client.getMany(gets);
@@ -59,6 +64,10 @@ export async function perform(
     const range = { prefix: operation.deleteRange };
     const { revision, deleted } = await client.deleteRange(range, others);
     return { revision, succeeded: true, results: [deleted] };
+  }
+  if ('touch' in operation && conditions.length === 0) {
+    const { revision, existed } = await client.touch(operation.touch, { ttlMs: operation.ttlMs });
+    return { revision, succeeded: true, results: [existed] };
   }
   if ('increment' in operation && conditions.length === 0) {
     const { increment, by, ttlMs } = operation;
@@ -92,7 +101,9 @@ async function transact(client: Client, content: Content, means: Means): Promise
       const { append, value, lifetime } = operation;
       return { append, value, ...putOptionsOf(lifetime, means) };
     }
-    if ('range' in operation) throw new Error('a transaction reads no ranges');
+    if ('range' in operation || 'count' in operation) {
+      throw new Error('a transaction reads no ranges');
+    }
     if ('deleteRange' in operation) return { deleteRange: { prefix: operation.deleteRange } };
     if (!('increment' in operation)) return operation;
     const { increment, by, ttlMs } = operation;

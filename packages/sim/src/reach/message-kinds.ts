@@ -19,7 +19,8 @@ const OF_RAFT = allOf<Message['type']>()(
 );
 
 const OF_CLIENTS = allOf<ClientRequest['op']>()(
-  ...(['put', 'del', 'get', 'read', 'range', 'dump', 'release', 'txn', 'wait', 'watch'] as const),
+  ...(['put', 'del', 'get', 'read', 'range', 'count', 'dump', 'release'] as const),
+  ...(['txn', 'wait', 'watch'] as const),
   ...(['lock', 'locks', 'keepAlive', 'time', 'commands', 'question', 'eventFlags'] as const),
   ...(['addMember', 'promoteMember', 'removeMember', 'replaceMember', 'transfer'] as const),
   ...(['status', 'usage', 'finishUpgrade', 'access', 'backup', 'noteBackup'] as const),

@@ -22,6 +22,8 @@ export const VERSION_FOR = {
    * Pops have receipts by default. An older leader would not ask the witnesses of their replies.
    */
   witnesses: 9,
+  /** `touch` writes a lifetime record that an older release would take for a collection. */
+  touch: 9,
 } as const;
 
 /**

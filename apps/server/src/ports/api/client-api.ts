@@ -328,6 +328,7 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
       case 'usage':
         caller.authorize(this.#components.replica().state, request);
         return { control: this.#components.usage() };
+      case 'count':
       case 'dump':
       case 'range':
         return request.cursor === undefined

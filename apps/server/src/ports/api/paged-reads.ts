@@ -12,6 +12,7 @@ import type { Moment } from '../../state/records/system-keys.js';
 import type { UndoablePage } from '../../state/replica/range-cursors.js';
 import type { RangeQuery } from '../../state/replica/range-reader.js';
 import type { Replica } from '../../state/replica/replica.js';
+import { countAnswer } from './count-answer.js';
 import type { LeaderTime } from './leader-time.js';
 import { type PageFacts, pageAnswer, pagedRangeOf, rangeLost } from './range-requests.js';
 
@@ -43,7 +44,7 @@ export class PagedReads {
   }
 
   async first(request: RangeRequest, rpc: Rpc, caller: Caller): Promise<Answer> {
-    return pageAnswer(request, await this.open(request, rpc, caller), this.#facts);
+    return this.#answer(request, await this.open(request, rpc, caller));
   }
 
   /**
@@ -82,7 +83,7 @@ export class PagedReads {
   async next(request: RangeRequest, cursor: string, rpc: Rpc): Promise<Answer> {
     try {
       const { ranges } = this.#components.replica();
-      return pageAnswer(request, await ranges.next(cursor, request.maxBytes, rpc), this.#facts);
+      return this.#answer(request, await ranges.next(cursor, request.maxBytes, rpc));
     } catch (thrown) {
       const error = DleError.from(thrown);
       if (error.code === 'DLE_CURSOR_LOST') throw error;
@@ -114,6 +115,11 @@ export class PagedReads {
     ranges.release(cursor);
     backups.release(cursor);
     return emptyResult();
+  }
+
+  #answer(request: RangeRequest, page: UndoablePage): Answer | Promise<Answer> {
+    if (request.op !== 'count') return pageAnswer(request, page, this.#facts);
+    return countAnswer(page, this.#components.consensus().coordinator);
   }
 
   readonly #facts: PageFacts = {

@@ -11,12 +11,12 @@ import {
 import { FAILURE_CODE } from '../../cluster/repair/error-mapper.js';
 import type { PagedRange, UndoablePage } from '../../state/replica/range-cursors.js';
 
-/** Maximum time for all pages of a range together, in milliseconds. A dump has no limit. */
+/** Maximum time for all pages of a range together, in milliseconds. Only a `range` has one. */
 const MAX_RANGE_MS = 600_000;
 
 export function pagedRangeOf(request: RangeRequest): PagedRange {
   const { op, range, reverse, keysOnly, limit = Number.POSITIVE_INFINITY } = request;
-  const maxMs = op === 'dump' ? Number.POSITIVE_INFINITY : MAX_RANGE_MS;
+  const maxMs = op === 'range' ? MAX_RANGE_MS : Number.POSITIVE_INFINITY;
   const parts = request.prefixes?.map((prefix) => partOf(range, toBytes(prefix)));
   return { range, parts, reverse, keysOnly, limit, maxMs };
 }

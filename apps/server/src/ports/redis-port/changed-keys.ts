@@ -28,7 +28,10 @@ function* keysIn(change: ChangeCursor): Iterable<ChangedKey | undefined> {
     if (change.kind === ChangeKind.flush) {
       flushed = change.revision;
       yield undefined;
-    } else if (change.isOfKey && change.revision > flushed) {
+    } else if (
+      (change.isOfKey || change.kind === ChangeKind.touched) &&
+      change.revision > flushed
+    ) {
       const stored = change.key;
       yield { key: keyInDatabase(stored), database: databaseOf(stored) ?? 0 };
     }

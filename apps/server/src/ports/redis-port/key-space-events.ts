@@ -48,6 +48,11 @@ function eventsIn(change: ChangeCursor, after: number): readonly KeyChange[] {
   while (change.next()) {
     const { kind, revision } = change;
     if (revision <= done || kind === ChangeKind.string || kind === ChangeKind.flush) continue;
+    // Only a native `touch` changes a collection without naming its event.
+    if (kind === ChangeKind.touched || kind === ChangeKind.collection) {
+      add('expire', change.key.slice());
+      continue;
+    }
     if (change.isOfKey) {
       add(kind === ChangeKind.delete ? 'del' : 'set', change.key.slice());
       continue;

@@ -163,6 +163,7 @@ export function authorize(permissions: Permissions, request: ClientRequest): voi
       for (const key of readKeys(request.raw)) permissions.requireKey('read', key);
       return;
     case 'range':
+    case 'count':
     case 'dump':
     case 'watch':
     case 'locks':
@@ -243,6 +244,7 @@ function authorizeOperation(permissions: Permissions, operation: Operation): voi
   switch (operation.type) {
     case 'put':
     case 'append':
+    case 'touch':
     case 'delete':
       permissions.requireKey('write', operation.key);
       return;

@@ -25,6 +25,8 @@ export const ChangeKind = {
   piece: 5,
   /** The entry is a `FLUSHDB` or `FLUSHALL`, or a part of one. */
   flush: 6,
+  /** A key has only got a later deadline. Its value and its revision are the same. */
+  touched: 7,
 } as const;
 
 /** The numbers in a row: revision, size of the entry, kind, key start, key length, value length. */
@@ -73,8 +75,8 @@ function addRow(rows: number[], batch: EntryBatch, record: RecordView): void {
     if (rows[last] === index && rows[last + 2] === ChangeKind.put) rows[last + 2] = kind;
     return;
   }
-  const skipped = kind === ChangeKind.string ? TAG_BYTES : 0;
-  if (skipped > 0 && rows[last] === index) {
+  const skipped = kind === ChangeKind.string || kind === ChangeKind.touched ? TAG_BYTES : 0;
+  if (kind === ChangeKind.string && rows[last] === index) {
     // The put of the label just before the head is dropped: it is not the value of the string.
     const before = bytes.subarray(rows[last + 3], rows[last + 3]! + rows[last + 4]!);
     if (equalBytes(before, record.key.subarray(skipped))) rows.length = last;
@@ -102,7 +104,8 @@ function changeKindOf(record: RecordView): number | undefined {
   if (record.hasKey(EVENTS_KEY)) return ChangeKind.events;
   if (kindOf(bytes, keyStart) !== KINDS.lifetime) return undefined;
   const holds = kindOfLifetime(record.value);
-  return holds === 'string' || holds === 'collection' ? ChangeKind[holds] : undefined;
+  const isChange = holds === 'string' || holds === 'collection' || holds === 'touched';
+  return isChange ? ChangeKind[holds] : undefined;
 }
 
 /** Iterates over changes. Keys are in their stored form: see `databaseKey`. */
@@ -136,7 +139,7 @@ export class ChangeCursor {
     return this.bytes.subarray(start, start + this.#valueLength);
   }
 
-  /** Whether this is a change of a key, and not a marker such as `events`, `piece` or `flush`. */
+  /** Whether this is a change of a value, and not `touched` or a marker such as `events`. */
   get isOfKey(): boolean {
     return this.kind <= ChangeKind.string;
   }

@@ -20,7 +20,7 @@ import { LargeDraft } from '../records/large-draft.js';
 import { isWithin, type LatestState } from '../records/latest-state.js';
 import type { StoredLifetime } from '../records/lifetime-records.js';
 import { STRING_LABEL } from '../records/string-records.js';
-import { databaseOf, refuseSystemKey } from '../records/system-keys.js';
+import { type Deadline, databaseOf, refuseSystemKey } from '../records/system-keys.js';
 import { StoredScripts } from '../redis-values/stored-scripts.js';
 import { deleteExpired } from '../time/expiry.js';
 import { checkOwnedKey } from '../time/lifetimes.js';
@@ -90,6 +90,8 @@ export class RequestKeys extends StoredKeys {
   #unparked = 0;
   #parksAt = thresholds.openCollections;
   #scripts: StoredScripts | undefined;
+  /** The new deadlines of plain values, by `textOf`. These keys are not in `#changes`. */
+  #touched: Map<string, { readonly key: Uint8Array; readonly deadline: Deadline }> | undefined;
 
   /** If `time` is a function, it is called once, when the request first needs the time. */
   constructor(
@@ -129,7 +131,7 @@ export class RequestKeys extends StoredKeys {
   }
 
   hasChanged(key: Uint8Array): boolean {
-    return this.#changeOf(key) !== undefined;
+    return this.#changeOf(key) !== undefined || this.#touched?.has(this.textOf(key)) === true;
   }
 
   /** Calls `expect` for each key that the request has changed. */
@@ -240,6 +242,27 @@ export class RequestKeys extends StoredKeys {
     this.#put(key, STRING_LABEL, lifetime, undefined, undefined, string);
   }
 
+  /**
+   * Extends the time to live of a stored key to at least `ttlMs`, if it has one. The request must
+   * not change the key otherwise. Returns whether the key exists.
+   *
+   * @throws DleError `DLE_INVALID_ARGUMENT`, `DLE_LIMIT`
+   */
+  touch(key: Uint8Array, ttlMs: number): boolean {
+    const deadline = this.lifetimes.after(ttlMs);
+    const found = this.stored(key);
+    if (found === undefined) return false;
+    if ((this.ttlMs(found) ?? ttlMs) >= ttlMs) return true;
+    // A key with pages has its head in the lifetime record, so a new record is a new revision.
+    if (found.collection !== undefined) this.putCollection(key, found.collection, deadline);
+    else if (found.paged !== undefined) this.putString(key, found.paged, deadline);
+    else {
+      this.#touched ??= new Map();
+      this.#touched.set(this.textOf(key), { key, deadline });
+    }
+    return true;
+  }
+
   /** Returns whether the key existed. @throws DleError `DLE_LIMIT` */
   delete(key: Uint8Array): boolean {
     // Among many changes, avoid `get`, because it would open each collection.
@@ -286,6 +309,7 @@ export class RequestKeys extends StoredKeys {
 
   forgetChanges(): void {
     this.#changes = undefined;
+    this.#touched = undefined;
     this.#created = undefined;
     this.bytes = 0;
   }
@@ -328,6 +352,11 @@ export class RequestKeys extends StoredKeys {
    */
   write(batch: Batch, draft: EntryDraft, events?: readonly KeyEvent[]): void {
     this.#scripts?.write(draft);
+    if (this.#touched !== undefined) {
+      for (const { key, deadline } of this.#touched.values()) {
+        this.lifetimes.touch(draft, key, this.recordOf(key)!, deadline);
+      }
+    }
     if (this.#changes === undefined) return;
     draft.maxKeys = this.#maxKeys;
     const isLarge = this.bytes > MAX_CALL_BYTES && draft instanceof LargeDraft;

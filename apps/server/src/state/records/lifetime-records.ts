@@ -16,12 +16,14 @@ import {
 /* The value under `lifetimeKey`: how long a key lives, and the head of its pages if it has any. */
 
 /**
- * A record with the head of a collection or paged string has at least this size, and all other
- * lifetime records are shorter.
+ * A record with the head of a collection or paged string, or that of a touched key, has at least
+ * this size. All other lifetime records are shorter.
  */
 const MIN_HEAD_RECORD_BYTES = 18;
 /** This bit is set in the first byte of a record with the head of a paged string. */
 const STRING_FLAG = 128;
+/** This bit is set in the first byte of a record that `touch` has written. */
+const TOUCHED_FLAG = 64;
 const INDEX_BYTES = 6;
 /** The size of a lifetime whose last byte says what it is, and the values of that byte. */
 const TAGGED_BYTES = 17;
@@ -33,6 +35,7 @@ type LifetimeKind =
   | 'slowExpiry'
   | 'realExpiry'
   | 'prolonged'
+  | 'touched'
   | 'collection'
   | 'string';
 
@@ -40,11 +43,14 @@ type LifetimeKind =
  * Returns the kind of a lifetime record. `ttl` is a deadline from the option `ttlMs`. `slowExpiry`
  * and `realExpiry` are the expiry of a Redis key, on the conservative or the real-time clock.
  * `prolonged` is a `ttl` or `realExpiry` whose deadline record was filed under an earlier time. A
- * `collection` or `string` record may begin with a lifetime of one of the other kinds.
+ * `touched`, `collection` or `string` record may begin with a lifetime of one of the other kinds.
  */
 export function kindOfLifetime(value: Uint8Array): LifetimeKind {
   const { length } = value;
-  if (length >= MIN_HEAD_RECORD_BYTES) return value[0]! >= STRING_FLAG ? 'string' : 'collection';
+  if (length >= MIN_HEAD_RECORD_BYTES) {
+    if (value[0]! >= STRING_FLAG) return 'string';
+    return value[0]! >= TOUCHED_FLAG ? 'touched' : 'collection';
+  }
   if (length === SESSION_ID_BYTES) return 'session';
   if (length === 8) return 'ttl';
   if (length === 16) return 'slowExpiry';
@@ -53,7 +59,7 @@ export function kindOfLifetime(value: Uint8Array): LifetimeKind {
 
 /** Returns the offset at which the embedded lifetime ends in a record with a head. */
 function endOfLifetime(value: Uint8Array): number {
-  return 1 + (value[0]! % STRING_FLAG);
+  return 1 + (value[0]! % TOUCHED_FLAG);
 }
 
 /** A key lives until a deadline, or as long as `session`. */
@@ -91,7 +97,7 @@ export function encodeLifetime(lifetime: StoredLifetime): Uint8Array {
 /** Returns undefined for the record of a collection or a paged string that does not expire. */
 export function decodeLifetime(value: Uint8Array): StoredLifetime | undefined {
   const kind = kindOfLifetime(value);
-  if (kind === 'collection' || kind === 'string') {
+  if (kind === 'collection' || kind === 'string' || kind === 'touched') {
     const end = endOfLifetime(value);
     return end === 1 ? undefined : decodeLifetime(value.subarray(1, end));
   }
@@ -105,6 +111,16 @@ export function decodeLifetime(value: Uint8Array): StoredLifetime | undefined {
   }
   const expiresAt = kind === 'ttl' ? undefined : decodeNumber(value, 8);
   return { clock: kind === 'realExpiry' ? 'real' : 'slow', due: decodeNumber(value, 0), expiresAt };
+}
+
+/** Encodes a lifetime for the value that the earlier entry `keyIndex` has written. */
+export function encodeTouched(lifetime: StoredLifetime, keyIndex: number): Uint8Array {
+  const own = encodeLifetime(lifetime);
+  const value = pooledBytes(Math.max(1 + own.length + INDEX_BYTES, MIN_HEAD_RECORD_BYTES));
+  value[0] = TOUCHED_FLAG + own.length;
+  value.set(own, 1);
+  putNumber(value, 1 + own.length, keyIndex, INDEX_BYTES);
+  return value;
 }
 
 /** The part of a lifetime record that makes its key a Redis collection. */
@@ -188,9 +204,7 @@ export function stringIn(value: Uint8Array): StoredPages | undefined {
 
 /** Returns the index that the record of the key must have for this lifetime record to be valid. */
 export function keyIndexOf({ value, index }: StoredValue): number {
-  return (
-    (kindOfLifetime(value) === 'string' &&
-      decodeNumber(value, endOfLifetime(value), INDEX_BYTES)) ||
-    index
-  );
+  const kind = kindOfLifetime(value);
+  const namesIndex = kind === 'string' || kind === 'touched';
+  return (namesIndex && decodeNumber(value, endOfLifetime(value), INDEX_BYTES)) || index;
 }

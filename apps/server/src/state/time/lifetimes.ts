@@ -10,6 +10,7 @@ import {
   encodeCollection,
   encodeLifetime,
   encodeString,
+  encodeTouched,
   keyIndexOf,
   kindOfLifetime,
   type StoredCollection,
@@ -100,6 +101,23 @@ export class Lifetimes {
     if (record === undefined || kindOfLifetime(record.value) !== 'string') {
       if (string !== undefined) draft.put(pagedKey(key), EMPTY_BYTES);
     } else if (string === undefined) draft.delete(pagedKey(key));
+    this.#replaceIndexRecord(draft, key, before, after);
+  }
+
+  /** Gives a new deadline to the plain value that `record` belongs to. The entry has no value. */
+  touch(draft: EntryDraft, key: Uint8Array, record: StoredValue, deadline: Deadline): void {
+    const before = decodeLifetime(record.value);
+    const after = this.#filed(before, deadline);
+    draft.put(lifetimeKey(key), encodeTouched(after, keyIndexOf(record)));
+    this.#replaceIndexRecord(draft, key, before, after);
+  }
+
+  #replaceIndexRecord(
+    draft: EntryDraft,
+    key: Uint8Array,
+    before: StoredLifetime | undefined,
+    after: StoredLifetime | undefined,
+  ): void {
     if (before !== undefined && after !== undefined && isEqual(before, after)) return;
     if (after !== undefined && 'due' in after && after.filedAt !== undefined) {
       this.#components.clock.stampDeadline(draft, after.clock === 'real');
@@ -202,7 +220,7 @@ export function lifetimeRecord(
 
 /**
  * Returns the lifetime of a value. A stored lifetime applies only to the value that the same entry
- * has written, or to the base of its paged string.
+ * has written, or to the one that it names: after `touch`, or as the base of a paged string.
  */
 export function lifetimeOf(
   found: Pick<StoredValue, 'index'>,

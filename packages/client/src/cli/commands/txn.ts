@@ -37,7 +37,8 @@ export const txnCommand: CommandModule<ClusterArguments, TxnArguments> = {
           '{"held":{"key":"lock","token":17}}.\n\n' +
           'Operations: {"put":"a","value":"1","ttlMs":60000}, {"del":"a"}, {"get":"a"}, ' +
           '{"increment":"n","by":2}, {"deleteRange":{"prefix":"tmp/"}}, ' +
-          '{"append":"log/","value":"1"}, {"move":"todo/","to":"done/"}.\n\n' +
+          '{"touch":"a","ttlMs":60000}, {"append":"log/","value":"1"}, ' +
+          '{"move":"todo/","to":"done/"}.\n\n' +
           'Keys and values are strings, or {"base64":"…"} for any bytes.',
       ),
   async handler(options) {
@@ -116,6 +117,7 @@ function lineOf(operation: TxnOperation, result: TxnResult): string {
 function describe(operation: TxnOperation, result: TxnResult): readonly [Bytes, Bytes] {
   if ('put' in operation) return [operation.put, 'stored'];
   if ('del' in operation) return [operation.del, result === true ? 'deleted' : 'not found'];
+  if ('touch' in operation) return [operation.touch, result === true ? 'touched' : 'not found'];
   if ('increment' in operation) return [operation.increment, `${result}`];
   if ('append' in operation) return [operation.append, 'stored'];
   if ('move' in operation) {

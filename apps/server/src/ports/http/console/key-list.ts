@@ -181,28 +181,18 @@ async function describe({ redis, clock }: KeyReader, keys: readonly KeyView[]): 
 }
 
 /** Counts the next keys that begin with `prefix`, after the key `after`. */
-export async function measureKeys(reader: KeyReader, query: Query): Promise<SizeView> {
-  const { client, clock, redis } = reader;
+export async function measureKeys({ client, clock }: KeyReader, query: Query): Promise<SizeView> {
   const prefix = hexIn(query, 'prefix');
-  const gte = query.has('after') ? successorOf(hexIn(query, 'after')) : prefix;
-  const size = { keys: 0, bytes: 0, last: undefined as string | undefined };
-  if (gte === undefined) return size;
+  const gt = query.has('after') ? hexIn(query, 'after') : undefined;
   const until = clock.now() + WORK_MS;
-  const labelled: Uint8Array[] = [];
-  const range = { gte, lt: prefixEnd(prefix) };
-  for await (const entry of client.range(range, { limit: MAX_COUNTED })) {
-    const { key } = entry;
-    size.keys++;
-    if (entry.label !== undefined) labelled.push(key);
-    else size.bytes += key.length + entry.value!.length;
-    const isFull = size.keys === MAX_COUNTED || labelled.length === MAX_COUNTED / 10;
-    if (isFull || size.bytes > MAX_READ_BYTES || clock.now() > until) {
-      size.last = toHex(key);
-      break;
-    }
-  }
-  for (const bytes of await redis(labelled.map((key) => ['MEMORY', 'USAGE', key]))) {
-    size.bytes += Number(bytes ?? 0);
-  }
-  return size;
+  let isLate = false;
+  const isEnough = (): boolean => {
+    isLate = clock.now() > until;
+    return isLate;
+  };
+  const { keys, bytes, last } = await client.measure(
+    { prefix, gt },
+    { limit: MAX_COUNTED, isEnough },
+  );
+  return { keys, bytes, last: last && (isLate || keys === MAX_COUNTED) ? toHex(last) : undefined };
 }
