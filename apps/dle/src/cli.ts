@@ -3,7 +3,8 @@ import { run } from '@dle/client/internal/cli';
 import { backupCommand } from './backup/backup-command.js';
 import { restoreCommand } from './backup/restore-command.js';
 import { exportRedisCommand, importRedisCommand } from './copier/command.js';
+import { places } from './open/command-places.js';
 import { upCommand } from './up/command.js';
 
 const commands = [backupCommand, restoreCommand, importRedisCommand, exportRedisCommand, upCommand];
-await runProgram('dle', (words) => run(words, commands));
+await runProgram('dle', (words) => run(words, commands, places));

@@ -13,7 +13,9 @@ const STAND_BACK_MS = 100;
 /** The backoff after the node has failed to start, in milliseconds. */
 const BACKOFF_MS = [20, 2_000] as const;
 
-const NODE_FOLDER = /^node-\d+$/;
+export function isNodeFolder(name: string): boolean {
+  return /^node-\d+$/.test(name);
+}
 
 /**
  * The node of a directory, as one client sees it. Each attempt to connect is an election: if no
@@ -37,7 +39,7 @@ export class DirectoryNode implements Sockets, LocalNode {
   static async in(directory: string, logger: Logger | undefined): Promise<DirectoryNode> {
     await refuseOtherDatabase(directory, 'node');
     const names = await new NodeVfs().list(directory).catch(() => []);
-    const [name = 'node-1', other] = names.filter((one) => NODE_FOLDER.test(one));
+    const [name = 'node-1', other] = names.filter(isNodeFolder);
     if (other !== undefined) {
       const message =
         `${directory} has the data of several nodes: start them, and open the cluster, such as ` +
@@ -101,8 +103,7 @@ export class DirectoryNode implements Sockets, LocalNode {
   async sessionMark(): Promise<number> {
     this.#presence ??= (async () => {
       const mark = systemRandom.nextUint32();
-      const socket = await this.#shared.announce(mark);
-      return { mark, close: () => socket?.close() };
+      return { mark, close: await this.#shared.announce(mark) };
     })();
     return (await this.#presence).mark;
   }

@@ -49,7 +49,7 @@ export async function open(place: string | URL, options?: OpenOptions): Promise<
 }
 
 /** Returns a client of the node in `directory`, and starts that node unless it runs. */
-export async function clientOfDirectory(directory: string, options: OpenOptions): Promise<Client> {
+async function clientOfDirectory(directory: string, options: OpenOptions): Promise<Client> {
   const all = { ...options, endpoints: DIRECTORY_ADDRESS };
   const node = await DirectoryNode.in(directory, checkClientOptions(all).logger);
   const keepAlive = new KeepAlive();

@@ -1,7 +1,8 @@
+import { resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { inspect } from 'node:util';
 import { DleError } from '@dle/common';
 import { isAddress } from '@dle/net/internal';
-import { absolutePath } from '@dle/storage/internal';
 
 /** What `open` is given: the nodes of a cluster, or the absolute path of a directory. */
 export type Place = { readonly endpoints: readonly string[] } | { readonly directory: string };
@@ -21,14 +22,22 @@ export function parsePlace(given: string | URL): Place {
   const bare = text.replace(/^[\s"']+|[\s"']+$/g, '');
   const scheme = SCHEME.exec(bare)?.[1]?.toLowerCase();
   if (scheme === 'dle') return { endpoints: endpointsIn(bare.slice('dle://'.length)) };
-  if (scheme === 'file') return { directory: absolutePath(new URL(bare), 'open') };
+  if (scheme === 'file') return { directory: pathOf(bare) };
   // The rest of such a URL may be a password.
   if (scheme !== undefined) throw invalid(`dle cannot open ${scheme}://`);
   if (/^dle:/i.test(bare) || bare.split(',').some((part) => isAddress(part.trim()))) {
     throw invalid(`'${bare}' looks like the address of a node`);
   }
   if (bare === ':memory:') throw invalid('dle has no database in memory');
-  return { directory: absolutePath(text, 'open') };
+  return { directory: resolve(text) };
+}
+
+function pathOf(url: string): string {
+  try {
+    return resolve(fileURLToPath(url));
+  } catch {
+    throw invalid(`'${url}' names no directory of this machine`);
+  }
 }
 
 function endpointsIn(list: string): string[] {

@@ -1,6 +1,6 @@
 import type { Socket as NodeSocket } from 'node:net';
 import { DleError, isDleError, systemClock } from '@dle/common';
-import { realSleep, withResolvers } from '@dle/common/internal';
+import { realSleep, sleep, withResolvers } from '@dle/common/internal';
 import type { Address, Arrivals, Listening, Socket, Sockets } from '@dle/net';
 import { memorySockets, withDirectIo } from '@dle/net/internal';
 import { type Hold, SharedDirectory } from '@dle/storage/internal';
@@ -11,8 +11,6 @@ const LEAVE_MS = 20_000;
 /** How long it waits for a process that has the lock and cannot be asked, in milliseconds. */
 const LOCKED_MS = 1_000;
 const RETRY_MS = 10;
-/** A process that ends has closed all its sockets within this time, in milliseconds. */
-const EXIT_MS = 20;
 /** While the sessions of a client that is gone are ending, they are checked at this interval. */
 const RECHECK_MS = 500;
 
@@ -30,7 +28,8 @@ export class DirectoryPort implements Sockets {
   #arrivals: Arrivals | undefined;
   #node: Served | undefined;
   #onLastClosed: (() => void) | undefined;
-  #cancelSweep: (() => void) | undefined;
+  readonly #watched = new Set<number>();
+  readonly #closing = new AbortController();
 
   /**
    * Takes the directory of a node from the application that holds it, whose clients then connect to
@@ -66,7 +65,7 @@ export class DirectoryPort implements Sockets {
   }
 
   connect(): Socket {
-    throw new DleError('DLE_UNAVAILABLE', 'the node of a directory connects to no other node');
+    throw new DleError('DLE_UNAVAILABLE', 'a directory has no port: start dle-server on it first');
   }
 
   async listen({ port }: Address, arrivals: Arrivals): Promise<Listening> {
@@ -85,7 +84,7 @@ export class DirectoryPort implements Sockets {
       arrivals.arrived(withDirectIo(socket));
       socket.resume();
     });
-    void this.#sweep();
+    void this.#watchClients();
   }
 
   /** Connects a client in this thread. Returns undefined if the node is closing. */
@@ -103,8 +102,7 @@ export class DirectoryPort implements Sockets {
 
   async #close(): Promise<void> {
     this.#arrivals = undefined;
-    this.#node = undefined;
-    this.#cancelSweep?.();
+    this.#closing.abort();
     // New connections wait, so that their clients elect a holder only when the lock is free.
     this.#hold.acceptWith(undefined);
     if (!this.hasOthers) return;
@@ -116,25 +114,25 @@ export class DirectoryPort implements Sockets {
   #closed(socket: NodeSocket): void {
     this.#others.delete(socket);
     if (!this.hasOthers) this.#onLastClosed?.();
-    this.#sweepAfter(EXIT_MS);
+    void this.#watchClients();
   }
 
-  #sweepAfter(delayMs: number): void {
-    this.#cancelSweep?.();
-    if (this.#node === undefined) return;
-    this.#cancelSweep = systemClock.setTimer(() => void this.#sweep(), delayMs);
-  }
-
-  /** Ends the sessions of clients that are gone, so that their locks pass on. */
-  async #sweep(): Promise<void> {
-    try {
-      for (const mark of await this.#shared.goneClients()) {
-        const isDone = this.#node?.consensus?.coordinator.endSessionsOf(mark);
-        if (isDone === true) this.#shared.forgetClient(mark);
-        else this.#sweepAfter(RECHECK_MS);
-      }
-    } catch {
-      // The sessions end after their time to live.
+  /** To be called whenever a client may be without a connection. */
+  async #watchClients(): Promise<void> {
+    for (const mark of await this.#shared.clients()) {
+      if (this.#watched.has(mark)) continue;
+      this.#watched.add(mark);
+      void this.#endSessionsWhenGone(mark).then(() => this.#watched.delete(mark));
     }
+  }
+
+  /** Lets the locks of a client pass on as soon as its process has ended. */
+  async #endSessionsWhenGone(mark: number): Promise<void> {
+    const { signal } = this.#closing;
+    if (!(await this.#shared.untilGone(mark, signal))) return;
+    while (!signal.aborted && this.#node?.consensus?.coordinator.endSessionsOf(mark) !== true) {
+      await sleep(systemClock, RECHECK_MS, signal);
+    }
+    if (!signal.aborted) this.#shared.forgetClient(mark);
   }
 }

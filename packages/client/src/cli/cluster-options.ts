@@ -3,6 +3,7 @@ import { complain, EXIT_FAILED } from '@dle/cli-kit/internal';
 import { variableIn } from '@dle/common/internal';
 import { isAddress } from '@dle/net/internal';
 import type { Argv, CommandModule } from 'yargs';
+import type { ClientOptions } from '../base/client-options.js';
 import { describeDuration, NO_TIMEOUT_MS } from '../base/duration.js';
 import { Client } from '../client.js';
 import { DEFAULT_ENDPOINTS } from '../survey/default-endpoints.js';
@@ -21,11 +22,11 @@ const DEFAULT_TIMEOUT_MS = 10_000;
 export const SURVEY_TIMEOUT_MS = 2_000;
 
 const ENDPOINTS = {
-  describe: 'Nodes of the cluster, separated by commas; DLE_ENDPOINTS sets the default',
+  describe:
+    'Nodes of the cluster, separated by commas, or a directory; DLE_ENDPOINTS sets the default',
   type: 'string',
   requiresArg: true,
   default: variableIn(process.env, 'DLE_ENDPOINTS') ?? DEFAULT_ENDPOINTS,
-  coerce: parseEndpoints,
 } as const;
 
 const TIMEOUT = {
@@ -38,8 +39,17 @@ const TIMEOUT = {
   }),
 } as const;
 
+/** The places that `open` of the package `dle` knows besides plain addresses. */
+export interface Places {
+  /** Returns the addresses of a cluster, or the path of a directory alone. @throws UsageError */
+  parse(text: string): readonly string[];
+  open(directory: string, options: Omit<ClientOptions, 'endpoints'>): Promise<Client>;
+}
+
 export interface ClusterArguments extends CredentialArguments {
+  /** Addresses, or the path of a directory alone. */
   readonly endpoints: readonly string[];
+  readonly places?: Places | undefined;
   /** In milliseconds. */
   readonly timeout: number | undefined;
 }
@@ -47,16 +57,31 @@ export interface ClusterArguments extends CredentialArguments {
 /** A command that another package adds to `dle`. */
 export type FurtherCommand = CommandModule<ClusterArguments, ClusterArguments>;
 
-function parseEndpoints(text: string): readonly string[] {
+function parseEndpoints(text: string, places: Places | undefined): readonly string[] {
+  if (places !== undefined && /^\.|[/\\]/.test(text)) return places.parse(text);
   return text.split(',').map((endpoint) => {
     if (isAddress(endpoint.trim())) return endpoint.trim();
-    throw new UsageError(`--endpoints takes addresses such as 127.0.0.1:9001, not "${endpoint}"`);
+    const directory = places === undefined ? '' : ', or a directory such as ./data';
+    throw new UsageError(
+      `--endpoints takes addresses such as 127.0.0.1:9001${directory}, not "${endpoint}"`,
+    );
   });
 }
 
-export function withClusterOptions(yargs: Argv): Argv<ClusterArguments> {
-  const described = yargs.options({ endpoints: ENDPOINTS, timeout: TIMEOUT, ...CREDENTIALS });
+export function withClusterOptions(yargs: Argv, places?: Places): Argv<ClusterArguments> {
+  const endpoints = { ...ENDPOINTS, coerce: (text: string) => parseEndpoints(text, places) };
+  const described = yargs
+    .options({ endpoints, timeout: TIMEOUT, ...CREDENTIALS })
+    .middleware((options) => void Object.assign(options, { places }));
   return described as unknown as Argv<ClusterArguments>;
+}
+
+/** Returns a client of the cluster or the directory that `options` name. */
+export async function clientOf(options: ClusterArguments): Promise<Client> {
+  const { endpoints, places, timeout = DEFAULT_TIMEOUT_MS } = options;
+  const shared = { requestTimeoutMs: timeout, ...credentialsOf(options) };
+  if (places !== undefined && !isAddress(endpoints[0]!)) return places.open(endpoints[0]!, shared);
+  return new Client({ endpoints, ...shared });
 }
 
 /** Hides the options for the connection, for a command that connects to no cluster. */
@@ -71,8 +96,7 @@ export async function withClient<Result>(
   use: (client: Client) => Promise<Result>,
 ): Promise<Result> {
   const { endpoints, timeout = DEFAULT_TIMEOUT_MS } = options;
-  const credentials = credentialsOf(options);
-  await using client = new Client({ endpoints, requestTimeoutMs: timeout, ...credentials });
+  await using client = await clientOf(options);
   const howLong = timeout === NO_TIMEOUT_MS ? 'until Ctrl-C' : `for ${describeDuration(timeout)}`;
   const stopNotice = reportSilence(client, endpoints, timeout, howLong);
   try {

@@ -1,5 +1,6 @@
 import { failureLine } from '@dle/cli-kit/internal';
 import { DleError, type DleErrorCode, isDleError } from '@dle/common';
+import { isAddress } from '@dle/net/internal';
 import { startOrName } from '../survey/default-endpoints.js';
 import { isUnanswered } from './connection-notice.js';
 
@@ -36,6 +37,9 @@ export function describeFailure(
   command?: string,
   endpoints?: readonly string[],
 ): string {
+  // The message names the process that holds the directory.
+  const isDirectory = endpoints !== undefined && !isAddress(endpoints[0]!);
+  if (isDirectory && isDleError(thrown, 'DLE_TIMEOUT')) return failureLine('dle', thrown);
   if (isUnanswered(thrown)) {
     return failureLine('dle', shorten(thrown), { DLE_TIMEOUT: startOrName(endpoints) });
   }

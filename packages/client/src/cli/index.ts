@@ -2,6 +2,7 @@
 export {
   type ClusterArguments,
   type FurtherCommand,
+  type Places,
   withClient,
   withoutClusterOptions,
 } from './cluster-options.js';

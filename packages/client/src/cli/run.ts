@@ -1,7 +1,7 @@
 import { commandLine, reportFailure } from '@dle/cli-kit';
 import { wordsBehind } from '@dle/cli-kit/internal';
 import { DleError } from '@dle/common';
-import { type FurtherCommand, withClusterOptions } from './cluster-options.js';
+import { type FurtherCommand, type Places, withClusterOptions } from './cluster-options.js';
 import { completionCommand } from './commands/completion.js';
 import { duCommand } from './commands/du.js';
 import { getCommand } from './commands/get.js';
@@ -48,11 +48,12 @@ const MISSING_COMMANDS: readonly FurtherCommand[] = [
 export async function run(
   words: readonly string[],
   furtherCommands: readonly FurtherCommand[] = MISSING_COMMANDS,
+  places?: Places,
 ): Promise<number> {
   let command: string | undefined;
   let endpoints: readonly string[] | undefined;
   try {
-    const line = parser(words, furtherCommands).middleware(({ _: [name], ...options }) => {
+    const line = parser(words, furtherCommands, places).middleware(({ _: [name], ...options }) => {
       command = String(name);
       endpoints = options.endpoints;
     });
@@ -63,10 +64,14 @@ export async function run(
   }
 }
 
-function parser(words: readonly string[], furtherCommands: readonly FurtherCommand[]) {
+function parser(
+  words: readonly string[],
+  furtherCommands: readonly FurtherCommand[],
+  places: Places | undefined,
+) {
   const program = wordsBehind(words);
   const isList = words.slice(0, words.length - program.length).includes('--list');
-  return withClusterOptions(commandLine('dle', words))
+  return withClusterOptions(commandLine('dle', words), places)
     .usage('$0 <command>\n\nReads and writes keys in a dle cluster, and manages its nodes.')
     .command(putCommand)
     .command(getCommand)

@@ -1,5 +1,6 @@
 import { DleError, isDleError, systemClock } from '@dle/common';
 import { realSleep } from '@dle/common/internal';
+import { isAddress } from '@dle/net/internal';
 import type { NodeStatus } from '@dle/protocol';
 import { spareVoters } from '@dle/protocol/internal';
 import type { Client } from '../client.js';
@@ -66,7 +67,8 @@ export function refusalIn(error: DleError | undefined): DleError | undefined {
 }
 
 /**
- * Asks every endpoint, and every member that a node reports. Waits for the whole `timeoutMs` only
+ * Asks every endpoint, which may be the directory of `client`, and every member that a node
+ * reports. Waits for the whole `timeoutMs` only
  * while no node answers. If a node does not answer, the others are asked again at the end: their
  * first answer may be older than its failure.
  */
@@ -197,7 +199,9 @@ function isSilence(error: DleError | undefined): boolean {
 
 async function askNode(client: Client, address: string, timeoutMs: number): Promise<Finding> {
   try {
-    const status = await client.status(address, { timeoutMs: Math.ceil(timeoutMs) });
+    const status = await client.status(isAddress(address) ? address : undefined, {
+      timeoutMs: Math.ceil(timeoutMs),
+    });
     return { address, status, error: undefined, node: status.node };
   } catch (thrown) {
     return { address, status: undefined, error: DleError.from(thrown), node: undefined };

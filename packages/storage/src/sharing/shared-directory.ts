@@ -2,7 +2,7 @@ import * as fs from 'node:fs';
 import type { Socket } from 'node:net';
 import { join } from 'node:path';
 import { systemRandom } from '@dle/common';
-import { randomId, realSleep, withResolvers } from '@dle/common/internal';
+import { offAbort, onAbort, randomId, realSleep, withResolvers } from '@dle/common/internal';
 import {
   connectIn,
   type DirectorySocket,
@@ -121,28 +121,35 @@ export class SharedDirectory {
 
   /** Resolves when the holder has left, or with false if there is no holder that would. */
   askToLeave(timeoutMs: number): Promise<boolean> {
-    return new Promise((resolve) => {
-      const socket = connectIn(this.#folder, this.#prefix + LEAVE).resume();
-      let wasHeard = false;
-      socket.once('connect', () => (wasHeard = true));
-      socket.setTimeout(timeoutMs, () => socket.destroy());
-      socket.on('error', ignore).once('close', () => resolve(wasHeard));
+    return whenClosed(connectIn(this.#folder, this.#prefix + LEAVE), AbortSignal.timeout(Math.ceil(timeoutMs)));
+  }
+
+  /** Shows that the client with this number lives, until its thread ends or it calls the result. */
+  async announce(mark: number): Promise<() => void> {
+    const watchers = new Set<Socket>();
+    const listening = await this.#listen(`client-${mark}`, (socket) => {
+      watchers.add(socket.resume().once('close', () => watchers.delete(socket)));
     });
+    return () => {
+      listening?.close();
+      for (const socket of watchers) socket.destroy();
+    };
   }
 
-  /** Shows that the client with this number lives, until `close` or the end of its thread. */
-  announce(mark: number): Promise<DirectorySocket | undefined> {
-    return this.#listen(`client-${mark}`, (socket) => socket.destroy());
+  /** Returns the numbers of the clients that have announced themselves. Some may be gone. */
+  async clients(): Promise<number[]> {
+    const names = await fs.promises.readdir(this.#folder).catch(() => []);
+    return names.flatMap((name) => CLIENT.exec(name)?.[1] ?? []).map(Number);
   }
 
-  /** Returns the numbers of the clients that have announced themselves, and are gone. */
-  async goneClients(): Promise<number[]> {
-    const gone: number[] = [];
-    for (const name of await fs.promises.readdir(this.#folder)) {
-      const mark = CLIENT.exec(name)?.[1];
-      if (mark !== undefined && !(await isListening(this.#folder, name))) gone.push(Number(mark));
+  /** Resolves with true when the client is gone, or with false if that cannot be told. */
+  async untilGone(mark: number, signal: AbortSignal): Promise<boolean> {
+    const name = `client-${mark}`;
+    // The system closes the sockets of a process in any order, so only a refusal counts.
+    for (let wasThere = true; wasThere && !signal.aborted; ) {
+      wasThere = await whenClosed(connectIn(this.#folder, name).unref(), signal);
     }
-    return gone;
+    return !signal.aborted && !(await isListening(this.#folder, name));
   }
 
   forgetClient(mark: number): void {
@@ -185,6 +192,21 @@ export class SharedDirectory {
       // A socket without a listener does no harm.
     }
   }
+}
+
+/** Resolves when `socket` is closed, at the latest by `signal`, with whether it was connected. */
+function whenClosed(socket: Socket, signal: AbortSignal): Promise<boolean> {
+  return new Promise((resolve) => {
+    let wasConnected = false;
+    const abort = (): void => void socket.destroy();
+    onAbort(signal, abort);
+    socket.once('connect', () => (wasConnected = true));
+    socket.on('error', ignore).once('close', () => {
+      offAbort(signal, abort);
+      resolve(wasConnected);
+    });
+    socket.resume();
+  });
 }
 
 const OWNER = 0o600;

@@ -367,8 +367,8 @@ export class Coordinator {
    * `mark`. Returns whether this node leads, and knows that none is left.
    */
   endSessionsOf(mark: number): boolean {
-    if (!this.isLeading) return false;
-    const { signal } = this.#leadership!;
+    const signal = this.#leadership?.signal;
+    if (signal === undefined) return false;
     const ids = this.#sessions.abandon(mark);
     if (ids.length === 0) return true;
     this.#endSessions(ids, signal).catch((thrown: unknown) => this.#failed(thrown, signal));

@@ -3,11 +3,14 @@ import { complain, switchOption } from '@dle/cli-kit/internal';
 import { DleError } from '@dle/common';
 import type { NodeStatus, TransferStatus } from '@dle/protocol';
 import type { CommandModule } from 'yargs';
-import { Client } from '../../client.js';
 import { describeHealth } from '../../survey/health.js';
 import { type Finding, type Survey, surveyCluster, whyNoLeader } from '../../survey/survey.js';
-import { type ClusterArguments, failWithoutLeader, surveyFor } from '../cluster-options.js';
-import { credentialsOf } from '../credentials.js';
+import {
+  type ClusterArguments,
+  clientOf,
+  failWithoutLeader,
+  surveyFor,
+} from '../cluster-options.js';
 import { interruptible } from '../interruption.js';
 import { statusTable } from '../table.js';
 
@@ -51,7 +54,7 @@ async function showStatus(options: StatusArguments): Promise<void> {
 
 async function watchStatus(options: StatusArguments): Promise<void> {
   const { endpoints, timeout = WATCH_TIMEOUT_MS } = options;
-  await using client = new Client({ endpoints, ...credentialsOf(options) });
+  await using client = await clientOf({ ...options, timeout: undefined });
   await watch(async () => {
     const survey = await surveyCluster(client, endpoints, timeout);
     if (options.json) return formatStatus(survey, options);
