@@ -84,6 +84,9 @@ importers:
 
   apps/bench:
     dependencies:
+      '@deno/kv':
+        specifier: 0.14.0
+        version: 0.14.0
       '@dle/cli-kit':
         specifier: workspace:*
         version: link:../../packages/cli-kit
@@ -766,6 +769,41 @@ packages:
   '@colors/colors@1.5.0':
     resolution: {integrity: sha512-ooWCrlZP11i8GImSjTHYHLkvFDP48nS4+204nGb1RiX/WXYHmJA2III9/e2DWVabCESdW7hBAEzHRqUn9OUVvQ==}
     engines: {node: '>=0.1.90'}
+
+  '@deno/kv-darwin-arm64@0.14.0':
+    resolution: {integrity: sha512-lo9FmjWcR0VmQN+4keQnfn/HuCppqh2od7nYfU6hVPplnZnLwan+oTh24qQg+Mcwbb1AgvvByCO3FX+vnhFPdA==}
+    engines: {node: '>= 18'}
+    cpu: [arm64]
+    os: [darwin]
+
+  '@deno/kv-darwin-x64@0.14.0':
+    resolution: {integrity: sha512-xc749JPa8snKIQpjWTtBzFSGQKAQC03oSHmJ5ovRvR6IREhtrFCFm8f4TitooBrofPEV3E67MhDYqXuTYNYX9g==}
+    engines: {node: '>= 18'}
+    cpu: [x64]
+    os: [darwin]
+
+  '@deno/kv-linux-arm64-gnu@0.14.0':
+    resolution: {integrity: sha512-zUBTkwug1HFZmZwhY+hbIqXssywFNwVVcwoJMKbYB2Tw4mQ5/X6ZFzMh8tbVRboItBimBodZAZLvgTbmzrU0CQ==}
+    engines: {node: '>= 18'}
+    cpu: [arm64]
+    os: [linux]
+    libc: [glibc]
+
+  '@deno/kv-linux-x64-gnu@0.14.0':
+    resolution: {integrity: sha512-v2eDXLEFaoi81SAkwfjvtgqPU2p9sPz+bmBOhzqhorR3sKw+ozkM/7n5VflE6VKnQZlXXmGr4sosmQX480OSwg==}
+    engines: {node: '>= 18'}
+    cpu: [x64]
+    os: [linux]
+    libc: [glibc]
+
+  '@deno/kv-win32-x64-msvc@0.14.0':
+    resolution: {integrity: sha512-9tyxx3NGiLPX+J9M8kObjxWzeJRX4nhSxXXliu1KEdD/XiFSNJXlAG2cx4nIm2XsIzYqHfA7dc+3WUZ1CGHs8A==}
+    engines: {node: '>= 18'}
+    cpu: [x64]
+    os: [win32]
+
+  '@deno/kv@0.14.0':
+    resolution: {integrity: sha512-k/grNUE/UuKPjzhRl7bKf3Yrc32n0O4KZvIKsiaWm/ruwiPnG9GKaeSkNp1FVonXiVADcTyN9js5nUQbAYrKsg==}
 
   '@emnapi/core@1.11.2':
     resolution: {integrity: sha512-TC8MkTuZUtcTSiFeuC0ksCh9QIJ5+F21MvZ4Wn4ORfYaFJ/0dsiudv5tVkejgwZlwQ39jL9WWDe2lz8x0WglOA==}
@@ -4271,6 +4309,29 @@ snapshots:
 
   '@colors/colors@1.5.0':
     optional: true
+
+  '@deno/kv-darwin-arm64@0.14.0':
+    optional: true
+
+  '@deno/kv-darwin-x64@0.14.0':
+    optional: true
+
+  '@deno/kv-linux-arm64-gnu@0.14.0':
+    optional: true
+
+  '@deno/kv-linux-x64-gnu@0.14.0':
+    optional: true
+
+  '@deno/kv-win32-x64-msvc@0.14.0':
+    optional: true
+
+  '@deno/kv@0.14.0':
+    optionalDependencies:
+      '@deno/kv-darwin-arm64': 0.14.0
+      '@deno/kv-darwin-x64': 0.14.0
+      '@deno/kv-linux-arm64-gnu': 0.14.0
+      '@deno/kv-linux-x64-gnu': 0.14.0
+      '@deno/kv-win32-x64-msvc': 0.14.0
 
   '@emnapi/core@1.11.2':
     dependencies:

@@ -38,7 +38,7 @@ export type Plot = Bars | Lines;
  * all plots.
  */
 export function ownerOf(name: string): 'dle' | 'peer' | 'limit' {
-  if (/^(etcd|lmdb|classic-level|redis|Map)\b/.test(name)) return 'peer';
+  if (/^(etcd|lmdb|classic-level|redis|Map|SQLite|@deno\/kv)\b/.test(name)) return 'peer';
   return /^(limit|pread|write,)/.test(name) ? 'limit' : 'dle';
 }
 

@@ -77,7 +77,7 @@ export interface AtRest {
 }
 
 /** Waits until the files have kept their size, and nothing was written, for `quietMs`. */
-async function rest(directory: string, quietMs: number): Promise<AtRest> {
+export async function rest(directory: string, quietMs: number): Promise<AtRest> {
   for (let before: AtRest | undefined; ; await setTimeout(quietMs)) {
     const usage = usageOf(process.pid);
     const now = { diskMb: await diskMbOf(directory), writtenMb: usage && usage.writtenBytes / 1e6 };
@@ -124,7 +124,7 @@ export async function round(
 }
 
 /** Returns eight hexadecimal digits, which differ for each number. */
-function scrambled(number: number): string {
+export function scrambled(number: number): string {
   return (Math.imul(number + 1, 0x9e3779b1) >>> 0).toString(16).padStart(8, '0');
 }
 

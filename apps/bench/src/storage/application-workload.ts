@@ -12,7 +12,7 @@ const PRODUCTS: Product[] = ['dle', 'lmdb', 'level'];
 if (isBuiltin('node:sqlite')) PRODUCTS.push('sqlite');
 
 /** A store is at rest if its files do not change for the time of this many rounds. */
-const QUIET_ROUNDS = 5;
+export const QUIET_ROUNDS = 5;
 
 /** Each row has its action, its title, and the multiple of lmdb's rate that dle must reach. */
 const ROWS = [

@@ -1,7 +1,7 @@
 /** Stores of JSON documents with flushed writes, each called as its users call it. */
-import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { json, LogStore } from '@dle/storage';
+import { openSqlite } from './sqlite.js';
 import type { Product } from './subject-names.js';
 
 export interface Document {
@@ -76,14 +76,10 @@ export const DOCUMENT_STORES: Readonly<Record<`${Product}-application`, Open>> =
   },
 
   'sqlite-application': async (directory) => {
-    // The types of the oldest supported Node lack this module.
-    const { DatabaseSync } = createRequire(import.meta.url)('node:sqlite');
-    const database = new DatabaseSync(join(directory, 'data.sqlite'));
-    database.exec(`
-      pragma journal_mode = wal; pragma synchronous = full; pragma mmap_size = 2000000000;
-      create table documents (key text primary key, value text) without rowid`);
+    const database = openSqlite(directory);
+    database.exec('create table documents (key text primary key, value text) without rowid');
     const select = (column: string, order: string) =>
-      database.prepare(
+      database.prepare<{ value: string }>(
         `select ${column} from documents where key >= ? and key < ? order by key ${order} limit ?`,
       );
     const [up, down, keys] = [
@@ -91,7 +87,7 @@ export const DOCUMENT_STORES: Readonly<Record<`${Product}-application`, Open>> =
       select('value', 'desc'),
       select('key', 'asc'),
     ];
-    const get = database.prepare('select value from documents where key = ?');
+    const get = database.prepare<{ value: string }>('select value from documents where key = ?');
     const insert = database.prepare('insert or replace into documents values (?, ?)');
     const put = (key: string, value: Document) => insert.run(key, JSON.stringify(value));
     const parse = ({ value }: { value: string }): Document => JSON.parse(value);

@@ -66,7 +66,7 @@ export class Stage {
   }
 
   async #begin(subject: SubjectName): Promise<Child> {
-    const isFilled = this.#filled.has(subject);
+    const isFilled = this.#filled.has(SUBJECTS[subject].host ?? subject);
     this.#components.progress(`${isFilled ? 'opening' : 'filling'} ${subject}`);
     if (!isFilled) mkdirSync(this.#directory(subject), { recursive: true });
     this.#filled.add(subject);
@@ -83,6 +83,6 @@ export class Stage {
   }
 
   #directory(subject: SubjectName): string {
-    return join(this.#options.directory, subject);
+    return join(this.#options.directory, SUBJECTS[subject].host ?? subject);
   }
 }

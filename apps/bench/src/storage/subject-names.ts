@@ -1,9 +1,13 @@
 /** The stores in which an application may keep its documents. */
 export type Product = 'dle' | 'lmdb' | 'level' | 'sqlite';
 
+/** The databases of a web backend, which have expiry and serve several processes. */
+export type Backend = `${'dle' | 'deno' | 'sqlite'}-backend`;
+
 /** The programs of the subjects. */
 export type SubjectKind =
   | `${Product}-application`
+  | Backend
   | 'ClassicLevel'
   | 'DleLevel'
   | 'compared-cluster'
@@ -27,9 +31,17 @@ export type SubjectKind =
 interface SubjectPlan {
   readonly kind: SubjectKind;
   readonly env?: Readonly<Record<string, string>>;
+  /** The subject whose directory this one opens as a second process. */
+  readonly host?: SubjectName;
 }
 
-export type SubjectName = Exclude<SubjectKind, `compared-${string}`> | 'dle-without-addon';
+export type SubjectName =
+  | Exclude<SubjectKind, `compared-${string}`>
+  | `${Backend}-guest`
+  | 'dle-without-addon';
+
+/** `node:sqlite` warns that it is experimental. */
+const QUIET = { NODE_NO_WARNINGS: '1' };
 
 /**
  * The measured subjects, each with its own process and directory. String keys have their own
@@ -40,7 +52,13 @@ export const SUBJECTS: Readonly<Record<SubjectName, SubjectPlan>> = {
   'dle-application': { kind: 'dle-application' },
   'lmdb-application': { kind: 'lmdb-application' },
   'level-application': { kind: 'level-application' },
-  'sqlite-application': { kind: 'sqlite-application', env: { NODE_NO_WARNINGS: '1' } },
+  'sqlite-application': { kind: 'sqlite-application', env: QUIET },
+  'dle-backend': { kind: 'dle-backend' },
+  'deno-backend': { kind: 'deno-backend' },
+  'sqlite-backend': { kind: 'sqlite-backend', env: QUIET },
+  'dle-backend-guest': { kind: 'dle-backend', host: 'dle-backend' },
+  'deno-backend-guest': { kind: 'deno-backend', host: 'deno-backend' },
+  'sqlite-backend-guest': { kind: 'sqlite-backend', host: 'sqlite-backend', env: QUIET },
   DleLevel: { kind: 'DleLevel' },
   ClassicLevel: { kind: 'ClassicLevel' },
   dle: { kind: 'dle' },

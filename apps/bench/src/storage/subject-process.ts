@@ -19,6 +19,10 @@ async function load(kind: SubjectKind, options: SubjectOptions): Promise<Subject
     case 'level-application':
     case 'sqlite-application':
       return (await import('./application-subject.js')).applicationSubject(options, kind);
+    case 'dle-backend':
+    case 'deno-backend':
+    case 'sqlite-backend':
+      return (await import('./backend-subject.js')).backendSubject(options, kind);
     case 'DleLevel':
     case 'ClassicLevel':
       return (await import('./level-calls-subject.js')).levelCallsSubject(options, kind);

@@ -1,4 +1,5 @@
 import { APPLICATION, APPLICATION_LEVEL } from './application-workload.js';
+import { BACKEND } from './backend-workload.js';
 import { NO_PAUSE } from './no-pause-workload.js';
 import { MEMORY, OPEN } from './opening-workloads.js';
 import { ORDERED_COMPACTED, RANGES, SCAN } from './ordered-workloads.js';
@@ -29,6 +30,7 @@ export type WorkloadName =
   | 'queues'
   | 'application'
   | 'application-level'
+  | 'backend'
   | 'batches'
   | 'single-put'
   | 'puts-in-flight'
@@ -58,6 +60,7 @@ export const WORKLOADS: Readonly<Record<WorkloadName, WorkloadPlan>> = {
   queues: FIRST_OF_QUEUES,
   application: APPLICATION,
   'application-level': APPLICATION_LEVEL,
+  backend: BACKEND,
   batches: BATCHES,
   'single-put': SINGLE_PUT,
   'puts-in-flight': PUTS_IN_FLIGHT,
