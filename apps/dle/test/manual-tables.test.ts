@@ -1,22 +1,7 @@
 /** Compares the tables of the manual with the code. */
-import { readFileSync } from 'node:fs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { Client, createNode, LogStore, utf8 } from '../dist/index.js';
-
-const read = (path: string): string =>
-  readFileSync(new URL(`../../../${path}`, import.meta.url), 'utf8');
-
-/** Returns the cells of the rows of all tables whose first column has this title. */
-function rowsOf(page: string, title: string): string[][] {
-  const tables = read(`docs/${page}`).match(/(?:^\|.*\n)+/gm) ?? [];
-  const rows = tables.flatMap((table) => {
-    const cellsOf = (line: string) => line.split('|').map((cell) => cell.trim());
-    const [head, , ...body] = table.trimEnd().split('\n').map(cellsOf);
-    return head![1] === title ? body.map((cells) => cells.slice(1, -1)) : [];
-  });
-  expect(rows, `the table "${title}" in ${page}`).not.toEqual([]);
-  return rows;
-}
+import { read, rowsOf } from './support/tables.js';
 
 /** Returns the names in a cell: `put` for "`put(key, value)`". */
 const namesIn = (cell = ''): string[] => cell.match(/(?<=(?:^|\s)`)[\w-]+/g) ?? [];
@@ -142,14 +127,6 @@ describe('client.md', () => {
     all.delete('constructor');
     expect(namesOf(rowsOf('client.md', 'call'))).toEqual([...all].sort());
   });
-});
-
-it('store.md maps calls of the store to calls of the client', () => {
-  const missing = namesOf(rowsOf('store.md', '`LogStore`')).filter(
-    (name) => !(name in LogStore.prototype),
-  );
-  // These are a command, an option and a field.
-  expect(missing).toEqual(['dle-store', 'dump', 'if', 'index']);
 });
 
 describe('the settings in commands.md', () => {
