@@ -74,7 +74,8 @@ export const BACKEND_DATABASES: Readonly<Record<Backend, () => Promise<Open>>> =
     // Without the index, deleting the expired sessions would read all of them.
     database.exec(`
       create table if not exists orders (key text primary key, value text) without rowid;
-      create table if not exists sessions (key text primary key, value text, expires integer) without rowid;
+      create table if not exists sessions
+        (key text primary key, value text, expires integer) without rowid;
       create index if not exists expiry on sessions (expires);
       create table if not exists counts (key text primary key, value integer) without rowid`);
     const get = database.prepare<{ value: string }>('select value from orders where key = ?');
