@@ -1,0 +1,140 @@
+// @module-tag long
+
+/** The commands take a directory, and the directory grows into a cluster. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { Certificates } from '@dle/server/testing';
+import { freePorts } from '@dle/server/test-support';
+import { expect, it, onTestFinished } from 'vitest';
+import { connect, createNode, LogStore, open, utf8 } from '../../dist/index.js';
+import { shell } from '../support/shell.js';
+import { holderOf, newDirectory, opened, Program } from './support.js';
+
+const SERVER = join(import.meta.dirname, '../../bin/dle-server.js');
+
+async function startServer(dataDir: string, id: number, port: number, ...flags: string[]) {
+  const words = [SERVER, '--data-dir', dataDir, '--id', `${id}`, '--port', `${port}`, ...flags];
+  const child = spawn(process.execPath, words, { stdio: 'ignore' });
+  const ended = once(child, 'exit');
+  const kill = async () => void (child.kill('SIGKILL'), await ended);
+  onTestFinished(kill);
+  await (await connect({ endpoints: `127.0.0.1:${port}`, requestTimeoutMs: 30_000 })).close();
+  return { pid: child.pid, kill };
+}
+
+it.each(['runs', 'is stopped'])('the commands take the directory while its application %s', async (state) => {
+  const directory = newDirectory();
+  const db = await opened(directory);
+  await db.put('city', 'Bern');
+  await db.queue('mails', utf8).add('to ada');
+  if (state !== 'runs') await db.close();
+  const { out, err, code } = await shell(
+    dirname(directory),
+    `set -e; export DLE_ENDPOINTS=./data
+    dle get city; dle dump; dle queue status; dle status; dle backup --out all.backup
+    dle restore all.backup --data-dir restored`,
+  );
+  expect(code, err).toBe(0);
+  expect(out).toMatch(/^Bern\n.*"city".*mails.*data +leader/s);
+  expect(String(await (await opened(join(directory, '../restored'))).get('city'))).toBe('Bern');
+});
+
+it('a command starts no database under a mistyped path, and moves a store into an empty directory', async () => {
+  const directory = newDirectory();
+  mkdirSync(directory);
+  const store = await LogStore.open(join(directory, '../store'));
+  await store.put('city', 'Bern');
+  await store.close();
+  const run = (script: string) => shell(dirname(directory), script);
+  expect((await run('dle get city --endpoints ./dtaa')).err).toContain('dtaa has no database');
+  expect((await run('dle get city --endpoints data')).err).toContain('a directory such as ./data');
+  expect((await run('dle get city --endpoints ./store')).err).toContain('holds an embedded store');
+  const dump = `"$NODE" "\${DLE%.js}-store.js" store dump`;
+  const moved = await run(`${dump} | dle load - --endpoints ./data && dle get city --endpoints ./data`);
+  expect(moved.out, moved.err).toMatch(/Bern$/);
+});
+
+it('a running application goes from its directory to three nodes, and no call fails', async () => {
+  const directory = newDirectory();
+  const ports = await freePorts(3);
+  const addresses = ports.map((port) => `127.0.0.1:${port}`);
+  const cluster = `dle://${addresses}`;
+  const code = `let isOver = false, count = 0;
+    process.stdin.resume().on('end', () => (isOver = true));
+    for (; !isOver; count++) {
+      await db.put('last/' + process.pid, '' + count, { exactlyOnce: place.startsWith('dle:') });
+      await db.withLock('lock', (lock) => db.increment('count'));
+      if (String(await db.get('last/' + process.pid)) !== '' + count) throw new Error('stale');
+      await sleep(5);
+    }
+    console.log(count);`;
+  const stop = async (program: Program): Promise<number> => {
+    program.child.stdin!.end();
+    expect([await program.ended, program.errors]).toEqual([0, '']);
+    return Number(program.lines[1]);
+  };
+  const workers = [await Program.start(directory, code), await Program.start(directory, code)];
+  const early = await shell(directory, `dle member add 2 ${addresses[1]} --endpoints . --timeout 3s`);
+  expect(early.err).toContain('start dle-server on it first');
+
+  const first = await startServer(directory, 1, ports[0]!);
+  expect(holderOf(directory)).toBe(first.pid);
+  for (const id of [2, 3]) {
+    await startServer(newDirectory(), id, ports[id - 1]!, '--join');
+    const add = `dle member add ${id} ${addresses[id - 1]} --promote --endpoints ${addresses[0]}`;
+    expect(await shell(directory, add)).toMatchObject({ code: 0 });
+  }
+  await expect(open(directory)).rejects.toThrow(`open '${cluster}'`);
+
+  let count = 0;
+  for (const [at, worker] of workers.entries()) {
+    workers[at] = await Program.start(cluster, code);
+    count += await stop(worker);
+  }
+  await first.kill();
+  await expect(open(directory)).rejects.toThrow(`open '${cluster}'`);
+  const db = await opened(cluster);
+  const before = Number(await db.get('count'));
+  await expect.poll(async () => Number(await db.get('count')), { timeout: 20_000 }).toBeGreaterThan(before + 10);
+  for (const worker of workers) count += await stop(worker);
+  expect(Number(await db.get('count'))).toBe(count);
+});
+
+it('an application takes its directory back from a server that stops', async () => {
+  const directory = newDirectory();
+  const db = await opened(directory);
+  await db.put('n', '1');
+  const server = await startServer(directory, 1, (await freePorts(1))[0]!);
+  await expect(createNode({ dataDir: directory, port: 0 })).rejects.toMatchObject({ code: 'DLE_LOCKED' });
+  await db.increment('n');
+  await server.kill();
+  expect((await db.increment('n')).value).toBe(3);
+  expect(holderOf(directory)).toBe(process.pid);
+});
+
+it('the directory of a node with TLS and tokens needs a token, and no certificate', async () => {
+  const directory = newDirectory();
+  await (await open(directory)).close();
+  const certificates = new Certificates(dirname(directory));
+  certificates.authority();
+  certificates.make('node');
+  const adminToken = 'a-token-of-the-administrator';
+  await using node = await createNode({
+    dataDir: directory,
+    port: 0,
+    adminToken,
+    tls: 'required',
+    tlsCa: certificates.path('ca.crt'),
+    tlsCert: certificates.path('node.crt'),
+    tlsKey: certificates.path('node.key'),
+  });
+  await expect(open(directory)).rejects.toMatchObject({ code: 'DLE_UNAUTHENTICATED' });
+  await (await opened(directory, { token: adminToken })).put('key', 'value');
+  const variables = { DLE_TOKEN: adminToken, DLE_TLS_CA: certificates.path('ca.crt') };
+  for (const place of [directory, `dle://${node.address}`]) {
+    const program = await Program.start(place, "console.log(`${await db.get('key')}`)", variables);
+    await program.says('value');
+  }
+});

@@ -1,0 +1,117 @@
+import { chmodSync, existsSync, mkdirSync, readdirSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { describe, expect, it } from 'vitest';
+import { createNode, LogStore, open } from '../../dist/index.js';
+import { parsePlace } from '../../src/open/place.js';
+import { newDirectory, opened, Program } from './support.js';
+
+it.each([
+  ['dle://a,b,c', ['a:9001', 'b:9001', 'c:9001']],
+  ['DLE://a:1, [::1]:2 ,[::1]/', ['a:1', '[::1]:2', '[::1]:9001']],
+  [' "dle://a"\r\n', ['a:9001']],
+  [new URL('dle://a:7'), ['a:7']],
+])('%j is a cluster', (place, endpoints) => expect(parsePlace(place)).toEqual({ endpoints }));
+
+it.each(['data', './host:9001', '../a b/ü', '/var/lib/a,b'])('%j is a directory', (path) => {
+  const expected = { directory: resolve(path) };
+  const url = pathToFileURL(path);
+  expect([path, url, url.href].map(parsePlace)).toEqual([expected, expected, expected]);
+});
+
+it.each([
+  ['localhost:9001', 'looks like the address of a node'],
+  ['a:1,b:2', 'looks like the address of a node'],
+  ['dle:a', 'looks like the address of a node'],
+  ['dle://', 'is not the address of a node'],
+  ['dle://a,,b', 'is not the address of a node'],
+  ['dle://a/path', 'is not the address of a node'],
+  ['dle://a:70000', 'is not the address of a node'],
+  ['redis://:secret@a', 'cannot open redis://'],
+  ['dle://secret@a', 'DLE_TOKEN'],
+  ['dle://a?token=secret', 'DLE_TOKEN'],
+  [':memory:', 'no database in memory'],
+  ['', 'is no place'],
+  [undefined, 'is no place'],
+])('%j is refused, without a secret in the message', async (place, text) => {
+  const error = await open(place as string).catch((thrown) => thrown);
+  expect(error).toMatchObject({ code: 'DLE_INVALID_ARGUMENT' });
+  expect(error.message).toContain(text);
+  expect(error.message).not.toContain('secret');
+});
+
+it('a wrong option creates no directory', async () => {
+  const directory = newDirectory();
+  for (const options of [{ endpoints: 'a:1' }, { requestTimeoutMs: -1 }]) {
+    await expect(open(directory, options as {})).rejects.toMatchObject({ code: 'DLE_INVALID_ARGUMENT' });
+  }
+  expect(existsSync(directory)).toBe(false);
+});
+
+describe('a directory', { tags: 'long' }, () => {
+  it('of a store is refused and stays as it is, and a locked store points to open', async () => {
+    const directory = newDirectory();
+    await using store = await LogStore.open(directory);
+    await store.put('key', 'value');
+    const before = readdirSync(directory);
+    await expect(open(directory)).rejects.toThrow('"dle-store DIR dump" to "dle load"');
+    await expect(LogStore.open(directory)).rejects.toThrow("use open() of the package 'dle'");
+    expect(readdirSync(directory)).toEqual(before);
+  });
+
+  it('that is a file, or has several nodes, is refused', async () => {
+    const [file, cluster] = [newDirectory(), newDirectory()];
+    writeFileSync(file, '');
+    await expect(open(file)).rejects.toThrow(file);
+    for (const id of [1, 2]) mkdirSync(join(cluster, `node-${id}`), { recursive: true });
+    await expect(open(cluster)).rejects.toThrow('has the data of several nodes');
+  });
+
+  it('of a node with another id opens when that node has stopped', async () => {
+    const dataDir = newDirectory();
+    const node = await createNode({ id: 7, port: 0, dataDir });
+    await (await opened(`dle://${node.address}`)).put('key', 'value');
+    await expect(open(dataDir)).rejects.toMatchObject({ code: 'DLE_LOCKED' });
+    await node.close();
+    expect(String(await (await opened(dataDir)).get('key'))).toBe('value');
+  });
+
+  it('may be deeper than the path of a socket, and have several names', async () => {
+    const root = newDirectory();
+    const deep = join(root, 'x'.repeat(200), 'y'.repeat(200));
+    const first = await opened(deep);
+    symlinkSync(deep, join(root, 'link'));
+    const second = await opened(join(root, 'link'));
+    await first.increment('n');
+    await second.increment('n');
+    await first.close();
+    expect((await second.increment('n')).value).toBe(3);
+  });
+
+  it('has no socket left when all have closed it, and needs no port', async () => {
+    const directory = newDirectory();
+    const clients = [await open(directory), await open(directory)];
+    for (const db of clients) await db.increment('n');
+    const program = await Program.start(
+      newDirectory(),
+      "console.log(process.report.getReport().libuv.filter(({ type }) => type === 'tcp').length)",
+    );
+    await program.says('0');
+    for (const db of clients) await db.close();
+    expect(readdirSync(join(directory, 'node-1', 'open'))).toEqual([]);
+  });
+
+  it.each([
+    [0o700, 0o600],
+    [0o755, 0o600],
+    [0o770, 0o660],
+  ])('lets only those connect who may write it: mode %o', async (mode, expected) => {
+    const directory = newDirectory();
+    await (await open(directory)).close();
+    const folder = join(directory, 'node-1', 'open');
+    expect(statSync(folder).mode & 0o777).toBe(0o700);
+    chmodSync(folder, mode);
+    await opened(directory);
+    expect(statSync(join(folder, 'node')).mode & 0o777).toBe(expected);
+  });
+});
