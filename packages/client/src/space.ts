@@ -6,6 +6,7 @@ import { keyOf } from './base/bytes.js';
 import type { ReadOptions } from './base/client-options.js';
 import { inThisContext } from './base/context.js';
 import type { Fields, Guarded } from './base/guards.js';
+import { mapped } from './base/one-by-one.js';
 import { quietly } from './base/quiet-end.js';
 import type { SpaceChange } from './base/space-change.js';
 import type { Written } from './base/written.js';
@@ -137,7 +138,7 @@ export class Space<Value> {
   ): AsyncGenerator<SpaceKeyEntry<Value | undefined>, void, undefined> {
     return mapped(this.#client.range(this.#conversion.rangeOf(range), options), (entry) => {
       const key = this.#records.relative(entry.key);
-      return { ...entry, key, value: this.#valueOf(key, entry) };
+      return { key, value: this.#valueOf(key, entry), revision: entry.revision, asOf: entry.asOf };
     });
   }
 
@@ -307,38 +308,4 @@ export class Space<Value> {
     if (found.label !== undefined) throw notAValue(key, found.label);
     return this.#records.decode(key, found.value);
   }
-}
-
-/**
- * Applies `map` to each item. Ends the source at once if the caller leaves the loop or `map`
- * throws.
- */
-function mapped<From, To>(
-  source: AsyncGenerator<From, void, undefined>,
-  map: (item: From) => To | Promise<To>,
-): AsyncGenerator<To, void, undefined> {
-  const step = async (
-    result: Promise<IteratorResult<From, void>>,
-  ): Promise<IteratorResult<To, void>> => {
-    const { done, value } = await result;
-    if (done === true) return { done, value: undefined };
-    try {
-      const item = map(value as From);
-      return { done: false, value: item instanceof Promise ? await item : item };
-    } catch (thrown) {
-      await source.return();
-      throw thrown;
-    }
-  };
-  return {
-    next: () => step(source.next()),
-    return: () => step(source.return()),
-    throw: (error: unknown) => step(source.throw(error)),
-    [Symbol.asyncIterator]() {
-      return this;
-    },
-    async [Symbol.asyncDispose]() {
-      await source.return();
-    },
-  };
 }

@@ -212,7 +212,8 @@ export function prefixEnd(prefix: Uint8Array): Uint8Array | undefined {
   while (length > 0 && prefix[length - 1] === 0xff) length--;
   if (length === 0) return undefined;
   // `slice` of a Buffer would share its memory.
-  const end = Uint8Array.from(prefix.subarray(0, length));
+  const end = new Uint8Array(length);
+  for (let at = 0; at < length; at++) end[at] = prefix[at]!;
   end[length - 1]!++;
   return end;
 }

@@ -98,6 +98,11 @@ export class RangeEntries {
     this.#asOf = index;
     this.#page = entries;
     this.#reader = new PackedReader(entries);
+    if (entries.buffer.byteLength > PIECE_BYTES) return;
+    // A small page is its own block.
+    this.#piece = untransferable(entries).buffer;
+    this.#from = -entries.byteOffset;
+    this.#to = entries.length;
   }
 
   /** Returns `undefined` after the last entry. @throws DleError `DLE_FORMAT` */

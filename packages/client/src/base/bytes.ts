@@ -20,8 +20,8 @@ export function keyOf(key: Bytes, name: string = 'key'): Uint8Array {
 }
 
 /** Like `keyOf`, for a key that is only copied into a request and not kept. */
-export function transientKeyOf(key: Bytes): Uint8Array {
-  return keyOf(transientBytesOf(key, 'key'));
+export function transientKeyOf(key: Bytes, name: string = 'key'): Uint8Array {
+  return keyOf(transientBytesOf(key, name));
 }
 
 /**

@@ -8,7 +8,7 @@ import {
 } from '@dle/common';
 import { EMPTY_BYTES, prefixEnd } from '@dle/common/internal';
 import type { KeyBounds } from '@dle/protocol';
-import { type Bytes, keyOf } from './bytes.js';
+import { type Bytes, keyOf, transientKeyOf } from './bytes.js';
 import { checkGuarded } from './guards.js';
 
 /**
@@ -79,7 +79,7 @@ export function boundsOf(range: KeyRange, call: string): KeyBounds {
 }
 
 function ownKey(key: Bytes, name: string): Uint8Array {
-  return new Uint8Array(keyOf(key, name));
+  return typeof key === 'string' ? transientKeyOf(key, name) : new Uint8Array(keyOf(key, name));
 }
 
 function higher(one: Uint8Array, other: Uint8Array): Uint8Array {
