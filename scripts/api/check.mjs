@@ -54,10 +54,10 @@ function checkSignatures(folder) {
 }
 
 function checkPage() {
-  // The entry `dle` only repeats names of the others.
-  const shown = entriesOf(WHOLE).filter(
-    ({ name }) => name !== 'dle' && FOR_APPLICATIONS.test(name),
-  );
+  // The entry `dle` comes last, because most of its names belong to the others.
+  const shown = entriesOf(WHOLE)
+    .filter(({ name }) => name === 'dle' || FOR_APPLICATIONS.test(name))
+    .sort((one, other) => Number(one.name === 'dle') - Number(other.name === 'dle'));
   const { text, undescribed } = pageOf(program, shown);
   if (undescribed.length === 0) return update('docs/api.md', text);
   return undescribed.map((name) => `${name} needs a doc comment that begins with a sentence`);

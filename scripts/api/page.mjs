@@ -11,7 +11,7 @@ const HEAD = `# API
 
 This page lists every name that applications use. \`dle\` itself exports the most common ones, and
 \`dle/client\` also exports the codecs and errors. Your editor shows the full signatures.
-The guides have examples and options: [store](store.md), [client](client.md),
+The guides have examples and options: [open](open.md), [store](store.md), [client](client.md),
 [coordination](coordination.md), [jobs](jobs.md), [replicate](replicate.md), [Level](level.md).`;
 
 /** @typedef {{ name: string, symbol: ts.Symbol }} Named */

@@ -17,7 +17,7 @@ export function promisesWithoutTest(files, root) {
   const isHeld = (row) => {
     const [, file, title] = CITATION.exec(row) ?? [];
     if (file === undefined || title === undefined) return false;
-    const path = join(root, file.startsWith('packages/') ? '' : 'apps/server/test', file);
+    const path = join(root, /^(packages|apps)\//.test(file) ? '' : 'apps/server/test', file);
     return files.some(
       (one) =>
         join(one.path) === path &&

@@ -23,6 +23,7 @@ import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 const REPOSITORY = fileURLToPath(new URL('../../..', import.meta.url));
 const PAGES = [
   'README.md',
+  'docs/open.md',
   'docs/client.md',
   'docs/coordination.md',
   'docs/jobs.md',

@@ -5,8 +5,8 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { Certificates } from '@dle/server/testing';
 import { freePorts } from '@dle/server/test-support';
+import { Certificates } from '@dle/server/testing';
 import { expect, it, onTestFinished } from 'vitest';
 import { connect, createNode, LogStore, open, utf8 } from '../../dist/index.js';
 import { shell } from '../support/shell.js';
@@ -18,28 +18,34 @@ async function startServer(dataDir: string, id: number, port: number, ...flags: 
   const words = [SERVER, '--data-dir', dataDir, '--id', `${id}`, '--port', `${port}`, ...flags];
   const child = spawn(process.execPath, words, { stdio: 'ignore' });
   const ended = once(child, 'exit');
-  const kill = async () => void (child.kill('SIGKILL'), await ended);
+  const kill = async () => {
+    child.kill('SIGKILL');
+    await ended;
+  };
   onTestFinished(kill);
   await (await connect({ endpoints: `127.0.0.1:${port}`, requestTimeoutMs: 30_000 })).close();
   return { pid: child.pid, kill };
 }
 
-it.each(['runs', 'is stopped'])('the commands take the directory while its application %s', async (state) => {
-  const directory = newDirectory();
-  const db = await opened(directory);
-  await db.put('city', 'Bern');
-  await db.queue('mails', utf8).add('to ada');
-  if (state !== 'runs') await db.close();
-  const { out, err, code } = await shell(
-    dirname(directory),
-    `set -e; export DLE_ENDPOINTS=./data
-    dle get city; dle dump; dle queue status; dle status; dle backup --out all.backup
+it.each(['runs', 'is stopped'])(
+  'the commands take the directory while its application %s',
+  async (state) => {
+    const directory = newDirectory();
+    const db = await opened(directory);
+    await db.put('city', 'Bern');
+    await db.queue('mails', utf8).add('to ada');
+    if (state !== 'runs') await db.close();
+    const { out, err, code } = await shell(
+      dirname(directory),
+      `set -e; export DLE_ENDPOINTS=./data
+    dle get city; dle dump; dle queue status; dle status; dle backup all.backup
     dle restore all.backup --data-dir restored`,
-  );
-  expect(code, err).toBe(0);
-  expect(out).toMatch(/^Bern\n.*"city".*mails.*data +leader/s);
-  expect(String(await (await opened(join(directory, '../restored'))).get('city'))).toBe('Bern');
-});
+    );
+    expect(code, err).toBe(0);
+    expect(out).toMatch(/^Bern\n.*"city".*mails.*data +leader/s);
+    expect(String(await (await opened(join(directory, '../restored'))).get('city'))).toBe('Bern');
+  },
+);
 
 it('a command starts no database under a mistyped path, and moves a store into an empty directory', async () => {
   const directory = newDirectory();
@@ -52,7 +58,9 @@ it('a command starts no database under a mistyped path, and moves a store into a
   expect((await run('dle get city --endpoints data')).err).toContain('a directory such as ./data');
   expect((await run('dle get city --endpoints ./store')).err).toContain('holds an embedded store');
   const dump = `"$NODE" "\${DLE%.js}-store.js" store dump`;
-  const moved = await run(`${dump} | dle load - --endpoints ./data && dle get city --endpoints ./data`);
+  const moved = await run(
+    `${dump} | dle load - --endpoints ./data && dle get city --endpoints ./data`,
+  );
   expect(moved.out, moved.err).toMatch(/Bern$/);
 });
 
@@ -76,7 +84,10 @@ it('a running application goes from its directory to three nodes, and no call fa
     return Number(program.lines[1]);
   };
   const workers = [await Program.start(directory, code), await Program.start(directory, code)];
-  const early = await shell(directory, `dle member add 2 ${addresses[1]} --endpoints . --timeout 3s`);
+  const early = await shell(
+    directory,
+    `dle member add 2 ${addresses[1]} --endpoints . --timeout 3s`,
+  );
   expect(early.err).toContain('start dle-server on it first');
 
   const first = await startServer(directory, 1, ports[0]!);
@@ -97,7 +108,9 @@ it('a running application goes from its directory to three nodes, and no call fa
   await expect(open(directory)).rejects.toThrow(`open '${cluster}'`);
   const db = await opened(cluster);
   const before = Number(await db.get('count'));
-  await expect.poll(async () => Number(await db.get('count')), { timeout: 20_000 }).toBeGreaterThan(before + 10);
+  await expect
+    .poll(async () => Number(await db.get('count')), { timeout: 20_000 })
+    .toBeGreaterThan(before + 10);
   for (const worker of workers) count += await stop(worker);
   expect(Number(await db.get('count'))).toBe(count);
 });
@@ -107,7 +120,9 @@ it('an application takes its directory back from a server that stops', async () 
   const db = await opened(directory);
   await db.put('n', '1');
   const server = await startServer(directory, 1, (await freePorts(1))[0]!);
-  await expect(createNode({ dataDir: directory, port: 0 })).rejects.toMatchObject({ code: 'DLE_LOCKED' });
+  await expect(createNode({ dataDir: directory, port: 0 })).rejects.toMatchObject({
+    code: 'DLE_LOCKED',
+  });
   await db.increment('n');
   await server.kill();
   expect((await db.increment('n')).value).toBe(3);
@@ -134,7 +149,11 @@ it('the directory of a node with TLS and tokens needs a token, and no certificat
   await (await opened(directory, { token: adminToken })).put('key', 'value');
   const variables = { DLE_TOKEN: adminToken, DLE_TLS_CA: certificates.path('ca.crt') };
   for (const place of [directory, `dle://${node.address}`]) {
-    const program = await Program.start(place, "console.log(`${await db.get('key')}`)", variables);
+    const program = await Program.start(
+      place,
+      "console.log(String(await db.get('key')))",
+      variables,
+    );
     await program.says('value');
   }
 });

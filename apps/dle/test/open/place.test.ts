@@ -1,4 +1,12 @@
-import { chmodSync, existsSync, mkdirSync, readdirSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { describe, expect, it } from 'vitest';
@@ -43,7 +51,9 @@ it.each([
 it('a wrong option creates no directory', async () => {
   const directory = newDirectory();
   for (const options of [{ endpoints: 'a:1' }, { requestTimeoutMs: -1 }]) {
-    await expect(open(directory, options as {})).rejects.toMatchObject({ code: 'DLE_INVALID_ARGUMENT' });
+    await expect(open(directory, options as object)).rejects.toMatchObject({
+      code: 'DLE_INVALID_ARGUMENT',
+    });
   }
   expect(existsSync(directory)).toBe(false);
 });

@@ -29,7 +29,8 @@ it('each write is applied once and a watch misses nothing, while one holder afte
   const watcher = await Program.start(
     directory,
     `for await (const { changes } of db.watch({ prefix: '' }, { after: 0 })) {
-      for (const { key, value } of changes) if (value) console.log(key + (key == 'count' ? ' ' + value : ''));
+      for (const { key, value } of changes)
+        if (value) console.log(key + (key == 'count' ? ' ' + value : ''));
     }`,
   );
   const killed = new Set<Program>();

@@ -29,3 +29,26 @@ it('a member cannot move while it still runs at its old address, because the oth
   expect(members.find(({ id }) => id === 2)?.address).toBe(copy.address);
   await cluster.close();
 });
+
+it('the only node answers at once at a new address, and tells that to the nodes that join', async () => {
+  const cluster = await VirtualCluster.start(1);
+  await cluster.client.put('key', 'value');
+  await cluster.stopNode(1);
+  const node = await cluster.startNode(1, { port: 7_000 });
+  const client = cluster.newClient({ endpoints: [node.address] });
+  expect(String(await client.get('key', { timeoutMs: 1_000 }))).toBe('value');
+  const id = await cluster.startJoiningNode();
+  await client.addMember(id, endpointOf(id));
+  await client.promoteMember(id);
+  const addresses = cluster
+    .node(id)
+    .status()
+    .members.map(({ address }) => address);
+  expect(addresses).toEqual([node.address, endpointOf(id)]);
+  // With a second voter, a read needs a round of heartbeats again.
+  await cluster.stopNode(id);
+  await expect(client.get('key', { timeoutMs: 300 })).rejects.toMatchObject({
+    code: 'DLE_TIMEOUT',
+  });
+  await cluster.close();
+});

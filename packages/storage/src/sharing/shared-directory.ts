@@ -119,9 +119,12 @@ export class SharedDirectory {
     };
   }
 
-  /** Resolves when the holder has left, or with false if there is no holder that would. */
+  /** Resolves when the holder has left, or with false if no holder would. */
   askToLeave(timeoutMs: number): Promise<boolean> {
-    return whenClosed(connectIn(this.#folder, this.#prefix + LEAVE), AbortSignal.timeout(Math.ceil(timeoutMs)));
+    return whenClosed(
+      connectIn(this.#folder, this.#prefix + LEAVE),
+      AbortSignal.timeout(Math.ceil(timeoutMs)),
+    );
   }
 
   /** Shows that the client with this number lives, until its thread ends or it calls the result. */

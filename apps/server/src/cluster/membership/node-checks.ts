@@ -3,7 +3,6 @@ import { FaultLog, sleep } from '@dle/common/internal';
 import { DIRECTORY_ADDRESS } from '@dle/net/internal';
 import { FIRST_CLUSTER_VERSION } from '@dle/protocol/internal';
 import type { Member } from '../../base/shared/member.js';
-import { askNode } from '../peers/ask-nodes.js';
 import {
   IDENTIFY_TIMEOUT_MS,
   type IdentifyComponents,
@@ -78,9 +77,9 @@ export async function refuseRunningCopy(
   known: Member,
   address: string,
 ): Promise<void> {
-  if (known.address === address || known.address === DIRECTORY_ADDRESS) return;
+  if (known.address === address || [known.address, address].includes(DIRECTORY_ADDRESS)) return;
   // If the same process answers at both addresses, it advertises the new one.
-  const info = await askNode(components, self, known.address).catch(() => undefined);
+  const info = await askNodeInfo(components, self, known.address, true).catch(() => undefined);
   if (info?.instance !== known.instance || info.address !== known.address) return;
   throw refusedChange(
     'invalid',
@@ -139,12 +138,18 @@ async function checkAdvertised(
   );
 }
 
+/** `runsOrNever`: the node is not starting, so a port that refuses connections ends the attempts. */
 async function askNodeInfo(
   components: IdentifyComponents,
   self: Member,
   address: string,
+  runsOrNever: boolean = false,
 ): Promise<NodeInfo> {
   const client = identifyingClient(components, self, address);
+  client.onFailed(({ cause }) => {
+    const isRefused = (cause as NodeJS.ErrnoException | undefined)?.code === 'ECONNREFUSED';
+    if (runsOrNever && isRefused) void client.close();
+  });
   try {
     return await identify(await client.connect({ timeoutMs: IDENTIFY_TIMEOUT_MS }));
   } catch (thrown) {

@@ -33,15 +33,15 @@ export async function askNode(
   components: IdentifyComponents,
   self: Member,
   address: string,
-  { signal, caller }: Partial<AskOptions> = {},
+  { signal, caller }: AskOptions,
 ): Promise<NodeInfo> {
   const client = identifyingClient(components, self, address);
-  const limits = { timeoutMs: IDENTIFY_TIMEOUT_MS, ...(signal && { signal }) };
+  const limits = { timeoutMs: IDENTIFY_TIMEOUT_MS, signal };
   try {
     const connecting = client.connect(limits);
     const failed = new Promise<never>((_, reject) => client.onFailed(reject));
     const rpc = await Promise.race([connecting, failed]);
-    return await identify(rpc, limits, caller && { caller, address });
+    return await identify(rpc, limits, { caller, address });
   } finally {
     await client.close();
   }
