@@ -42,7 +42,7 @@ it.each(['runs', 'is stopped'])(
     dle restore all.backup --data-dir restored`,
     );
     expect(code, err).toBe(0);
-    expect(out).toMatch(/^Bern\n.*"city".*mails.*data +leader/s);
+    expect(out).toMatch(/^Berncity\tBern\n.*mails.*data +leader/s);
     expect(String(await (await opened(join(directory, '../restored'))).get('city'))).toBe('Bern');
   },
 );
