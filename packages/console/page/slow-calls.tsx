@@ -6,7 +6,7 @@ import { Trouble } from './trouble';
 import { useAnswer } from './use-answer';
 
 const REFRESH_MS = 5_000;
-const HEADINGS = ['Time', '#Ran for', 'Call', 'Client', 'Token', '#Node'];
+const HEADINGS = ['Time', '#Took', 'Call', 'Waited for', 'Client', 'Token', '#Node'];
 
 /** Lists the slow calls of all nodes, with their clients. */
 export function SlowCalls(): JSX.Element {
@@ -15,14 +15,15 @@ export function SlowCalls(): JSX.Element {
     <>
       <h2>Slow calls at all nodes</h2>
       <Trouble problem={problem} />
-      {answer?.calls.length === 0 && <p class="empty">No call has held up a node.</p>}
+      {answer?.calls.length === 0 && <p class="empty">No call has run or waited for long.</p>}
       {answer !== undefined && answer.calls.length > 0 && (
         <Table label="Slow calls" headings={HEADINGS}>
-          {answer.calls.map(({ at, ms, call, name, address, token, node }) => (
+          {answer.calls.map(({ at, ms, call, waitedFor, name, address, token, node }) => (
             <tr key={`${node} ${at}`}>
               <td>{new Date(at).toLocaleString()}</td>
               <td class="number strong">{milliseconds(ms)}</td>
               <td class="title">{call}</td>
+              <td>{waitedFor}</td>
               <td>{`${name} ${address}`}</td>
               <td class="quiet">{token}</td>
               <td class="number quiet">{node}</td>

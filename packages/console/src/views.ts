@@ -272,6 +272,8 @@ export interface SlowCallsView {
     readonly at: number;
     readonly ms: number;
     readonly call: string;
+    /** Set if the call has waited too long, and not run too long. */
+    readonly waitedFor?: string | undefined;
     readonly node: number;
     readonly address: string;
     readonly name: string;

@@ -28,7 +28,7 @@ function startApi() {
       },
     },
   };
-  const raft = { isLeader: true, read: (settle: () => void) => confirmed.push(settle) };
+  const raft = { isLeader: true, core: {}, read: (settle: () => void) => confirmed.push(settle) };
   const inMemory: Pick<DiskRead, 'attempt'> = { attempt: (work) => work() };
   const coordinator = { read: (_: unknown, run: (disk: unknown) => unknown) => run(inMemory) };
   const consensus = { raft, replica, coordinator } as unknown as Consensus;
@@ -39,6 +39,7 @@ function startApi() {
   const components = {
     clock,
     consensus: () => consensus,
+    runningConsensus: () => undefined,
     metrics,
     turns,
     access: {},

@@ -48,8 +48,8 @@ it('the duration of a commit does not include the time until the next write', ()
 it('a request that has timed out does not pass as an answered one', () => {
   const clock = new ManualClock();
   const { requests, latency } = new NodeMetrics({ clock });
-  requests.failed('put', 0, new DleError('DLE_TIMEOUT', 'too late'));
-  requests.failed('put', 0, new DleError('DLE_CONFLICT', 'refused'));
+  requests.ended('put', new DleError('DLE_TIMEOUT', 'too late'), 0);
+  requests.ended('put', new DleError('DLE_CONFLICT', 'refused'), 0);
   clock.pass(60_000);
   latency.tick();
   expect(latency.view().requests).toMatchObject([{ count: 2, failures: 1 }, { failures: 0 }]);

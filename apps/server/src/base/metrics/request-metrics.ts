@@ -40,16 +40,16 @@ export class RequestMetrics {
     this.#clock = components.clock;
   }
 
-  /** Counts a request when it ends. Returns `result`. */
-  watch<Result extends Answer | DeferredAnswer>(op: Op, startedAt: number, result: Result): Result {
+  /** Counts a request when it ends. */
+  watch(op: Op, startedAt: number, result: Answer | DeferredAnswer): void {
     const { ended } = this.#of(op);
     if (result instanceof DeferredAnswer) result.onEnded(ended, startedAt);
     else ended(undefined, startedAt);
-    return result;
   }
 
-  failed(op: Op, startedAt: number, error: DleError): void {
-    this.#of(op).ended(error, startedAt);
+  /** Counts a request that has ended after `ms` milliseconds, with its error if it has failed. */
+  ended(op: Op, error: unknown, ms: number): void {
+    this.count(op, error === undefined ? 'ok' : outcomeOf(DleError.from(error)), 1, ms);
   }
 
   /** Counts requests that were answered together, after `ms` milliseconds. */
@@ -104,18 +104,17 @@ export class RequestMetrics {
   #of(op: Op): OpMetrics {
     let metrics = this.#ops.get(op);
     if (metrics === undefined) {
-      metrics = this.#begin(WAITING.has(op) ? undefined : new Histogram());
+      metrics = this.#begin(op);
       this.#ops.set(op, metrics);
     }
     return metrics;
   }
 
-  #begin(durations: Histogram | undefined): OpMetrics {
+  #begin(op: Op): OpMetrics {
+    const durations = WAITING.has(op) ? undefined : new Histogram();
     const outcomes = { ok: 0, refused: 0, unavailable: 0, unknown: 0 };
-    const ended = (error: unknown, startedAt: number): void => {
-      outcomes[error === undefined ? 'ok' : outcomeOf(DleError.from(error))]++;
-      durations?.observe(quickNow(this.#clock) - startedAt);
-    };
+    const ended = (error: unknown, startedAt: number): void =>
+      this.ended(op, error, quickNow(this.#clock) - startedAt);
     return { outcomes, durations, ended };
   }
 }

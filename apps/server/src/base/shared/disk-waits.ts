@@ -42,6 +42,7 @@ export class Rounds {
 export class DiskWaits {
   readonly cold: ColdReads;
   readonly #components: DiskWaitsComponents;
+  #loads = 0;
   /**
    * The first attempts of all reads share this object, so a read of warm records allocates nothing.
    */
@@ -60,6 +61,11 @@ export class DiskWaits {
   constructor(components: DiskWaitsComponents, cold: ColdReads) {
     this.#components = components;
     this.cold = cold;
+  }
+
+  /** Whether a request waits for records. */
+  get isLoading(): boolean {
+    return this.#loads > 0;
   }
 
   /**
@@ -140,7 +146,9 @@ export class DiskWaits {
         }, waits.commitMs);
       };
       watch(cold.loadedRecords);
+      this.#loads++;
       void cold.load(wanted).then(() => {
+        this.#loads--;
         cancel();
         resolve();
       });

@@ -25,7 +25,6 @@ import { choose } from '../../cluster/leader/operator-choice.js';
 import type { Consensus } from '../../cluster/raft/raft-runner.js';
 import type { ErrorMapper } from '../../cluster/repair/error-mapper.js';
 import type { Access, Caller } from '../../state/access/access.js';
-import { noteIfSlow } from '../../state/access/slow-calls.js';
 import type { RequestKeys } from '../../state/keyspace/request-keys.js';
 import { sessionKey } from '../../state/records/system-keys.js';
 import type { Replica } from '../../state/replica/replica.js';
@@ -38,10 +37,12 @@ import { LEASE, MemberLeases } from './forward-leases.js';
 import { ForwardedRequests, needsLease, waitMsOf } from './forwarded-requests.js';
 import { listHeldLocks } from './held-locks.js';
 import { LeaderTime } from './leader-time.js';
+import { LongWaits } from './long-waits.js';
 import { PacedRequests } from './paced-requests.js';
 import { PagedReads, type PagedReadsComponents } from './paged-reads.js';
 import { Reads } from './reads.js';
 import { Responder } from './responder.js';
+import { TimedRequests } from './timed-requests.js';
 import { reportUses } from './token-uses.js';
 
 export interface ClientApiComponents {
@@ -64,7 +65,7 @@ export interface ClientApiComponents {
   readonly errorMapper: Pick<ErrorMapper, 'toClientError'>;
   readonly access: Access;
   readonly random: Random;
-  /** The logger to which Lua scripts write with `redis.log`. */
+  /** The logger for slow calls, and for what Lua scripts write with `redis.log`. */
   readonly logger?: Logger | undefined;
   readonly redisVersion?: string | undefined;
   readonly turns: FairTurns;
@@ -84,6 +85,7 @@ export interface ApiParts extends ClientApiComponents {
   readonly forwardedRequests: ForwardedRequests;
   readonly largeWrites: LargeWrites;
   readonly leaderTime: LeaderTime;
+  readonly longWaits: LongWaits;
   readonly pagedReads: PagedReads;
   readonly responder: Responder;
   readonly toClientError: (thrown: unknown) => DleError;
@@ -117,6 +119,7 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
   readonly #pagedReads: PagedReads;
   readonly #responder: Responder;
   readonly #reads: Reads;
+  readonly #timed: TimedRequests;
 
   constructor(components: ClientApiComponents, commandsOf: (parts: ApiParts) => Commands) {
     this.#components = components;
@@ -132,8 +135,11 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
     this.#pagedReads = new PagedReads(parts);
     const largeWrites = new LargeWrites(components);
     this.#paced = new PacedRequests({ largeWrites, responder: this.#responder });
+    const longWaits = new LongWaits({ ...components, largeWrites });
+    this.#timed = new TimedRequests({ ...components, longWaits });
     this.commands = commandsOf({
       ...parts,
+      longWaits,
       largeWrites,
       responder: this.#responder,
       forwardedRequests: this.#forwardedRequests,
@@ -167,21 +173,21 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
 
   /** Handles a request of a client. Any error, thrown or deferred, is ready to be sent to it. */
   handle(control: Control, raw: Uint8Array, rpc: Rpc, caller: Caller): Answer | DeferredAnswer {
-    const { metrics, clock, slowLog } = this.#components;
-    const startedAt = quickNow(clock);
-    const request = parseRequest(control, raw);
+    const startedAt = quickNow(this.#components.clock);
+    const request = this.#timed.withRange(parseRequest(control, raw));
     try {
       // A client may not send a `question`, even with the flag `forwarded`, which any sender can
       // set.
       if (request.op === 'question') throw forMembersOnly();
-      const answer = this.#paced.concerns(request, raw.length, rpc)
+      const isPaced = this.#paced.concerns(request, raw.length, rpc);
+      const answer = isPaced
         ? this.#answerPaced(request, raw.length, rpc, caller)
         : this.#answer(request, rpc, caller);
-      noteIfSlow(slowLog, quickNow(clock) - startedAt, caller, request);
-      return metrics.watch(request.op, startedAt, answer);
+      this.#timed.watch(request, caller, isPaced, startedAt, answer);
+      return answer;
     } catch (thrown) {
       const error = this.#toClientError(thrown);
-      metrics.failed(request.op, startedAt, error);
+      this.#timed.failed(request, caller, startedAt, error);
       throw error;
     }
   }
@@ -330,10 +336,13 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
         return { control: this.#components.usage() };
       case 'count':
       case 'dump':
-      case 'range':
-        return request.cursor === undefined
-          ? this.#pagedReads.first(request, rpc, caller)
-          : this.#pagedReads.next(request, request.cursor, rpc);
+      case 'range': {
+        const page =
+          request.cursor === undefined
+            ? this.#pagedReads.first(request, rpc, caller)
+            : this.#pagedReads.next(request, request.cursor, rpc);
+        return page.then((answer) => this.#timed.notePage(request, answer));
+      }
       case 'backup':
         return this.#pagedReads.backUp(request, rpc, caller);
       case 'release':

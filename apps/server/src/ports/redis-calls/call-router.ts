@@ -87,6 +87,7 @@ export class CallRouter implements MemberCommands {
   receipts: { holds(id: string): boolean } | undefined;
   readonly electionTimeoutMs: number;
   readonly running: RunningSteps;
+  readonly longWaits: ApiParts['longWaits'];
   readonly subscribers: SharedSubscribers;
   readonly countSubscribers: StepsCall['countSubscribers'] = (channel, isSharded, spend) =>
     this.subscribers.count(channel, isSharded, spend);
@@ -100,6 +101,7 @@ export class CallRouter implements MemberCommands {
   constructor(components: ApiParts) {
     this.#components = components;
     this.electionTimeoutMs = components.electionTimeoutMs;
+    this.longWaits = components.longWaits;
     const { clock, random, runningConsensus: consensus } = components;
     this.subscribers = new SharedSubscribers({ clock, consensus });
     this.#chunkedTransfers = new ChunkedTransfers({

@@ -15,6 +15,7 @@ import { LongStrings } from './long-strings.js';
 import { NodeSession } from './node-session.js';
 import type { OwnReceipts } from './own-receipts.js';
 import { FATAL, Suspects } from './suspects.js';
+import { timedSteps } from './timed-steps.js';
 
 const IN_DOUBT = new DleError(
   'DLE_OUTCOME_UNKNOWN',
@@ -68,7 +69,8 @@ export class CommandRunner {
     done: RedisWrite['done'],
     after?: QueuedCall,
   ): QueuedCall {
-    const call = new Call(steps, options, this.leaderTerm(), done, this.#takeTurn);
+    const timed = timedSteps(this.#components, steps, options, done);
+    const call = new Call(steps, options, this.leaderTerm(), timed, this.#takeTurn);
     const previous = after as Call | undefined;
     if (previous === undefined || previous.isWhole) this.#start(call, 'merged');
     else if (previous.state === 'answered') call.done([]);

@@ -67,6 +67,10 @@ export class LargeWrites {
     this.#components = components;
   }
 
+  get hasWaiting(): boolean {
+    return this.#lines.size > 0;
+  }
+
   /** Whether a write must go through `add`: it is large, or its connection has waiting writes. */
   concerns(bytes: number, connection: object): boolean {
     return (

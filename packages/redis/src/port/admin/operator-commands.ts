@@ -62,15 +62,16 @@ function ask(
 }
 
 /**
- * Encodes an entry of the slow log. Clients expect six fields, so the token is appended to the
- * client name, which contains no spaces.
+ * Encodes an entry of the slow log. Clients expect six fields, so the token and the cause of a
+ * wait are appended to the client name, which contains no spaces.
  */
-function replyOf({ id, micros, words, address, name, token }: SlowCall): Uint8Array {
+function replyOf({ id, micros, words, address, name, token, waitedFor }: SlowCall): Uint8Array {
+  const notes = [token !== undefined && `token=${token}`, waitedFor && `waited=${waitedFor}`];
   const text = (one: string): Uint8Array => bulkReply(bytesOf(one));
   return arrayReply([
     ...[id, Math.floor(id / 1e6), micros].map(integerReply),
     arrayReply(words.map(text)),
     text(address),
-    text(token === undefined ? name : `${name} token=${token}`.trim()),
+    text([name, ...notes].filter(Boolean).join(' ')),
   ]);
 }

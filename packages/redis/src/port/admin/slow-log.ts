@@ -21,10 +21,10 @@ export interface CallSource {
 export interface SlowCall extends CallSource {
   /** The time at which the call ended, in microseconds since 1970, so ids sort across nodes. */
   readonly id: number;
-  /**
-   * How long the call has run, in microseconds. Waiting for others or for the disk does not count.
-   */
+  /** How long the call has run, in microseconds. Its waiting counts only with `waitedFor`. */
   readonly micros: number;
+  /** Set if the call is listed because it has waited too long: one word for the main cause. */
+  readonly waitedFor?: string;
   /** The words of the command, as Latin-1 text. */
   readonly words: readonly string[];
   readonly node: number;
@@ -46,7 +46,7 @@ export interface SlowCalls {
   readonly calls: readonly SlowCall[];
 }
 
-/** The newest calls at one node that have held up its other clients, whichever port they came through. */
+/** The newest calls at one node that have run or waited for long, whichever port they came through. */
 export class SlowLog {
   /** `slowlog-log-slower-than`. Nothing is logged if it is negative. */
   thresholdMicros = 10_000;
@@ -64,7 +64,7 @@ export class SlowLog {
     return ms * 1_000 >= this.thresholdMicros && this.thresholdMicros >= 0;
   }
 
-  add(ms: number, words: Command, source: CallSource): void {
+  add(ms: number, words: Command, source: CallSource, waitedFor?: string): void {
     const id = Math.max(this.#lastId + 1, Math.floor(timeOfDay() * 1_000));
     const shown = shownWords(words, MAX_WORDS, MAX_WORD_BYTES);
     this.#lastId = id;
@@ -74,6 +74,7 @@ export class SlowLog {
       micros: Math.round(ms * 1_000),
       words: shown,
       node: this.#node,
+      ...(waitedFor !== undefined && { waitedFor }),
     });
     this.#trim();
   }

@@ -1,0 +1,86 @@
+import type { Logger } from '@dle/common';
+import { quickNow } from '@dle/common/internal';
+import type { SlowLog } from '@dle/redis';
+import type { Caller } from '../../state/access/access.js';
+import { sourceOf } from '../../state/access/slow-calls.js';
+import {
+  type CallKind,
+  WAIT_CAUSES,
+  type WaitCause,
+  WaitCauses,
+  type WaitCausesComponents,
+} from './wait-causes.js';
+
+/** A call that takes longer has waited too long, in milliseconds. */
+export const LONG_WAIT_MS = 1_000;
+/** The log gets at most one line for each cause in this time. */
+const LOG_EVERY_MS = 10_000;
+const MAX_LOGGED_KEY_BYTES = 128;
+
+export interface LongWaitsComponents extends WaitCausesComponents {
+  readonly logger?: Logger | undefined;
+  readonly slowLog: SlowLog;
+}
+
+export interface WaitedCall {
+  readonly kind: CallKind;
+  readonly caller: Caller;
+  readonly name: Uint8Array;
+  /** Its first key, if it has one. Values are never shown. */
+  readonly key: Uint8Array | undefined;
+}
+
+/** Reports the calls that have waited too long, in the log and in the slow log. */
+export class LongWaits {
+  readonly #components: LongWaitsComponents;
+  readonly #causes: WaitCauses;
+  /** The last line for each cause, and the number of calls since then. */
+  readonly #logged = new Map<WaitCause, { readonly at: number; unlogged: number }>();
+
+  constructor(components: LongWaitsComponents) {
+    this.#components = components;
+    this.#causes = new WaitCauses(components);
+  }
+
+  /** To be called when a call begins to wait, unless it does so on purpose. `end` must follow. */
+  begin(beganAt: number): void {
+    this.#causes.begin(beganAt);
+  }
+
+  /** Returns whether the call has waited too long, so that the caller must `report` it. */
+  end(ms: number): boolean {
+    this.#causes.end();
+    return ms > LONG_WAIT_MS;
+  }
+
+  /** `cause`: by default, what the samples of the last `ms` show. */
+  report(call: WaitedCall, ms: number, cause?: WaitCause): void {
+    const { clock, slowLog } = this.#components;
+    const { kind, caller, name, key } = call;
+    const now = quickNow(clock);
+    const waitedFor = cause ?? this.#causes.of(kind, now - ms, now);
+    if (slowLog.isSlow(ms))
+      slowLog.add(ms, key ? [name, key] : [name], sourceOf(caller), waitedFor);
+    const last = this.#logged.get(waitedFor);
+    if (last !== undefined && now - last.at < LOG_EVERY_MS) last.unlogged++;
+    else {
+      this.#logged.set(waitedFor, { at: now, unlogged: 0 });
+      this.#log(call, Math.round(ms), waitedFor, last?.unlogged ?? 0);
+    }
+  }
+
+  #log({ caller, ...words }: WaitedCall, ms: number, waitedFor: WaitCause, unlogged: number): void {
+    const [call, key] = [textOf(words.name), words.key && textOf(words.key)];
+    // The quotes escape line breaks and the control codes of terminals.
+    const what = key === undefined ? call : `${call} ${JSON.stringify(key)}`;
+    const others = unlogged === 0 ? '' : ` (and ${unlogged} more since the last such line)`;
+    this.#components.logger?.warn(
+      { call, key, ms, waitedFor, unlogged, client: caller.address || undefined },
+      `slow call: ${what} has waited ${ms} ms for ${WAIT_CAUSES[waitedFor]}${others}`,
+    );
+  }
+}
+
+function textOf(word: Uint8Array): string {
+  return Buffer.from(word.subarray(0, MAX_LOGGED_KEY_BYTES)).toString();
+}
