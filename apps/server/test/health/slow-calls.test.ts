@@ -121,6 +121,7 @@ it('names a read from the disk, and a slow scan', async () => {
   await cool();
   disk.readMs[0] = 1_200;
   await cluster.client.get('key5');
+  cluster.disks[0]!.vfs.dropCaches();
   expect(await cluster.client.count({ prefix: 'key' })).toBe(KEY_NAMES.length);
   // Another node has answered the client, and the slow one still reads its hint files.
   await world.sleep(20_000);
