@@ -20,7 +20,7 @@ const PROGRAM = `
 import { Client } from '${DIST}/client.js';
 import { once } from 'node:events';
 import { connect } from 'node:net';
-import { createNode } from '${DIST}/index.js';
+import { createNode, open } from '${DIST}/index.js';
 import { LogStore, nativeStatus } from '${DIST}/storage.js';
 
 async function main(directory, redisPort) {
@@ -44,6 +44,8 @@ async function main(directory, redisPort) {
   const script = String(await once(socket, 'data')).trim();
   socket.destroy();
   await node.close();
+  const db = await open(directory);
+  if (String(await db.get('greeting')) !== greeting) throw new Error('open has other data');
   const logs = log.some((message) => message.startsWith('listening on'));
   console.log(JSON.stringify({ count, version, greeting, script, logs, native: nativeStatus() }));
 }

@@ -15,7 +15,8 @@ it('all entries of the package export the same classes', () => {
   expect(Object.keys(dle)).toEqual(
     expect.arrayContaining(['Client', 'createNode', 'DleError', 'LogStore']),
   );
-  for (const [name, value] of Object.entries(dle)) expect(value, name).toBe(all[name]);
+  const { open: _, ...repeated } = dle;
+  for (const [name, value] of Object.entries(repeated)) expect(value, name).toBe(all[name]);
   for (const entry of [storage, server, client, raft]) expect(entry.DleError).toBe(dle.DleError);
 });
 

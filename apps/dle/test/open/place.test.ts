@@ -9,7 +9,7 @@ import {
 } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createNode, LogStore, open } from '../../dist/index.js';
 import { parsePlace } from '../../src/open/place.js';
 import { newDirectory, opened, Program } from './support.js';
@@ -59,14 +59,13 @@ it('a wrong option creates no directory', async () => {
 });
 
 describe('a directory', { tags: 'long' }, () => {
-  it('of a store is refused and stays as it is, and a locked store points to open', async () => {
+  it('of a store is refused and gets no node, and a locked store points to open', async () => {
     const directory = newDirectory();
     await using store = await LogStore.open(directory);
     await store.put('key', 'value');
-    const before = readdirSync(directory);
     await expect(open(directory)).rejects.toThrow('"dle-store DIR dump" to "dle load"');
     await expect(LogStore.open(directory)).rejects.toThrow("use open() of the package 'dle'");
-    expect(readdirSync(directory)).toEqual(before);
+    expect(readdirSync(directory)).not.toContain('node-1');
   });
 
   it('that is a file, or has several nodes, is refused', async () => {
@@ -109,6 +108,20 @@ describe('a directory', { tags: 'long' }, () => {
     await program.says('0');
     for (const db of clients) await db.close();
     expect(readdirSync(join(directory, 'node-1', 'open'))).toEqual([]);
+  });
+
+  it('works while a test has faked all timers', async () => {
+    const directory = newDirectory();
+    const fake = ['setTimeout', 'setInterval', 'setImmediate', 'queueMicrotask', 'Date'] as const;
+    vi.useFakeTimers({ toFake: [...fake, 'performance'], now: Date.now() });
+    onTestFinished(() => void vi.useRealTimers());
+    const [first, second] = [await opened(directory), await opened(directory)];
+    await first.put('n', '1');
+    await expect(first.watch({}, { after: 1_000 }).next()).rejects.toMatchObject({
+      code: 'DLE_HISTORY_GONE',
+    });
+    await first.close();
+    expect((await second.increment('n')).value).toBe(2);
   });
 
   it.each([

@@ -56,7 +56,7 @@ function stateOfProcess() {
 }
 
 async function useEverything() {
-  const { Client, createNode, LogStore, msgpack } = await import('../../dist/index.js');
+  const { Client, createNode, LogStore, msgpack, open } = await import('../../dist/index.js');
   const store = await LogStore.open(join(directory, 'store'));
   await store.put('key', 'value');
   await store.compact({ signal });
@@ -86,6 +86,12 @@ async function useEverything() {
   await client.close();
   await waiting.catch(() => {});
   await node.close();
+
+  const shared = [await open(join(directory, 'open')), await open(join(directory, 'open'))];
+  for (const db of shared) {
+    await db.withLock('lock', () => db.increment('count'));
+    await db.close();
+  }
 }
 
 // Node loads some properties on first use, and the import of this file is still being finished.

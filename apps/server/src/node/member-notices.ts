@@ -1,3 +1,4 @@
+import { startMicrotask } from '@dle/common/internal';
 import type { Rpc } from '@dle/net';
 import { membersNotice } from '@dle/protocol';
 import type { Access } from '../state/access/access.js';
@@ -24,7 +25,7 @@ export class MemberNotices {
   /** Adds a connection while it is being accepted. It can send only after that. */
   add(rpc: Rpc): void {
     this.#clients.set(rpc, undefined);
-    queueMicrotask(() => this.#tell(rpc));
+    startMicrotask(() => this.#tell(rpc));
   }
 
   remove(rpc: Rpc): void {

@@ -1,11 +1,11 @@
 import { EventEmitter } from 'node:events';
-import { pooledCopy } from '@dle/common/internal';
+import { pooledCopy, startMicrotask } from '@dle/common/internal';
 import type { Socket } from './sockets.js';
 
 /** Returns both ends of a connection within this thread. The first emits `connect`. */
 export function memorySockets(): readonly [opening: Socket, accepted: Socket] {
   const opening = new MemorySocket();
-  soon(() => opening.emit('connect'));
+  startMicrotask(() => opening.emit('connect'));
   return [opening, opening.other];
 }
 
@@ -48,7 +48,7 @@ class MemorySocket extends EventEmitter implements Socket {
     if (this.destroyed) return;
     this.destroyed = true;
     this.end();
-    soon(() => {
+    startMicrotask(() => {
       if (error !== undefined) this.emit('error', error);
       this.closed = true;
       this.emit('close');
@@ -73,7 +73,7 @@ class MemorySocket extends EventEmitter implements Socket {
   #schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    soon(this.#deliver);
+    startMicrotask(this.#deliver);
   }
 
   readonly #deliver = (): void => {
@@ -88,11 +88,4 @@ class MemorySocket extends EventEmitter implements Socket {
       }
     }
   };
-}
-
-const RESOLVED = Promise.resolve();
-
-/** Fake timers can replace `queueMicrotask`, but not promises. */
-function soon(work: () => void): void {
-  void RESOLVED.then(work);
 }

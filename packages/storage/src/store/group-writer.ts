@@ -1,5 +1,10 @@
 import { DleError, isDleError } from '@dle/common';
-import { type Resolvers, transientBytesOf, withResolvers } from '@dle/common/internal';
+import {
+  type Resolvers,
+  startMicrotask,
+  transientBytesOf,
+  withResolvers,
+} from '@dle/common/internal';
 import type { CompactionBacklog } from '../compaction/backlog.js';
 import { checkSpace, type DiskSpace, withSpace } from '../files/disk-reserve.js';
 import type { EntryBatch } from '../log/entry-batch.js';
@@ -117,7 +122,7 @@ export class GroupWriter {
     log.onSubmitted(() => {
       this.#settle();
       // The flush starts after the listeners, so the microtask runs while the disk is working.
-      if (this.#groups.length > 0) queueMicrotask(() => this.#prepare());
+      if (this.#groups.length > 0) startMicrotask(() => this.#prepare());
     });
     log.onFlushed(() => this.#settle());
     log.onFailed((error) => this.#fail(error));

@@ -1,4 +1,5 @@
 import type { DleError } from '@dle/common';
+import { startMicrotask } from '@dle/common/internal';
 import { type Answer, DeferredAnswer } from '@dle/net';
 import type { Settle } from '../../state/records/batch.js';
 
@@ -58,7 +59,7 @@ export class Responder {
    * and `toClientError` may stop Raft.
    */
   fail(later: DeferredAnswer, thrown: unknown): void {
-    queueMicrotask(() => later.fail(this.#components.toClientError(thrown)));
+    startMicrotask(() => later.fail(this.#components.toClientError(thrown)));
   }
 
   #follow(later: DeferredAnswer, answer: Promise<Answer>): void {

@@ -2,6 +2,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import type { Clock } from '@dle/common';
+import { startMicrotask } from '@dle/common/internal';
 import type { Admission, Admitted, MemoryAccount, MemoryHolder, Served } from '@dle/net';
 
 /** The parser gets this many bytes at a time. They hold at most 60 requests. */
@@ -99,7 +100,7 @@ export class HttpConnection extends Duplex implements MemoryHolder, Served {
   }
 
   override _read(): void {
-    queueMicrotask(() => this.#advance());
+    startMicrotask(() => this.#advance());
   }
 
   override _writev(chunks: { chunk: Buffer }[], done: (error?: Error | null) => void): void {

@@ -1,5 +1,5 @@
 import { concatBytes, DleError } from '@dle/common';
-import { EMPTY_BYTES, latin1, whenTime } from '@dle/common/internal';
+import { EMPTY_BYTES, latin1, startMicrotask, whenTime } from '@dle/common/internal';
 import { type Answer, type Control, DeferredAnswer, type Rpc } from '@dle/net';
 import {
   type CommandsRequest,
@@ -125,7 +125,7 @@ export class CallRouter implements MemberCommands {
       if (result?.isLargeRead && whole.after === undefined) this.#readSlices(whole, settleMapped);
       else if (error === undefined) settle(undefined, result);
       // The error is passed on in a microtask, for the reason given at `Responder.fail`.
-      else queueMicrotask(() => settle(this.#components.toClientError(error)));
+      else startMicrotask(() => settle(this.#components.toClientError(error)));
     };
     const end = whole.steps.findIndex(isListing);
     const call = end > 0 ? { ...whole, steps: whole.steps.slice(0, end) } : whole;

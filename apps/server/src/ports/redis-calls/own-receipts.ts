@@ -1,5 +1,5 @@
 import { type Logger, type Random, toBytes } from '@dle/common';
-import { type Resolvers, withResolvers } from '@dle/common/internal';
+import { type Resolvers, startMicrotask, withResolvers } from '@dle/common/internal';
 import type { Step } from '@dle/redis';
 import { type Cover, type CoveredPops, mayCover, type Receipt } from '@dle/redis/internal';
 import { clusterVersionOf, VERSION_FOR } from '../../base/shared/cluster-version.js';
@@ -119,7 +119,7 @@ export class OwnReceipts {
     this.#untold = [];
     const consensus = this.#components.consensus();
     if (!consensus || !tellWitnesses(consensus, this.#origin, places))
-      queueMicrotask(this.#confirm);
+      startMicrotask(this.#confirm);
   }
 
   stalledAt(): number {
