@@ -37,6 +37,8 @@ const TAKEN = `${COORDINATED}t`;
 const WATCH_MS = 500;
 /** Most writes under one lock. */
 const MOST_FENCED = 3;
+/** Most keys that a client creates only to touch them. The model can hide only few expired keys. */
+const MOST_SLIDES = 2;
 
 export interface CoordinatingClientComponents {
   readonly cluster: SimCluster;
@@ -68,6 +70,7 @@ export class CoordinatingClient implements ClientProcess {
   #isUndisturbed = false;
   #values = 0;
   #lanes = 0;
+  #slides = 0;
   #stopped = false;
   #hasClosed = false;
 
@@ -191,12 +194,25 @@ export class CoordinatingClient implements ClientProcess {
     const { dice } = this.#components;
     const key = this.#key();
     if (dice.chance(PLAIN)) return this.#putPlain(key);
-    if (dice.chance(0.15)) return this.#call(content([this.#touch(key)]));
+    if (dice.chance(0.15)) return this.#slide(key);
     const session = await this.#ownSession();
     if (session !== undefined && dice.chance(0.05)) return this.#disown(key, session);
     const operation = dice.chance(0.8) ? this.#put(key, session) : { del: key };
     const conditions = dice.chance(0.7) ? [this.#revisionOf(key)] : [];
     return this.#call(content([operation], conditions), { session });
+  }
+
+  /** Touches `key`, or a new key that nobody else writes, so that the extended time runs out. */
+  async #slide(key: string): Promise<boolean> {
+    const { dice } = this.#components;
+    if (this.#slides === MOST_SLIDES || dice.chance(0.5)) {
+      return this.#call(content([this.#touch(key)]));
+    }
+    this.#slides++;
+    const put = `${COORDINATED}s${this.#nextName()}`;
+    const lifetime = { ttlMs: this.#plan.maxTtlMs / 4 };
+    const isPut = await this.#call(content([{ put, value: this.#value(), lifetime }]));
+    return isPut && this.#call(content([{ touch: put, ttlMs: this.#plan.maxTtlMs }]));
   }
 
   /** After a plain put, a key must outlive the session that has owned it. */
