@@ -7,11 +7,13 @@ import { withDataDirectory } from '../src/data-directory.js';
 import type { GrownRow } from '../src/grown/grown-report.js';
 import { measureGrown } from '../src/grown/measure-grown.js';
 import { bareSystem } from '../src/grown/systems.js';
+import { keepLeaders } from './support/steady-leader.js';
 
 it('takes a cluster through its upkeep under load', {
   tags: 'long',
   timeout: 240_000,
 }, async () => {
+  keepLeaders();
   const components = { signal: new AbortController().signal, progress() {}, keep() {} };
   const { tables } = await withDataDirectory(undefined, (directory) =>
     measureGrown(components, { keys: 2_000, seconds: 1, kinds: ['hashes'], directory }),

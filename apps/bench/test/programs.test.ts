@@ -18,6 +18,7 @@ import {
   start,
   startAlone,
 } from './support/program.js';
+import { keepLeaders } from './support/steady-leader.js';
 
 const TINY = ['--ops', '100', '--rounds', '1', '--round-ms', '50'];
 
@@ -142,6 +143,7 @@ describe('the benchmark programs', () => {
   it.skipIf(!hasRedis())(
     'bench redis compares one and three nodes with redis-server (needs redis-server)',
     async () => {
+      keepLeaders();
       const started = start(
         'redis',
         '--ops',
@@ -167,6 +169,7 @@ describe('the benchmark programs', () => {
   it.skipIf(!hasRedis() || !ValkeyTrio.isInstalled)(
     'bench redis compares with a replicated Valkey, and counts bytes (needs valkey-server)',
     async () => {
+      keepLeaders();
       const words = ['--ops', '100', '--only', 'valkey,secured,log-bytes', '--json', 'out.json'];
       const { exitCode, stderr } = await finish(start('redis', ...words));
       expect({ exitCode, stderr }).toEqual({ exitCode: 0, stderr: '' });

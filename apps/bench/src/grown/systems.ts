@@ -76,9 +76,12 @@ export async function dleSystem(directory: string, signal: AbortSignal): Promise
         const { server, advertised } = await cluster.addServer();
         server.start();
         await until(signal, () => client.addMember(4, advertised));
-        const { applied } = (await cluster.status(1))!;
+        const { applied } = await cluster.eventually('a status', () => cluster.status(1));
         await until(signal, async () => (await cluster.status(4))!.applied >= applied);
-        await until(signal, async () => (await cluster.status(1))!.members[3]!.caughtUp);
+        // Only the leader knows this, and it may have changed.
+        await until(signal, async () =>
+          (await cluster.statuses()).some(({ members }) => members[3]?.caughtUp),
+        );
       },
     },
   };

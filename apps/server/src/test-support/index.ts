@@ -6,4 +6,5 @@ export type {
 } from '../cluster/peers/busy-heartbeats/heartbeat-thread.js';
 export { createClusterOfVersion, freePorts } from '../testing/process-cluster.js';
 export { PinnedClient } from './pinned-client.js';
+export { STEADY_ELECTION_MS } from './steady-election.js';
 export { virtualBeatThread } from './virtual-beat-thread.js';

@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
+export { STEADY_ELECTION_MS } from '../../src/test-support/steady-election.js';
+
 /** The longest wait for something that takes real time. It suffices on a busy machine. */
 export const PATIENCE_MS = 45_000;
-/** The election timeout of real nodes that must keep their leader on a busy machine. */
-export const STEADY_ELECTION_MS = 2_000;
 /** Interval between two calls of a condition, in milliseconds. */
 const POLL_MS = 20;
 
