@@ -17,6 +17,15 @@ const LEAD_MS = 2_000;
 /** How often a holder that serves others checks whether its own program has ended. */
 const REST_EVERY_MS = 1_000;
 const REST_MS = 1;
+/** What keeps a process running, and is never the node's, in `process.getActiveResourcesInfo`. */
+const OWN_WORK = /^(Timeout|TCP|Process)/;
+
+/** The holders of this thread. They share a listener, because Node warns of more than ten. */
+const holders = new Set<Holder>();
+
+function leaveAll(): void {
+  for (const holder of holders) void holder.leave();
+}
 
 export interface HolderOptions {
   readonly nodeFolder: string;
@@ -69,7 +78,6 @@ export class Holder {
   readonly #node: DleNode;
   readonly #port: DirectoryPort;
   readonly #leaving = new AbortController();
-  readonly #leave = (): void => void this.leave();
   #closing: Promise<void> | undefined;
 
   constructor(node: DleNode, port: DirectoryPort, hold: Hold) {
@@ -79,8 +87,8 @@ export class Holder {
       () => this.leave(),
       () => this.leave(),
     );
-    process.once('beforeExit', this.#leave);
-    void hold.wanted.then(this.#leave);
+    if (holders.add(this).size === 1) process.on('beforeExit', leaveAll);
+    void hold.wanted.then(() => this.leave());
     void this.#restRegularly();
   }
 
@@ -101,19 +109,26 @@ export class Holder {
 
   async #close(): Promise<void> {
     const { internals } = this.#node;
-    process.off('beforeExit', this.#leave);
+    holders.delete(this);
+    if (holders.size === 0) process.off('beforeExit', leaveAll);
     this.#leaving.abort();
     internals.turns.setPaused(false);
     const keepAlive = new KeepAlive();
     keepAlive.begin();
     // The next node could not continue them, because all pages show one moment.
     const endsAt = systemClock.now() + FINISH_RANGES_MS;
-    while (internals.consensus?.replica.ranges.isInUse === true && systemClock.now() < endsAt) {
+    while (this.#hasReaders() && systemClock.now() < endsAt) {
       await sleep(systemClock, POLL_MS);
     }
     await this.#node.close();
     await this.#port.release();
     keepAlive.close();
+  }
+
+  /** Whether another process is between two pages of a range or a backup. */
+  #hasReaders(): boolean {
+    const { ranges, backups } = this.#node.internals.consensus?.replica ?? {};
+    return this.#port.hasOthers && (ranges?.isInUse === true || backups?.isInUse === true);
   }
 
   /**
@@ -128,6 +143,7 @@ export class Holder {
       const log = internals.consensus?.replica.store.log;
       if (signal.aborted || !log || !this.#port.hasOthers || internals.handled === handled)
         continue;
+      if (process.getActiveResourcesInfo().some((name) => OWN_WORK.test(name))) continue;
       internals.turns.setPaused(true);
       await sleep(systemClock, REST_MS, signal);
       await log.whenFlushed(log.accepted).catch(() => {});

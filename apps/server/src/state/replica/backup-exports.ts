@@ -72,6 +72,11 @@ export class BackupExports {
     return { cursor, ...from, index, term, totalBytes, count, records, next, maxSkip: MAX_SKIP };
   }
 
+  /** Whether a client is between two parts of a backup. */
+  get isInUse(): boolean {
+    return this.#exports.isInUse;
+  }
+
   release(cursor: string): void {
     this.#exports.close(cursor);
   }
