@@ -43,6 +43,10 @@ export function resolveLayout(
   requested: Partial<Layout>,
   isRunning: boolean,
 ): Layout {
+  if (!hasLayout(dataDir) && existsSync(join(dataDir, 'node-1', 'open'))) {
+    const message = `${dataDir} is the database of an application: choose another --data-dir`;
+    throw new DleError('DLE_INVALID_ARGUMENT', message);
+  }
   const before = hasLayout(dataDir)
     ? (JSON.parse(readFileSync(layoutFile(dataDir), 'utf8')) as Layout)
     : requested;

@@ -3,7 +3,7 @@
 /** The commands take a directory, and the directory grows into a cluster. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync } from 'node:fs';
+import { mkdirSync, readdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { freePorts } from '@dle/server/test-support';
 import { Certificates } from '@dle/server/testing';
@@ -113,6 +113,14 @@ it('a running application goes from its directory to three nodes, and no call fa
     .toBeGreaterThan(before + 10);
   for (const worker of workers) count += await stop(worker);
   expect(Number(await db.get('count'))).toBe(count);
+});
+
+it('dle up starts no second database in the directory of an application', async () => {
+  const directory = newDirectory();
+  await (await open(directory)).close();
+  const { code, err } = await shell(dirname(directory), 'dle up --detach');
+  expect([code, readdirSync(directory)]).toEqual([1, ['node-1']]);
+  expect(err).toContain('is the database of an application');
 });
 
 it('an application takes its directory back from a server that stops', async () => {

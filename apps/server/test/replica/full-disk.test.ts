@@ -12,32 +12,36 @@ let cluster: VirtualCluster;
 
 afterEach(() => cluster.close());
 
-it('a cluster with full disks accepts deletes, which free space for new writes', async () => {
-  const options = { segmentSize: 16 * 1024, logRetentionBytes: 4_096 };
-  cluster = await VirtualCluster.start(1, options);
-  const { client } = cluster;
-  const value = 'x'.repeat(1_000);
-  const KEYS = 100;
-  for (let key = 0; key < KEYS; key++) await client.put(`key ${key}`, value);
-  const { vfs } = cluster.disks[0]!;
-  vfs.capacityBytes = vfs.usedBytes;
-  // New keys until the node itself reports a full disk. Compaction may have freed space after a put
-  // was refused.
-  let more = 0;
-  const put = () => client.put(`more ${more++}`, value, { timeoutMs: 300 });
-  await world.until('a node that has no room left', async () => {
-    const error = await put().then(
-      () => undefined,
-      (thrown: DleError) => thrown,
-    );
-    if (error === undefined) return undefined;
-    expect(error).toMatchObject({ code: 'DLE_TIMEOUT', cause: { code: 'DLE_DISK_FULL' } });
-    return cluster.node(1).status().reason;
-  });
-  for (let key = 0; key < KEYS; key++) await client.del(`key ${key}`, { timeoutMs: 20_000 });
-  await client.put('one more', value, { timeoutMs: 20_000 });
-  expect(cluster.node(1).status().reason).toBeUndefined();
-});
+it.each([false, true])(
+  'a cluster with full disks accepts deletes, which free space for new writes (exactlyOnce: %s)',
+  async (exactlyOnce) => {
+    const options = { segmentSize: 16 * 1024, logRetentionBytes: 4_096 };
+    cluster = await VirtualCluster.start(1, options);
+    const { client } = cluster;
+    const value = 'x'.repeat(1_000);
+    const KEYS = 100;
+    for (let key = 0; key < KEYS; key++) await client.put(`key ${key}`, value);
+    const { vfs } = cluster.disks[0]!;
+    vfs.capacityBytes = vfs.usedBytes;
+    // New keys until the node itself reports a full disk. Compaction may have freed space after a put
+    // was refused.
+    let more = 0;
+    const put = () => client.put(`more ${more++}`, value, { timeoutMs: 300 });
+    await world.until('a node that has no room left', async () => {
+      const error = await put().then(
+        () => undefined,
+        (thrown: DleError) => thrown,
+      );
+      if (error === undefined) return undefined;
+      expect(error).toMatchObject({ code: 'DLE_TIMEOUT', cause: { code: 'DLE_DISK_FULL' } });
+      return cluster.node(1).status().reason;
+    });
+    const limits = { exactlyOnce, timeoutMs: 20_000 };
+    for (let key = 0; key < KEYS; key++) await client.del(`key ${key}`, limits);
+    await client.put('one more', value, { timeoutMs: 20_000 });
+    expect(cluster.node(1).status().reason).toBeUndefined();
+  },
+);
 
 it('a cluster accepts deletes if the disks of the followers become full first', async () => {
   const options = { segmentSize: 16 * 1024, logRetentionBytes: 4_096 };

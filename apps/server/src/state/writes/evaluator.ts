@@ -156,7 +156,10 @@ export class Evaluator {
     }
     const isNeeded = isRetry || !draft.isEmpty || caller.orderGuard?.keepsOutcomes === true;
     if (slot !== undefined && mustKeepOutcome(transaction, outcome, isNeeded)) {
+      const isDelete = draft.givesBack && transaction.whenMet.some(deletes);
       keepOutcome(sessions, draft, slot, call!, outcome);
+      // A full disk accepts a delete also with its outcome, and the session that it needs.
+      if (isDelete) draft.weigh(batch.state, Number.POSITIVE_INFINITY);
     }
     const revision = draft.isEmpty ? batch.index - 1 : batch.add(draft);
     return { revision, outcome: encodeOutcome(outcome) };
@@ -378,7 +381,7 @@ export class Evaluator {
     const randomBytes = new Uint8Array(4);
     new DataView(randomBytes.buffer).setUint32(0, random);
     const id = concatBytes([encodeNumber(batch.index), randomBytes]);
-    draft.put(sessionKey(id), encodeNumber(ttlMs));
+    draft.putFreeing(sessionKey(id), encodeNumber(ttlMs));
     draft.whenAccepted(() => sessions.opened(id, ttlMs));
     return id;
   }
@@ -424,6 +427,10 @@ function numberIn(value: Uint8Array): number {
     'the value of the key is too large for increment, which counts within the safe integers of ' +
     'JavaScript (2^53 - 1): INCR of a Redis client counts with 64 bits';
   throw new DleError('DLE_INVALID_ARGUMENT', message);
+}
+
+function deletes({ type }: Operation): boolean {
+  return type === 'delete' || type === 'deleteRange';
 }
 
 /** Whether the operation must be the only one in its transaction. */

@@ -116,7 +116,8 @@ export class Model {
     const revision = index + 1;
     const slots = new Map(state.slots);
     if (isKept) slots.set(placeOf(call), { ...call, ...outcome, revision });
-    const isPut = isKept || [...changed].some((key) => keys.has(key));
+    const isDelete = wish.do?.some(({ type }) => type === 'delete' || type === 'deleteRange');
+    const isPut = (isKept && !isDelete) || [...changed].some((key) => keys.has(key));
     const next = { ...state, slots, keys: changed.size > 0 ? keys : state.keys };
     return { revision, ...outcome, next, onlyDeletes: !isPut };
   }
