@@ -13,7 +13,7 @@ type Post = { author: string; text: string };
 const SESSION = { ttlMs: Number(process.env.SESSION_MS ?? 3_600_000) };
 const PAGE = 20;
 
-const db = await open(process.env.DB ?? './data');
+const db = await open(process.env.DB ?? './data/board');
 const users = db.space('user/', json<User>());
 const userByMail = db.space('mail/', utf8);
 const sessions = db.space('session/', utf8);

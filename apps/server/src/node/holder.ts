@@ -27,7 +27,7 @@ function leaveAll(): void {
   for (const holder of holders) void holder.leave();
 }
 
-export interface HolderOptions {
+interface HolderOptions {
   readonly nodeFolder: string;
   readonly shared: SharedDirectory;
   /** The holder releases it when it leaves. */

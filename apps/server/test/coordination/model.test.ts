@@ -246,13 +246,16 @@ class Run {
     const replies = requests.map(({ wishes, isRetry }) => node.ask(wishes, isRetry));
     node.clock.endTurn();
     const isFull = node.refusal?.code === 'DLE_DISK_FULL';
-    const steps = requests.map(({ wishes, isRetry }) =>
+    /** On a full disk, each write has its own batch, so no request waits for a later one. */
+    const ends: number[] = [];
+    const steps = requests.map(({ wishes, isRetry }, at) =>
       wishes.map((one) => {
         this.#sent.push(one);
         const step = model.evaluate(one, isRetry, node.clock.now());
-        if (step.next !== undefined && isFull && !step.onlyDeletes) return undefined;
-        if (step.next !== undefined) model.add(step.next);
-        return step;
+        const isRefused = step.next !== undefined && isFull && !step.onlyDeletes;
+        if (step.next !== undefined && !isRefused) model.add(step.next);
+        ends[at] = model.index;
+        return isRefused ? undefined : step;
       }),
     );
     // The log refuses the whole batch.
@@ -260,7 +263,7 @@ class Run {
     if (isRefused) model.cutAt(before);
     for (const [at, reply] of replies.entries()) {
       const own = isRefused ? steps[at]!.map(() => undefined) : steps[at]!;
-      this.#asked.push({ reply, steps: own, index: model.index });
+      this.#asked.push({ reply, steps: own, index: isFull ? ends[at]! : model.index });
     }
   }
 

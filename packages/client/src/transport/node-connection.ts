@@ -162,9 +162,16 @@ export class NodeConnection {
     return this.refusal ?? this.#client.lastError;
   }
 
-  /** Why the last request failed, if another attempt might have succeeded. */
+  /**
+   * Why the last request failed, if another attempt might have succeeded. A node that is no member
+   * may have got none, because calls wait for the other members.
+   */
   get lastFailure(): DleError | undefined {
-    return this.#lastFailure;
+    if (this.#lastFailure !== undefined || this.#notice?.isMember !== false) {
+      return this.#lastFailure;
+    }
+    const message = `${this.address} is not a member of its cluster: ask another node`;
+    return new DleError('DLE_MEMBER_REMOVED', message, { retryable: true });
   }
 
   /** Whether the first attempt to connect is in progress. */
