@@ -123,8 +123,7 @@ app.get<{ Headers: { 'last-event-id'?: number } }>(
 // Each process works on the queue. A job may run twice, but what it passes to `done` happens once.
 await welcomes.work(async ({ name, mail }, { done }) => {
   console.log(`sending a mail to ${mail}`);
-  const post: Post = { author: 'board', text: `Welcome, ${name}!` };
-  done({ append: posts.prefix, value: JSON.stringify(post) });
+  done({ space: posts, append: '', value: { author: 'board', text: `Welcome, ${name}!` } });
 });
 
 const stopped = new Promise((resolve) => process.on('SIGINT', resolve).on('SIGTERM', resolve));

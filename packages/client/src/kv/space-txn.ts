@@ -26,7 +26,7 @@ type Unnamed<List extends readonly unknown[] | undefined> = NonNullable<List>[nu
   readonly space?: never;
 };
 
-type OperationsIn<Own extends readonly unknown[] | undefined, All extends Spaces> = {
+export type OperationsIn<Own extends readonly unknown[] | undefined, All extends Spaces> = {
   readonly [At in keyof All]: Unnamed<Own> | (Named<All[At]> & SpaceOperation<ValueIn<All[At]>>);
 };
 

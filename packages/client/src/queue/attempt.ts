@@ -1,6 +1,7 @@
 import { type Clock, DleError } from '@dle/common';
 import { describeDuration } from '../base/duration.js';
 import { areJobsTraced, traceJob } from '../base/tracing.js';
+import type { OperationsIn, Spaces } from '../kv/space-txn.js';
 import type { TxnOperation } from '../kv/txn.js';
 
 /** The second argument of a job handler. */
@@ -17,11 +18,13 @@ export interface JobRun {
    */
   readonly signal: AbortSignal;
   /**
-   * Adds changes to the transaction that marks the job as done.
+   * Adds changes to the transaction that marks the job as done. Each can name a `space`.
    *
    * @throws DleError `DLE_CLOSED`: the attempt is over, so the changes cannot be stored
    */
-  readonly done: (...changes: readonly TxnOperation[]) => void;
+  readonly done: <All extends Spaces = []>(
+    ...changes: OperationsIn<readonly TxnOperation[], All>
+  ) => void;
 }
 
 /** The function that a worker calls for each job. */
@@ -87,7 +90,7 @@ async function callHandler(
     },
     done: (...more) => {
       if (hasEnded || isCut()) throw lateDoneError(id, controller.signal);
-      changes.push(...more);
+      changes.push(...(more as readonly TxnOperation[]));
     },
   };
   // A handler that has read the signal may return because of the abort, with its work half done.
