@@ -96,7 +96,8 @@ it('a second dle-server reports the directory or port that the first one uses', 
   const advice = 'a second node on this machine needs an --id and a --port of its own';
   expect(await refusal('--port', `${port}`, '--data-dir', '.')).toBe(
     `dle-server: DLE_LOCKED: ${root}/node-1 is in use by process ${process.pid} on ${hostname()}; ` +
-      `one process at a time can open it: stop that one, or choose another directory; ${advice}\n1`,
+      "one process at a time can open it, unless all use open() of the package 'dle': " +
+      `stop that one, or choose another directory; ${advice}\n1`,
   );
   expect(await refusal('--port', `${port}`, '--id', '2')).toBe(
     `dle-server: DLE_ADDRESS_IN_USE: another process listens on 127.0.0.1:${port} already: stop ` +

@@ -23,8 +23,8 @@ it.each([false, true])(
     for (let key = 0; key < KEYS; key++) await client.put(`key ${key}`, value);
     const { vfs } = cluster.disks[0]!;
     vfs.capacityBytes = vfs.usedBytes;
-    // New keys until the node itself reports a full disk. Compaction may have freed space after a put
-    // was refused.
+    // New keys until the node itself reports a full disk. Compaction may have freed space after a
+    // put was refused.
     let more = 0;
     const put = () => client.put(`more ${more++}`, value, { timeoutMs: 300 });
     await world.until('a node that has no room left', async () => {

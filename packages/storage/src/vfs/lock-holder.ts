@@ -117,8 +117,8 @@ export function lockedBy(
 ): DleError {
   const advice =
     path === undefined
-      ? 'one process at a time can open it: stop that one, or choose another directory. For a ' +
-        "database that several processes share, use open() of the package 'dle'"
+      ? "one process at a time can open it, unless all use open() of the package 'dle': stop " +
+        'that one, or choose another directory'
       : `stop that process; if it is certainly gone, remove ${path}`;
   return locked(`${directory} is in use by ${nameOf(holder)}; ${advice}`);
 }

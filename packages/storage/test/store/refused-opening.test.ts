@@ -56,7 +56,8 @@ describe('a store that cannot be opened reports the reason and the solution', ()
     expect(await refusal(LogStore.open(root))).toBe(
       `DLE_LOCKED: ${root} is open already in this process (process ${process.pid} on ` +
         `${hostname()}): use the store that is open, or close it first; if a framework loads your ` +
-        'module twice, open the store with { shared: true }; another worker thread may also have it',
+        'module twice, open the store with { shared: true }; another worker thread may also have ' +
+        "it. For a database that several threads share, use open() of the package 'dle'",
     );
     await store.close();
   });
@@ -65,7 +66,8 @@ describe('a store that cannot be opened reports the reason and the solution', ()
     const child = await Child.start('holder.mjs', root);
     expect(await refusal(LogStore.open(root))).toBe(
       `DLE_LOCKED: ${root} is in use by process ${child.pid} on ${hostname()}; one process at a ` +
-        'time can open it: stop that one, or choose another directory',
+        "time can open it, unless all use open() of the package 'dle': stop that one, or choose " +
+        'another directory',
     );
     await child.kill();
   });
