@@ -115,20 +115,18 @@ export class Holder {
     internals.turns.setPaused(false);
     const keepAlive = new KeepAlive();
     keepAlive.begin();
-    // The next node could not continue them, because all pages show one moment.
+    // The next node could not continue a range or a backup, because all pages show one moment.
+    const { ranges, backups } = internals.consensus?.replica ?? {};
+    ranges?.refuseNew();
+    backups?.refuseNew();
+    const hasReaders = () => this.#port.hasOthers && (ranges?.isInUse || backups?.isInUse);
     const endsAt = systemClock.now() + FINISH_RANGES_MS;
-    while (this.#hasReaders() && systemClock.now() < endsAt) {
+    while (hasReaders() && systemClock.now() < endsAt) {
       await sleep(systemClock, POLL_MS);
     }
     await this.#node.close();
     await this.#port.release();
     keepAlive.close();
-  }
-
-  /** Whether another process is between two pages of a range or a backup. */
-  #hasReaders(): boolean {
-    const { ranges, backups } = this.#node.internals.consensus?.replica ?? {};
-    return this.#port.hasOthers && (ranges?.isInUse === true || backups?.isInUse === true);
   }
 
   /**

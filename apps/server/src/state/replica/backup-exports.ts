@@ -77,6 +77,10 @@ export class BackupExports {
     return this.#exports.isInUse;
   }
 
+  refuseNew(): void {
+    this.#exports.refuseNew();
+  }
+
   release(cursor: string): void {
     this.#exports.close(cursor);
   }

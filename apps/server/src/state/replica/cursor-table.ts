@@ -2,6 +2,7 @@ import { type Clock, DleError, type Random } from '@dle/common';
 import { randomId } from '@dle/common/internal';
 import type { Rpc } from '@dle/net';
 import type { LogStore } from '@dle/storage';
+import { unavailable } from '../../base/shared/errors.js';
 
 /** Interval at which abandoned cursors are looked for, in milliseconds. */
 const SWEEP_MS = 1_000;
@@ -42,6 +43,7 @@ export class CursorTable<Entry extends Cursor> {
   readonly #limits: CursorLimits;
   readonly #cursors = new Map<string, Entry>();
   #cancelSweep: (() => void) | undefined;
+  #refusesNew = false;
 
   constructor(components: CursorComponents, limits: CursorLimits) {
     this.#components = components;
@@ -53,8 +55,18 @@ export class CursorTable<Entry extends Cursor> {
     return [...this.#cursors.values()].some(({ owner }) => owner.closedReason === undefined);
   }
 
-  /** Makes room for a new cursor, and returns its id. @throws DleError `DLE_OVERLOADED` */
+  /** Lets the open cursors finish. New ones are left to the next node. */
+  refuseNew(): void {
+    this.#refusesNew = true;
+  }
+
+  /**
+   * Makes room for a new cursor, and returns its id.
+   *
+   * @throws DleError `DLE_OVERLOADED`, `DLE_UNAVAILABLE`
+   */
   newId(): string {
+    if (this.#refusesNew) throw unavailable('this node is stopping; try again');
     if (this.#cursors.size >= this.#limits.maxCursors) this.#evict();
     return randomId(this.#components.random);
   }

@@ -151,6 +151,11 @@ export class RangeCursors {
     return this.#cursors.isInUse;
   }
 
+  /** Refuses further ranges of several pages. */
+  refuseNew(): void {
+    this.#cursors.refuseNew();
+  }
+
   release(cursor: string): void {
     this.#cursors.close(cursor.split('.')[0] ?? '');
   }
