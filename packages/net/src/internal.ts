@@ -19,4 +19,4 @@ export { encodeControl } from './wire/control.js';
 export { FRAME_HEADER_BYTES, FrameKind, viewed, writeFrameHeader } from './wire/frame.js';
 export { FrameParser } from './wire/frame-parser.js';
 export { DEFAULT_MAX_SHARED_BYTES } from './wire/limits.js';
-export { DIRECTORY_LANE, EMPTY_CONTROL } from './wire/types.js';
+export { EMPTY_CONTROL } from './wire/types.js';

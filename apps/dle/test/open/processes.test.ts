@@ -118,6 +118,28 @@ it('a holder that closes lets another process finish a range of several pages', 
   expect(count).toBe(50);
 });
 
+it('ranges that keep beginning do not outlast a holder that closes', async () => {
+  const directory = newDirectory();
+  const holder = await Program.start(
+    directory,
+    `process.stdin.on('end', () => db.close()).resume()`,
+  );
+  const db = await opened(directory);
+  await Promise.all(Array.from({ length: 30 }, (_, n) => db.put(`big/${n}`, 'v'.repeat(100_000))));
+  let range = db.range({ prefix: 'big/' });
+  await range.next();
+  holder.child.stdin!.end();
+  while (holder.child.exitCode === null) {
+    const next = db.range({ prefix: 'big/' });
+    const begun = next.next();
+    await sleep(100);
+    for await (const _ of range);
+    await begun;
+    range = next;
+  }
+  expect([await holder.ended, holder.errors]).toEqual([0, '']);
+});
+
 it('an idle database keeps no process running, also with a live map and a session', async () => {
   const directory = newDirectory();
   const code = `await db.increment('runs'); await db.live('', json()); await db.session();`;
@@ -190,6 +212,18 @@ it('while the holder is stopped, calls say who holds the directory, and no lock 
   expect(lock.signal.aborted).toBe(false);
   holder.child.stdin!.write('check');
   await holder.says('lost: false');
+});
+
+it('a lock outlasts a holder that is stopped for five times its time to live', async () => {
+  const directory = newDirectory();
+  const holder = await Program.start(directory);
+  const db = await opened(directory);
+  const lock = await db.lock('l', { session: await db.session({ ttlMs: 5_000 }) });
+  holder.child.kill('SIGSTOP');
+  await sleep(25_000);
+  holder.child.kill('SIGCONT');
+  await db.put('key', '', { whileHeld: lock });
+  expect(lock.signal.aborted).toBe(false);
 });
 
 it('a stopped process that is not the holder loses its lock, as in a cluster', async () => {

@@ -11,7 +11,6 @@ import type {
   Welcome,
 } from '@dle/net';
 import { commonProtocol, parseAddress } from '@dle/net';
-import { DIRECTORY_LANE } from '@dle/net/internal';
 import { NEWEST_CLUSTER_VERSION } from '@dle/protocol/internal';
 import type { Credentials } from '../base/security/credentials.js';
 import { outdated } from '../base/shared/cluster-version.js';
@@ -106,8 +105,7 @@ export class NodeAcceptor implements Acceptor {
     if (role === 'client') {
       const caller = access.callerWith(rpc.hello.token);
       caller.address = rpc.remote;
-      // The client of a directory has no other way in.
-      if (rpc.hello.level !== undefined && lane !== DIRECTORY_LANE) this.#notices.add(rpc);
+      if (rpc.hello.level !== undefined) this.#notices.add(rpc);
       return {
         request: (control, raw, rpc) => {
           availability.notifyIfUnfit(rpc);

@@ -1,6 +1,7 @@
 import { checkOptions, DleError, isDleError, type OptionNames } from '@dle/common';
 import { endOfTurn, isBytes } from '@dle/common/internal';
 import { CALL_OPTIONS, type CallLimits, type CallOptions } from '../base/client-options.js';
+import { NO_TIMEOUT_MS } from '../base/duration.js';
 import { BACKOFFS, retry } from '../base/retry.js';
 import type { CallComponents } from '../transport/call.js';
 import type { Calls } from '../transport/calls.js';
@@ -398,7 +399,7 @@ export class Sessions {
 
   /** Sends keep-alive requests, and ends the sessions that may expire before the next check. */
   #check(): void {
-    if (this.#isNodeStalled()) for (const session of this.#renewing) session.renewedAt += CHECK_MS;
+    this.#skipStall();
     this.#endExpiring();
     const now = this.#components.calls.components.clock.now();
     for (const session of this.#open) {
@@ -413,19 +414,24 @@ export class Sessions {
   }
 
   /**
-   * Whether the node of a directory has a keep-alive request to read, and does not run. No other
-   * node can take its place, and it does not count that time against a session.
+   * Skips the time in which the node of a directory has a keep-alive request to read, and does not
+   * run. If it is the only member, no node counts that time against a session.
    */
-  #isNodeStalled(): boolean {
-    if (this.#connections?.local === undefined) return false;
-    const [connection] = this.#connections.pool.leaderRoute.connections();
-    return connection!.isConnecting || (connection!.rpc?.silentMs ?? 0) > 0;
+  #skipStall(): void {
+    const { clock, local, pool } = this.#components.calls.components;
+    if (local === undefined || !pool.leaderRoute.connections()[0]!.isAlone) return;
+    const [connection] = this.#connections?.pool.leaderRoute.connections() ?? [];
+    if (connection?.isConnecting !== true && (connection?.rpc?.silentMs ?? 0) === 0) return;
+    // If this process has paused too, the node may have run meanwhile.
+    const stalledMs = Math.min(clock.now() - this.#checkedAt, 2 * CHECK_MS);
+    for (const session of this.#renewing) session.renewedAt += stalledMs;
   }
 
   /** Renews a session. A keep-alive request that fails is retried after the next check. */
   async #keepAlive(session: Session): Promise<void> {
-    const leftMs =
-      session.renewedAt + session.ttlMs - this.#components.calls.components.clock.now();
+    const { clock, local } = this.#components.calls.components;
+    // A stalled node of a directory gets the time that it needs. The end of the session aborts.
+    const leftMs = local ? NO_TIMEOUT_MS : session.renewedAt + session.ttlMs - clock.now();
     this.#renewing.add(session);
     try {
       this.#connections ??= this.#components.openConnections();

@@ -309,9 +309,11 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
     } = this.#call;
     const isMarkedRetry = this.#mayHaveEffect && retryEnvelope !== undefined;
     const remainingMs = this.#remainingMs(now);
-    const patienceMs = idempotent
-      ? waitMs + Math.min(firstAttemptMs, FIRST_ATTEMPT_MS) * 2 ** this.#timeouts
-      : remainingMs;
+    // A further attempt would only wait behind this one at the node of a directory.
+    const patienceMs =
+      idempotent && this.#components.local === undefined
+        ? waitMs + Math.min(firstAttemptMs, FIRST_ATTEMPT_MS) * 2 ** this.#timeouts
+        : remainingMs;
     this.#connection = connection;
     this.#waitsUntil = now + waitMs;
     const options = {

@@ -8,7 +8,6 @@ import {
   TcpClient,
   type Waiter,
 } from '@dle/net';
-import { DIRECTORY_LANE } from '@dle/net/internal';
 import {
   type Envelope,
   type MembersNotice,
@@ -179,6 +178,11 @@ export class NodeConnection {
     return this.#started && this.rpc === undefined && this.#client.lastError === undefined;
   }
 
+  /** Whether the node has said on this connection that it is the only member. */
+  get isAlone(): boolean {
+    return this.#notice?.addresses.length === 1;
+  }
+
   /** Whether the node was out of reach at the last `disconnect`. */
   get wasDown(): boolean {
     return this.#wasDown;
@@ -329,8 +333,12 @@ export class NodeConnection {
     await Promise.all([this.#closing, this.#client.close()]);
   }
 
+  /** Whether it leads to the node of a directory, whose client cannot reach other members. */
+  get #isLocal(): boolean {
+    return this.#components.sockets?.isLocal === true;
+  }
+
   #newClient(): TcpClient {
-    const isLocal = this.#components.sockets?.isLocal === true;
     const handler: RpcHandler = {
       silent: (rpc) => this.#events.silent?.(this, rpc),
       message: (control) => {
@@ -354,12 +362,12 @@ export class NodeConnection {
           const hello = {
             protocol: PROTOCOL_RANGE,
             role: 'client',
-            lane: isLocal ? DIRECTORY_LANE : 'client',
+            lane: 'client',
             level: NEWEST_CLUSTER_VERSION,
           } as const;
           return token === undefined ? hello : { ...hello, token };
         },
-        ...(isLocal ? LOCAL : { backoff: BACKOFF }),
+        ...(this.#isLocal ? LOCAL : { backoff: BACKOFF }),
       },
     );
     const failed = (): void => {
@@ -419,7 +427,7 @@ export class NodeConnection {
 
   #learnMembers(): void {
     const [notice, { expectedCluster }] = [this.#notice, this.#components];
-    if (notice === undefined || notice.cluster !== expectedCluster?.id) return;
+    if (notice === undefined || notice.cluster !== expectedCluster?.id || this.#isLocal) return;
     expectedCluster.learn(notice.index, notice.addresses);
     if (!notice.isMember) this.#events.removed?.(this);
   }
@@ -430,7 +438,7 @@ export class NodeConnection {
       this.#member = rpc;
       // The welcome may name some members, which help until the notice has come.
       const { others } = rpc.welcome;
-      if (others !== undefined)
+      if (others !== undefined && !this.#isLocal)
         this.#components.expectedCluster?.learn(-1, [this.address, ...others]);
       this.#learnMembers();
       return;

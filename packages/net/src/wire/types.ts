@@ -22,9 +22,6 @@ export interface Hello {
   readonly token?: string;
 }
 
-/** The lane of a client that connects through the directory of a node. */
-export const DIRECTORY_LANE = 'directory';
-
 /** The answer to a hello: the chosen protocol version and the identity of the node. */
 export interface Welcome {
   readonly protocol: number;
