@@ -799,6 +799,11 @@ export class Client implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
   }
+
+  /** The node of a directory. Undefined in a client of a cluster. @internal */
+  get local(): LocalNode | undefined {
+    return this.#calls.components.local;
+  }
 }
 
 /**

@@ -1,11 +1,16 @@
 import { join } from 'node:path';
 import type { LocalNode } from '@dle/client/internal';
-import { DleError, isDleError, type Logger, systemClock, systemRandom } from '@dle/common';
+import { DleError, isDleError, type Logger, systemClock } from '@dle/common';
 import { doubledDelay, sleep } from '@dle/common/internal';
 import type { Address, Listening, Socket, Sockets } from '@dle/net';
 import { withDirectIo } from '@dle/net/internal';
 import type { Holder } from '@dle/server/internal';
-import { NodeVfs, refuseOtherDatabase, SharedDirectory } from '@dle/storage/internal';
+import {
+  NodeVfs,
+  type Presence,
+  refuseOtherDatabase,
+  SharedDirectory,
+} from '@dle/storage/internal';
 import { withServer } from '../with-server.js';
 
 /** A holder that has left lets the others go first, and its own process end. In milliseconds. */
@@ -32,7 +37,7 @@ export class DirectoryNode implements Sockets, LocalNode {
   /** Until it resolves, this process does not take the lock. */
   #standingBack: Promise<void> | undefined;
   #failures = 0;
-  #presence: Promise<{ readonly mark: number; close(): void }> | undefined;
+  #presence: Promise<Presence> | undefined;
   #isClosed = false;
 
   /** @throws DleError `DLE_INVALID_ARGUMENT`, `DLE_IO` */
@@ -100,12 +105,9 @@ export class DirectoryNode implements Sockets, LocalNode {
     throw new DleError('DLE_INTERNAL', 'a client does not listen');
   }
 
-  async sessionMark(): Promise<number> {
-    this.#presence ??= (async () => {
-      const mark = systemRandom.nextUint32();
-      return { mark, close: await this.#shared.announce(mark) };
-    })();
-    return (await this.#presence).mark;
+  presence(): Promise<Presence> {
+    this.#presence ??= this.#shared.announce();
+    return this.#presence;
   }
 
   async close(): Promise<void> {

@@ -12,6 +12,7 @@ import { connect, createNode, LogStore, open, utf8 } from '../../dist/index.js';
 import { shell } from '../support/shell.js';
 import { holderOf, newDirectory, opened, Program } from './support.js';
 
+const DLE = join(import.meta.dirname, '../../bin/dle.js');
 const SERVER = join(import.meta.dirname, '../../bin/dle-server.js');
 
 async function startServer(dataDir: string, id: number, port: number, ...flags: string[]) {
@@ -24,7 +25,7 @@ async function startServer(dataDir: string, id: number, port: number, ...flags: 
   };
   onTestFinished(kill);
   await (await connect({ endpoints: `127.0.0.1:${port}`, requestTimeoutMs: 30_000 })).close();
-  return { pid: child.pid, kill };
+  return { pid: child.pid!, kill };
 }
 
 it.each(['runs', 'is stopped'])(
@@ -114,6 +115,52 @@ it('a running application goes from its directory to three nodes, and no call fa
   for (const worker of workers) count += await stop(worker);
   expect(Number(await db.get('count'))).toBe(count);
 });
+
+it('a client of a directory gives up its lock when its node stalls and other members go on', async () => {
+  const directory = newDirectory();
+  const ports = await freePorts(3);
+  const addresses = ports.map((port) => `127.0.0.1:${port}`);
+  const db = await opened(directory);
+  const first = await startServer(directory, 1, ports[0]!);
+  for (const id of [2, 3]) {
+    await startServer(newDirectory(), id, ports[id - 1]!, '--join');
+    const add = `dle member add ${id} ${addresses[id - 1]} --promote --endpoints ${addresses[0]}`;
+    expect(await shell(directory, add)).toMatchObject({ code: 0 });
+  }
+  const lock = await db.lock('l', { session: await db.session({ ttlMs: 5_000 }) });
+  const other = await opened(`dle://${addresses.slice(1)}`);
+  process.kill(first.pid, 'SIGSTOP');
+  await other.lock('l', { timeoutMs: 30_000 });
+  expect(lock.signal.aborted).toBe(true);
+});
+
+it.each(['dle lock', 'the application'])(
+  'the lock of a killed dle lock passes on only after its command, if %s holds the directory',
+  async (who) => {
+    const directory = newDirectory();
+    const first = await opened(directory);
+    if (who === 'dle lock') await first.close();
+    const script = `trap 'sleep 1; touch ended; exit' TERM; kill -9 $PPID; sleep 20 & wait`;
+    const words = [
+      DLE,
+      'lock',
+      'l',
+      '--endpoints',
+      directory,
+      '--',
+      'sh',
+      '-c',
+      `sleep 1; ${script}`,
+    ];
+    await once(
+      spawn(process.execPath, words, { cwd: dirname(directory), stdio: 'ignore' }),
+      'exit',
+    );
+    // The session would last 30 seconds.
+    await (await opened(directory)).lock('l', { timeoutMs: 15_000 });
+    expect(readdirSync(dirname(directory))).toContain('ended');
+  },
+);
 
 it('dle up starts no second database in the directory of an application', async () => {
   const directory = newDirectory();

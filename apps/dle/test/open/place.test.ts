@@ -3,6 +3,7 @@ import {
   existsSync,
   mkdirSync,
   readdirSync,
+  rmSync,
   statSync,
   symlinkSync,
   writeFileSync,
@@ -108,6 +109,15 @@ describe('a directory', { tags: 'long' }, () => {
     await program.says('0');
     for (const db of clients) await db.close();
     expect(readdirSync(join(directory, 'node-1', 'open'))).toEqual([]);
+  });
+
+  it('that replaces a deleted one keeps its socket when the old holder closes', async () => {
+    const directory = newDirectory();
+    const old = await opened(directory);
+    rmSync(directory, { recursive: true });
+    await (await opened(directory)).put('key', 'new');
+    await old.close();
+    expect(String(await (await opened(directory)).get('key'))).toBe('new');
   });
 
   it('works while a test has faked all timers', async () => {

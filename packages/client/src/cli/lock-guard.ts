@@ -1,4 +1,5 @@
 import { type ChildProcess, fork } from 'node:child_process';
+import type { Server } from 'node:net';
 import { fileURLToPath } from 'node:url';
 import { complain } from '@dle/cli-kit/internal';
 import { DleError, systemClock } from '@dle/common';
@@ -39,21 +40,26 @@ export class LockGuard {
     const report: LockReport = { pid: this.#command?.pid, leftMs };
     // Ignore errors: after a pause of this process, the watchdog may have killed the command and
     // ended.
-    this.#watchdog.send(report, () => {});
+    this.#watchdog.send(report, this.#presence, () => {});
+    this.#presence = undefined;
     if (leftMs <= this.#graceMs && !this.#isLost) this.#end();
     // Check again later, because a keep-alive may extend the lock in the meantime.
     const nextMs = this.#isLost ? REPORT_MS : Math.min(leftMs - this.#graceMs, REPORT_MS);
     this.#timer = setTimeout(this.#review, nextMs);
   };
+  /** Undefined once the watchdog has it. */
+  #presence: Server | undefined;
   #command: ChildCommand | undefined;
   #timer: NodeJS.Timeout | undefined;
   #isLost = false;
 
   /**
    * Starts the watchdog, which has to run before the command does. `session`: holds the lock.
-   * `run`: see `CommandProcesses`.
+   * `run`: see `CommandProcesses`. `presence`: the node of a directory frees the lock as soon as
+   * no process listens on it. So the watchdog listens too, until the command has ended.
    */
-  constructor(session: Session, run: string) {
+  constructor(session: Session, run: string, presence: Server | undefined) {
+    this.#presence = presence;
     this.#session = session;
     this.#graceMs = Math.min(session.ttlMs * GRACE_PART, MAX_GRACE_MS);
     const details = [run, `${this.#leftMs}`];

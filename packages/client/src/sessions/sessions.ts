@@ -230,7 +230,7 @@ export class Sessions {
     const { clock, random, pool, local } = calls.components;
     const deadline = clock.now() + timeoutMs;
     if (this.#isClosed) throw closedError(true, signal);
-    const mark = local && (await local.sessionMark());
+    const mark = local && (await local.presence()).mark;
     for (let remainingMs = timeoutMs; ; remainingMs = Math.max(1, deadline - clock.now())) {
       const sentAt = clock.now();
       const operation = {

@@ -1,3 +1,4 @@
+import type { Server } from 'node:net';
 import { DleError } from '@dle/common';
 
 /** The node of a directory, which `open` gives to its client. It runs in one of their processes. */
@@ -7,8 +8,11 @@ export interface LocalNode {
    * client makes every write safe to retry.
    */
   readonly isHere: boolean;
-  /** Returns the number for the ids of sessions, by which the node sees that this client is gone. */
-  sessionMark(): Promise<number>;
+  /**
+   * Returns the number for the ids of this client's sessions. The node ends them when no process
+   * listens on `server` any more.
+   */
+  presence(): Promise<{ readonly mark: number; readonly server: Server | undefined }>;
   /** Called when the client has closed its connections. */
   close(): Promise<void>;
 }

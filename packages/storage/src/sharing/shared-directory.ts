@@ -1,5 +1,5 @@
 import * as fs from 'node:fs';
-import type { Socket } from 'node:net';
+import type { Server, Socket } from 'node:net';
 import { join } from 'node:path';
 import { systemRandom } from '@dle/common';
 import { offAbort, onAbort, randomId, realSleep, withResolvers } from '@dle/common/internal';
@@ -35,6 +35,15 @@ export interface Hold {
   acceptWith(accept: ((socket: Socket) => void) | undefined): void;
   /** Lets another process hold the directory, and closes the connections that wait. Idempotent. */
   release(): Promise<void>;
+}
+
+/** Shows the node that a client lives. */
+export interface Presence {
+  /** The number of the client. */
+  readonly mark: number;
+  /** Undefined where the node cannot watch it. */
+  readonly server: Server | undefined;
+  close(): void;
 }
 
 /**
@@ -127,16 +136,20 @@ export class SharedDirectory {
     );
   }
 
-  /** Shows that the client with this number lives, until its thread ends or it calls the result. */
-  async announce(mark: number): Promise<() => void> {
+  /** Shows that a client lives, until its thread ends or it closes the result. */
+  async announce(): Promise<Presence> {
+    const mark = systemRandom.nextUint32();
+    // The node could not list the pipes of its clients.
+    if (PIPES !== undefined) return { mark, server: undefined, close: ignore };
     const watchers = new Set<Socket>();
     const listening = await this.#listen(`client-${mark}`, (socket) => {
       watchers.add(socket.resume().once('close', () => watchers.delete(socket)));
     });
-    return () => {
+    const close = (): void => {
       listening?.close();
       for (const socket of watchers) socket.destroy();
     };
+    return { mark, server: listening?.server, close };
   }
 
   /** Returns the numbers of the clients that have announced themselves. Some may be gone. */
@@ -171,10 +184,12 @@ export class SharedDirectory {
     if (PIPES !== undefined) return listenIn(this.#folder, this.#prefix + name, 0, idle);
     const draft = `${randomId(systemRandom)}.new`;
     let socket: DirectorySocket | undefined;
+    let file: string | undefined;
     try {
       socket = await listenIn(this.#folder, draft, OWNER, idle);
       if (socket === undefined) return undefined;
       admitWriters(this.#folder, join(this.#folder, draft));
+      file = this.#fileAt(draft);
       fs.renameSync(join(this.#folder, draft), join(this.#folder, name));
     } catch {
       // The file system has no sockets, or no space. One process can use the directory without.
@@ -182,10 +197,21 @@ export class SharedDirectory {
       return undefined;
     }
     const close = (): void => {
-      this.#remove(name);
+      // If the directory was deleted or moved, another database may have its path by now.
+      if (this.#fileAt(name) === file) this.#remove(name);
       socket.close();
     };
-    return { name, close };
+    return { name, server: socket.server, close };
+  }
+
+  /** Identifies the file that has this name. */
+  #fileAt(name: string): string | undefined {
+    try {
+      const { dev, ino } = fs.lstatSync(join(this.#folder, name), { bigint: true });
+      return `${dev}:${ino}`;
+    } catch {
+      return undefined;
+    }
   }
 
   #remove(name: string): void {

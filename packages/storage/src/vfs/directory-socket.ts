@@ -14,6 +14,7 @@ export const PIPES: string | undefined = process.platform === 'win32' ? '\\\\.\\
 /** A Unix socket in a directory, or a pipe of Windows, on which this process listens. */
 export interface DirectorySocket {
   readonly name: string;
+  readonly server: net.Server;
   close(): void;
 }
 
@@ -45,6 +46,7 @@ export async function listenIn(
   if (PIPES === undefined) fs.chmodSync(path, mode);
   return {
     name,
+    server,
     close: () => {
       // `server.close` also removes the socket file.
       server.close();

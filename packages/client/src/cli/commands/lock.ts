@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto';
+import type { Server } from 'node:net';
 import { UsageError } from '@dle/cli-kit';
 import { complain, operand } from '@dle/cli-kit/internal';
 import { isDleError } from '@dle/common';
@@ -23,6 +24,8 @@ interface Holding {
   readonly lock: Lock;
   /** The session of the lock. It holds nothing else. */
   readonly session: Session;
+  /** See `LockGuard`. */
+  readonly presence: Server | undefined;
 }
 
 /** The lock was not free in time. Same exit code as `timeout`. */
@@ -98,8 +101,9 @@ async function takeLock(
   const session = await client.session(ttl === undefined ? { signal } : { ttlMs: ttl, signal });
   await warnOfNesting(client, name, signal);
   const limit = timeout === undefined ? {} : { timeoutMs: timeout };
+  const presence = (await client.local?.presence())?.server;
   try {
-    return { lock: await client.lock(name, { session, signal, ...limit }), session };
+    return { lock: await client.lock(name, { session, signal, ...limit }), session, presence };
   } catch (thrown) {
     if (signal.aborted) throw signal.reason;
     if (timeout === undefined || !isDleError(thrown, 'DLE_TIMEOUT')) throw thrown;
@@ -126,12 +130,12 @@ async function warnOfNesting(client: Client, name: string, signal: AbortSignal):
 
 /** Runs the command under the lock, and returns the exit code. */
 async function runWhileHeld(
-  { lock, session }: Holding,
+  { lock, session, presence }: Holding,
   words: readonly string[],
   signals: Signals,
 ): Promise<number> {
   const run = randomUUID();
-  const guard = new LockGuard(session, run);
+  const guard = new LockGuard(session, run, presence);
   const command = new ChildCommand(words, run, { [TOKEN_VARIABLE]: `${lock.token}` });
   signals.forwardTo(command);
   guard.watch(command);
