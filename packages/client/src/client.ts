@@ -793,7 +793,7 @@ export class Client implements AsyncDisposable {
     this.#gate.close();
     components.queue.close();
     await closed;
-    await components.local?.close();
+    await components.local?.close(this.#sessions.mayRemain);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

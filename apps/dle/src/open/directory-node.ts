@@ -110,11 +110,11 @@ export class DirectoryNode implements Sockets, LocalNode {
     return this.#presence;
   }
 
-  async close(): Promise<void> {
+  async close(sessionsMayRemain: boolean): Promise<void> {
     this.#isClosed = true;
     await this.#election?.catch(() => {});
     await this.#holder?.leave();
-    (await this.#presence)?.close();
+    (await this.#presence)?.close(sessionsMayRemain);
   }
 
   async #elect(): Promise<void> {

@@ -120,6 +120,24 @@ describe('a directory', { tags: 'long' }, () => {
     expect(String(await (await opened(directory)).get('key'))).toBe('new');
   });
 
+  it.each(['has closed', 'is stopped'])(
+    'frees the lock of a client that closes while its holder %s',
+    async (state) => {
+      const directory = newDirectory();
+      const holder =
+        state === 'has closed' ? await opened(directory) : await Program.start(directory);
+      const other = await opened(directory);
+      await other.lock('l');
+      if (holder instanceof Program) holder.child.kill('SIGSTOP');
+      else await holder.close();
+      await other.close();
+      if (holder instanceof Program) await holder.kill();
+      // The session would last 30 seconds.
+      const lock = await (await opened(directory)).lock('l', { timeoutMs: 5_000 });
+      expect(lock.signal.aborted).toBe(false);
+    },
+  );
+
   it('works while a test has faked all timers', async () => {
     const directory = newDirectory();
     const fake = ['setTimeout', 'setInterval', 'setImmediate', 'queueMicrotask', 'Date'] as const;

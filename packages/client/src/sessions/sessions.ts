@@ -75,6 +75,8 @@ export class Sessions {
   #isCheckScheduled = false;
   #checkedAt = 0;
   #lateCheck: Promise<void> | undefined;
+  /** The attempts to open a session, less the sessions that the cluster is known to have closed. */
+  #unclosed = 0;
   #isClosed = false;
 
   constructor(components: SessionsComponents) {
@@ -85,6 +87,11 @@ export class Sessions {
   /** Whether there are sessions to close. */
   get isInUse(): boolean {
     return this.#open.size > 0 || this.#opening.size > 0;
+  }
+
+  /** Whether the cluster may still have a session of this client. */
+  get mayRemain(): boolean {
+    return this.#unclosed > 0;
   }
 
   /** Whether the application has closed the client. */
@@ -240,6 +247,7 @@ export class Sessions {
       } as const;
       const content = { conditions: [], whenMet: [operation], otherwise: [] };
       const sending = { name: 'opening of a session', session: undefined, signal };
+      this.#unclosed++;
       try {
         const id = await transactions.send(
           content,
@@ -296,11 +304,13 @@ export class Sessions {
   /** Ends all sessions, if the cluster can be reached. */
   async close(): Promise<void> {
     this.#isClosed = true;
-    const { pool } = this.#components.calls.components;
+    const { pool, local } = this.#components.calls.components;
     const sessions = [...this.#open];
     const ends = sessions.map((session) => session.close().catch(() => {}));
     const late = [...this.#opening].map((one) => one.then((session) => session.close()));
-    const timeLimit = pool.isConnected ? pool.closing.wait(CLOSE_MS, undefined) : undefined;
+    // A directory is without a node only until the next election.
+    const canReach = pool.isConnected || local !== undefined;
+    const timeLimit = canReach ? pool.closing.wait(CLOSE_MS, undefined) : undefined;
     await Promise.race([Promise.allSettled([...ends, ...late]), timeLimit]);
     for (const session of sessions) session.markEnded(sessionEndedError('the client was closed'));
     await this.#connections?.pool.close();
@@ -336,6 +346,7 @@ export class Sessions {
     session.markEnded(sessionEndedError('the application closed it'));
     try {
       await this.#sendInOrder(content, { ...sending, ...calls.limits(undefined) });
+      this.#unclosed--;
     } catch (thrown) {
       // The session has already ended in the cluster.
       if (!isDleError(thrown, 'DLE_SESSION_ENDED', 'DLE_OUTCOME_UNKNOWN')) throw thrown;

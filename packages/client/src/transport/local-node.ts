@@ -13,8 +13,8 @@ export interface LocalNode {
    * listens on `server` any more.
    */
   presence(): Promise<{ readonly mark: number; readonly server: Server | undefined }>;
-  /** Called when the client has closed its connections. */
-  close(): Promise<void>;
+  /** Called when the client has closed its connections. The node ends the sessions that remain. */
+  close(sessionsMayRemain: boolean): Promise<void>;
 }
 
 /** @throws DleError `DLE_INVALID_ARGUMENT` if the node in `directory` has other members */

@@ -43,7 +43,8 @@ export interface Presence {
   readonly mark: number;
   /** Undefined where the node cannot watch it. */
   readonly server: Server | undefined;
-  close(): void;
+  /** If sessions may remain, the name of the socket stays, and tells the node to end them. */
+  close(sessionsMayRemain: boolean): void;
 }
 
 /**
@@ -145,8 +146,8 @@ export class SharedDirectory {
     const listening = await this.#listen(`client-${mark}`, (socket) => {
       watchers.add(socket.resume().once('close', () => watchers.delete(socket)));
     });
-    const close = (): void => {
-      listening?.close();
+    const close = (sessionsMayRemain: boolean): void => {
+      listening?.close(sessionsMayRemain);
       for (const socket of watchers) socket.destroy();
     };
     return { mark, server: listening?.server, close };
@@ -179,7 +180,7 @@ export class SharedDirectory {
   async #listen(
     name: string,
     accept: (socket: Socket) => void,
-  ): Promise<DirectorySocket | undefined> {
+  ): Promise<(DirectorySocket & { close(keepsName: boolean): void }) | undefined> {
     const idle = (socket: Socket): void => accept(socket.unref().on('error', ignore));
     if (PIPES !== undefined) return listenIn(this.#folder, this.#prefix + name, 0, idle);
     const draft = `${randomId(systemRandom)}.new`;
@@ -196,9 +197,9 @@ export class SharedDirectory {
       socket?.close();
       return undefined;
     }
-    const close = (): void => {
+    const close = (keepsName = false): void => {
       // If the directory was deleted or moved, another database may have its path by now.
-      if (this.#fileAt(name) === file) this.#remove(name);
+      if (!keepsName && this.#fileAt(name) === file) this.#remove(name);
       socket.close();
     };
     return { name, server: socket.server, close };
