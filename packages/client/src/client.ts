@@ -800,9 +800,9 @@ export class Client implements AsyncDisposable {
     await this.close();
   }
 
-  /** The node of a directory. Undefined in a client of a cluster. @internal */
-  get local(): LocalNode | undefined {
-    return this.#calls.components.local;
+  /** The node of a directory. Undefined for a client of a cluster. @internal */
+  static localNodeOf(client: Client): LocalNode | undefined {
+    return client.#calls.components.local;
   }
 }
 

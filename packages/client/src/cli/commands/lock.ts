@@ -6,7 +6,7 @@ import { isDleError } from '@dle/common';
 import { MAX_SESSION_TTL_MS, MIN_SESSION_TTL_MS } from '@dle/protocol/internal';
 import type { Argv, CommandModule } from 'yargs';
 import { describeDuration, NO_TIMEOUT_MS } from '../../base/duration.js';
-import type { Client } from '../../client.js';
+import { Client } from '../../client.js';
 import type { Lock } from '../../sessions/locks.js';
 import type { Session } from '../../sessions/session.js';
 import { ChildCommand, Signals } from '../child-command.js';
@@ -101,7 +101,7 @@ async function takeLock(
   const session = await client.session(ttl === undefined ? { signal } : { ttlMs: ttl, signal });
   await warnOfNesting(client, name, signal);
   const limit = timeout === undefined ? {} : { timeoutMs: timeout };
-  const presence = (await client.local?.presence())?.server;
+  const presence = (await Client.localNodeOf(client)?.presence())?.server;
   try {
     return { lock: await client.lock(name, { session, signal, ...limit }), session, presence };
   } catch (thrown) {
