@@ -1,4 +1,3 @@
-import type { Server } from 'node:net';
 import { DleError } from '@dle/common';
 
 /** The node of a directory, which `open` gives to its client. It runs in one of their processes. */
@@ -10,9 +9,10 @@ export interface LocalNode {
   readonly isHere: boolean;
   /**
    * Returns the number for the ids of this client's sessions. The node ends them when no process
-   * listens on `server` any more.
+   * listens on `server` any more. That is a `net.Server`, but the types of this package do without
+   * those of Node.
    */
-  presence(): Promise<{ readonly mark: number; readonly server: Server | undefined }>;
+  presence(): Promise<{ readonly mark: number; readonly server: object | undefined }>;
   /** Called when the client has closed its connections. The node ends the sessions that remain. */
   close(sessionsMayRemain: boolean): Promise<void>;
 }

@@ -101,7 +101,7 @@ async function takeLock(
   const session = await client.session(ttl === undefined ? { signal } : { ttlMs: ttl, signal });
   await warnOfNesting(client, name, signal);
   const limit = timeout === undefined ? {} : { timeoutMs: timeout };
-  const presence = (await Client.localNodeOf(client)?.presence())?.server;
+  const presence = (await Client.localNodeOf(client)?.presence())?.server as Server | undefined;
   try {
     return { lock: await client.lock(name, { session, signal, ...limit }), session, presence };
   } catch (thrown) {
