@@ -83,6 +83,9 @@ it('a watch from an old revision holds up neither calls nor other watches', asyn
   })();
   await world.sleep(10);
   await Promise.all([fresh.next(), redis.set('warm', 'new')]);
+  // The next poll arrives after its change has been applied.
+  await redis.set('warm', 'newer');
+  await fresh.next();
   expect([world.now - began < READ_MS / 2, keys]).toEqual([true, []]);
   await Promise.all([old, fresh.return()]);
   expect([keys, disk.blocked]).toEqual([KEY_NAMES, 0]);

@@ -48,8 +48,14 @@ export class Watches {
   #position = 0;
   /** Polls that are at most `thresholds.feedReadBytes` behind `#position`. */
   readonly #near: PollSet;
+  /**
+   * Near polls that have arrived while `#near` waits for the disk. They are scanned once without
+   * those, and join them only if their own entries are cold too.
+   */
+  readonly #passing: PollSet;
   /** Polls that are further behind. They need several scans. */
   readonly #behind: PollSet;
+  readonly #sets: readonly PollSet[];
   readonly #watches: PollKind<Poll> = {
     name: 'watches',
     advice: 'watch one larger range instead of many small ones',
@@ -82,12 +88,14 @@ export class Watches {
     this.#history = new StringHistory(components.store);
     this.#synced = new PollSet(components);
     this.#near = new PollSet(components);
+    this.#passing = new PollSet(components);
     this.#behind = new PollSet(components);
+    this.#sets = [this.#synced, this.#near, this.#passing, this.#behind];
   }
 
   /** Number of polls that have not been answered. */
   get size(): number {
-    return this.#arrived.size + this.#synced.size + this.#near.size + this.#behind.size;
+    return this.#sets.reduce((sum, polls) => sum + polls.size, this.#arrived.size);
   }
 
   /**
@@ -109,7 +117,7 @@ export class Watches {
       settle: (error, answer) => {
         polls.remove(poll);
         this.#arrived.delete(poll);
-        for (const polls of [this.#synced, this.#near, this.#behind]) polls.remove(poll);
+        for (const polls of this.#sets) polls.remove(poll);
         const groups = answer && this.#groupsBetween(after + 1, answer.through);
         settle(error, groups?.length ? { ...answer!, groups } : answer);
       },
@@ -146,14 +154,17 @@ export class Watches {
     if (this.#synced.size === 0) this.#position = store.appliedIndex;
     else this.#position = yield* this.#scan(this.#synced, this.#position, store.appliedIndex);
     for (const poll of [...this.#arrived]) {
-      if (this.#arrived.delete(poll)) this.#place(poll);
+      if (this.#arrived.delete(poll)) this.#place(poll, true);
       yield;
     }
     yield* this.#advance(this.#behind);
+    yield* this.#advance(this.#passing);
+    this.#passing.load = undefined;
     yield* this.#advance(this.#near);
     this.#isScanning = false;
     const isBehind = canScan(this.#synced) && this.#position < store.appliedIndex;
-    const hasWork = this.#arrived.size > 0 || canScan(this.#near) || canScan(this.#behind);
+    const hasWork =
+      this.#arrived.size + this.#passing.size > 0 || canScan(this.#near) || canScan(this.#behind);
     if (isBehind || hasWork) this.#schedule();
     else if (this.size > 0) this.#components.feed.awaitChanges(this.#applied);
   }
@@ -176,8 +187,9 @@ export class Watches {
   }
 
   /** Adds a poll to the poll set for its position, or answers it if it need not wait. */
-  #place(poll: Poll): void {
-    const polls = this.#pollSetAt(poll.position);
+  #place(poll: Poll, isNew = false): void {
+    let polls = this.#pollSetAt(poll.position);
+    if (isNew && polls === this.#near && polls.load?.isDone === false) polls = this.#passing;
     const isOver = polls === this.#synced && poll.deadline <= this.#components.clock.now();
     if (isOver) poll.answer(poll.position, EMPTY_BYTES);
     else polls.add(poll);
