@@ -95,7 +95,7 @@ export async function openServices(
     patientClock,
     ticks: new Ticks({ clock, busy, metrics }, LONG_PART * options.electionTimeoutMs),
     waits,
-    slowLog: new SlowLog(options.id),
+    slowLog: new SlowLog(options.id, clock),
     leaderTasks: [],
     feed,
     observed,

@@ -1,4 +1,5 @@
-import { latin1, timeOfDay } from '@dle/common/internal';
+import { type Clock, systemClock } from '@dle/common';
+import { latin1, timeOfDayOn } from '@dle/common/internal';
 import type { Backend, Command } from '../../backend.js';
 import { bytesOf, peerRequest } from '../peer-request-words.js';
 import { shownWords } from './shown-words.js';
@@ -53,11 +54,13 @@ export class SlowLog {
   /** `slowlog-max-len` */
   maxLength = 128;
   readonly #node: number;
+  readonly #clock: Clock;
   #calls: SlowCall[] = [];
   #lastId = 0;
 
-  constructor(node: number) {
+  constructor(node: number, clock: Clock = systemClock) {
     this.#node = node;
+    this.#clock = clock;
   }
 
   isSlow(ms: number): boolean {
@@ -65,7 +68,7 @@ export class SlowLog {
   }
 
   add(ms: number, words: Command, source: CallSource, waitedFor?: string): void {
-    const id = Math.max(this.#lastId + 1, Math.floor(timeOfDay() * 1_000));
+    const id = Math.max(this.#lastId + 1, Math.floor(timeOfDayOn(this.#clock) * 1_000));
     const shown = shownWords(words, MAX_WORDS, MAX_WORD_BYTES);
     this.#lastId = id;
     this.#calls.unshift({
