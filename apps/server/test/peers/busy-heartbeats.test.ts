@@ -27,8 +27,11 @@ async function start(size = 3, options = {}) {
   const { cluster } = started;
   const linesOf = (id: number) => cluster.logOf(id).length;
   const before = cluster.addresses.map((_, at) => linesOf(at + 1));
-  /** Each change of a role or a term is logged, and so is each fault. */
-  const news = () => before.flatMap((from, at) => cluster.logOf(at + 1).slice(from));
+  /** Each change of a role or a term is logged, and so is each fault. Slow calls are due. */
+  const news = () =>
+    before
+      .flatMap((from, at) => cluster.logOf(at + 1).slice(from))
+      .filter((line) => !line.message.startsWith('slow call:'));
   return { ...started, news };
 }
 

@@ -382,8 +382,16 @@ const RULES: Readonly<Record<string, Rule>> = {
     not: noPort('Raft applies them behind the ports, and cannot tell which way a request has come'),
   },
 
+  'the socket of a directory admits only those who may write it': {
+    texts: ['The socket of a [directory]'],
+    not: noPort('it is no port, and the tests of `open` check it'),
+  },
+
   'ranges and dumps keep a cursor': {
-    texts: ['ranges and dumps of several pages', 'time between two pages of a range or dump'],
+    texts: [
+      'ranges, counts and dumps of several pages',
+      'time between two pages of a range or dump',
+    ],
     not: {
       dle: 'the tests of ranges and dumps check it',
       redis: 'SCAN keeps a position, and no view of the store',
