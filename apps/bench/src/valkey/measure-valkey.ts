@@ -5,25 +5,17 @@ import { randomBelow, untilAborted } from '@dle/common/internal';
 import { startRedis } from '@dle/redis/test-support';
 import { ProcessCluster } from '@dle/server/testing';
 import { usageOf } from '../process-usage.js';
-import { runBenchmark } from '../redis-benchmark.js';
+import { KEYS, runBenchmark } from '../redis-benchmark.js';
 import { runJobs } from '../redis-jobs.js';
-import { CONNECTIONS, DURABLE, isTrial, JOBS, MEMBER } from '../redis-workloads.js';
+import { CONNECTIONS, DURABLE, isTrial, JOBS } from '../redis-workloads.js';
 import { applicationToken, type Secured, securedOptions } from '../secured-cluster.js';
 import type { Steps } from '../steps.js';
 import { median } from '../summary.js';
 import { clusterAt, type DistanceOptions, launcherAt } from '../zones/distance.js';
 import { type Cost, GOALS, type ValkeyRow, type WriteName } from './valkey-report.js';
 import { ValkeyTrio, WAIT, WaitingRedis } from './valkey-trio.js';
+import { fillCollection, WRITES } from './writes.js';
 
-const RANDOM = '__rand_int__';
-/** The measured writes. Each changes something, even if its member exists. */
-const WRITES: Readonly<Record<Exclude<WriteName, typeof JOBS>, readonly string[]>> = {
-  SET: ['SET', `key:${RANDOM}`, '__data__'],
-  HSET: ['HSET', 'hash', RANDOM, `${MEMBER.slice(RANDOM.length)}${RANDOM}`],
-  LPUSH: ['LPUSH', 'list', MEMBER],
-  XADD: ['XADD', 'stream', '*', 'field', MEMBER],
-  ZADD: ['ZADD', 'sorted', RANDOM, `member:${RANDOM}`],
-};
 /**
  * The number of warm-up rounds at each node of dle, in which V8 compiles the code. The first row
  * and scripts need more than other rows.
@@ -105,6 +97,12 @@ async function measureRow(
 ): Promise<ValkeyRow> {
   const isShort = isTrial(options.operations);
   const run = (subject: Subject): Promise<Cost> => measureRound(write, subject, options, signal);
+  if (write === 'HSET' || write === 'ZADD') {
+    const members = isShort ? options.operations : KEYS;
+    for (const { port, secured } of [subjects.redis, subjects.valkey, subjects.atLeader]) {
+      await untilAborted(signal, fillCollection(write, members, port, secured));
+    }
+  }
   for (let round = 0; round < options.warmUps && !isShort; round++) {
     await run(subjects.atLeader);
     await run(subjects.atFollower);

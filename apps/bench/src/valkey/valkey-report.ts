@@ -1,4 +1,5 @@
 import type { Plot } from '../plots.js';
+import { KEYS, VALUE_BYTES } from '../redis-benchmark.js';
 import { CONNECTIONS, JOBS } from '../redis-workloads.js';
 import { type Column, count, type Table, tableOf } from '../table.js';
 import { atLeast, atMost, type Target, target } from '../targets.js';
@@ -37,6 +38,7 @@ export interface ValkeyRow {
 
 export const VALKEY_NOTES: readonly string[] = [
   `valkey: a primary and two replicas with appendfsync always. valkey-benchmark sends WAITAOF 1 1 0 with each write, on ${CONNECTIONS} connections.`,
+  `HSET and ZADD change one collection of ${count(KEYS)} members. Values have ${VALUE_BYTES} bytes, and members of the sorted set 19.`,
   'With BullMQ, the scripts of a connection share one WAITAOF. Unlike dle, Valkey can still lose such writes in a failover.',
   'secured: dle and Valkey require a password, and use TLS for clients and replicas. The one Redis does neither.',
   'µs: the CPU time of a write at the leader, and the mean of the followers, with the clients at the leader.',
