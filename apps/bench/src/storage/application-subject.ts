@@ -58,7 +58,7 @@ export async function applicationSubject(
       }
       loaded = { operations: keys, elapsedMs: performance.now() - began };
     },
-    rest: (quietMs) => rest(directory, quietMs),
+    rest: (quietMs) => rest(directory, quietMs, store.isCompacting),
     load: () => loaded,
     get: roundOf(get),
     prefix: roundOf(listed('values')),
@@ -77,11 +77,16 @@ export interface AtRest {
 }
 
 /** Waits until the files have kept their size, and nothing was written, for `quietMs`. */
-export async function rest(directory: string, quietMs: number): Promise<AtRest> {
+export async function rest(
+  directory: string,
+  quietMs: number,
+  isCompacting?: () => boolean,
+): Promise<AtRest> {
   for (let before: AtRest | undefined; ; await setTimeout(quietMs)) {
     const usage = usageOf(process.pid);
     const now = { diskMb: await diskMbOf(directory), writtenMb: usage && usage.writtenBytes / 1e6 };
-    if (now.diskMb === before?.diskMb && now.writtenMb === before.writtenMb) return now;
+    const isSame = now.diskMb === before?.diskMb && now.writtenMb === before.writtenMb;
+    if (isSame && !isCompacting?.()) return now;
     before = now;
   }
 }

@@ -67,6 +67,7 @@ const LEVELS = ['DleLevel', 'ClassicLevel'] as const;
 /** The action and the title of each row. Reads come before the writes that change the files. */
 const LEVEL_ROWS = [
   ['get', 'get'],
+  ['get-sync', 'getSync'],
   ['get-many', 'getMany of 100'],
   ['short', 'iterator of five'],
   ['long', 'iterator of 1,000, one caller'],

@@ -24,19 +24,23 @@ interface DocumentStore {
   values(range: DocumentRange): Result<Document[]>;
   /** Only in ascending order. */
   keys(range: DocumentRange): Result<unknown[]>;
+  /** For a store whose compaction has a rate limit, and so can write nothing for seconds. */
+  isCompacting?(): boolean;
 }
 
 type Open = (directory: string) => Promise<DocumentStore>;
 
 export const DOCUMENT_STORES: Readonly<Record<`${Product}-application`, Open>> = {
   'dle-application': async (directory) => {
-    const space = (await LogStore.open(directory)).space('shop/', json<Document>());
+    const store = await LogStore.open(directory);
+    const space = store.space('shop/', json<Document>());
     return {
       get: (key) => space.get(key),
       put: (key, value) => space.put(key, value),
       batch: (puts) => space.batch(puts),
       values: (range) => space.values(range).all(),
       keys: (range) => space.keys(range).all(),
+      isCompacting: () => store.stats().isCompacting,
     };
   },
 
@@ -67,7 +71,8 @@ export const DOCUMENT_STORES: Readonly<Record<`${Product}-application`, Open>> =
     const database = new ClassicLevel<string, Document>(directory, { valueEncoding: 'json' });
     await database.open();
     return {
-      get: (key) => database.get(key),
+      // Its `get` goes through the thread pool, and is slower.
+      get: (key) => database.getSync(key),
       put: (key, value) => database.put(key, value, { sync: true }),
       batch: (puts) => database.batch(puts, { sync: true }),
       values: (range) => database.values(range).all(),

@@ -39,6 +39,7 @@ export async function levelCallsSubject(
       }
     },
     get: roundOf(async (id) => check((await db.get(keyOf(id)))?.id === id)),
+    'get-sync': roundOf(async (id) => check(db.getSync(keyOf(id))?.id === id)),
     'get-many': roundOf(async () => {
       const ids = anyIds();
       check((await db.getMany(ids.map(keyOf))).every((order, at) => order?.id === ids[at]));
