@@ -1,9 +1,11 @@
 // @module-tag long
 
 import type { Client } from '@dle/client';
+import { DleError } from '@dle/common';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import type { Redis } from 'ioredis';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { CallRouter } from '../../src/ports/redis-calls/call-router.js';
 import type { ClusterOptions, VirtualCluster } from '../support/virtual-cluster.js';
 import { interceptSteps, startRedisCluster } from './redis-cluster.js';
 
@@ -75,6 +77,20 @@ describe.each(SETTINGS)(
         await heal(cluster);
         expect(await show(), pop).toEqual(before);
       }
+    });
+
+    it('if the first leader that its node asks has just been removed', async () => {
+      const { cluster, connect, redis } = await startRedisCluster(3, settings);
+      const worker = connect(2);
+      await send(worker, FILL.s);
+      await failPop(cluster, worker, 'SPOP s 2');
+      const answer = vi.spyOn(CallRouter.prototype, 'answer').mockImplementationOnce(() => {
+        throw new DleError('DLE_MEMBER_REMOVED', 'node 1 has been removed', { retryable: true });
+      });
+      onTestFinished(() => answer.mockRestore());
+      await heal(cluster);
+      expect(answer).toHaveBeenCalled();
+      expect(await send(redis, SHOW.s)).toEqual(['a', 'b']);
     });
 
     it('for a role that has only its own keys', async () => {

@@ -278,9 +278,13 @@ function isUnanswered({ code, effect }: DleError): boolean {
 
 /**
  * Maps a lost connection or a timeout to the error for the client. The outcome of a write is then
- * unknown. Errors that the leader itself has sent are returned unchanged.
+ * unknown. Errors that the leader itself has sent are returned unchanged, except for its removal,
+ * which callers would take for the removal of this node.
  */
 function forwardFailure(error: DleError, isWrite: boolean): DleError {
+  if (error.code === 'DLE_MEMBER_REMOVED' && error.effect === 'none') {
+    return unavailable('the leader has left the cluster; try again', error);
+  }
   if (error.code !== 'DLE_CONNECTION_LOST' && error.code !== 'DLE_TIMEOUT') return error;
   if (isWrite && error.effect === 'unknown') {
     return new DleError(
