@@ -1,6 +1,6 @@
 # Build it in a folder with the package, which "npm pack" makes in a clone:
 #   docker build -t dle .
-FROM node:24-alpine
+FROM node:26-alpine
 COPY dle-*.tgz /tmp/
 RUN npm install --global /tmp/dle-*.tgz \
  && rm /tmp/dle-*.tgz \

@@ -78,7 +78,7 @@ function linkPrograms() {
 }
 
 /**
- * Lets the examples import the build of this checkout as `dle`, and what install-sqlite.sh builds.
+ * Lets the examples import the build of this checkout as `dle`, and what install-sqlite.sh adds.
  * Their package.json cannot name these folders, because users install it outside the repository.
  */
 function linkForExamples() {

@@ -15,7 +15,7 @@ jobs:
     timeout-minutes: 240
     # .ci/run installs Debian packages as root.
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       # Tests kill processes, which an init process must reap, and mount disks to fill them.
       options: --init --privileged --shm-size 2g
     steps:

@@ -26,7 +26,7 @@ jobs:
           - { os: ubuntu-24.04, node: 22 }
           - { os: ubuntu-24.04, node: 24 }
           - { os: ubuntu-24.04, node: 26 }
-          - { os: macos-15, node: 24 }
+          - { os: macos-15, node: 26 }
     steps:
       - uses: actions/checkout@v6
         with:

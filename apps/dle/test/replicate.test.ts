@@ -28,7 +28,7 @@ vi.setConfig({ testTimeout: 240_000 });
 
 const REPOSITORY = fileURLToPath(new URL('../../..', import.meta.url));
 const SQLITE = join(REPOSITORY, '.cache/sqlite/node_modules/better-sqlite3');
-const hasSqlite = existsSync(join(SQLITE, 'build/Release/better_sqlite3.node'));
+const hasSqlite = existsSync(join(SQLITE, 'prebuilds'));
 const PATIENCE = { timeout: 90_000, interval: 50 };
 
 /** Returns a folder in which dle is installed, with the files that the manual shows. */

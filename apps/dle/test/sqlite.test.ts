@@ -17,7 +17,7 @@ type Sql = Record<string, string>;
 
 const REPOSITORY = fileURLToPath(new URL('../../..', import.meta.url));
 const BETTER = join(REPOSITORY, '.cache/sqlite/node_modules/better-sqlite3');
-const hasBetter = existsSync(join(BETTER, 'build/Release/better_sqlite3.node'));
+const hasBetter = existsSync(join(BETTER, 'prebuilds'));
 const builtIn = process.getBuiltinModule('node:sqlite') as
   | { DatabaseSync: Driver; backup?: unknown }
   | undefined;
