@@ -1,7 +1,7 @@
 // BullMQ, unchanged, on the Redis ports of a dle cluster. It adds and runs a job each second, and
 // loses none if a node is killed.
 //
-//   node --import tsx bullmq.ts
+//   node bullmq.ts
 import { randomUUID } from 'node:crypto';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';

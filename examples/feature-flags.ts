@@ -1,7 +1,7 @@
 // Feature flags with a gradual rollout. Each process has all flags in memory: a test of a flag
 // needs no request, changes arrive without polling, and the flags outlast an outage of the cluster.
 //
-//   node --import tsx feature-flags.ts
+//   node feature-flags.ts
 import { createHash } from 'node:crypto';
 import { type Codec, connect, json } from 'dle/client';
 import { z } from 'zod';

@@ -1,7 +1,7 @@
 // Leader election with a fencing token. Of all processes that run this, one writes a report each
 // second. A leader that was paused and replaced cannot overwrite the report of its successor.
 //
-//   node --import tsx leader-election.ts
+//   node leader-election.ts
 import { hostname } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect, isDleError, json, type Lock } from 'dle/client';

@@ -1,7 +1,7 @@
 // A message board with a unique index, sessions, paging, a live feed and a job queue. Any number of
 // processes can serve one directory. With DB=dle://host:port,… the same code runs on a cluster.
 //
-//   node --import tsx message-board.ts
+//   node message-board.ts
 import { randomUUID } from 'node:crypto';
 import { Readable } from 'node:stream';
 import { isDleError, json, open, utf8 } from 'dle';

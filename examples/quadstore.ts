@@ -1,7 +1,7 @@
 // An RDF graph in Quadstore, which takes any Level database. Here that is a cluster, so the graph
 // survives the loss of a machine. Each second, one more person meets Ada.
 //
-//   node --import tsx quadstore.ts
+//   node quadstore.ts
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from 'dle/client';
 import { DleLevel } from 'dle/level';

@@ -1,7 +1,7 @@
 // A replicated SQLite database. Each process has a file of its own and reads it with plain SQL.
 // Writes go through the cluster, so all files get the same rows, and a seat is sold once.
 //
-//   node --import tsx sqlite.ts [GUEST] [SEAT]
+//   node sqlite.ts [GUEST] [SEAT]
 import { mkdirSync } from 'node:fs';
 import Database from 'better-sqlite3';
 import { connect, sqliteMachine } from 'dle/client';
@@ -37,7 +37,7 @@ try {
   const { rows } = await copy.submit(['book', { seat, guest }]);
   const holder = rows[0]?.guest;
   console.log(holder === guest ? `${guest} has seat ${seat}` : `${seat} is taken by ${holder}`);
-  console.log('Start another copy: node --import tsx sqlite.ts bob 7B');
+  console.log('Start another copy: node sqlite.ts bob 7B');
   await Promise.race([stopped, copy.closed]);
 } finally {
   await client.close();

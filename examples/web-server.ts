@@ -1,7 +1,7 @@
 // A link shortener: Fastify with an embedded store. It needs no cluster. It answers a write when
 // that is on disk, so no link and no click is lost if the process is killed.
 //
-//   node --import tsx web-server.ts
+//   node web-server.ts
 import { json, LogStore } from 'dle/storage';
 import Fastify from 'fastify';
 

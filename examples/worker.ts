@@ -1,7 +1,7 @@
 // A worker for a durable queue. It writes an invoice for each order, and adds the amount to the
 // revenue exactly once, even if it is killed in the middle of a job.
 //
-//   node --import tsx worker.ts
+//   node worker.ts
 import { mkdir, writeFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect, json, NoRetryError, utf8 } from 'dle/client';

@@ -12,9 +12,7 @@ import { Client, json } from '../dist/index.js';
 import { copyExamples, EXAMPLES, ExampleRun } from './support/example-run.js';
 
 const PATIENCE = { timeout: 120_000, interval: 50 };
-const hasSqlite = existsSync(
-  join(EXAMPLES, 'node_modules/better-sqlite3/build/Release/better_sqlite3.node'),
-);
+const hasSqlite = existsSync(join(EXAMPLES, 'node_modules/better-sqlite3/prebuilds'));
 
 let cluster: ProcessCluster;
 let client: Client;
@@ -48,7 +46,7 @@ const put = (key: string, value: string) => client.put(key, value, { exactlyOnce
 
 it('the README has the command of each example', () => {
   const readme = readFileSync(join(EXAMPLES, 'README.md'), 'utf8');
-  const named = Array.from(readme.matchAll(/`node --import tsx (\S+\.ts)/g), ([, name]) => name);
+  const named = Array.from(readme.matchAll(/`node (\S+\.ts)/g), ([, name]) => name);
   const files = readdirSync(EXAMPLES).filter((name) => name.endsWith('.ts'));
   expect(new Set(named)).toEqual(new Set(files));
 });
@@ -85,7 +83,8 @@ describe.concurrent('on a healthy cluster', () => {
   });
 
   it('tracing: a call is a span in that of its request or job', async (test) => {
-    const run = start(test, 'tracing.ts');
+    // This one starts as the README says for older versions of Node.
+    const run = start(test, '--import tsx tracing.ts');
     await run.prints(/queue.add: span \w+ in (\w+), ok.*sign up: span \1 in none/s);
     await run.prints(/increment: span \w+ in (\w+), ok.*process greetings: span \1 in none, ok/s);
     await run.prints(/process greetings: .*the name is empty/);

@@ -30,7 +30,7 @@ export class ExampleRun {
 
   constructor(cwd: string, words: readonly string[], variables: Record<string, string>) {
     const env = { ...process.env, NO_COLOR: '1', ...variables };
-    const child = spawn(process.execPath, ['--import', 'tsx', ...words], { cwd, env });
+    const child = spawn(process.execPath, words, { cwd, env });
     for (const stream of [child.stdout, child.stderr]) {
       stream.setEncoding('utf8').on('data', (text) => {
         this.output += text;
