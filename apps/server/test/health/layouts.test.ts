@@ -1,4 +1,4 @@
-/** The layouts under "Zones and sites" in docs/tune.md, with the latencies that it names. */
+/** The layouts under "Zones and sites" in docs/tune.md. */
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it } from 'vitest';
 import type { VirtualCluster } from '../support/virtual-cluster.js';

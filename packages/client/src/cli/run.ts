@@ -101,7 +101,7 @@ function parser(
       ['$0 range jobs/', 'print the keys that begin with this text'],
       ['$0 lock backup -- ./backup.sh', 'run a command on one machine at a time'],
       ['$0 load cities.tsv', 'store all records of a file'],
-      ['$0 dump --out backup.jsonl', 'write all keys and values to a file'],
+      ['$0 dump --out dump.jsonl', 'write all keys and values to a file'],
       ['$0 status', 'show the nodes and the leader'],
       ['$0 member --help', 'add, remove and replace nodes'],
     ])

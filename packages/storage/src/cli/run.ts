@@ -69,7 +69,7 @@ function isCommand(word: string, context: Context): boolean {
 function parser(words: readonly string[], context: Context) {
   return withCommonOptions(commandLine(`${PROGRAM} DIR`, words))
     .option('compression', {
-      ...switchOption('Compress the files that compaction writes; false: as for release 0.6.0'),
+      ...switchOption('Compress the files that compaction writes'),
       default: true,
     })
     .middleware(({ compression }) => {
@@ -77,7 +77,9 @@ function parser(words: readonly string[], context: Context) {
     })
     .usage('$0 <command>\n\nReads, writes, checks and repairs the store in the directory DIR.')
     .command(COMMANDS.map((command) => command(context)) as CommandModule[])
-    .epilogue('Exit codes: 0 (done), 1 (not found, damaged, or failed), 2 (wrong usage).')
+    .epilogue(
+      'Exit codes: 0 (done), 1 (not found, damaged, or failed), 2 (wrong usage), 130 (interrupted).',
+    )
     .demandCommand(1);
 }
 

@@ -97,7 +97,7 @@ export const dumpCommand: CommandModule<ClusterArguments, DumpArguments> = {
       .options(dumpFlags(FORMAT))
       .option('partial', PARTIAL)
       .example([
-        ['$0 dump --out backup.jsonl', ''],
+        ['$0 dump --out dump.jsonl', ''],
         ['$0 dump | head', ''],
         ['$0 dump --stale --endpoints 127.0.0.1:9002', 'what that node holds'],
       ]) as unknown as Argv<DumpArguments>,
