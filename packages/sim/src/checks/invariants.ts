@@ -126,6 +126,13 @@ export class Invariants {
     return this.#committed.length - 1;
   }
 
+  /** Takes the applied entries of a prepared store as committed, before they are purged. */
+  adopt(store: Store): void {
+    const { appliedIndex, log } = store;
+    this.#noteCommit('a prepared store', store, 0, appliedIndex, log.termAt(appliedIndex));
+    this.ledger.follow(store, appliedIndex, this.#components.now);
+  }
+
   /** Forgets a machine with a new, empty disk. */
   forget(machine: Machine): void {
     this.#known.delete(machine);

@@ -45,11 +45,11 @@ class CompressionRun {
 
   /** Gives the machines the disks of a cluster of an old cluster version. */
   async prepare(): Promise<void> {
-    const { machines, life, dice } = this.cluster;
+    const { machines, life, dice, invariants } = this.cluster;
     const parts = { clock: life.clock, random: dice.random };
     const vfs = new MemVfs(parts);
-    const open = ({ id }: Machine) =>
-      LogStore.open(`/data/node-${id}`, { replicated: true }, { ...parts, vfs });
+    const options = { replicated: true, compression: false };
+    const open = ({ id }: Machine) => LogStore.open(`/data/node-${id}`, options, { ...parts, vfs });
     const stores = await Promise.all(machines.map(open));
     const members = machines.map(({ id, address }, at) => {
       return { id, address, instance: stores[at]!.log.storeId };
@@ -57,13 +57,23 @@ class CompressionRun {
     this.#isFirstVersion = dice.chance(0.5);
     const level = this.#isFirstVersion ? 1 : VERSION_FOR.compression - 1;
     for (let at = 1; at <= KEYS; at++) this.#values.set(`k${at}`, payloadOf(`old${at}`, 300));
+    const configuration = firstConfiguration('c', members, level);
+    const base = { index: 2, term: 1, configuration: { index: 1, configuration } };
     for (const [at, store] of stores.entries()) {
-      await new RaftLog(store).bootstrap(firstConfiguration('c', members, level));
+      const log = new RaftLog(store);
+      await log.bootstrap(configuration);
       const entry = new EntryBatchBuilder(2, 1);
       for (const [key, value] of this.#values) entry.put(toBytes(key), value);
       if (this.#isFirstVersion) entry.put(RESERVED.key, toBytes('mine'));
       entry.endEntry();
       await store.log.whenFlushed(store.log.append(entry.finish()));
+      // Compaction rewrites only sealed files below the floor. Before the raise, no client
+      // can write, so nothing else would seal a file or raise the floor.
+      store.log.setCommit(base.index);
+      store.apply(base.index);
+      invariants.adopt(store);
+      await store.log.rollOver();
+      await store.setFloor(log.floorOf(base));
       await store.close();
       const machine = machines[at]!;
       for (const path of vfs.paths.filter((one) => one.includes(`/node-${machine.id}/`))) {
@@ -160,6 +170,9 @@ class CompressionRun {
       });
     });
     await this.#compact([leader], false);
+    if (leader.store!.stats().compaction.bytesWritten === 0) {
+      throw new Error(`${leader.name} had nothing to compact before the raise`);
+    }
     const others = cluster.machines.filter((one) => one !== leader);
     while (leaderOf(others) === undefined) await cluster.sleep(20);
     await cluster.sleep(100);
