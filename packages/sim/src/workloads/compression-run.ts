@@ -2,7 +2,7 @@ import { equalBytes, isDleError, toBytes } from '@dle/common';
 import { RaftLog } from '@dle/raft';
 import { firstConfiguration, VERSION_FOR } from '@dle/server/internal';
 import { payloadOf } from '@dle/server/testing';
-import { LogStore } from '@dle/storage';
+import { type Floor, LogStore } from '@dle/storage';
 import { EntryBatchBuilder } from '@dle/storage/internal';
 import { MemVfs } from '@dle/storage/testing';
 import { compressedFiles, hasDictionary } from '../checks/compressed-files.js';
@@ -45,7 +45,7 @@ class CompressionRun {
 
   /** Gives the machines the disks of a cluster of an old cluster version. */
   async prepare(): Promise<void> {
-    const { machines, life, dice, invariants } = this.cluster;
+    const { machines, life, dice } = this.cluster;
     const parts = { clock: life.clock, random: dice.random };
     const vfs = new MemVfs(parts);
     const options = { replicated: true, compression: false };
@@ -58,22 +58,12 @@ class CompressionRun {
     const level = this.#isFirstVersion ? 1 : VERSION_FOR.compression - 1;
     for (let at = 1; at <= KEYS; at++) this.#values.set(`k${at}`, payloadOf(`old${at}`, 300));
     const configuration = firstConfiguration('c', members, level);
+    const lagging = dice.pick(machines);
     const base = { index: 2, term: 1, configuration: { index: 1, configuration } };
     for (const [at, store] of stores.entries()) {
       const log = new RaftLog(store);
       await log.bootstrap(configuration);
-      const entry = new EntryBatchBuilder(2, 1);
-      for (const [key, value] of this.#values) entry.put(toBytes(key), value);
-      if (this.#isFirstVersion) entry.put(RESERVED.key, toBytes('mine'));
-      entry.endEntry();
-      await store.log.whenFlushed(store.log.append(entry.finish()));
-      // Compaction rewrites only sealed files below the floor. Before the raise, no client
-      // can write, so nothing else would seal a file or raise the floor.
-      store.log.setCommit(base.index);
-      store.apply(base.index);
-      invariants.adopt(store);
-      await store.log.rollOver();
-      await store.setFloor(log.floorOf(base));
+      if (machines[at] !== lagging) await this.#fill(store, log.floorOf(base));
       await store.close();
       const machine = machines[at]!;
       for (const path of vfs.paths.filter((one) => one.includes(`/node-${machine.id}/`))) {
@@ -82,13 +72,33 @@ class CompressionRun {
         await file.close();
       }
     }
-    this.#lostRaise = this.#loseRaise();
+    this.#lostRaise = this.#loseRaise(lagging).finally(() => this.cluster.network.links.heal());
+    // `run` reports a failure, but begins only when the cluster serves.
+    this.#lostRaise.catch(() => {});
+  }
+
+  /**
+   * Writes the old keys. Compaction rewrites only sealed files below the floor. Before the raise,
+   * no client can write, so nothing else would seal a file or raise the floor.
+   */
+  async #fill(store: LogStore, floor: Floor): Promise<void> {
+    const entry = new EntryBatchBuilder(floor.index, floor.term);
+    for (const [key, value] of this.#values) entry.put(toBytes(key), value);
+    if (this.#isFirstVersion) entry.put(RESERVED.key, toBytes('mine'));
+    entry.endEntry();
+    await store.log.whenFlushed(store.log.append(entry.finish()));
+    store.log.setCommit(floor.index);
+    store.apply(floor.index);
+    this.cluster.invariants.adopt(store);
+    await store.log.rollOver();
+    await store.setFloor(floor);
   }
 
   /** Returns how many files had a dictionary when they were read cold. */
   async run(): Promise<number> {
     const { cluster } = this;
     await this.#lostRaise;
+    await cluster.serving();
     await this.#sendSnapshot();
     await this.#compact(cluster.machines, true);
     const dictionaries = await this.#readCold(cluster.dice.pick(cluster.machines));
@@ -152,9 +162,14 @@ class CompressionRun {
     await client.close();
   }
 
-  /** Cuts the first leader off with the new cluster version in its log. Another one replaces that. */
-  async #loseRaise(): Promise<void> {
+  /**
+   * Cuts the first leader off with the new cluster version in its log. Another one replaces that,
+   * and can commit nothing before `lagging` has a snapshot of the old version.
+   */
+  async #loseRaise(lagging: Machine): Promise<void> {
     const { cluster } = this;
+    /** The compressed bytes of `lagging` at the moment when it has installed its snapshot. */
+    let installed: number | undefined;
     const hasRaised = ({ node }: Machine): boolean => {
       const members = node?.internals.consensus?.raft.core.configuration?.configuration.members;
       return (members as { level?: number } | undefined)?.level === VERSION_FOR.compression;
@@ -162,6 +177,8 @@ class CompressionRun {
     const leader = await new Promise<Machine>((resolve) => {
       let first: Machine | undefined;
       cluster.watch(() => {
+        const { store } = lagging;
+        if (store?.floor.index) installed ??= store.stats().compression!.bytes;
         if (first !== undefined) return;
         first = cluster.machines.find(hasRaised);
         if (first === undefined) return;
@@ -174,10 +191,9 @@ class CompressionRun {
       throw new Error(`${leader.name} had nothing to compact before the raise`);
     }
     const others = cluster.machines.filter((one) => one !== leader);
-    while (leaderOf(others) === undefined) await cluster.sleep(20);
+    while (leaderOf(others) === undefined || installed === undefined) await cluster.sleep(20);
+    if (installed > 0) throw new Error(`${lagging.name} compresses a snapshot before the raise`);
     await cluster.sleep(100);
-    cluster.network.links.heal();
-    await cluster.serving();
   }
 
   async #compact(machines: readonly Machine[], isCompressed: boolean): Promise<void> {
