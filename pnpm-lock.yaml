@@ -37,8 +37,8 @@ importers:
         specifier: 1.2.2
         version: 1.2.2
       fast-check:
-        specifier: 4.10.2
-        version: 4.10.2
+        specifier: 5.0.1
+        version: 5.0.1
       knip:
         specifier: 6.63.0
         version: 6.63.0
@@ -262,8 +262,8 @@ importers:
         specifier: 1.19.0
         version: 1.19.0
       fast-check:
-        specifier: 4.10.2
-        version: 4.10.2
+        specifier: 5.0.1
+        version: 5.0.1
       ioredis:
         specifier: 6.2.0
         version: 6.2.0
@@ -358,8 +358,8 @@ importers:
         specifier: 17.0.35
         version: 17.0.35
       fast-check:
-        specifier: 4.10.2
-        version: 4.10.2
+        specifier: 5.0.1
+        version: 5.0.1
     publishDirectory: .pack
 
   packages/client:
@@ -387,8 +387,8 @@ importers:
         specifier: 17.0.35
         version: 17.0.35
       fast-check:
-        specifier: 4.10.2
-        version: 4.10.2
+        specifier: 5.0.1
+        version: 5.0.1
     publishDirectory: .pack
 
   packages/common:
@@ -443,8 +443,8 @@ importers:
         version: 2.1.6
     devDependencies:
       fast-check:
-        specifier: 4.10.2
-        version: 4.10.2
+        specifier: 5.0.1
+        version: 5.0.1
     publishDirectory: .pack
 
   packages/playground:
@@ -478,8 +478,8 @@ importers:
         version: link:../net
     devDependencies:
       fast-check:
-        specifier: 4.10.2
-        version: 4.10.2
+        specifier: 5.0.1
+        version: 5.0.1
     publishDirectory: .pack
 
   packages/raft:
@@ -501,8 +501,8 @@ importers:
         version: 2.1.6
     devDependencies:
       fast-check:
-        specifier: 4.10.2
-        version: 4.10.2
+        specifier: 5.0.1
+        version: 5.0.1
     publishDirectory: .pack
 
   packages/redis:
@@ -518,8 +518,8 @@ importers:
         specifier: workspace:*
         version: link:../harness
       fast-check:
-        specifier: 4.10.2
-        version: 4.10.2
+        specifier: 5.0.1
+        version: 5.0.1
     publishDirectory: .pack
 
   packages/sim:
@@ -571,8 +571,8 @@ importers:
         specifier: 17.0.35
         version: 17.0.35
       fast-check:
-        specifier: 4.10.2
-        version: 4.10.2
+        specifier: 5.0.1
+        version: 5.0.1
       node-api-headers:
         specifier: 1.9.0
         version: 1.9.0
@@ -594,8 +594,8 @@ importers:
         version: link:../raft
     devDependencies:
       fast-check:
-        specifier: 4.10.2
-        version: 4.10.2
+        specifier: 5.0.1
+        version: 5.0.1
       vitest:
         specifier: 4.1.12
         version: 4.1.12(@opentelemetry/api@1.10.0)(@types/node@26.6.13)(vite@8.4.6(@types/node@26.6.13)(esbuild@0.28.2)(jiti@2.7.0)(terser@5.51.4)(tsx@4.23.18)(yaml@2.9.1))
@@ -2448,9 +2448,9 @@ packages:
   extend@3.0.2:
     resolution: {integrity: sha512-fjquC59cD7CyW6urNXK0FBufkZcoiGG80wTuPujX590cB5Ttln20E2UB4S/WARVqhXffZl2LNgS+gQdPIIim/g==}
 
-  fast-check@4.10.2:
-    resolution: {integrity: sha512-iK2f+YrcmoeGqk6fA0ea2bptcu/itMIm4NfEozq6N25+aG6h7s5HZbB/k1aV7b5w5sFLMCbbtRUsTVR+BgC3xw==}
-    engines: {node: '>=12.17.0'}
+  fast-check@5.0.1:
+    resolution: {integrity: sha512-QhqzI5HwDBlYie0+RelgFvb/M8vadSaq23nAGsVU8KDYrVAog+2xMJ7OOLLhQEsCR4hjQ+UMSNMXaBBnKjZ7fA==}
+    engines: {node: '>=22.12.0'}
 
   fast-decode-uri-component@1.0.1:
     resolution: {integrity: sha512-WKgKWg5eUxvRZGwW8FvfbaH7AXSh2cL+3j5fMGzUMCxWBJ3dV3a7Wz8y2f/uQ0e3B6WmodD3oS54jTQ9HVTIIg==}
@@ -5555,7 +5555,7 @@ snapshots:
 
   extend@3.0.2: {}
 
-  fast-check@4.10.2:
+  fast-check@5.0.1:
     dependencies:
       pure-rand: 8.4.2
 
