@@ -254,6 +254,11 @@ describe('text', () => {
     expect(findings(textProblems, files)).toEqual([expect.stringMatching(/^a.ts:2: fails in/)]);
   });
 
+  test('a property that is not awaited is found', () => {
+    const files = { 'a.test.ts': '  await fc.assert(a);\n  fc.assert(b);\n' };
+    expect(findings(textProblems, files)).toEqual([expect.stringMatching(/^a.test.ts:2: .*await/)]);
+  });
+
   test('long lines of code are found, but not in Markdown and data', () => {
     const long = 'x'.repeat(101);
     const files = { 'a.ts': `${'x'.repeat(100)}\n${long}\n`, 'b.md': long, 'c.json': `"${long}"` };

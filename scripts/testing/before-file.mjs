@@ -1,6 +1,6 @@
 /** Runs in the worker before each test file. */
 import { sep } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect } from 'vitest';
 
 // Property tests have the same cases in each run with the same rotation, which `.ci/run` takes from

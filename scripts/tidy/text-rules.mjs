@@ -24,6 +24,9 @@ const PACKED_FIELDS = /^\s*\.\.\.\{.*\},$/;
 /** Finds `pathname` of a module's URL, in which spaces and umlauts are still percent-encoded. */
 const ENCODED_PATH = /import\.meta\.url\)\.pathname/;
 
+/** A property test whose promise is dropped passes whatever it finds. */
+const DROPPED_PROPERTY = /^\s*fc\.assert\(/;
+
 /**
  * @param {import('./tree.mjs').Tree} tree
  * @returns {Generator<import('./tree.mjs').Problem>}
@@ -38,6 +41,10 @@ export function* textProblems(tree) {
       }
       if (ENCODED_PATH.test(text)) {
         const message = 'fails in a folder with a space in its name: use fileURLToPath';
+        yield { file: path, line: index + 1, message };
+      }
+      if (DROPPED_PROPERTY.test(text)) {
+        const message = 'the test ends before this property is checked: add await';
         yield { file: path, line: index + 1, message };
       }
       if (CODE.test(path) && PACKED_FIELDS.test(text)) {

@@ -1,5 +1,5 @@
 import { toBytes } from '@dle/common';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type ReadOptions, readRecords } from '../src/index.js';
 import { type FormatName, writerFor } from '../src/records/formats.js';
@@ -109,7 +109,7 @@ describe.each(['tsv', 'csv', 'json', 'jsonl'] as const)('%s', (format) => {
     const options = { numRuns: 300 };
     const pieceBytes = fc.integer({ min: 1, max: 40 });
     const paths = fc.constantFrom(`dump.${format}`, '-');
-    const property = fc.asyncProperty(pairs(content), pieceBytes, paths, async (...given) => {
+    const property = fc.property(pairs(content), pieceBytes, paths, async (...given) => {
       const [records, bytes, path] = given;
       const file = write(format, records);
       async function* chunks() {

@@ -1,6 +1,6 @@
 import { inspect } from 'node:util';
 import { bytesOf } from '@dle/common/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { bytes, type Codec, json, msgpack, utf8 } from '../src/index.js';
 
@@ -73,7 +73,7 @@ it.each<[string, Codec<unknown>]>([
   ['msgpack()', msgpack()],
   ['utf8', utf8],
   ['bytes', bytes],
-])('%s returns each built-in type as the manual says, or refuses it', (_, codec) => {
+])('%s returns each built-in type as the manual says, or refuses it', async (_, codec) => {
   const property = fc.property(anyValue, (value) => {
     let stored: Uint8Array;
     try {
@@ -84,13 +84,13 @@ it.each<[string, Codec<unknown>]>([
     expect(shown(codec.decode(stored))).toBe(shown(documented(value)));
   });
   const examples = BUILT_IN.flatMap((one): [unknown][] => [[one], [{ list: [one] }]]);
-  fc.assert(property, { numRuns: 3_000, examples });
+  await fc.assert(property, { numRuns: 3_000, examples });
 });
 
 it.each([
   ['json()', json()],
   ['msgpack()', msgpack()],
-])('%s accepts plain data, and refuses a cycle', (_, codec) => {
+])('%s accepts plain data, and refuses a cycle', async (_, codec) => {
   const cycle: unknown[] = [];
   cycle.push(cycle);
   expect(() => codec.encode(cycle)).toThrow();
@@ -99,5 +99,5 @@ it.each([
     fc.pre(!source.includes('"__proto__"'));
     expect(JSON.stringify(codec.decode(store(codec, JSON.parse(source))))).toBe(source);
   });
-  fc.assert(property, { examples: [[JSON.stringify(wide)]] });
+  await fc.assert(property, { examples: [[JSON.stringify(wide)]] });
 });

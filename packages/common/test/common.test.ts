@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { crc32 as zlibCrc32 } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   bytesOf,
@@ -42,8 +42,8 @@ describe('crc32', () => {
     expect(crc32(toBytes('123456789'))).toBe(0xcbf43926);
   });
 
-  it('returns the same as zlib for short and long data', () => {
-    fc.assert(
+  it('returns the same as zlib for short and long data', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 600 }), fc.nat(600), (bytes, cut) => {
         const seed = crc32(bytes.subarray(0, cut));
         expect(crc32(bytes)).toBe(zlibCrc32(bytes));
@@ -64,9 +64,9 @@ describe('crc32', () => {
 });
 
 describe('64-bit numbers', () => {
-  it('are written and read as little-endian', () => {
+  it('are written and read as little-endian', async () => {
     const view = new DataView(new ArrayBuffer(8));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.maxSafeNat(), (value) => {
         writeUint64(view, 0, value);
         expect(readUint64(view, 0)).toBe(value);
@@ -160,10 +160,10 @@ describe('bytes', () => {
     expect(compareBytes(Uint8Array.of(1), Uint8Array.of(1, 0))).toBeLessThan(0);
   });
 
-  it('are compared as Buffer.compare does, short or long', () => {
+  it('are compared as Buffer.compare does, short or long', async () => {
     const bytes = fc.uint8Array({ maxLength: 40, size: 'max' });
     const end = fc.uint8Array({ maxLength: 3 });
-    fc.assert(
+    await fc.assert(
       fc.property(bytes, end, end, (shared, one, other) => {
         const [a, b] = [concatBytes([shared, one]), concatBytes([shared, other])];
         expect(compareBytes(a, b)).toBe(Buffer.compare(a, b));

@@ -1,5 +1,5 @@
 import { DleError, MAX_KEY_BYTES, MAX_VALUE_BYTES, type StoredBytes } from '@dle/common';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   addMemberRequest,
@@ -75,8 +75,8 @@ function codeOf(action: () => unknown): string {
 }
 
 describe('requests', () => {
-  it('are decoded as they were encoded', () => {
-    fc.assert(
+  it('are decoded as they were encoded', async () => {
+    await fc.assert(
       fc.property(bytes, fc.constantFrom(...READ_LEVELS), (key, level) => {
         const del = parseRequest(...arrive(delRequest(key)));
         expect(del).toMatchObject({ op: 'del', key, forwarded: false });
@@ -104,10 +104,10 @@ describe('requests', () => {
     }
   });
 
-  it('with one or many puts are decoded as they were encoded, also when forwarded', () => {
+  it('with one or many puts are decoded as they were encoded, also when forwarded', async () => {
     const long = fc.uint8Array({ minLength: 100, maxLength: 300 });
     const put = fc.tuple(fc.oneof(bytes, long), fc.oneof(bytes, long));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(put, { minLength: 1, maxLength: 20 }), (drawn) => {
         const puts = drawn.map(([key, value]) => newPut(key, value));
         const request = parseRequest(...arrive(putRequest(puts))) as PutRequest;
@@ -158,8 +158,8 @@ describe('requests', () => {
     expect(codeOf(() => parseRequest(get, longKey))).toBe('DLE_KEY_TOO_LARGE');
   });
 
-  it('are refused if the checksum does not match key and value', () => {
-    fc.assert(
+  it('are refused if the checksum does not match key and value', async () => {
+    await fc.assert(
       fc.property(
         bytes,
         bytes,
@@ -262,7 +262,7 @@ describe('requests', () => {
     expect(codeOf(parse)).toBe('DLE_INVALID_ARGUMENT');
   });
 
-  it('of random content lead to a request or a DleError', () => {
+  it('of random content lead to a request or a DleError', async () => {
     const likely = fc.record(
       {
         op: fc.constantFrom(
@@ -285,7 +285,7 @@ describe('requests', () => {
       },
       { requiredKeys: ['op'] },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(likely, fc.constant({}), fc.anything()), bytes, (control, raw) => {
         try {
           parseRequest(control, raw);
@@ -300,8 +300,8 @@ describe('requests', () => {
 });
 
 describe('results', () => {
-  it('are decoded as they were encoded', () => {
-    fc.assert(
+  it('are decoded as they were encoded', async () => {
+    await fc.assert(
       fc.property(fc.maxSafeNat(), fc.boolean(), fc.option(bytes), (index, existed, found) => {
         const leader = existed ? '127.0.0.1:9001' : undefined;
         const value = found ?? undefined;
@@ -332,7 +332,7 @@ describe('results', () => {
     expect(parseStatus(changing)).toEqual(changing);
   });
 
-  it('that are invalid fail with DLE_FORMAT', () => {
+  it('that are invalid fail with DLE_FORMAT', async () => {
     const parsers = [
       ...[parsePutResult, parseDelResult, parseGetResult, parseDumpPage, parseStatus],
       ...[parseChangeResult, parseTransferResult],
@@ -348,7 +348,7 @@ describe('results', () => {
       },
       { requiredKeys: [] },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.constantFrom(...parsers),
         fc.oneof(likely, fc.anything()),
@@ -372,8 +372,8 @@ describe('results', () => {
 });
 
 describe('pages of a dump', () => {
-  it('contain the pairs that were added', () => {
-    fc.assert(
+  it('contain the pairs that were added', async () => {
+    await fc.assert(
       fc.property(pairs, (all) => {
         const writer = new PairsWriter(MAX_DUMP_PAGE_BYTES);
         for (const { key, value } of all) expect(writer.add(key, value)).toBe(true);
@@ -385,8 +385,8 @@ describe('pages of a dump', () => {
     );
   });
 
-  it('do not exceed the requested size, except for a single pair', () => {
-    fc.assert(
+  it('do not exceed the requested size, except for a single pair', async () => {
+    await fc.assert(
       fc.property(pairs, fc.integer({ min: 1, max: 200 }), (all, maxBytes) => {
         const writer = new PairsWriter(maxBytes);
         let expected = 0;

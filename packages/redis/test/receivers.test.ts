@@ -2,7 +2,7 @@ import { latin1 } from '@dle/common/internal';
 import { rounds, testSeeds } from '@dle/common/test-support';
 import { LuaTable, type Value } from '@dle/lua';
 import { toNumber } from '@dle/lua/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import type { Command, Protocol } from '../src/backend.js';
 import { KEY_COMMANDS } from '../src/commands/run-step.js';
@@ -110,8 +110,8 @@ function converted(reply: string): Plain {
   return value;
 }
 
-test('both receivers keep any items, however they are given', () => {
-  fc.assert(
+test('both receivers keep any items, however they are given', async () => {
+  await fc.assert(
     fc.property(items, (item) => {
       const [writer, receiver] = [new RespWriter(2), new LuaReceiver(2)];
       give(writer, item);

@@ -1,5 +1,5 @@
 import { latin1 } from '@dle/common/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { Step } from '../src/backend.js';
 import { mayPop, Removals } from '../src/commands/removals.js';
@@ -65,9 +65,9 @@ const taking = fc.oneof(
   ),
 );
 
-it('undoing a script or transaction that takes elements restores its keys', () => {
+it('undoing a script or transaction that takes elements restores its keys', async () => {
   const parts = fc.array(taking, { minLength: 1, maxLength: 5 });
-  fc.assert(
+  await fc.assert(
     fc.property(parts, fc.boolean(), fc.constantFrom(2, 3), (lines, isScript, protocol) => {
       const store = filled();
       const before = SHOW.map((line) => store.run(line));

@@ -1,5 +1,5 @@
 import { rounds } from '@dle/common/test-support';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Command } from '../src/index.js';
 import { RequestParser } from '../src/protocol/request-parser.js';
@@ -39,8 +39,8 @@ function cut(bytes: Buffer, places: readonly number[]): Buffer[] {
   return sorted.slice(1).map((end, at) => bytes.subarray(sorted[at], end));
 }
 
-test('commands that arrive in pieces are the same commands', () => {
-  fc.assert(
+test('commands that arrive in pieces are the same commands', async () => {
+  await fc.assert(
     fc.property(fc.array(COMMAND), fc.array(fc.nat(2_000)), (commands, places) => {
       const bytes = Buffer.concat(commands.map(encode));
       const expected = commands.map((words) =>
@@ -53,7 +53,7 @@ test('commands that arrive in pieces are the same commands', () => {
   );
 });
 
-test('damaged commands in pieces give the same commands and the same error', () => {
+test('damaged commands in pieces give the same commands and the same error', async () => {
   const piece = fc.constantFrom(
     '*',
     '$',
@@ -69,7 +69,7 @@ test('damaged commands in pieces give the same commands and the same error', () 
     'a',
     '3',
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(piece), fc.array(fc.nat(2_000)), (pieces, places) => {
       const bytes = Buffer.from(pieces.join(''));
       expect(parse(cut(bytes, places))).toEqual(parse([bytes]));
@@ -92,10 +92,10 @@ test('a command that is too large is dropped, and the next one is found', () => 
   expect(parser.next()?.map(String)).toEqual(['PING']);
 });
 
-test('long words stay whole although the socket reuses each chunk that the parser copies', () => {
+test('long words stay whole although the socket reuses each chunk that the parser copies', async () => {
   const lengths = fc.array(fc.oneof(fc.nat(20), fc.nat(300_000)), { minLength: 1, maxLength: 3 });
   const commands = fc.array(lengths, { maxLength: 3 });
-  fc.assert(
+  await fc.assert(
     fc.property(commands, fc.integer({ min: 1_000, max: 70_000 }), (shapes, size) => {
       const sent = Buffer.concat(
         shapes.map((shape) => encode(shape.map((length) => Buffer.alloc(length, `${length},`)))),

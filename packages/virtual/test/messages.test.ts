@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { MessageShuffle } from '../src/network/messages.js';
 
@@ -37,8 +37,8 @@ describe('messages in flight', () => {
   const stream = Buffer.concat(frames);
   const cuts = fc.array(fc.integer({ min: 1, max: 300 }), { minLength: 1, maxLength: 20 });
 
-  it('arrive unchanged, however they are split', () => {
-    fc.assert(
+  it('arrive unchanged, however they are split', async () => {
+    await fc.assert(
       fc.property(cuts, (lengths) => {
         const shuffle = new MessageShuffle({ isDoubled: () => false, isOvertaken: () => false });
         expect(pass(shuffle, stream, lengths).equals(stream)).toBe(true);
@@ -46,8 +46,8 @@ describe('messages in flight', () => {
     );
   });
 
-  it('and no other frames, can arrive twice', () => {
-    fc.assert(
+  it('and no other frames, can arrive twice', async () => {
+    await fc.assert(
       fc.property(cuts, (lengths) => {
         const shuffle = new MessageShuffle({ isDoubled: () => true, isOvertaken: () => false });
         const [one, two, three, four, five] = frames;
@@ -57,8 +57,8 @@ describe('messages in flight', () => {
     );
   });
 
-  it('and no other frames, can be overtaken by the next one', () => {
-    fc.assert(
+  it('and no other frames, can be overtaken by the next one', async () => {
+    await fc.assert(
       fc.property(cuts, (lengths) => {
         const shuffle = new MessageShuffle({ isDoubled: () => false, isOvertaken: () => true });
         const [one, two, three, four, five] = frames;

@@ -1,6 +1,6 @@
 import { Dice } from '@dle/common/testing';
 import type { Socket, Sockets } from '@dle/net';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { NetworkPlan } from '../src/network/network-plan.js';
 import { addressOf, VirtualNetwork } from '../src/network/virtual-network.js';
@@ -81,7 +81,7 @@ describe('the virtual network', () => {
     });
     const parts = fc.array(fc.uint8Array({ maxLength: 2_000 }), { maxLength: 10 });
     await fc.assert(
-      fc.asyncProperty(fc.nat(), plans, parts, async (seed, plan, written) => {
+      fc.property(fc.nat(), plans, parts, async (seed, plan, written) => {
         const pair = new Pair(seed, { ...plan, giveUpMs: 1_000_000 });
         await pair.open();
         let taken = 0;

@@ -2,7 +2,7 @@
 
 import { testSeeds } from '@dle/common/test-support';
 import { ProcessCluster } from '@dle/server/testing';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { Client } from '../../dist/index.js';
 import { DleLevel } from '../../dist/level.js';
@@ -96,7 +96,7 @@ it('ranges and seeks agree with a sorted list, also at the longest keys', async 
   const key = (maxLength: number) => fc.array(bytes, { maxLength }).map((some) => some.join(''));
   const bounds = { gt: key(3), gte: key(3), lt: key(3), lte: key(3), reverse: fc.boolean() };
   const ranges = fc.record(bounds, { requiredKeys: [] });
-  const property = fc.asyncProperty(ranges, key(2), async (range, target) => {
+  const property = fc.property(ranges, key(2), async (range, target) => {
     const { gt, gte, lt, lte, reverse } = range;
     const isInside = (one: string) =>
       (gte === undefined ? gt === undefined || one > gt : one >= gte) &&

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { testSeeds } from '@dle/common/test-support';
 import { ProcessCluster } from '@dle/server/testing';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { type Client, DELETE_KEY, json, open, utf8 } from '../../dist/index.js';
 import { opened, PACKAGE } from './support.js';
@@ -63,7 +63,7 @@ describe.each(Object.keys(PLACES) as (keyof typeof PLACES)[])('in %s', (name) =>
     const range = fc.record({ prefix: key, gt: key, lte: key }, { requiredKeys: [] });
     const space = db.space('model/', json<number>());
     const model = new Map<string, number>();
-    const property = fc.asyncProperty(fc.array(write), range, async (writes, bounds) => {
+    const property = fc.property(fc.array(write), range, async (writes, bounds) => {
       const results = writes.map(async ([call, at, value]) => {
         const before = model.get(at);
         if (call === 'del') model.delete(at);

@@ -3,7 +3,7 @@ import { EMPTY_BYTES } from '@dle/common/internal';
 import { LogStore } from '@dle/storage';
 import { EntryBatchBuilder } from '@dle/storage/internal';
 import { onVirtualTime } from '@dle/virtual/testing';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { BackupParts, MAX_SKIP } from '../../src/state/replica/backup-parts.js';
 import { virtualDisk } from '../support/virtual-cluster.js';
@@ -32,7 +32,7 @@ it('requests that skip parts get the right ones in any order, and when repeated'
   };
   const request = fc.tuple(fc.nat(KEYS.length), fc.constantFrom(1, 3), fc.nat(MAX_SKIP));
   await fc.assert(
-    fc.asyncProperty(fc.array(request), async (requests) => {
+    fc.property(fc.array(request), async (requests) => {
       await Promise.all(requests.map(check));
     }),
     { numRuns: 20 },

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { counterProblem } from '../../src/testing/history/counter.js';
 import type { Operation } from '../../src/testing/history/history.js';
@@ -62,9 +62,9 @@ describe('the checker of counters', () => {
     expect(hasExplanation(operations)).toBe(false);
   });
 
-  it('agrees with a search of every order for short histories', () => {
+  it('agrees with a search of every order for short histories', async () => {
     const verdicts = { true: 0, false: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(tinyHistory, (operations) => {
         const expected = hasExplanation(operations);
         verdicts[`${expected}`]++;

@@ -1,6 +1,6 @@
 // @module-tag long
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { counterExample } from '../../src/testing/history/counter-example.js';
 import { describeHistory } from '../../src/testing/history/describe-history.js';
@@ -256,9 +256,9 @@ describe('the linearizability checker', () => {
     expect(hasExplanation(operations)).toBe(false);
   });
 
-  it('agrees with a search of every order for short histories', () => {
+  it('agrees with a search of every order for short histories', async () => {
     const verdicts = { true: 0, false: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(tinyHistory, (operations) => {
         const expected = hasExplanation(operations);
         verdicts[`${expected}`]++;
@@ -269,9 +269,9 @@ describe('the linearizability checker', () => {
     expect(Math.min(verdicts.true, verdicts.false)).toBeGreaterThan(1_000);
   });
 
-  it('agrees with a search of every order for short histories with conditions', () => {
+  it('agrees with a search of every order for short histories with conditions', async () => {
     const verdicts = { true: 0, false: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(tinyConditions, (operations) => {
         const expected = hasExplanation(operations);
         verdicts[`${expected}`]++;
@@ -282,8 +282,8 @@ describe('the linearizability checker', () => {
     expect(Math.min(verdicts.true, verdicts.false)).toBeGreaterThan(2_000);
   });
 
-  it('accepts every history that was generated from an order, whatever its length', () => {
-    fc.assert(
+  it('accepts every history that was generated from an order, whatever its length', async () => {
+    await fc.assert(
       fc.property(trueHistory(400), (operations) => {
         expect(checkKey(operations)).toEqual({ kind: 'linearizable' });
       }),
@@ -299,8 +299,8 @@ describe('the linearizability checker', () => {
 });
 
 describe('a counter-example', () => {
-  it('is a part of the history and has no valid order', () => {
-    fc.assert(
+  it('is a part of the history and has no valid order', async () => {
+    await fc.assert(
       fc.property(tinyHistory, (operations) => {
         const verdict = checkKey(operations);
         fc.pre(verdict.kind === 'violation');
@@ -314,8 +314,8 @@ describe('a counter-example', () => {
     );
   });
 
-  it('has no valid order if operations have conditions', () => {
-    fc.assert(
+  it('has no valid order if operations have conditions', async () => {
+    await fc.assert(
       fc.property(tinyConditions, (operations) => {
         const verdict = checkKey(operations);
         fc.pre(verdict.kind === 'violation');
@@ -326,8 +326,8 @@ describe('a counter-example', () => {
     );
   });
 
-  it('shows the two writes and the stale read among hundreds of operations', () => {
-    const [history] = fc.sample(trueHistory(400), { numRuns: 1, seed: 7 });
+  it('shows the two writes and the stale read among hundreds of operations', async () => {
+    const [history] = await fc.sample(trueHistory(400), { numRuns: 1, seed: 7 });
     const end = Math.max(...history!.map(({ ended }) => (ended === NEVER ? 0 : ended)));
     const times = [1, 2, 3].map((later) => at(end + 2 * later, end + 2 * later + 1)) as [
       Times,

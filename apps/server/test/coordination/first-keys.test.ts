@@ -3,7 +3,7 @@ import { rounds } from '@dle/common/test-support';
 import { ManualClock } from '@dle/common/testing';
 import { LogStore } from '@dle/storage';
 import { MemVfs } from '@dle/storage/testing';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { FirstKeys, type FirstKeysSource } from '../../src/state/records/first-keys.js';
 import { firstKeysIn } from '../../src/state/records/latest-state.js';
@@ -15,7 +15,7 @@ const RANGES = [
   { gte: toBytes(''), lt: undefined },
 ];
 
-it('finds the first key of a range while keys come and go', () => {
+it('finds the first key of a range while keys come and go', async () => {
   const key = fc.tuple(fc.constantFrom('a', 'b', 'ab'), fc.nat(3_000)).map(([start, number]) => {
     return start + String(number).padStart(4, '0');
   });
@@ -63,7 +63,7 @@ it('finds the first key of a range while keys come and go', () => {
       }
     },
   );
-  fc.assert(property, { numRuns: rounds(100) });
+  await fc.assert(property, { numRuns: rounds(100) });
 });
 
 /** Queues that each have the keys from their head up to `length`. */

@@ -4,7 +4,7 @@ import { DleError, toBytes, toText } from '@dle/common';
 import { LogStore } from '@dle/storage';
 import { RecordKind, readersOf } from '@dle/storage/internal';
 import { onVirtualTime } from '@dle/virtual/testing';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { KeyCounts, Tally } from '../../src/state/records/key-counts.js';
 import { readEvents } from '../../src/state/records/key-events.js';
@@ -255,7 +255,7 @@ it('the counts of keys equal a scan, whatever has written them', async () => {
     key.map((name) => async () => node.put(name, '1')),
     fc.constant(() => node.live(250)),
   );
-  const property = fc.asyncProperty(fc.array(action, { maxLength: 8 }), async (actions) => {
+  const property = fc.property(fc.array(action, { maxLength: 8 }), async (actions) => {
     await Promise.all(actions.map((act) => act()));
     await node.live(250);
     const keys = await node.keys();

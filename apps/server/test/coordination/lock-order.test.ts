@@ -2,7 +2,7 @@ import { DleError, toBytes } from '@dle/common';
 import { rounds } from '@dle/common/test-support';
 import type { Operation, SessionCall } from '@dle/protocol';
 import { onVirtualTime } from '@dle/virtual/testing';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { type Reply, ScriptedNode, type TestSession } from './support/scripted-node.js';
 
@@ -206,7 +206,7 @@ function newClient(): Client {
 
 it('grants each lock to one client at a time, and finally to every waiting client', async () => {
   const events = fc.array(event, { minLength: 5, maxLength: 80 });
-  const property = fc.asyncProperty(events, async (all) => {
+  const property = fc.property(events, async (all) => {
     const run = new Run(await ScriptedNode.start());
     try {
       await run.begin();

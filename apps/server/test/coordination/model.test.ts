@@ -5,7 +5,7 @@ import { prefixEnd } from '@dle/common/internal';
 import { rounds } from '@dle/common/test-support';
 import type { Condition, Lifetime, Operation, OperationResult } from '@dle/protocol';
 import { onVirtualTime } from '@dle/virtual/testing';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { sessionKey } from '../../src/state/records/system-keys.js';
 import { type Expected, idOf, Model, type Step } from './support/model.js';
@@ -324,7 +324,7 @@ class Run {
     const { id } = this.#sessions[0]!;
     const refused = [put('a', '1', 'session'), { type: 'delete', key: sessionKey(id) } as const];
     const call = this.#sessions[0]!.call(8);
-    for (let code = ''; code !== 'DLE_INVALID_ARGUMENT'; ) {
+    for (let code = ''; code !== 'DLE_INVALID_ARGUMENT';) {
       code = await this.node.txn({ call, do: refused }).then(
         () => '',
         (thrown: DleError) => thrown.code,
@@ -423,18 +423,15 @@ function expected(step: Expected | undefined): unknown {
 }
 
 it('matches the model while requests are refused, repeated and lost', async () => {
-  const property = fc.asyncProperty(
-    fc.array(event, { minLength: 5, maxLength: 60 }),
-    async (events) => {
-      const run = new Run(await ScriptedNode.start());
-      try {
-        await run.begin();
-        for (const one of events) await run.do(one);
-        await run.end();
-      } finally {
-        await run.node.close();
-      }
-    },
-  );
+  const property = fc.property(fc.array(event, { minLength: 5, maxLength: 60 }), async (events) => {
+    const run = new Run(await ScriptedNode.start());
+    try {
+      await run.begin();
+      for (const one of events) await run.do(one);
+      await run.end();
+    } finally {
+      await run.node.close();
+    }
+  });
   await fc.assert(property, { numRuns: rounds(60), endOnFailure: false });
 });

@@ -1,5 +1,5 @@
 import { silentLogger } from '@dle/common';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import {
   canBeRepaired,
@@ -143,8 +143,8 @@ describe('the identity of a node', () => {
   });
 });
 
-it('a node can be repaired if the cluster has another voter', () => {
-  fc.assert(
+it('a node can be repaired if the cluster has another voter', async () => {
+  await fc.assert(
     fc.property(fc.uniqueArray(fc.integer({ min: 1, max: 9 }), { minLength: 1 }), (voters) => {
       const nothing = { addresses: [], termCeiling: 1, lastSegment: 0 };
       const identity: Identity = { ...WHO, ...nothing, voters };

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Member } from '../../src/base/shared/member.js';
 import { type Answer, type Decision, decide, metOf } from '../../src/cluster/formation/decide.js';
@@ -161,10 +161,10 @@ describe('decide', () => {
     expect(refusal(decide(member(3), answers(one, two)))).toBe('DLE_FOREIGN_CLUSTER');
   });
 
-  it('never lets two nodes form a cluster, whichever peers each of them knows', () => {
+  it('never lets two nodes form a cluster, whichever peers each of them knows', async () => {
     // Each node knows some peers. `infos` mixes what each node knew in different rounds.
     const knowledge = fc.array(fc.subarray([1, 2, 3, 4]), { minLength: 4, maxLength: 4 });
-    fc.assert(
+    await fc.assert(
       fc.property(knowledge, fc.array(fc.nat(3), { maxLength: 40 }), (peersOf, order) => {
         const met = new Map([1, 2, 3, 4].map((id) => [id, metOf(member(id))]));
         const formed: number[][] = [];

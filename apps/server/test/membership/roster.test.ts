@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Member } from '../../src/base/shared/member.js';
 import { Roster } from '../../src/cluster/peers/roster.js';
@@ -92,10 +92,10 @@ describe('a roster', () => {
     expect(roster.member(4)).toEqual(member(4));
   });
 
-  it('never reports a possible member as removed', () => {
+  it('never reports a possible member as removed', async () => {
     // Each configuration removes one id. Some configurations are committed, others are replaced.
     const step = fc.record({ leaves: fc.nat(6), back: fc.boolean(), commits: fc.boolean() });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 20 }), (steps) => {
         const roster = new Roster();
         const log = [{ ids: [1, 2, 3, 4, 5, 6, 7], retired: [] as number[] }];

@@ -2,7 +2,7 @@
 
 import { compareBytes, toBytes } from '@dle/common';
 import type { ClientRequest, KeyBounds, Transaction } from '@dle/protocol';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   authorize,
@@ -55,17 +55,17 @@ function isAllowed(judge: () => void): boolean {
 }
 
 describe.each(['read', 'write'] as const)('the right to %s', (verb) => {
-  it('covers exactly the keys that begin with a prefix', () => {
+  it('covers exactly the keys that begin with a prefix', async () => {
     const property = fc.property(prefixes, key, (granted, one) => {
       const may = new Permissions({ [verb]: granted });
       expect(isAllowed(() => may.requireKey(verb, one))).toBe(covers(granted, one));
       const other = verb === 'read' ? 'write' : 'read';
       expect(isAllowed(() => may.requireKey(other, one))).toBe(false);
     });
-    fc.assert(property, SETTINGS);
+    await fc.assert(property, SETTINGS);
   });
 
-  it('covers a range only if it covers each key in it', () => {
+  it('covers a range only if it covers each key in it', async () => {
     const property = fc.property(prefixes, range, fc.array(key), (granted, bounds, keys) => {
       const may = new Permissions({ [verb]: granted });
       fc.pre(isAllowed(() => may.requireRange(verb, bounds)));
@@ -75,10 +75,10 @@ describe.each(['read', 'write'] as const)('the right to %s', (verb) => {
         if (isWithin(bounds, one)) expect([hexOf(one), covers(granted, one)]).toContain(true);
       }
     });
-    fc.assert(property, { ...SETTINGS, maxSkipsPerRun: 1_000 });
+    await fc.assert(property, { ...SETTINGS, maxSkipsPerRun: 1_000 });
   });
 
-  it('covers each range within one of its prefixes', () => {
+  it('covers each range within one of its prefixes', async () => {
     const property = fc.property(prefixes, text, key, key, (granted, prefix, one, other) => {
       const may = new Permissions({ [verb]: [...granted, prefix] });
       const start = toBytes(prefix);
@@ -86,11 +86,11 @@ describe.each(['read', 'write'] as const)('the right to %s', (verb) => {
       const lt = Uint8Array.of(...start, ...other);
       expect(isAllowed(() => may.requireRange(verb, { gte, lt }))).toBe(true);
     });
-    fc.assert(property, SETTINGS);
+    await fc.assert(property, SETTINGS);
   });
 });
 
-it('a transaction needs the rights for all its operations, including those that are not executed', () => {
+it('a transaction needs the rights for all its operations, including those that are not executed', async () => {
   const property = fc.property(
     prefixes,
     prefixes,
@@ -109,7 +109,7 @@ it('a transaction needs the rights for all its operations, including those that 
       expect(isAllowed(() => authorizeTransaction(may, transaction))).toBe(isCovered);
     },
   );
-  fc.assert(property, SETTINGS);
+  await fc.assert(property, SETTINGS);
 });
 
 it('only an administrator can change members, roles and tokens', () => {

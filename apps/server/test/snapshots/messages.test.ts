@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   encodeSnapshotRequest,
@@ -12,8 +12,8 @@ const bytes = fc.uint8Array({ maxLength: 20 });
 const key = fc.option(bytes, { nil: undefined });
 
 describe('a snapshot message', () => {
-  it('is parsed as it was written', () => {
-    fc.assert(
+  it('is parsed as it was written', async () => {
+    await fc.assert(
       fc.property(
         whole,
         whole,
@@ -37,7 +37,7 @@ describe('a snapshot message', () => {
     );
   });
 
-  it('is refused if it is invalid', () => {
+  it('is refused if it is invalid', async () => {
     const values = fc.oneof(whole, fc.string(), fc.boolean(), fc.constant(null), fc.double());
     const ops = fc.constantFrom('snapshotBegin', 'snapshotChunk', 'snapshotFinish', 'other');
     const control = fc.record(
@@ -53,7 +53,7 @@ describe('a snapshot message', () => {
     );
     const refused = expect.objectContaining({ code: 'DLE_FORMAT' });
     const isWhole = (value: unknown) => Number.isSafeInteger(value) && Number(value) >= 0;
-    fc.assert(
+    await fc.assert(
       fc.property(ops, control, (op, fields) => {
         const { term, index, entryTerm, bytes: size, after, next } = fields;
         const isName = isWhole(term) && isWhole(index);

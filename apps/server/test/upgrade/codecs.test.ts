@@ -5,7 +5,7 @@ import { EventEmitter } from 'node:events';
 import { inspect } from 'node:util';
 import * as client from '@dle/client';
 import * as storage from '@dle/storage';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { previousRelease } from './releases.js';
 
@@ -85,7 +85,7 @@ describe.each(Object.entries(CURRENT))('%s', (_, current) => {
       expect(now.decode(stored(before, { [MARKED]: MARKED })!)).toEqual({ [MARKED]: MARKED });
     });
 
-    it('writes the same bytes as the previous release if those change nothing, and refuses all else', () => {
+    it('writes the same bytes as the previous release if those change nothing, and refuses all else', async () => {
       const property = fc.property(sample, (value) => {
         const bytes = stored(before, value);
         const isWhole = bytes !== undefined && shown(before.decode(bytes)) === shown(value);
@@ -95,7 +95,7 @@ describe.each(Object.entries(CURRENT))('%s', (_, current) => {
       });
       const samples = [...LEAVES, ...HOLDERS.flatMap((wrap) => LEAVES.map(wrap))];
       const examples = samples.map((one): [unknown] => [one]);
-      fc.assert(property, { numRuns: examples.length + 1_000, examples });
+      await fc.assert(property, { numRuns: examples.length + 1_000, examples });
     });
   });
 });

@@ -1,6 +1,6 @@
 import type { ReadOptions } from '@dle/cli-kit';
 import { DleError } from '@dle/common';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Loader, type LoaderOptions, loadFile, type PutClient } from '../../src/cli/loader.js';
 import type { CallOptions } from '../../src/index.js';
@@ -91,8 +91,9 @@ function load(loader: Loader, ...parts: readonly string[]): Promise<void> {
 describe('Loader', () => {
   it('stores every record, and the last line of a key wins', async () => {
     const lines = fc.array(fc.tuple(fc.constantFrom('a', 'b', 'c', 'd', 'e', 'f'), fc.nat(99)));
+    const endless = fc.iterator(fc.nat(99), { minLength: Number.POSITIVE_INFINITY });
     await fc.assert(
-      fc.asyncProperty(lines, fc.infiniteStream(fc.nat(99)), async (records, choices) => {
+      fc.property(lines, endless, async (records, choices) => {
         const client = new ScriptedClient();
         const loader = newLoader(client);
         const done = load(loader, records.map(([key, value]) => `${key}\t${value}\n`).join(''));

@@ -1,6 +1,6 @@
 import { DleError } from '@dle/common';
 import { ManualClock } from '@dle/common/testing';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Reply } from '../../src/index.js';
 import { MAX_PENDING_REQUESTS, PendingRequests } from '../../src/rpc/pending-requests.js';
@@ -46,11 +46,11 @@ test('a response with an unknown or settled id is ignored', async () => {
   expect(await answer).toBe(reply);
 });
 
-test('each request is settled exactly once, for random sequences of events', () => {
+test('each request is settled exactly once, for random sequences of events', async () => {
   const answered = (chance: number) =>
     fc.record({ answers: fc.constant(true), chance: fc.nat(chance) });
   const asked = fc.constant({ answers: false, chance: 0 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.oneof(asked, answered(1_000)), { maxLength: 300 }), (steps) => {
       const components = { clock: new ManualClock(), isReceiving: () => false };
       const pending = new PendingRequests(components);

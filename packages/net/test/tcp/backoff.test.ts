@@ -1,10 +1,10 @@
 import { SeededRandom } from '@dle/common';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { backoffMs } from '../../src/tcp/backoff.js';
 
-test('the delay is between 0 and a bound that doubles after each failure, up to the maximum', () => {
-  fc.assert(
+test('the delay is between 0 and a bound that doubles after each failure, up to the maximum', async () => {
+  await fc.assert(
     fc.property(
       fc.nat(),
       fc.integer({ min: 1, max: 1_000 }),

@@ -1,5 +1,5 @@
 import { DleError } from '@dle/common';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { pack } from 'msgpackr';
 import { describe, expect, test } from 'vitest';
 import type { Control } from '../../src/index.js';
@@ -50,7 +50,7 @@ describe('a control part is decoded as it was encoded', () => {
     expect(roundTrip({ value })).toEqual({ value });
   });
 
-  test('any plain map', () => {
+  test('any plain map', async () => {
     const key = fc.string({ maxLength: 40 }).filter((name) => name !== '__proto__');
     const values = [
       fc.maxSafeInteger(),
@@ -60,7 +60,7 @@ describe('a control part is decoded as it was encoded', () => {
       fc.uint8Array(),
     ];
     const value = fc.object({ key, values, maxDepth: 3, maxKeys: 20 }) as fc.Arbitrary<Control>;
-    fc.assert(
+    await fc.assert(
       fc.property(value, (control) => {
         expect(plain(roundTrip(control))).toEqual(plain(control));
       }),
@@ -135,8 +135,8 @@ describe('hostile control parts are harmless', () => {
     expect(({} as Control).evil).toBeUndefined();
   });
 
-  test('random bytes are decoded as a map or refused', () => {
-    fc.assert(
+  test('random bytes are decoded as a map or refused', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
         try {
           expect(Object.getPrototypeOf(decode(bytes))).toBe(Object.prototype);

@@ -2,7 +2,7 @@
 
 import { concatBytes, DleError, SeededRandom } from '@dle/common';
 import { testSeeds } from '@dle/common/test-support';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { encodeControl } from '../../src/wire/control.js';
 import { FrameKind } from '../../src/wire/frame.js';
@@ -92,8 +92,8 @@ function errorOf(action: () => unknown): DleError {
 }
 
 describe('the parser returns the same frames, however the stream is split', () => {
-  test('with random frames and chunks', () => {
-    fc.assert(
+  test('with random frames and chunks', async () => {
+    await fc.assert(
       fc.property(
         fc.array(anyFrame, { maxLength: 6 }),
         fc.array(fc.oneof(fc.integer({ min: 1, max: 40 }), fc.integer({ min: 1, max: 70_000 })), {
@@ -110,12 +110,12 @@ describe('the parser returns the same frames, however the stream is split', () =
     );
   });
 
-  test('also if the chunks are borrowed, and overwritten with frames left unread', () => {
+  test('also if the chunks are borrowed, and overwritten with frames left unread', async () => {
     const anyChunk = fc.record({
       size: fc.oneof(fc.integer({ min: 20, max: 200 }), fc.integer({ min: 1, max: 65_536 })),
       frames: fc.nat(3),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(anyFrame, { maxLength: 6 }),
         fc.array(anyChunk, { maxLength: 4 }),
@@ -146,8 +146,8 @@ describe('the parser returns the same frames, however the stream is split', () =
     );
   });
 
-  test('also if more data arrives between two frames', () => {
-    fc.assert(
+  test('also if more data arrives between two frames', async () => {
+    await fc.assert(
       fc.property(
         fc.array(anyFrame, { minLength: 2, maxLength: 4 }),
         fc.integer({ min: 300, max: 50_000 }),
@@ -169,8 +169,8 @@ describe('the parser returns the same frames, however the stream is split', () =
   });
 });
 
-test('a single flipped bit in a frame is detected', () => {
-  fc.assert(
+test('a single flipped bit in a frame is detected', async () => {
+  await fc.assert(
     fc.property(
       anyFrame.filter(({ raw }) => raw.length < 1_000),
       fc.nat(),

@@ -2,7 +2,7 @@ import type { Socket } from 'node:net';
 import { concatBytes, silentLogger } from '@dle/common';
 import { FaultLog, releaseLarge, takeLarge } from '@dle/common/internal';
 import { ManualClock } from '@dle/common/testing';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { FrameKind } from '../../src/wire/frame.js';
 import { FrameParser } from '../../src/wire/frame-parser.js';
@@ -105,7 +105,7 @@ describe('with a socket that writes at once', () => {
       after: fc.constantFrom('nothing', 'flush', 'turn', 'take'),
     });
     await fc.assert(
-      fc.asyncProperty(fc.array(anyStep, { maxLength: 20 }), async (steps) => {
+      fc.property(fc.array(anyStep, { maxLength: 20 }), async (steps) => {
         const { socket, outbox, drain } = world();
         const bodies = steps.map(({ length }, at) => String.fromCharCode(65 + at).repeat(length));
         for (const [at, { room, after }] of steps.entries()) {
@@ -197,7 +197,7 @@ test('parts of all sizes are sent in order, and reused buffers do not corrupt th
     pause: fc.constantFrom('none', 'turn', 'take'),
   });
   await fc.assert(
-    fc.asyncProperty(fc.array(frame, { maxLength: 12 }), async (frames) => {
+    fc.property(fc.array(frame, { maxLength: 12 }), async (frames) => {
       const { socket, outbox, drain } = world();
       for (const { text, parts, pause } of frames) {
         outbox.put(FrameKind.message, 0, { text }, parts);

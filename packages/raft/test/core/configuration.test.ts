@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   applyChange,
@@ -55,8 +55,8 @@ function changedRoles(before: Roles, made: MembershipChange): Roles | undefined 
 }
 
 describe('applyChange', () => {
-  it('gives the same result as changing node by node', () => {
-    fc.assert(
+  it('gives the same result as changing node by node', async () => {
+    await fc.assert(
       fc.property(roles, change, (before, made) => {
         const result = applyChange(configurationOf(before), made);
         const expected = changedRoles(before, made);
@@ -67,8 +67,8 @@ describe('applyChange', () => {
     );
   });
 
-  it('uses a joint configuration exactly when the voters change, and ends at the target', () => {
-    fc.assert(
+  it('uses a joint configuration exactly when the voters change, and ends at the target', async () => {
+    await fc.assert(
       fc.property(roles, roles, (before, after) => {
         const [current, target] = [configurationOf(before), configurationOf(after)];
         const first = enterJoint(current, target);

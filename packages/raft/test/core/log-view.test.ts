@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { LogView, NO_BASE } from '../../src/core/log-view.js';
 import { TestBatch, type TestEntry } from '../../src/testing/index.js';
@@ -75,8 +75,8 @@ class LogModel {
 }
 
 describe('LogView', () => {
-  it('answers like a simple list after appends, truncations and purges', () => {
-    fc.assert(
+  it('answers like a simple list after appends, truncations and purges', async () => {
+    await fc.assert(
       fc.property(
         fc.array(change, { maxLength: 20 }),
         fc.nat(1_000),

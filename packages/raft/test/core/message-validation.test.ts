@@ -1,5 +1,5 @@
 import { DleError, isDleError } from '@dle/common';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parseMessage } from '../../src/core/message-validation.js';
 
@@ -20,8 +20,8 @@ describe('parseMessage', () => {
     expect(() => parseMessage(control)).toThrow(DleError);
   });
 
-  it('throws only DLE_FORMAT for any input', () => {
-    fc.assert(
+  it('throws only DLE_FORMAT for any input', async () => {
+    await fc.assert(
       fc.property(fc.dictionary(fc.string(), fc.anything()), (control) => {
         try {
           parseMessage(control);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { reachedByQuorum, type VoterSets, voteResult } from '../../src/core/quorum.js';
 
@@ -20,8 +20,8 @@ describe('voteResult with voters that have lost data', () => {
       ids.filter((_, at) => Math.floor(bits / 2 ** at) % 2 === 1),
     );
 
-  it('is won only if one of the voters has every committed entry', () => {
-    fc.assert(
+  it('is won only if one of the voters has every committed entry', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 6 }), fc.func(fc.boolean()), (count, hasLostData) => {
         const ids = Array.from({ length: count }, (_, at) => at + 1);
         const damaged = new Set(ids.filter(hasLostData));
@@ -38,8 +38,8 @@ describe('voteResult with voters that have lost data', () => {
     );
   });
 
-  it('is lost exactly when it can no longer be won', () => {
-    fc.assert(
+  it('is lost exactly when it can no longer be won', async () => {
+    await fc.assert(
       fc.property(
         sets,
         fc.func(fc.constantFrom(true, false, undefined)),
@@ -62,8 +62,8 @@ describe('voteResult with voters that have lost data', () => {
 });
 
 describe('reachedByQuorum', () => {
-  it('returns the largest value that more than half of each set have reached', () => {
-    fc.assert(
+  it('returns the largest value that more than half of each set have reached', async () => {
+    await fc.assert(
       fc.property(sets, fc.func(fc.nat(8)), (configuration, reachedBy) => {
         let expected = Number.NEGATIVE_INFINITY;
         for (let value = 0; value <= 8; value++) {
@@ -87,8 +87,8 @@ describe('reachedByQuorum', () => {
     expect(reachedByQuorum({ voters: ids }, (id) => values[id - 1]!)).toBe(expected);
   });
 
-  it('any two quorums of the same voters share a voter', () => {
-    fc.assert(
+  it('any two quorums of the same voters share a voter', async () => {
+    await fc.assert(
       fc.property(sets, fc.func(fc.boolean()), (configuration, isIn) => {
         const side = reachedByQuorum(configuration, (id) => (isIn(id) ? 1 : 0));
         const otherSide = reachedByQuorum(configuration, (id) => (isIn(id) ? 0 : 1));
@@ -97,8 +97,8 @@ describe('reachedByQuorum', () => {
     );
   });
 
-  it('a quorum of a joint configuration shares a voter with every quorum before and after it', () => {
-    fc.assert(
+  it('a quorum of a joint configuration shares a voter with every quorum before and after it', async () => {
+    await fc.assert(
       fc.property(joint, fc.func(fc.boolean()), ({ voters: incoming, outgoing }, isIn) => {
         const both = reachedByQuorum({ voters: incoming, outgoing }, (id) => (isIn(id) ? 1 : 0));
         for (const one of [incoming, outgoing]) {
@@ -111,9 +111,9 @@ describe('reachedByQuorum', () => {
 });
 
 describe('voteResult', () => {
-  it('is won or lost exactly when no further vote can change the result', () => {
+  it('is won or lost exactly when no further vote can change the result', async () => {
     const votes = fc.dictionary(fc.integer({ min: 1, max: 14 }).map(String), fc.boolean());
-    fc.assert(
+    await fc.assert(
       fc.property(sets, votes, (configuration, given) => {
         const cast = new Map(Object.entries(given).map(([id, vote]) => [Number(id), vote]));
         const isWonIf = (missing: boolean): boolean =>

@@ -1,5 +1,5 @@
 import { isDleError } from '@dle/common';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { DEFAULT_CORE_OPTIONS, validateCoreOptions } from '../../src/core/core-options.js';
 import { RaftCore } from '../../src/core/raft-core.js';
@@ -102,7 +102,7 @@ describe('invalid messages', () => {
     expect(cluster.node(1).core.status().peers[0]).toMatchObject({ id: 2, match: 2, next: 3 });
   });
 
-  it('never break an invariant, in any order', () => {
+  it('never break an invariant, in any order', async () => {
     const small = fc.oneof(fc.nat(6), fc.constantFrom(-1, 0.5, Number.NaN, 2 ** 52, 2 ** 53));
     const message = fc.record({
       type: fc.constantFrom(
@@ -153,7 +153,7 @@ describe('invalid messages', () => {
         ),
       },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(event, { maxLength: 60 }), (events) => {
         const core = coreOf(2, [1, 2]);
         let now = 0;

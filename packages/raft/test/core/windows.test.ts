@@ -1,17 +1,17 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Inflights } from '../../src/core/inflights.js';
 import { Progress } from '../../src/core/progress.js';
 import { WriteTracker } from '../../src/core/write-tracker.js';
 
 describe('Inflights', () => {
-  it('counts like a simple list', () => {
+  it('counts like a simple list', async () => {
     const operation = fc.oneof(
       fc.record({ add: fc.integer({ min: 1, max: 5 }), bytes: fc.nat(100) }),
       fc.record({ free: fc.nat(5) }),
       fc.record({ clear: fc.constant(true) }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(operation, { maxLength: 120 }),
         fc.integer({ min: 1, max: 40 }),
@@ -46,9 +46,9 @@ describe('Progress', () => {
   /**
    * A follower's log against a leader's: they agree up to `agreed`, and every answer is a true one.
    */
-  it('finds the last matching entry if messages are lost, duplicated or delayed', () => {
+  it('finds the last matching entry if messages are lost, duplicated or delayed', async () => {
     const lot = fc.record({ fate: fc.nat(5), pick: fc.nat(50) });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.nat(20),
         fc.nat(20),
@@ -132,9 +132,9 @@ describe('Progress', () => {
 });
 
 describe('WriteTracker', () => {
-  it('reports the time of the oldest unflushed write like a simple list', () => {
+  it('reports the time of the oldest unflushed write like a simple list', async () => {
     const operation = fc.record({ ms: fc.nat(2), flushes: fc.option(fc.nat(4)) });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(operation, { maxLength: 60 }), (operations) => {
         const writes = new WriteTracker(0);
         let list: { write: number; at: number }[] = [];
@@ -155,9 +155,9 @@ describe('WriteTracker', () => {
     );
   });
 
-  it('reports the same durable entries as a check of each index', () => {
+  it('reports the same durable entries as a check of each index', async () => {
     const operation = fc.record({ kind: fc.nat(3), a: fc.nat(10), b: fc.nat(3) });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(operation, { maxLength: 60 }), (operations) => {
         const writes = new WriteTracker(3);
         // For each index, the write that stored its current entry, or 0 for recovered entries.

@@ -1,5 +1,5 @@
 import { DleError } from '@dle/common';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { CallsByIndex } from '../../src/driver/waiting-calls.js';
 
@@ -35,8 +35,8 @@ const step: fc.Arbitrary<Step> = fc.oneof(
 );
 
 describe('CallsByIndex', () => {
-  it('answers the same calls as a simple list', () => {
-    fc.assert(
+  it('answers the same calls as a simple list', async () => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const waiting = new CallsByIndex();
         const told: [number, string | number][] = [];

@@ -1,6 +1,6 @@
 import { type DleError, toBytes } from '@dle/common';
 import { recordBytes } from '@dle/storage/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { EntryGroups } from '../../src/core/entry-groups.js';
 import { GroupProposal } from '../../src/index.js';
@@ -105,7 +105,7 @@ describe('a group of entries', () => {
   });
 });
 
-it('EntryGroups agrees with a list of marks', () => {
+it('EntryGroups agrees with a list of marks', async () => {
   const change = fc.oneof(
     { weight: 5, arbitrary: fc.boolean() },
     fc.record({ truncate: fc.nat(6) }),
@@ -128,5 +128,5 @@ it('EntryGroups agrees with a list of marks', () => {
       }
     }
   };
-  fc.assert(fc.property(fc.array(change, { maxLength: 30 }), agrees));
+  await fc.assert(fc.property(fc.array(change, { maxLength: 30 }), agrees));
 });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Configuration } from '../../src/core/types.js';
 import { decodeConfiguration, encodeConfiguration } from '../../src/log/configuration-codec.js';
@@ -9,8 +9,8 @@ const sets = fc
 const members = fc.oneof(fc.string(), fc.array(fc.record({ id: fc.nat(), at: fc.string() })));
 
 describe('encodeConfiguration', () => {
-  it('can be decoded to the same configuration', () => {
-    fc.assert(
+  it('can be decoded to the same configuration', async () => {
+    await fc.assert(
       fc.property(sets, fc.nat(9), fc.nat(9), fc.option(members), (ids, a, b, details) => {
         const voters = ids.slice(0, Math.max(1, a));
         const learners = ids.slice(Math.max(1, a));

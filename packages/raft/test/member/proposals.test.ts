@@ -1,7 +1,7 @@
 import { DleError, SeededRandom } from '@dle/common';
 import { turns } from '@dle/common/test-support';
 import { ManualClock } from '@dle/common/testing';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { Proposals, TAG_BYTES, termOf } from '../../src/member/proposals.js';
 
@@ -20,7 +20,7 @@ const unavailable = () => new DleError('DLE_UNAVAILABLE', 'no leader');
 
 it('a command is in the log as often as the outcome of its call says', async () => {
   const plans = fc.array(fc.constantFrom(...STEPS), { minLength: 40, maxLength: 80 });
-  const property = fc.asyncProperty(plans, async (plan) => {
+  const property = fc.property(plans, async (plan) => {
     const clock = new ManualClock();
     const network: { tagged: Buffer; fail: (error: DleError) => void }[] = [];
     const log: { term: number; tagged?: Buffer }[] = [];

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   type ChoiceLimits,
@@ -85,8 +85,8 @@ function sum(files: readonly FileStats[]): number {
 const share = ({ keep, bytes }: FileStats): number => keep / bytes;
 
 describe('the choice of files to compact', () => {
-  it('always includes files without live data', () => {
-    fc.assert(
+  it('always includes files without live data', async () => {
+    await fc.assert(
       fc.property(store, (files) => {
         const chosen = chooseInputs(files, LIMITS);
         for (const file of files) if (file.keep === 0) expect(chosen).toContain(file);
@@ -94,8 +94,8 @@ describe('the choice of files to compact', () => {
     );
   });
 
-  it('depends only on the statistics, and includes each file once', () => {
-    fc.assert(
+  it('depends only on the statistics, and includes each file once', async () => {
+    await fc.assert(
       fc.property(store, (files) => {
         const before = structuredClone(files);
         const chosen = chooseInputs(files, LIMITS);
@@ -106,9 +106,9 @@ describe('the choice of files to compact', () => {
     );
   });
 
-  it('rewrites few runs only for their garbage, the file with the lowest live share first', () => {
+  it('rewrites few runs only for their garbage, the file with the lowest live share first', async () => {
     const few = store.map((files) => files.filter(({ run }) => run > 0 && run < FEW_RUNS));
-    fc.assert(
+    await fc.assert(
       fc.property(few, (files) => {
         const chosen = chooseInputs(files, LIMITS);
         if (chosen.length === 0) return;
@@ -120,8 +120,8 @@ describe('the choice of files to compact', () => {
     );
   });
 
-  it('takes all log segments in one job', () => {
-    fc.assert(
+  it('takes all log segments in one job', async () => {
+    await fc.assert(
       fc.property(store, (files) => {
         const after = afterJob(files, chooseInputs(files, LIMITS));
         expect(after.filter(({ kind }) => kind === 'log')).toEqual([]);
@@ -129,8 +129,8 @@ describe('the choice of files to compact', () => {
     );
   });
 
-  it('ends without writing much', () => {
-    fc.assert(
+  it('ends without writing much', async () => {
+    await fc.assert(
       fc.property(store, fc.boolean(), (files, isUrgent) => {
         const { now, jobs, written } = atRest(files, { isUrgent });
         expect(jobs).toBeLessThan(60);
@@ -161,8 +161,8 @@ describe('the choice of files to compact', () => {
       );
     });
 
-  it('comes to an end in large stores, too', () => {
-    fc.assert(
+  it('comes to an end in large stores, too', async () => {
+    await fc.assert(
       fc.property(large, (files) => {
         const { now, jobs } = atRest(files);
         expect(jobs).toBeLessThan(30 + files.length / 8);
@@ -199,8 +199,8 @@ describe('the choice of files to compact', () => {
     expect(written).toBeLessThan((Math.log(3_000) / Math.log(3) + 1) * sum(now));
   });
 
-  it('includes whole runs, except to free space', () => {
-    fc.assert(
+  it('includes whole runs, except to free space', async () => {
+    await fc.assert(
       fc.property(large, (files) => {
         const chosen = new Set(chooseInputs(files, LIMITS));
         const cut = files.filter((file) => !chosen.has(file) && file.kind === 'sorted');
@@ -213,10 +213,10 @@ describe('the choice of files to compact', () => {
     );
   });
 
-  it('writes no more than fits on the disk, and still ends', () => {
+  it('writes no more than fits on the disk, and still ends', async () => {
     const atMost = (files: readonly FileStats[]): number =>
       files.reduce((total, { keepAtMost }) => total + keepAtMost, 0);
-    fc.assert(
+    await fc.assert(
       fc.property(store, fc.nat(20 * SEGMENT), fc.boolean(), (files, room, isUrgent) => {
         const limits = { maxKeptBytes: room, maxKeptOfOne: room, isUrgent };
         expect(atMost(chooseInputs(files, { ...LIMITS, ...limits }))).toBeLessThanOrEqual(room);

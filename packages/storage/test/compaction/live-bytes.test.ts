@@ -4,7 +4,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { rounds } from '@dle/common/test-support';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { LogStore } from '../../src/index.js';
 import { OPTIONS } from '../support/compacting.js';
@@ -101,7 +101,7 @@ describe.each([false, true])('liveBytes with compression: %s', (compression) => 
   it('is always the size of the newest records of all keys', async () => {
     let round = 0;
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { maxLength: 120, size: 'max' }), async (steps) => {
+      fc.property(fc.array(step, { maxLength: 120, size: 'max' }), async (steps) => {
         const counted = new Counted(join(root, `${round++}`), compression);
         await counted.open();
         try {

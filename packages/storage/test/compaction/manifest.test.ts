@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib';
 import { isDleError } from '@dle/common';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { decodeManifest, encodeManifest, type Manifest } from '../../src/files/manifest.js';
 import { encodeSortedHeader, readSortedHeader } from '../../src/hint-files/sorted-table.js';
@@ -71,16 +71,16 @@ function checked(bytes: Uint8Array): Uint8Array {
 }
 
 describe('a manifest', () => {
-  it('is decoded as it was encoded', () => {
-    fc.assert(
+  it('is decoded as it was encoded', async () => {
+    await fc.assert(
       fc.property(manifest, (written) => {
         expect(decodeManifest(encodeManifest(written), ORIGIN)).toEqual(written);
       }),
     );
   });
 
-  it('is refused if a bit is changed, or if it is too short or too long', () => {
-    fc.assert(
+  it('is refused if a bit is changed, or if it is too short or too long', async () => {
+    await fc.assert(
       fc.property(manifest, fc.nat(), fc.nat(7), (written, at, bit) => {
         const bytes = encodeManifest(written);
         const flipped = Uint8Array.from(bytes);

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { rounds } from '@dle/common/test-support';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it, onTestFinished } from 'vitest';
 import { decodeBlock } from '../../src/compression/lz4-decode.js';
 import { Lz4Encoder } from '../../src/compression/lz4-encoder.js';
@@ -42,8 +42,8 @@ function expectDecoded(block: Uint8Array, known: Uint8Array, input: Uint8Array):
   }
 }
 
-it('a block decodes to its input', () => {
-  fc.assert(
+it('a block decodes to its input', async () => {
+  await fc.assert(
     fc.property(dictionary, bytes, (known, input) => {
       expectDecoded(blockOf(known, input), known, input);
     }),
@@ -52,7 +52,7 @@ it('a block decodes to its input', () => {
 
 const hasLiblz4 = spawnSync('cc', ['-E', '-'], { input: '#include <lz4hc.h>' }).status === 0;
 
-it.skipIf(!hasLiblz4)("liblz4 and dle read each other's blocks (needs liblz4-dev)", () => {
+it.skipIf(!hasLiblz4)("liblz4 and dle read each other's blocks (needs liblz4-dev)", async () => {
   const folder = mkdtempSync(join(tmpdir(), 'dle-lz4-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const program = join(folder, 'liblz4');
@@ -67,16 +67,16 @@ it.skipIf(!hasLiblz4)("liblz4 and dle read each other's blocks (needs liblz4-dev
   };
   // This match begins in the dictionary and goes on in the output.
   check(Buffer.from('0123456789abc'), Buffer.from('789abc'.repeat(20)));
-  fc.assert(fc.property(dictionary, bytes, check), { numRuns: rounds(25) });
+  await fc.assert(fc.property(dictionary, bytes, check), { numRuns: rounds(25) });
 });
 
-it('both decoders stay within their buffers, and agree, whatever a block holds', () => {
+it('both decoders stay within their buffers, and agree, whatever a block holds', async () => {
   const changes = fc.array(fc.tuple(fc.nat(), fc.constantFrom(0, 1, 15, 240, 255)), {
     maxLength: 4,
   });
   const shift = fc.oneof(fc.constant(0), fc.integer({ min: -20, max: 20 }));
   const small = bytes.map((all) => all.subarray(0, 700));
-  fc.assert(
+  await fc.assert(
     fc.property(small, small, changes, shift, shift, (known, input, changed, cut, more) => {
       const block = blockOf(known, input).slice(0, cut < 0 ? cut : undefined);
       for (const [at, byte] of changed) block[at % block.length] = byte;
@@ -108,11 +108,11 @@ function recordsOf(index: number, changes: readonly [Uint8Array, Uint8Array | nu
   return builder.finish().bytes;
 }
 
-it('short records hold the same as those of the log, and have the same bytes without the addon', () => {
+it('short records hold the same as those of the log, and have the same bytes without the addon', async () => {
   const key = fc.oneof(fc.uint8Array(), fc.uint8Array({ minLength: 250, maxLength: 260 }));
   const changes = fc.array(fc.tuple(key, fc.option(bytes)), { minLength: 1, maxLength: 8 });
   const index = fc.constantFrom(1, 254, 65_534, 2 ** 32 - 2, 2 ** 48 - 2, 2 ** 53 - 20);
-  fc.assert(
+  await fc.assert(
     fc.property(dictionary, index, changes, (known, first, all) => {
       const records = recordsOf(first, all);
       const [short, other] = [createRecordCompressor(), new TypescriptCompressor()].map((one) => {

@@ -1,5 +1,5 @@
 import { compareBytes } from '@dle/common';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { CandidateBatch, candidateMerge } from '../../src/compaction/candidate-batch.js';
 import { type Block, KeyBlock } from '../../src/hint-files/key-block.js';
@@ -32,7 +32,7 @@ function sourceOf({ keys, firstIndex, blockEntries }: Drawn, slot: number): Sour
   const sorted = [...keys].sort(compareBytes);
   const unique = sorted.filter((key, at) => at === 0 || compareBytes(key, sorted[at - 1]!) !== 0);
   const blocks: KeyBlock[] = [];
-  for (let from = 0; from < unique.length; ) {
+  for (let from = 0; from < unique.length;) {
     const builder = new PackedBlockBuilder();
     for (let count = 0; count < blockEntries && from < unique.length; count++, from++) {
       const bytes = unique[from]!;
@@ -62,7 +62,7 @@ function expectedOf(sources: readonly Source[]) {
 }
 
 describe('a merge of keys', () => {
-  it('returns the newest record of each key in order', () => {
+  it('returns the newest record of each key in order', async () => {
     const sources = fc.array(source, { minLength: 1, maxLength: 6 });
     const property = fc.property(sources, fc.boolean(), (drawn, reverse) => {
       const all = drawn.map(sourceOf);
@@ -87,7 +87,7 @@ describe('a merge of keys', () => {
       const expected = expectedOf(all);
       expect(found).toEqual(reverse ? expected.reverse() : expected);
     });
-    fc.assert(property);
+    await fc.assert(property);
   });
 
   it('fills a batch of a compaction that has to grow', () => {

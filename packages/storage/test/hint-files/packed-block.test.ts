@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib';
 import { compareBytes } from '@dle/common';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   BLOCK_HEADER_BYTES,
@@ -83,7 +83,7 @@ function sealed(bytes: Uint8Array): Uint8Array {
 }
 
 describe('a packed block of a hint file', () => {
-  it('returns all entries and finds each key', () => {
+  it('returns all entries and finds each key', async () => {
     let full = 0;
     const property = fc.property(entries, (entries) => {
       const [bytes, taken] = pack(entries);
@@ -97,7 +97,7 @@ describe('a packed block of a hint file', () => {
       }
       if (taken < entries.length) full++;
     });
-    fc.assert(property);
+    await fc.assert(property);
     expect(full).toBeGreaterThan(2);
   });
 
@@ -113,7 +113,7 @@ describe('a packed block of a hint file', () => {
     expect(pack(all)[1]).toBeGreaterThan(1_000);
   });
 
-  it('is refused with a typed error if its content is invalid and its checksums are correct', () => {
+  it('is refused with a typed error if its content is invalid and its checksums are correct', async () => {
     const codes = new Set<string>();
     const changes = fc.array(fc.tuple(fc.nat(400), fc.nat(255)), { minLength: 1, maxLength: 4 });
     const property = fc.property(entries, changes, (entries, changes) => {
@@ -129,7 +129,7 @@ describe('a packed block of a hint file', () => {
         codes.add((thrown as { code: string }).code);
       }
     });
-    fc.assert(property, { numRuns: 500 });
+    await fc.assert(property, { numRuns: 500 });
     expect([...codes].sort()).toEqual(['DLE_CORRUPT', 'DLE_FORMAT', 'read']);
   });
 

@@ -1,5 +1,5 @@
 import { compareBytes, concatBytes } from '@dle/common';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import { createHintFileEncoder } from '../../src/hint-files/create-hint-file-encoder.js';
 import { createSegmentKeys } from '../../src/hint-files/create-segment-keys.js';
@@ -78,7 +78,7 @@ describe('the hint file of a segment', () => {
   it('lists the newest record of each key', async () => {
     let most = 0;
     const frames = fc.array(draws, { minLength: 1, maxLength: 20 });
-    const property = fc.asyncProperty(frames, async (frames) => {
+    const property = fc.property(frames, async (frames) => {
       const keys = createSegmentKeys();
       const newest = new Map<string, Entry>();
       let [offset, index] = [64, 5];
@@ -160,7 +160,7 @@ describe('the hint file of a segment', () => {
     keys.release();
   });
 
-  it('lists sorted records while they are written, however many at a time', () => {
+  it('lists sorted records while they are written, however many at a time', async () => {
     const property = fc.property(draws, fc.integer({ min: 1, max: 300 }), (draws, together) => {
       const newest = new Map<string, Entry>();
       for (const draw of draws) {
@@ -198,7 +198,7 @@ describe('the hint file of a segment', () => {
       expect(entriesOf(blocks, encoder.counts, 5)).toEqual(expected);
       expect(encoder.highestIndex).toBe(Math.max(...expected.map(({ index }) => index)));
     });
-    fc.assert(property);
+    await fc.assert(property);
   });
 
   it('refuses a record with a lower index than the first one', () => {
@@ -209,7 +209,7 @@ describe('the hint file of a segment', () => {
 });
 
 describe.runIf(nativeStatus().loaded)('the key collector of the addon (needs a C compiler)', () => {
-  it('accepts the frames that EntryBatch.decode accepts', () => {
+  it('accepts the frames that EntryBatch.decode accepts', async () => {
     const batch = fc.record({ draws, gap: fc.constantFrom(0, 0, 0, 1, -1), term: fc.nat(2) });
     let [accepted, refused] = [0, 0];
     const property = fc.property(fc.array(batch, { minLength: 1, maxLength: 4 }), (batches) => {
@@ -233,7 +233,7 @@ describe.runIf(nativeStatus().loaded)('the key collector of the addon (needs a C
       const { firstIndex, lastIndex } = decoded;
       expect(found).toMatchObject({ firstIndex, lastIndex, lastTerm: decoded.termAt(lastIndex) });
     });
-    fc.assert(property);
+    await fc.assert(property);
     expect(Math.min(accepted, refused)).toBeGreaterThan(5);
   });
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type HashSeed, halfSipHash } from '../../src/key-index/half-sip-hash.js';
 
@@ -50,8 +50,8 @@ describe('halfSipHash', () => {
     });
   });
 
-  it('matches a model of the paper for random keys and seeds', () => {
-    fc.assert(
+  it('matches a model of the paper for random keys and seeds', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 300 }), word, word, (key, low, high) => {
         const seed = { low, high };
         expect(halfSipHash(key, seed)).toBe(modelHash(key, seed));
@@ -64,8 +64,8 @@ describe('halfSipHash', () => {
     }
   });
 
-  it('does not depend on the position of a key in its buffer', () => {
-    fc.assert(
+  it('does not depend on the position of a key in its buffer', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 40 }), fc.nat(9), (key, shift) => {
         const memory = new Uint8Array(64).fill(0xee);
         memory.set(key, shift);

@@ -1,7 +1,7 @@
 // @module-tag long
 
 import { SeededRandom } from '@dle/common';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { halfSipHash } from '../../src/key-index/half-sip-hash.js';
 import { MAX_DISTANCE, PAGE_WORDS, plainMemory } from '../../src/key-index/index-page.js';
@@ -102,10 +102,10 @@ function play(pair: Pair, taken: Iterable<readonly [string, Uint8Array]>): void 
 }
 
 describe('the key index', () => {
-  it('matches a map for keys of all lengths', () => {
+  it('matches a map for keys of all lengths', async () => {
     const key = fc.uint8Array({ maxLength: 9 });
     const step = fc.tuple(fc.constantFrom('set', 'set', 'delete', 'find'), key);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 200 }), fc.nat(), (taken, seed) => {
         const pair = new Pair(drawSeed(new SeededRandom(seed)));
         play(pair, taken);
@@ -114,12 +114,12 @@ describe('the key index', () => {
     );
   });
 
-  it('distinguishes keys with equal index entries', () => {
+  it('distinguishes keys with equal index entries', async () => {
     const groups = confusedKeys(2_000_000, 3);
     expect(groups.length).toBeGreaterThan(4);
     const keys = groups.flat();
     let mistaken = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(steps(keys), (taken) => {
         const pair = new Pair();
         play(pair, taken);
@@ -140,10 +140,10 @@ describe('the key index', () => {
     [1_022, 2],
     [0, 1],
     [500, 3],
-  ])('matches a map if all keys share %2$i buckets from %1$i on', (first, homes) => {
+  ])('matches a map if all keys share %2$i buckets from %1$i on', async (first, homes) => {
     const keys = crowdedKeys(400, first, homes);
     const seen = { distance: 0, cameBack: 0, pages: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(steps(keys), (taken) => {
         const pair = new Pair();
         // Fill the buckets first.

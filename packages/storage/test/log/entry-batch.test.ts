@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib';
 import { concatBytes, MAX_KEY_BYTES, MAX_VALUE_BYTES, toBytes } from '@dle/common';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   EntryBatch,
@@ -50,8 +50,8 @@ function describeRecords(batch: EntryBatch): unknown[] {
 }
 
 describe('EntryBatch', () => {
-  it('can be decoded from its bytes', () => {
-    fc.assert(
+  it('can be decoded from its bytes', async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 2 ** 40 }),
         fc.nat(),
@@ -79,8 +79,8 @@ describe('EntryBatch', () => {
     );
   });
 
-  it('returns slices that share its bytes, and joins them again', () => {
-    fc.assert(
+  it('returns slices that share its bytes, and joins them again', async () => {
+    await fc.assert(
       fc.property(entryLists, fc.nat(5), fc.nat(5), (entries, a, b) => {
         const batch = build(10, 1, entries);
         const from = 10 + Math.min(a, b, entries.length - 1);

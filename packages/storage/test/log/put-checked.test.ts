@@ -1,12 +1,12 @@
 import { crc32 } from '@dle/common';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { EntryBatchBuilder } from '../../src/log/entry-batch-builder.js';
 
 const bytes = fc.uint8Array({ maxLength: 400 });
 
-it('putChecked writes the same bytes as put, for any position of key and value', () => {
-  fc.assert(
+it('putChecked writes the same bytes as put, for any position of key and value', async () => {
+  await fc.assert(
     fc.property(bytes, bytes, bytes, (before, key, value) => {
       const checksum = crc32(value, crc32(key));
       const expected = new EntryBatchBuilder(7, 3);

@@ -1,5 +1,5 @@
 import { DleError } from '@dle/common';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { Segment } from '../../src/log/segment.js';
 import type { Vfs, VfsFile } from '../../src/vfs/vfs.js';
@@ -133,12 +133,12 @@ describe('the space of a segment', () => {
     expect(() => segment.write([new Uint8Array(2)], beyond - 1)).toThrow(/was not reserved/);
   });
 
-  it('keeps the written data while more space is allocated', () => {
+  it('keeps the written data while more space is allocated', async () => {
     const anyWrite = fc.record({
       length: fc.integer({ min: 1, max: 600 * KIB }),
       ahead: fc.nat(MIB),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(anyWrite, { maxLength: 20 }), fc.boolean(), (writes, setsAside) => {
         file = new FileOfCalls();
         file.setsAside = setsAside;

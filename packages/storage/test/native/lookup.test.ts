@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { type Random, SeededRandom } from '@dle/common';
 import { randomBelow } from '@dle/common/internal';
 import { rounds } from '@dle/common/test-support';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { type BatchOperation, LogStore, nativeStatus } from '../../src/index.js';
 import { recordBytes } from '../../src/log/record.js';
@@ -108,7 +108,7 @@ describe('a store on a disk', () => {
   it('returns what was written', async () => {
     let run = 0;
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(step, { maxLength: 150, size: 'max' }),
         fc.constantFrom(4_096, 8_192, 65_536),
         async (steps, segmentSize) => {

@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib';
 import { isDleError, toBytes } from '@dle/common';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { decodeManifest, encodeManifest, type Manifest } from '../../src/files/manifest.js';
 
@@ -72,8 +72,8 @@ describe('the manifest of a replicated store', () => {
     expect(Buffer.from(encodeManifest(WRITTEN))).toEqual(Buffer.from(checked(expected)));
   });
 
-  it('is decoded as it was encoded, and refused if one bit is wrong or the end is missing', () => {
-    fc.assert(
+  it('is decoded as it was encoded, and refused if one bit is wrong or the end is missing', async () => {
+    await fc.assert(
       fc.property(floor, fc.nat(), fc.nat(7), (drawn, at, bit) => {
         const written = { ...WRITTEN, floor: drawn };
         const bytes = encodeManifest(written);

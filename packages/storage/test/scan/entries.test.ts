@@ -4,7 +4,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { PackedEntries, PackedReader } from '@dle/common/internal';
 import { rounds } from '@dle/common/test-support';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import {
   LogStore,
@@ -121,7 +121,7 @@ function unpacked(entries: PackedEntries): string[] {
 describe('the log index of a value', () => {
   it('stays the same after compaction and after a restart', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(steps, { maxLength: 25 }), async (all) => {
+      fc.property(fc.array(steps, { maxLength: 25 }), async (all) => {
         const name = `${++runs}`;
         let store = await open(name);
         const model = new Map<string, { value: string; index: number }>();

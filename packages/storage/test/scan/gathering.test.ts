@@ -2,7 +2,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { compareBytes } from '@dle/common';
 import { rounds } from '@dle/common/test-support';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { LiveBytes } from '../../src/files/live-bytes.js';
 import { createNativeIndex } from '../../src/files/segment-maps.js';
@@ -172,7 +172,7 @@ describe('gathering keys', () => {
 
   afterAll(() => rm(directory, { recursive: true }));
 
-  it('keeps the newest record of each key, also in merges', { timeout: 60_000 }, () => {
+  it('keeps the newest record of each key, also in merges', { timeout: 60_000 }, async () => {
     const property = fc.property(pieces, soughtDraws, fc.nat(2 ** 40), (all, draws, before) => {
       const sought = draws.map(keyOf).flatMap((key) => [key, Buffer.concat([key, key])]);
       const runs: MemoryRun[] = [];
@@ -194,7 +194,7 @@ describe('gathering keys', () => {
       expect(showRun(run)).toEqual(whole.shown);
       for (const key of sought) expect(run.findCached(key)).toBe(blockOf(run, key));
     });
-    fc.assert(property, { numRuns: rounds(10) });
+    await fc.assert(property, { numRuns: rounds(10) });
   });
 
   it('finds the same keys however a file is divided into pieces', async () => {

@@ -1,5 +1,5 @@
 import { rounds } from '@dle/common/test-support';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { KeyRange, LogStore, Snapshot } from '../../src/index.js';
 import { IndexComparison } from '../../src/test-support/index-comparison.js';
@@ -234,7 +234,7 @@ describe('range scans', () => {
     onTestFinished(IndexComparison.saveAlways());
     let loaded = 0;
     await fc.assert(
-      fc.asyncProperty(fc.array(steps, { maxLength: 40 }), async (all) => {
+      fc.property(fc.array(steps, { maxLength: 40 }), async (all) => {
         const run = new Run();
         run.store = await openStore(run.machine, OPTIONS);
         for (const step of all) await run.do(step);

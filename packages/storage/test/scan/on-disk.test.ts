@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { rounds } from '@dle/common/test-support';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { type KeyRange, LogStore } from '../../src/index.js';
 import { DISK } from '../support/disk.js';
@@ -70,30 +70,25 @@ async function expectAll(
 describe('range scans of files on a disk', () => {
   it('return what a sorted list contains', { timeout: 120_000 }, async () => {
     await fc.assert(
-      fc.asyncProperty(
-        fc.array(writes, { maxLength: 3 }),
-        writes,
-        ranges,
-        async (lives, last, some) => {
-          const place = join(directory, `${++runs}`);
-          const model = new Model();
-          for (const [life, operations] of lives.entries()) {
-            const store = await LogStore.open(place, { segmentSize: 32 * 1024 });
-            await change(store, model, operations);
-            await expectAll(store, model, some);
-            if (life === 1) await store.compact();
-            await store.close();
-          }
+      fc.property(fc.array(writes, { maxLength: 3 }), writes, ranges, async (lives, last, some) => {
+        const place = join(directory, `${++runs}`);
+        const model = new Model();
+        for (const [life, operations] of lives.entries()) {
           const store = await LogStore.open(place, { segmentSize: 32 * 1024 });
-          const held = store.snapshot();
-          const before = model.copy();
-          await change(store, model, last);
+          await change(store, model, operations);
           await expectAll(store, model, some);
-          const found = await store.iterator({ snapshot: held }).all();
-          expect(shown(found)).toEqual(shown(before.pairs()));
+          if (life === 1) await store.compact();
           await store.close();
-        },
-      ),
+        }
+        const store = await LogStore.open(place, { segmentSize: 32 * 1024 });
+        const held = store.snapshot();
+        const before = model.copy();
+        await change(store, model, last);
+        await expectAll(store, model, some);
+        const found = await store.iterator({ snapshot: held }).all();
+        expect(shown(found)).toEqual(shown(before.pairs()));
+        await store.close();
+      }),
       { numRuns: rounds(6) },
     );
   });

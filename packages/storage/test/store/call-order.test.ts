@@ -1,5 +1,5 @@
 import { rounds, turns } from '@dle/common/test-support';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { DELETE_KEY, type KeyRange, type LogStore } from '../../src/index.js';
 import { Machine } from '../support/logs.js';
@@ -99,7 +99,7 @@ it('calls take effect in their order and whole, although none waits for the one 
     seed: fc.nat(),
   });
   await fc.assert(
-    fc.asyncProperty(scenarios, async ({ all, segmentSize, end, seed }) => {
+    fc.property(scenarios, async ({ all, segmentSize, end, seed }) => {
       const machine = new Machine(seed);
       let store = await openStore(machine, { segmentSize });
       const model = new SortedModel();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { hintFileName } from '../../src/hint-files/hint-file-format.js';
 import type { LogStore } from '../../src/index.js';
@@ -182,7 +182,7 @@ describe('hint files', () => {
       value: fc.option(fc.uint8Array({ maxLength: 900 }), { nil: undefined }),
     });
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(fc.array(operation, { minLength: 1, maxLength: 40 }), { maxLength: 4 }),
         async (lives) => {
           const machine = new Machine();

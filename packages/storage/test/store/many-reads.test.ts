@@ -4,7 +4,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { rounds } from '@dle/common/test-support';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { json, LogStore } from '../../src/index.js';
 import { boundMethods, overrideVfs } from '../../src/test-support/override-vfs.js';
@@ -82,7 +82,7 @@ describe.each(Object.entries(FORMS))('%s', (_, read) => {
     const model = new Map<string, string>();
     let version = 0;
     await fc.assert(
-      fc.asyncProperty(changes, asked, async (changes, asked) => {
+      fc.property(changes, asked, async (changes, asked) => {
         for (const [key, length] of changes) {
           if (length === null) model.delete(key);
           else model.set(key, `${version++},`.repeat(length).slice(0, length));

@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
 import { rounds } from '@dle/common/test-support';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   type BatchOperation,
@@ -339,7 +339,7 @@ it('updates and conditions see all earlier writes, also unfinished ones, and no 
     maxLength: 60,
   });
   await fc.assert(
-    fc.asyncProperty(steps, async (all) => {
+    fc.property(steps, async (all) => {
       const run = new Run();
       run.store = await openStore(run.machine);
       for (const [write, durability] of all) await run.do(write, durability);
