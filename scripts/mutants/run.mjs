@@ -103,7 +103,7 @@ async function allFit(workbench, mutants) {
     if (problem !== undefined) misfits.push(`${name} does not apply any more:\n${problem}`);
   }
   // Checking types is slow, so each round checks all patches that apply together.
-  for (let left = mutants.map(({ file }) => file); left.length > 0 && misfits.length === 0; ) {
+  for (let left = mutants.map(({ file }) => file); left.length > 0 && misfits.length === 0;) {
     /** @type {string[]} */
     const applied = [];
     for (const file of left) if ((await workbench.apply(file)) === undefined) applied.push(file);

@@ -64,9 +64,7 @@ export interface PartOrder {
 }
 
 export type PartMessage =
-  | { readonly progress: string }
-  | { readonly report: Report }
-  | { readonly error: string };
+  { readonly progress: string } | { readonly report: Report } | { readonly error: string };
 
 interface AllComponents {
   readonly signal: AbortSignal;

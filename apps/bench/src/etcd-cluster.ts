@@ -115,7 +115,7 @@ export class EtcdCluster {
 }
 
 async function leaderOf(hosts: readonly string[]): Promise<string> {
-  for (const end = performance.now() + START_MS; performance.now() < end; ) {
+  for (const end = performance.now() + START_MS; performance.now() < end;) {
     for (const host of hosts) {
       const client = new Etcd3({ hosts: host });
       const status = await client.maintenance

@@ -173,12 +173,7 @@ const NOTES = [
 ];
 
 export type RedisWorkloadName =
-  | 'commands'
-  | 'valkey'
-  | 'secured'
-  | 'log-bytes'
-  | 'import'
-  | LargeStepName;
+  'commands' | 'valkey' | 'secured' | 'log-bytes' | 'import' | LargeStepName;
 export const REDIS_WORKLOAD_NAMES: readonly RedisWorkloadName[] = [
   'commands',
   'valkey',

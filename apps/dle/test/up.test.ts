@@ -236,7 +236,7 @@ async function startInForeground(dataDir: string) {
   const port = await firstOfFreePorts(1);
   const up = start(DLE, 'up', '--nodes', '1', '--base-port', port, '--data-dir', dataDir);
   const ended = result(up);
-  for (let said = ''; !said.includes('Ctrl-C stops it.'); ) {
+  for (let said = ''; !said.includes('Ctrl-C stops it.');) {
     const [chunk] = await once(up.stdout, 'data');
     said += chunk;
   }

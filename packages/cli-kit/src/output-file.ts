@@ -154,11 +154,11 @@ class ExistingFile extends DirectFile {
 
   async #copyRange(start: number, end: number): Promise<void> {
     const block = Buffer.allocUnsafe(BLOCK_BYTES);
-    for (let at = start; at < end; ) {
+    for (let at = start; at < end;) {
       const length = Math.min(BLOCK_BYTES, end - at);
       const { bytesRead } = await this.handle.read(block, 0, length, at);
       if (bytesRead === 0) throw new DleError('DLE_IO', `${this.#temporary} was truncated`);
-      for (let done = 0; done < bytesRead; ) {
+      for (let done = 0; done < bytesRead;) {
         const rest = bytesRead - done;
         done += (await this.#target.write(block, done, rest, at + done)).bytesWritten;
       }

@@ -46,7 +46,7 @@ export function inTurns<T>(
   const runSome = (isResumed: boolean): { readonly value: T } | undefined => {
     const began = clock.now();
     // Work that has waited always makes progress.
-    for (let now = began; isResumed || turns.hasTime(now) || now < began + minMs; ) {
+    for (let now = began; isResumed || turns.hasTime(now) || now < began + minMs;) {
       const slice = work.next();
       if (slice.done) return slice;
       awaited = slice.value;

@@ -28,10 +28,7 @@ export interface ReplaceMemberRequest extends Forwardable {
 }
 
 export type MembershipRequest =
-  | AddMemberRequest
-  | PromoteMemberRequest
-  | RemoveMemberRequest
-  | ReplaceMemberRequest;
+  AddMemberRequest | PromoteMemberRequest | RemoveMemberRequest | ReplaceMemberRequest;
 
 /** Makes another voter the leader. */
 export interface TransferRequest extends Forwardable {

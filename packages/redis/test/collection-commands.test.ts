@@ -180,7 +180,7 @@ describe('random members', () => {
   ])('%s gives each member the same chance', (line) => {
     const store = filled();
     const counts = new Map<Reply, number>();
-    for (let picks = 0; picks < SIZE * 20; ) {
+    for (let picks = 0; picks < SIZE * 20;) {
       for (const member of [store.run(line)].flat()) {
         counts.set(member, (counts.get(member) ?? 0) + 1);
         picks++;
@@ -213,7 +213,7 @@ describe('random members', () => {
 describe('scans', () => {
   function pagesOfScan(store: Store, line: (cursor: string) => string): string[][] {
     const pages: string[][] = [];
-    for (let cursor = '0'; cursor !== '0' || pages.length === 0; ) {
+    for (let cursor = '0'; cursor !== '0' || pages.length === 0;) {
       const [next, members] = store.run(line(cursor)) as [string, string[]];
       pages.push(members);
       cursor = next;

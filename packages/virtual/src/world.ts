@@ -163,7 +163,7 @@ export class World {
     // The timer makes time advance to the deadline even if nothing else is scheduled.
     const cancel = this.clock.setTimer(() => {}, timeoutMs);
     try {
-      for (let found = condition(); ; ) {
+      for (let found = condition(); ;) {
         const isAsync = found instanceof Promise;
         const value = await found;
         if (isFound(value)) return value;

@@ -32,7 +32,7 @@ export interface System {
 }
 
 async function until(signal: AbortSignal, isDone: () => Promise<unknown>): Promise<void> {
-  for (const end = performance.now() + LONGEST_MS; !(await isDone().catch(() => false)); ) {
+  for (const end = performance.now() + LONGEST_MS; !(await isDone().catch(() => false));) {
     if (performance.now() > end) throw new Error('a server has not become ready');
     await sleep(100, undefined, { signal });
   }

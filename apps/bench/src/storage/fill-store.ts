@@ -22,7 +22,7 @@ export async function fillStore(
 
 /** Waits until compaction has nothing left to do. */
 export async function untilAtRest(store: LogStore): Promise<void> {
-  for (let idleSince = performance.now(); performance.now() < idleSince + BEGINS_MS; ) {
+  for (let idleSince = performance.now(); performance.now() < idleSince + BEGINS_MS;) {
     await setTimeout(BEGINS_MS / 10);
     if (store.stats().isCompacting) idleSince = performance.now();
   }

@@ -34,7 +34,7 @@ class Queue {
 
   /** Puts and deletes `count` keys, and leaves one key after them. */
   async advance(count: number): Promise<void> {
-    for (const end = this.#head + count; this.#head < end; ) {
+    for (const end = this.#head + count; this.#head < end;) {
       const length = Math.min(BATCH_PUTS, end - this.#head);
       const keys = Array.from({ length: length + 1 }, (_, at) => this.#key(this.#head + at));
       await this.#store.write(keys.slice(1).map((key) => ({ type: 'put', key, value: VALUE })));

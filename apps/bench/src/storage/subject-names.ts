@@ -36,9 +36,7 @@ interface SubjectPlan {
 }
 
 export type SubjectName =
-  | Exclude<SubjectKind, `compared-${string}`>
-  | `${Backend}-guest`
-  | 'dle-without-addon';
+  Exclude<SubjectKind, `compared-${string}`> | `${Backend}-guest` | 'dle-without-addon';
 
 /** `node:sqlite` warns that it is experimental. */
 const QUIET = { NODE_NO_WARNINGS: '1' };

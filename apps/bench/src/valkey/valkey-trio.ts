@@ -81,7 +81,7 @@ export class ValkeyTrio {
     });
     client.on('error', () => {});
     try {
-      for (const end = performance.now() + START_MS; performance.now() < end; ) {
+      for (const end = performance.now() + START_MS; performance.now() < end;) {
         await client.set('ready', '');
         const [, replicas] = (await client.call('WAITAOF', 1, 2, 100)) as number[];
         if (replicas === 2) return;

@@ -22,12 +22,7 @@ const OF_ONE_COPY = [
  * expired or was deleted since it was listed.
  */
 export type Outcome =
-  | 'copied'
-  | 'kept'
-  | 'gone'
-  | 'equal'
-  | { readonly difference: string }
-  | Refused;
+  'copied' | 'kept' | 'gone' | 'equal' | { readonly difference: string } | Refused;
 
 /** What a copy has done so far. Its size does not depend on the number of keys. */
 export class Report {

@@ -89,7 +89,7 @@ async function* pagesOf<Item extends [string, ...Reply[]]>(
   range: (start: string) => Words,
   count: number,
 ): AsyncGenerator<Item[]> {
-  for (let start = '-'; ; ) {
+  for (let start = '-'; ;) {
     const page = await server.call<Item[]>(range(start));
     if (page.length > 0) yield page;
     if (page.length < count) return;

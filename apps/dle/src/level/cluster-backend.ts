@@ -107,7 +107,7 @@ export class ClusterBackend implements Backend {
 
   async #clearFirst(options: CallOptions): Promise<void> {
     const cursor = this.cursor('keys', options);
-    for (let left = options.limit; left > 0; ) {
+    for (let left = options.limit; left > 0;) {
       const keys = (await cursor.nextv(Math.min(left, CLEAR_STEP))) as StoredBytes[];
       if (keys.length === 0) return;
       await this.batch(keys.map((key) => ({ type: 'del', key })));

@@ -242,7 +242,7 @@ async function waitUntilReady(
   isWhole: boolean,
   signal: AbortSignal,
 ): Promise<ReadonlyMap<number, string>> {
-  for (let deadline = performance.now() + LEADER_TIMEOUT_MS; ; ) {
+  for (let deadline = performance.now() + LEADER_TIMEOUT_MS; ;) {
     const checks = await Promise.all(nodes.map(checkHealth));
     const isReady = checks.includes('ready');
     if (isReady) deadline = Math.min(deadline, performance.now() + JOIN_TIMEOUT_MS);

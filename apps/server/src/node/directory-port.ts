@@ -41,7 +41,7 @@ export class DirectoryPort implements Sockets {
     const shared = SharedDirectory.find(nodeFolder);
     if (shared === undefined) return undefined;
     const endsAt = systemClock.now() + LEAVE_MS;
-    for (let askedAt = systemClock.now(); ; ) {
+    for (let askedAt = systemClock.now(); ;) {
       try {
         return new DirectoryPort(shared, await shared.hold({ leaves: false }));
       } catch (thrown) {

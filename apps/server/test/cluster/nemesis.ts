@@ -82,7 +82,7 @@ export function scheduleOf(seed: number, durationMs: number): Fault[] {
   const random = new SeededRandom(seed);
   const maxGapMs = between(random, MAX_GAP_MS.least, MAX_GAP_MS.most);
   const faults: Fault[] = [];
-  for (let at = between(random, 200, 1_500); at < durationMs; ) {
+  for (let at = between(random, 200, 1_500); at < durationMs;) {
     faults.push({
       kind: oneOf(random, KINDS),
       victim: oneOf(random, VICTIMS),

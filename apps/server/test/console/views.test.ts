@@ -44,7 +44,7 @@ async function get<View>(path: string, as = admin): Promise<View> {
 /** Returns the folders and keys of all pages. */
 async function rowsOf(query: string): Promise<string[]> {
   const rows: string[] = [];
-  for (let after = ''; ; ) {
+  for (let after = ''; ;) {
     const { keys, folders = [], hasMore, last } = await get<KeysView>(`keys?tree&${query}${after}`);
     rows.push(...[...folders, ...keys.map(({ key }) => key)].map(text));
     if (!hasMore) return rows.sort();
@@ -109,7 +109,7 @@ describe('a Redis collection', () => {
       // A scan returns a hash of up to 512 fields at once, as in Redis.
       await redis(numbered(600, add));
       const members: string[] = [];
-      for (let from: string | undefined = ''; from !== undefined; ) {
+      for (let from: string | undefined = ''; from !== undefined;) {
         const page: MembersView = await get(`members?key=${hex(key)}&from=${from}`);
         expect(page.length).toBe(600);
         expect(page.rows.length).toBeLessThan(600);

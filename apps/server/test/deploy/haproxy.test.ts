@@ -176,7 +176,7 @@ describe.skipIf(!hasHaproxy)('deploy/haproxy.cfg (needs haproxy)', { timeout: 12
     let count = 0;
     const increment = async () => expect(await worker.incr('count')).toBe(++count);
     while (!(await cluster.status(leader))?.degraded) await increment();
-    for (const end = performance.now() + 4_000; performance.now() < end; ) await increment();
+    for (const end = performance.now() + 4_000; performance.now() < end;) await increment();
     expect((await cluster.status(leader))?.degraded).toContain('its disk takes');
   });
 

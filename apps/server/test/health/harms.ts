@@ -43,7 +43,7 @@ export async function startHarmedCluster(
   const flush = async (id: number): Promise<void> => {
     const began = world.clock.now();
     // A stall ends when the harm does.
-    for (let ms = flushTimes.get(id)?.() ?? FLUSH_MS; ms > 0; ) {
+    for (let ms = flushTimes.get(id)?.() ?? FLUSH_MS; ms > 0;) {
       await world.sleep(Math.min(ms, 50));
       ms = flushTimes.has(id) ? ms - 50 : FLUSH_MS - (world.clock.now() - began);
     }

@@ -140,7 +140,7 @@ function redis(size: number): Protocol {
       let [isLineStart, isInValue] = [true, false];
       return (chunk) => {
         let replies = 0;
-        for (let at = 0; at < chunk.length; ) {
+        for (let at = 0; at < chunk.length;) {
           if (isLineStart) isInValue = !isInValue && chunk[at] === DOLLAR;
           at = chunk.indexOf('\n', at) + 1;
           isLineStart = at > 0;
@@ -164,7 +164,7 @@ function native(size: number): Protocol {
       const parser = new FrameParser(2 * SIZES[2]);
       return (chunk) => {
         let answers = 0;
-        for (parser.push(chunk); parser.next(); ) {
+        for (parser.push(chunk); parser.next();) {
           if (parser.kind !== FrameKind.ping && parser.kind !== FrameKind.pong) answers++;
         }
         return answers;

@@ -33,7 +33,7 @@ it('the node of a program that has work of its own never rests', async () => {
   });
   const sockets = { listen: nodeSockets.listen, connect: () => shared.connect() };
   await using client = new Client({ sockets }, { endpoints: DIRECTORY_ADDRESS });
-  for (const endsAt = Date.now() + 2_500; Date.now() < endsAt; ) await client.put('key', 'value');
+  for (const endsAt = Date.now() + 2_500; Date.now() < endsAt;) await client.put('key', 'value');
   expect(setPaused).not.toHaveBeenCalled();
 });
 

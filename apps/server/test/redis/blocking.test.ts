@@ -257,7 +257,7 @@ it('each element is popped once, while leaders are killed and cut off', {
   const popped: number[] = [];
   let isOver = false;
   const consume = async (timeout: number): Promise<void> => {
-    for (const redis = connect(3); !isOver; ) {
+    for (const redis = connect(3); !isOver;) {
       const reply = await redis.blpop('q', timeout);
       if (reply !== null) popped.push(Number(reply[1]));
     }

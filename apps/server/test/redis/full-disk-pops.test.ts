@@ -33,7 +33,7 @@ it.for([
     const worker = await RawConnection.open(await cluster.leader());
     expect(await worker.send(`SET filler ${value}`)).toMatch(/^-OOM/);
     let taken = 0;
-    for (let refusals = 0; taken < count && refusals < 20; ) {
+    for (let refusals = 0; taken < count && refusals < 20;) {
       const reply = await worker.send('RPOP jobs');
       if (reply === job) [taken, refusals] = [taken + 1, 0];
       else {

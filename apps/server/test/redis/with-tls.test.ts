@@ -84,7 +84,7 @@ it(
     let isMoving = true;
     const work = async (id: number): Promise<void> => {
       const [redis, reader, key] = [connect(id), connect((id % 3) + 1), `own/${id}`];
-      for (let count = 0; isMoving; ) {
+      for (let count = 0; isMoving;) {
         const [replies, expected]: [Promise<unknown>[], unknown[]] = [[], []];
         for (let left = 20; left > 0; left--) {
           const refused = redis.get('other').catch(({ message }: Error) => message.split(' ')[0]);

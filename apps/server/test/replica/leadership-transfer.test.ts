@@ -26,7 +26,7 @@ async function longestWrite(work: () => Promise<void>): Promise<number> {
   let isDone = false;
   let longestMs = 0;
   const write = async (key: string): Promise<void> => {
-    for (let before = world.now; !isDone; ) {
+    for (let before = world.now; !isDone;) {
       await cluster.client.put(key, 'value');
       const now = world.now;
       longestMs = Math.max(longestMs, now - before);

@@ -366,7 +366,7 @@ const RULES: Readonly<Record<string, Rule>> = {
       node.clock.stepMs = 5;
       for (const { socket } of all) socket.write(bytes);
       let most = 0;
-      for (let answered = 0; answered < all.length; ) {
+      for (let answered = 0; answered < all.length;) {
         await turns(1);
         const before = answered;
         answered = all.filter(({ heard }) => heard() !== '').length;

@@ -77,7 +77,7 @@ function setUp(base: SnapshotExport, bytes: number = base.bytes) {
     const floor = { index, term, state };
     const begun = await ask({ op: 'snapshotBegin', ...name, floor, bytes, storedBytes });
     let after = begun.control.after as Uint8Array | undefined;
-    for (let isLast = begun.control.complete; isLast !== true; ) {
+    for (let isLast = begun.control.complete; isLast !== true;) {
       const chunk = await base.read(after, CHUNK);
       await ask({ op: 'snapshotChunk', ...name, chunk });
       after = chunk.next;

@@ -19,7 +19,7 @@ beforeAll(async () => {
   folder = await mkdtemp(join(tmpdir(), 'dle-index-file-'));
   directory = join(folder, 'store');
   const store = await LogStore.open(directory);
-  for (let next = 0; next < KEYS; ) {
+  for (let next = 0; next < KEYS;) {
     const put = () => ({ type: 'put' as const, key: `k${next++}`, value: 'first' });
     await store.batch(Array.from({ length: 10_000 }, put));
   }

@@ -85,7 +85,7 @@ async function write(keys: number): Promise<number> {
 /** Runs turns until no work is left, with the timers that are due. Returns the longest duration. */
 function longestTurn(): number {
   let longest = 0;
-  for (let passMs = SWEEP_MS; passMs > 0 || clock.hasDeferred; ) {
+  for (let passMs = SWEEP_MS; passMs > 0 || clock.hasDeferred;) {
     const [began, stepMs] = [clock.now(), Math.min(passMs, 50)];
     clock.oneTurn();
     clock.pass(stepMs);

@@ -48,7 +48,7 @@ export class CommandProcesses {
     this.#isIdFree ||= this.first !== undefined && !others.some(hasId);
     const known = others.filter((one) => (!this.#isIdFree && hasId(one)) || this.#hasMark(one));
     const found = new Map(known.map((one) => [one.pid, one]));
-    for (let before = -1; before < found.size; ) {
+    for (let before = -1; before < found.size;) {
       before = found.size;
       for (const one of others) if (found.has(one.parent)) found.set(one.pid, one);
     }

@@ -78,7 +78,7 @@ export class CommandFeed {
     const { client, runtime, log, applier, check, signal, report } = this.#components;
     const range = { gte: log.keys.answers, lt: log.keys.logEnd };
     let after: number | undefined = start;
-    for (let failures = 0; !signal.aborted; ) {
+    for (let failures = 0; !signal.aborted;) {
       const { place } = applier;
       try {
         if (failures > 0) await backOff(runtime, BACKOFFS.state, failures, signal);

@@ -63,7 +63,7 @@ export async function* chunksOf(
   let filled = 0;
   let left = bytes;
   for await (const part of parts) {
-    for (let at = 0; at < part.length || filled === target.length; ) {
+    for (let at = 0; at < part.length || filled === target.length;) {
       const piece = part.subarray(at, at + target.length - filled);
       target.set(piece, filled);
       at += piece.length;

@@ -179,7 +179,7 @@ function chunksIn({ head, parts }: Snapshot): ReturnType<typeof chunksOf> {
 
 function spinToNextMillisecond(): void {
   const now = Math.floor(timeOfDayOn(systemClock));
-  for (let spins = 0; spins < MAX_SPINS && timeOfDayOn(systemClock) < now + 1; ) spins++;
+  for (let spins = 0; spins < MAX_SPINS && timeOfDayOn(systemClock) < now + 1;) spins++;
 }
 
 function plain(answer: unknown): object {

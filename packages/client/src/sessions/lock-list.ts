@@ -19,7 +19,7 @@ export async function* listLocks(
 ): AsyncGenerator<LockStatus, void, undefined> {
   checkOptions(options, CALL_OPTIONS, 'locks');
 
-  for (let bounds = boundsOf(range, 'locks'); ; ) {
+  for (let bounds = boundsOf(range, 'locks'); ;) {
     const request = { name: 'list of locks', envelope: locksRequest(bounds), idempotent: true };
     const { locks } = await calls.run('locks', undefined, () =>
       calls.askLeader(request, parseLocksResult, options),

@@ -315,7 +315,7 @@ export class Locks {
       isWrite: true,
       waitMs: MAX_WAIT_MS,
     };
-    for (let timeoutMs: number; ; ) {
+    for (let timeoutMs: number; ;) {
       timeoutMs = this.#remainingMs(call);
       if (timeoutMs <= 0) break;
       try {

@@ -128,7 +128,7 @@ export class Sessions {
     work: (session: Session, limits: CallLimits) => Promise<Result>,
     mayRepeat: (() => boolean) | undefined,
   ): Promise<Result> {
-    for (let remaining = limits; ; ) {
+    for (let remaining = limits; ;) {
       let session = this.#own.current;
       if (session === undefined) {
         const { clock } = this.#components.calls.components;
@@ -171,7 +171,7 @@ export class Sessions {
     if (slot !== undefined) return { session: owner, slot };
     const further = this.#lockSessions.get(owner) ?? [];
     this.#lockSessions.set(owner, further);
-    for (let at = 0; ; ) {
+    for (let at = 0; ;) {
       further[at] ??= this.#shared(owner.ttlMs, owner);
       const session = await further[at]!.get(limits);
       if (owner.signal.aborted) throw owner.signal.reason;

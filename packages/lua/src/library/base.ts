@@ -107,7 +107,7 @@ function collectgarbage(args: Values): Value {
 }
 
 function readPieces(reader: LuaFunction): string {
-  for (const source = new TextBuilder(); ; ) {
+  for (const source = new TextBuilder(); ;) {
     const piece = first(call(reader, NO_VALUES));
     if (piece === undefined || piece === '') return source.finish();
     source.add(toText(piece) ?? fail('reader function must return a string'));

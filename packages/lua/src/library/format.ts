@@ -111,7 +111,7 @@ function float(directive: Directive, value: number): string {
 
 function quote(result: TextBuilder, text: string): void {
   result.add('"');
-  for (let from = 0; from < text.length; ) {
+  for (let from = 0; from < text.length;) {
     const at = skip(text, from, UNQUOTED);
     result.add(text.slice(from, at));
     if (at < text.length) result.add(QUOTED.get(text[at]!)!);

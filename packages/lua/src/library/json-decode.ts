@@ -136,7 +136,7 @@ class Decoder {
   #string(): string {
     const text = this.#text;
     let built: TextBuilder | undefined;
-    for (this.#at++; ; ) {
+    for (this.#at++; ;) {
       const end = skip(text, this.#at, PLAIN);
       allocate(32);
       const plain = text.slice(this.#at, end);

@@ -40,7 +40,7 @@ class Encoder {
     const { text } = this;
     touch(value);
     text.add('"');
-    for (let from = 0; from < value.length; ) {
+    for (let from = 0; from < value.length;) {
       const at = skip(value, from, PLAIN);
       text.add(value.slice(from, at));
       if (at < value.length) text.add(ESCAPES[value.charCodeAt(at)]!);

@@ -104,7 +104,7 @@ export class Matcher {
 
   #matchItems(start: number, from: number): number {
     let at = start;
-    for (let item = from; at !== NO_MATCH; ) {
+    for (let item = from; at !== NO_MATCH;) {
       work(12);
       const code = this.#code(item);
       const next = this.#code(item + 1);

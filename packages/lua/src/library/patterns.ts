@@ -79,7 +79,7 @@ function gsub(args: Values): Results {
   const result = new TextBuilder();
   let copied = 0;
   let count = 0;
-  for (let start = 0; count < most && start <= (anchor === 1 ? 0 : text.length); ) {
+  for (let start = 0; count < most && start <= (anchor === 1 ? 0 : text.length);) {
     const end = matcher.matchAt(start, anchor);
     if (end >= 0) {
       count++;

@@ -77,7 +77,7 @@ function pack(given: Values): string {
   // The first missing argument counts as nil.
   const args = [...given, undefined];
   const result = new TextBuilder();
-  for (let at = 1; layout.next(); ) {
+  for (let at = 1; layout.next();) {
     const bytes = layout.option === 'x' ? '\0' : packOne(layout, args, at++);
     result.add('\0'.repeat(layout.padding(result.length)));
     result.add(bytes);

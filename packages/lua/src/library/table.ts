@@ -42,7 +42,7 @@ function insert(args: Values): Results {
   const end = table.length() + 1;
   const position = args.length === 2 ? end : intAt(args, 1);
   checkWritable(table);
-  for (let at = end; at > position; ) {
+  for (let at = end; at > position;) {
     const { array } = table;
     if (at > array.length || at < 2) {
       work(40);
@@ -64,7 +64,7 @@ function remove(args: Values): Results {
   if (position < 1 || position > end) return NO_VALUES;
   checkWritable(table);
   const removed = table.get(position);
-  for (let at = position; at < end; ) {
+  for (let at = position; at < end;) {
     const { array } = table;
     if (at >= array.length) {
       work(40);
@@ -97,7 +97,7 @@ function quicksort(
   to: number,
   isBefore: (a: Value, b: Value) => boolean,
 ): void {
-  for (let low = from, high = to; low < high; ) {
+  for (let low = from, high = to; low < high;) {
     if (isBefore(table.get(high), table.get(low))) swap(table, low, high);
     if (high - low === 1) return;
     const middle = (low + high) >>> 1;

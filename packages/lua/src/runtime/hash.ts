@@ -10,7 +10,7 @@ const halves = new Int32Array(double.buffer);
 export function hashOfString(text: string): number {
   touch(text);
   let hash = text.length;
-  for (let at = text.length - 1; at >= 0; ) {
+  for (let at = text.length - 1; at >= 0;) {
     const last = Math.max(at - SLICE, 0);
     work((at - last) * 2);
     for (; at >= last; at--) hash ^= ((hash << 5) + (hash >>> 2) + text.charCodeAt(at)) | 0;

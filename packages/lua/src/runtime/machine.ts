@@ -53,7 +53,7 @@ export function execute(entry: Frame, start: Instruction, given: Results): Resul
   /** All values of the last call or `...`. */
   let results = given;
   calls.frame = frame;
-  for (let next = start; ; ) {
+  for (let next = start; ;) {
     const at = next;
     const { a, b, c } = at;
     next = at.next;

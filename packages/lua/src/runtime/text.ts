@@ -15,7 +15,7 @@ export function byteSet(pattern: RegExp): ByteSet {
 
 /** Returns the first position from `start` on whose byte is not in the set, or the length. */
 export function skip(text: string, start: number, set: ByteSet): number {
-  for (let at = start; ; ) {
+  for (let at = start; ;) {
     const from = at;
     const end = Math.min(at + SLICE, text.length);
     while (at < end && set[text.charCodeAt(at)] === 1) at++;
@@ -39,7 +39,7 @@ export function hasAt(text: string, part: string, start: number): boolean {
 export function find(text: string, needle: string, start: number): number {
   touch(text);
   const head = needle.length > MAX_NEEDLE ? needle.slice(0, MAX_NEEDLE) : needle;
-  for (let from = start; from + needle.length <= text.length; ) {
+  for (let from = start; from + needle.length <= text.length;) {
     const end = from + SLICE + head.length;
     const at = (end < text.length ? text.slice(0, end) : text).indexOf(head, from);
     const next = at < 0 ? Math.min(from + SLICE, text.length) : at;

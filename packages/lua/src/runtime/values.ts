@@ -4,8 +4,7 @@ import type { Instruction, Site } from './instruction.js';
 
 /** `undefined` is nil. Each character of a string is one byte. */
 export type Value =
-  | (undefined | boolean | number | string)
-  | (LuaTable | LuaFunction | Userdata | Coroutine);
+  (undefined | boolean | number | string) | (LuaTable | LuaFunction | Userdata | Coroutine);
 export type Values = readonly Value[];
 /** What a function returns: one value, or any number of them. */
 export type Results = Value | Values;
@@ -345,7 +344,7 @@ export class LuaTable {
   #findHashed(key: Value, hash: number): number {
     const { entries } = this;
     if (entries.length === 0) return -1;
-    for (let at: Value = this.#home(key, hash); at !== undefined; ) {
+    for (let at: Value = this.#home(key, hash); at !== undefined;) {
       const node = at as number;
       work(20);
       if (entries[node + HASH] === hash) {

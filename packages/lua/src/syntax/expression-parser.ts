@@ -94,7 +94,7 @@ export abstract class ExpressionParser {
   /** Reads a name or parentheses, and the fields and calls that follow. */
   protected suffixed(): Expression {
     const { lexer } = this;
-    for (let found = this.#prefix(); ; ) {
+    for (let found = this.#prefix(); ;) {
       const { token } = lexer;
       if (token === '.' || token === '[' || token === ':') lexer.next();
       if (token === '.') {

@@ -194,7 +194,7 @@ export class Lexer {
   #long(level: string, what: string): string {
     this.#at++;
     this.#skipLineBreak();
-    for (const text = new TextBuilder(); ; ) {
+    for (const text = new TextBuilder(); ;) {
       text.add(this.#take(PLAIN_LONG_TEXT));
       const found = this.#source[this.#at];
       if (found === undefined) this.failNear(`unfinished long ${what}`, '<eof>');
@@ -213,7 +213,7 @@ export class Lexer {
   }
 
   #quoted(quote: string): string {
-    for (const text = new TextBuilder(); ; ) {
+    for (const text = new TextBuilder(); ;) {
       text.add(this.#take(PLAIN_TEXT));
       const found = this.#source[this.#at++];
       if (found === undefined) this.failNear('unfinished string', '<eof>');

@@ -121,7 +121,7 @@ async function openSocketTo(
 ): Promise<Socket> {
   let failure: unknown;
   let attempts = 0;
-  for (let way: Sockets | undefined = sockets; way !== undefined; ) {
+  for (let way: Sockets | undefined = sockets; way !== undefined;) {
     try {
       const socket = await whenOpen(way.connect(to, address.host, attempts), way, signal, accepted);
       if (sockets.otherwise !== undefined) {

@@ -118,7 +118,7 @@ const SIZES: readonly number[] = [
  */
 function refuseExtensions(bytes: Uint8Array, start: number, end: number): void {
   const view = new DataView(bytes.buffer, bytes.byteOffset, end);
-  for (let at = start; at < end; ) at += sizeAt(view, at);
+  for (let at = start; at < end;) at += sizeAt(view, at);
 }
 
 /**

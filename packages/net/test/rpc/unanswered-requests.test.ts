@@ -94,7 +94,7 @@ test('all connections together run a quarter of the memory in small requests, be
   // A client with few requests is still served.
   await (await makeClient([address]).connect()).request({});
   let most = 0;
-  for (let left = 10_000; left > 0; ) {
+  for (let left = 10_000; left > 0;) {
     await until(() => unanswered.size >= Math.min(left, 1_500));
     most = Math.max(most, server.stats().usedBytes - pollBytes);
     left -= unanswered.size;

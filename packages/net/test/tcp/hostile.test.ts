@@ -236,7 +236,7 @@ describe('many hostile connections', () => {
     // measurement may be too early. Leaked memory remains in all of them.
     const measure = async () => {
       let least = Number.POSITIVE_INFINITY;
-      for (let looks = 0; looks < 20; ) {
+      for (let looks = 0; looks < 20;) {
         child.send('measure');
         type Measured = { bytes: number; connections: number };
         const [{ bytes, connections }] = (await once(child, 'message')) as [Measured];

@@ -22,10 +22,7 @@ type NodeBuffer = typeof globalThis extends {
 
 /** A whole state, or its parts in order. Strings are encoded as UTF-8. */
 export type SnapshotData =
-  | Uint8Array
-  | string
-  | Iterable<Uint8Array | string>
-  | AsyncIterable<Uint8Array | string>;
+  Uint8Array | string | Iterable<Uint8Array | string> | AsyncIterable<Uint8Array | string>;
 
 export interface SnapshotContext {
   /**

@@ -73,7 +73,7 @@ export function stateMachineComplianceSuite(
       const random = new SeededRandom(run);
       await using(async (subject) => {
         const { stateMachine, lastIndex } = subject;
-        for (let index = 0; index < lastIndex; ) {
+        for (let index = 0; index < lastIndex;) {
           const left = lastIndex - index;
           index += run === 0 ? left : 1 + randomBelow(random, left);
           stateMachine.apply(index);

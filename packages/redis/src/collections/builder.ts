@@ -58,7 +58,7 @@ export class Builder {
   #levelAbove(level: Page): Page {
     const { length } = level;
     const above = new Page(false);
-    for (let at = 0; at < length; ) {
+    for (let at = 0; at < length;) {
       const page = new Page(false);
       do page.insertChild(page.length, level.keyAt(at)!, level.childAt(at), level.countAt(at));
       while (++at < length && this.#takes(page, level.bytesAt(at)));

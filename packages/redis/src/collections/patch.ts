@@ -37,7 +37,7 @@ export class Patch {
     const splices = this.#splices;
     const last = record.length;
     let end = this.#baseBytes;
-    for (let from = first, at = 0; from < last; ) {
+    for (let from = first, at = 0; from < last;) {
       const kept = numberAt(record, from);
       from += numberBytes(kept);
       const sizes = numberAt(record, from);

@@ -11,7 +11,7 @@ const CHILDREN = 32;
 
 /** Expects the pages on the way to `key`. Returns whether they are all in memory. */
 export function reaches(tree: Branches, pages: Pages, root: Page, key: string): boolean {
-  for (let page = root; !page.isLeaf; ) {
+  for (let page = root; !page.isLeaf;) {
     const at = page.slotOf(key);
     if (pages.expect(page.childAt(at))) return false;
     page = tree.childOf(page, at, true);

@@ -184,7 +184,7 @@ export class Tree {
       return;
     }
     if (this.#pages.isRehearsal) for (const key of keys) this.#skips(key);
-    for (let next = 0; next < order.length; ) {
+    for (let next = 0; next < order.length;) {
       const at = this.#find(keys[order[next]!]!);
       const { leaf, nextLeafKey } = at;
       const { length } = leaf;
@@ -213,7 +213,7 @@ export class Tree {
   #buildFrom(keys: readonly string[], order: Uint32Array, change: Change): void {
     const builder = new Builder(this.#pages);
     let value: string | undefined;
-    for (let next = 0; next < order.length; ) {
+    for (let next = 0; next < order.length;) {
       const key = keys[order[next]!]!;
       value = change(order[next++]!, value);
       if (value === undefined || (next < order.length && keys[order[next]!] === key)) continue;
@@ -244,7 +244,7 @@ export class Tree {
    * leaf.
    */
   push(values: readonly string[], isInFront: boolean): void {
-    for (let next = 0; next < values.length; ) {
+    for (let next = 0; next < values.length;) {
       this.insertAt(isInFront ? 0 : this.size, values[next++]!);
       if (next === values.length) return;
       const at = this.seekRank(isInFront ? 0 : this.size);
@@ -386,7 +386,7 @@ export class Tree {
     const pages: Page[] = new Array(this.#levels);
     const slots: number[] = new Array(this.#levels);
     let depth = 0;
-    for (let page = this.#root; ; ) {
+    for (let page = this.#root; ;) {
       const slot = typeof way === 'string' ? page.slotOf(way) : way(page);
       pages[depth] = page;
       slots[depth++] = slot;
@@ -517,7 +517,7 @@ export class Tree {
     if (bytes <= this.#pages.host.pageBytes || length < 2 * least) return;
     // The part that a queue leaves behind stays full.
     let cut = side > 0 && !page.isLeaf ? length : 0;
-    if (side === 0 || page.isLeaf) for (let sum = 0; sum < bytes / 2; ) sum += page.bytesAt(cut++);
+    if (side === 0 || page.isLeaf) for (let sum = 0; sum < bytes / 2;) sum += page.bytesAt(cut++);
     cut = Math.min(Math.max(cut, least), length - least);
     const first = page.keyAt(cut)!;
     const key = page.isLeaf ? separator(page.keyAt(cut - 1)!, first) : first;

@@ -86,7 +86,7 @@ function giveMatch(to: Receiver, { inA, inB, length }: Match, withLength: boolea
 function findMatches(a: Uint8Array, b: Uint8Array, keyspace: Keyspace): Match[] {
   const skipsA = chooseSkips(a, b, keyspace);
   const matches: Match[] = [];
-  for (let inA = a.length - 1, inB = b.length - 1; inA >= 0 && inB >= 0; ) {
+  for (let inA = a.length - 1, inB = b.length - 1; inA >= 0 && inB >= 0;) {
     const cell = inA * b.length + inB;
     if (a[inA] === b[inB]) {
       const last = matches.at(-1);

@@ -20,7 +20,7 @@ interface Branch {
  * of the same form are about equally likely.
  */
 export function pickKey(keyspace: Keyspace, random: () => number): Uint8Array | undefined {
-  for (let prefix: Uint8Array = EMPTY_BYTES; ; ) {
+  for (let prefix: Uint8Array = EMPTY_BYTES; ;) {
     const page = keyspace.keysFrom(prefix, prefix, PAGE);
     if (page.length < PAGE) return page[Math.floor(random() * page.length)];
     const branches = branchesOf(keyspace, sharedPrefix(keyspace, prefix, page[0]!));
@@ -51,7 +51,7 @@ function sharedPrefix(keyspace: Keyspace, prefix: Uint8Array, first: Uint8Array)
 function branchesOf(keyspace: Keyspace, prefix: Uint8Array): readonly Branch[] {
   const depth = prefix.length;
   const branches: Branch[] = [];
-  for (let from: Uint8Array | undefined = prefix; from !== undefined; ) {
+  for (let from: Uint8Array | undefined = prefix; from !== undefined;) {
     const page = keyspace.keysFrom(prefix, from, PAGE);
     const before = branches.length;
     for (const key of page) {

@@ -43,7 +43,7 @@ export function visitRandom(
     return;
   }
   const seen = new Set<string>();
-  for (let left = Math.abs(count); left > 0; ) {
+  for (let left = Math.abs(count); left > 0;) {
     const { key, value } = tree.pick(next);
     if (seen.has(key)) continue;
     if (count > 0) seen.add(key);

@@ -58,7 +58,7 @@ function successor(key: Uint8Array): Uint8Array {
 function listKeys(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const listing = new KeyListing(words[1]!, to.newList());
   const { prefix } = listing;
-  for (let from = prefix; ; ) {
+  for (let from = prefix; ;) {
     const page = keyspace.keysFrom(prefix, from, MAX_PAGE);
     for (const key of page) {
       const steps = listing.add(key, keyspace);

@@ -87,7 +87,7 @@ export function toExponentialByGrisu(value: number): string {
 /** Returns the power of ten that Redis takes for a significand of 64 bits times 2^`exponent`. */
 function scaleFor(exponent: number): { power: number; factor: bigint; fractionBits: number } {
   const guess = Math.trunc(-(exponent + POWERS) * Math.log10(2));
-  for (let power = guess - ((guess - FIRST_POWER) % POWER_STEP); ; ) {
+  for (let power = guess - ((guess - FIRST_POWER) % POWER_STEP); ;) {
     const shift = 63 - Math.floor(power * Math.log2(10));
     const fractionBits = shift - exponent - 64;
     if (fractionBits > MAX_FRACTION_BITS) power += POWER_STEP;

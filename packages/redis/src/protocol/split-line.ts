@@ -12,7 +12,7 @@ const ESCAPES: Readonly<Record<string, number>> = { n: 10, r: 13, t: 9, b: 8, a:
  */
 export function splitLine(line: Uint8Array): Uint8Array[] | undefined {
   const words: Uint8Array[] = [];
-  for (let at = 0; ; ) {
+  for (let at = 0; ;) {
     while (isSpace(line[at])) at++;
     if (at >= line.length) return words;
     const word: number[] = [];

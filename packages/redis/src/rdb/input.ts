@@ -118,7 +118,7 @@ export class Input extends Bytes {
    * next `feed`, so `read` must read all its bytes before it has any effect.
    */
   *repeat(count: number, read: () => void): Reading {
-    for (let left = count; left > 0; ) {
+    for (let left = count; left > 0;) {
       const start = this.at;
       try {
         read();

@@ -133,7 +133,7 @@ function packed(unpack: Unpack, visit: Visit): Read {
 }
 
 function visitAll(all: Iterator<Item, void>, visit: Visit, visitor: Visitor): void {
-  for (const items = new Items(all); items.hasMore; ) visit(items, visitor);
+  for (const items = new Items(all); items.hasMore;) visit(items, visitor);
 }
 
 function readZiplists(input: Input, visitor: Visitor): Reading {

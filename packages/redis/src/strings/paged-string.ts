@@ -108,7 +108,7 @@ export class PagedString implements Content {
     const size = this.#pageBytes;
     const last = Math.ceil(end / size);
     if (this.#host.expect !== undefined) this.#expect(Math.floor(start / size), last);
-    for (let at = start; at < end; ) {
+    for (let at = start; at < end;) {
       const number = this.nextPage(Math.floor(at / size), last);
       const baseEnd = Math.min(number * size, end, this.baseBytes);
       if (at < baseEnd) yield { start: at, bytes: this.#host.base.subarray(at, baseEnd) };
@@ -124,7 +124,7 @@ export class PagedString implements Content {
   /** Returns the first page from `from` on that exists, or `end` if there is none before it. */
   nextPage(from: number, end: number): number {
     if (this.#pageCount === 0) return end;
-    for (let number = from; number < end; ) {
+    for (let number = from; number < end;) {
       const first = number - (number % DIRECTORY_PAGES);
       const { start, bytes } = this.#directoryOf(number);
       const last = Math.min(end, first + 8 * (start + bytes.length));
@@ -147,7 +147,7 @@ export class PagedString implements Content {
 
   write(offset: number, bytes: Uint8Array): void {
     const size = this.#pageBytes;
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const number = Math.floor((offset + at) / size);
       const start = (offset + at) % size;
       const count = Math.min(size - start, bytes.length - at);

@@ -39,7 +39,7 @@ export async function compareServers(
   found = (await find(single)) ?? found;
   // Shrinks the scenario: drops ever smaller runs of batches while the difference remains.
   for (let size = found.batches.length >> 1; size >= 1; size >>= 1) {
-    for (let start = 0; start < found.batches.length; ) {
+    for (let start = 0; start < found.batches.length;) {
       const smaller = await find(found.batches.toSpliced(start, size));
       if (smaller === undefined) start += size;
       else found = smaller;

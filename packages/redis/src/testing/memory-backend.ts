@@ -56,7 +56,7 @@ export class MemoryBackend implements MinimalBackend {
     done: (replies: readonly Uint8Array[]) => void,
   ): void {
     const replies: Uint8Array[] = [];
-    for (let size = 0; replies.length < steps.length && size < MAX_RUN_BYTES; ) {
+    for (let size = 0; replies.length < steps.length && size < MAX_RUN_BYTES;) {
       const reply = this.#runStep(steps[replies.length]!, options);
       replies.push(reply);
       size += reply.length;

@@ -50,7 +50,7 @@ export function randomScenario(
   const dice = new Dice(seed);
   const connections = dice.chance(0.5) ? 1 : dice.between(2, 4);
   const batches: Batch[] = [];
-  for (let count = 0; count < commandCount; ) {
+  for (let count = 0; count < commandCount;) {
     const commands = Array.from({ length: dice.magnitude(16) }, () => randomCommand(dice, table));
     batches.push({ connection: dice.below(connections), commands });
     count += commands.length;

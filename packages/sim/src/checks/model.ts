@@ -14,10 +14,7 @@ export type Condition =
   | { readonly lock: string; readonly token: number };
 
 export type Lifetime =
-  | 'unlimited'
-  | 'keep'
-  | { readonly ttlMs: number }
-  | { readonly session: string };
+  'unlimited' | 'keep' | { readonly ttlMs: number } | { readonly session: string };
 
 export type Operation =
   | { readonly put: string; readonly value: string; readonly lifetime: Lifetime }

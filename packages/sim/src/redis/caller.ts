@@ -11,8 +11,7 @@ import { Connection, errorIn, type Reply, type Words } from './connection.js';
 
 /** `refused`: the command has had no effect. `unknown`: it may take effect once, at any time. */
 export type Outcome =
-  | { readonly kind: 'done'; readonly reply: Reply }
-  | { readonly kind: 'refused' | 'unknown' };
+  { readonly kind: 'done'; readonly reply: Reply } | { readonly kind: 'refused' | 'unknown' };
 
 /** What all Redis clients of a run share. */
 export interface RedisRun {

@@ -228,7 +228,7 @@ class RedeliveryRun {
     const { dice, life, time } = this.cluster;
     const connection = new Connection(this.cluster, life, HOST, machine);
     connection.socket.once('connect', () => this.#noteWrites(connection.socket.peer!));
-    for (let left = pops; left > 0 && this.#isWorking && !connection.isClosed; ) {
+    for (let left = pops; left > 0 && this.#isWorking && !connection.isClosed;) {
       const length = dice.pick([0, 1, 1, 1, 3]);
       const commands =
         length === 0 ? dice.pick(TRANSACTIONS) : Array.from({ length }, () => dice.pick(POPS));

@@ -61,7 +61,7 @@ export class ExportRecords {
   /** Fills `target` with the records at `places` of the batch. Throws `DLE_CORRUPT`, `DLE_IO`. */
   *copy(batch: CandidateBatch, places: Uint32Array, target: Uint8Array): ScanTask<void> {
     let offset = 0;
-    for (let from = 0; from < places.length; ) {
+    for (let from = 0; from < places.length;) {
       const end = from + this.#copyMapped(batch, places, from, target, offset);
       while (from < end) offset += batch.bytesAt(places[from++]!);
       if (from === places.length) break;

@@ -194,7 +194,7 @@ export class CompactionJob {
     const dictionary = this.#order.keepsEncoding ? inputs.dictionary() : undefined;
     this.#kept += places.length;
     this.#moves.add(batch, places);
-    for (let from = 0; from < places.length; ) {
+    for (let from = 0; from < places.length;) {
       const count = dictionary === undefined ? inputs.readGroup(batch, places, from) : 0;
       if (count > 0) {
         const bytes = batch.bytesOf(places.subarray(from, from + count));

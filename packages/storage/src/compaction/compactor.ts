@@ -249,7 +249,7 @@ export class Compactor {
       if (hasSealedDeletes) await log.rollOver();
       await hintFiles.idle();
       const debt = { sealedSegments: this.#sealedSegments, garbageBytes, hasSealedDeletes };
-      for (let paidBytes = 0; ; ) {
+      for (let paidBytes = 0; ;) {
         const plan = this.#plan({ is: 'close', ...debt, paidBytes });
         if (plan.inputs.length === 0) return;
         const isFree = plan.inputs.every(({ isSpent }) => isSpent);
@@ -358,7 +358,7 @@ export class Compactor {
   async #freeSpace(): Promise<boolean> {
     const freed = (): number => this.counters.bytesFreed - this.counters.bytesWritten;
     const before = freed();
-    for (let isDone = false; !isDone && !this.#closed; ) {
+    for (let isDone = false; !isDone && !this.#closed;) {
       const { maxMergedBytes } = this.#runner;
       const plan = this.#planUrgent();
       isDone = true;

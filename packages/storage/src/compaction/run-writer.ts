@@ -67,7 +67,7 @@ export class RunWriter {
   /** Adds whole records of the log in ascending key order. The caller may then reuse them. */
   async add(records: Uint8Array): Promise<void> {
     const window = this.#window;
-    for (let rest = records; rest.length > 0; ) {
+    for (let rest = records; rest.length > 0;) {
       let bytes = bytesWithin(rest, window.length - this.#heldBytes);
       if (bytes > 0) {
         window.set(rest.subarray(0, bytes), this.#heldBytes);
@@ -133,7 +133,7 @@ export class RunWriter {
       blockBytesFor(record.keyLength) > blockBytes ? all.subarray(0, record.offset) : all;
     this.#writer ??= await this.#begin(keyLength, compressor?.begin(records));
     const writer = this.#writer;
-    for (let at = 0; at < records.length; ) {
+    for (let at = 0; at < records.length;) {
       const rest = records.subarray(at);
       const [first, room] = [firstOf(rest).length, segmentBytes - writer.size];
       if (first > room && (at > 0 || goesOn)) {

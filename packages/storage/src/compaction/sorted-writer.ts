@@ -185,7 +185,7 @@ export class SortedWriter {
   }
 
   #append(bytes: Uint8Array): void {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       // A write ends at a multiple of PIECE_BYTES in the file.
       const room = PIECE_BYTES - (this.#end() % PIECE_BYTES);
       const part = bytes.subarray(at, at + room);

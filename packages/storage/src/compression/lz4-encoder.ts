@@ -42,7 +42,7 @@ export class Lz4Encoder {
       this.#recent.fill(0);
       this.#base = 1;
     }
-    for (let at = 0; at + LAST_BYTES <= length; ) {
+    for (let at = 0; at + LAST_BYTES <= length;) {
       let matched = this.#findMatch(input, at, length - LAST_LITERALS);
       if (matched < MIN_MATCH) {
         at += 1 + ((at - done) >> SKIP_SHIFT);

@@ -51,7 +51,7 @@ function findEntry(file: VfsFile, segment: number, key: Uint8Array): KeyEntryVie
   const { blockBytes } = header;
   const blockAt = (number: number): Block =>
     readPackedBlock(read(blockOffset(number, blockBytes), blockBytes), segment, number, origin);
-  for (let [low, high] = [0, header.blocks]; low < high; ) {
+  for (let [low, high] = [0, header.blocks]; low < high;) {
     const middle = (low + high) >>> 1;
     const block = blockAt(middle);
     const place = firstFrom(block, key, false);

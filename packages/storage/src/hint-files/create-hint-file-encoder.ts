@@ -110,7 +110,7 @@ class NativeHintFileEncoder implements RecordKeyEncoder {
 
   *addRecords(records: Uint8Array, offset: number): Generator<Uint8Array, void> {
     const { bytes } = this.#blocks;
-    for (let from = 0; from < records.length; ) {
+    for (let from = 0; from < records.length;) {
       const next = this.#packer.add(bytes, records, from, offset, this.#firstIndex);
       assert(next > from || !this.#isEmpty, 'the record is invalid, or its index is too low');
       this.#isEmpty = false;

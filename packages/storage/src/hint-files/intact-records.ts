@@ -143,7 +143,7 @@ export class IntactRecords {
     to: number,
     suits: (record: RecordView, offset: number) => boolean,
   ): AsyncGenerator<RecordRange, void> {
-    for (let offset = from; offset < to; ) {
+    for (let offset = from; offset < to;) {
       const { record, end } = await this.at(offset, to);
       const range = { offset, end: end ?? to };
       if (record !== undefined && suits(record, offset)) yield { ...range, record };

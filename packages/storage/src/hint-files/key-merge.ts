@@ -119,7 +119,7 @@ export class KeyMerge {
 
   #rise(at: number): void {
     const heap = this.#heap;
-    for (let child = at; child > 0; ) {
+    for (let child = at; child > 0;) {
       const parent = (child - 1) >>> 1;
       if (!this.#precedes(heap[child]!, heap[parent]!)) return;
       [heap[parent], heap[child]] = [heap[child]!, heap[parent]!];

@@ -86,7 +86,7 @@ export async function readSortedRecords(
   let last: Uint8Array = EMPTY_BYTES;
   let [lastStart, lastLength] = [0, 0];
   let wanted = STEP_BYTES;
-  for (let offset = SORTED_HEADER_BYTES; offset < reader.size; ) {
+  for (let offset = SORTED_HEADER_BYTES; offset < reader.size;) {
     const bytes = await reader.read(offset, wanted);
     const record = new StoredRecord(bytes, { name: path, offset });
     record.dictionaries = () => dictionaries;

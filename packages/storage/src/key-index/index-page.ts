@@ -102,7 +102,7 @@ export function insert(
  */
 function bringGapCloser(words: Uint32Array, bucket: number, free: number, moves: boolean): number {
   let gap = free;
-  for (let last = (gap - bucket) >>> BUCKET_SHIFT; last > MAX_DISTANCE; ) {
+  for (let last = (gap - bucket) >>> BUCKET_SHIFT; last > MAX_DISTANCE;) {
     const end = bucket + last * BUCKET_WORDS;
     let at = end - MAX_DISTANCE * BUCKET_WORDS;
     for (; at < end; at += 2) {

@@ -174,7 +174,7 @@ export class KeyApplier {
   apply(entries: LogEntries, batch: EntryBatch, onFound?: OnFound, onCounted?: OnCounted): void {
     const { lastIndex } = batch;
     this.#unfinished++;
-    for (let index = batch.firstIndex; index <= lastIndex; ) {
+    for (let index = batch.firstIndex; index <= lastIndex;) {
       const segment = entries.segmentAt(index);
       const from = batch.offsetAt(index);
       const shift = entries.offsetAt(index) - from;
@@ -361,7 +361,7 @@ class NativeMerge implements HintFileMerge {
 
 /** Counts the live keys of a block that C has merged. C has erased the kind of older records. */
 function countMerged({ bytes, end }: KeyBlock, counter: KeyCounter): void {
-  for (let at = BLOCK_HEADER_BYTES; at < end; ) {
+  for (let at = BLOCK_HEADER_BYTES; at < end;) {
     const start = at + ENTRY_BYTES;
     const length = bytes[at + ENTRY_KEY_LENGTH]! | (bytes[at + ENTRY_KEY_LENGTH + 1]! << 8);
     if (bytes[at + ENTRY_KIND] === RecordKind.put) counter.add(bytes, start, start + length, 1);

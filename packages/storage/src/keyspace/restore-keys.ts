@@ -28,7 +28,7 @@ export async function restoreKeys(
   runs: readonly (readonly SegmentInfo[])[],
   counter?: KeyCounter,
 ): Promise<void> {
-  for (let left = runs.length; left > 0; ) {
+  for (let left = runs.length; left > 0;) {
     try {
       await merge(keys, hintFiles, runs, counter);
       left = 0;

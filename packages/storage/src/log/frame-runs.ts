@@ -79,7 +79,7 @@ function framesIn(
   const place = { segment: id, origin: { name: path, offset } };
   const headers: ReadFrameHeader[] = [];
   const records: Uint8Array[] = [];
-  for (let at = 0, last = chain; last.sequence < lastSequence; ) {
+  for (let at = 0, last = chain; last.sequence < lastSequence;) {
     const header = readFrameHeader(bytes, at, place);
     if (header === undefined || !continues(header, last.sequence, last.checksum)) break;
     at += FRAME_HEADER_BYTES + header.length;

@@ -185,7 +185,7 @@ export class LogEntries {
     visitor: (batch: EntryBatch, from: number, to: number) => void,
   ): void {
     this.#checkRange(from, to, this.firstIndex);
-    for (let index = from; index <= to; ) {
+    for (let index = from; index <= to;) {
       const batch = this.#cache.batchOf(index) ?? this.#reader.readSync(index, to);
       const last = Math.min(to, batch.lastIndex);
       visitor(batch, index, last);

@@ -81,7 +81,7 @@ export class LogReader {
   #extents(from: number, to: number): Extent[] {
     const extents: Extent[] = [];
     let total = 0;
-    for (let index = from; index <= to; ) {
+    for (let index = from; index <= to;) {
       const extent = this.#extentAt(index, to, Number.POSITIVE_INFINITY);
       extents.push(extent);
       total += extent.bytes;

@@ -344,7 +344,7 @@ export class LogWriter {
     // A frame cannot grow once it is written.
     this.space.closeFrame();
     try {
-      for (let first = 0; first < frames.length; ) first = this.#writeSegment(frames, first);
+      for (let first = 0; first < frames.length;) first = this.#writeSegment(frames, first);
     } catch (thrown) {
       this.fail(thrown);
       return;

@@ -45,7 +45,7 @@ export class Fences {
 /** A binary search: returns the last of `count` places at which `holds` is true, or else 0. */
 export function lastWhere(count: number, holds: (place: number) => boolean): number {
   let low = 0;
-  for (let high = count; high - low > 1; ) {
+  for (let high = count; high - low > 1;) {
     const middle = (low + high) >>> 1;
     if (holds(middle)) low = middle;
     else high = middle;

@@ -185,7 +185,7 @@ export class Gap {
   *#walk(start: Cut, end: Cut, reverse: boolean): ScanTask<Cut> {
     const sources = this.#view;
     const { slices } = this.#host;
-    for (let cut = start; cut !== end; ) {
+    for (let cut = start; cut !== end;) {
       const from = boundOf(cut, reverse);
       const { clearedAt, next } = partFrom(sources.clears, from, reverse);
       let until = next === undefined ? end : nearer(cutOf(next, reverse), end, reverse);

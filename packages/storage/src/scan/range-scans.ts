@@ -268,7 +268,7 @@ export class RangeScans implements IteratorHost {
   async #count(range: Range, options: IteratorOptions): Promise<number> {
     const keys = this.#iterate<StoredKey>(range, 'keyEntries', options);
     try {
-      for (let count = 0; ; ) {
+      for (let count = 0; ;) {
         const { length } = await keys.nextPacked(KEYS_AT_ONCE, Number.POSITIVE_INFINITY);
         if (length === 0) return count;
         count += length;
@@ -286,7 +286,7 @@ export class RangeScans implements IteratorHost {
   *#readSync(range: Range, shape: 'keys' | 'values', snapshot?: Snapshot): Generator<StoredBytes> {
     const iterator = this.#iterate<StoredBytes>(range, shape, { snapshot });
     try {
-      for (let keys = iterator.nextvSync(KEYS_AT_ONCE); keys.length > 0; ) {
+      for (let keys = iterator.nextvSync(KEYS_AT_ONCE); keys.length > 0;) {
         yield* keys;
         keys = iterator.nextvSync(KEYS_AT_ONCE);
       }

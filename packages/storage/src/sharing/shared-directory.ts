@@ -163,7 +163,7 @@ export class SharedDirectory {
   async untilGone(mark: number, signal: AbortSignal): Promise<boolean> {
     const name = `client-${mark}`;
     // The system closes the sockets of a process in any order, so only a refusal counts.
-    for (let wasThere = true; wasThere && !signal.aborted; ) {
+    for (let wasThere = true; wasThere && !signal.aborted;) {
       wasThere = await whenClosed(connectIn(this.#folder, name).unref(), signal);
     }
     return !signal.aborted && !(await isListening(this.#folder, name));

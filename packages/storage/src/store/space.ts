@@ -51,8 +51,7 @@ type AnySpace = Pick<StoreSpace<unknown>, 'prefix' | 'has'>;
 
 /** A condition of a batch in a namespace. It compares the encoded value. */
 export type SpaceCondition<Value> =
-  | { readonly key: string; readonly value: Value }
-  | { readonly key: string; readonly absent: true };
+  { readonly key: string; readonly value: Value } | { readonly key: string; readonly absent: true };
 
 /** Options of a batch with conditions in a namespace. */
 export interface SpaceConditionalOptions<Value> extends WriteOptions {

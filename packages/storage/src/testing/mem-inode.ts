@@ -171,7 +171,7 @@ export class MemInode {
 
 function intoSectors(write: Write): Write[] {
   const parts: Write[] = [];
-  for (let done = 0; done < write.bytes.length; ) {
+  for (let done = 0; done < write.bytes.length;) {
     const position = write.position + done;
     const length = Math.min(write.bytes.length - done, SECTOR_BYTES - (position % SECTOR_BYTES));
     parts.push({ position, bytes: write.bytes.subarray(done, done + length) });

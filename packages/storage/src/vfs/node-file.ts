@@ -76,7 +76,7 @@ export class NodeFile implements VfsFile {
     let end = position;
     let step: Uint8Array[] = [];
     for (const part of parts) {
-      for (let at = 0; at < part.length; ) {
+      for (let at = 0; at < part.length;) {
         const piece = part.subarray(at, at + WRITE_BYTES - (end % WRITE_BYTES));
         step.push(piece);
         at += piece.length;
@@ -92,7 +92,7 @@ export class NodeFile implements VfsFile {
 
   #write(parts: readonly Uint8Array[], position: number, length: number): void {
     let rest = parts;
-    for (let done = 0; done < length; ) {
+    for (let done = 0; done < length;) {
       const written = this.#attempt('write', () =>
         this.#writeSome(rest, position + done, length - done),
       );

@@ -144,7 +144,7 @@ export function writeZeros(
   length: number,
   writeBytes: number,
 ): void {
-  for (let at = position, end = position + length; at < end; ) {
+  for (let at = position, end = position + length; at < end;) {
     const step = writeBytes < BLOCK_BYTES ? BLOCK_BYTES - (at % BLOCK_BYTES) : ZEROS.length;
     file.writeSync([ZEROS.subarray(0, Math.min(step, end - at))], at);
     at += step;

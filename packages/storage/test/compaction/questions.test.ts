@@ -68,7 +68,7 @@ class SlowHost implements CompactionHost {
   }
 
   async settled(): Promise<void> {
-    for (let before = -1; before !== this.asked + this.looked; ) {
+    for (let before = -1; before !== this.asked + this.looked;) {
       before = this.asked + this.looked;
       await turns(30);
     }
@@ -121,7 +121,7 @@ describe('a compaction job', () => {
     await host.settled();
     expect(host).toMatchObject({ asked: ahead, looked: 0 });
     let most = 0;
-    for (let isDone = false; !isDone; ) {
+    for (let isDone = false; !isDone;) {
       while (host.open.length > 0) host.answer(host.open.length - 1);
       const done = run.then(() => true);
       isDone = await Promise.race([done, host.settled().then(() => false)]);

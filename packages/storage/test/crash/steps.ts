@@ -224,7 +224,7 @@ export class Steps {
     const { dice } = this.#world;
     const { writes, options, turns } = this.#parts;
     const bytes = dice.between(1, 4) * Math.min(options.store.segmentSize, MAX_FLOODED_BYTES);
-    for (let left = bytes; left > 0; ) {
+    for (let left = bytes; left > 0;) {
       const change = this.#change();
       writes.put(change, options.durabilityOfWrite());
       left -= 64 + change.key.length + (change.value?.length ?? 0);

@@ -29,7 +29,7 @@ it('passes over all keys do not fill the key cache of a node, and random ranges 
 
   for (const reverse of [false, true])
     expect(await store.keys({ reverse }).all()).toHaveLength(10_000);
-  for (let gt: Uint8Array | undefined = new Uint8Array(1); gt !== undefined; ) {
+  for (let gt: Uint8Array | undefined = new Uint8Array(1); gt !== undefined;) {
     gt = (await store.keys({ gt, limit: 20 }).all()).at(-1);
   }
   expect(grown()).toBeLessThan(KEY_CACHE_BYTES / 3);

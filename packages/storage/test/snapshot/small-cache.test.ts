@@ -37,7 +37,7 @@ async function openStore(overrides: Partial<Vfs> = {}, onCopy: (file: VfsFile) =
   const components = { vfs, clock: machine.clock, random: machine.random };
   const store = await LogStore.open(DIRECTORY, OPTIONS, components);
   onTestFinished(() => store.close());
-  for (let at = 0; at < 1.5 * KEYS; ) {
+  for (let at = 0; at < 1.5 * KEYS;) {
     const builder = new EntryBatchBuilder(store.log.lastIndex + 1, 1);
     for (const end = at + 100; at < end; at++) {
       const key = toBytes(`key ${(at * 7_919) % KEYS}`);

@@ -33,7 +33,7 @@ const contentOf = (n: number) => Buffer.from(`value ${n} `.padEnd(1_500 + (n % 1
 
 /** Writes until the disk is full. Returns the first key that was refused. */
 async function fill(store: LogStore): Promise<number> {
-  for (let n = store.stats().keys, isSettled = false; ; ) {
+  for (let n = store.stats().keys, isSettled = false; ;) {
     try {
       await store.put(keyOf(n), contentOf(n));
       n++;
@@ -168,7 +168,7 @@ describe.runIf(probe)('a store on a full disk (needs root)', () => {
       await using store = await LogStore.open(directory, OPTIONS);
       const value = new Uint8Array(valueBytes);
       let count = 0;
-      for (let isFull = false; !isFull; ) {
+      for (let isFull = false; !isFull;) {
         const batch = Array.from({ length: 50 }, (_, n) => ({ key: keyOf(count + n), value }));
         await store.batch(batch.map((put) => ({ type: 'put', ...put }))).then(
           () => (count += batch.length),
@@ -177,7 +177,7 @@ describe.runIf(probe)('a store on a full disk (needs root)', () => {
       }
       // Deletes every other key, in an order that touches all files.
       const step = 2 * 7_919;
-      for (let n = 0, at = 0; n < count / 2; ) {
+      for (let n = 0, at = 0; n < count / 2;) {
         const keys = Array.from({ length: 10 }, (_, i) => keyOf((at + i * step) % count));
         try {
           await store.batch(keys.map((key) => ({ type: 'del', key })));
@@ -188,7 +188,7 @@ describe.runIf(probe)('a store on a full disk (needs root)', () => {
           await new Promise((resolve) => setTimeout(resolve, 5));
         }
       }
-      for (let n = 0; n < count / 4; ) {
+      for (let n = 0; n < count / 4;) {
         try {
           await store.put(keyOf(count + n), value);
           n++;

@@ -112,7 +112,7 @@ export function confusedKeys(candidates: number, perGroup: number): Uint8Array[]
   for (let n = 0; n < candidates; n++) known[n] = confusedBy(smallKey(n)) * 2 ** 22 + n;
   known.sort();
   const groups: Uint8Array[][] = [];
-  for (let first = 0; first < candidates; ) {
+  for (let first = 0; first < candidates;) {
     const group = Math.floor(known[first]! / 2 ** 22);
     let next = first;
     const keys: Uint8Array[] = [];

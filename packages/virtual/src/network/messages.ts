@@ -35,7 +35,7 @@ export class MessageShuffle {
   /** Takes the sent `bytes`, and returns the bytes that arrive in their place. */
   pass(bytes: Uint8Array): Uint8Array {
     const passed: Uint8Array[] = [];
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const wanted = this.#length === 0 ? HEADER_BYTES : this.#length;
       const part = bytes.subarray(at, at + wanted - this.#bytes);
       this.#parts.push(part);

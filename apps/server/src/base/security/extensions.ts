@@ -35,7 +35,7 @@ export function detailsOf(certificate: Uint8Array): CertificateDetails {
 /** Splits the content of an element into its parts. */
 export function elementsIn(bytes: Uint8Array): Element[] {
   const elements: Element[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const tag = bytes[at]!;
     let length = bytes[at + 1]!;
     at += 2;

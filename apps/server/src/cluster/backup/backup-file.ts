@@ -66,7 +66,7 @@ export class BackupWriter {
     const writer = new BackupWriter(file);
     await file.truncate(reader.position);
     const buffer = Buffer.alloc(1024 * 1024);
-    for (let at = 0; at < reader.position; ) {
+    for (let at = 0; at < reader.position;) {
       const { bytesRead } = await file.read(buffer, 0, buffer.length, at);
       writer.#hash.update(buffer.subarray(0, bytesRead));
       at += bytesRead;
@@ -117,7 +117,7 @@ export class BackupWriter {
   }
 
   async #put(bytes: Uint8Array): Promise<void> {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const [length, position] = [bytes.length - at, this.#position + at];
       const { bytesWritten } = await this.#file.write(bytes, at, length, position);
       at += bytesWritten;

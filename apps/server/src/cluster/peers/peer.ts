@@ -21,11 +21,7 @@ import { type PeerReport, Probe } from './probe.js';
  * from waiting behind megabytes of log entries.
  */
 export type Lane =
-  | 'control'
-  | 'log'
-  | 'forward'
-  | typeof SNAPSHOT_LANE
-  | typeof BUSY_HEARTBEAT_LANE;
+  'control' | 'log' | 'forward' | typeof SNAPSHOT_LANE | typeof BUSY_HEARTBEAT_LANE;
 
 const LANES: readonly Lane[] = ['control', 'log', 'forward'];
 

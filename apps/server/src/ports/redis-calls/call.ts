@@ -29,13 +29,7 @@ import type { RedisWrite } from './group-commit.js';
  * run. So no step runs twice, and one place decides whether a call may still run.
  */
 export type CallState =
-  | 'queued'
-  | 'starting'
-  | 'sent'
-  | 'ended'
-  | 'fencing'
-  | 'fenced'
-  | 'answered';
+  'queued' | 'starting' | 'sent' | 'ended' | 'fencing' | 'fenced' | 'answered';
 
 /** One request to run the steps of a call, or of several merged calls. It is sent only once. */
 export interface Attempt extends StepsCall {

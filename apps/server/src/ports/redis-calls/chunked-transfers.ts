@@ -180,7 +180,7 @@ export async function fetchInChunks(
   { id, bytes }: { readonly id: number; readonly bytes: number },
 ): Promise<Uint8Array> {
   const whole = Buffer.allocUnsafeSlow(checkedSize(bytes));
-  for (let at = 0; at < bytes; ) {
+  for (let at = 0; at < bytes;) {
     const chunk = (await ask({ op: GET, parcel: id })).raw as Uint8Array;
     whole.set(chunk, at);
     at += chunk.length;

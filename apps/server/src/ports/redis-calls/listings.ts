@@ -58,7 +58,7 @@ export class RedisListings {
 
   *#add(listing: KeyListing, entries: Uint8Array): Sliced {
     let steps = 0;
-    for (const reader = new PackedReader(entries); reader.next(); ) {
+    for (const reader = new PackedReader(entries); reader.next();) {
       steps += listing.add(keyInDatabase(entries.subarray(reader.keyStart, reader.valueStart)));
       if (steps < STEPS_AT_ONCE) continue;
       steps = 0;

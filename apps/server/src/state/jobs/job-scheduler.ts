@@ -82,7 +82,7 @@ export class JobScheduler {
       const due = from <= now ? await this.#dueSteps(queue, now, signal) : [];
       const moves = due.concat(this.#orphanSteps(queue));
       moves.sort((one, other) => (one.position < other.position ? -1 : 1));
-      for (let at = 0; at < moves.length; ) at = await this.#write(moves, at);
+      for (let at = 0; at < moves.length;) at = await this.#write(moves, at);
     } catch (thrown) {
       queue.nextDueAt = Math.min(queue.nextDueAt, from);
       throw thrown;

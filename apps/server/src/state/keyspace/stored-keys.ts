@@ -212,7 +212,7 @@ export abstract class StoredKeys {
   /** Returns the first stored key of a range from `key` on that has not expired. */
   firstFrom(key: Uint8Array, { lt }: KeyBounds): Uint8Array | undefined {
     if (!this.isExpired(key)) return key;
-    for (let gte = successor(key); ; ) {
+    for (let gte = successor(key); ;) {
       const keys = this.state.keysInOrder({ gte, lt }, thresholds.expiredKeys);
       const first = keys.find((one) => !this.state.isDeleted(one) && !this.isExpired(one));
       if (first !== undefined || keys.length < thresholds.expiredKeys) return first;

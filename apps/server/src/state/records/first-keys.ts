@@ -60,7 +60,7 @@ export class FirstKeys {
   find(range: KeyBounds): Uint8Array | undefined {
     const { gte, lt } = range;
     if (!isBelow(gte, lt)) return undefined;
-    for (let front = this.#frontOf(gte) ?? this.#read(range, gte, FIRST_READ); ; ) {
+    for (let front = this.#frontOf(gte) ?? this.#read(range, gte, FIRST_READ); ;) {
       front.isUsed = true;
       const key = this.#firstFrom(front, gte);
       if (key !== undefined) return isBelow(key, lt) ? key : undefined;

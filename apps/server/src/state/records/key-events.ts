@@ -58,7 +58,7 @@ function encodeEvents(events: readonly KeyEvent[], bytes: number): Uint8Array {
 export function readEvents(value: Uint8Array): KeyEvent[] {
   const view = new DataView(value.buffer, value.byteOffset, value.length);
   const events: KeyEvent[] = [];
-  for (let at = 0; at < value.length; ) {
+  for (let at = 0; at < value.length;) {
     const nameEnd = at + 3 + view.getUint8(at);
     const end = nameEnd + view.getUint16(at + 1, true);
     const name = Buffer.from(value.subarray(at + 3, nameEnd)).toString();

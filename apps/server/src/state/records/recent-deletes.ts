@@ -45,7 +45,7 @@ export class RecentDeletes {
     if (index < this.#forgotten) return true;
     const hash = hashOf(key, SECOND_SEED);
     const end = Math.max(this.#count - RECENT_DELETES, 0);
-    for (let number = this.#last[hashOf(key) & (BUCKETS - 1)]!; number > end; ) {
+    for (let number = this.#last[hashOf(key) & (BUCKETS - 1)]!; number > end;) {
       const place = number % RECENT_DELETES;
       if (this.#indexes[place]! <= index) break;
       if (this.#hashes[place] === hash) return true;

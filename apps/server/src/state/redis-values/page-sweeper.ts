@@ -99,7 +99,7 @@ export class PageSweeper {
     signal: AbortSignal,
   ): Promise<void> {
     // No iterator stays open during a write: it would keep compacted files on a full disk.
-    for (let gte = records.gte; ; ) {
+    for (let gte = records.gte; ;) {
       const range = { gte, lt: records.lt, limit: thresholds.sweptRecords, signal };
       const dropped = await this.#components.store.keys(range).all();
       if (dropped.length === 0) return;
@@ -123,7 +123,7 @@ export class PageSweeper {
   ): Promise<void> {
     const { store } = this.#components;
     const range = { ...all, signal };
-    for (let isDone = false; !isDone; ) {
+    for (let isDone = false; !isDone;) {
       const limit = Math.max(1, this.#pace.size - keys.length);
       const pages = await store.keys({ ...range, limit }).all();
       keys.push(...pages);

@@ -60,7 +60,7 @@ export class OmittedKeys {
     if (this.#deadlines.size === 0) return undefined;
     const deadlines: (Deadline | undefined)[] = [];
     for (const bytes of entries) {
-      for (const reader = new PackedReader(bytes); reader.next(); ) {
+      for (const reader = new PackedReader(bytes); reader.next();) {
         const key = latin1(bytes.subarray(reader.keyStart, reader.valueStart));
         deadlines.push(this.#deadlines.get(key));
         this.#deadlines.delete(key);
@@ -103,7 +103,7 @@ export class OmittedKeys {
 
   #filter(bytes: Uint8Array, lifetimes: ReadonlyMap<string, Finding>): PackedPage {
     const kept: Uint8Array[] = [];
-    for (const reader = new PackedReader(bytes); reader.next(); ) {
+    for (const reader = new PackedReader(bytes); reader.next();) {
       const key = latin1(bytes.subarray(reader.keyStart, reader.valueStart));
       const found = lifetimes.get(key);
       const fate = found?.index === reader.index ? found.fate : undefined;

@@ -31,7 +31,7 @@ export class RangeStrings {
       const { bytes } = page;
       const records = await this.#recordsIn(bytes);
       let [start, count] = [0, records.size === 0 ? page.count : 0];
-      for (const reader = new PackedReader(bytes); records.size > 0 && reader.next(); ) {
+      for (const reader = new PackedReader(bytes); records.size > 0 && reader.next();) {
         const record = records.get(latin1(bytes.subarray(reader.keyStart, reader.valueStart)));
         if (record === undefined || keyIndexOf(record) !== reader.index) {
           count++;

@@ -20,7 +20,7 @@ export function* scanPuts(
   visit: (record: RecordView) => boolean,
 ): Reading<boolean> {
   let goesOn = true;
-  for (let from = first; from <= last && goesOn; ) {
+  for (let from = first; from <= last && goesOn;) {
     if (from < log.firstIndex) return false;
     const to = endOfRead(log, from, last, STEP_BYTES);
     const loaded = cold.loadEntries(log.entries, from, to);

@@ -97,7 +97,7 @@ export class StringHistory {
     const end = Math.ceil(length / pageBytes);
     const newer = new Set<number>();
     let [found, last] = [0, revision];
-    for (let from = 0; from < end; ) {
+    for (let from = 0; from < end;) {
       const pages = yield* this.#read(() => {
         const numbers: number[] = [];
         for (let at = string.nextPage(from, end); at < end; at = string.nextPage(at + 1, end)) {

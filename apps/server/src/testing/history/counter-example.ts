@@ -14,7 +14,7 @@ export function counterExample(operations: readonly Operation[], failed: Operati
   // If the shortened history is valid, start from the whole one: a delete can report its wrong
   // result after `failed` has ended.
   let kept = isViolated(begun) ? begun : operations.filter(({ outcome }) => outcome !== 'failed');
-  for (let before = Number.POSITIVE_INFINITY; kept.length < before; ) {
+  for (let before = Number.POSITIVE_INFINITY; kept.length < before;) {
     before = kept.length;
     kept = withoutDetails(withoutChunks(kept));
   }
@@ -43,7 +43,7 @@ function unsure({ client, key, kind, value, ifRevision, began }: Operation): Ope
 function withoutChunks(operations: Operation[]): Operation[] {
   let kept = operations;
   for (let size = Math.ceil(kept.length / 2); size >= 1; size = size === 1 ? 0 : size >> 1) {
-    for (let start = 0; start < kept.length; ) {
+    for (let start = 0; start < kept.length;) {
       const smaller = without(kept, kept.slice(start, start + size));
       if (smaller.length < kept.length && isViolated(smaller)) kept = smaller;
       else start += size;

@@ -113,7 +113,7 @@ function writeField(value: Content, { width, offset }: Field, number: bigint): v
 function readOperations(words: Command, keyspace: Keyspace): Operation[] {
   const operations: Operation[] = [];
   let overflow: Operation['overflow'] | undefined = 'wrap';
-  for (let at = 2; at < words.length; ) {
+  for (let at = 2; at < words.length;) {
     keyspace.spend(BIT_WORK);
     const name = words[at++]!;
     if (isWord(name, 'overflow') && at < words.length) {

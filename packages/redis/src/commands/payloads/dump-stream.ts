@@ -45,7 +45,7 @@ function oldestCodeOf(stream: Stream): number {
 }
 
 function* nodesOf({ entries }: Stream): Generator<[id: Id, packed: string][]> {
-  for (const at = entries.first(); at.isItem; ) {
+  for (const at = entries.first(); at.isItem;) {
     const node: [Id, string][] = [];
     for (let bytes = 0; at.isItem && node.length < NODE_ENTRIES && bytes < NODE_BYTES; at.next()) {
       node.push([at.key, at.value]);

@@ -27,7 +27,7 @@ export function withLength(text: string): string {
 /** Decodes the value of an entry into alternating fields and values. */
 export function unpackFields(packed: string): string[] {
   const fields: string[] = [];
-  for (let at = 0; at < packed.length; ) {
+  for (let at = 0; at < packed.length;) {
     let length = 0;
     for (let shift = 0, byte = 128; byte >= 128; shift += 7) {
       byte = packed.charCodeAt(at++);
@@ -48,7 +48,7 @@ export const giveEntry: GiveItem = (to, leaf, slot) => {
   to.array(2);
   giveIdAt(to, memory, leaf.keyStart(slot));
   to.array(count);
-  for (let at = start; at < end; ) {
+  for (let at = start; at < end;) {
     const from = endOfNumber(memory, at);
     at = endOfString(memory, at);
     to.part(memory, from, at);

@@ -107,7 +107,7 @@ function haveSameTime(left: Id, right: Id): boolean {
 
 function trimStream(words: Command, keyspace: Keyspace, to: Receiver): Replied {
   const trim = new Trim();
-  for (let at = 2; at < words.length; ) {
+  for (let at = 2; at < words.length;) {
     const length = trim.read(words, at);
     if (length === 0) throw BAD_SYNTAX;
     at += length;

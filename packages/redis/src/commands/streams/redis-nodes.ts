@@ -64,7 +64,7 @@ export function mayFillFirstNode(entries: Tree, count: number): boolean {
   let bytes = NODE_BYTES;
   // Redis begins a new node if the words of the next entry would fill the current one. An encoded
   // word takes at most twice its length.
-  for (let rank = 0; rank <= count; ) {
+  for (let rank = 0; rank <= count;) {
     // Unlike a walk, a search keeps the leaf, for `wholeNodes` and for the next command.
     const { leaf } = entries.seekRank(rank);
     const items = Math.min(leaf.length, count + 1 - rank);

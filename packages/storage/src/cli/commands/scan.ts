@@ -90,7 +90,7 @@ async function printPairs(
 ): Promise<number> {
   const iterator = store.iterator(range);
   try {
-    for (let count = 0; ; ) {
+    for (let count = 0; ;) {
       const page = await iterator.nextv(PAGE_PAIRS);
       if (page.length === 0) return count;
       count += page.length;

@@ -109,7 +109,7 @@ export async function listMembers(reader: KeyReader, query: Query): Promise<Memb
   const rows: CellView[][] = [];
   let next: string | undefined = from;
   // Members can have megabytes, so each step reads at most as many as all steps before it.
-  for (let bytes = 0; next !== undefined && rows.length < ROWS_PER_PAGE && bytes < PAGE_BYTES; ) {
+  for (let bytes = 0; next !== undefined && rows.length < ROWS_PER_PAGE && bytes < PAGE_BYTES;) {
     const start: string = next;
     const count = Math.min(rows.length || 1, ROWS_PER_PAGE - rows.length);
     const page: Page = await read(start, count).catch((thrown: unknown) =>

@@ -72,7 +72,7 @@ async function listLevel(
     hasMore,
     last: last && toHex(last),
   });
-  for (let gte = after === undefined ? prefix : behind(after); gte !== undefined; ) {
+  for (let gte = after === undefined ? prefix : behind(after); gte !== undefined;) {
     let count = 0;
     const options = { keysOnly: true, limit: ROWS_PER_PAGE + 1 };
     for await (const entry of client.range({ gte, lt }, options)) {
