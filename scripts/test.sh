@@ -40,7 +40,11 @@ step() {
   return 1
 }
 
-command -v node >/dev/null || stop 'test.sh: node was not found; install Node 22.12 or newer.'
+command -v node >/dev/null || stop 'test.sh: node was not found; install Node 26.'
+# dle itself runs on older versions, but Vitest and other libraries of the tests do not.
+IFS=. read -r major minor _ <<<"$(node -p process.versions.node)"
+((major > 22 || (major == 22 && minor >= 19))) ||
+  stop "test.sh: the tests need Node 22.19 or newer, and this is Node $major.$minor; install Node 26."
 PATH="$PWD/node_modules/.bin:$PATH"
 export TURBO_TELEMETRY_DISABLED=1 DO_NOT_TRACK=1
 [ -t 1 ] || export NO_COLOR=1

@@ -22,7 +22,6 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - { os: ubuntu-24.04, node: 20 }
           - { os: ubuntu-24.04, node: 22 }
           - { os: ubuntu-24.04, node: 24 }
           - { os: ubuntu-24.04, node: 26 }
