@@ -44,7 +44,7 @@ export function install() {
   const fingerprint = manifestFingerprint();
   if (existsSync(INSTALLED_STAMP) && readFileSync(INSTALLED_STAMP, 'utf8') === fingerprint) return;
   // The version of pnpm is a devDependency, not in `packageManager`, because another pnpm that
-  // installs dle from git would then fetch it. `devEngines` repeats it only for turbo.
+  // installs dle from git would then fetch it.
   const { pnpm } = readJson(join(REPOSITORY, 'package.json')).devDependencies;
   console.log('Installing …');
   // Otherwise pnpm asks before it replaces an installation of another version, and waits for an
