@@ -79,8 +79,8 @@ importers:
         specifier: 18.2.1
         version: 18.2.1
       zod:
-        specifier: 4.7.4
-        version: 4.7.4
+        specifier: 4.7.3
+        version: 4.7.3
 
   apps/bench:
     dependencies:
@@ -228,8 +228,8 @@ importers:
         specifier: 10.4.0
         version: 10.4.0
       zod:
-        specifier: 4.7.4
-        version: 4.7.4
+        specifier: 4.7.3
+        version: 4.7.3
     devDependencies:
       '@axe-core/playwright':
         specifier: 4.14.1
@@ -329,8 +329,8 @@ importers:
         specifier: 4.23.18
         version: 4.23.18
       zod:
-        specifier: 4.7.4
-        version: 4.7.4
+        specifier: 4.7.3
+        version: 4.7.3
     devDependencies:
       '@types/better-sqlite3':
         specifier: 9.6.0
@@ -3837,8 +3837,8 @@ packages:
     resolution: {integrity: sha512-0jkW1G4tKoGBS83KX29iv8yjnnfWi2mpl/llURSvX+ldzzowcb7yfhGNWtoInymcYjRSqh1n/ZfcuJZoc/fZfQ==}
     engines: {node: ^20.19.0 || ^22.12.0 || >=23}
 
-  zod@4.7.4:
-    resolution: {integrity: sha512-Zg2ELt04O4gl2YtJPEsC5je428+/edPpaegUxHdqZ39kj+NrVK3wQVhm10bcAXkr5fRwSLjLrExl6IiUnJnJyA==}
+  zod@4.7.3:
+    resolution: {integrity: sha512-N4x3/CJyZ+SUb0j05mCS8dRe/mL6/w+GfKgDUOInZ1SodEziD5XvzyuvjafW3T1zQsOFm0BFiXnY+DzH99U79g==}
 
 snapshots:
 
@@ -5534,7 +5534,7 @@ snapshots:
       package-manager-detector: 1.9.0
       parse-standard-args: 0.7.0
       tinyexec: 1.3.1
-      zod: 4.7.4
+      zod: 4.7.3
 
   fs.realpath@1.0.0: {}
 
@@ -7012,4 +7012,4 @@ snapshots:
       y18n: 5.0.8
       yargs-parser: 22.0.0
 
-  zod@4.7.4: {}
+  zod@4.7.3: {}

@@ -13,11 +13,6 @@ ignoredBuiltDependencies:
   - protobufjs
   # It works without its script, which only makes it start faster.
   - esbuild
-peerDependencyRules:
-  allowedVersions:
-    # The sources must compile with the types of the oldest Node that dle supports.
-    # `overrides` in package.json tells npm the same.
-    vitest>@types/node: "20"
 # A user's pnpm installs this workspace when it builds dle from git. pnpm 12 wants more fields in
 # the lock file than pnpm 10 writes, and would refuse it in CI. scripts/setup.mjs asks for a frozen one.
 frozenLockfile: false
