@@ -1,7 +1,6 @@
 /** Checks the files in `deploy` as far as possible without containers. */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -14,7 +13,6 @@ import { freePorts } from '../../src/testing/process-cluster.js';
 
 const FOLDER = fileURLToPath(new URL('../../../../deploy/', import.meta.url));
 const read = (name: string): string => readFileSync(join(FOLDER, name), 'utf8');
-const require = createRequire(import.meta.url);
 
 /** Returns the variables that a service file or an image sets. */
 function variablesIn(name: string): Record<string, string> {
@@ -39,7 +37,7 @@ it('the Kubernetes files have only known fields, and dle knows all settings in t
   const kinds: string[] = [];
   for (const document of parseAllDocuments(read('kubernetes.yaml'))) {
     const { apiVersion, kind, ...rest } = document.toJS();
-    const Model = require(`kubernetes-models/${apiVersion}`)[kind];
+    const Model = (await import(`kubernetes-models/${apiVersion}`))[kind];
     new Model({ apiVersion, kind, ...rest }).validate();
     kinds.push(kind);
     if (kind !== 'StatefulSet') continue;
