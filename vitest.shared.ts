@@ -41,3 +41,8 @@ export function packageTests(overrides: ViteUserConfig['test'] = {}): ViteUserCo
     },
   });
 }
+
+/** One of the projects of a package. If it inherited `include`, it would run all files. */
+export function projectTests(overrides: ViteUserConfig['test']) {
+  return { ...packageTests(overrides), extends: false };
+}

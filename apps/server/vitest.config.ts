@@ -1,4 +1,4 @@
-import { packageTests } from '../../vitest.shared.ts';
+import { packageTests, projectTests } from '../../vitest.shared.ts';
 
 const root = import.meta.dirname;
 /** Brings the bundle of `dle-server` up to date. */
@@ -7,8 +7,8 @@ const MEMORY = 'test/memory/*.test.ts';
 
 export default packageTests({
   projects: [
-    packageTests({ name: 'server', root, exclude: [MEMORY], globalSetup: BUNDLE }),
+    projectTests({ name: 'server', root, exclude: [MEMORY], globalSetup: BUNDLE }),
     // A heap snapshot would take long with all that other files have left in the process.
-    packageTests({ name: 'memory', root, include: [MEMORY], isolate: true }),
+    projectTests({ name: 'memory', root, include: [MEMORY], isolate: true }),
   ],
 });

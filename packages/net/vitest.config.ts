@@ -1,8 +1,8 @@
-import { packageTests } from '../../vitest.shared.ts';
+import { packageTests, projectTests } from '../../vitest.shared.ts';
 
 // Some tests measure the memory of their process, which the garbage of other files would distort.
 const project = (name: string, mode: string, exclude: string[] = []) =>
-  packageTests({
+  projectTests({
     name,
     root: import.meta.dirname,
     exclude,

@@ -1,7 +1,7 @@
 import { existsSync, statfsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { packageTests } from '../../vitest.shared.ts';
+import { packageTests, projectTests } from '../../vitest.shared.ts';
 
 const PLATFORM = `${process.platform}-${process.arch}`;
 const ADDON = join(import.meta.dirname, 'prebuilds', PLATFORM, 'dle-storage.node');
@@ -41,7 +41,7 @@ function temporaryFolders(): Record<string, string> {
 const LD_PRELOAD = process.env.DLE_TEST_PRELOAD;
 
 const project = (name: string, mode: string, exclude: string[] = []) =>
-  packageTests({
+  projectTests({
     name,
     root: import.meta.dirname,
     exclude,
