@@ -37,7 +37,9 @@ it('the Kubernetes files have only known fields, and dle knows all settings in t
   const kinds: string[] = [];
   for (const document of parseAllDocuments(read('kubernetes.yaml'))) {
     const { apiVersion, kind, ...rest } = document.toJS();
-    const Model = (await import(`kubernetes-models/${apiVersion}`))[kind];
+    // Vite would try to resolve a template that is written into the import.
+    const models = `kubernetes-models/${apiVersion}`;
+    const Model = (await import(models))[kind];
     new Model({ apiVersion, kind, ...rest }).validate();
     kinds.push(kind);
     if (kind !== 'StatefulSet') continue;
