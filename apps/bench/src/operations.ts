@@ -159,7 +159,7 @@ class Load {
   }
 }
 
-class OperationsBench {
+export class OperationsBench {
   readonly #components: BenchComponents;
   readonly #records = new Records(seededRandom(), RECORDS);
   /** Most operations in a round. A small count also reduces the number of restarts and clients. */
@@ -284,11 +284,8 @@ class OperationsBench {
       await Promise.all(clients.slice(at, at + OPENED_AT_ONCE).map(get));
     }
     const leader = cluster.server(await cluster.leader());
-    const other = leader.options.id === 1 ? 2 : 1;
-    const term = async (): Promise<number> => {
-      const status = await (await cluster.http(other, '/status')).json();
-      return (status as { readonly term: number }).term;
-    };
+    const { address } = cluster.server(leader.options.id === 1 ? 2 : 1);
+    const term = async (): Promise<number> => (await clients[0]!.status(address)).term;
     const before = await term();
     progress(`${size} clients reconnect`);
     // The leader transfers its leadership before it stops, and all its clients connect to the next
