@@ -30,14 +30,22 @@ const RECORDS = 10_000;
 const IN_FLIGHT = 256;
 const ROUNDS = 5;
 const ROUND_MS = 1_000;
+
+interface SecuredLoad {
+  readonly kind: 'put' | 'get';
+  readonly inFlight: number;
+  readonly connections: number;
+  readonly warmUpMs: number;
+}
+
 /** The first warm-up is that of `bench cluster`: until the runtime has compiled the hot code. */
-const SECURED_LOADS = [
+const SECURED_LOADS: readonly SecuredLoad[] = [
   { kind: 'put', inFlight: IN_FLIGHT, connections: 1, warmUpMs: 12_000 },
   { kind: 'get', inFlight: IN_FLIGHT, connections: 1, warmUpMs: 2_000 },
   { kind: 'put', inFlight: 1, connections: 1, warmUpMs: 2_000 },
   { kind: 'put', inFlight: 50, connections: 50, warmUpMs: 3_000 },
   { kind: 'get', inFlight: 50, connections: 50, warmUpMs: 2_000 },
-] as const;
+];
 
 const RESTARTS = 20;
 /** Concurrent writes while nodes restart. */
@@ -179,7 +187,7 @@ export class OperationsBench {
 
   /** Measures a load with the options for the secured cluster, and with those for the other. */
   async tls(
-    { kind, inFlight, connections, warmUpMs }: (typeof SECURED_LOADS)[number],
+    { kind, inFlight, connections, warmUpMs }: SecuredLoad,
     both: readonly ClientOptions[],
   ): Promise<Row> {
     const { signal } = this.#components;
