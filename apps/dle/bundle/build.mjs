@@ -38,7 +38,9 @@ const LOADERS = [
  */
 const GROUPS = Object.entries({
   common: /\/packages\/common\/dist\/|\/node_modules\/msgpackr\//,
-  client: /\/packages\/(?:net|protocol|client)\/dist\/(?!cli\/)/,
+  client: /\/packages\/(?:net|protocol|client)\/dist\/(?!cli\/)|\/modules\/open\/place\.js/,
+  // What loads the server at its first use.
+  node: /\/modules\/(?:node|with-server)\.js/,
   storage: /\/packages\/storage\/dist\/(?!cli\/|background\/background-worker)/,
   'cli-kit': /\/packages\/cli-kit\/dist\//,
   raft: /\/packages\/raft\/dist\//,
