@@ -1,12 +1,14 @@
 /** Runs in the worker before each test file. */
 import { sep } from 'node:path';
-import * as fc from 'fast-check';
 import { expect } from 'vitest';
 
 // Property tests have the same cases in each run with the same rotation, which `.ci/run` takes from
-// the commit.
+// the commit. fast-check does not load on Node 20, where a few tests without properties run.
 const { DLE_TEST_SEED, DLE_TEST_ROTATION = '1' } = process.env;
-fc.configureGlobal({ seed: Number(DLE_TEST_SEED ?? DLE_TEST_ROTATION) });
+if (!process.versions.node.startsWith('20.')) {
+  const fc = await import('fast-check');
+  fc.configureGlobal({ seed: Number(DLE_TEST_SEED ?? DLE_TEST_ROTATION) });
+}
 
 // A test has the same working directory in a run of its package and in a run of all packages.
 const file = /** @type {string} */ (expect.getState().testPath).replaceAll(sep, '/');
