@@ -40,8 +40,8 @@ export {
 export { isLatin1Of, latin1, latin1Between } from './latin1.js';
 export { Listeners } from './listeners.js';
 export { BASE_BYTES, MemoryScale, memoryBytes, memoryScale } from './memory.js';
+export { startMicrotask } from './microtask.js';
 export { msgpackCodec } from './msgpack.js';
-export { startMicrotask } from './node-globals.js';
 export { garbageCollector, knowsNodeInternals, setV8Flags } from './node-internals.js';
 export {
   type PackableEntry,

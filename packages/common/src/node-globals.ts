@@ -16,10 +16,3 @@ export const startImmediate: typeof timers.setImmediate = timers.setImmediate;
 export const monotonicTime: () => number = performance.now.bind(performance);
 /** Returns the wall-clock time in milliseconds since 1970. */
 export const wallTime: () => number = Date.now;
-
-const RESOLVED = Promise.resolve();
-
-/** As `queueMicrotask`, which Jest's fake timers replace even before dle is loaded. */
-export function startMicrotask(work: () => void): void {
-  void RESOLVED.then(work);
-}

@@ -35,7 +35,6 @@ export {
   MAX_ENTRY_RECORDS,
   segmentBytesFor,
 } from './shared/limits.js';
-export { type Hold, type Presence, SharedDirectory } from './sharing/shared-directory.js';
 export type { SnapshotExport } from './snapshot/snapshot-export.js';
 export type { ImportOptions, SnapshotImporter } from './snapshot/snapshot-importer.js';
 export { abandonSnapshot, discardImport } from './snapshot/staging.js';

@@ -5,12 +5,8 @@ import { doubledDelay, sleep } from '@dle/common/internal';
 import type { Address, Listening, Socket, Sockets } from '@dle/net';
 import { withDirectIo } from '@dle/net/internal';
 import type { Holder } from '@dle/server/internal';
-import {
-  NodeVfs,
-  type Presence,
-  refuseOtherDatabase,
-  SharedDirectory,
-} from '@dle/storage/internal';
+import { NodeVfs, refuseOtherDatabase } from '@dle/storage/internal';
+import { type Presence, SharedDirectory } from '@dle/storage/internal/sharing';
 import { withServer } from '../with-server.js';
 
 /** A holder that has left lets the others go first, and its own process end. In milliseconds. */

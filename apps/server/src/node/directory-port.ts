@@ -3,7 +3,7 @@ import { DleError, isDleError, systemClock } from '@dle/common';
 import { realSleep, sleep, withResolvers } from '@dle/common/internal';
 import type { Address, Arrivals, Listening, Socket, Sockets } from '@dle/net';
 import { memorySockets, withDirectIo } from '@dle/net/internal';
-import { type Hold, SharedDirectory } from '@dle/storage/internal';
+import { type Hold, SharedDirectory } from '@dle/storage/internal/sharing';
 import type { Consensus } from '../cluster/raft/raft-runner.js';
 
 /** How long a server waits until a holder has finished its work and left, in milliseconds. */

@@ -13,7 +13,6 @@ import type { Roster } from '../cluster/peers/roster.js';
 import type { Consensus } from '../cluster/raft/raft-runner.js';
 import type { Replica } from '../state/replica/replica.js';
 import type { Life, Parts } from './life.js';
-import type { NodeServices } from './node-services.js';
 
 /** What simulations and the holder of a directory read about a node. */
 export type NodeInternals = Pick<
@@ -52,7 +51,7 @@ export class NodeState {
     life: Life,
     roster: Roster,
     self: Member,
-    { busy, turns }: Pick<NodeServices, 'busy' | 'turns'>,
+    { busy, turns }: { readonly busy: BusySections; readonly turns: FairTurns },
   ) {
     this.turns = turns;
     this.busy = busy;

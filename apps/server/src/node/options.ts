@@ -22,8 +22,13 @@ import {
 import type { PeerHint } from '../base/shared/member.js';
 import { DEFAULT_STEP_LIMITS } from '../base/shared/step-limits.js';
 import type { StartBeatThread } from '../cluster/peers/busy-heartbeats/heartbeat-thread.js';
-import type { CoreTuning } from '../cluster/raft/raft-runner.js';
-import type { DirectoryPort } from './directory-port.js';
+import type { Consensus, CoreTuning } from '../cluster/raft/raft-runner.js';
+
+/** What a node calls of a `DirectoryPort`. That class would make this file need the types of Node. */
+interface HeldPort extends Sockets {
+  open(node: { readonly consensus: Consensus | undefined }): void;
+  release(): Promise<void>;
+}
 
 /** For tests, which cannot afford to reach the real limits. */
 export interface LowerLimits {
@@ -191,7 +196,7 @@ export interface NodeComponents {
   /** Default: a real thread, unless `sockets` is set. @internal */
   readonly startBeatThread?: StartBeatThread | undefined;
   /** The socket in a directory that `open` holds. Default: taken over from it. @internal */
-  readonly directoryPort?: DirectoryPort | undefined;
+  readonly directoryPort?: HeldPort | undefined;
   /** The defaults suit every deployment; simulations draw unusual values. @internal */
   readonly tuning?: {
     readonly store?: Omit<LogStoreOptions, 'segmentSize' | 'replicated'>;

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { Client } from '@dle/client';
 import { FairTurns, nodeSockets } from '@dle/net';
 import { DIRECTORY_ADDRESS } from '@dle/net/internal';
-import { SharedDirectory } from '@dle/storage/internal';
+import { SharedDirectory } from '@dle/storage/internal/sharing';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { startHolder } from '../../src/node/holder.js';
 
