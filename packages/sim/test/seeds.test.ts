@@ -64,8 +64,11 @@ const COMMON: readonly SimEvent[] = [
   'redis: element delivered',
 ];
 
-describe('a simulated cluster', { timeout: 3_600_000 }, () => {
-  it('violates no invariant under faults, and settles without them', async () => {
+/** Each test gets it, because the timeout of a tag overrides that of a `describe`. */
+const AN_HOUR = { timeout: 3_600_000 };
+
+describe('a simulated cluster', () => {
+  it('violates no invariant under faults, and settles without them', AN_HOUR, async () => {
     const coverage = new Coverage();
     const failures: string[] = [];
     const note = ({ counts, failure }: SeedReport): void => {
@@ -94,7 +97,7 @@ describe('a simulated cluster', { timeout: 3_600_000 }, () => {
     expect((await reach.run(seed, {})).failure?.message).toBeUndefined();
   });
 
-  it('leaves no gap and runs nothing late for clients that give up', async () => {
+  it('leaves no gap and runs nothing late for clients that give up', AN_HOUR, async () => {
     const coverage = new Coverage();
     const missing = (): SimEvent[] =>
       [...coverage.counts].flatMap(([event, times]) =>
@@ -108,7 +111,7 @@ describe('a simulated cluster', { timeout: 3_600_000 }, () => {
     expect(missing()).toEqual([]);
   });
 
-  it('moves nothing in healthy but uneven clusters', async () => {
+  it('moves nothing in healthy but uneven clusters', AN_HOUR, async () => {
     for (const seed of testSeeds(rounds(12))) {
       expect((await reach.run(seed, { redis: 'calm' })).failure?.message).toBeUndefined();
     }

@@ -7,9 +7,10 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { testSeeds } from '@dle/common/test-support';
+import { STEADY_ELECTION_MS } from '@dle/server/test-support';
 import { ProcessCluster } from '@dle/server/testing';
 import * as fc from 'fast-check';
-import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { type Client, DELETE_KEY, json, open, utf8 } from '../../dist/index.js';
 import { opened, PACKAGE } from './support.js';
 
@@ -24,8 +25,11 @@ afterAll(async () => {
 
 const PLACES = {
   'a cluster': async () => {
+    // On a busy machine, a value of 8 MiB would cause an election, and plain puts would fail.
+    vi.stubEnv('DLE_ELECTION_TIMEOUT_MS', `${STEADY_ELECTION_MS}`);
     cluster = await ProcessCluster.create();
     cluster.startAll();
+    vi.unstubAllEnvs();
     await cluster.leader();
     return `dle://${cluster.endpoints}`;
   },

@@ -38,6 +38,7 @@ export const REASONS: Readonly<Record<string, string>> = {
   'base/metrics/node-metrics.ts':
     'Most of its functions run when the HTTP port is asked for metrics.',
   'base/metrics/resources.ts': REAL_PROCESS,
+  'base/metrics/usage.ts': REAL_PROCESS,
   'cluster/peers/ask-nodes.ts':
     'Most of it serves host names with several addresses, and virtual hosts have one. ' +
     'apps/server/test/formation/shared-name.test.ts runs that.',
