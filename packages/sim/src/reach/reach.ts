@@ -16,7 +16,7 @@ const LIKELY_PLANS: readonly (readonly [RegExp, SeedFilter['redis'], ...string[]
   [/expected-keys/, false, 'coldTimeouts', 'coordination.clients=2..9'],
   [/^question (?:cursor|kill|unblock|monitor|clients)|listings/, true, 'redis.hasInspector'],
   [/Part$/, true, 'redis', 'thresholds.server.transferChunkBytes'],
-  [/^gone$/, 'impatient', 'redis.impatient', 'coldTimeouts'],
+  [/^gone$|gone-clients/, 'impatient', 'redis.impatient', 'coldTimeouts'],
 ];
 
 /** Runs seeds, and notes which kinds of messages and which source files of the server they run. */
