@@ -27,6 +27,22 @@ export function whenTime({ clock, turns }: TurnComponents, slice: () => void): v
   else turns.postpone(slice);
 }
 
+/**
+ * Like `whenTime`, for work behind an `await`. All work that continues after `nextTurn` would run
+ * together, whatever it takes.
+ */
+export function withTime<T>(components: TurnComponents, slice: () => T | Promise<T>): Promise<T> {
+  return new Promise((resolve, reject) =>
+    whenTime(components, () => {
+      try {
+        resolve(slice());
+      } catch (thrown) {
+        reject(thrown);
+      }
+    }),
+  );
+}
+
 /** Resolves in one of the next turns. */
 export function nextTurn(turns: TimeBudget): Promise<void> {
   return new Promise((resolve) => turns.postpone(resolve));

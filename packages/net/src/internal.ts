@@ -5,6 +5,7 @@
 
 export { maxDescriptors } from './admission/max-connections.js';
 export { checkEnds, laneOf, laneTiming, newestFrom, sendOrDrop } from './members/lanes.js';
+export { rawLength } from './rpc/rpc.js';
 export { DIRECTORY_ADDRESS, isAddress } from './sockets/address.js';
 export { certificateProblem } from './sockets/connect-error.js';
 export { withDirectIo } from './sockets/direct-io.js';
@@ -14,6 +15,7 @@ export { memorySockets } from './sockets/memory-sockets.js';
 export { openSocket } from './sockets/open-socket.js';
 export { idleSockets } from './sockets/sockets.js';
 export { certificatesIn, chainOf, textIn } from './tls/pem.js';
+export { onPiece } from './tls/short-writes.js';
 export { mismatchOf, TlsSockets } from './tls/tls.js';
 export { encodeControl } from './wire/control.js';
 export { FRAME_HEADER_BYTES, FrameKind, viewed, writeFrameHeader } from './wire/frame.js';

@@ -187,6 +187,7 @@ export class DleNode {
       logger: components.logger,
       access,
       turns,
+      admission: services.admission,
       busy: services.busy,
       patientClock: services.patientClock,
       isLeaderBusy: () => state.isLeaderBusy,

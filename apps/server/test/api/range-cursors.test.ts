@@ -4,7 +4,8 @@ import { join } from 'node:path';
 import { type Clock, concatBytes, DleError, SeededRandom, systemClock, toBytes } from '@dle/common';
 import { type KeyEntry, type RangeRequest, readRangeEntries } from '@dle/protocol';
 import { LogStore } from '@dle/storage';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { Thresholds, thresholds } from '../../src/base/shared/thresholds.js';
 import { pagedRangeOf } from '../../src/ports/api/range-requests.js';
 import { RangeCursors, type UndoablePage } from '../../src/state/replica/range-cursors.js';
 
@@ -176,6 +177,20 @@ it('returns a page again if it could not be sent, even the last one', async () =
     again = await cursors.next(before, 100, connected);
   }
   expect(entriesOf(again)).toHaveLength(1);
+});
+
+it('reads no further page while large pages wait to be sent again, and loses none', async () => {
+  thresholds.unansweredBytes = 15_000;
+  onTestFinished(() => void Object.assign(thresholds, new Thresholds()));
+  for (const key of ['a', 'b', 'c']) await store.put(key, Buffer.alloc(10_000, key));
+  const [one, two, three] = [await dump(1), await dump(1), await dump(1)];
+  for (const { cursor } of [one, two]) (await cursors.next(cursor!, 1, connected)).undo();
+  const refused = cursors.next(three.cursor!, 1, connected);
+  await expect(refused).rejects.toMatchObject({ code: 'DLE_OVERLOADED', effect: 'none' });
+  for (const { cursor } of [one, three, two]) {
+    const page = await cursors.next(cursor!, 1, connected);
+    expect(entriesOf(page).map(({ key }) => String(key))).toEqual(['b']);
+  }
 });
 
 it('ends a dump if its first page could not be sent', async () => {

@@ -27,3 +27,8 @@ export function createCgroup(mib: number): string | undefined {
 export function entering(cgroup: string): string[] {
   return ['sh', '-c', 'echo $$ > "$0/cgroup.procs" && exec "$@"', cgroup];
 }
+
+/** Returns the resident memory of a process, without mapped files. */
+export function memoryMb(pid: number): number {
+  return Number(/RssAnon:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))![1]) / 1024;
+}

@@ -1,12 +1,12 @@
 // @module-tag long
 
-import { readFileSync, rmdirSync } from 'node:fs';
+import { rmdirSync } from 'node:fs';
 import { connect } from 'node:net';
 import { Redis } from 'ioredis';
 import { expect, it, onTestFinished, type TestContext, vi } from 'vitest';
 import { ProcessCluster } from '../../src/testing/index.js';
 import { STEADY_ELECTION_MS } from '../support/eventually.js';
-import { createCgroup, entering, NO_CGROUP } from './cgroups.js';
+import { createCgroup, entering, memoryMb, NO_CGROUP } from './cgroups.js';
 
 const LONG_WAIT_MS = 150_000;
 
@@ -83,11 +83,6 @@ const SESSIONS = 1_000_000;
 const keyOf = (n: number): string => `sess:${(Math.imul(n, 2654435761) >>> 0).toString(16)}`;
 const sessionOf = (n: number): string => `{"user":${n},"csrf":"${keyOf(n + 7)}"}`.padEnd(200);
 const numbers = (from: number, count: number) => Array.from({ length: count }, (_, n) => from + n);
-
-/** Returns the resident memory of a process, without mapped files. */
-function memoryMb(pid: number): number {
-  return Number(/RssAnon:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))![1]) / 1024;
-}
 
 it('nodes in 256 MiB hold a million sessions through a backup, a kill and a new node', async (test) => {
   const { cluster, start } = await smallCluster(test);

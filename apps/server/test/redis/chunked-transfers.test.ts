@@ -212,3 +212,27 @@ it('the id of a client names no other client after a restart of its node', async
   expect(await operator.send(`CLIENT KILL ID ${id}`)).toBe(0);
   expect(await stranger.send('PING')).toBe('PONG');
 });
+
+it('the leader runs no command with a large reply for a member that has yet to fetch others', async () => {
+  useTinyParts();
+  thresholds.largeWriteBytes = thresholds.unansweredBytes = 2 * CHUNK_BYTES;
+  const { cluster } = await startRedisCluster(3);
+  await cluster.client.transferLeadership(1);
+  const value = 'v'.repeat(5 * CHUNK_BYTES);
+  for (const key of ['first', 'second']) await cluster.client.put(key, value);
+  const [one, two, small] = [
+    await RawConnection.open(3),
+    await RawConnection.open(3),
+    await RawConnection.open(3),
+  ];
+  const held = holdNext(cluster, 1, 'request', ({ op }) => op === 'getPart');
+  const first = one.send('GETDEL first');
+  const release = await held;
+  const second = two.send('GETDEL second');
+  await world.sleep(200);
+  expect(await small.send('SET small 1')).toBe('OK');
+  expect(await cluster.client.has('second')).toBe(true);
+  release();
+  expect(await Promise.all([first, second])).toEqual([value, value]);
+  expect(await cluster.client.has('second')).toBe(false);
+});

@@ -9,6 +9,7 @@ import {
   type Socket,
   type Sockets,
 } from '../sockets/sockets.js';
+import { keepWritesShort } from '../tls/short-writes.js';
 import { type PeerTls, tlsOf } from '../tls/tls.js';
 import { DEFAULT_MAX_SHARED_BYTES } from '../wire/limits.js';
 import { SharedMemory } from '../wire/shared-memory.js';
@@ -119,8 +120,8 @@ export class Admission {
     this.#maxReserved = options.maxConnections === undefined ? RESERVED_BYTES : Infinity;
     this.#reserve = reserveFor(this.maxConnections);
     this.faults = new FaultLog(components);
-    this.turns = new FairTurns(components);
     this.memory = new SharedMemory({ clock, faults: this.faults }, { maxBytes });
+    this.turns = new FairTurns({ clock: components.clock, memory: this.memory });
   }
 
   /** The ports that listen. */
@@ -230,7 +231,7 @@ export class Admission {
       }
     } else if (listener.others === 'members' && this.#freeSlots(entry.cost) > 0) {
       this.#takeSlot(entry);
-    }
+    } else if (listener.others === 'probes') keepWritesShort(socket);
     entry.isServed = true;
     this.#awaitAuthentication(entry, listener.serve(admitted));
   }
@@ -266,6 +267,7 @@ export class Admission {
       const message = `this node already has ${Math.min(this.#usedSlots, this.maxConnections)} connections`;
       throw new DleError('DLE_OVERLOADED', message, { retryable: true });
     }
+    keepWritesShort(socket);
     this.#takeSlot(entry);
   }
 

@@ -1,6 +1,7 @@
 import { type Clock, DleError, type Logger } from '@dle/common';
 import { type FaultLog, quickNow } from '@dle/common/internal';
 import { remoteOf, type Socket } from '../sockets/sockets.js';
+import { onPiece } from '../tls/short-writes.js';
 import { FrameKind } from '../wire/frame.js';
 import { FrameParser } from '../wire/frame-parser.js';
 import { MAX_HELLO_BYTES } from '../wire/limits.js';
@@ -115,6 +116,7 @@ export class Connection {
       this.#receive();
     });
     socket.lend?.(this.#borrow, this.#turns && ALWAYS_HELD_BYTES);
+    onPiece(socket, () => this.#progress());
     socket.on('end', () => this.fail(this.#endReason()));
     socket.on('error', (error) => this.fail(lost(`${this.remote}: ${error.message}`, error)));
     socket.on('close', () => {

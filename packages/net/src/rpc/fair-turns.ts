@@ -1,4 +1,5 @@
 import type { Clock } from '@dle/common';
+import type { SharedMemory } from '../wire/shared-memory.js';
 
 /**
  * The time of one event-loop turn that client requests may take, in milliseconds. It is shorter
@@ -9,6 +10,8 @@ const MAX_TURN_MS = 20;
 const HURRIED_TURN_MS = 2;
 /** The least time that postponed work gets, however much other work waits, in milliseconds. */
 const MIN_SHARE_MS = 0.2;
+/** The values that one turn reads may have this part of the memory for clients. */
+const MEMORY_SHARE = 1 / 4;
 
 interface Waiting {
   readonly work: () => void;
@@ -19,9 +22,15 @@ interface Waiting {
  * Limits the time that client requests take of each event-loop turn. Further requests wait for the
  * next turns, in the order of their arrival, and share their time. Members and timers are handled
  * in between.
+ *
+ * A turn also ends when it has read many bytes. A reply may be counted for its connection only at
+ * the end of the turn, so this bounds the memory that no account knows yet.
  */
 export class FairTurns {
   readonly #clock: Clock;
+  readonly #memory: SharedMemory | undefined;
+  readonly #maxBytes: number;
+  #bytes = 0;
   #beganAt: number | undefined;
   #first: Waiting | undefined;
   #last: Waiting | undefined;
@@ -37,8 +46,10 @@ export class FairTurns {
   #isPaused = false;
   readonly #endTurn = (): void => this.#next();
 
-  constructor(components: { readonly clock: Clock }) {
+  constructor(components: { readonly clock: Clock; readonly memory?: SharedMemory }) {
     this.#clock = components.clock;
+    this.#memory = components.memory;
+    this.#maxBytes = MEMORY_SHARE * (components.memory?.maxBytes ?? Number.POSITIVE_INFINITY);
   }
 
   /** Whether there is time for more requests in this turn. `now` is the time of the clock. */
@@ -47,13 +58,23 @@ export class FairTurns {
     if (this.#shareEndsAt !== undefined) {
       const isFirst = !this.#hasAsked;
       this.#hasAsked = true;
-      return isFirst || now < this.#shareEndsAt;
+      return isFirst || (now < this.#shareEndsAt && this.#bytes < this.#maxBytes);
     }
     if (this.#beganAt === undefined) {
       this.#begin(now);
       return true;
     }
-    return this.#count === 0 && now - this.#beganAt < this.#turnMs;
+    return this.#count === 0 && now - this.#beganAt < this.#turnMs && this.#bytes < this.#maxBytes;
+  }
+
+  /**
+   * Notes that the running work has read values of this size.
+   *
+   * @internal
+   */
+  spend(bytes: number): void {
+    this.#bytes += bytes;
+    this.#memory?.garbage.pass(bytes);
   }
 
   /** Calls `work` in one of the next turns. */
@@ -89,6 +110,7 @@ export class FairTurns {
 
   #begin(now: number): void {
     this.#beganAt = now;
+    this.#bytes = 0;
     this.#clock.defer(this.#endTurn);
   }
 
@@ -99,10 +121,15 @@ export class FairTurns {
     if (this.#count === 0 || this.#isPaused) return;
     let now = this.#clock.now();
     this.#beganAt = now;
+    this.#bytes = 0;
     const endsAt = now + this.#turnMs;
     try {
       // Work that is postponed again goes after work that has waited longer, into a later turn.
-      for (let left = this.#count; left > 0 && now < endsAt; left--) {
+      for (
+        let left = this.#count;
+        left > 0 && now < endsAt && this.#bytes < this.#maxBytes;
+        left--
+      ) {
         this.#shareEndsAt = now + Math.max(MIN_SHARE_MS, (endsAt - now) / left);
         this.#hasAsked = false;
         this.#take()();

@@ -437,7 +437,7 @@ export class Rpc {
   #respond(id: number, control: Control, raw: RawParts | undefined): void {
     if (this.closedReason === undefined)
       this.#connection.send(FrameKind.response, id, control, raw);
-    else if (isLarge(raw)) this.#connection.memory.pass(lengthOf(raw!));
+    else if (isLarge(raw)) this.#connection.memory.pass(rawLength(raw));
   }
 
   #handled(bytes: number): void {
@@ -503,7 +503,8 @@ function isLarge(raw: RawParts | undefined): boolean {
   return raw.some((part) => part.length >= LARGE_ANSWER_BYTES);
 }
 
-function lengthOf(raw: RawParts): number {
+/** Returns the size of all parts together. */
+export function rawLength(raw: RawParts = EMPTY_BYTES): number {
   return isBytes(raw) ? raw.length : raw.reduce((sum, { length }) => sum + length, 0);
 }
 

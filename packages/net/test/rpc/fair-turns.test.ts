@@ -1,9 +1,10 @@
-import type { Clock } from '@dle/common';
+import { type Clock, silentLogger } from '@dle/common';
+import { whenTime } from '@dle/common/internal';
 import { expect, test } from 'vitest';
-import { FairTurns } from '../../src/index.js';
+import { Admission } from '../../src/index.js';
 
 /** An event loop whose time passes only by `work`. */
-function loop() {
+function loop(maxBytes = Number.POSITIVE_INFINITY) {
   let now = 0;
   const deferred: (() => void)[] = [];
   const clock: Clock = {
@@ -11,7 +12,7 @@ function loop() {
     setTimer: () => () => {},
     defer: (callback) => void deferred.push(callback),
   };
-  const turns = new FairTurns({ clock });
+  const { turns } = new Admission({ clock, logger: silentLogger }, { maxSharedBytes: maxBytes });
   const work = (ms: number): void => {
     now += ms;
   };
@@ -34,6 +35,22 @@ test('greedy work takes 20 ms of each turn, however much of it there is', () => 
     for (let at = 0; at < count; at++) turns.postpone(greedy);
     for (let round = 0; round < 5; round++) expect(Math.round(turn())).toBe(20);
   }
+});
+
+test('a turn reads values for a quarter of the memory, however fast that is', () => {
+  const { clock, turns, turn } = loop(4_000);
+  let reads = 0;
+  const read = (): void => {
+    reads++;
+    turns.spend(400);
+  };
+  for (let at = 0; at < 10; at++) whenTime({ clock, turns }, read);
+  const counts = [reads];
+  while (reads < 10) {
+    turn();
+    counts.push(reads);
+  }
+  expect(counts).toEqual([3, 6, 9, 10]);
 });
 
 test('turns are short while connections arrive, and only then', () => {

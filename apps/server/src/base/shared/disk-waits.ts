@@ -1,5 +1,5 @@
 import type { Clock } from '@dle/common';
-import { nextTurn, type TimeBudget } from '@dle/common/internal';
+import { type TimeBudget, withTime } from '@dle/common/internal';
 import { type ColdReads, type Missing, NOT_IN_MEMORY } from '@dle/storage/internal';
 import type { Busy } from './busy.js';
 import { unavailable } from './errors.js';
@@ -186,7 +186,6 @@ export class DiskWaits {
     rehearse: (round: number, request: Request) => void,
     request: Request,
   ): Promise<T> {
-    const { clock, turns } = this.#components;
     const rounds = new Rounds();
     const load = (): Promise<void> =>
       this.load(this.missing(rounds, (round) => rehearse(round, request)));
@@ -203,12 +202,11 @@ export class DiskWaits {
     };
     for (let isFirst = true; ; isFirst = false) {
       try {
-        return await (isFirst ? first : run(read));
+        return await (isFirst ? first : withTime(this.#components, () => run(read)));
       } catch (thrown) {
         if (thrown !== NOT_IN_MEMORY) throw thrown;
       }
       await (loaded ?? load());
-      if (!turns.hasTime(clock.now())) await nextTurn(turns);
     }
   }
 }

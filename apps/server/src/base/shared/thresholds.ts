@@ -1,3 +1,4 @@
+import { memoryScale } from '@dle/common/internal';
 import { MAX_CALL_KEYS } from '@dle/protocol/internal';
 
 /**
@@ -88,12 +89,22 @@ export class Thresholds {
   batchEntries = 2_048;
   /** A batch of this size accepts no further write. */
   batchBytes: number = 1024 * 1024;
+  /**
+   * The leader evaluates no further write while uncommitted entries and their replies have this
+   * size. A member gets no further large reply while so much waits for it.
+   */
+  unansweredBytes: number = memoryScale.ofBuffers(64 * 1024 * 1024);
   /** The leader lists this many keys of the store at a time. */
   listedKeys = 1_024;
   /** One entry deletes at most this many expired keys. Millions may expire in the same second. */
   expiredKeys = 500;
   /** One entry moves at most this many jobs. */
   movedJobs = 500;
+
+  // Reads
+
+  /** A follower has at most this many reads in progress at the leader, and serves further ones. */
+  forwardedReads = 64;
 
   // Cold records
 

@@ -33,7 +33,7 @@ const KILLABLE_MS = 100;
 export interface WorkComponents {
   readonly stepLimits: StepLimits;
   readonly clock: Clock;
-  readonly turns: Pick<FairTurns, 'hasTime'>;
+  readonly turns: Pick<FairTurns, 'hasTime' | 'spend'>;
   readonly busy: Busy;
   readonly electionTimeoutMs: number;
 }
@@ -114,6 +114,7 @@ export class WorkMeter {
   /** @throws DleError `DLE_LIMIT` if the step takes too long, `DLE_ABORTED` if it was killed */
   spend(work: number): void {
     this.#done += work;
+    if (work > thresholds.largeValueBytes) this.#components.turns.spend(work);
     if (this.#done < this.#looksAt) return;
     this.#looksAt = this.#done + LOOK_WORK;
     const { clock, busy, electionTimeoutMs, stepLimits } = this.#components;

@@ -1,6 +1,13 @@
 import { type Clock, DleError, type Logger, type Random } from '@dle/common';
 import { quickNow } from '@dle/common/internal';
-import { type Answer, type Control, DeferredAnswer, type FairTurns, type Rpc } from '@dle/net';
+import {
+  type Admission,
+  type Answer,
+  type Control,
+  DeferredAnswer,
+  type FairTurns,
+  type Rpc,
+} from '@dle/net';
 import {
   type ClientRequest,
   type CommandsRequest,
@@ -69,6 +76,7 @@ export interface ClientApiComponents {
   readonly logger?: Logger | undefined;
   readonly redisVersion?: string | undefined;
   readonly turns: FairTurns;
+  readonly admission: Pick<Admission, 'memory'>;
   readonly busy: Busy;
   /** See `PatientClock`. */
   readonly patientClock: Clock;
@@ -125,10 +133,10 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
     this.#components = components;
     this.#forwardedRequests = new ForwardedRequests(components);
     const toClientError = (thrown: unknown): DleError => this.#toClientError(thrown);
-    const { clock } = components;
+    const { clock, turns } = components;
     this.#leases = new MemberLeases(components, () => components.runningConsensus());
     this.#orders = new WriteOrders(() => components.runningConsensus()?.raft.core.term ?? 0);
-    const leaderTime = new LeaderTime({ clock, forwardedRequests: this.#forwardedRequests });
+    const leaderTime = new LeaderTime({ clock, turns, forwardedRequests: this.#forwardedRequests });
     this.#leaderTime = leaderTime;
     const parts = { ...components, consensus: () => this.#consensus(), toClientError, leaderTime };
     this.#responder = new Responder(parts);

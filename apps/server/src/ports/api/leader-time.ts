@@ -1,4 +1,5 @@
 import { type Clock, DleError } from '@dle/common';
+import { type TimeBudget, withTime } from '@dle/common/internal';
 import type { Answer } from '@dle/net';
 import { parseTimeResult, timeResult } from '@dle/protocol';
 import { NOT_IN_MEMORY } from '@dle/storage/internal';
@@ -20,6 +21,7 @@ const END_OF_TIME: Moment = { slow: Number.POSITIVE_INFINITY, real: Number.POSIT
 
 export interface LeaderTimeComponents {
   readonly clock: Clock;
+  readonly turns: TimeBudget;
   readonly forwardedRequests: ForwardedRequests;
 }
 
@@ -63,12 +65,15 @@ export class LeaderTime {
     } catch (thrown) {
       if (!keys.hasExpired || thrown === NOT_IN_MEMORY) throw thrown;
     }
-    return this.settle(consensus, caller, level).then(({ time }) => {
+    const readAt = (time: SettledTime['time']): T => {
       // Keys written in the meantime have deadlines based on a later time, so `now` advances too.
       const { clock, isLeading } = coordinator;
       const now = isLeading ? clock.now() : clock.notBeforeStamp(time);
       return read(coordinator.appliedKeys({ now, latest: time, isSettled: true }, stateOf?.()));
-    });
+    };
+    return this.settle(consensus, caller, level).then(({ time }) =>
+      withTime(this.#components, () => readAt(time)),
+    );
   }
 
   /** Whether the applied state may contain expired keys. */

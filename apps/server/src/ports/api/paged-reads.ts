@@ -1,4 +1,4 @@
-import { DleError } from '@dle/common';
+import { DleError, isDleError } from '@dle/common';
 import type { RateLimit } from '@dle/common/internal';
 import type { Answer, Rpc } from '@dle/net';
 import type { BackupRequest, RangeRequest, ReleaseRequest } from '@dle/protocol';
@@ -79,14 +79,14 @@ export class PagedReads {
     return await read();
   }
 
-  /** @throws DleError `DLE_CURSOR_LOST` after any error: the client has to start again */
+  /** @throws DleError `DLE_OVERLOADED`; after any other error `DLE_CURSOR_LOST` */
   async next(request: RangeRequest, cursor: string, rpc: Rpc): Promise<Answer> {
     try {
       const { ranges } = this.#components.replica();
       return this.#answer(request, await ranges.next(cursor, request.maxBytes, rpc));
     } catch (thrown) {
       const error = DleError.from(thrown);
-      if (error.code === 'DLE_CURSOR_LOST') throw error;
+      if (isDleError(error, 'DLE_CURSOR_LOST', 'DLE_OVERLOADED')) throw error;
       throw rangeLost(request.op, this.#components.toClientError(error), error);
     }
   }

@@ -1,7 +1,8 @@
 import { FIRST_WAIT_MS } from '@dle/client/internal';
 import { DleError, isDleError } from '@dle/common';
-import { quickNow, type TurnComponents } from '@dle/common/internal';
-import { type Answer, type Control, DeferredAnswer, type Rpc } from '@dle/net';
+import { quickNow, type TurnComponents, withTime } from '@dle/common/internal';
+import { type Answer, type Control, DeferredAnswer, type FairTurns, type Rpc } from '@dle/net';
+import { rawLength } from '@dle/net/internal';
 import {
   type ClientRequest,
   type FoundEntry,
@@ -25,7 +26,13 @@ import {
 import type { SlowLog } from '@dle/redis';
 import { unavailable } from '../../base/shared/errors.js';
 import { MAX_POLLS } from '../../base/shared/long-polls.js';
-import { atAnyMember, isCurrentAlone, waitForReadIndex } from '../../cluster/leader/read-index.js';
+import { thresholds } from '../../base/shared/thresholds.js';
+import {
+  type AnyMemberLevel,
+  atAnyMember,
+  isCurrentAlone,
+  waitForReadIndex,
+} from '../../cluster/leader/read-index.js';
 import type { Consensus } from '../../cluster/raft/raft-runner.js';
 import { isNodeFailure } from '../../cluster/repair/error-mapper.js';
 import type { Caller, ReadableState } from '../../state/access/access.js';
@@ -45,7 +52,7 @@ import type { LeaderTime } from './leader-time.js';
 import type { Responder } from './responder.js';
 
 /** Consistency levels that need a read index. */
-type IndexedLevel = Exclude<ReadLevel, 'stale'>;
+type IndexedLevel = Exclude<ReadLevel, 'stale'> | AnyMemberLevel;
 
 /**
  * The number of keys in one read of the store. A larger number would gain little, and would delay
@@ -57,6 +64,7 @@ const READ_AT_ONCE = 16;
 const CLIENT_GONE = unavailable('the connection was closed while the read waited');
 
 export interface ReadsComponents extends TurnComponents {
+  readonly turns: FairTurns;
   readonly responder: Responder;
   readonly slowLog: SlowLog;
   readonly leaderTime: LeaderTime;
@@ -82,6 +90,8 @@ export class Reads {
   /** The connections on which this node has answered a watch. */
   readonly #watching = new WeakSet<Rpc>();
   readonly #turns: ConnectionTurns;
+  /** The number of reads of this node's clients that the leader has not answered. */
+  #forwarded = 0;
 
   constructor(components: ReadsComponents) {
     this.#components = components;
@@ -98,7 +108,7 @@ export class Reads {
     if (level === 'stale') {
       // There is no coordinator if the node has not joined its cluster yet.
       const coordinator = this.#components.coordinator();
-      const read = (): Answer => this.#readStale(request, caller);
+      const read = (): Answer => this.#spent(this.#readStale(request, caller));
       return coordinator?.read(rehearsalOf(request), (disk) => disk.attempt(read)) ?? read();
     }
     const here = consensus();
@@ -111,9 +121,23 @@ export class Reads {
     // late too, so the leader serves it.
     const isDelayed = !request.forwarded && here.replica.store.cold.delaysEntries;
     if (!isLeadersRead(level) && !isDelayed) return serve(here);
+    // The leader cannot tell the clients of a follower apart, or see that one has left. A long
+    // queue there would hold up all of them.
+    if (this.#forwarded >= thresholds.forwardedReads && !request.forwarded && !isDelayed) {
+      return this.#read(here, request, atAnyMember(level), rpc, caller);
+    }
     const answer = atLeader(request, caller, serve);
     if (!(answer instanceof Promise)) return answer;
-    return answer.catch((thrown: unknown) => this.#readHere(request, thrown, caller));
+    this.#forwarded++;
+    return answer
+      .finally(() => this.#forwarded--)
+      .catch((thrown: unknown) => this.#readHere(request, thrown, caller));
+  }
+
+  /** Charges the values of an answer to this turn of the event loop. */
+  #spent(answer: Answer): Answer {
+    this.#components.turns.spend(rawLength(answer.raw));
+    return answer;
   }
 
   /** Any member can answer a watch. */
@@ -216,7 +240,7 @@ export class Reads {
     if (!isNodeFailure(DleError.from(thrown))) throw thrown;
     const consensus = this.#components.consensus();
     await waitForReadIndex(consensus.raft, 'follower');
-    return this.#answer(consensus, request, caller);
+    return withTime(this.#components, () => this.#answer(consensus, request, caller));
   }
 
   /** Reads the keys from the applied state. The caller must have waited for a read index. */
@@ -229,7 +253,7 @@ export class Reads {
     const { coordinator, replica } = consensus;
     return coordinator.read(rehearsalOf(request), (disk) => {
       const read = (keys: RequestKeys | undefined): Answer =>
-        disk.attempt(() => readAnswer(consensus, keys, request, caller, index));
+        this.#spent(disk.attempt(() => readAnswer(consensus, keys, request, caller, index)));
       if (!replica.counts.mayHaveDeadlines) return read(undefined);
       return this.#components.leaderTime.read(consensus, caller, atAnyMember(request.level), read);
     });

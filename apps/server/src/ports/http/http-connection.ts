@@ -4,6 +4,7 @@ import { Duplex } from 'node:stream';
 import type { Clock } from '@dle/common';
 import { startMicrotask } from '@dle/common/internal';
 import type { Admission, Admitted, MemoryAccount, MemoryHolder, Served } from '@dle/net';
+import { onPiece } from '@dle/net/internal';
 
 /** The parser gets this many bytes at a time. They hold at most 60 requests. */
 const PIECE_BYTES = 1_024;
@@ -57,6 +58,9 @@ export class HttpConnection extends Duplex implements MemoryHolder, Served {
       this.memory.add(chunk.length);
       this.#input = this.#input === undefined ? chunk : Buffer.concat([this.#input, chunk]);
       this.#advance();
+    });
+    onPiece(admitted.socket, () => {
+      this.memory.hasMoved = true;
     });
     socket.on('end', () => {
       this.#hasEnded = true;

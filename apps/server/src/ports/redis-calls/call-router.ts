@@ -1,6 +1,14 @@
 import { concatBytes, DleError } from '@dle/common';
-import { EMPTY_BYTES, latin1, startMicrotask, whenTime } from '@dle/common/internal';
+import {
+  EMPTY_BYTES,
+  latin1,
+  sleep,
+  startMicrotask,
+  whenTime,
+  withTime,
+} from '@dle/common/internal';
 import { type Answer, type Control, DeferredAnswer, type Rpc } from '@dle/net';
+import { rawLength } from '@dle/net/internal';
 import {
   type CommandsRequest,
   commandsResult,
@@ -22,6 +30,7 @@ import {
 import { unavailable } from '../../base/shared/errors.js';
 import { PendingSet } from '../../base/shared/pending-set.js';
 import { thresholds } from '../../base/shared/thresholds.js';
+import { RETRY_MS } from '../../base/shared/waits.js';
 import { waitForReadIndex } from '../../cluster/leader/read-index.js';
 import type { Consensus } from '../../cluster/raft/raft-runner.js';
 import type { Caller } from '../../state/access/access.js';
@@ -97,6 +106,8 @@ export class CallRouter implements MemberCommands {
   readonly #listings: RedisListings;
   readonly #chunkedTransfers: ChunkedTransfers;
   readonly #witness = new Witness();
+  /** Resolves when this node has fetched all large replies that the leader has announced. */
+  #fetched: Promise<unknown> = Promise.resolve();
 
   constructor(components: ApiParts) {
     this.#components = components;
@@ -192,8 +203,7 @@ export class CallRouter implements MemberCommands {
         return;
       }
       const replies = writeReplies(result.replies, steps);
-      let bytes = 0;
-      for (const { length } of replies) bytes += length;
+      const bytes = rawLength(replies);
       if (bytes <= thresholds.transferChunkBytes || isClient) {
         later.answer(commandsResult(replies, result.rest, result));
         return;
@@ -202,6 +212,7 @@ export class CallRouter implements MemberCommands {
       later.answer(commandsResult([], undefined, { parcel: { id, bytes } }));
     };
     const consensus = this.#components.consensus();
+    const transfers = this.#chunkedTransfers;
     const whole: StepsCall = {
       steps,
       protocol: resp3 ? 3 : 2,
@@ -215,6 +226,7 @@ export class CallRouter implements MemberCommands {
       after: request.after,
       link: undefined,
       delivered,
+      checkRoom: isClient ? undefined : transfers.checkRoom.bind(transfers, rpc),
       isGone: () => !isClient && askIfGone(consensus, node, call),
       countSubscribers: this.countSubscribers,
     };
@@ -417,7 +429,8 @@ export class CallRouter implements MemberCommands {
       };
       const rehearse = (keys: RequestKeys): void =>
         new StepsRehearsal(this.#components).run(keys, { steps: steps.slice(0, 1), protocol });
-      return (await this.#readKeys(consensus, caller, rehearse, open, pin)).begin();
+      const read = () => this.#readKeys(consensus, caller, rehearse, open, pin);
+      return (await this.#withMemory(read)).begin();
     };
     begin().then(
       (result) => settle(undefined, result),
@@ -426,6 +439,22 @@ export class CallRouter implements MemberCommands {
         settleFailedRead(settle, thrown);
       },
     );
+  }
+
+  /**
+   * Runs `read` when memory is not short. Its port would refuse the reply, and such attempts take
+   * the time that the running reads need to finish.
+   *
+   * @throws DleError `DLE_OVERLOADED`
+   */
+  async #withMemory(read: () => SlicedRead | Promise<SlicedRead>): Promise<SlicedRead> {
+    const { admission, clock, stepTimeoutMs } = this.#components;
+    const attempt = () => (admission.memory.hasRoom(0, false) ? read() : undefined);
+    for (const end = clock.now() + stepTimeoutMs; clock.now() < end; await sleep(clock, RETRY_MS)) {
+      const begun = await withTime(this.#components, attempt);
+      if (begun !== undefined) return begun;
+    }
+    throw admission.memory.shortage();
   }
 
   #whileBusy<T>(work: () => T): T {
@@ -552,10 +581,19 @@ export class CallRouter implements MemberCommands {
     const replies =
       parcel === undefined
         ? (answer.raw as Uint8Array)
-        : await fetchInChunks(ask, parcel).catch(replyLost);
+        : await this.#fetch(ask, parcel).catch(replyLost);
     return { replies: readReplies(replies, steps), rest, isLargeRead };
   }
+
+  /** Fetches one reply at a time, because a reply is counted only when its connection has it. */
+  #fetch(ask: AskHolder, parcel: Parameters<typeof fetchInChunks>[1]): Promise<Uint8Array> {
+    const reply = this.#fetched.then(() => fetchInChunks(ask, parcel));
+    this.#fetched = reply.then(ignore, ignore);
+    return reply;
+  }
 }
+
+function ignore(): void {}
 
 function leaderChanged(): DleError {
   return unavailable('the leader has changed before it had a large call; try again');

@@ -1,6 +1,7 @@
 import { type Clock, DleError, type Random } from '@dle/common';
 import { memoryScale } from '@dle/common/internal';
 import type { Answer, Control, Rpc } from '@dle/net';
+import { rawLength } from '@dle/net/internal';
 import { unavailable } from '../../base/shared/errors.js';
 import { thresholds } from '../../base/shared/thresholds.js';
 
@@ -63,6 +64,21 @@ export class ChunkedTransfers {
   /** Keeps replies until the member fetches them, and returns the id of the transfer. */
   offer(rpc: Rpc, replies: readonly Uint8Array[]): number {
     return this.#add(this.#outgoing, { rpc, pending: [...replies], idleMs: 0 });
+  }
+
+  /**
+   * Refuses large replies for a member that has not fetched or received enough of its earlier ones.
+   *
+   * @throws DleError `DLE_OVERLOADED`
+   */
+  checkRoom(rpc: Rpc, replyBytes: number): void {
+    if (replyBytes < thresholds.largeWriteBytes) return;
+    let waiting = rpc.bufferedBytes;
+    for (const held of this.#outgoing.values())
+      if (held.rpc === rpc) waiting += rawLength(held.pending);
+    if (waiting < thresholds.unansweredBytes) return;
+    const message = `the leader still holds ${waiting} bytes of replies for this node; try again`;
+    throw new DleError('DLE_OVERLOADED', message, { retryable: true, effect: 'none' });
   }
 
   /** Returns what a member has sent, and forgets it. @throws DleError `DLE_UNAVAILABLE` */

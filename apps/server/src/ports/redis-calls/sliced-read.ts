@@ -1,5 +1,5 @@
 import { DleError } from '@dle/common';
-import { EMPTY_BYTES, nextTurn } from '@dle/common/internal';
+import { EMPTY_BYTES, withTime } from '@dle/common/internal';
 import type { Protocol, ReplyRest, Step } from '@dle/redis';
 import { readInSlices } from '@dle/redis/internal';
 import { type DiskWaits, Rounds } from '../../base/shared/disk-waits.js';
@@ -56,12 +56,10 @@ export class SlicedRead implements ReplyRest {
    */
   async begin(): Promise<StepsResult> {
     await this.#state.prepare();
-    const { clock, turns } = this.#components;
     let first = this.#first;
     while (first?.length === 0) {
-      const wait = this.ready() ?? (turns.hasTime(clock.now()) ? undefined : nextTurn(turns));
-      await wait;
-      if (this.#waits === 0) first = this.#read();
+      await this.ready();
+      if (this.#waits === 0) first = await withTime(this.#components, () => this.#read());
     }
     this.#review();
     return { replies: [first ?? EMPTY_BYTES], slices: this };

@@ -2,7 +2,7 @@ import type { Socket } from 'node:net';
 import { type Clock, DleError, type Logger } from '@dle/common';
 import { quickNow } from '@dle/common/internal';
 import type { Address, Admission, Admitted, Listening, Served } from '@dle/net';
-import { listenError } from '@dle/net/internal';
+import { listenError, onPiece } from '@dle/net/internal';
 import {
   type CommandKind,
   errorReply,
@@ -42,7 +42,7 @@ export async function listenForRedis(
     socket.setNoDelay(true);
     // A client that has sent its last command still gets the replies.
     socket.allowHalfOpen = true;
-    const host = new NodeHost(components);
+    const host = new NodeHost(components, admitted);
     accept(socket, host);
     return host;
   };
@@ -63,9 +63,11 @@ export async function listenForRedis(
 /** Joins one connection to the time, the memory and the metrics of the node. */
 class NodeHost implements PortHost, Served {
   readonly #components: RedisListenerComponents;
+  readonly #socket: Admitted['socket'];
   #connection: HostedConnection | undefined;
 
-  constructor(components: RedisListenerComponents) {
+  constructor(components: RedisListenerComponents, { socket }: Admitted) {
+    this.#socket = socket;
     this.#components = components;
   }
 
@@ -83,7 +85,11 @@ class NodeHost implements PortHost, Served {
 
   open(connection: HostedConnection): ReturnType<PortHost['open']> {
     this.#connection = connection;
-    return this.#components.admission.memory.open(connection);
+    const account = this.#components.admission.memory.open(connection);
+    onPiece(this.#socket, () => {
+      account.hasMoved = true;
+    });
+    return account;
   }
 
   count(kind: CommandKind, outcome: Outcome, commands: number, ms: number): void {

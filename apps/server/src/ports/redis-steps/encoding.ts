@@ -1,5 +1,6 @@
 import { DleError } from '@dle/common';
 import { EMPTY_BYTES, latin1, pooledBytes } from '@dle/common/internal';
+import { rawLength } from '@dle/net/internal';
 import { ByteReader, ByteWriter } from '@dle/protocol';
 import { writeUint32 } from '@dle/protocol/internal';
 import { decodeSteps, encodeSteps, type Step } from '@dle/redis';
@@ -114,7 +115,7 @@ export function writeReplies(
 /** Like `writeReplies`, but in one array and without run times. */
 export function joinReplies(replies: readonly Uint8Array[]): Uint8Array {
   let at = 4 + 4 * replies.length;
-  const bytes = pooledBytes(replies.reduce((sum, { length }) => sum + length, at));
+  const bytes = pooledBytes(at + rawLength(replies));
   writeLengths(bytes, replies);
   for (const reply of replies) {
     copyBytes(reply, bytes, at);

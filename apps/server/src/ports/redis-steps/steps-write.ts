@@ -1,5 +1,6 @@
 import { DleError, equalBytes, MAX_VALUE_BYTES } from '@dle/common';
 import type { MemoryScale } from '@dle/common/internal';
+import { rawLength } from '@dle/net/internal';
 import type { EarlierCall, SessionCall } from '@dle/protocol';
 import {
   abortedReply,
@@ -90,6 +91,8 @@ export interface StepsCall {
   readonly countSubscribers: LeaderParts['countSubscribers'];
   /** Whether a client whose write is among the steps has left. Only its own node knows that. */
   readonly isGone?: (() => boolean | Promise<boolean>) | undefined;
+  /** Throws if the member that has forwarded the call cannot take replies of this size now. */
+  readonly checkRoom?: ((replyBytes: number) => void) | undefined;
   /** Called at the leader when the steps have run, before their entry is committed. */
   readonly evaluated?: (() => void) | undefined;
 }
@@ -229,6 +232,7 @@ export function writeAtLeader(call: StepsCall, parts: WriteParts, settle: Settle
 /** Runs the first steps of a call at the leader. They take effect together with their slot. */
 class StepsWrite implements Write {
   isRead = false;
+  replyBytes = 0;
   readonly lane: object | undefined;
   readonly #components: WriteParts;
   readonly #settle: SettleSteps;
@@ -264,7 +268,8 @@ class StepsWrite implements Write {
       throw thrown === NOT_IN_MEMORY ? COLD_GROUP : thrown;
     }
     this.#call.evaluated?.();
-    const done = this.#result?.replies.length ?? 0;
+    this.replyBytes = rawLength(this.#result!.replies);
+    const done = this.#result!.replies.length;
     if (done < this.#call.steps.length)
       this.#components.disk.lookAhead(() => this.rehearse(0, done));
   }
@@ -348,6 +353,7 @@ class StepsWrite implements Write {
     // whole call waits for the disk, but only once.
     const waits = this.lane !== undefined && !this.#hasWaited;
     let run = runSteps(this.#call, begin, state, waits ? 'waits' : undefined);
+    this.#call.checkRoom?.(rawLength(run.replies));
     const { keys, events, hasCleared = false } = run.keyspace ?? {};
     this.#hasCleared = hasCleared;
     let draft = keys?.draftOfSteps(batch) ?? new EntryDraft();
@@ -419,9 +425,7 @@ class StepsWrite implements Write {
  */
 function keptOf({ replies, changing }: EvaluatedSteps): Uint8Array[] {
   const kept = replies.slice(0, changing);
-  let bytes = 0;
-  for (const { length } of kept) bytes += length;
-  if (bytes > MAX_KEPT_BYTES) kept[changing - 1] = REPLY_LOST;
+  if (rawLength(kept) > MAX_KEPT_BYTES) kept[changing - 1] = REPLY_LOST;
   return kept;
 }
 

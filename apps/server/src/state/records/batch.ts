@@ -45,6 +45,8 @@ export interface Write {
   loaded?(): Promise<void>;
   /** Set by `evaluate` if the write only reads. The leader's lease is then enough to confirm it. */
   readonly isRead?: boolean;
+  /** Set by `evaluate`: the size of the reply that the write holds until it settles. */
+  readonly replyBytes?: number;
   /**
    * While this write waits for the disk, later writes with the same lane wait behind it. They must
    * have `rehearse` too.
@@ -277,6 +279,7 @@ export class Batch implements LogProposal {
   readonly #accepted: (() => void)[] = [];
   readonly #next: Write[] = [];
   #bytes = 0;
+  #replyBytes = 0;
   #givesBack = true;
   #isSettled = false;
 
@@ -289,6 +292,11 @@ export class Batch implements LogProposal {
 
   get bytes(): number {
     return this.#bytes;
+  }
+
+  /** The size of the entries and of the replies of `writes`. */
+  get heldBytes(): number {
+    return this.#bytes + this.#replyBytes;
   }
 
   get sizes(): readonly number[] {
@@ -354,6 +362,7 @@ export class Batch implements LogProposal {
     if (this.group !== undefined) this.group.write = write;
     else {
       this.writes.push(write);
+      this.#replyBytes += write.replyBytes ?? 0;
       this.#changing.push(this.index > index);
     }
   }

@@ -50,6 +50,10 @@ export class CursorTable<Entry extends Cursor> {
     this.#limits = limits;
   }
 
+  get all(): Iterable<Entry> {
+    return this.#cursors.values();
+  }
+
   /** Whether a client that is still connected has a cursor. */
   get isInUse(): boolean {
     return [...this.#cursors.values()].some(({ owner }) => owner.closedReason === undefined);

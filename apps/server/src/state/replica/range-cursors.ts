@@ -1,5 +1,8 @@
 import { type Clock, DleError } from '@dle/common';
+import { memoryScale } from '@dle/common/internal';
+import { rawLength } from '@dle/net/internal';
 import type { LogStore } from '@dle/storage';
+import { thresholds } from '../../base/shared/thresholds.js';
 import {
   type Cursor,
   type CursorComponents,
@@ -16,7 +19,9 @@ const LIMITS: CursorLimits = {
   disconnectedMs: 5_000,
 };
 /** Maximum number of pages that are read at the same time, which limits their memory. */
-const MAX_READING = 16;
+const MAX_READING = memoryScale.ofBuffers(16);
+/** After a page of this size, the event loop turns before a waiting read begins. */
+const LARGE_PAGE_BYTES = 1024 * 1024;
 /** A new range may end one that has been idle for at least this time, in milliseconds. */
 const MIN_EVICTABLE_AFTER_MS = 5_000;
 /** A range of a slow client may be idle for this many times its longest pause so far. */
@@ -86,11 +91,13 @@ export class RangeCursors {
   async first(range: PagedRange, maxBytes: number, owner: CursorOwner): Promise<UndoablePage> {
     if (!this.#beginRead()) await this.#awaitRead();
     let reader: RangeReader | undefined;
+    let bytes = 0;
     try {
       if (this.#closed) throw storeClosed();
       if (owner.closedReason !== undefined) throw owner.closedReason;
       reader = new RangeReader(this.#store, range);
       const { hasMore, entries, deadlines, labels } = await reader.next(maxBytes);
+      bytes = rawLength(entries);
       const { index, collections } = reader;
       if (!hasMore) {
         reader.close();
@@ -112,7 +119,7 @@ export class RangeCursors {
       reader?.close();
       throw this.#closed ? storeClosed() : thrown;
     } finally {
-      this.#endRead();
+      this.#endRead(bytes);
     }
   }
 
@@ -180,8 +187,17 @@ export class RangeCursors {
     // A range is not idle while a page is being read.
     cursor.usedAt = Number.POSITIVE_INFINITY;
     if (!this.#beginRead()) await this.#awaitRead();
+    if (this.#unsentBytes() >= thresholds.unansweredBytes) {
+      cursor.page--;
+      cursor.usedAt = this.#clock.now();
+      this.#endRead(0);
+      const message = 'pages of other ranges still wait to be sent; try again';
+      throw new DleError('DLE_OVERLOADED', message, { retryable: true, effect: 'none' });
+    }
+    let bytes = 0;
     try {
       const { hasMore, ...page } = await reader.next(maxBytes);
+      bytes = rawLength(page.entries);
       if (!hasMore) this.#cursors.close(id);
       const following = hasMore ? { cursor: `${id}.${cursor.page}` } : {};
       return { index: reader.index, ...page, collections: reader.collections, ...following };
@@ -191,8 +207,14 @@ export class RangeCursors {
       throw this.#closed ? storeClosed() : thrown;
     } finally {
       cursor.usedAt = this.#clock.now();
-      this.#endRead();
+      this.#endRead(bytes);
     }
+  }
+
+  #unsentBytes(): number {
+    let bytes = 0;
+    for (const { unsent } of this.#cursors.all) bytes += rawLength(unsent?.entries);
+    return bytes;
   }
 
   /** Returns false if too many pages are being read. */
@@ -207,10 +229,11 @@ export class RangeCursors {
   }
 
   /** Starts the next waiting read. */
-  #endRead(): void {
+  #endRead(pageBytes: number): void {
     const next = this.#waiting.shift();
     if (next === undefined) this.#reading--;
-    else next();
+    else if (pageBytes < LARGE_PAGE_BYTES) next();
+    else this.#clock.defer(next);
   }
 }
 

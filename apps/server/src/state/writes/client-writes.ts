@@ -150,6 +150,7 @@ export class EncodedTransactions implements EncodedWrites {
 }
 
 class TransactionWrite implements Write {
+  replyBytes = 0;
   readonly lane: Write['lane'];
   readonly #request: TransactionsRequest;
   readonly #place: number;
@@ -175,6 +176,7 @@ class TransactionWrite implements Write {
     const maxReadBytes = this.#request.maxReadBytesAt(this.#place);
     const options = { isRetry, caller, maxReadBytes };
     const outcome = this.#evaluator.evaluate(this.#transaction, batch, options);
+    this.replyBytes = outcome.outcome.length;
     this.#request.evaluated(this.#place, outcome);
   }
 

@@ -1,5 +1,6 @@
 import { type Clock, DleError, type Logger, type Random } from '@dle/common';
-import { latin1, type TimeBudget } from '@dle/common/internal';
+import { latin1 } from '@dle/common/internal';
+import type { FairTurns } from '@dle/net';
 import type {
   DelRequest,
   EventFlagsRequest,
@@ -76,7 +77,7 @@ export interface CoordinatorComponents extends WorkComponents {
   readonly logger?: Logger | undefined;
   readonly redisVersion?: string | undefined;
   readonly counts: KeyCounts;
-  readonly turns: TimeBudget;
+  readonly turns: FairTurns;
   /** See `PatientClock`. */
   readonly patientClock: Clock;
   readonly waits: Pick<Waits, 'commitMs'>;

@@ -59,7 +59,7 @@ export interface EncodedWrites {
 /** Writes without entries. They settle when the state that they have read is applied. */
 interface ReadOnlyWrites {
   readonly index: number;
-  readonly writes: readonly Write[];
+  readonly batch: Batch;
   readonly since: number;
 }
 
@@ -82,8 +82,9 @@ export class WriteQueue {
   /** When the queue got its first write, or last made progress. */
   #queuedSince = 0;
   #readOnly: ReadOnlyWrites[] = [];
-  /** The number of writes that wait for the outcome of their batch. */
+  /** The number of writes that wait for the outcome of their batch, and its `heldBytes`. */
   #unsettled = 0;
+  #unsettledBytes = 0;
   /** The backlog of compaction after which the queue is already scheduled. */
   #awaited: Promise<void> | undefined;
   /** Cancels the next look at a transfer of the leadership, which may have failed by then. */
@@ -147,7 +148,7 @@ export class WriteQueue {
       this.schedule();
     }
     while (this.#readOnly.length > 0 && this.#readOnly[0]!.index <= appliedIndex) {
-      this.#settle(this.#readOnly.shift()!.writes, undefined);
+      this.#settle(this.#readOnly.shift()!.batch, undefined);
     }
   }
 
@@ -156,7 +157,7 @@ export class WriteQueue {
     if (this.#hasGroup || (this.isEmpty && this.#readOnly.length === 0)) return;
     const error = unavailable('the leader could not commit an entry in time; try again');
     while (this.#readOnly.length > 0 && this.#readOnly[0]!.since < before) {
-      this.#settle(this.#readOnly.shift()!.writes, error);
+      this.#settle(this.#readOnly.shift()!.batch, error);
     }
     if (!this.isEmpty && this.#queuedSince < before) {
       for (const write of this.#queue.splice(0)) write.settle(error);
@@ -165,10 +166,9 @@ export class WriteQueue {
 
   /** Fails all waiting writes. They have changed nothing. */
   fail(error: DleError): void {
-    const answered = this.#readOnly.flatMap(({ writes }) => writes);
+    const answered = this.#readOnly.flatMap(({ batch }) => batch.writes);
     const waiting = [...answered, ...this.#cold.takeAll(), ...this.#queue];
-    this.#readOnly = [];
-    this.#unsettled -= answered.length;
+    for (const { batch } of this.#readOnly.splice(0)) this.#count(batch, -1);
     this.#queue = [];
     this.#heldUntil = 0;
     this.#components.state.reset();
@@ -218,18 +218,24 @@ export class WriteQueue {
   }
 
   get #awaitsOutcomes(): boolean {
+    if (this.#unsettledBytes >= thresholds.unansweredBytes) return true;
     return this.#unsettled + this.#cold.count >= UNSETTLED_BATCHES * thresholds.batchEntries;
   }
 
-  /** Notes that `count` writes get their outcome, which makes room for further ones. */
-  #noteOutcomes(count: number): void {
-    if (this.#awaitsOutcomes) this.schedule();
-    this.#unsettled -= count;
+  #count({ writes, heldBytes }: Batch, sign: 1 | -1): void {
+    this.#unsettled += sign * writes.length;
+    this.#unsettledBytes += sign * heldBytes;
   }
 
-  #settle(writes: readonly Write[], error: DleError | undefined): void {
-    this.#noteOutcomes(writes.length);
-    for (const write of writes) write.settle(error);
+  /** Notes that the writes of a batch get their outcome, which makes room for further ones. */
+  #noteOutcomes(batch: Batch): void {
+    if (this.#awaitsOutcomes) this.schedule();
+    this.#count(batch, -1);
+  }
+
+  #settle(batch: Batch, error: DleError | undefined): void {
+    this.#noteOutcomes(batch);
+    for (const write of batch.writes) write.settle(error);
   }
 
   #awaitsCompaction(): boolean {
@@ -286,6 +292,7 @@ export class WriteQueue {
       const isFull =
         batch.bytes >= thresholds.batchBytes || batch.sizes.length >= thresholds.batchEntries;
       if (isAlone || isFull || batch.group !== undefined) break;
+      if (this.#unsettledBytes + batch.heldBytes >= thresholds.unansweredBytes) break;
       if (this.#awaitsOutcomes || this.#isTurnOver()) break;
     }
     this.#queue.splice(0, taken);
@@ -298,10 +305,10 @@ export class WriteQueue {
     const { raft, state } = this.#components;
     const { group } = batch;
     if (batch.isEmpty) {
-      if (batch.writes.length > 0) this.#confirm(batch.writes, isLong && group === undefined);
+      if (batch.writes.length > 0) this.#confirm(batch, isLong && group === undefined);
     } else {
       const settle = (error: DleError | undefined): void => {
-        this.#noteOutcomes(batch.writes.length);
+        this.#noteOutcomes(batch);
         batch.settle(error);
       };
       const refusal = this.#submit(batch, settle);
@@ -316,7 +323,7 @@ export class WriteQueue {
         return;
       }
       assert(batch.index === raft.core.lastIndex + 1, 'a batch has the indexes that it expected');
-      this.#unsettled += batch.writes.length;
+      this.#count(batch, 1);
       batch.accepted();
       if (isLong) this.#holdUntil(raft.core.lastIndex);
     }
@@ -391,19 +398,19 @@ export class WriteQueue {
    *    script that calls no write, the lease is enough.
    * 2. All entries that they have read are committed and applied.
    */
-  #confirm(writes: readonly Write[], isLong: boolean): void {
+  #confirm(batch: Batch, isLong: boolean): void {
     const { raft, patientClock } = this.#components;
     const index = raft.core.lastIndex;
     if (isLong) this.#heldUntil = Number.POSITIVE_INFINITY;
-    this.#unsettled += writes.length;
-    const level = writes.every(({ isRead }) => isRead === true) ? 'lease' : 'linearizable';
+    this.#count(batch, 1);
+    const level = batch.writes.every(({ isRead }) => isRead === true) ? 'lease' : 'linearizable';
     raft.read((error) => {
       if (isLong && this.#heldUntil === Number.POSITIVE_INFINITY) this.#holdUntil(index);
       if (error !== undefined) {
-        this.#settle(writes, error);
+        this.#settle(batch, error);
         return;
       }
-      this.#readOnly.push({ index, writes, since: patientClock.now() });
+      this.#readOnly.push({ index, batch, since: patientClock.now() });
       this.applied();
     }, level);
   }

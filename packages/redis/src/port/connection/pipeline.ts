@@ -21,6 +21,8 @@ const NONE: never[] = [];
 export interface PipelineOwner {
   /** Whether there is memory for replies of this size. */
   hasRoomFor(bytes: number): boolean;
+  /** Whether there is memory to begin a reply in slices with this one. If so, it is counted. */
+  beginSlices(first: Uint8Array): boolean;
   /**
    * Called when replies have become known. `isStuck` says that the backend ran no step of a call.
    */
@@ -35,6 +37,8 @@ export class Burst {
   /** The memory of the burst in addition to the received bytes. */
   bytes = 0;
   replies: Uint8Array[] = NONE;
+  /** The size of the large replies that are not written yet. */
+  replyBytes = 0;
   /**
    * For each reply, the step or message that produces it. Undefined if the port answered at once.
    */
@@ -254,16 +258,24 @@ export class Pipeline implements CallListener<Burst> {
 
   done(burst: Burst, replies: readonly Uint8Array[], rest?: ReplyRest): void {
     let at = burst.firstRun;
+    let kept = 0;
     for (let next = 0, size = 0; next < burst.finalReplies; at++) {
       const source = burst.sources[at];
       if (source === undefined || (burst.hasMessages && source instanceof Message)) continue;
       const reply = replies[next++]!;
       size += reply.length;
-      const fits =
-        reply.length <= SMALL_REPLY_BYTES || rest !== undefined || this.#owner.hasRoomFor(size);
+      const isSmall = reply.length <= SMALL_REPLY_BYTES;
+      const isSliced = rest !== undefined && next === burst.finalReplies;
+      const fits = isSliced
+        ? this.#owner.beginSlices(reply)
+        : isSmall || this.#owner.hasRoomFor(size);
       burst.replies[at] = fits ? reply : this.#inPlaceOfReply(source as Step, reply);
+      if (fits && !isSmall) kept += reply.length;
+      if (isSliced && fits) burst.sliced = { rest, end: at + 1 };
+      else if (isSliced) rest.close();
     }
-    if (rest !== undefined) burst.sliced = { rest, end: at };
+    burst.replyBytes += kept;
+    this.bytes += kept;
     this.#arrive(burst, burst.isStuck);
   }
 
@@ -299,6 +311,8 @@ export class Pipeline implements CallListener<Burst> {
       const end = sliced?.end ?? burst.passed;
       const part = end - written === replies.length ? replies : replies.slice(written, end);
       burst.written = end;
+      this.bytes -= burst.replyBytes;
+      burst.replyBytes = 0;
       // The rest of the burst can take long, and must not keep these replies in memory.
       if (part !== replies) replies.fill(PENDING, written, end);
       this.#tally.answered(part, sliced !== undefined, burst.beganAt);

@@ -87,6 +87,7 @@ export class ReplyWriter {
     const rest = this.rest!;
     this.rest = undefined;
     rest.close();
+    this.#flow.endSlices();
     this.releaseMessages();
   }
 

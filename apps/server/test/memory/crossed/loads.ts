@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { connect, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { connect as connectTls } from 'node:tls';
+import { connect as connectTls, createSecureContext, type SecureContext } from 'node:tls';
 import { crc32 } from '@dle/common';
 import { PROTOCOL_RANGE } from '@dle/net';
 import {
@@ -66,13 +66,14 @@ export async function startLoad(load: Load, target: Target, signal: AbortSignal)
   // Many clients have smaller values, so that this process can keep up with them.
   const size = SIZES[traffic === 'small' ? 0 : connections > 100 ? 1 : 2];
   const protocol = (load.port === 'redis' ? redis : native)(size);
+  const tls = target.ca === undefined ? undefined : createSecureContext({ ca: target.ca });
   const clients: Sender[] = [];
   signal.addEventListener('abort', () => {
     for (const { socket } of clients) socket.destroy();
   });
   while (clients.length < connections) {
     const length = Math.min(100, connections);
-    const more = Array.from({ length }, () => new Sender(target, protocol.counter()));
+    const more = Array.from({ length }, () => new Sender(target.port, tls, protocol.counter()));
     clients.push(...more);
     await Promise.all(more.map((one) => one.ask(protocol.greeting, 1)));
   }
@@ -87,9 +88,13 @@ class Sender {
   #missing = 0;
   #answered = (): void => {};
 
-  constructor({ port, ca }: Target, count: (chunk: Buffer) => number) {
+  constructor(
+    port: number,
+    secureContext: SecureContext | undefined,
+    count: (chunk: Buffer) => number,
+  ) {
     const address = { host: '127.0.0.1', port };
-    this.socket = ca === undefined ? connect(address) : connectTls({ ...address, ca });
+    this.socket = secureContext ? connectTls({ ...address, secureContext }) : connect(address);
     this.socket.on('error', () => {}).on('close', () => this.#answered());
     this.socket.on('data', (chunk: Buffer) => {
       this.#missing -= count(chunk);

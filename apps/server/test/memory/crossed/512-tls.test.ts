@@ -1,0 +1,3 @@
+import { describeLoads } from './suite.js';
+
+describeLoads(512, true);
