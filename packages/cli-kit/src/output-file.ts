@@ -5,6 +5,9 @@ import { basename, dirname, join, resolve } from 'node:path';
 import { DleError, systemRandom } from '@dle/common';
 import { randomId } from '@dle/common/internal';
 
+/** Only its owner can read an output, like the data that it is a copy of. */
+const PRIVATE_FILE = 0o600;
+
 /** The destination of an output. */
 export interface Target {
   write(bytes: Uint8Array): Promise<void>;
@@ -54,10 +57,9 @@ interface Temporary {
   readonly path: string;
 }
 
-/** Only its owner can read the file, like the data that it is a copy of. */
 async function openTemporary(directory: string, name: string): Promise<Temporary> {
   const path = join(directory, `.${basename(name)}.${randomId(systemRandom)}.tmp`);
-  return { handle: await open(path, 'wx+', 0o600), path };
+  return { handle: await open(path, 'wx+', PRIVATE_FILE), path };
 }
 
 class DirectFile implements Target {
@@ -107,7 +109,7 @@ const BLOCK_BYTES = 1024 * 1024;
 
 /**
  * An existing file. The content is written to a temporary file first, and copied when it is
- * complete. A replacement by renaming would change the owner, the mode and the links of the file.
+ * complete. A replacement by renaming would change the owner and the links of the file.
  */
 class ExistingFile extends DirectFile {
   readonly #temporary: string;
@@ -144,6 +146,9 @@ class ExistingFile extends DirectFile {
 
   async #copy(): Promise<void> {
     const { size } = await this.handle.stat();
+    await this.#target.chmod(PRIVATE_FILE).catch(() => {
+      // The file belongs to another user, or its file system has no modes.
+    });
     await this.#target.truncate(0);
     // The first block is copied last. Until then it contains zeros, so that an incomplete file is
     // not mistaken for a complete one.

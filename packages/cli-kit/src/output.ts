@@ -18,8 +18,8 @@ export interface Output {
 }
 
 /**
- * Opens standard output if `path` is undefined, otherwise a file. An existing file keeps its owner,
- * mode and links. Its content changes only after the new content is complete.
+ * Opens standard output if `path` is undefined, otherwise a file. An existing file keeps its owner
+ * and links. It gets the new content, and the mode 600, only after that content is complete.
  * `isPacked` compresses it with gzip.
  */
 export async function openOutput(path: string | undefined, isPacked = false): Promise<Output> {

@@ -34,9 +34,9 @@ async function write(path: string, ...parts: readonly Uint8Array[]): Promise<voi
 const modeOf = (path: string) => (statSync(path).mode & 0o777).toString(8);
 
 describe('an existing file', () => {
-  it('keeps its mode and its links', async () => {
+  it('keeps its links, and is no longer readable by others', async () => {
     writeFileSync(file, 'a longer text than the new one');
-    chmodSync(file, 0o600);
+    chmodSync(file, 0o644);
     linkSync(file, join(directory, 'hard'));
     symlinkSync('file', join(directory, 'soft'));
     const { ino } = statSync(file);
@@ -47,13 +47,15 @@ describe('an existing file', () => {
     expect(readdirSync(directory).sort()).toEqual(['file', 'hard', 'soft']);
   });
 
-  it('keeps its content until the new content is complete', async () => {
+  it('keeps its content and its mode until the new content is complete', async () => {
     writeFileSync(file, 'old');
+    chmodSync(file, 0o644);
     const output = await openOutput(file);
     await output.write(Buffer.alloc(3_000_000, 'x'));
     expect(readFileSync(file, 'utf8')).toBe('old');
     await output.abandon();
     expect(readFileSync(file, 'utf8')).toBe('old');
+    expect(modeOf(file)).toBe('644');
     expect(readdirSync(directory)).toEqual(['file']);
   });
 

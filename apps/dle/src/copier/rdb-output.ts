@@ -50,7 +50,7 @@ export async function openRdbOutput(
 
 /**
  * The output for a regular file. The file gets its name only when it is complete, and keeps the
- * owner and mode of the one that it replaces.
+ * owner of the one that it replaces.
  */
 function fileOutput(
   path: string,
@@ -81,12 +81,11 @@ function fileOutput(
   };
 }
 
-function takeOver(descriptor: number, { uid, gid, mode }: fs.Stats): void {
+function takeOver(descriptor: number, { uid, gid }: fs.Stats): void {
   try {
     fs.fchownSync(descriptor, uid, gid);
-    fs.fchmodSync(descriptor, mode & 0o777);
   } catch {
-    // Only root may change the owner of a file. If that fails, the file stays private.
+    // Only root may change the owner of a file.
   }
 }
 

@@ -79,7 +79,7 @@ describe('an export', () => {
     expect(await once(child, 'exit')).toEqual([1, null]);
   });
 
-  test('writes through links, and keeps the mode of the file that it replaces', async () => {
+  test('writes through links, and makes the file that it replaces private', async () => {
     const [node, folder] = [await nodeWith('SET a 1'), temporaryFolder()];
     const script = `mkdir -p disk/redis && ln -s disk/redis data && ln -s ../real data/dump.rdb &&
       dle export-redis ${node.url} data/dump.rdb`;
@@ -93,7 +93,7 @@ describe('an export', () => {
     expect(await shell(folder, `${again} --replace`)).toMatchObject({ code: 0 });
     expect(fs.readlinkSync(join(folder, 'data/dump.rdb'))).toBe('../real');
     expect(fs.readFileSync(real, 'latin1')).toContain('new-value');
-    expect(fs.statSync(real).mode & 0o777).toBe(0o640);
+    expect(fs.statSync(real).mode & 0o777).toBe(0o600);
     const intoFolder = await shell(folder, `dle export-redis ${node.url} data --replace`);
     expect(intoFolder).toMatchObject(failure('data is a folder: name a file in it'));
   });
