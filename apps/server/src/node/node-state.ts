@@ -11,6 +11,7 @@ import { metOf } from '../cluster/formation/decide.js';
 import type { ClockInfo, NodeInfo } from '../cluster/peers/identify.js';
 import type { Roster } from '../cluster/peers/roster.js';
 import type { Consensus } from '../cluster/raft/raft-runner.js';
+import type { Access } from '../state/access/access.js';
 import type { Replica } from '../state/replica/replica.js';
 import type { Life, Parts } from './life.js';
 
@@ -43,7 +44,9 @@ export class NodeState {
   readonly turns: FairTurns;
   /** The members that this node knows. */
   readonly roster: Roster;
+  readonly #access: Access;
   #self: Member;
+  #wasAdded = false;
   /** Resolves when the cluster and the members in the files of this node are known. */
   readonly stored: Resolvers<void> = withResolvers();
 
@@ -51,8 +54,13 @@ export class NodeState {
     life: Life,
     roster: Roster,
     self: Member,
-    { busy, turns }: { readonly busy: BusySections; readonly turns: FairTurns },
+    {
+      access,
+      busy,
+      turns,
+    }: { readonly access: Access; readonly busy: BusySections; readonly turns: FairTurns },
   ) {
+    this.#access = access;
     this.turns = turns;
     this.busy = busy;
     this.life = life;
@@ -141,6 +149,18 @@ export class NodeState {
     return this.life.state.name === 'opened';
   }
 
+  /**
+   * Whether this node knows if clients need a token. A new member lets every client in until it
+   * learns that they do, at the latest from the configuration that adds it.
+   */
+  knowsAccess(): boolean {
+    if (this.#wasAdded || this.#access.isOn) return true;
+    const { members = [], retired = [] } = this.roster.membership ?? {};
+    const { id, instance } = this.#self;
+    this.#wasAdded = members.some((one) => one.instance === instance) || retired.includes(id);
+    return this.#wasAdded;
+  }
+
   /** The newest replica, unless it is closed. */
   get openReplica(): Replica | undefined {
     return this.replica?.isClosed === false ? this.replica : undefined;
@@ -155,6 +175,9 @@ export class NodeState {
     const { refusal, consensus, opened } = this.parts;
     if (refusal !== undefined) throw refusal;
     if (this.isOpening) throw unavailable('this node is opening its data; try again');
+    if (!this.knowsAccess() && this.roster.membership !== undefined) {
+      throw unavailable('this node is joining its cluster, and is far behind; ask another node');
+    }
     // Before Raft runs, a member cannot tell whether it lacks data.
     const isBeforeRaft = opened !== undefined && opened.damage === undefined;
     const isComplete = consensus === undefined ? isBeforeRaft : !consensus.raft.core.lostData;

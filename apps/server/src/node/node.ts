@@ -498,6 +498,7 @@ async function openRedisPort(
       commands,
       consensus: () => state.consensus,
       state: () => state.openReplica?.state,
+      knowsAccess: () => state.knowsAccess(),
     },
     { ...options, id, address: { host, port: redisPort }, advertised },
   );

@@ -3,6 +3,7 @@ import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { RawConnection } from '../redis/raw-connection.js';
 import { startRedisCluster } from '../redis/redis-cluster.js';
+import { endpointOf } from '../support/virtual-cluster.js';
 
 onVirtualTime();
 
@@ -133,4 +134,30 @@ it("every token hears Sentinel's events, and not even an administrator forges on
   await redis.call('SENTINEL', 'FAILOVER', 'dle');
   await world.until('the event', async () => (await messagesOf(listener)).length > 0);
   expect(await messagesOf(listener)).toEqual([expect.stringMatching(/^dle /)]);
+});
+
+it.each([
+  { hasTokens: true, heard: [] },
+  { hasTokens: false, heard: ['inward', 'outward'] },
+])('a joining node passes messages only if it knows that it may: %j', async (given) => {
+  const { cluster } = await startRedisCluster(1);
+  // The new node needs a while for the log from before the first token.
+  for (let at = 0; at < 4; at++) await cluster.client.put(`old/${at}`, Buffer.alloc(2 ** 20));
+  const token = given.hasTokens ? (await cluster.client.access.createToken()).token : undefined;
+  const login = token === undefined ? [] : [`AUTH ${token}`];
+  const id = await cluster.startJoiningNode();
+  const listeners = [
+    await RawConnection.open(id, 'PSUBSCRIBE in*'),
+    await RawConnection.open(1, ...login, 'SUBSCRIBE outward'),
+  ];
+  const [member, stranger] = [await RawConnection.open(1, ...login), await RawConnection.open(id)];
+  const added = cluster.newClient({ token }).addMember(id, endpointOf(id));
+  for (let round = 0; round < 300; round++) {
+    member.pipeline(['PUBLISH inward inward', "EVAL redis.call('publish','inward','inward') 0"]);
+    stranger.pipeline(['PUBLISH outward outward']);
+    await world.sleep(1);
+  }
+  await added;
+  const heard = new Set((await Promise.all(listeners.map(messagesOf))).flat());
+  expect([...heard]).toEqual(given.heard);
 });

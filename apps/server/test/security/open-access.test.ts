@@ -4,7 +4,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { refuseOpenAccess } from '../../src/base/security/open-access.js';
 import * as storedMembership from '../../src/cluster/data/stored-membership.js';
 import { type NodeOptions, resolveOptions } from '../../src/node/options.js';
-import { VirtualCluster } from '../support/virtual-cluster.js';
+import { endpointOf, VirtualCluster } from '../support/virtual-cluster.js';
 
 onVirtualTime();
 
@@ -60,4 +60,25 @@ it('a restarting node serves nobody before it has read that clients need a token
   await expect(rpc.request(control, raw)).rejects.toMatchObject({ code: 'DLE_UNAVAILABLE' });
   await cluster.leader();
   await expect(rpc.request(control, raw)).rejects.toMatchObject({ code: 'DLE_UNAUTHENTICATED' });
+});
+
+it('a joining node serves nobody the data from before the first token', async () => {
+  const cluster = await VirtualCluster.start(1);
+  onTestFinished(() => cluster.close());
+  await cluster.client.put('card', 'private');
+  // The new node needs a while for this part of the log.
+  for (let at = 0; at < 12; at++) await cluster.client.put(`old/${at}`, Buffer.alloc(2 ** 20));
+  const admin = cluster.newClient({ token: (await cluster.client.access.createToken()).token });
+  const id = await cluster.startJoiningNode();
+  const rpc = await cluster.connect(id);
+  const added = admin.addMember(id, endpointOf(id));
+  const { control, raw } = getRequest(Buffer.from('card'), 'stale');
+  for (let outcome = ''; outcome !== 'DLE_UNAUTHENTICATED'; await world.sleep(1)) {
+    outcome = await rpc.request(control, raw).then(
+      (answer) => Buffer.from(answer.raw).toString(),
+      ({ code }) => code,
+    );
+    expect(outcome).not.toContain('private');
+  }
+  await added;
 });

@@ -39,6 +39,8 @@ export interface NodeBackendComponents extends CommandRunnerComponents, Subscrip
   readonly consensus: () => Consensus | undefined;
   /** The applied state. Undefined while the node has no open store. */
   readonly state: () => ReadableState | undefined;
+  /** Until the node knows if clients need a token, the port exchanges nothing with peers. */
+  readonly knowsAccess: () => boolean;
 }
 
 export interface NodeBackendOptions {
@@ -76,7 +78,10 @@ export class NodeBackend implements Omit<Backend, 'provides'> {
     this.#options = options;
     this.#waitMs = components.waits.answerMs;
     this.#runner = new CommandRunner(components);
-    this.#questions = new PeerQuestions(() => components.consensus()?.transport, this.#waitMs);
+    this.#questions = new PeerQuestions(
+      () => (components.knowsAccess() ? components.consensus()?.transport : undefined),
+      this.#waitMs,
+    );
     this.node = options.id;
     this.redisVersion = options.redisVersion;
     this.masterNames = options.redisMasterNames;

@@ -78,7 +78,9 @@ export class RedisService implements Sentinel {
     });
     this.#backend = backend;
     this.#port = port;
-    commands.port = port;
+    commands.port = {
+      answerInTurns: (request) => (components.knowsAccess() ? port.answerInTurns(request) : []),
+    };
     this.address = own;
     const review = (): void => {
       this.#cancelTimer = clock.setTimer(review, electionTimeoutMs);
