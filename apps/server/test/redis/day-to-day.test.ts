@@ -84,7 +84,7 @@ it('a role that is limited to a database reaches no other by any way', async () 
 it('the last use of a token is stored, also that of a reader at a follower', async () => {
   const { cluster } = await startRedisCluster(3, { adminToken });
   const { access } = cluster.newClient({ token: adminToken });
-  const { token } = await access.createToken();
+  const { token } = await access.createToken({ role: 'admin' });
   const usedAt = async () => (await access.list()).tokens[0]!.usedAt;
   expect(await usedAt()).toBeUndefined();
   const reader = await RawConnection.open(2, `AUTH ${token}`);

@@ -249,3 +249,12 @@ it('the last administrator and roles in use cannot be removed', async () => {
   );
   expect(await outcomeOf(() => admin.access.setRole('admin', {}))).toBe('DLE_CONFLICT');
 });
+
+it('a forgotten role does not make a further administrator', async () => {
+  const before = await admin.access.list();
+  for (const given of [{}, { note: 'web shop' }]) {
+    expect(await outcomeOf(() => admin.access.createToken(given))).toBe('DLE_INVALID_ARGUMENT');
+  }
+  expect((await admin.access.list()).tokens).toHaveLength(before.tokens.length);
+  expect(await outcomeOf(() => admin.access.createToken({ role: 'admin' }))).toBe('done');
+});

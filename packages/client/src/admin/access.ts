@@ -1,5 +1,5 @@
 import { createHash, randomBytes } from 'node:crypto';
-import { checkOptions, type OptionNames, toBytes } from '@dle/common';
+import { checkOptions, DleError, type OptionNames, toBytes } from '@dle/common';
 import { timeOfDay } from '@dle/common/internal';
 import {
   type AccessChange,
@@ -23,7 +23,7 @@ const TOKEN_BYTES = 32;
 const ID_DIGITS = 12;
 
 export interface TokenOptions {
-  /** Default: `admin`. */
+  /** Required once clients need a token. Default: `admin`, for the first token. */
   readonly role?: string;
   /** A description for users. */
   readonly note?: string;
@@ -97,7 +97,11 @@ export class Access {
     await this.#ask({ action: 'deleteRole', role }, options);
   }
 
-  /** Creates a token. The first token of a cluster must have the role `admin`. */
+  /**
+   * Creates a token. The first token of a cluster must have the role `admin`.
+   *
+   * @throws DleError `DLE_INVALID_ARGUMENT`: clients need a token, and `role` is missing
+   */
   createToken<Given extends Fields>(
     given?: Guarded<Given, TokenOptions>,
     options?: CallOptions,
@@ -105,6 +109,10 @@ export class Access {
   async createToken(given?: TokenOptions, options?: CallOptions): Promise<NewToken> {
     // Without this check, a variable that was never set would give the role `admin`.
     checkGuarded(given, TOKEN_OPTIONS, 'createToken');
+    if (given?.role === undefined && (await this.#ask({ action: 'list' }, options)).isOn) {
+      const message = "createToken needs a role: { role: NAME }, or 'admin' for everything";
+      throw new DleError('DLE_INVALID_ARGUMENT', message);
+    }
     const { role = ADMIN_ROLE, note = '' } = given ?? {};
     const token = TOKEN_PREFIX + randomBytes(TOKEN_BYTES).toString('base64url');
     const hash = hashOfToken(token);
