@@ -75,6 +75,7 @@ export async function readConfiguration(
   const fromVariables = readVariables(environment, variableOf);
   const defaults = readVariables(environment, defaultVariableOf);
   const values = { ...defaults, ...file, ...fromVariables, ...fromFlags };
+  refuseEmptyToken(values, environment);
   const sources = Object.fromEntries(
     SETTING_NAMES.map((name) => {
       if (name in fromFlags) return [name, 'flag'];
@@ -137,6 +138,18 @@ function readVariables(
     values[name] = parseValue(name, text, variable);
   }
   return values;
+}
+
+/** An empty variable counts as not set. But a secret that is missing must not let everyone in. */
+function refuseEmptyToken(
+  values: Values,
+  environment: Readonly<Record<string, string | undefined>>,
+): void {
+  const names = ['adminToken', 'adminTokenFile'] as const;
+  if (names.some((name) => values[name] !== undefined)) return;
+  const empty = names.map(variableOf).find((variable) => environment[variable] !== undefined);
+  if (empty === undefined) return;
+  throw new UsageError(`${empty} is empty: give it a value, or unset it to start without a token`);
 }
 
 function defaultVariableOf(setting: string): string {

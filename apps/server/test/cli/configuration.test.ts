@@ -120,6 +120,16 @@ describe('a file with settings', () => {
 });
 
 describe('variables', () => {
+  it.each(['DLE_ADMIN_TOKEN', 'DLE_ADMIN_TOKEN_FILE'])(
+    '%s opens no node if empty',
+    async (name) => {
+      for (const empty of ['', '""']) {
+        expect(await refusal({ insecure: true }, { [name]: empty })).toContain(`${name} is empty`);
+      }
+      expect(await refusal({ adminTokenFile: 'admin.token' }, { [name]: '' })).toBe('taken');
+    },
+  );
+
   it.each(['"V"', "'V'", ' V ', 'V\r', '"V" '])(
     'may have quotes and blanks around them, as Docker passes them on: %j',
     async (form) => {
