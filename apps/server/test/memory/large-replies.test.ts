@@ -30,6 +30,11 @@ const OF_REDIS: Record<string, Call<Redis>> = {
   },
   'an LRANGE in slices': async (redis) => Buffer.concat(await redis.lrangeBuffer('list', 0, -1)),
   'an LRANGE of one large element': async (redis) => (await redis.lrangeBuffer('one', 0, -1))[0],
+  'a DUMP': async (redis) => {
+    const dump = await redis.dumpBuffer('value');
+    // The type and the length come before the value, and the version and a checksum after it.
+    return dump.subarray(6, -10);
+  },
   'a COPY': async (redis) => {
     await redis.copy('value', 'copy', 'REPLACE');
     return redis.getBuffer('copy');

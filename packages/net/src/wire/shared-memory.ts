@@ -37,6 +37,8 @@ export interface MemoryHolder {
   retry?(): void;
 }
 
+const NEVER_WAITING: MemoryHolder = { isWaiting: false, fail: () => {} };
+
 export interface SharedMemoryComponents {
   readonly clock: Clock;
   readonly faults: FaultLog;
@@ -77,6 +79,15 @@ export class SharedMemory {
     const account = new MemoryAccount(this, holder);
     this.#accounts.add(account);
     return account;
+  }
+
+  /**
+   * Opens an account for work that holds memory before its connection has the answer.
+   *
+   * @internal
+   */
+  openForWork(): MemoryAccount {
+    return new MemoryAccount(this, NEVER_WAITING);
   }
 
   forget(account: MemoryAccount): void {
@@ -197,6 +208,17 @@ export class MemoryAccount {
   hasRoom(bytes: number, isFirst: boolean): boolean {
     this.#memory.garbage.pass(bytes);
     return !this.#isOpen || this.#memory.hasRoom(bytes, isFirst);
+  }
+
+  /**
+   * Adds `bytes`, which may use the memory of a first answer.
+   *
+   * @internal
+   * @throws DleError `DLE_OVERLOADED`
+   */
+  take(bytes: number): void {
+    if (!this.#memory.hasRoom(bytes, true)) throw this.shortage();
+    this.add(bytes);
   }
 
   /** Notes a new buffer that may become garbage without ever being counted. */

@@ -46,6 +46,8 @@ export interface WorkComponents {
 export class WorkMeter {
   /** Called when a step turns out to be long. It may end the step with an error. */
   whenLong: (() => void) | undefined;
+  /** The largest piece of work so far, such as reading a value. Small ones count as 0. */
+  largest = 0;
   readonly #components: WorkComponents;
   #done = 0;
   #isStep = false;
@@ -114,7 +116,10 @@ export class WorkMeter {
   /** @throws DleError `DLE_LIMIT` if the step takes too long, `DLE_ABORTED` if it was killed */
   spend(work: number): void {
     this.#done += work;
-    if (work > thresholds.largeValueBytes) this.#components.turns.spend(work);
+    if (work > thresholds.largeValueBytes) {
+      this.largest = Math.max(this.largest, work);
+      this.#components.turns.spend(work);
+    }
     if (this.#done < this.#looksAt) return;
     this.#looksAt = this.#done + LOOK_WORK;
     const { clock, busy, electionTimeoutMs, stepLimits } = this.#components;

@@ -1,5 +1,5 @@
 import { type Clock, DleError, systemClock } from '@dle/common';
-import { systemClockWith, TaskQueue } from '@dle/common/internal';
+import { memoryScale, systemClockWith, TaskQueue } from '@dle/common/internal';
 import type { FairTurns } from '@dle/net';
 import { type CoreOptions, DEFAULT_RAFT_CONFIG, type LogProposal, RaftNode } from '@dle/raft';
 import type { SlowLog } from '@dle/redis';
@@ -27,6 +27,11 @@ import type { SnapshotSender } from '../snapshots/snapshot-sender.js';
 import { VersionRaise, type VersionRaiseComponents } from './version-raise.js';
 
 const MAX_PROPOSAL_BYTES = 64 * 1024 ** 2;
+/** The leader holds what it sends to each follower, so a small node sends less at once. */
+const MAX_INFLIGHT_BYTES = Math.min(
+  DEFAULT_RAFT_CONFIG.maxInflightBytes,
+  memoryScale.ofBuffers(MAX_PROPOSAL_BYTES),
+);
 /** With this spread, a lost leader is replaced after 1.15 election timeouts (median), not 1.3. */
 const FAILOVER_SPREAD_PERCENT = 50;
 /** See `RaftConfig`. A longer interval saves little more. */
@@ -178,6 +183,7 @@ export class RaftRunner {
         // These timeouts must not be shorter than an election.
         requestTimeoutMs: Math.max(DEFAULT_RAFT_CONFIG.requestTimeoutMs, 2 * electionTimeoutMs),
         diskTimeoutMs: Math.max(DEFAULT_RAFT_CONFIG.diskTimeoutMs, electionTimeoutMs),
+        maxInflightBytes: MAX_INFLIGHT_BYTES,
         ...core,
         maxProposalBytes: MAX_PROPOSAL_BYTES,
       },

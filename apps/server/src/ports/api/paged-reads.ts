@@ -1,6 +1,6 @@
 import { DleError, isDleError } from '@dle/common';
 import type { RateLimit } from '@dle/common/internal';
-import type { Answer, Rpc } from '@dle/net';
+import type { Admission, Answer, Rpc } from '@dle/net';
 import type { BackupRequest, RangeRequest, ReleaseRequest } from '@dle/protocol';
 import { backupResult, emptyResult } from '@dle/protocol';
 import { unavailable } from '../../base/shared/errors.js';
@@ -22,6 +22,7 @@ const MAX_PART_WAIT_MS = 3_000;
 type Holder = Pick<Rpc, 'closedReason'>;
 
 export interface PagedReadsComponents {
+  readonly admission: Pick<Admission, 'memory'>;
   readonly leaderTime: LeaderTime;
   readonly replica: () => Replica;
   /** @throws DleError `DLE_UNAVAILABLE` while the cluster is being formed */
@@ -104,10 +105,18 @@ export class PagedReads {
     // Tokens may be required only by the settings of this node, which a restored node lacks.
     const source = { ...membership, wantsTokens: caller.isChecked };
     const part = await backups.read(request, source, rpc);
-    await this.#components.transferLimit()?.take(part.records.length, MAX_PART_WAIT_MS);
-    // A client that has left before the first part has no cursor with which it could continue.
-    if (request.cursor === undefined && rpc.closedReason) backups.release(part.cursor);
-    return backupResult(part);
+    const memory = this.#components.admission.memory.openForWork();
+    let isSent = false;
+    try {
+      memory.take(part.records.length);
+      await this.#components.transferLimit()?.take(part.records.length, MAX_PART_WAIT_MS);
+      isSent = rpc.closedReason === undefined;
+      return backupResult(part);
+    } finally {
+      memory.close();
+      // A client that does not get the first part has no cursor with which it could continue.
+      if (request.cursor === undefined && !isSent) backups.release(part.cursor);
+    }
   }
 
   release({ cursor }: ReleaseRequest): Answer {

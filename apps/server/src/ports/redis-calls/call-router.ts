@@ -413,11 +413,13 @@ export class CallRouter implements MemberCommands {
   /** Runs the first step of a call as a large read in slices, on a snapshot of the state. */
   #readSlices({ steps, protocol, caller }: StepsCall, settle: SettleSteps): void {
     let state: PinnedState | undefined;
+    let sliced: SlicedRead | undefined;
     const begin = async (): Promise<StepsResult> => {
       const consensus = this.#components.consensus();
       const { raft, replica } = consensus;
       await waitForReadIndex(raft, 'followerLease');
       const pin = (): PinnedState => {
+        sliced?.close();
         state?.close();
         state = new PinnedState(replica.store, replica.counts);
         return state;
@@ -425,7 +427,8 @@ export class CallRouter implements MemberCommands {
       const open = (keys: RequestKeys, permissions: Permissions | undefined): SlicedRead => {
         const keyspace = new RedisKeyspace(keys, permissions, this.#components);
         const components = { ...this.#components, disk: consensus.coordinator.disk };
-        return new SlicedRead(components, state!, keyspace, { step: steps[0]!, protocol });
+        sliced = new SlicedRead(components, state!, keyspace, { step: steps[0]!, protocol });
+        return sliced;
       };
       const rehearse = (keys: RequestKeys): void =>
         new StepsRehearsal(this.#components).run(keys, { steps: steps.slice(0, 1), protocol });
@@ -435,6 +438,7 @@ export class CallRouter implements MemberCommands {
     begin().then(
       (result) => settle(undefined, result),
       (thrown: unknown) => {
+        sliced?.close();
         state?.close();
         settleFailedRead(settle, thrown);
       },
@@ -442,8 +446,8 @@ export class CallRouter implements MemberCommands {
   }
 
   /**
-   * Runs `read` when memory is not short. Its port would refuse the reply, and such attempts take
-   * the time that the running reads need to finish.
+   * Runs `read` when memory is not short. It would be refused after its first slice, and such
+   * attempts take the time that the running reads need to finish.
    *
    * @throws DleError `DLE_OVERLOADED`
    */

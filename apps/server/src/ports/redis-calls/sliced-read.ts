@@ -1,7 +1,8 @@
-import { DleError } from '@dle/common';
+import { DleError, MAX_VALUE_BYTES } from '@dle/common';
 import { EMPTY_BYTES, withTime } from '@dle/common/internal';
+import type { MemoryAccount } from '@dle/net';
 import type { Protocol, ReplyRest, Step } from '@dle/redis';
-import { readInSlices } from '@dle/redis/internal';
+import { readInSlices, thresholds } from '@dle/redis/internal';
 import { type DiskWaits, Rounds } from '../../base/shared/disk-waits.js';
 import type { PinnedState } from '../../state/records/pinned-state.js';
 import type { ApiParts } from '../api/client-api.js';
@@ -17,7 +18,11 @@ const IDLE_MS = 300_000;
 /** The maximum number of disk waits before one slice. Each wait loads one more level of a tree. */
 const MAX_WAITS = 8;
 
-interface Components extends Pick<ApiParts, 'busy' | 'clock' | 'toClientError' | 'turns'> {
+/** About what a read holds without large items: its slice, its pages and its snapshot. */
+const BASE_BYTES = 256 * 1024;
+
+interface Components
+  extends Pick<ApiParts, 'admission' | 'busy' | 'clock' | 'toClientError' | 'turns'> {
   readonly disk: DiskWaits;
 }
 
@@ -27,6 +32,7 @@ export class SlicedRead implements ReplyRest {
   readonly #state: PinnedState;
   readonly #keyspace: RedisKeyspace;
   readonly #slices: Iterator<Uint8Array>;
+  readonly #memory: MemoryAccount;
   readonly #first: Uint8Array | undefined;
   /** Each function prefetches the next pages of one walk through a collection. */
   #walks: readonly (() => void)[] = [];
@@ -48,7 +54,13 @@ export class SlicedRead implements ReplyRest {
     this.#state = state;
     this.#keyspace = keyspace;
     this.#slices = readInSlices(step, keyspace, protocol)!;
-    this.#first = this.#read();
+    this.#memory = components.admission.memory.openForWork();
+    try {
+      this.#first = this.#read();
+    } catch (thrown) {
+      this.#memory.close();
+      throw thrown;
+    }
   }
 
   /**
@@ -96,6 +108,7 @@ export class SlicedRead implements ReplyRest {
   close(): void {
     this.#isClosed = true;
     this.#cancelTimer();
+    this.#memory.close();
     this.#state.close();
   }
 
@@ -109,10 +122,24 @@ export class SlicedRead implements ReplyRest {
     try {
       const { done, value } = this.#slices.next();
       this.#walks = this.#state.takeWalks();
+      if (!done) this.#count(value);
       return done ? undefined : value;
     } finally {
       busy.end();
     }
+  }
+
+  /**
+   * Counts the largest item so far, and its encoding. An empty slice is that of a search, which
+   * keeps what it finds.
+   *
+   * @throws DleError `DLE_OVERLOADED`
+   */
+  #count(slice: Uint8Array): void {
+    const item = Math.min(this.#keyspace.keys.work.largest, MAX_VALUE_BYTES);
+    const found = slice.length === 0 ? thresholds.keptSearchBytes : 0;
+    const more = BASE_BYTES + found + 2 * item - this.#memory.bytes;
+    if (more > 0) this.#memory.take(more);
   }
 
   #review(): void {

@@ -1,5 +1,5 @@
 import { type Clock, DleError, isDleError } from '@dle/common';
-import { EMPTY_BYTES } from '@dle/common/internal';
+import { EMPTY_BYTES, memoryScale } from '@dle/common/internal';
 import type { BackupPart, BackupRequest } from '@dle/protocol';
 import type { LogStore } from '@dle/storage';
 import type { SnapshotExport } from '@dle/storage/internal';
@@ -14,7 +14,8 @@ import {
 } from './cursor-table.js';
 
 const LIMITS: CursorLimits = {
-  maxCursors: 4,
+  // Each holds several times its largest value in the background thread.
+  maxCursors: memoryScale.isTight ? 1 : 4,
   refusal: 'backups are already being read from this node; ask another node, or try again later',
   idleMs: 600_000,
   disconnectedMs: 600_000,

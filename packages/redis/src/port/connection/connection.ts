@@ -200,10 +200,6 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
     return this.#flow.hasRoom(bytes, true);
   }
 
-  beginSlices(first: Uint8Array): boolean {
-    return this.#flow.holdSlice(first);
-  }
-
   answered(isStuck: boolean): void {
     if (isStuck && !this.#isPostponed) this.#postpone();
     if (this.#isReplyDue) return;
@@ -484,7 +480,6 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
     let slice: Uint8Array | undefined;
     try {
       slice = slices.next();
-      if (slice !== undefined && !this.#flow.holdSlice(slice)) throw this.memory.shortage();
       this.#tally.sliced(this.host.now() - now, slice === undefined);
     } catch (error) {
       this.fail(DleError.from(error));

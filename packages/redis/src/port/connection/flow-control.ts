@@ -60,8 +60,6 @@ export class FlowControl {
   readonly #stateOf: () => ConnectionState;
   /** A paused socket reads once more, and keeps that until it is resumed. */
   #pausedBytes = 0;
-  /** What a reply in slices holds: its largest item so far, and the encoding of that item. */
-  #slicedBytes = 0;
 
   constructor(parts: FlowControlParts, stateOf: () => ConnectionState) {
     this.#socket = parts.socket;
@@ -119,30 +117,14 @@ export class FlowControl {
     );
   }
 
-  /** Counts the memory behind a slice of a reply. Returns false if there is no room for it. */
-  holdSlice({ buffer }: Uint8Array): boolean {
-    const more = 2 * buffer.byteLength - this.#slicedBytes;
-    if (more <= 0) return true;
-    // The second half of the limit is left to the replies that have begun, which cannot be refused.
-    if (this.#slicedBytes === 0 && !this.#memory.hasRoom(0, false)) return false;
-    if (!this.hasRoom(more, true)) return false;
-    this.#slicedBytes += more;
-    this.#count();
-    return true;
-  }
-
-  endSlices(): void {
-    this.#slicedBytes = 0;
-  }
-
   /** Tells the host how much memory the connection uses. Returns that without `#pausedBytes`. */
   #count(): number {
     const memory = this.#memory;
     const pipeline = this.#pipeline;
     const unsent = this.#output.bytes;
     const from = Math.min(pipeline.from, this.#reader.keptFrom());
-    const held = pipeline.bytes + this.#client.bytes + this.#slicedBytes;
-    const bytes = this.#reader.parser.bytesFrom(from) + held + unsent;
+    const bytes =
+      this.#reader.parser.bytesFrom(from) + pipeline.bytes + this.#client.bytes + unsent;
     this.hasUnsent = unsent > 0;
     const more = bytes + this.#pausedBytes - memory.bytes;
     if (more !== 0) memory.add(more);

@@ -21,8 +21,6 @@ const NONE: never[] = [];
 export interface PipelineOwner {
   /** Whether there is memory for replies of this size. */
   hasRoomFor(bytes: number): boolean;
-  /** Whether there is memory to begin a reply in slices with this one. If so, it is counted. */
-  beginSlices(first: Uint8Array): boolean;
   /**
    * Called when replies have become known. `isStuck` says that the backend ran no step of a call.
    */
@@ -264,18 +262,14 @@ export class Pipeline implements CallListener<Burst> {
       if (source === undefined || (burst.hasMessages && source instanceof Message)) continue;
       const reply = replies[next++]!;
       size += reply.length;
-      const isSmall = reply.length <= SMALL_REPLY_BYTES;
-      const isSliced = rest !== undefined && next === burst.finalReplies;
-      const fits = isSliced
-        ? this.#owner.beginSlices(reply)
-        : isSmall || this.#owner.hasRoomFor(size);
+      const fits =
+        reply.length <= SMALL_REPLY_BYTES || rest !== undefined || this.#owner.hasRoomFor(size);
       burst.replies[at] = fits ? reply : this.#inPlaceOfReply(source as Step, reply);
-      if (fits && !isSmall) kept += reply.length;
-      if (isSliced && fits) burst.sliced = { rest, end: at + 1 };
-      else if (isSliced) rest.close();
+      if (fits && reply.length > SMALL_REPLY_BYTES) kept += reply.length;
     }
     burst.replyBytes += kept;
     this.bytes += kept;
+    if (rest !== undefined) burst.sliced = { rest, end: at };
     this.#arrive(burst, burst.isStuck);
   }
 

@@ -87,7 +87,6 @@ export class ReplyWriter {
     const rest = this.rest!;
     this.rest = undefined;
     rest.close();
-    this.#flow.endSlices();
     this.releaseMessages();
   }
 
