@@ -2,6 +2,7 @@ import { type Clock, DleError, type Logger } from '@dle/common';
 import { FaultLog } from '@dle/common/internal';
 import { FairTurns } from '../rpc/fair-turns.js';
 import type { Address } from '../sockets/address.js';
+import { keepWritesShort } from '../sockets/short-writes.js';
 import {
   type Listening,
   nodeSockets,
@@ -9,7 +10,6 @@ import {
   type Socket,
   type Sockets,
 } from '../sockets/sockets.js';
-import { keepWritesShort } from '../tls/short-writes.js';
 import { type PeerTls, tlsOf } from '../tls/tls.js';
 import { DEFAULT_MAX_SHARED_BYTES } from '../wire/limits.js';
 import { SharedMemory } from '../wire/shared-memory.js';

@@ -1,7 +1,7 @@
 import { type Clock, DleError, type Logger } from '@dle/common';
 import { type FaultLog, quickNow } from '@dle/common/internal';
+import { onPiece } from '../sockets/short-writes.js';
 import { remoteOf, type Socket } from '../sockets/sockets.js';
-import { onPiece } from '../tls/short-writes.js';
 import { FrameKind } from '../wire/frame.js';
 import { FrameParser } from '../wire/frame-parser.js';
 import { MAX_HELLO_BYTES } from '../wire/limits.js';

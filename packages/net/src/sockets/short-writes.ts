@@ -1,5 +1,5 @@
 import { Socket as NetSocket } from 'node:net';
-import type { Socket } from '../sockets/sockets.js';
+import type { Socket } from './sockets.js';
 
 /** `ENCRYPTED` reserves the buffer for a write of this size. */
 const MAX_WRITE_BYTES = 48 * 1024;
