@@ -37,7 +37,7 @@ describe.for([
         if (load.sentBytes === 0) continue;
         socket.write(`*2\r\n$4\r\nECHO\r\n$${load.sentBytes}\r\n${'x'.repeat(load.sentBytes - 1)}`);
       }
-      // The other follower is the reference, because a node returns memory some time after its start.
+      // The other follower is the reference, because a node shrinks some time after its start.
       const deviation = async (): Promise<number> => {
         const metric = (await metricMb(nodes, used)) - (await metricMb(nodes, unused));
         const resident =

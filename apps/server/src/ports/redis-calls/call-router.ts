@@ -1,12 +1,5 @@
 import { concatBytes, DleError } from '@dle/common';
-import {
-  EMPTY_BYTES,
-  latin1,
-  sleep,
-  startMicrotask,
-  whenTime,
-  withTime,
-} from '@dle/common/internal';
+import { EMPTY_BYTES, latin1, startMicrotask, whenTime } from '@dle/common/internal';
 import { type Answer, type Control, DeferredAnswer, type Rpc } from '@dle/net';
 import { rawLength } from '@dle/net/internal';
 import {
@@ -30,7 +23,6 @@ import {
 import { unavailable } from '../../base/shared/errors.js';
 import { PendingSet } from '../../base/shared/pending-set.js';
 import { thresholds } from '../../base/shared/thresholds.js';
-import { RETRY_MS } from '../../base/shared/waits.js';
 import { waitForReadIndex } from '../../cluster/leader/read-index.js';
 import type { Consensus } from '../../cluster/raft/raft-runner.js';
 import type { Caller } from '../../state/access/access.js';
@@ -65,7 +57,7 @@ import { answerGone, askIfGone, GONE } from './gone-clients.js';
 import { RedisListings } from './listings.js';
 import { RUNNING, RunningSteps } from './running-steps.js';
 import { SharedSubscribers, SUBSCRIBERS } from './shared-subscribers.js';
-import { SlicedRead } from './sliced-read.js';
+import { SlicedRead, SlicedReads } from './sliced-read.js';
 import { DELIVERED, Witness } from './witnesses.js';
 
 /** The request by which a leader asks a member what it knows of receipts. */
@@ -104,6 +96,7 @@ export class CallRouter implements MemberCommands {
   /** The calls of this node that wait for the answer of the leader. */
   readonly #forwarded = new PendingSet<StepsCall>();
   readonly #listings: RedisListings;
+  readonly #slicedReads: SlicedReads;
   readonly #chunkedTransfers: ChunkedTransfers;
   readonly #witness = new Witness();
   /** Resolves when this node has fetched all large replies that the leader has announced. */
@@ -122,6 +115,7 @@ export class CallRouter implements MemberCommands {
     });
     this.running = new RunningSteps(components);
     this.#listings = new RedisListings(components);
+    this.#slicedReads = new SlicedReads(components);
   }
 
   /**
@@ -426,14 +420,18 @@ export class CallRouter implements MemberCommands {
       };
       const open = (keys: RequestKeys, permissions: Permissions | undefined): SlicedRead => {
         const keyspace = new RedisKeyspace(keys, permissions, this.#components);
-        const components = { ...this.#components, disk: consensus.coordinator.disk };
+        const components = {
+          ...this.#components,
+          disk: consensus.coordinator.disk,
+          all: this.#slicedReads,
+        };
         sliced = new SlicedRead(components, state!, keyspace, { step: steps[0]!, protocol });
         return sliced;
       };
       const rehearse = (keys: RequestKeys): void =>
         new StepsRehearsal(this.#components).run(keys, { steps: steps.slice(0, 1), protocol });
       const read = () => this.#readKeys(consensus, caller, rehearse, open, pin);
-      return (await this.#withMemory(read)).begin();
+      return (await this.#slicedReads.whenRoom(read)).begin();
     };
     begin().then(
       (result) => settle(undefined, result),
@@ -443,22 +441,6 @@ export class CallRouter implements MemberCommands {
         settleFailedRead(settle, thrown);
       },
     );
-  }
-
-  /**
-   * Runs `read` when memory is not short. It would be refused after its first slice, and such
-   * attempts take the time that the running reads need to finish.
-   *
-   * @throws DleError `DLE_OVERLOADED`
-   */
-  async #withMemory(read: () => SlicedRead | Promise<SlicedRead>): Promise<SlicedRead> {
-    const { admission, clock, stepTimeoutMs } = this.#components;
-    const attempt = () => (admission.memory.hasRoom(0, false) ? read() : undefined);
-    for (const end = clock.now() + stepTimeoutMs; clock.now() < end; await sleep(clock, RETRY_MS)) {
-      const begun = await withTime(this.#components, attempt);
-      if (begun !== undefined) return begun;
-    }
-    throw admission.memory.shortage();
   }
 
   #whileBusy<T>(work: () => T): T {

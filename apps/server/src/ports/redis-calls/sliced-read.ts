@@ -1,9 +1,10 @@
 import { DleError, MAX_VALUE_BYTES } from '@dle/common';
-import { EMPTY_BYTES, withTime } from '@dle/common/internal';
+import { EMPTY_BYTES, sleep, withTime } from '@dle/common/internal';
 import type { MemoryAccount } from '@dle/net';
 import type { Protocol, ReplyRest, Step } from '@dle/redis';
 import { readInSlices, thresholds } from '@dle/redis/internal';
 import { type DiskWaits, Rounds } from '../../base/shared/disk-waits.js';
+import { RETRY_MS } from '../../base/shared/waits.js';
 import type { PinnedState } from '../../state/records/pinned-state.js';
 import type { ApiParts } from '../api/client-api.js';
 import type { RedisKeyspace } from '../redis-steps/redis-keyspace.js';
@@ -24,6 +25,35 @@ const BASE_BYTES = 256 * 1024;
 interface Components
   extends Pick<ApiParts, 'admission' | 'busy' | 'clock' | 'toClientError' | 'turns'> {
   readonly disk: DiskWaits;
+  readonly all: SlicedReads;
+}
+
+/** Lets the large reads of a node wait for memory. */
+export class SlicedReads {
+  /** Only `SlicedRead` changes this. */
+  running = 0;
+  readonly #components: ApiParts;
+
+  constructor(components: ApiParts) {
+    this.#components = components;
+  }
+
+  /**
+   * Calls `begin` when memory is not short. A read would otherwise be refused after its first
+   * slice, and such attempts take the time that the running reads need to finish. One read may
+   * always run, because the commands behind it may be what takes the memory.
+   *
+   * @throws DleError `DLE_OVERLOADED`
+   */
+  async whenRoom(begin: () => SlicedRead | Promise<SlicedRead>): Promise<SlicedRead> {
+    const { admission, clock, stepTimeoutMs } = this.#components;
+    const attempt = () => (admission.memory.hasRoom(0, this.running === 0) ? begin() : undefined);
+    for (const end = clock.now() + stepTimeoutMs; clock.now() < end; await sleep(clock, RETRY_MS)) {
+      const begun = await withTime(this.#components, attempt);
+      if (begun !== undefined) return begun;
+    }
+    throw admission.memory.shortage();
+  }
 }
 
 /** A large read that is sent in slices. It sees one snapshot, and advances as its client reads. */
@@ -61,6 +91,7 @@ export class SlicedRead implements ReplyRest {
       this.#memory.close();
       throw thrown;
     }
+    components.all.running++;
   }
 
   /**
@@ -106,6 +137,7 @@ export class SlicedRead implements ReplyRest {
   }
 
   close(): void {
+    if (!this.#isClosed) this.#components.all.running--;
     this.#isClosed = true;
     this.#cancelTimer();
     this.#memory.close();
