@@ -131,8 +131,8 @@ export class Access {
   }
 
   /**
-   * Deletes all tokens, and lets every client do everything. Nodes that were started with an
-   * administrator's token still require it. Returns whether clients need a token.
+   * Deletes all tokens, so that only nodes with an admin token ask for one. The other nodes let
+   * every client do everything. Returns whether clients need a token.
    */
   async turnOff(options?: CallOptions): Promise<boolean> {
     const { isOn } = await this.#ask({ action: 'off' }, options);

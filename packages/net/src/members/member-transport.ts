@@ -103,7 +103,7 @@ export class MemberTransport {
       throw new DleError('DLE_INVALID_ARGUMENT', `id must be a whole number from 1, not ${id}`);
     }
     // Without `ca`, every certificate of a public authority would be accepted.
-    if (tls !== undefined && !(tls.cert && tls.key && tls.ca)) {
+    if (tls !== undefined && !(tls?.cert && tls.key && tls.ca)) {
       throw new DleError('DLE_INVALID_ARGUMENT', 'tls between members needs cert, key and ca');
     }
     const { clock = systemClock, random = systemRandom, logger = silentLogger } = components;

@@ -303,6 +303,7 @@ it.each([
   { directory: undefined },
   { electionTimeoutMs: -1 },
   { tls: {} },
+  { tls: null },
   { listen: 7001 },
 ])('refuses the option %o', async (options) => {
   const { start } = await cluster(1);

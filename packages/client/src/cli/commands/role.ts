@@ -41,7 +41,7 @@ const setCommand: CommandModule<ClusterArguments, SetArguments> = {
           'database',
           grantOption('Use only this Redis database; clients of dle use 0', 'all'),
         )
-        .option('deny-flush', switchOption('Refuse FLUSHDB, FLUSHALL and SCRIPT FLUSH'))
+        .option('deny-flush', switchOption('Refuse FLUSHDB, FLUSHALL, SWAPDB and SCRIPT FLUSH'))
         .option('backup', switchOption('Back up all data'))
         .option('metrics', switchOption('Read metrics and status over HTTP')),
       'the role as JSON',

@@ -132,7 +132,7 @@ async function revokeOthers(access: Access, own: string | undefined): Promise<Kn
 
 const offCommand: CommandModule<ClusterArguments, ClusterArguments & JsonArguments> = {
   command: 'off',
-  describe: 'Delete all tokens, and let every client do everything',
+  describe: 'Delete all tokens, so that only nodes with an admin token ask for one',
   builder: (yargs) => withJson(yargs, '{"isOn":…}'),
   async handler(options) {
     const isOn = await withClient(options, ({ access }) => access.turnOff());
