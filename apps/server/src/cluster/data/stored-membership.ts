@@ -12,6 +12,8 @@ import { CLUSTER_STATE } from './open-replica.js';
 /** What a node that starts knows about its cluster from its own files. */
 export interface StoredMembership {
   readonly cluster: string;
+  /** Whether the node has got its log from other members of this cluster. */
+  readonly hasJoined: boolean;
   /** The last configuration in the log. Undefined if there is none or it cannot be read. */
   readonly configuration: IndexedConfiguration | undefined;
   /** Entries up to this index are known to be committed. */
@@ -31,9 +33,10 @@ export async function readStoredMembership(
   { log, store }: Pick<Replica, 'log' | 'store'>,
   identity: Identity | undefined,
 ): Promise<StoredMembership | undefined> {
-  const joined = store.log.localState(CLUSTER_STATE);
+  const state = store.log.localState(CLUSTER_STATE);
+  const joined = state && toText(state);
   let configuration: IndexedConfiguration | undefined;
-  let cluster = joined && toText(joined);
+  let cluster = joined;
   try {
     configuration = await log.latestConfiguration();
     cluster = membershipOf(configuration?.configuration)?.cluster ?? cluster;
@@ -44,7 +47,13 @@ export async function readStoredMembership(
   refuseNewer(clusterVersionOf(configuration?.configuration));
   if (cluster === undefined) return undefined;
   const { members = [] } = identity?.cluster === cluster ? identity : {};
-  return { cluster, configuration, commit: store.log.commit, members };
+  return {
+    cluster,
+    hasJoined: joined === cluster,
+    configuration,
+    commit: store.log.commit,
+    members,
+  };
 }
 
 function refuseNewer(version: number): void {

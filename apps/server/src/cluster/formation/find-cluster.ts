@@ -60,10 +60,12 @@ export async function findCluster(
     const before = roster.member(self.id);
     if (before !== undefined) await awaitCopyStopped(components, self, before, options);
     // The data was just restored if the configuration is still the last entry, because the first
-    // leader appends one after it.
-    const { configuration, cluster } = stored;
+    // leader appends one after it. A node that has joined may just lack the later entries.
+    const { configuration, cluster, hasJoined } = stored;
     const isRestored =
-      roster.members.length === 1 && configuration?.index === replica.store.log.lastIndex;
+      !hasJoined &&
+      roster.members.length === 1 &&
+      configuration?.index === replica.store.log.lastIndex;
     await askAround(components, roster, { ...options, cluster, isRestored });
     return cluster;
   }
