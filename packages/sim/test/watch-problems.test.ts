@@ -38,3 +38,14 @@ it('reports a watch that misses a write which its client began after it', () => 
   expect(watchProblems(ledger, [watchOf([3, 4])], calls)).toEqual([]);
   expect(watchProblems(ledger, [watchOf([4])], calls).join()).toMatch(/revision 3 is missing/);
 });
+
+it('lets a reset leave out a key only if that has a time to live', () => {
+  const state = new WatchedState();
+  const reset = { revision: 4, reset: true, changes: [] };
+  state.take(reset);
+  const watch = { ...watchOf([]), events: [reset], state };
+  const problemsIf = (hasDeadline: boolean) =>
+    watchProblems({ ...ledger, hasDeadline: () => hasDeadline } as unknown as Ledger, [watch], []);
+  expect(problemsIf(true)).toEqual([]);
+  expect(problemsIf(false).join()).toMatch(/the state at 4 is/);
+});

@@ -1,7 +1,7 @@
 import type { FoundKey } from '@dle/client/testing';
 import { latin1 } from '@dle/common/internal';
 import { brief, type RecordedCall } from '../clients/call-log.js';
-import type { WatchRecord } from '../clients/watcher.js';
+import type { WatchedEvent, WatchRecord } from '../clients/watcher.js';
 import type { Ledger, LedgerEntry } from './ledger.js';
 
 /**
@@ -16,9 +16,7 @@ export function watchProblems(
 ): string[] {
   return watches.flatMap((watch) => {
     const start = watch.after ?? startOf(watch, calls);
-    const problem =
-      problemOf(ledger.entries, watch, start, ledger.index) ??
-      stateProblem(ledger.entries, watch, ledger.index);
+    const problem = problemOf(ledger, watch, start) ?? stateProblem(ledger, watch);
     return problem === undefined ? [] : [`${watch.client}: watch of ${watch.prefix}: ${problem}`];
   });
 }
@@ -55,27 +53,40 @@ function stateAt(
   return [...state].sort(([one], [other]) => (one < other ? -1 : 1)).map(([, found]) => found);
 }
 
+/**
+ * Whether `reset` may have left out a key because it had expired. A leader with a backlog of
+ * expired keys hides them from reads before it deletes them. The watch must still get the delete.
+ */
+function isHidden(ledger: Ledger, reset: WatchedEvent, { key, revision }: FoundKey): boolean {
+  return (
+    revision <= reset.revision &&
+    !reset.changes.some(([listed]) => listed === key) &&
+    ledger.hasDeadline(key as string, reset.revision)
+  );
+}
+
 /** Compares what the events result in with the state of the log at the last event. */
-function stateProblem(
-  entries: readonly LedgerEntry[],
-  { prefix, state }: WatchRecord,
-  known: number,
-): string | undefined {
-  const { revision } = state;
-  return revision > known ? undefined : state.differenceFrom(stateAt(entries, prefix, revision));
+function stateProblem(ledger: Ledger, { prefix, state, events }: WatchRecord): string | undefined {
+  if (state.revision > ledger.index) return undefined;
+  const reset = events.findLast((event) => event.reset);
+  const found = stateAt(ledger.entries, prefix, state.revision);
+  return state.differenceFrom(reset ? found.filter((one) => !isHidden(ledger, reset, one)) : found);
 }
 
 function problemOf(
-  entries: readonly LedgerEntry[],
+  ledger: Ledger,
   { prefix, events }: WatchRecord,
   start: number,
-  known: number,
 ): string | undefined {
+  const { entries, index: known } = ledger;
   let last = start;
-  for (const { revision, reset, changes } of events) {
+  for (const event of events) {
+    const { revision, reset, changes } = event;
     if (revision > known) return undefined;
     if (reset) {
-      const found = stateAt(entries, prefix, revision);
+      const found = stateAt(entries, prefix, revision).filter(
+        (one) => !isHidden(ledger, event, one),
+      );
       const state = brief(found.map(({ key, value }) => [key, value]));
       if (brief(changes) !== state) return `the state at ${revision} is ${state}`;
       if (revision < last) return `the state at ${revision} follows revision ${last}`;

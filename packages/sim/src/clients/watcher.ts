@@ -9,7 +9,7 @@ import type { CallLog } from './call-log.js';
 /** Probability that a watch ends after an event, and another one continues from there. */
 const RESUMES = 0.05;
 
-interface WatchedEvent {
+export interface WatchedEvent {
   readonly revision: number;
   /** Whether `changes` contains all existing keys. */
   readonly reset: boolean;
