@@ -66,7 +66,9 @@ export async function startLoad(load: Load, target: Target, signal: AbortSignal)
   // Many clients have smaller values, so that this process can keep up with them.
   const size = SIZES[traffic === 'small' ? 0 : connections > 100 ? 1 : 2];
   const protocol = (load.port === 'redis' ? redis : native)(size);
-  const tls = target.ca === undefined ? undefined : createSecureContext({ ca: target.ca });
+  const { ca } = target;
+  // The curve of dle's own client. With the default of Node, a handshake takes three times as long.
+  const tls = ca === undefined ? undefined : createSecureContext({ ca, ecdhCurve: 'X25519' });
   const clients: Sender[] = [];
   signal.addEventListener('abort', () => {
     for (const { socket } of clients) socket.destroy();
