@@ -74,8 +74,17 @@ function stored(codec: client.Codec<unknown>, value: unknown): Buffer | undefine
   }
 }
 
+/** Copies arrays and plain objects. `inspect` marks a proxy, although programs cannot tell it. */
+function withoutProxies(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(withoutProxies);
+  if (value === null || value === undefined) return value;
+  if (Object.getPrototypeOf(value) !== Object.prototype) return value;
+  const keys = Reflect.ownKeys(value);
+  return Object.fromEntries(keys.map((key) => [key, withoutProxies(Reflect.get(value, key))]));
+}
+
 // Vitest's comparison takes a field named `constructor` for the type.
-const shown = (value: unknown) => inspect(value, { depth: null });
+const shown = (value: unknown) => inspect(withoutProxies(value), { depth: null });
 
 describe.each(Object.entries(CURRENT))('%s', (_, current) => {
   describe.each(['json', 'msgpack'] as const)('%s()', (name) => {
