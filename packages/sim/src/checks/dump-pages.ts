@@ -8,8 +8,6 @@ export interface DumpRules {
   readonly least: () => number;
   /** Requested size of each page. */
   readonly maxBytes: number;
-  /** A stale dump leaves out keys that have expired by the clock of its node. */
-  readonly isStale: boolean;
 }
 
 /**
@@ -71,8 +69,9 @@ export class DumpPages {
     );
   }
 
+  /** A dump leaves out expired keys that a leader with a backlog has not deleted yet. */
   #mayHaveExpired(key: string): boolean {
-    return this.#rules.isStale && this.#ledger.hasDeadline(key, this.#index!);
+    return this.#ledger.hasDeadline(key, this.#index!);
   }
 
   #missing(): string | undefined {

@@ -207,7 +207,6 @@ export class Reader {
     const pages = new DumpPages(this.#cluster.invariants.ledger, {
       least,
       maxBytes,
-      isStale: level === 'stale',
     });
     let cursor: string | undefined;
     for (let count = 1; ; count++) {
