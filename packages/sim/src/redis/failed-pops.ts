@@ -27,6 +27,7 @@ const KINDS: readonly Kind[] = [
     count: 'LLEN',
     pops: (key) => [
       ['LPOP', key, 2],
+      ['RPOP', key],
       ['BRPOP', key, 1],
       ['BLMPOP', 1, 1, key, 'LEFT', 'COUNT', 2],
     ],
@@ -40,7 +41,14 @@ const KINDS: readonly Kind[] = [
       ['ZMPOP', 1, key, 'MAX', 'COUNT', 2],
     ],
   },
-  { fill: (key) => ['SADD', key, 'a', 'b'], count: 'SCARD', pops: (key) => [['SPOP', key, 2]] },
+  {
+    fill: (key) => ['SADD', key, 'a', 'b'],
+    count: 'SCARD',
+    pops: (key) => [
+      ['SPOP', key, 2],
+      ['SPOP', key],
+    ],
+  },
 ];
 
 interface FailedPop {
