@@ -4,6 +4,7 @@ import type { Ledger } from '../src/checks/ledger.js';
 import { watchProblems } from '../src/checks/watch-problems.js';
 import type { RecordedCall } from '../src/clients/call-log.js';
 import type { WatchRecord } from '../src/clients/watcher.js';
+import { ledgerOf, lifetime, put, stamp } from './ledgers.js';
 
 /** One put of `k` for each revision. */
 const entries = [1, 2, 3, 4].map((index) => {
@@ -39,13 +40,13 @@ it('reports a watch that misses a write which its client began after it', () => 
   expect(watchProblems(ledger, [watchOf([4])], calls).join()).toMatch(/revision 3 is missing/);
 });
 
-it('lets a reset leave out a key only if that has a time to live', () => {
+it('lets a reset leave out a key only if that has expired', () => {
   const state = new WatchedState();
-  const reset = { revision: 4, reset: true, changes: [] };
+  const reset = { revision: 2, reset: true, changes: [] };
   state.take(reset);
   const watch = { ...watchOf([]), events: [reset], state };
-  const problemsIf = (hasDeadline: boolean) =>
-    watchProblems({ ...ledger, hasDeadline: () => hasDeadline } as unknown as Ledger, [watch], []);
-  expect(problemsIf(true)).toEqual([]);
-  expect(problemsIf(false).join()).toMatch(/the state at 4 is/);
+  const problemsAt = (now: number) =>
+    watchProblems(ledgerOf([put('k'), lifetime('k', 100)], [stamp(now)]), [watch], []);
+  expect(problemsAt(100)).toEqual([]);
+  expect(problemsAt(99).join()).toMatch(/the state at 2 is/);
 });

@@ -1,6 +1,7 @@
 import { compareBytes } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
 import { type DumpPage, readPairs } from '@dle/protocol';
+import { hasDeadline, hasExpired } from './deadlines.js';
 import { type Ledger, nameOf, type Pairs } from './ledger.js';
 
 export interface DumpRules {
@@ -8,6 +9,7 @@ export interface DumpRules {
   readonly least: () => number;
   /** Requested size of each page. */
   readonly maxBytes: number;
+  readonly isStale: boolean;
 }
 
 /**
@@ -69,9 +71,10 @@ export class DumpPages {
     );
   }
 
-  /** A dump leaves out expired keys that a leader with a backlog has not deleted yet. */
+  /** A stale dump goes by the clock of its node, which the log does not show. */
   #mayHaveExpired(key: string): boolean {
-    return this.#ledger.hasDeadline(key, this.#index!);
+    const mayBeGone = this.#rules.isStale ? hasDeadline : hasExpired;
+    return mayBeGone(this.#ledger.entries, key, this.#index!);
   }
 
   #missing(): string | undefined {

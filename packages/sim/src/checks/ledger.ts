@@ -1,5 +1,4 @@
 import { latin1 } from '@dle/common/internal';
-import { SESSION_ID_BYTES } from '@dle/protocol/internal';
 import { nameOfPayload } from '@dle/server/testing';
 import { RecordKind } from '@dle/storage/internal';
 import { pagedValue } from './paged-strings.js';
@@ -126,20 +125,6 @@ export class Ledger {
       }
     }
     return all;
-  }
-
-  /** Whether the value that `key` has after the entry at `index` has a time to live. */
-  hasDeadline(key: string, index: number): boolean {
-    const written = this.#writes.findLast((write) => write.key === key && write.index <= index);
-    const { records = [] } = this.#entries.find((entry) => entry.index === written?.index) ?? {};
-    const length = lifetimeIn(records, key)?.lifetime.length ?? 0;
-    return length > 0 && length !== SESSION_ID_BYTES;
-  }
-
-  /** Whether `key` had a time to live after some entry from `least` on. */
-  hasHadDeadline(key: string, least: number): boolean {
-    const later = this.#writes.filter((write) => write.key === key && write.index > least);
-    return [least, ...later.map(({ index }) => index)].some((at) => this.hasDeadline(key, at));
   }
 
   /** Whether `key` had this value, or none, after some entry from `least` on. */

@@ -2,6 +2,7 @@ import type { FoundKey } from '@dle/client/testing';
 import { latin1 } from '@dle/common/internal';
 import { brief, type RecordedCall } from '../clients/call-log.js';
 import type { WatchedEvent, WatchRecord } from '../clients/watcher.js';
+import { hasExpired } from './deadlines.js';
 import type { Ledger, LedgerEntry } from './ledger.js';
 
 /**
@@ -53,15 +54,12 @@ function stateAt(
   return [...state].sort(([one], [other]) => (one < other ? -1 : 1)).map(([, found]) => found);
 }
 
-/**
- * Whether `reset` may have left out a key because it had expired. A leader with a backlog of
- * expired keys hides them from reads before it deletes them. The watch must still get the delete.
- */
+/** Whether `reset` has left out a key that had expired. The watch must still get the delete. */
 function isHidden(ledger: Ledger, reset: WatchedEvent, { key, revision }: FoundKey): boolean {
   return (
     revision <= reset.revision &&
     !reset.changes.some(([listed]) => listed === key) &&
-    ledger.hasDeadline(key as string, reset.revision)
+    hasExpired(ledger.entries, key as string, reset.revision)
   );
 }
 

@@ -27,6 +27,7 @@ import {
 import type { History } from '@dle/server/testing';
 import { RecordView } from '@dle/storage/internal';
 import type { Life } from '@dle/virtual';
+import { hasHadDeadline } from '../checks/deadlines.js';
 import { DumpPages } from '../checks/dump-pages.js';
 import { nameOf } from '../checks/ledger.js';
 import { systemKey } from '../checks/system-records.js';
@@ -184,7 +185,7 @@ export class Reader {
     const what = `stale get ${key}: ${name}`;
     if (ledger.hasHeld(key, name, least())) return what;
     // The node leaves out a key that has expired by its own clock.
-    if (name === undefined && ledger.hasHadDeadline(key, least())) return what;
+    if (name === undefined && hasHadDeadline(ledger.entries, key, least())) return what;
     return this.#complain(`${what}, which it was not at ${least()} or later`);
   }
 
@@ -207,6 +208,7 @@ export class Reader {
     const pages = new DumpPages(this.#cluster.invariants.ledger, {
       least,
       maxBytes,
+      isStale: level === 'stale',
     });
     let cursor: string | undefined;
     for (let count = 1; ; count++) {
