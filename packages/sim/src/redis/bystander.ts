@@ -20,6 +20,8 @@ const PINGS = 20;
 interface Cache {
   readonly connection: Connection;
   readonly isInvalidated: () => boolean;
+  /** Whether the node has stopped Raft since, to replace its data with a snapshot. */
+  readonly hasGotSnapshot: () => boolean;
 }
 
 /**
@@ -77,7 +79,12 @@ export class Bystander {
       const connection = await this.#client.open(machine, setup, () => {
         isInvalidated = true;
       });
-      this.#cache = connection && { connection, isInvalidated: () => isInvalidated };
+      const raft = machine.node?.internals.consensus?.raft;
+      this.#cache = connection && {
+        connection,
+        isInvalidated: () => isInvalidated,
+        hasGotSnapshot: () => raft?.stopped !== undefined,
+      };
       // A node notices once per election timeout whether it has a leader.
       await this.#client.sleep(this.#cluster.timeouts(1.5));
       return connection?.isClosed === false;
@@ -89,7 +96,7 @@ export class Bystander {
     const { kind, machine, isSlowness } = fault;
     const others = this.#voters.filter((one) => one !== machine);
     const isDegraded = (): boolean => degradationOf(machine) !== undefined;
-    const { connection, isInvalidated } = this.#cache!;
+    const { connection, isInvalidated, hasGotSnapshot } = this.#cache!;
     // A process that has ended or stands still cannot tell its clients anything.
     const isCutOff = kind === 'isolate' || kind === 'hangDisk';
     if (isCutOff) {
@@ -97,8 +104,10 @@ export class Bystander {
       await this.#until(what, () => connection.isClosed);
     } else if (isSlowness && isDegraded()) {
       await this.#client.sleep(this.#cluster.timeouts(2));
-      if (connection.isClosed)
+      // A node has no leader while it opens a snapshot, so a slow one may count as cut off.
+      if (connection.isClosed && !hasGotSnapshot()) {
         this.#cluster.fail(`the slow ${machine.name} has closed a connection`);
+      }
     }
     connection.close();
     // A node invalidates all caches when it loses its leader, long before it closes connections.
