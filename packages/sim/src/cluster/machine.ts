@@ -1,4 +1,5 @@
 import { type DleError, type Logger, type Random, SeededRandom } from '@dle/common';
+import { timeOfDayOn } from '@dle/common/internal';
 import { Dice } from '@dle/common/testing';
 import { createNode, type DleNode } from '@dle/server';
 import { type StartBeatThread, virtualBeatThread } from '@dle/server/test-support';
@@ -252,7 +253,9 @@ export class Machine {
     this.#say('is frozen meanwhile');
   }
 
-  stepClock(ms: number): void {
+  /** The wall clocks of a simulation begin in 1970, and Linux refuses to set an earlier time. */
+  stepClock(wantedMs: number): void {
+    const ms = Math.max(wantedMs, -timeOfDayOn(this.#life.clock));
     this.#life.stepWallClock(ms);
     this.#say(`has its wall clock stepped by ${ms} ms`);
   }
