@@ -88,7 +88,7 @@ describe.runIf(existsSync('/proc/self/schedstat'))(
       export { LogStore };
       const { getSync, batch } = LogStore.prototype;
       LogStore.prototype.getSync = function (key) {
-        for (let at = 0; at < 100; at++) getSync.call(this, key);
+        for (let at = 0; at < 1_000; at++) getSync.call(this, key);
         return getSync.call(this, key);
       };
       const [sink, waste] = [openSync('/dev/null', 'w'), Buffer.alloc(2 ** 28)];
@@ -103,8 +103,8 @@ describe.runIf(existsSync('/proc/self/schedstat'))(
       );
       expect({ exitCode, stderr }).toEqual({ exitCode: 0, stderr: '' });
       const [gets, batches] = json().rows;
-      expect(gets.all.value).toBeGreaterThan(3);
-      // A busy machine measures few batches, so the waste of one must outweigh a whole compaction.
+      // A short run measures few waves, so the waste of one must outweigh a whole compaction.
+      expect(gets.all.value).toBeGreaterThan(10);
       expect(batches.bytes.value).toBeGreaterThan(3);
     });
 
