@@ -64,4 +64,6 @@ it('redelivery loses no pop, and repeats only those in flight at a lost node', L
   await runAll(7, runRedelivery, [(repeated) => repeated > 0]);
   // Here a node is paused between two replies of a pipeline.
   await runRedelivery(253_900_001);
+  // Here a node is cut off after a reply has arrived, and before its witness has heard of it.
+  await runRedelivery(401_410_006);
 });

@@ -1,5 +1,5 @@
 import { latin1 } from '@dle/common/internal';
-import type { VirtualSocket } from '@dle/virtual';
+import { CALM_LATENCY_MS, type VirtualSocket } from '@dle/virtual';
 import { OF_REDIS } from '../checks/system-records.js';
 import { leaderOf } from '../cluster/at-rest.js';
 import type { Machine } from '../cluster/machine.js';
@@ -113,9 +113,12 @@ class RedeliveryRun {
     await cluster.serving();
     await cluster.sleep(2_000);
     await this.#drain(await cluster.serving());
+    // A reply can arrive before the message to a witness that was sent with it.
+    const dropsPackets = fault === 'isolate' || POWER_LOSSES.includes(fault);
+    const knownUntil = dropsPackets ? faultAt - CALM_LATENCY_MS : faultAt;
     for (const [element, all] of this.#deliveries) {
-      // A witness knows of each reply that a client had before the fault, unless it is lost too.
-      const since = element.includes(USUAL) && fault !== 'all' ? faultAt : faultAt - FLIGHT_MS;
+      // A witness knows of each reply that a client had by then, unless it is lost too.
+      const since = element.includes(USUAL) && fault !== 'all' ? knownUntil : faultAt - FLIGHT_MS;
       const isExcused = all.some(({ machine, at }) => lost.includes(machine) && at >= since);
       const most = isExcused && !isAtMostOnce(element) ? 2 : 1;
       if (all.length > most) throw new Error(`${element} came ${all.length} times: ${fault}`);

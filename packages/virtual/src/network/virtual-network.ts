@@ -7,7 +7,7 @@ import type { NetworkPlan } from './network-plan.js';
 import { type SocketWire, VirtualSocket } from './virtual-socket.js';
 
 /** The longest latency after `calmDown`, in milliseconds. */
-const CALM_LATENCY_MS = 1;
+export const CALM_LATENCY_MS = 1;
 const FIRST_RETRY_MS = 500;
 const MAX_RETRY_MS = 4_000;
 const FIRST_FREE_PORT = 40_000;
