@@ -111,6 +111,11 @@ describe('a simulated cluster', () => {
     expect(missing()).toEqual([]);
   });
 
+  it('passes if a leader restarts after a partial answer to a client that has left', async () => {
+    const { failure } = await reach.run(452_190_003, { redis: 'impatient' });
+    expect(failure?.message).toBeUndefined();
+  });
+
   it('moves nothing in healthy but uneven clusters', AN_HOUR, async () => {
     for (const seed of testSeeds(rounds(12))) {
       expect((await reach.run(seed, { redis: 'calm' })).failure?.message).toBeUndefined();

@@ -1,4 +1,5 @@
 import type { HoldRule } from '@dle/virtual';
+import { coreOf } from '../cluster/at-rest.js';
 import type { Machine } from '../cluster/machine.js';
 import { deafen, holdFor } from '../faults/held-packets.js';
 import type { RedisRun } from '../redis/caller.js';
@@ -135,13 +136,15 @@ export class ImpatientConnections {
   readonly #checkForwarded: HoldRule = (packet, from) => {
     // The log has the marks too, and with `MONITOR` even whole commands.
     if (!packet.includes(FORWARDED_CALL)) return 0;
+    // A leader that has restarted has a new connection even without a retry, and runs nothing.
+    const mayRun = coreOf(this.#run.cluster.machines[from.remoteHost - 1]!)?.role === 'leader';
     for (const [mark] of packet.toString('latin1').matchAll(MARKS)) {
       const departure = this.#departed.get(mark.slice(1, mark.indexOf('.')));
       // On the same connection, the steps behind a partial answer are sent again without any fault.
       const isRetry = (this.#forwarded.get(mark) ?? from) !== from;
-      if (departure?.sockets.has(from) === false && isRetry)
+      if (departure?.sockets.has(from) === false && isRetry && mayRun)
         this.#client.complain(`node ${from.host} sends ${mark} again after its client has gone`);
-      this.#forwarded.set(mark, from);
+      if (mayRun || !isRetry) this.#forwarded.set(mark, from);
       this.#run.cluster.coverage.count('impatient: write forwarded');
     }
     return 0;
