@@ -2,11 +2,22 @@
 import { expect, test } from 'vitest';
 import { readInSlices } from '../src/internal.js';
 import { withDefaults } from '../src/minimal-keyspace.js';
+import { FREE_REPLIES } from '../src/testing/free-replies.js';
 import { GEO_COMMANDS } from '../src/testing/random-geo.js';
+import { bulkText, replyOf } from '../src/testing/reply-texts.js';
 import { Store, stepOf } from './command-store.js';
 import { compareWithRedis } from './type-comparison.js';
 
 compareWithRedis('geo', GEO_COMMANDS);
+
+test.each([
+  ['15315242.1354', '15315242.1355', true],
+  ['15315242.1354', '15315242.1356', false],
+  ['242.1354', '242.1355', false],
+])('the comparison takes the distances %s and %s for equal: %s', (one, other, areAlike) => {
+  const [left, right] = [replyOf(bulkText(one)), replyOf(bulkText(other))];
+  expect(FREE_REPLIES.geodist!(left, right, [])).toBe(areAlike);
+});
 
 /** 200 times 100 points, a hundredth of a degree apart. */
 function grid(): Store {

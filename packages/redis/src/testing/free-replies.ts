@@ -7,6 +7,7 @@ import { bulkText, replyOf } from './reply-texts.js';
 type AreAlike = (left: Uint8Array, right: Uint8Array, command: Command) => boolean;
 
 const TIMES = ['idle', 'inactive', 'seen-time', 'active-time'];
+const LONG_DISTANCE = /^\d{5,}\.\d{4}$/;
 
 /** The commands whose replies may differ in order or content, by name in lower case. */
 export const FREE_REPLIES: Readonly<Record<string, AreAlike>> = {
@@ -26,6 +27,13 @@ export const FREE_REPLIES: Readonly<Record<string, AreAlike>> = {
 
   xpending: equalButForTimes,
   xinfo: equalButForTimes,
+
+  geodist: equalButForRounding,
+  geosearch: equalButForRounding,
+  georadius: equalButForRounding,
+  georadius_ro: equalButForRounding,
+  georadiusbymember: equalButForRounding,
+  georadiusbymember_ro: equalButForRounding,
 };
 
 /** Further commands, whose replies have a defined order only if the collections are small. */
@@ -80,6 +88,19 @@ function equalButForTimes(left: Uint8Array, right: Uint8Array): boolean {
     if (line === ':-1' || others[at] === ':-1') return false;
     return isTime && Math.abs(Number(line.slice(1)) - Number(others[at]!.slice(1))) <= 60_000;
   };
+  return lines.length === others.length && lines.every(isAlike);
+}
+
+/**
+ * Compares replies with distances. The math functions of V8 and of C differ in their last bits,
+ * which can change the last digit of a long distance by one.
+ */
+function equalButForRounding(left: Uint8Array, right: Uint8Array): boolean {
+  const lines = latin1(left).split('\r\n');
+  const others = latin1(right).split('\r\n');
+  const isAlike = (line: string, at: number): boolean =>
+    line === others[at] ||
+    (LONG_DISTANCE.test(line) && Math.abs(Number(line) - Number(others[at])) < 0.000_15);
   return lines.length === others.length && lines.every(isAlike);
 }
 
