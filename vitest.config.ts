@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { loadConfigFromFile } from 'vite';
-import { workspacePackages } from './scripts/workspace.mjs';
+import { workspacePackages } from './scripts/workspace.ts';
 import { packageTests } from './vitest.shared.ts';
 
 /** Vitest does not nest projects, so a package that has several is replaced by them. */

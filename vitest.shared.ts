@@ -12,7 +12,7 @@ const WORKERS = Math.min(16, Math.max(4, availableParallelism() - 1));
 const LONG = { name: 'long', description: 'Only test.sh --all runs it.', timeout: 600_000 };
 const RELEASE = { ...LONG, name: 'release', description: 'Only test.sh --release runs it.' };
 
-const BEFORE_EACH_FILE = fileURLToPath(new URL('scripts/testing/before-file.mjs', import.meta.url));
+const BEFORE_EACH_FILE = fileURLToPath(new URL('scripts/testing/before-file.ts', import.meta.url));
 
 /** With this variable, Node reads all root certificates at its start, which takes 0.1 s. */
 const WITHOUT_EXTRA_CERTIFICATES = {

@@ -4,8 +4,8 @@
  */
 import { writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { ReleaseError } from './release/changelog.mjs';
-import { buildAddons, packSeparately, tarballOf } from './release/packing.mjs';
+import { ReleaseError } from './release/changelog.ts';
+import { buildAddons, packSeparately, tarballOf } from './release/packing.ts';
 import { SetupError, setUp } from './setup.mjs';
 
 const [folder, ...rest] = process.argv.slice(2);

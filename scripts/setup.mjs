@@ -7,7 +7,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { REPOSITORY, readJson, workspacePackages } from './workspace.mjs';
+import { REPOSITORY, readJson, workspacePackages } from './workspace.ts';
 
 const INSTALLED_STAMP = join(REPOSITORY, 'node_modules/.dle-installed');
 

@@ -1,4 +1,4 @@
-/** Run by check-packages.mjs with Jest in its default mode, which loads only CommonJS. */
+/** Run by check-packages.ts with Jest in its default mode, which loads only CommonJS. */
 const { mkdtempSync } = require('node:fs');
 const { join } = require('node:path');
 const { expect, test } = require('@jest/globals');

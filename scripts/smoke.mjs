@@ -1,5 +1,5 @@
 /**
- * A first use of the installed packages, run by check-packages.mjs. Imports every entry point that
+ * A first use of the installed packages, run by check-packages.ts. Imports every entry point that
  * is named on the command line. Writes to a store and reads it, and checks that the native addon is
  * used exactly if DLE_NATIVE requires it.
  */

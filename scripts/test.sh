@@ -53,11 +53,11 @@ export TURBO_TELEMETRY_DISABLED=1 DO_NOT_TRACK=1
 step 'install and build' node scripts/setup.mjs || stop 'test.sh: nothing was tested.'
 
 # Most steps use one core, so they run beside each other.
-step 'tidy' node scripts/tidy.mjs &
+step 'tidy' node scripts/tidy.ts &
 step 'lint' biome check --error-on-warnings .
 if [ $tier != quick ]; then
   step 'dead files, exports and dependencies' knip &
-  step 'public names' node scripts/api/check.mjs &
+  step 'public names' node scripts/api/check.ts &
   step 'types of the tests' pnpm --silent typecheck
   step 'types of the scripts' tsc -p scripts
   wait
@@ -67,24 +67,24 @@ if [ $tier != quick ]; then
   export DLE_TEST_TARBALL
   if [ $tier = release ]; then
     # It works in a clone of its own.
-    step 'installation from git' node scripts/check-git-install.mjs &
-    step 'packages as their users get them' node scripts/check-packages.mjs
-    step 'Windows' node scripts/check-windows.mjs
+    step 'installation from git' node scripts/check-git-install.ts &
+    step 'packages as their users get them' node scripts/check-packages.ts
+    step 'Windows' node scripts/check-windows.ts
     wait
-    step 'the package on Node 20 and 22' node scripts/check-node-versions.mjs 20 22
+    step 'the package on Node 20 and 22' node scripts/check-node-versions.ts 20 22
   else
     # A new import can break them, without any change of the packaging.
     step 'types of the package' attw "$DLE_TEST_TARBALL" --profile node16 &
   fi
-  step 'the addon with sanitizers' node scripts/check-sanitizers.mjs &
-  step 'the installed package on Node 24 and 26' node scripts/check-node-versions.mjs 24 26
+  step 'the addon with sanitizers' node scripts/check-sanitizers.ts &
+  step 'the installed package on Node 24 and 26' node scripts/check-node-versions.ts 24 26
   wait
   # Packing has rebuilt the pages. A test that builds would restore them while others read.
   step 'build' node scripts/setup.mjs
 fi
 wait
 
-node scripts/run-tests.mjs $tier "$scratch/steps"
+node scripts/run-tests.ts $tier "$scratch/steps"
 status=$?
 [ $status -le 1 ] || stop "test.sh: the test run has ended with status $status."
 exit $status

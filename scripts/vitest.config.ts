@@ -1,3 +1,3 @@
 import { packageTests } from '../vitest.shared.ts';
 
-export default packageTests({ name: 'dle-scripts', include: ['test/**/*.test.mjs'] });
+export default packageTests({ name: 'dle-scripts' });

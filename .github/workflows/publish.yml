@@ -36,7 +36,7 @@ jobs:
           for folder in packages/* apps/*; do
             (cd "$folder" && npm pkg set repository.type=git "repository.url=$url" "repository.directory=$folder")
           done
-      - run: node scripts/pack-release.mjs "$GITHUB_REF_NAME" "$RUNNER_TEMP/release"
+      - run: node scripts/pack-release.ts "$GITHUB_REF_NAME" "$RUNNER_TEMP/release"
       - uses: actions/upload-artifact@v6
         with:
           name: release

@@ -37,7 +37,7 @@ function temporaryFolders(): Record<string, string> {
   return bavail * bsize < MEMORY_BYTES ? {} : { TMPDIR: MEMORY, DLE_TEST_DISK: tmpdir() };
 }
 
-/** With scripts/check-sanitizers.mjs, the tests load AddressSanitizer, and Vitest itself does not. */
+/** With scripts/check-sanitizers.ts, the tests load AddressSanitizer, and Vitest itself does not. */
 const LD_PRELOAD = process.env.DLE_TEST_PRELOAD;
 
 const project = (name: string, mode: string, exclude: string[] = []) =>

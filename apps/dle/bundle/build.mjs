@@ -5,7 +5,7 @@
 import { readFileSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { bundleApp, SERVER_THREADS } from '../../../scripts/bundle-app.mjs';
+import { bundleApp, SERVER_THREADS } from '../../../scripts/bundle-app.ts';
 
 const FOLDER = fileURLToPath(new URL('..', import.meta.url));
 const PACKAGES = '../../packages';

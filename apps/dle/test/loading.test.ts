@@ -145,7 +145,7 @@ it('the bundle refuses to run after a package in it was built again', async () =
   const { paths } = JSON.parse(readFileSync(join(PACKAGE, stamp), 'utf8'));
   const clone = newFolder();
   const copy = join(clone, 'apps/dle');
-  for (const path of [...paths, stamp, 'bundle', '../../scripts/bundle-stamp.mjs']) {
+  for (const path of [...paths, stamp, 'bundle', '../../scripts/bundle-stamp.ts']) {
     cpSync(join(PACKAGE, path), join(copy, path), { recursive: true });
   }
   await node([join(copy, check)]);

@@ -4,7 +4,7 @@
  */
 import { realpathSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { bundleApp, SERVER_THREADS } from '../../../scripts/bundle-app.mjs';
+import { bundleApp, SERVER_THREADS } from '../../../scripts/bundle-app.ts';
 
 /** Vitest calls this before the tests. */
 export async function setup() {

@@ -1,6 +1,6 @@
 /**
  * The version of all packages. It is not read from a package.json, because a bundled application
- * has none, or one with its own version. `scripts/set-version.mjs` writes both constants.
+ * has none, or one with its own version. `scripts/set-version.ts` writes both constants.
  */
 export const VERSION = '0.8.0';
 

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-const PROGRAM = fileURLToPath(new URL('../mutants/run.mjs', import.meta.url));
+const PROGRAM = fileURLToPath(new URL('../mutants/run.ts', import.meta.url));
 /** `.ci/run` takes this number from the commit. */
 const SHARE = process.env.DLE_TEST_ROTATION ?? '1';
 /** Any change of the code moves the seeds that find a mutant, so the search may pass its bound. */

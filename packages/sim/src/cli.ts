@@ -222,7 +222,7 @@ function parseList(text: string): number[] {
 
 if (process.argv[2] === 'mutants') {
   process.argv.splice(2, 1);
-  await import(new URL('../mutants/run.mjs', import.meta.url).href);
+  await import(new URL('../mutants/run.ts', import.meta.url).href);
 } else {
   await main();
   // Processes that crashed in the simulation still keep this one alive.

@@ -14,7 +14,7 @@ const MARGIN = '5';
 
 function mutants(...args: string[]): Promise<{ code: unknown; output: string }> {
   return new Promise((resolve) => {
-    execFile(process.execPath, [join(FOLDER, 'run.mjs'), ...args], (failure, stdout, stderr) => {
+    execFile(process.execPath, [join(FOLDER, 'run.ts'), ...args], (failure, stdout, stderr) => {
       resolve({ code: failure?.code ?? 0, output: stdout + stderr });
     });
   });

@@ -1,0 +1,135 @@
+/**
+ * Generates `docs/api.md`: each name that applications use, with the first sentence of its doc
+ * comment. A class also has its members. `@internal` hides a name.
+ */
+import ts from 'typescript';
+import { isOurs, moduleOf } from './declarations.ts';
+
+const HEAD = `# API
+
+<!-- "npx pnpm api" generates this page from the doc comments. -->
+
+This page lists every name that applications use. \`dle\` itself exports the most common ones, and
+\`dle/client\` also exports the codecs and errors. Your editor shows the full signatures.
+The guides have examples and options: [open](open.md), [store](store.md), [client](client.md),
+[coordination](coordination.md), [jobs](jobs.md), [replicate](replicate.md), [Level](level.md).`;
+
+/** @typedef {{ name: string, symbol: ts.Symbol }} Named */
+
+/**
+ * Returns the page, and the names that have no sentence. A name that several entries export is
+ * listed under the first.
+ *
+ * @param {ts.Program} program
+ * @param {readonly import('./declarations.ts').Entry[]} entries
+ */
+export function pageOf(program, entries) {
+  const checker = program.getTypeChecker();
+  /** @type {string[]} */
+  const undescribed = [];
+  /** @type {(owner: string) => (named: Named) => string} */
+  const itemIn =
+    (owner) =>
+    ({ name, symbol }) => {
+      const sentence = sentenceOf(checker, symbol);
+      if (sentence === '') undescribed.push(owner + name);
+      return `- \`${name}${parametersOf(symbol)}\`: ${sentence}`;
+    };
+  const paragraphs = [HEAD];
+  /** @type {Set<ts.Symbol>} */
+  const listed = new Set();
+  for (const entry of entries) {
+    const exports = exportsOf(program, entry).filter(({ symbol }) => !listed.has(symbol));
+    for (const { symbol } of exports) listed.add(symbol);
+    paragraphs.push(`## ${entry.name}`);
+    const item = itemIn(`${entry.name} `);
+    const classes = exports.filter(({ symbol }) => symbol.flags & ts.SymbolFlags.Class);
+    const others = exports.filter((named) => !classes.includes(named));
+    const values = others.filter(({ symbol }) => symbol.flags & ts.SymbolFlags.Value);
+    if (values.length > 0) paragraphs.push(values.map(item).join('\n'));
+    for (const { name, symbol } of classes) {
+      paragraphs.push(`### ${name}`, item({ name, symbol }).replace(/^.*?`: /, ''));
+      const members = membersOf(checker, symbol).map(itemIn(`${entry.name} ${name}.`));
+      if (members.length > 0) paragraphs.push(members.join('\n'));
+    }
+    const types = others.filter((named) => !values.includes(named));
+    if (types.length > 0) paragraphs.push(`### Types of ${entry.name}`, types.map(item).join('\n'));
+  }
+  return { text: `${paragraphs.join('\n\n')}\n`, undescribed };
+}
+
+/**
+ * @param {ts.Program} program
+ * @param {import('./declarations.ts').Entry} entry
+ * @returns {Named[]}
+ */
+function exportsOf(program, entry) {
+  const checker = program.getTypeChecker();
+  return checker
+    .getExportsOfModule(moduleOf(program, entry))
+    .map((exported) => ({
+      name: exported.name,
+      symbol: exported.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(exported) : exported,
+    }))
+    .filter(({ symbol }) => isShown(symbol))
+    .sort((a, b) => a.name.localeCompare(b.name, 'en'));
+}
+
+/**
+ * Returns the static and other members of a class in the order of its source, also inherited ones.
+ *
+ * @param {ts.TypeChecker} checker
+ * @param {ts.Symbol} owner
+ * @returns {Named[]}
+ */
+function membersOf(checker, owner) {
+  /** @type {(type: ts.Type, prefix: string) => Named[]} */
+  const of = (type, prefix) =>
+    type
+      .getProperties()
+      // Symbols, private names, and the `name` of an error say nothing to a reader.
+      .filter((symbol) => /^(?!name$)[a-z]\w*$/i.test(symbol.name) && isShown(symbol))
+      .map((symbol) => ({ name: prefix + symbol.name, symbol }));
+  return [
+    ...of(checker.getTypeOfSymbol(owner), `${owner.name}.`),
+    ...of(checker.getDeclaredTypeOfSymbol(owner), ''),
+  ];
+}
+
+/** @param {ts.Symbol} symbol */
+function isShown({ declarations = [] }) {
+  return declarations.some(
+    (declaration) =>
+      isOurs(declaration) &&
+      !(
+        ts.getCombinedModifierFlags(declaration) & ts.ModifierFlags.NonPublicAccessibilityModifier
+      ) &&
+      !ts.getJSDocTags(declaration).some(({ tagName }) => tagName.text === 'internal'),
+  );
+}
+
+/**
+ * @param {ts.TypeChecker} checker
+ * @param {ts.Symbol} symbol
+ */
+function sentenceOf(checker, symbol) {
+  const comment = ts.displayPartsToString(symbol.getDocumentationComment(checker));
+  return /^(?:`[^`]*`|[^`])+?[.](?= |$)/.exec(comment.replace(/\s+/g, ' '))?.[0] ?? '';
+}
+
+/**
+ * Returns `(key, options?)` for a function or method. Of overloads, the last is the most general.
+ *
+ * @param {ts.Symbol} symbol
+ */
+function parametersOf({ declarations = [] }) {
+  const last = declarations.at(-1);
+  if (last === undefined || !ts.isFunctionLike(last) || ts.isAccessor(last)) return '';
+  const names = last.parameters.map(
+    ({ dotDotDotToken, name, questionToken }) =>
+      (dotDotDotToken ? '...' : '') +
+      (ts.isIdentifier(name) ? name.text : 'options') +
+      (questionToken ? '?' : ''),
+  );
+  return `(${names.join(', ')})`;
+}

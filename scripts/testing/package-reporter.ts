@@ -1,0 +1,76 @@
+/** A reporter for Vitest that prints a line for each package, and failures in full. */
+import { basename, relative } from 'node:path';
+import { DefaultReporter } from 'vitest/node';
+import { count, resultOf } from './results.ts';
+
+/** After this time without a line, the reporter shows how far a package is. */
+const PROGRESS_MS = 120_000;
+
+/** @typedef {import('vitest/node').TestModule} TestModule */
+
+export class PackageReporter extends DefaultReporter {
+  /** @type {Map<string, { files: number, ended: TestModule[] }>} */
+  #packages = new Map();
+  #lastLineAt = 0;
+  #lastPackageAt = 0;
+
+  constructor() {
+    super({ summary: false, silent: 'passed-only' });
+  }
+
+  /**
+   * Leaves out the banner of Vitest.
+   * @override
+   * @param {import('vitest/node').Vitest} vitest
+   */
+  onInit(vitest) {
+    this.ctx = vitest;
+  }
+
+  /**
+   * @override
+   * @param {readonly import('vitest/node').TestSpecification[]} files
+   */
+  onTestRunStart(files) {
+    this.#lastLineAt = this.#lastPackageAt = performance.now();
+    for (const { project } of files) {
+      const state = this.#packages.get(project.config.root) ?? { files: 0, ended: [] };
+      state.files++;
+      this.#packages.set(project.config.root, state);
+    }
+  }
+
+  /**
+   * @override
+   * @param {TestModule} module
+   */
+  printTestModule(module) {
+    const { root } = module.project.config;
+    const state = this.#packages.get(root);
+    if (state === undefined) return;
+    const { files, ended } = state;
+    ended.push(module);
+    const name = basename(root);
+    const now = performance.now();
+    // A failure is named at once, because its details follow only at the end, which can be many
+    // minutes away.
+    if (!module.ok()) this.log(`FAIL  ${relative(this.ctx.config.root, module.moduleId)}`);
+    if (ended.length === files) {
+      const { passed, failures } = count(ended.map(resultOf), root);
+      const [mark, failed] = failures.length ? ['FAIL', `, ${failures.length} failed`] : ['ok', ''];
+      const text = `${name}: ${passed} passed${failed}`;
+      const seconds = String(Math.round((now - this.#lastPackageAt) / 1000));
+      this.log(`${mark.padEnd(6)}${text.padEnd(58)} ${seconds.padStart(4)} s`);
+      this.#lastLineAt = this.#lastPackageAt = now;
+    } else if (now - this.#lastLineAt > PROGRESS_MS) {
+      this.log(`…     ${name}: ${ended.length} of ${files} files`);
+      this.#lastLineAt = now;
+    }
+  }
+
+  /**
+   * Prints nothing, because the run prints its own sum at the end.
+   * @override
+   */
+  reportTestSummary() {}
+}

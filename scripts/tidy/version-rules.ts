@@ -1,0 +1,20 @@
+/** Checks that all files name the same version. */
+import { versionPattern } from '../release/version-places.ts';
+
+/**
+ * @param {import('./tree.ts').Tree} tree
+ * @returns {Generator<import('./tree.ts').Problem>}
+ */
+export function* versionProblems({ files, packages }) {
+  const version = packages[0]?.manifest.version;
+  for (const { path, lines } of files) {
+    const pattern = versionPattern(path);
+    if (pattern === undefined) continue;
+    for (const [index, text] of lines.entries()) {
+      for (const found of (text.match(pattern) ?? []).filter((found) => found !== version)) {
+        const message = `version ${found}, not ${version}: all packages share one`;
+        yield { file: path, line: index + 1, message };
+      }
+    }
+  }
+}
