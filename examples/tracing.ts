@@ -55,7 +55,7 @@ function makeSpans<Message extends CallTrace | JobTrace>(
   name: string,
   start: (message: Message) => Span | undefined,
 ): void {
-  const channel = tracingChannel<Context, Message>(name);
+  const channel = tracingChannel<Message, Context>(name);
   const spans = new WeakMap<Message, Span>();
   channel.start.bindStore(storage, (message) => {
     const span = start(message);

@@ -28,15 +28,11 @@ export function toolEnvironment() {
   };
 }
 
-/** Throws unless `engines` in package.json allows this Node. Its form is `^A.B.0 || >=C.D.0`. */
+/** Throws unless `engines` in package.json allows this Node. */
 export function checkNodeVersion(version = process.versions.node) {
-  const { node } = readJson(join(REPOSITORY, 'package.json')).engines;
-  const [oldMajor, oldMinor, , newMajor, newMinor] = node.match(/\d+/g).map(Number);
-  const [major, minor] = version.split('.').map(Number);
-  if (major === oldMajor && minor >= oldMinor) return;
-  if (major > newMajor || (major === newMajor && minor >= newMinor)) return;
-  const wanted = `Node ${newMajor}.${newMinor} or newer, or Node ${oldMajor} from ${oldMajor}.${oldMinor} on`;
-  throw new SetupError(`dle needs ${wanted}; this is Node ${version}.`);
+  const [oldest] = readJson(join(REPOSITORY, 'package.json')).engines.node.match(/\d+\.\d+/);
+  if (version.localeCompare(oldest, 'en', { numeric: true }) >= 0) return;
+  throw new SetupError(`dle needs Node ${oldest} or newer, but this is Node ${version}.`);
 }
 
 /** Installs the dependencies of the lock file, unless they are already installed. */

@@ -46,7 +46,7 @@ export function manifest(name, changes = {}) {
     description: 'a package',
     license: 'MIT',
     type: 'module',
-    engines: { node: '^20.19.0 || >=22.12.0' },
+    engines: { node: '>=26.15.0' },
     exports: { '.': { types: './dist/index.d.ts', default: './dist/index.js' } },
     files: ['dist'],
     ...changes,

@@ -73,7 +73,7 @@ while (!isOver) {
   await new Promise((resolve) => setTimeout(resolve, REST_MS));
 }
 await client.close();
-process.disconnect();
+process.disconnect?.();
 
 async function workWith(lock: Lock): Promise<void> {
   const { token } = lock;

@@ -1,4 +1,4 @@
-import { type IntervalHistogram, monitorEventLoopDelay } from 'node:perf_hooks';
+import { monitorEventLoopDelay } from 'node:perf_hooks';
 
 const RESOLUTION_MS = 1;
 const NANOSECONDS_PER_MS = 1e6;
@@ -15,7 +15,7 @@ export interface Stalls {
  * of its firings. The turns counted here miss pauses outside of them.
  */
 export class StallMeter {
-  readonly #monitor: IntervalHistogram = monitorEventLoopDelay({ resolution: RESOLUTION_MS });
+  readonly #monitor = monitorEventLoopDelay({ resolution: RESOLUTION_MS });
   #lastTurn = 0;
   #longestTurnMs = 0;
 

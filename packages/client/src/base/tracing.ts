@@ -20,10 +20,8 @@ export interface JobTrace {
   readonly error?: unknown;
 }
 
-type Channel = TracingChannel<unknown, object> & { readonly hasSubscribers: boolean };
-
-const calls = tracingChannel('dle:call') as Channel;
-const jobs = tracingChannel('dle:job') as Channel;
+const calls = tracingChannel('dle:call');
+const jobs = tracingChannel('dle:job');
 
 /** Hot paths ask this first, so that they create no closure without a subscriber. */
 export function areCallsTraced(): boolean {
@@ -47,10 +45,10 @@ export function areJobsTraced(): boolean {
 }
 
 function trace<Result>(
-  channel: Channel,
+  channel: TracingChannel,
   message: CallTrace | JobTrace,
   work: () => Promise<Result>,
 ): Promise<Result> {
   // The function is async, so that `asyncEnd` also follows an invalid argument.
-  return channel.tracePromise(async () => work(), message) as unknown as Promise<Result>;
+  return channel.tracePromise(async () => work(), message);
 }

@@ -132,7 +132,7 @@ export class RawPeer {
     this.socket = connect({ host: '127.0.0.1', port });
     this.closed = new Promise((resolve) => this.socket.once('close', () => resolve()));
     this.socket.on('error', () => {});
-    this.socket.on('data', (chunk) => {
+    this.socket.on('data', (chunk: Buffer) => {
       this.#parser.push(chunk);
       while (this.#parser.next()) {
         const { kind, controlLength } = this.#parser;

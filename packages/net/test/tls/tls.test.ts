@@ -120,7 +120,7 @@ test('a reader that pauses after each chunk still holds up the sender', async ()
   );
   const sender = sockets.connect({ host: '127.0.0.1', port: listening.port });
   const reader = await until(() => arrived);
-  for (const socket of [sender, reader]) socket.on('error', () => {});
+  for (const socket of [sender, reader] as Socket[]) socket.on('error', () => {});
   onTestFinished(() => {
     for (const socket of [sender, reader]) socket.destroy();
     return listening.close();

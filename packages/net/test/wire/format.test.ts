@@ -76,7 +76,7 @@ test('a greeting and a request on a plain socket have the documented bytes', asy
   const { port } = await startServer();
   const socket = connect({ host: '127.0.0.1', port });
   const received: number[] = [];
-  socket.on('data', (chunk) => received.push(...chunk));
+  socket.on('data', (chunk: Buffer) => received.push(...chunk));
   await once(socket, 'connect');
   socket.write(HELLO);
   socket.write(Uint8Array.from(PUT));
