@@ -15,7 +15,7 @@ import {
 } from '@dle/net/internal';
 import { type Envelope, getRequest, newPut, putRequest } from '@dle/protocol';
 
-const KINDS = {
+export const KINDS = {
   connections: [1, 100, 4_000],
   depth: [1, 256],
   traffic: ['small', 'large requests', 'large replies'],

@@ -1,13 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { testSeeds } from '@dle/common/test-support';
-import { Dice } from '@dle/common/testing';
 import { describe, it } from 'vitest';
 import { LONG_WAIT_MS, onSmallNodes, type SmallNodes } from '../small-nodes.js';
 import { LOADS, type Load, SIZES, startLoad, valueOfSize } from './loads.js';
+import { isInTable } from './table.js';
 
 const LOAD_MS = 3_000;
-/** The long tests run so many loads for each kind of cluster. The release tier runs all. */
-const SAMPLE = 2;
 
 async function fill({ cluster }: SmallNodes): Promise<void> {
   await using client = cluster.client();
@@ -37,17 +34,14 @@ async function serve(nodes: SmallNodes, load: Load): Promise<void> {
 }
 
 /**
- * Tests all loads on one kind of cluster. Each kind has its own file, so that they run at the same
- * time. The loads in `always` are in each sample.
+ * Tests all loads on one kind of cluster: those of the table in CI, and the others in the soak test.
+ * Each kind has its own file, so that they run at the same time.
  */
-export function describeLoads(mib: number, hasTls: boolean, always: readonly string[] = []): void {
+export function describeLoads(mib: number, hasTls: boolean): void {
   describe(`nodes in ${mib} MiB (TLS: ${hasTls}) stay alive and serve a small writer`, () => {
     const run = onSmallNodes({ mib, hasTls, fill });
-    const dice = new Dice(testSeeds(1)[0]!, mib + Number(hasTls));
-    const sample = Array.from({ length: SAMPLE }, () => dice.pick(LOADS));
     for (const load of LOADS) {
-      const isDrawn = always.includes(`${Object.values(load)}`) || sample.includes(load);
-      const options = { tags: isDrawn ? 'long' : 'release', timeout: 300_000 };
+      const options = { tags: isInTable(mib, hasTls, load) ? 'long' : 'soak', timeout: 300_000 };
       it(`beside ${Object.entries(load).flat().join(' ')}`, options, (test) =>
         run(test, (nodes) => serve(nodes, load)),
       );
