@@ -1,5 +1,5 @@
 import { availableParallelism } from 'node:os';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { defineConfig, type ViteUserConfig } from 'vitest/config';
 
 /**
@@ -11,8 +11,9 @@ const WORKERS = Math.min(16, Math.max(4, availableParallelism() - 1));
 /** The timeout leaves room for a busy machine. A timeout in the test itself takes precedence. */
 const LONG = { name: 'long', description: 'Only test.sh --all runs it.', timeout: 600_000 };
 const RELEASE = { ...LONG, name: 'release', description: 'Only test.sh --release runs it.' };
+const SOAK = { ...LONG, name: 'soak', description: 'No tier runs it: it takes hours.' };
 
-const BEFORE_EACH_FILE = fileURLToPath(new URL('scripts/testing/before-file.ts', import.meta.url));
+const BEFORE_EACH_FILE = join(import.meta.dirname, 'scripts/testing/before-file.ts');
 
 /** With this variable, Node reads all root certificates at its start, which takes 0.1 s. */
 const WITHOUT_EXTRA_CERTIFICATES = {
@@ -21,14 +22,18 @@ const WITHOUT_EXTRA_CERTIFICATES = {
   DLE_TEST_EXTRA_CA_CERTS: process.env.NODE_EXTRA_CA_CERTS ?? '',
 };
 
+/** With it, workers and the programs that tests start need not compile the same modules again. */
+const NODE_COMPILE_CACHE = join(import.meta.dirname, '.cache/compiled');
+
 /** The settings that the tests of all packages share. */
 export function packageTests(overrides: ViteUserConfig['test'] = {}): ViteUserConfig {
   return defineConfig({
     test: {
       include: ['test/**/*.test.ts'],
-      tags: [LONG, RELEASE],
-      // Node loads the builds of other packages itself, which is much faster than through Vite.
-      server: { deps: { external: [/\/dist\/.*\.js$/] } },
+      tags: [LONG, RELEASE, SOAK],
+      // Node loads all modules itself. Through Vite, each use of an import is a call of a getter,
+      // and tests on virtual time take nearly twice as long.
+      experimental: { viteModuleRunner: false, nodeLoader: false },
       // On a busy machine, a test can take ten times its usual time.
       testTimeout: 180_000,
       hookTimeout: 60_000,
@@ -36,7 +41,7 @@ export function packageTests(overrides: ViteUserConfig['test'] = {}): ViteUserCo
       // Loading the sources takes longer than many a test, so files share the process of a worker.
       isolate: false,
       ...overrides,
-      env: { ...WITHOUT_EXTRA_CERTIFICATES, ...overrides.env },
+      env: { NODE_COMPILE_CACHE, ...WITHOUT_EXTRA_CERTIFICATES, ...overrides.env },
       setupFiles: [BEFORE_EACH_FILE, overrides.setupFiles ?? []].flat(),
     },
   });

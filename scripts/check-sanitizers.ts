@@ -19,18 +19,14 @@ const LEFT_OUT = ['test/native/allocator.test.ts', 'test/native/other-systems.te
 function buildCopy() {
   rmSync(COPY, { recursive: true, force: true });
   mkdirSync(REPORTS, { recursive: true });
-  const filter = (/** @type {string} */ path) =>
-    !/(?:node_modules|prebuilds|tsconfig\.json)$/.test(path);
+  const filter = (path: string) => !/(?:node_modules|prebuilds|tsconfig\.json)$/.test(path);
   cpSync(PACKAGE, COPY, { recursive: true, filter });
   symlinkSync(join(PACKAGE, 'node_modules'), join(COPY, 'node_modules'));
   execFileSync(process.execPath, ['native/build.mjs', '--sanitize'], { cwd: COPY });
 }
 
-/**
- * @param {string} library the path of libasan, which must be loaded before all other libraries
- * @param {readonly string[]} selection
- */
-function runTests(library, selection) {
+/** `library` is the path of libasan, which must be loaded before all other libraries. */
+function runTests(library: string, selection: readonly string[]) {
   // Reports go to files, because some tests expect a child process to fail.
   const log = `log_path=${join(REPORTS, 'report')}`;
   const env = {

@@ -6,6 +6,7 @@ import { basename, dirname } from 'node:path';
 import { install } from './setup.mjs';
 import { exitWith, printSum } from './testing/results.ts';
 import { runTier, useBundle } from './testing/run-tier.ts';
+import { TIERS } from './testing/tiers.ts';
 
 const words = process.argv.slice(2);
 const filters = words.filter((word) => word !== '--all' && word !== '--');
@@ -19,4 +20,5 @@ if (basename(dirname(root)) === 'apps') {
   install();
   useBundle();
 }
-exitWith(printSum(await runTier(root, words.includes('--all') ? 'all' : 'quick', filters), root));
+const tier = words.includes('--all') ? TIERS.all : TIERS.quick;
+exitWith(printSum(await runTier(root, tier, { filters }), root));

@@ -1,4 +1,3 @@
 import { packageTests } from '../../vitest.shared.ts';
 
-// A test resets the modules.
-export default packageTests({ isolate: true });
+export default packageTests();

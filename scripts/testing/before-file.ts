@@ -1,17 +1,15 @@
 /** Runs in the worker before each test file. */
 import { sep } from 'node:path';
+import { configureGlobal } from 'fast-check';
 import { expect } from 'vitest';
+import './load-sources.ts';
 
-// Property tests have the same cases in each run with the same rotation, which `.ci/run` takes from
-// the commit. fast-check does not load on Node 20, where a few tests without properties run.
+// Property tests have the same cases in each run with the same rotation.
 const { DLE_TEST_SEED, DLE_TEST_ROTATION = '1' } = process.env;
-if (!process.versions.node.startsWith('20.')) {
-  const fc = await import('fast-check');
-  fc.configureGlobal({ seed: Number(DLE_TEST_SEED ?? DLE_TEST_ROTATION) });
-}
+configureGlobal({ seed: Number(DLE_TEST_SEED ?? DLE_TEST_ROTATION) });
 
 // A test has the same working directory in a run of its package and in a run of all packages.
-const file = /** @type {string} */ (expect.getState().testPath).replaceAll(sep, '/');
+const file = expect.getState().testPath!.replaceAll(sep, '/');
 process.chdir(file.slice(0, file.lastIndexOf('/test/')));
 
 // Node prints warnings directly, so Vitest could not tell which test they belong to. They go

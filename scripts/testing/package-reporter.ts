@@ -1,16 +1,13 @@
 /** A reporter for Vitest that prints a line for each package, and failures in full. */
 import { basename, relative } from 'node:path';
-import { DefaultReporter } from 'vitest/node';
+import { DefaultReporter, type TestModule, type TestSpecification, type Vitest } from 'vitest/node';
 import { count, resultOf } from './results.ts';
 
 /** After this time without a line, the reporter shows how far a package is. */
 const PROGRESS_MS = 120_000;
 
-/** @typedef {import('vitest/node').TestModule} TestModule */
-
 export class PackageReporter extends DefaultReporter {
-  /** @type {Map<string, { files: number, ended: TestModule[] }>} */
-  #packages = new Map();
+  readonly #packages = new Map<string, { files: number; ended: TestModule[] }>();
   #lastLineAt = 0;
   #lastPackageAt = 0;
 
@@ -18,33 +15,19 @@ export class PackageReporter extends DefaultReporter {
     super({ summary: false, silent: 'passed-only' });
   }
 
-  /**
-   * Leaves out the banner of Vitest.
-   * @override
-   * @param {import('vitest/node').Vitest} vitest
-   */
-  onInit(vitest) {
+  /** Leaves out the banner of Vitest. */
+  override onInit(vitest: Vitest): void {
     this.ctx = vitest;
   }
 
-  /**
-   * @override
-   * @param {readonly import('vitest/node').TestSpecification[]} files
-   */
-  onTestRunStart(files) {
+  override onTestRunStart(files: readonly TestSpecification[]): void {
     this.#lastLineAt = this.#lastPackageAt = performance.now();
     for (const { project } of files) {
-      const state = this.#packages.get(project.config.root) ?? { files: 0, ended: [] };
-      state.files++;
-      this.#packages.set(project.config.root, state);
+      this.#packages.getOrInsert(project.config.root, { files: 0, ended: [] }).files++;
     }
   }
 
-  /**
-   * @override
-   * @param {TestModule} module
-   */
-  printTestModule(module) {
+  override printTestModule(module: TestModule): void {
     const { root } = module.project.config;
     const state = this.#packages.get(root);
     if (state === undefined) return;
@@ -68,9 +51,6 @@ export class PackageReporter extends DefaultReporter {
     }
   }
 
-  /**
-   * Prints nothing, because the run prints its own sum at the end.
-   * @override
-   */
-  reportTestSummary() {}
+  /** Prints nothing, because the run prints its own sum at the end. */
+  override reportTestSummary(): void {}
 }

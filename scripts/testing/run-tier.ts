@@ -1,103 +1,98 @@
 /** Runs the tests of a tier in one run of Vitest, whose workers all packages share. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { createVitest } from 'vitest/node';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { createVitest, type TestSpecification } from 'vitest/node';
 import { REPOSITORY } from '../workspace.ts';
 import { PackageReporter } from './package-reporter.ts';
-import { resultOf } from './results.ts';
-
-/**
- * @typedef {import('./results.ts').Report} Report
- * @typedef {keyof typeof LEFT_OUT} Tier
- */
-
-/** The tags that each tier leaves out. */
-const LEFT_OUT = { quick: ['long', 'release'], all: ['release'], release: [] };
+import { type Report, resultOf } from './results.ts';
+import { timeoutOf } from './steps.ts';
+import type { Tier } from './tiers.ts';
 
 /** Finds the tag of a whole file. Vitest would import such a file only to skip its tests. */
 const MODULE_TAG = /^(?:\/\/| \*) @module-tag (\w+)$/m;
 
+interface Options {
+  /** Parts of file names. */
+  readonly filters?: string[];
+  /** The seconds after which the run ends. Vitest cannot end a test that blocks its worker. */
+  readonly timeout?: number;
+}
+
 /** Lets test clusters start from the bundle, which takes a quarter of the time of the modules. */
-export function useBundle() {
+export function useBundle(): void {
   process.env.DLE_TEST_BIN ??= join(REPOSITORY, 'apps/dle/bin');
 }
 
-/**
- * @param {string} root the folder of the Vitest configuration
- * @param {Tier} tier
- * @param {string[]} filters parts of file names
- * @returns {Promise<Report>}
- */
-export function runTier(root, tier, filters = []) {
-  return runTests(root, tier, filters).catch((error) => {
+/** `root` is the folder of the Vitest configuration. */
+export function runTier(root: string, tier: Tier, options: Options = {}): Promise<Report> {
+  return runTests(root, tier, options).catch((error) => {
     console.error(error);
     return { files: [], failures: ['the test run itself'] };
   });
 }
 
-/**
- * @param {string} root
- * @param {Tier} tier
- * @param {string[]} filters
- */
-async function runTests(root, tier, filters) {
+async function runTests(root: string, tier: Tier, options: Options): Promise<Report> {
+  const { leftOut, budgets } = tier;
+  const effort = Math.max(1, Number(process.env.DLE_TEST_EFFORT ?? 1));
+  const { filters = [], timeout = timeoutOf(budgets.tests * effort) } = options;
   // The command `vitest` sets this too.
   process.env.NODE_ENV ??= 'test';
-  /** @type {string[]} */
-  const tags = LEFT_OUT[tier];
   const vitest = await createVitest('test', {
     root,
     watch: false,
     // A forgotten `.only` would hide the other tests of its file.
     allowOnly: false,
     reporters: [new PackageReporter()],
-    ...(tags.length > 0 && { tagsFilter: tags.map((tag) => `!${tag}`) }),
+    tagsFilter: leftOut.map((tag) => `!${tag}`),
   });
+  let hangs = false;
   try {
     await vitest.standalone();
     const all = await vitest.globTestSpecifications(filters);
     const paths = all.map(({ moduleId }) => moduleId);
-    const left = new Set(paths.filter((path) => tags.includes(tagOf(path))));
-    const chosen = (tier === 'quick' ? onceEach(all) : all).filter(
+    const left = new Set(paths.filter((path) => leftOut.includes(tagOf(path))));
+    const chosen = (leftOut.includes('long') ? onceEach(all) : all).filter(
       ({ moduleId }) => !left.has(moduleId),
     );
-    const { testModules, unhandledErrors } = await vitest.runTestSpecifications(chosen, true);
-    const failures = unhandledErrors.map((error) => `outside of a test: ${messageOf(error)}`);
-    const files = testModules.map(resultOf);
+    hangs = await Promise.race([
+      vitest.runTestSpecifications(chosen, true).then(() => false),
+      sleep(timeout * 1_000, true, { ref: false }),
+    ]);
+    const errors = vitest.state.getUnhandledErrors();
+    const failures = errors.map((error) => `outside of a test: ${messageOf(error)}`);
+    const files = vitest.state.getTestModules().map(resultOf);
+    if (hangs) failures.push(`the tests have not ended within ${timeout} s`);
     for (const file of files) {
       const { length } = file.tests;
-      file.tests = file.tests.filter((test) => !test.tags.some((tag) => tags.includes(tag)));
+      file.tests = file.tests.filter((test) => !test.tags.some((tag) => leftOut.includes(tag)));
       if (file.tests.length < length) left.add(file.path);
     }
-    const next = tier === 'quick' ? '--all: the long' : '--release: the release';
     return {
       files,
       failures,
-      ...(left.size > 0 && { left: `${next} tests of ${left.size} files` }),
+      ...(left.size > 0 && { left: `${tier.next} tests of ${left.size} files` }),
     };
   } finally {
-    await vitest.close();
+    // This would wait for the worker that hangs. Vitest kills it when this process exits.
+    if (!hangs) await vitest.close();
   }
 }
 
-/**
- * Keeps a file that runs in several projects only in the last.
- * @param {readonly import('vitest/node').TestSpecification[]} files
- */
-function onceEach(files) {
-  const position = (/** @type {(typeof files)[number]} */ { project }) =>
-    project.vitest.projects.indexOf(project);
+/** Keeps a file that runs in several projects only in the last. */
+function onceEach(files: readonly TestSpecification[]): TestSpecification[] {
+  const position = ({ project }: TestSpecification) => project.vitest.projects.indexOf(project);
   const sorted = files.toSorted((one, other) => position(one) - position(other));
   const byPath = new Map(sorted.map((file) => [file.moduleId, file]));
   return [...byPath.values()];
 }
 
-/** Returns the tag of a whole file, or an empty string. @param {string} file */
-export function tagOf(file) {
+/** Returns the tag of a whole file, or an empty string. */
+export function tagOf(file: string): string {
   return MODULE_TAG.exec(readFileSync(file, 'utf8'))?.[1] ?? '';
 }
 
-/** @param {any} error as a worker has sent it: not an instance of `Error` */
-function messageOf(error) {
-  return String(error?.message ?? error).split('\n')[0];
+/** An error that a worker has sent is a plain object. */
+function messageOf(error: unknown): string {
+  return String((error as Partial<Error> | undefined)?.message ?? error).split('\n')[0];
 }

@@ -1,5 +1,5 @@
 import { runInNewContext } from 'node:vm';
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { bytes, DleError, isDleError, json } from '../src/index.js';
 import { checkStorable } from '../src/storable.js';
 
@@ -31,8 +31,8 @@ it('json() stores plain data without a prototype, of another realm, or with hidd
 });
 
 it('an error of another copy of the module is a DleError, but not one of a subclass', async () => {
-  vi.resetModules();
-  const copy = await import('../src/errors.js');
+  const url = new URL('../src/errors.ts?copy', import.meta.url);
+  const copy: typeof import('../src/errors.js') = await import(url.href);
   expect(copy.DleError).not.toBe(DleError);
   const error = new copy.DleError('DLE_LOCKED', 'in use');
   class Special extends DleError {}

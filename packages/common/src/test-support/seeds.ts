@@ -10,7 +10,7 @@ export function rounds(quick: number): number {
 
 /**
  * Returns `count` consecutive seeds. They are the same in each run with the same
- * `DLE_TEST_ROTATION`, which CI takes from the commit. Without it, they begin at `first`.
+ * `DLE_TEST_ROTATION`. Without it, as in CI, they begin at `first`.
  */
 export function testSeeds(count: number, first: number = 1): number[] {
   const offset = (Number(process.env.DLE_TEST_ROTATION ?? 0) % 100_000) * 10_000;

@@ -1,0 +1,13 @@
+/** Prepares a worker of Vitest for loading the sources as they are, without Vite. */
+import { registerHooks } from 'node:module';
+
+const TYPESCRIPT = /\.ts(?:\?|$)/;
+const RELATIVE_SOURCE = /^\.(?!.*\/dist\/).*\.js$/;
+
+// A source imports `name.ts` as `./name.js`, which is its name in the build.
+registerHooks({
+  resolve(specifier, context, next) {
+    const isSource = TYPESCRIPT.test(context.parentURL ?? '') && RELATIVE_SOURCE.test(specifier);
+    return next(isSource ? specifier.replace(/js$/, 'ts') : specifier, context);
+  },
+});

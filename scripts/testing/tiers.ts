@@ -1,0 +1,79 @@
+/** What each tier of test.sh runs, and how many seconds it may take on two cores. */
+import type { Step } from './steps.ts';
+
+/** The seconds of the whole run, of all tests, and of one test file. */
+export interface Budgets {
+  readonly run: number;
+  readonly tests: number;
+  readonly file: number;
+}
+
+export interface Tier {
+  /** The tags of the tests that the tier does not run. */
+  readonly leftOut: readonly string[];
+  /** The next tier, and the tests that it adds. */
+  readonly next: string;
+  readonly budgets: Budgets;
+}
+
+export const TIERS = {
+  quick: {
+    leftOut: ['long', 'release', 'soak'],
+    next: '--all: the long',
+    budgets: { run: 4 * 60, tests: 170, file: 15 },
+  },
+  all: {
+    leftOut: ['release', 'soak'],
+    next: '--release: the release',
+    budgets: { run: 25 * 60, tests: 20 * 60, file: 120 },
+  },
+  release: {
+    leftOut: ['soak'],
+    next: 'the soak test: the other',
+    budgets: { run: 60 * 60, tests: 45 * 60, file: 600 },
+  },
+} as const satisfies Record<string, Tier>;
+
+export type TierName = keyof typeof TIERS;
+
+const step = (name: string, budget: number, command: string, ...paths: string[]): Step => ({
+  name,
+  budget,
+  command: [...command.split(' '), ...paths],
+});
+
+export const SETUP: Step = step('install and build', 70, 'node scripts/setup.mjs');
+
+/**
+ * Returns the steps between the build and the tests. Those of one stage run beside each other, so
+ * the longest comes first.
+ */
+export function stagesOf(tier: TierName, scratch: string, tarball: string): Step[][] {
+  const style = [
+    step('tidy', 15, 'node scripts/tidy.ts'),
+    step('lint', 15, 'biome check --error-on-warnings .'),
+  ];
+  if (tier === 'quick') return [style];
+  const installations = [
+    step('packages as their users get them', 420, 'node scripts/check-packages.ts'),
+    step('installation from git', 420, 'node scripts/check-git-install.ts'),
+  ];
+  return [
+    [
+      step('types of the tests', 60, 'pnpm --silent typecheck'),
+      step('dead files, exports and dependencies', 40, 'knip'),
+      step('public names', 30, 'node scripts/api/check.ts'),
+      step('types of the scripts', 15, 'tsc -p scripts'),
+      ...style,
+    ],
+    [step('packing', 60, 'npm pack --silent --pack-destination', scratch)],
+    ...(tier === 'release' ? [installations] : []),
+    [
+      step('the addon with sanitizers', 120, 'node scripts/check-sanitizers.ts'),
+      step('the installed package under load', 90, 'node scripts/check-node-versions.ts 26'),
+      step('types of the package', 40, 'attw --profile node16 --', tarball),
+    ],
+    // Packing has rebuilt the pages. A test that builds would restore them while others read.
+    [step('build', 15, 'node scripts/setup.mjs')],
+  ];
+}
