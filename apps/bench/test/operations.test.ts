@@ -1,16 +1,13 @@
 // @module-tag long
 
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { temporaryFolder } from '@dle/common/test-support';
 import { ProcessCluster } from '@dle/server/testing';
 import { expect, it, onTestFinished } from 'vitest';
 import { OperationsBench } from '../src/operations.js';
 import { securedOptions } from '../src/secured-cluster.js';
 
 it('bench operations counts the elections of a cluster that requires a token', async () => {
-  const dataDir = mkdtempSync(join(tmpdir(), 'dle-herd-'));
-  onTestFinished(() => rmSync(dataDir, { recursive: true, force: true }));
+  const dataDir = temporaryFolder(onTestFinished);
   const { flags, credentials } = securedOptions(dataDir);
   const cluster = await ProcessCluster.create({ dataDir, http: true, flags, credentials });
   onTestFinished(() => cluster.destroy());

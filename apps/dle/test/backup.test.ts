@@ -14,17 +14,17 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { temporaryFolder } from '@dle/common/test-support';
 import { createNode } from '@dle/server';
 import { createClusterOfVersion, freePorts } from '@dle/server/test-support';
 import { Certificates } from '@dle/server/testing';
 import { expect, it, onTestFinished } from 'vitest';
 import { nameOfBackup } from '../src/backup/kept-backups.js';
-import { startTarget, temporaryFolder } from './support/import-servers.js';
+import { startTarget } from './support/import-servers.js';
 import { shell } from './support/shell.js';
 
-const DLE = fileURLToPath(new URL('../bin/dle.js', import.meta.url));
+const DLE = join(import.meta.dirname, '../bin/dle.js');
 
 it('a regular backup removes the files of a killed one', async () => {
   const root = mkdtempSync(join(tmpdir(), 'dle-every-'));
@@ -49,7 +49,7 @@ it('a regular backup removes the files of a killed one', async () => {
 it.each([[[]], [['--every', '1h']]])(
   'the files of killed backups go before the next one needs room, and good ones stay: %j',
   async (every) => {
-    const [[port], folder] = [await freePorts(1), temporaryFolder()];
+    const [[port], folder] = [await freePorts(1), temporaryFolder(onTestFinished)];
     const [killed, ...good] = [3, 1, 2].map((day) => nameOfBackup(day * 86_400_000));
     for (const name of good) writeFileSync(join(folder, name), '');
     for (const ending of ['partial', 'verifying']) mkdirSync(join(folder, `${killed}.${ending}`));
@@ -67,7 +67,7 @@ it.each([[[]], [['--every', '1h']]])(
 );
 
 it.runIf(existsSync('/dev/full'))('a backup names its full disk (needs Linux)', async () => {
-  const [[port], folder] = [await freePorts(1), temporaryFolder()];
+  const [[port], folder] = [await freePorts(1), temporaryFolder(onTestFinished)];
   await startTarget({ port: port! });
   mkdirSync(join(folder, 'b.partial'));
   symlinkSync('/dev/full', join(folder, 'b.partial', 'data'));
@@ -77,8 +77,7 @@ it.runIf(existsSync('/dev/full'))('a backup names its full disk (needs Linux)', 
 });
 
 it('a restart does not make another backup before its time, and keeps the earlier ones', async () => {
-  const root = mkdtempSync(join(tmpdir(), 'dle-restart-'));
-  onTestFinished(() => rmSync(root, { recursive: true }));
+  const root = temporaryFolder(onTestFinished);
   const made = [1, 20, 40].map((hours) => nameOfBackup(Date.now() - hours * 3_600_000));
   for (const name of made) writeFileSync(join(root, name), '');
   // No cluster is needed: no backup is due.
@@ -128,7 +127,7 @@ it('a backup can be made and verified before the upgrade of the cluster is finis
 
 it('the backup job of Kubernetes works with the token of the manual (needs openssl)', async () => {
   const read = (path: string) => readFileSync(new URL(`../../../${path}`, import.meta.url), 'utf8');
-  const [[port], folder] = [await freePorts(1), temporaryFolder()];
+  const [[port], folder] = [await freePorts(1), temporaryFolder(onTestFinished)];
   const files = new Certificates(folder);
   files.authority();
   files.make('node');

@@ -5,7 +5,6 @@ import { spawnSync } from 'node:child_process';
 import { copyFileSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { BUILD_VERSION } from '@dle/common/internal';
 import { freePorts } from '@dle/server/test-support';
 import { nativeStatus } from '@dle/storage';
@@ -15,7 +14,7 @@ import { build as vite } from 'vite';
 import { afterAll, expect, it } from 'vitest';
 import webpack from 'webpack';
 
-const DIST = fileURLToPath(new URL('../dist', import.meta.url));
+const DIST = join(import.meta.dirname, '../dist');
 const PROGRAM = `
 import { Client } from '${DIST}/client.js';
 import { once } from 'node:events';

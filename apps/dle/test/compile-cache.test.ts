@@ -2,12 +2,12 @@
 
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { chmodSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, mkdtempSync, readdirSync, writeFileSync } from 'node:fs';
 import Module from 'node:module';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { temporaryFolder } from '@dle/common/test-support';
 import { freePorts } from '@dle/server/test-support';
-import { beforeEach, expect, it } from 'vitest';
+import { beforeEach, expect, it, onTestFinished } from 'vitest';
 
 const PROGRAM = join(import.meta.dirname, '../bin/dle-server.js');
 const OF_SERVER = join(import.meta.dirname, '../../server/bin/dle-server.js');
@@ -16,9 +16,8 @@ let place: string;
 let cache: string;
 
 beforeEach(() => {
-  place = mkdtempSync(join(tmpdir(), 'dle-starts-'));
+  place = temporaryFolder(onTestFinished);
   cache = join(place, `dle-compile-cache-${process.geteuid!()}`);
-  return () => rmSync(place, { recursive: true });
 });
 
 /** Kills a node as soon as it is ready. Returns whether its code came from the cache. */

@@ -1,15 +1,16 @@
 // @module-tag long
 
-/** Backups and dumps with names that are links, pipes or end in `.gz`. */
 import { lstatSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
+/** Backups and dumps with names that are links, pipes or end in `.gz`. */
+import { temporaryFolder } from '@dle/common/test-support';
 import { freePorts } from '@dle/server/test-support';
-import { expect, test } from 'vitest';
-import { startTarget, temporaryFolder } from './support/import-servers.js';
+import { expect, onTestFinished, test } from 'vitest';
+import { startTarget } from './support/import-servers.js';
 import { shell } from './support/shell.js';
 
 async function withCluster() {
-  const [[port], folder] = [await freePorts(1), temporaryFolder()];
+  const [[port], folder] = [await freePorts(1), temporaryFolder(onTestFinished)];
   const node = await startTarget({ port: port! });
   await node.send('SET greeting hello');
   const run = (script: string) =>

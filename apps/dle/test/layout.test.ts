@@ -1,12 +1,9 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { temporaryFolder } from '@dle/common/test-support';
 import { expect, it, onTestFinished } from 'vitest';
 import { membersOf, resolveLayout, saveLayout } from '../src/up/layout.js';
 
 it('dle up keeps the prefixes of --redis-redeliver for as long as it has Redis ports', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'dle-layout-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const folder = temporaryFolder(onTestFinished);
   const redisRedeliver = ['queue:'];
   expect(() => resolveLayout(folder, { redisRedeliver }, false)).toThrow('needs --redis-port');
   saveLayout(folder, resolveLayout(folder, { redisPort: 6_379, redisRedeliver }, false));
@@ -18,8 +15,7 @@ it('dle up keeps the prefixes of --redis-redeliver for as long as it has Redis p
 });
 
 it('dle up keeps --compression until it is given again', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'dle-layout-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const folder = temporaryFolder(onTestFinished);
   saveLayout(folder, resolveLayout(folder, { compression: false }, false));
   expect(membersOf(folder, resolveLayout(folder, {}, true))[2]!.compression).toBe(false);
   expect(() => resolveLayout(folder, { compression: true }, true)).toThrow('cannot change');

@@ -1,5 +1,11 @@
 // @module-tag long
 
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync, openSync, readFileSync, symlinkSync } from 'node:fs';
+import { connect } from 'node:net';
+import { delimiter, join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
 /**
  * Runs the examples of the manual as a reader would type them: the blocks of a page in their order,
  * in an empty folder where dle is installed, with an empty cluster.
@@ -7,20 +13,13 @@
  * The test compares what a block prints with the `text` block that follows it, or with the comments
  * after its calls of `console.log`. `…` stands for any text. `<!-- not run: why -->` exempts a block.
  */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
-import { connect } from 'node:net';
-import { tmpdir } from 'node:os';
-import { delimiter, join } from 'node:path';
-import { setTimeout } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
+import { temporaryFolder } from '@dle/common/test-support';
 import { hasRedis } from '@dle/redis/test-support';
 import { freePorts } from '@dle/server/test-support';
 import { ProcessCluster } from '@dle/server/testing';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 
-const REPOSITORY = fileURLToPath(new URL('../../..', import.meta.url));
+const REPOSITORY = join(import.meta.dirname, '../../..');
 const PAGES = [
   'README.md',
   'docs/open.md',
@@ -176,8 +175,7 @@ it.each(PAGES)('the examples in %s work', async (name) => {
   // The other pages start their own node for Redis clients.
   const used = name === 'README.md' ? new Map(ports).set('6379', cluster.redisPorts[0]!) : ports;
   const page = original.replaceAll(named, (port) => `${used.get(port)}`);
-  const folder = mkdtempSync(join(tmpdir(), 'dle-manual-'));
-  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+  const folder = temporaryFolder(onTestFinished);
   installedIn(folder);
   await emptyCluster();
 

@@ -1,15 +1,15 @@
 // @module-tag long
 
-/** Runs examples/message-board.ts unchanged in two workers: on a directory, and on three nodes. */
 import { rmSync } from 'node:fs';
+/** Runs examples/message-board.ts unchanged in two workers: on a directory, and on three nodes. */
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
 import { freePorts } from '@dle/server/test-support';
 import { ProcessCluster } from '@dle/server/testing';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { copyExamples, ExampleRun } from './support/example-run.js';
 
-const PRIMARY = fileURLToPath(new URL('./support/two-workers.mjs', import.meta.url));
+const PRIMARY = join(import.meta.dirname, 'support/two-workers.mjs');
 const PATIENCE = { timeout: 60_000, interval: 50 };
 
 interface Post {

@@ -5,13 +5,12 @@ import { execFile, spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { createNode } from '@dle/server';
 import { freePorts } from '@dle/server/test-support';
 import { expect, it, onTestFinished } from 'vitest';
 
-const DLE = fileURLToPath(new URL('../bin/dle.js', import.meta.url));
+const DLE = join(import.meta.dirname, '../bin/dle.js');
 
 it.each([
   [['stop'], 'unknown command stop; did you mean up --stop?'],

@@ -1,17 +1,14 @@
 import { execFile } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { temporaryFolder } from '@dle/common/test-support';
 import { freePorts } from '@dle/server/test-support';
 import { expect, it, onTestFinished } from 'vitest';
 
-const APPLICATION = fileURLToPath(new URL('./support/use-everything.mjs', import.meta.url));
+const APPLICATION = join(import.meta.dirname, 'support/use-everything.mjs');
 
 it('the library changes nothing in the process of its application', async () => {
-  const directory = mkdtempSync(join(tmpdir(), 'dle-process-'));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const directory = temporaryFolder(onTestFinished);
   const [port] = await freePorts(1);
   // The process must also end by itself.
   const run = promisify(execFile)(process.execPath, [APPLICATION, directory, `${port}`]);

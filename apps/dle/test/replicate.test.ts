@@ -8,17 +8,13 @@ import {
   copyFileSync,
   existsSync,
   mkdirSync,
-  mkdtempSync,
   readFileSync,
-  rmSync,
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { rounds } from '@dle/common/test-support';
+import { rounds, temporaryFolder } from '@dle/common/test-support';
 import { freePorts } from '@dle/server/test-support';
 import { Certificates, ProcessCluster } from '@dle/server/testing';
 import { expect, it, onTestFinished, vi } from 'vitest';
@@ -26,15 +22,14 @@ import { Client, createNode, type NodeOptions } from '../dist/index.js';
 
 vi.setConfig({ testTimeout: 240_000 });
 
-const REPOSITORY = fileURLToPath(new URL('../../..', import.meta.url));
+const REPOSITORY = join(import.meta.dirname, '../../..');
 const SQLITE = join(REPOSITORY, '.cache/sqlite/node_modules/better-sqlite3');
 const hasSqlite = existsSync(join(SQLITE, 'prebuilds'));
 const PATIENCE = { timeout: 90_000, interval: 50 };
 
 /** Returns a folder in which dle is installed, with the files that the manual shows. */
 function newFolder(): string {
-  const folder = mkdtempSync(join(tmpdir(), 'dle-replicate-'));
-  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+  const folder = temporaryFolder(onTestFinished);
   mkdirSync(join(folder, 'node_modules'));
   symlinkSync(join(REPOSITORY, 'apps/dle'), join(folder, 'node_modules/dle'));
   symlinkSync(SQLITE, join(folder, 'node_modules/better-sqlite3'));

@@ -5,12 +5,13 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { type AddressInfo, connect as connectTcp, createServer } from 'node:net';
 import { connect } from '@dle/client';
+import { temporaryFolder } from '@dle/common/test-support';
 import { createNode } from '@dle/server';
 import { freePorts } from '@dle/server/test-support';
 import { Certificates } from '@dle/server/testing';
 import { expect, it, onTestFinished } from 'vitest';
 import { copy, DLE } from './support/copying.js';
-import { startTarget, temporaryFolder } from './support/import-servers.js';
+import { startTarget } from './support/import-servers.js';
 
 const SECRET = 'a-secret-of-this-test';
 
@@ -30,14 +31,14 @@ async function tap(to?: number) {
 }
 
 it('a client that has forgotten TLS does not send its token (needs openssl)', async () => {
-  const files = new Certificates(temporaryFolder());
+  const files = new Certificates(temporaryFolder(onTestFinished));
   files.authority();
   files.make('node');
   const [port, redisPort] = (await freePorts(2)) as [number, number];
   const node = await createNode({
     port,
     redisPort,
-    dataDir: temporaryFolder(),
+    dataDir: temporaryFolder(onTestFinished),
     adminToken: SECRET,
     tls: 'required',
     tlsCa: files.path('ca.crt'),

@@ -4,7 +4,7 @@ import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { DatabaseSync } from 'node:sqlite';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Client, createNode, type DleNode, sqliteMachine, verifyMachine } from '../dist/index.js';
 
@@ -15,15 +15,12 @@ type Driver = new (
 ) => { prepare(sql: string): { all(): object[] }; exec(sql: string): void; close(): void };
 type Sql = Record<string, string>;
 
-const REPOSITORY = fileURLToPath(new URL('../../..', import.meta.url));
+const REPOSITORY = join(import.meta.dirname, '../../..');
 const BETTER = join(REPOSITORY, '.cache/sqlite/node_modules/better-sqlite3');
 const hasBetter = existsSync(join(BETTER, 'prebuilds'));
-const builtIn = process.getBuiltinModule('node:sqlite') as
-  | { DatabaseSync: Driver; backup?: unknown }
-  | undefined;
 const DRIVERS: [string, Driver | undefined][] = [
   ['better-sqlite3', hasBetter ? createRequire(import.meta.url)(BETTER) : undefined],
-  ['node:sqlite of Node 22.16', builtIn?.backup ? builtIn.DatabaseSync : undefined],
+  ['node:sqlite', DatabaseSync],
 ];
 const NEVER = { snapshotAfterBytes: 2 ** 30 };
 

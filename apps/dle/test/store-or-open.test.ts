@@ -1,12 +1,11 @@
 // @module-tag long
 
-/** Tries each row of the table "LogStore or open" in docs/store.md. */
 import { execFile } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+/** Tries each row of the table "LogStore or open" in docs/store.md. */
+import { temporaryFolder } from '@dle/common/test-support';
+import { afterEach, beforeEach, expect, it, onTestFinished } from 'vitest';
 import { type Client, LogStore, open, utf8 } from '../dist/index.js';
 import { rowsOf } from './support/tables.js';
 
@@ -19,7 +18,7 @@ let store: LogStore;
 let db: Client;
 
 beforeEach(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'dle-store-or-open-'));
+  folder = temporaryFolder(onTestFinished);
   store = await LogStore.open(join(folder, 'store'));
   db = await open(join(folder, 'db'), { requestTimeoutMs: 60_000 });
   await Promise.all([store.put('a', '1'), db.put('a', '1')]);
@@ -27,7 +26,6 @@ beforeEach(async () => {
 
 afterEach(async () => {
   await Promise.all([store.close(), db.close()]);
-  rmSync(folder, { recursive: true });
 });
 
 /** Returns the code of the call's error, or `ok`. */
@@ -38,12 +36,6 @@ async function outcome(call: () => unknown): Promise<string> {
   } catch (thrown) {
     return (thrown as { code: string }).code;
   }
-}
-
-async function listOf<Item>(items: AsyncIterable<Item>): Promise<Item[]> {
-  const list: Item[] = [];
-  for await (const item of items) list.push(item);
-  return list;
 }
 
 const texts = () => [store.space('', utf8), db.space('', utf8)] as const;
@@ -173,11 +165,13 @@ const ROWS: Record<string, () => Promise<void>> = {
     const last = { limit: 1, reverse: true };
     expect(await ofStore.iterator(last).all()).toEqual([['b', '2']]);
     expect(await ofStore.keys({ limit: -1 }).all()).toEqual(['a', 'b']);
-    expect(await listOf(ofDb.range({}, last))).toMatchObject([{ key: 'b', value: '2', revision }]);
-    const all = await listOf(ofDb.range({}, { limit: Infinity, keysOnly: true }));
+    expect(await Array.fromAsync(ofDb.range({}, last))).toMatchObject([
+      { key: 'b', value: '2', revision },
+    ]);
+    const all = await Array.fromAsync(ofDb.range({}, { limit: Infinity, keysOnly: true }));
     expect(all).toMatchObject(['a', 'b'].map((key) => ({ key, value: undefined })));
-    expect(await outcome(() => listOf(db.range(last as never)))).toBe(INVALID);
-    expect(await outcome(() => listOf(db.range({}, { limit: -1 })))).toBe(INVALID);
+    expect(await outcome(() => Array.fromAsync(db.range(last as never)))).toBe(INVALID);
+    expect(await outcome(() => Array.fromAsync(db.range({}, { limit: -1 })))).toBe(INVALID);
   },
   'atomic writes': async () => {
     const absent = { key: 'a', absent: true } as const;

@@ -2,10 +2,10 @@
 
 import { join } from 'node:path';
 import { Client } from '@dle/client';
+import { temporaryFolder } from '@dle/common/test-support';
 import { createNode, type NodeOptions } from '@dle/server';
 import { freePorts } from '@dle/server/test-support';
 import { expect, it, onTestFinished } from 'vitest';
-import { temporaryFolder } from './support/import-servers.js';
 import { shell } from './support/shell.js';
 
 const ADMIN = 'the-token-of-an-administrator';
@@ -13,7 +13,7 @@ const REFUSED = 'DLE_UNAUTHENTICATED';
 
 async function start(options: NodeOptions) {
   const [port] = (await freePorts(1)) as [number];
-  const node = await createNode({ port, dataDir: temporaryFolder(), ...options });
+  const node = await createNode({ port, dataDir: temporaryFolder(onTestFinished), ...options });
   onTestFinished(() => node.close());
   const client = (token?: string): Client => {
     const made = new Client({ endpoints: node.address, token });
@@ -24,7 +24,7 @@ async function start(options: NodeOptions) {
     client(token)
       .get('card')
       .then(String, ({ code }) => code);
-  const folder = temporaryFolder();
+  const folder = temporaryFolder(onTestFinished);
   const dle = (words: string, token = '') =>
     shell(folder, `export DLE_ENDPOINTS=${node.address} DLE_TOKEN=${token}; dle ${words}`);
   return { client, read, dle, folder };

@@ -1,13 +1,10 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { connect, utf8 } from '@dle/client';
+import { temporaryFolder } from '@dle/common/test-support';
 import { expect, it, onTestFinished } from 'vitest';
 import * as dle from '../dist/index.js';
 
 it('a client of @dle/client takes the sessions and jobs of dle', async () => {
-  const dataDir = mkdtempSync(join(tmpdir(), 'dle-copies-'));
-  onTestFinished(() => rmSync(dataDir, { recursive: true }));
+  const dataDir = temporaryFolder(onTestFinished);
   await using node = await dle.createNode({ port: 0, dataDir });
   await using bundled = await dle.connect(node.address);
   await using client = await connect(node.address);

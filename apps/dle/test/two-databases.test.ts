@@ -1,11 +1,11 @@
 // @module-tag long
 
-/** Two databases are never mistaken for one: they share no directory and no port. */
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+/** Two databases are never mistaken for one: they share no directory and no port. */
+import { temporaryFolder } from '@dle/common/test-support';
 import { freePorts } from '@dle/server/test-support';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { beforeEach, expect, it, onTestFinished } from 'vitest';
 import { connect, createNode, LogStore } from '../dist/index.js';
 import { RaftMember } from '../dist/raft.js';
 import { shell } from './support/shell.js';
@@ -15,9 +15,8 @@ const SAMPLE = join(import.meta.dirname, '../../server/test/backup/testdata/samp
 
 let root: string;
 beforeEach(() => {
-  root = mkdtempSync(join(tmpdir(), 'dle-two-'));
+  root = temporaryFolder(onTestFinished);
 });
-afterEach(() => rmSync(root, { recursive: true }));
 
 /** Each opens a database of its kind in a directory, writes to it, and closes it. */
 const USES = {

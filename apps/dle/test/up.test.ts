@@ -26,8 +26,8 @@ import { isOlder, type RunningProcess, runningNodes } from '../src/up/processes.
 
 /** Time limit for start, election and stop on a busy machine, in milliseconds. */
 const TIMEOUT_MS = 120_000;
-const DLE = fileURLToPath(new URL('../bin/dle.js', import.meta.url));
-const SCRIPT = fileURLToPath(new URL('../../../scripts/run_cluster.sh', import.meta.url));
+const DLE = join(import.meta.dirname, '../bin/dle.js');
+const SCRIPT = join(import.meta.dirname, '../../../scripts/run_cluster.sh');
 
 const SERVER = fileURLToPath(new URL('../bin/dle-server.js', import.meta.resolve('@dle/server')));
 

@@ -87,8 +87,7 @@ it('a power failure of all nodes loses no acknowledged write', async () => {
       (error: DleError) => error.effect === 'unknown' && keys.unknown.push(key),
     );
   });
-  const stored: string[] = [];
-  for await (const { key } of cluster.client.range({})) stored.push(`${key}`);
+  const stored = await Array.fromAsync(cluster.client.range({}), ({ key }) => `${key}`);
   const certain = stored.filter((key) => !keys.unknown.includes(key));
   expect(certain).toEqual(keys.acknowledged.sort());
   expect(keys.unknown).not.toEqual([]);

@@ -2,28 +2,24 @@ import {
   chmodSync,
   linkSync,
   mkdirSync,
-  mkdtempSync,
   readdirSync,
   readFileSync,
-  rmSync,
   statSync,
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { temporaryFolder } from '@dle/common/test-support';
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { openOutput } from '../src/index.js';
 
 let directory: string;
 let file: string;
 
 beforeEach(() => {
-  directory = mkdtempSync(join(tmpdir(), 'dle-output-'));
+  directory = temporaryFolder(onTestFinished);
   file = join(directory, 'file');
 });
-
-afterEach(() => rmSync(directory, { recursive: true }));
 
 async function write(path: string, ...parts: readonly Uint8Array[]): Promise<void> {
   const output = await openOutput(path);

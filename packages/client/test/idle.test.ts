@@ -1,7 +1,6 @@
 // @module-tag long
 
 import { spawn } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
 import { deadAddress, startNode } from './support/cluster.js';
 import { eventually, startCoordinating } from './support/coordinating-node.js';
@@ -17,7 +16,7 @@ function run(address: string, program: string) {
     ${program}
   `;
   const child = spawn(process.execPath, ['--input-type=module', '--eval', source], {
-    cwd: fileURLToPath(new URL('.', import.meta.url)),
+    cwd: import.meta.dirname,
   });
   const output: Buffer[] = [];
   child.stdout.on('data', (chunk: Buffer) => output.push(chunk));

@@ -4,7 +4,6 @@ import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { symlinkSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { promisify, stripVTControlCharacters } from 'node:util';
 import { DleError } from '@dle/common';
 import { refusingAddress } from '@dle/common/test-support';
@@ -215,7 +214,7 @@ describe('dle status --watch', () => {
 describe('dle completion', () => {
   it('completes commands, options and choices in bash', async () => {
     const directory = temporaryDirectory();
-    const program = fileURLToPath(new URL('../bin/dle.js', import.meta.url));
+    const program = join(import.meta.dirname, '../bin/dle.js');
     symlinkSync(program, join(directory, 'dle'));
     const type = (line: string) =>
       `COMP_WORDS=(${line}); COMP_CWORD=$((\${#COMP_WORDS[@]} - 1)); _dle; echo "\${COMPREPLY[*]}"`;
@@ -242,7 +241,7 @@ describe('help and version', () => {
   });
 
   it('fit the width of the terminal', async () => {
-    const program = fileURLToPath(new URL('../bin/dle.js', import.meta.url));
+    const program = join(import.meta.dirname, '../bin/dle.js');
     const widthIn = async (columns: number) => {
       const typed = `stty cols ${columns}; "${process.execPath}" "${program}" load --help`;
       const { stdout } = await promisify(execFile)('script', ['-qec', typed, '/dev/null']);

@@ -1,9 +1,9 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { cgroupLimitBytes } from '../src/cgroup.js';
 import { memoryBytes } from '../src/memory.js';
+import { temporaryFolder } from '../src/test-support/index.js';
 
 const NONE = Number.POSITIVE_INFINITY;
 const UNLIMITED_IN_VERSION_1 = '9223372036854771712';
@@ -39,8 +39,7 @@ it.each<[string, string, Record<string, string>, number]>([
   ],
   ['a system without cgroups', '', {}, NONE],
 ])('reads the limit with %s', (_, own, files, limit) => {
-  const root = mkdtempSync(join(tmpdir(), 'dle-cgroup-'));
-  onTestFinished(() => rmSync(root, { recursive: true }));
+  const root = temporaryFolder(onTestFinished);
   const write = (path: string, text: string): void => {
     mkdirSync(dirname(join(root, path)), { recursive: true });
     writeFileSync(join(root, path), `${text}\n`);

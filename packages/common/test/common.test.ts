@@ -143,12 +143,10 @@ describe('bytes', () => {
     const memory = untransferable(toBytes('one and the other'));
     const [one, other] = [memory.subarray(0, 3), memory.subarray(12)];
     for (const bytes of [one, EMPTY_BYTES]) {
-      try {
-        structuredClone(bytes, { transfer: [bytes.buffer as ArrayBuffer] });
-      } catch (thrown) {
-        // Node 20 copies the memory instead.
-        expect(thrown).toMatchObject({ name: 'DataCloneError' });
-      }
+      const transfer = [bytes.buffer as ArrayBuffer];
+      expect(() => structuredClone(bytes, { transfer })).toThrow(
+        expect.objectContaining({ name: 'DataCloneError' }),
+      );
     }
     expect(toText(other)).toBe('other');
     expect(toText(concatBytes([one, EMPTY_BYTES]))).toBe('one');

@@ -33,7 +33,6 @@ it('a worker thread has the limit of its own heap', async () => {
 });
 
 it('a percentage of the memory takes precedence over a size, as in Node', () => {
-  // Node 20 lacks the flag, so it is added after the start.
-  const flag = 'data:text/javascript,process.execArgv.push("--max-old-space"+"-size-percentage=5")';
-  expect(limitMib('--max-old-space-size=2000', '--import', flag)).toBeCloseTo(4096 * 0.05 + 48);
+  const flag = '--max-old-space-size-percentage=5';
+  expect(limitMib('--max-old-space-size=2000', flag)).toBeCloseTo(4096 * 0.05 + 48);
 });

@@ -47,8 +47,7 @@ describe('stored bytes', () => {
     expect(bytes).toStrictEqual(plain);
     expect(plain).toStrictEqual(bytes);
     deepEqual([...bytes], [...plain]);
-    // Earlier versions compare the prototypes.
-    if (Number.parseInt(process.versions.node, 10) >= 24) deepStrictEqual(bytes, plain);
+    deepStrictEqual(bytes, plain);
     expect(inspect(bytes)).toBe(inspect(plain));
     expect(JSON.stringify(bytes)).toBe(JSON.stringify(plain));
     expect(Object.keys(bytes)).toEqual(Object.keys(plain));

@@ -1,15 +1,14 @@
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { temporaryFolder } from '@dle/common/test-support';
 import { onTestFinished } from 'vitest';
 
 export const PACKAGE = new URL('..', import.meta.url);
 
 /** Returns a folder with the packages that the README installs. */
 export function installation(): string {
-  const folder = mkdtempSync(join(tmpdir(), 'dle-raft-readme-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const folder = temporaryFolder(onTestFinished);
   mkdirSync(join(folder, 'node_modules/@dle'), { recursive: true });
   for (const name of ['raft', 'common', 'net', 'storage']) {
     const source = fileURLToPath(new URL(`../${name}`, PACKAGE));

@@ -4,10 +4,9 @@ import { execFile } from 'node:child_process';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-const PROGRAM = fileURLToPath(new URL('../mutants/run.ts', import.meta.url));
+const PROGRAM = join(import.meta.dirname, '../mutants/run.ts');
 /** `.ci/run` takes this number from the commit. */
 const SHARE = process.env.DLE_TEST_ROTATION ?? '1';
 /** Any change of the code moves the seeds that find a mutant, so the search may pass its bound. */

@@ -340,7 +340,7 @@ describe('memory', () => {
   test('a small command keeps 8 KiB in memory at most, whatever the pool of Node', () => {
     const { backend, open } = start();
     const run = vi.spyOn(backend, 'run');
-    // The size in Node 24.
+    // A program can set any size.
     const { poolSize } = Buffer;
     Buffer.poolSize = 64 * KIB;
     for (let used = 0; used <= poolSize; used += KIB) Buffer.allocUnsafe(KIB);

@@ -1,11 +1,11 @@
 // @module-tag long
 
 import { execFile } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, it } from 'vitest';
 
-const CLI = fileURLToPath(new URL('../dist/cli.js', import.meta.url));
+const CLI = join(import.meta.dirname, '../dist/cli.js');
 
 /** Returns the lines that the command prints. */
 async function sim(...args: string[]): Promise<string[]> {

@@ -3,10 +3,9 @@
 import { execFile } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 
-const FOLDER = fileURLToPath(new URL('../mutants', import.meta.url));
+const FOLDER = join(import.meta.dirname, '../mutants');
 /** `.ci/run` takes this number from the commit. */
 const SHARE = process.env.DLE_TEST_ROTATION ?? '1';
 /** Any change of the code moves the seeds that find a mutant, so the search may pass its bound. */

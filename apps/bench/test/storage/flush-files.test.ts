@@ -1,8 +1,8 @@
-import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { temporaryFolder } from '@dle/common/test-support';
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { flushFiles } from '../../src/storage/flush-files.js';
 
 const FILES = 50;
@@ -12,10 +12,8 @@ describe('flushFiles', () => {
   let directory: string;
 
   beforeEach(() => {
-    directory = mkdtempSync(join(tmpdir(), 'dle-bench-test-'));
+    directory = temporaryFolder(onTestFinished);
   });
-
-  afterEach(() => rmSync(directory, { recursive: true, force: true }));
 
   it('ignores files that were removed after the listing', async () => {
     const write = () => {

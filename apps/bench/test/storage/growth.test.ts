@@ -1,8 +1,6 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { temporaryFolder } from '@dle/common/test-support';
 import { LogStore } from '@dle/storage';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { Draws } from '../../src/storage/draws.js';
 import { Growth } from '../../src/storage/growth.js';
 import { keyText } from '../../src/workload.js';
@@ -11,13 +9,12 @@ let directory: string;
 let store: LogStore;
 
 beforeEach(async () => {
-  directory = mkdtempSync(join(tmpdir(), 'dle-bench-test-'));
+  directory = temporaryFolder(onTestFinished);
   store = await LogStore.open(directory);
 });
 
 afterEach(async () => {
   await store.close();
-  rmSync(directory, { recursive: true, force: true });
 });
 
 const NO_LIMIT = { maxMs: Number.POSITIVE_INFINITY, rate: Number.POSITIVE_INFINITY };

@@ -1,12 +1,11 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { temporaryFolder } from '@dle/common/test-support';
 import { expect, it, onTestFinished } from 'vitest';
 import { rest } from '../../src/storage/application-subject.js';
 
 it('a store is not at rest while its compaction waits for its rate limit', async () => {
-  const directory = mkdtempSync(join(tmpdir(), 'dle-rest-'));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const directory = temporaryFolder(onTestFinished);
   const segment = join(directory, 'segment');
   writeFileSync(segment, Buffer.alloc(2e6, 1));
   let checks = 0;

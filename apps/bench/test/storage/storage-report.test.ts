@@ -9,7 +9,7 @@ const REPORT = {
   machine: {
     cpus: 2,
     cpuModel: 'Abacus',
-    node: '20.20.2',
+    node: '26.15.1',
     platform: 'linux x64',
     fdatasyncMedianMs: 0.1712,
     inMemory: false,

@@ -1,13 +1,12 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
-import { afterEach, beforeEach, expect } from 'vitest';
+import { temporaryFolder } from '@dle/common/test-support';
+import { afterEach, beforeEach, expect, onTestFinished } from 'vitest';
 
-const PROGRAM = fileURLToPath(new URL('../../bin/bench.js', import.meta.url));
+const PROGRAM = join(import.meta.dirname, '../../bin/bench.js');
 const POLL_MS = 20;
 
 /** Data directory of the current test. */
@@ -17,7 +16,7 @@ let children: ChildProcess[] = [];
 let grandchildren: number[] = [];
 
 beforeEach(() => {
-  directory = mkdtempSync(join(tmpdir(), 'dle-bench-test-'));
+  directory = temporaryFolder(onTestFinished);
 });
 
 afterEach(() => {
@@ -25,7 +24,6 @@ afterEach(() => {
   for (const pid of grandchildren.filter(isAlive)) process.kill(pid, 'SIGKILL');
   children = [];
   grandchildren = [];
-  rmSync(directory, { recursive: true, force: true });
 });
 
 /**

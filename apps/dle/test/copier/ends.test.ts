@@ -1,24 +1,19 @@
 // @module-tag long
 
-/** The sources and targets of the copier as people name them: files, pipes, sockets and tunnels. */
 import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
+/** The sources and targets of the copier as people name them: files, pipes, sockets and tunnels. */
+import { temporaryFolder } from '@dle/common/test-support';
 import { hasRedis } from '@dle/redis/test-support';
 import { freePorts } from '@dle/server/test-support';
 import { Certificates } from '@dle/server/testing';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { copy, DLE, following, until } from '../support/copying.js';
-import {
-  type Line,
-  startSource,
-  startTarget,
-  type TestServer,
-  temporaryFolder,
-} from '../support/import-servers.js';
+import { type Line, startSource, startTarget, type TestServer } from '../support/import-servers.js';
 import { startProcess, startReplica, VERSIONS } from '../support/redis-processes.js';
 import { shell } from '../support/shell.js';
 
@@ -39,7 +34,7 @@ function failure(text: string, code = 1) {
 describe('an export', () => {
   test('goes into standard output, and an import reads it from standard input', async () => {
     const [from, into] = [await nodeWith(['SET', 'large', LARGE]), await startTarget()];
-    const folder = temporaryFolder();
+    const folder = temporaryFolder(onTestFinished);
     const line = `dle export-redis ${from.url} - --quiet | dle import-redis - ${into.url} --quiet`;
     expect(await shell(folder, line)).toEqual({
       code: 0,
@@ -57,7 +52,10 @@ describe('an export', () => {
   });
 
   test('writes into a pipe, and leaves it in place', async () => {
-    const [node, folder] = [await nodeWith(['SET', 'large', LARGE]), temporaryFolder()];
+    const [node, folder] = [
+      await nodeWith(['SET', 'large', LARGE]),
+      temporaryFolder(onTestFinished),
+    ];
     const script = `mkfifo pipe
       { sleep 1; dle import-redis pipe ${node.url} --verify; } &
       dle export-redis ${node.url} pipe --replace >&2 && wait $! &&
@@ -69,7 +67,7 @@ describe('an export', () => {
   });
 
   test('ends on SIGTERM while its pipe has no reader', async () => {
-    const [node, cwd] = [await nodeWith('SET a 1'), temporaryFolder()];
+    const [node, cwd] = [await nodeWith('SET a 1'), temporaryFolder(onTestFinished)];
     await shell(cwd, 'mkfifo pipe');
     const child = spawn(process.execPath, [DLE, 'export-redis', node.url, 'pipe'], { cwd });
     onTestFinished(() => void child.kill('SIGKILL'));
@@ -80,7 +78,7 @@ describe('an export', () => {
   });
 
   test('writes through links, and makes the file that it replaces private', async () => {
-    const [node, folder] = [await nodeWith('SET a 1'), temporaryFolder()];
+    const [node, folder] = [await nodeWith('SET a 1'), temporaryFolder(onTestFinished)];
     const script = `mkdir -p disk/redis && ln -s disk/redis data && ln -s ../real data/dump.rdb &&
       dle export-redis ${node.url} data/dump.rdb`;
     expect(await shell(folder, script)).toMatchObject({ code: 0 });
@@ -99,7 +97,10 @@ describe('an export', () => {
   });
 
   test('gets gzip by its name, also if that has a time, and can be imported', async () => {
-    const [node, folder] = [await nodeWith(['SET', 'large', LARGE]), temporaryFolder()];
+    const [node, folder] = [
+      await nodeWith(['SET', 'large', LARGE]),
+      temporaryFolder(onTestFinished),
+    ];
     const names = ['dump.2026-12-30T03:00:00+00:00', 'me@2026-12-30T03:00.rdb.gz'] as const;
     for (const name of names) {
       const script = `TMPDIR=missing dle export-redis ${node.url} ${name} >&2 &&
@@ -113,7 +114,10 @@ describe('an export', () => {
 });
 
 test('a message names the folder or the key that stops a copy', async () => {
-  const [node, folder] = [await nodeWith('SELECT 2', ['SET', 'large', LARGE]), temporaryFolder()];
+  const [node, folder] = [
+    await nodeWith('SELECT 2', ['SET', 'large', LARGE]),
+    temporaryFolder(onTestFinished),
+  ];
   const run = (script: string) => shell(folder, script);
   await run(`dle export-redis ${node.url} dump.rdb`);
   const noFolder =
@@ -146,7 +150,7 @@ test('a message names the folder or the key that stops a copy', async () => {
 
 describe.skipIf(!hasRedis())('with Redis (needs redis-server)', () => {
   test('several --match and --database add up, also for what --delete removes', async () => {
-    const [source, folder] = [await startSource(), temporaryFolder()];
+    const [source, folder] = [await startSource(), temporaryFolder(onTestFinished)];
     const keys = 'MSET a:1 1 b:1 1 c:1 1';
     await source.send(keys, 'SELECT 1', keys, 'SELECT 2', keys, 'SAVE');
     const file = `${(await source.send('CONFIG GET dir'))[0]!.split('\r\n')[4]}/dump.rdb`;
@@ -162,7 +166,7 @@ describe.skipIf(!hasRedis())('with Redis (needs redis-server)', () => {
   });
 
   test('a Redis on a Unix socket is a source and a target', async () => {
-    const [node, folder] = [await startTarget(), temporaryFolder()];
+    const [node, folder] = [await startTarget(), temporaryFolder(onTestFinished)];
     const socket = join(folder, 'redis 1.sock');
     const redis = await startSource('--unixsocket', socket, '--requirepass', 'se/same');
     await redis.send('AUTH se/same', 'SET zero 1', 'SELECT 3', 'SET three 1');
@@ -198,7 +202,7 @@ describe.skipIf(!hasRedis())('with Redis (needs redis-server)', () => {
   });
 
   test('a folder of append-only files is refused with advice', async () => {
-    const [node, folder] = [await startTarget(), temporaryFolder()];
+    const [node, folder] = [await startTarget(), temporaryFolder(onTestFinished)];
     const redis = await startSource('--dir', folder, '--appendonly', 'yes');
     await redis.send('SET a 1', 'SAVE', 'SET b 1');
     for (const name of ['.', ...fs.readdirSync(folder).filter((one) => one === 'appendonlydir')]) {
@@ -209,7 +213,7 @@ describe.skipIf(!hasRedis())('with Redis (needs redis-server)', () => {
   });
 
   test('a certificate for another name needs that name (needs openssl)', async () => {
-    const folder = temporaryFolder();
+    const folder = temporaryFolder(onTestFinished);
     const certificates = new Certificates(folder);
     certificates.authority();
     certificates.authority('own', 'Redis server');
@@ -263,7 +267,7 @@ describe.skipIf(!hasRedis())('with Redis (needs redis-server)', () => {
 
 for (const { name, program, isMissing } of VERSIONS) {
   test.skipIf(isMissing)(`an export says whether ${name} loads it (needs ${name})`, async () => {
-    const [node, folder] = [await nodeWith('SET a 1'), temporaryFolder()];
+    const [node, folder] = [await nodeWith('SET a 1'), temporaryFolder(onTestFinished)];
     const expectFirst = async (release: string, isForRedis6 = false): Promise<void> => {
       const options = { dle: 'source', replaces: true, isForRedis6 } as const;
       const summary = (await copy(node.url, join(folder, 'dump.rdb'), options)).summary();

@@ -4,6 +4,7 @@ import { execFile } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { temporaryFolder } from '@dle/common/test-support';
 import { hasRedis } from '@dle/redis/test-support';
 import { ProcessCluster } from '@dle/server/testing';
 import { describe, expect, onTestFinished, test } from 'vitest';
@@ -14,7 +15,6 @@ import {
   serverAt,
   startSource,
   startTarget,
-  temporaryFolder,
 } from '../support/import-servers.js';
 
 describe.skipIf(!hasRedis())('a write that the copier has given up (needs redis-server)', () => {
@@ -42,7 +42,7 @@ describe.skipIf(!hasRedis())('a write that the copier has given up (needs redis-
 
   test('does not run at a follower that was stopped, with a role for one prefix', async () => {
     const token = 't'.repeat(40);
-    const tokenFile = join(temporaryFolder(), 'token');
+    const tokenFile = join(temporaryFolder(onTestFinished), 'token');
     writeFileSync(tokenFile, token, { mode: 0o600 });
     const flags = ['--admin-token-file', tokenFile];
     const cluster = await ProcessCluster.create({ redis: true, flags, credentials: { token } });

@@ -2,15 +2,11 @@
 
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
+import { temporaryFolder } from '@dle/common/test-support';
 import { hasRedis } from '@dle/redis/test-support';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { AT_ONCE, DLE, expectSame } from '../support/copying.js';
-import {
-  startSource,
-  startTarget,
-  type TestServer,
-  temporaryFolder,
-} from '../support/import-servers.js';
+import { startSource, startTarget, type TestServer } from '../support/import-servers.js';
 
 describe.skipIf(!hasRedis())('the page on moving (needs redis-server)', () => {
   test('runs the commands of the manual', async () => {
@@ -20,7 +16,7 @@ describe.skipIf(!hasRedis())('the page on moving (needs redis-server)', () => {
     await restored.send('SELECT 3', 'SADD cart apples');
     const urls: Record<string, TestServer> = { old, new: fresh, 'node-1': node, restored };
     const page = readFileSync(new URL('../../../../docs/move.md', import.meta.url), 'utf8');
-    const cwd = temporaryFolder();
+    const cwd = temporaryFolder(onTestFinished);
     for (const [, line] of page.matchAll(/^npx dle (.*)$/gm)) {
       const words = line!
         .replace(/redis:\/\/(\S+):6379/g, (_, name) => urls[name]!.url)

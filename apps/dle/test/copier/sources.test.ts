@@ -3,17 +3,13 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { temporaryFolder } from '@dle/common/test-support';
 import { hasRedis } from '@dle/redis/test-support';
 import { freePorts } from '@dle/server/test-support';
 import { Certificates } from '@dle/server/testing';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { AT_ONCE, copy, dle, expectEqual, following, LONG_LIST } from '../support/copying.js';
-import {
-  interrupting,
-  startSource,
-  startTarget,
-  temporaryFolder,
-} from '../support/import-servers.js';
+import { interrupting, startSource, startTarget } from '../support/import-servers.js';
 import { startProcess } from '../support/redis-processes.js';
 
 describe.skipIf(!hasRedis())('the servers that the copier meets (needs redis-server)', () => {
@@ -51,7 +47,7 @@ describe.skipIf(!hasRedis())('the servers that the copier meets (needs redis-ser
   });
 
   test('speaks TLS with both, and takes the secrets from variables (needs openssl)', async () => {
-    const folder = temporaryFolder();
+    const folder = temporaryFolder(onTestFinished);
     const certificates = new Certificates(folder);
     certificates.authority();
     certificates.make('both');
@@ -75,7 +71,7 @@ describe.skipIf(!hasRedis())('the servers that the copier meets (needs redis-ser
   });
 
   test('copies a Redis that cannot save, and lets no connection idle', async () => {
-    const folder = temporaryFolder();
+    const folder = temporaryFolder(onTestFinished);
     const [source, target] = [await startSource('--dir', folder), await startTarget()];
     // A save cannot rename its file to that of a folder. With save points, Redis would not stop.
     mkdirSync(join(folder, 'dump.rdb'));

@@ -3,8 +3,9 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
+import { temporaryFolder } from '@dle/common/test-support';
 import { hasRedis } from '@dle/redis/test-support';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import type { Report } from '../../src/copier/run.js';
 import {
   BINARY,
@@ -16,7 +17,7 @@ import {
   NO_DUMP,
   repeated,
 } from '../support/copying.js';
-import { startSource, startTarget, temporaryFolder } from '../support/import-servers.js';
+import { startSource, startTarget } from '../support/import-servers.js';
 
 const MAX_ID = '18446744073709551615-18446744073709551615';
 
@@ -65,7 +66,7 @@ describe.skipIf(!hasRedis())('what the copier copies (needs redis-server)', () =
   test.for(['DUMP', 'commands', 'a file'])(
     'copies streams with their groups, from %s',
     async (way) => {
-      const folder = temporaryFolder();
+      const folder = temporaryFolder(onTestFinished);
       const source = await startSource(
         '--dir',
         folder,
@@ -160,7 +161,7 @@ describe.skipIf(!hasRedis())('what the copier copies (needs redis-server)', () =
   });
 
   test('writes a file that Redis loads, and says why it cannot read one', async () => {
-    const [node, folder] = [await startTarget(), temporaryFolder()];
+    const [node, folder] = [await startTarget(), temporaryFolder(onTestFinished)];
     const path = join(folder, 'dump.rdb');
     await node.send(
       'SET queue/q/ready/00000000000000001 job',

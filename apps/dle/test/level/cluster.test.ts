@@ -65,8 +65,10 @@ it('a batch has one revision, or is refused as a whole', async () => {
   await expect(db.batch(long)).rejects.toMatchObject({ code: 'LEVEL_INVALID_KEY' });
   expect(await db.keys().all()).toEqual([]);
   await db.batch([...putsOf(keysFrom(0, 10_000)), { type: 'del', key: '00000' }]);
-  const revisions = [];
-  for await (const { revision } of client.range({ prefix: db.location })) revisions.push(revision);
+  const revisions = await Array.fromAsync(
+    client.range({ prefix: db.location }),
+    ({ revision }) => revision,
+  );
   expect([revisions.length, new Set(revisions).size]).toEqual([9_999, 1]);
 });
 
@@ -81,8 +83,7 @@ it('getMany and clear take more keys than one call, and stay inside the prefix',
   await db.clear({ limit: 1_500, reverse: true });
   expect(await db.keys({ limit: 1, reverse: true }).all()).toEqual(['10499']);
   await db.clear();
-  const left = [];
-  for await (const { key } of client.range({ prefix: 'm' })) left.push(String(key));
+  const left = await Array.fromAsync(client.range({ prefix: 'm' }), ({ key }) => String(key));
   expect(left).toEqual(neighbours);
 });
 

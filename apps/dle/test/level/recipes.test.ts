@@ -1,18 +1,17 @@
 // @module-tag long
 
-/** Runs the recipes of the manual that copy another database into dle. */
 import { execFile } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+/** Runs the recipes of the manual that copy another database into dle. */
+import { temporaryFolder } from '@dle/common/test-support';
 import { ClassicLevel } from 'classic-level';
 import { open } from 'lmdb';
 import { expect, it, onTestFinished } from 'vitest';
 import { DleLevel } from '../../dist/level.js';
 
-const PACKAGE = fileURLToPath(new URL('../..', import.meta.url));
+const PACKAGE = join(import.meta.dirname, '../..');
 const PAGE = readFileSync(join(PACKAGE, '../../docs/level.md'), 'utf8');
 const BYTES = { keyEncoding: 'buffer', valueEncoding: 'buffer' };
 
@@ -35,8 +34,7 @@ const FILL = {
 };
 
 it.each(['classic-level', 'lmdb'] as const)('the recipe for %s copies all bytes', async (name) => {
-  const folder = mkdtempSync(join(tmpdir(), 'dle-level-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const folder = temporaryFolder(onTestFinished);
   mkdirSync(join(folder, 'node_modules'));
   symlinkSync(PACKAGE, join(folder, 'node_modules/dle'));
   symlinkSync(join(PACKAGE, 'node_modules', name), join(folder, 'node_modules', name));

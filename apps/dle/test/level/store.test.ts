@@ -1,16 +1,16 @@
 /** What `ClassicLevel` does beyond the suite of abstract-level, and where `DleLevel` differs. */
+
 import { once } from 'node:events';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { temporaryFolder } from '@dle/common/test-support';
 import { AbstractLevel } from 'abstract-level';
 import { ClassicLevel } from 'classic-level';
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
 import { LogStore } from '../../dist/index.js';
 import { DleLevel, type DleLevelOptions } from '../../dist/level.js';
 
-const place = mkdtempSync(join(tmpdir(), 'dle-level-'));
-afterAll(() => rmSync(place, { recursive: true }));
+const place = temporaryFolder(afterAll);
 const newFolder = () => mkdtempSync(join(place, 'folder-'));
 
 async function opened(options?: DleLevelOptions, folder = newFolder()): Promise<DleLevel> {

@@ -1,10 +1,9 @@
 // @module-tag long
 
 import { type EventEmitter, once } from 'node:events';
-import { mkdtemp, rm } from 'node:fs/promises';
 import { createRequire } from 'node:module';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { temporaryFolder } from '@dle/common/test-support';
 import { ProcessCluster } from '@dle/server/testing';
 import { expect, it, onTestFinished } from 'vitest';
 import { DleLevel } from '../../dist/level.js';
@@ -33,8 +32,7 @@ const tape: { createHarness(): Harness } = require('tape');
 const suite: (options: object) => void = require('abstract-level/test');
 
 it('a store passes the test suite of abstract-level', async () => {
-  const directory = await mkdtemp(join(tmpdir(), 'dle-level-'));
-  onTestFinished(() => rm(directory, { recursive: true }));
+  const directory = temporaryFolder(onTestFinished);
   let count = 0;
   await passSuite((options) => new DleLevel(join(directory, `${++count}`), options), 5_000);
 });

@@ -43,12 +43,6 @@ const PLACES = {
   },
 };
 
-async function all<Item>(items: AsyncIterable<Item>): Promise<Item[]> {
-  const found: Item[] = [];
-  for await (const item of items) found.push(item);
-  return found;
-}
-
 const codeOf = (call: Promise<unknown>): Promise<unknown> => call.then(String, ({ code }) => code);
 
 describe.each(Object.keys(PLACES) as (keyof typeof PLACES)[])('in %s', (name) => {
@@ -82,7 +76,7 @@ describe.each(Object.keys(PLACES) as (keyof typeof PLACES)[])('in %s', (name) =>
       const expected = [...model]
         .filter(([at]) => at.startsWith(prefix) && !(at <= gt!) && !(at > lte!))
         .sort(([one], [other]) => (one < other ? 1 : -1));
-      const listed = await all(space.range(bounds, { reverse: true, limit: Infinity }));
+      const listed = await Array.fromAsync(space.range(bounds, { reverse: true, limit: Infinity }));
       expect(listed.map((entry) => [entry.key, entry.value])).toEqual(expected);
       expect(await space.count(bounds)).toBe(expected.length);
       expect([await space.get(prefix), await space.has(prefix)]).toEqual([
@@ -99,7 +93,7 @@ describe.each(Object.keys(PLACES) as (keyof typeof PLACES)[])('in %s', (name) =>
       const { revision } = await db.put('key', value);
       for (const level of ['linearizable', 'lease', 'follower'] as const) {
         (await db.get('key', { level }))!.fill(0);
-        (await all(db.range({}, { level })))[0]!.value!.fill(0);
+        (await Array.fromAsync(db.range({}, { level })))[0]!.value!.fill(0);
         const [entry] = await db.getMany(['key', 'none'], { level });
         expect([value.equals(entry!.value!), entry!.revision]).toEqual([true, revision]);
       }
@@ -133,7 +127,7 @@ describe.each(Object.keys(PLACES) as (keyof typeof PLACES)[])('in %s', (name) =>
       codeOf(db.put('text', '', { ifRevision: 0 })),
       codeOf(db.get('text', { signal })),
       codeOf(db.put('key', '', { signal })),
-      codeOf(all(db.range({}, { signal }))),
+      codeOf(Array.fromAsync(db.range({}, { signal }))),
       codeOf(closed.get('key')),
       codeOf(closed.put('key', '')),
       codeOf(closed.del('key')),
@@ -161,7 +155,10 @@ describe.each(Object.keys(PLACES) as (keyof typeof PLACES)[])('in %s', (name) =>
     await Promise.all([db.touch('touched', { ttlMs: 600_000 }), db.put('put', '')]);
     for await (const { changes } of events) if (changes[0]?.value === undefined) break;
     expect(await db.get('expires')).toBeUndefined();
-    expect((await all(db.range({}))).map(({ key }) => String(key))).toEqual(['put', 'touched']);
+    expect((await Array.fromAsync(db.range({}))).map(({ key }) => String(key))).toEqual([
+      'put',
+      'touched',
+    ]);
   });
 
   it('updates and transactions of two clients are atomic', async () => {
@@ -189,7 +186,7 @@ describe.each(Object.keys(PLACES) as (keyof typeof PLACES)[])('in %s', (name) =>
     const first = await other.lock('lock');
     await other.put('present', '', { session: await other.session() });
     expect(await db.tryLock('lock')).toBeUndefined();
-    expect(await all(db.locks())).toHaveLength(1);
+    expect(await Array.fromAsync(db.locks())).toHaveLength(1);
     const waiting = db.lock('lock');
     await other.close();
     await using second = await waiting;

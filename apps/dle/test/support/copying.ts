@@ -1,12 +1,12 @@
 import { execFile } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { commonWith70 } from '@dle/redis/test-support';
 import { expect } from 'vitest';
 import { parseAddress } from '../../src/copier/address.js';
 import { Report, type RunOptions, runCopy } from '../../src/copier/run.js';
 import type { Line, TestServer } from './import-servers.js';
 
-export const DLE = fileURLToPath(new URL('../../bin/dle.js', import.meta.url));
+export const DLE = join(import.meta.dirname, '../../bin/dle.js');
 export const BINARY = '\0\xff\r\n \xc3';
 
 /** The source then has only the commands of each type. */

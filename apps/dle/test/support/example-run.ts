@@ -4,9 +4,8 @@ import { cpSync, mkdtempSync, readdirSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
 
-export const EXAMPLES = fileURLToPath(new URL('../../../../examples', import.meta.url));
+export const EXAMPLES = join(import.meta.dirname, '../../../../examples');
 const PATIENCE_MS = 120_000;
 
 /** Returns a temporary copy of the folder of the examples, which write into `./data`. */

@@ -1,9 +1,7 @@
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { withResolvers } from '@dle/common/internal';
+import { temporaryFolder } from '@dle/common/test-support';
 import type { Endpoint } from '@dle/redis';
 import { RawClient, startRedis } from '@dle/redis/test-support';
 import { createNode, type NodeOptions } from '@dle/server';
@@ -22,12 +20,6 @@ export interface TestServer extends Endpoint {
   send(...lines: readonly Line[]): Promise<string[]>;
 }
 
-export function temporaryFolder(): string {
-  const folder = mkdtempSync(join(tmpdir(), 'dle-import-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
-  return folder;
-}
-
 export async function startSource(...settings: string[]): Promise<TestServer> {
   const redis = await startRedis(settings);
   onTestFinished(redis.stop);
@@ -36,7 +28,12 @@ export async function startSource(...settings: string[]): Promise<TestServer> {
 
 export async function startTarget(options: Partial<NodeOptions> = {}): Promise<TestServer> {
   const [port, redisPort] = (await freePorts(2)) as [number, number];
-  const node = await createNode({ port, redisPort, dataDir: temporaryFolder(), ...options });
+  const node = await createNode({
+    port,
+    redisPort,
+    dataDir: temporaryFolder(onTestFinished),
+    ...options,
+  });
   onTestFinished(() => node.close());
   return serverAt(redisPort);
 }

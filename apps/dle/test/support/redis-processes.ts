@@ -2,10 +2,11 @@ import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { temporaryFolder } from '@dle/common/test-support';
 import { freePorts } from '@dle/server/test-support';
 import { onTestFinished } from 'vitest';
 import { until } from './copying.js';
-import { serverAt, type TestServer, temporaryFolder } from './import-servers.js';
+import { serverAt, type TestServer } from './import-servers.js';
 
 const { DLE_TEST_REDIS, DLE_TEST_REDIS_6, DLE_TEST_REDIS_8 } = process.env;
 const USUAL = DLE_TEST_REDIS || 'redis-server';
@@ -35,7 +36,7 @@ export async function startProcess(
   settings: readonly string[] = [],
   program: string = USUAL,
 ): Promise<RedisProcess> {
-  const [folder, [port]] = [temporaryFolder(), await freePorts(1)];
+  const [folder, [port]] = [temporaryFolder(onTestFinished), await freePorts(1)];
   const isSentinel = settings.some((line) => line.startsWith('sentinel'));
   const ofData = isSentinel ? [] : ['save ""', 'repl-diskless-sync-delay 0'];
   const file = join(folder, 'redis.conf');

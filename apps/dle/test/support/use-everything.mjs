@@ -1,7 +1,7 @@
 // Uses and closes each part of the library, and prints the state of the process before and after.
 import events, { getEventListeners, getMaxListeners } from 'node:events';
 import fs from 'node:fs';
-// From Node 22 on, this import makes Node add a global of its own `fetch`.
+// This import makes Node add a global of its own `fetch`.
 import 'node:http';
 import net from 'node:net';
 import { getPriority } from 'node:os';

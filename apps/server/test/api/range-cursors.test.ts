@@ -1,7 +1,5 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { type Clock, concatBytes, DleError, SeededRandom, systemClock, toBytes } from '@dle/common';
+import { temporaryFolder } from '@dle/common/test-support';
 import { type KeyEntry, type RangeRequest, readRangeEntries } from '@dle/protocol';
 import { LogStore } from '@dle/storage';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
@@ -60,7 +58,7 @@ function entriesOf({ index, entries }: UndoablePage): KeyEntry[] {
 }
 
 beforeEach(async () => {
-  directory = mkdtempSync(join(tmpdir(), 'dle-ranges-'));
+  directory = temporaryFolder(onTestFinished);
   store = await LogStore.open(directory);
   now = 0;
   cursors = new RangeCursors({ store, clock, random: new SeededRandom(1) });
@@ -69,7 +67,6 @@ beforeEach(async () => {
 afterEach(async () => {
   cursors.closeAll();
   await store.close();
-  rmSync(directory, { recursive: true });
 });
 
 it('fills pages up to the requested size, or with one larger record, and skips nothing', async () => {

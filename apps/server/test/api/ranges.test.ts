@@ -1,6 +1,6 @@
 // @module-tag long
 
-import type { Client, KeyEntry } from '@dle/client';
+import type { Client } from '@dle/client';
 import { rounds } from '@dle/common/test-support';
 import { readersOf } from '@dle/storage/internal';
 import { onVirtualTime } from '@dle/virtual/testing';
@@ -18,12 +18,6 @@ function clientsOfNodes(): Client[] {
   return cluster.addresses.map((_, at) => cluster.clientOf(at + 1));
 }
 
-async function collect(entries: AsyncIterable<KeyEntry>): Promise<KeyEntry[]> {
-  const found: KeyEntry[] = [];
-  for await (const entry of entries) found.push(entry);
-  return found;
-}
-
 describe('a range of a cluster', () => {
   it('is up to date at a follower that is the only reachable node', async () => {
     cluster = await VirtualCluster.start(3);
@@ -35,7 +29,7 @@ describe('a range of a cluster', () => {
     for (let round = 1; round <= 20; round++) {
       const { revision } = await cluster.client.put('a', `${round}`);
       for (const level of ['linearizable', 'lease', 'follower'] as const) {
-        const [found] = await collect(client.range({ prefix: 'a' }, { level }));
+        const [found] = await Array.fromAsync(client.range({ prefix: 'a' }, { level }));
         expect(found).toMatchObject({ revision });
       }
     }
@@ -75,7 +69,7 @@ describe('a range of a cluster', () => {
       for (let at = 0; at < 50; at++) await cluster.client.put(`k${at}`, `${round}`);
       const { revision } = await cluster.client.put('last', `${round}`);
       await cluster.startNode(id);
-      const found = await collect(some[id - 1]!.range({}));
+      const found = await Array.fromAsync(some[id - 1]!.range({}));
       expect(found).toHaveLength(51);
       expect(new Set(found.map(({ value }) => String(value)))).toEqual(new Set([`${round}`]));
       expect(found[0]!.asOf).toBeGreaterThanOrEqual(revision);
@@ -98,7 +92,7 @@ describe('a range of a cluster', () => {
     const some = clientsOfNodes();
     for (let round = 0; round < rounds(2); round++) {
       const range = some[round % 3]!.range({ prefix: 'k' }, { reverse: round % 2 === 1 });
-      const found = await collect(range);
+      const found = await Array.fromAsync(range);
       expect(found).toHaveLength(keys.length);
       expect(new Set(found.map(({ revision }) => revision)).size).toBe(1);
       const generations = found.map(({ value }) => String(value).split(':')[0]);
@@ -114,10 +108,9 @@ describe('a range of a cluster', () => {
     await client.increment('count');
     await client.put('short-lived', 'x', { ttlMs: 100_000 });
     const lock = await client.lock('a lock');
-    const shown = (await collect(client.range({}))).map(({ key }) => String(key));
+    const shown = (await Array.fromAsync(client.range({}))).map(({ key }) => String(key));
     expect(shown).toEqual(['count', 'short-lived']);
-    const dumped: string[] = [];
-    for await (const { key } of client.dump()) dumped.push(String(key));
+    const dumped = await Array.fromAsync(client.dump(), ({ key }) => String(key));
     expect(dumped).toEqual(shown);
     await lock.release();
   });
@@ -130,8 +123,8 @@ describe('a range of a cluster', () => {
     const entries = client.range({}, { timeoutMs: 1_000 });
     await entries.next();
     await cluster.stopNode(leader);
-    await expect(collect(entries)).rejects.toMatchObject({ code: 'DLE_CURSOR_LOST' });
-    expect(await collect(client.range({}))).toHaveLength(15);
+    await expect(Array.fromAsync(entries)).rejects.toMatchObject({ code: 'DLE_CURSOR_LOST' });
+    expect(await Array.fromAsync(client.range({}))).toHaveLength(15);
   });
 });
 

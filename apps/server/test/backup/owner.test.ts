@@ -1,8 +1,8 @@
-import { chownSync, lstatSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { chownSync, lstatSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { Client } from '@dle/client';
 import { silentLogger, systemClock } from '@dle/common';
+import { temporaryFolder } from '@dle/common/test-support';
 import { expect, it, onTestFinished } from 'vitest';
 import { recover } from '../../src/cluster/backup/recover.js';
 import { restoreBackup } from '../../src/cluster/backup/restore.js';
@@ -23,8 +23,7 @@ function notOfService(directory: string): string[] {
 it.runIf(process.getuid?.() === 0)(
   'what root writes belongs to the user of the service (needs root)',
   async () => {
-    const dataDir = mkdtempSync(join(tmpdir(), 'dle-owner-'));
-    onTestFinished(() => rmSync(dataDir, { recursive: true }));
+    const dataDir = temporaryFolder(onTestFinished);
     chownSync(dataDir, SERVICE, SERVICE);
     const [port] = await freePorts(1);
     const node = await createNode({ port: port!, dataDir });

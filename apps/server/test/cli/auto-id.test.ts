@@ -13,6 +13,7 @@ import { connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Client } from '@dle/client';
+import { temporaryFolder } from '@dle/common/test-support';
 import { expect, it, onTestFinished } from 'vitest';
 import { changeId, chooseId, forgetLost } from '../../src/cli/auto-id.js';
 import { ServerProcess } from '../../src/testing/index.js';
@@ -32,8 +33,7 @@ it('all nodes choose different ids, however they list each other', () => {
 });
 
 it('a node that stops during a change of its id completes the change at the next start', () => {
-  const directory = mkdtempSync(join(tmpdir(), 'dle-auto-'));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const directory = temporaryFolder(onTestFinished);
   const choose = (): unknown => chooseId(directory, 'a:2', ['a:1', 'a:2', 'a:3']);
   mkdirSync(join(directory, 'node-2'));
   expect(choose()).toEqual({ id: 2, isNew: true, lost: undefined });
@@ -50,8 +50,7 @@ it('a node that stops during a change of its id completes the change at the next
 });
 
 it('a node with an unreadable data directory chooses no new id', () => {
-  const directory = mkdtempSync(join(tmpdir(), 'dle-auto-'));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const directory = temporaryFolder(onTestFinished);
   symlinkSync('data', join(directory, 'data'));
   const choose = (): unknown => chooseId(join(directory, 'data'), 'a:2', ['a:1', 'a:2']);
   expect(choose).toThrow('cannot determine the id of this node: ELOOP');

@@ -1,32 +1,30 @@
 // @module-tag long
 
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { fileURLToPath } from 'node:url';
 import { inspect } from 'node:util';
 import { UsageError } from '@dle/cli-kit';
 import { DleError } from '@dle/common';
+import { temporaryFolder } from '@dle/common/test-support';
 import { HOW_TO_RENEW } from '@dle/harness';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { describeConfiguration, readConfiguration } from '../../src/cli/configuration.js';
 import { withOwner } from '../../src/cli/owner.js';
 import { freePorts } from '../../src/testing/process-cluster.js';
 import { configurationSchema } from './configuration-schema.js';
 
 const SCHEMA = new URL('../../../../docs/config.schema.json', import.meta.url);
-const PROGRAM = fileURLToPath(new URL('../../bin/dle-server.js', import.meta.url));
+const PROGRAM = join(import.meta.dirname, '../../bin/dle-server.js');
 
 let directory: string;
 let file: string;
 
 beforeEach(() => {
-  directory = mkdtempSync(join(tmpdir(), 'dle-settings-'));
+  directory = temporaryFolder(onTestFinished);
   file = join(directory, 'dle.json');
 });
-afterEach(() => rmSync(directory, { recursive: true }));
 
 function refusal(...given: Parameters<typeof readConfiguration>): Promise<string> {
   return readConfiguration(...given).then(

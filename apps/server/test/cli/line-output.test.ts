@@ -5,13 +5,12 @@ import { closeSync, mkdtempSync, openSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { fileURLToPath } from 'node:url';
 import { Client } from '@dle/client';
 import { expect, it } from 'vitest';
 import { freePorts } from '../../src/testing/process-cluster.js';
 
-const PROGRAM = fileURLToPath(new URL('../../bin/dle-server.js', import.meta.url));
-const WRITER = fileURLToPath(new URL('./lines-to-standard-output.mjs', import.meta.url));
+const PROGRAM = join(import.meta.dirname, '../../bin/dle-server.js');
+const WRITER = join(import.meta.dirname, 'lines-to-standard-output.mjs');
 
 it.each(['a full disk', 'a pipe whose reader has ended'])(
   'serves clients while standard output and standard error are %s',

@@ -2,11 +2,11 @@
 
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Client } from '@dle/client';
 import { systemClock } from '@dle/common';
+import { temporaryFolder } from '@dle/common/test-support';
 import { FaultProxy } from '@dle/net/testing';
 import { expect, it, onTestFinished } from 'vitest';
 import { ProcessCluster } from '../../src/testing/index.js';
@@ -36,8 +36,7 @@ interface Job {
 
 /** `onSignal`: what the job does when it is asked to end. */
 function newJob(onSignal: string): Job {
-  const directory = mkdtempSync(join(tmpdir(), 'dle-job-'));
-  onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
+  const directory = temporaryFolder(onTestFinished);
   const [script, notes] = [join(directory, 'job.sh'), join(directory, 'notes')];
   const work = `echo up; while [ -d ${directory} ]; do echo x >> ${notes}; sleep 0.05; done`;
   writeFileSync(script, `trap '${onSignal}' TERM INT HUP\n${work}\n`);

@@ -1,8 +1,8 @@
 // @module-tag long
 
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { temporaryFolder } from '@dle/common/test-support';
 import { Redis } from 'ioredis';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { ProcessCluster } from '../../src/testing/index.js';
@@ -10,8 +10,7 @@ import { PATIENCE_MS } from '../support/eventually.js';
 
 /** Runs scripts at a node that takes its Node for `version`. Returns what the process has done. */
 async function serveAs(version: string): Promise<{ events: string; clients: unknown }> {
-  const folder = mkdtempSync(join(tmpdir(), 'dle-flags-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const folder = temporaryFolder(onTestFinished);
   const [spy, events] = [join(folder, 'spy.cjs'), join(folder, 'events')];
   const source = `
     Object.defineProperty(process.versions, 'node', { value: '${version}' });

@@ -1,17 +1,16 @@
 import { type SpawnSyncOptions, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { closeSync, mkdtempSync, openSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
+import { temporaryFolder } from '@dle/common/test-support';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
 import { START_FLAGS } from '../../src/cli/start-flags.js';
 import { freePorts } from '../../src/testing/process-cluster.js';
 
 const pathOf = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
-const folder = mkdtempSync(join(tmpdir(), 'dle-young-'));
-afterAll(() => rmSync(folder, { recursive: true }));
+const folder = temporaryFolder(afterAll);
 
 const REPORT =
   'console.log(JSON.stringify([process.pid, process.execArgv, process.argv.slice(2)]))';

@@ -2,27 +2,25 @@
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { hostname, tmpdir } from 'node:os';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { fileURLToPath } from 'node:url';
 import { stripVTControlCharacters } from 'node:util';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { temporaryFolder } from '@dle/common/test-support';
+import { beforeEach, expect, it, onTestFinished } from 'vitest';
 import { createNode } from '../../src/index.js';
 import { freePorts } from '../../src/testing/process-cluster.js';
 
-const PROGRAM = fileURLToPath(new URL('../../bin/dle-server.js', import.meta.url));
+const PROGRAM = join(import.meta.dirname, '../../bin/dle-server.js');
 
 const UNIT = new URL('../../../../deploy/dle.service', import.meta.url);
 
 let root: string;
 
 beforeEach(() => {
-  root = mkdtempSync(join(tmpdir(), 'dle-start-'));
+  root = temporaryFolder(onTestFinished);
 });
-
-afterEach(() => rmSync(root, { recursive: true }));
 
 /** Starts a node that fails. Returns its error output and exit code. */
 async function refusal(...words: readonly string[]): Promise<string> {

@@ -3,10 +3,9 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { constants, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
 
-const PROGRAM = fileURLToPath(new URL('../../bin/dle-server.js', import.meta.url));
+const PROGRAM = join(import.meta.dirname, '../../bin/dle-server.js');
 const SIGNALS = new URL('../../dist/cli/stop-signals.js', import.meta.url);
 
 /** Makes a process report on standard error when it begins to handle SIGTERM. */

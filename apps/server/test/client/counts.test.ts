@@ -20,9 +20,7 @@ let cluster: VirtualCluster;
 afterEach(() => cluster.close());
 
 async function keysOf(entries: AsyncIterable<{ key: Uint8Array | string }>): Promise<string[]> {
-  const keys: string[] = [];
-  for await (const { key } of entries) keys.push(typeof key === 'string' ? key : latin1(key));
-  return keys;
+  return Array.fromAsync(entries, ({ key }) => (typeof key === 'string' ? key : latin1(key)));
 }
 
 function randomRange<Key>(

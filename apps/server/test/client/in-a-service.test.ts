@@ -31,12 +31,6 @@ afterAll(async () => {
   rmSync(dataDir, { recursive: true });
 });
 
-async function all<Item>(items: AsyncIterable<Item>): Promise<Item[]> {
-  const found: Item[] = [];
-  for await (const item of items) found.push(item);
-  return found;
-}
-
 it('each callback runs in the async context that has registered it', async () => {
   const seen = new Set<string>();
   const foreign: string[] = [];
@@ -108,9 +102,13 @@ it('a logger gets the leader, warnings and the loss of the cluster', async () =>
 it('results are plain data', async () => {
   const queue = client.queue('plain', json());
   await client.lock('plain');
-  const results: unknown[] = [await queue.add(1), await all(queue.list()), await queue.counts()];
+  const results: unknown[] = [
+    await queue.add(1),
+    await Array.fromAsync(queue.list()),
+    await queue.counts(),
+  ];
   results.push(await client.status(), await client.usage(), await client.access.list());
-  results.push(await all(client.locks()), await all(client.dump()));
+  results.push(await Array.fromAsync(client.locks()), await Array.fromAsync(client.dump()));
   for (const calls of [client, client.space('plain/', utf8) as unknown as Client]) {
     const writes = [
       await calls.put('p', '1'),
@@ -122,8 +120,14 @@ it('results are plain data', async () => {
       await calls.txn({ do: [{ get: 'p' }] }),
     ];
     for (const one of writes) expect({ ...one }.revision).toBe(one.index);
-    results.push(writes, await calls.getMany(['p']), await all(calls.range({ key: 'p' })));
-    results.push(await all(calls.watch({ key: 'p' }, { after: 0, until: writes[0]!.revision })));
+    results.push(
+      writes,
+      await calls.getMany(['p']),
+      await Array.fromAsync(calls.range({ key: 'p' })),
+    );
+    results.push(
+      await Array.fromAsync(calls.watch({ key: 'p' }, { after: 0, until: writes[0]!.revision })),
+    );
   }
   expect(structuredClone(results)).toStrictEqual(results);
 });
@@ -143,13 +147,13 @@ it('a typed watch gets past a bad value, and keeps the other changes of its writ
   const keys = ['typed/bad', Buffer.from('typed/\xff', 'latin1')];
   const bad = keys.map((put) => ({ put, value: '{' }));
   const { revision } = await client.txn({ do: [...bad, { put: 'typed/good', value: '1' }] });
-  await expect(all(space.watch({}, { after: 0 }))).rejects.toMatchObject({
+  await expect(Array.fromAsync(space.watch({}, { after: 0 }))).rejects.toMatchObject({
     code: 'DLE_FORMAT',
     details: { key: 'bad', revision },
   });
   for (const start of [{ after: 0 }, { initial: true }]) {
     const onError = vi.fn();
-    const events = await all(space.watch({}, { ...start, until: revision, onError }));
+    const events = await Array.fromAsync(space.watch({}, { ...start, until: revision, onError }));
     expect(events.flatMap(({ changes }) => changes)).toMatchObject([{ key: 'good', value: 1 }]);
     expect(onError.mock.calls.map(([key]) => key)).toEqual(['bad', undefined]);
   }
@@ -162,8 +166,8 @@ const CALLS: Record<string, () => Promise<unknown>> = {
   increment: () => client.increment('c'),
   update: () => client.update('c', () => '1'),
   withLock: () => client.withLock('c', (lock) => client.put('c', '1', { whileHeld: lock })),
-  range: () => all(client.range({ key: 'c' })),
-  locks: () => all(client.locks()),
+  range: () => Array.fromAsync(client.range({ key: 'c' })),
+  locks: () => Array.fromAsync(client.locks()),
   session: async () => (await client.session()).close(),
   'queue.add': () => client.queue('c', json()).add(1),
   'access.list': () => client.access.list(),
@@ -192,13 +196,13 @@ it('close lets a running job end, and starts no other', async () => {
   await using other = await connect(node.address);
   mayEnd.resolve();
   await closed;
-  expect(await all(other.queue('closing', json()).list())).toMatchObject([
+  expect(await Array.fromAsync(other.queue('closing', json()).list())).toMatchObject([
     { job: 2, state: 'ready' },
   ]);
 });
 
 it('close waits for no watch, live map, idle worker or replicated machine', async () => {
-  const watched = all(client.watch({ prefix: 'idle/' }));
+  const watched = Array.fromAsync(client.watch({ prefix: 'idle/' }));
   await client.live('idle/', utf8);
   await client.queue('idle', json()).work(async () => {});
   const copy = await client.replicate('idle', { apply: () => 0, snapshot: () => '', restore() {} });
@@ -252,7 +256,7 @@ it('an undefined option counts as left out, unless it guards a write', async () 
       { increment: 'v', ...unset('by ttlMs') },
     ];
     await calls.txn({ do: changes, ...unset('else') }, call('waitMs'));
-    await all(
+    await Array.fromAsync(
       calls.range(
         { gte: 'u', ...unset('key prefix lt') },
         call('limit reverse keysOnly level onOmitted'),
@@ -269,7 +273,7 @@ it('an undefined option counts as left out, unless it guards a write', async () 
   }
   await client.session(call('ttlMs'));
   await client.live('u', utf8, unset('signal onError'));
-  await all(client.dump(call('endpoint level onOmitted')));
+  await Array.fromAsync(client.dump(call('endpoint level onOmitted')));
   await client.access.setRole('u', unset('read write admin backup metrics databases noFlush'));
   const queue = client.queue('u', json(), unset('keepMs'));
   await queue.add(1, call('id delayMs priority jobTimeoutMs'));
@@ -288,6 +292,9 @@ it('an undefined option counts as left out, unless it guards a write', async () 
 });
 
 it('close waits for a backup', async () => {
-  const [parts] = await Promise.all([all(client.backup()), client.close({ timeoutMs: 600_000 })]);
+  const [parts] = await Promise.all([
+    Array.fromAsync(client.backup()),
+    client.close({ timeoutMs: 600_000 }),
+  ]);
   expect(parts.at(-1)!.next).toBeUndefined();
 });

@@ -296,8 +296,7 @@ it('lists the jobs behind one that cannot be decoded, and names that one', async
   await client.queue('mixed', utf8).add('no JSON', { id: 'bad' });
   const queue = client.queue('mixed', json<Task>());
   await queue.add({ n: 1 });
-  const jobs = [];
-  for await (const job of queue.list()) jobs.push(job);
+  const jobs = await Array.fromAsync(queue.list());
   const [bad, good] = jobs;
   expect([bad!.id, good!.job]).toEqual(['bad', { n: 1 }]);
   expect(() => bad!.job).toThrow(/bad/);

@@ -101,8 +101,7 @@ it('deletes its own keys and no others', async () => {
 it('returns its keys in order', async () => {
   const numbers = cluster.client.space('numbers/', json<number>());
   for (const key of ['c', 'a', 'b']) await numbers.put(key, key.charCodeAt(0));
-  const found: [string, number][] = [];
-  for await (const { key, value } of numbers.range()) found.push([key, value]);
+  const found = await Array.fromAsync(numbers.range(), ({ key, value }) => [key, value]);
   expect(found).toEqual([
     ['a', 97],
     ['b', 98],

@@ -67,7 +67,7 @@ export async function damageRun(options: {
     await cluster.leader(REQUEST_TIMEOUT_MS);
     await run.all(options.count);
   } catch (thrown) {
-    run.problems.push(`the run ended: ${thrown instanceof Error ? thrown.message : thrown}`);
+    run.problems.push(`the run ended: ${Error.isError(thrown) ? thrown.message : thrown}`);
   } finally {
     await run.close();
     await cluster.destroy();

@@ -91,7 +91,7 @@ export async function faultRun(options: FaultRunOptions): Promise<FaultRunReport
     await cluster.processes.converged();
     contents = await contentsOf(cluster);
   } catch (thrown) {
-    problems.push(thrown instanceof Error ? (thrown.stack ?? thrown.message) : String(thrown));
+    problems.push(Error.isError(thrown) ? (thrown.stack ?? thrown.message) : String(thrown));
   } finally {
     // Clients that are still running would otherwise use the next cluster on these ports.
     await Promise.all([workload.stop(), ...[watchers, ...others].map((one) => one.close())]);

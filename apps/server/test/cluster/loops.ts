@@ -27,7 +27,7 @@ export class Loops {
     };
     this.#running.push(
       loop().catch((thrown: unknown) => {
-        this.#problems.push(thrown instanceof Error ? `${thrown.stack}` : `${thrown}`);
+        this.#problems.push(Error.isError(thrown) ? `${thrown.stack}` : `${thrown}`);
       }),
     );
   }

@@ -1,4 +1,4 @@
-import type { Client, KeyEntry, WatchEvent } from '@dle/client';
+import type { Client, WatchEvent } from '@dle/client';
 import { WatchedState } from '@dle/client/testing';
 import { isDleError, type Random, SeededRandom } from '@dle/common';
 import { anySignal, randomBelow } from '@dle/common/internal';
@@ -88,8 +88,7 @@ export class Watchers {
     await this.#watching;
     clearTimeout(late);
     for (const [{ name, prefix }, state] of this.#states) {
-      const found: KeyEntry[] = [];
-      for await (const entry of client.range({ prefix })) found.push(entry);
+      const found = await Array.fromAsync(client.range({ prefix }));
       const difference = state.differenceFrom(found);
       if (difference !== undefined) this.problems.push(`${name}: ${difference}`);
     }

@@ -192,8 +192,7 @@ it('shows the same locks and figures at each node', async () => {
   onTestFinished(close);
   const names = numbered(201, (at) => `lock/${1_000 + at}`);
   const [first] = await Promise.all(names.map((name) => client.lock(name)));
-  const listed: string[] = [];
-  for await (const { key } of client.locks()) listed.push(`${key}`);
+  const listed = await Array.fromAsync(client.locks(), ({ key }) => `${key}`);
   expect(listed).toEqual(names);
   const next = client.lock(names[0]!, { session: await client.session() });
   for (const url of urls) {

@@ -1,14 +1,14 @@
 // @module-tag long
 
 import { execFile } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, readdirSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { Client } from '@dle/client';
 import { silentLogger } from '@dle/common';
+import { temporaryFolder } from '@dle/common/test-support';
 import { LogStore } from '@dle/storage';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { beforeEach, expect, it, onTestFinished } from 'vitest';
 import { restoreBackup } from '../../src/cluster/backup/restore.js';
 import { createNode } from '../../src/index.js';
 import { freePorts } from '../../src/testing/process-cluster.js';
@@ -20,10 +20,9 @@ let root: string;
 let port: number;
 
 beforeEach(async () => {
-  root = mkdtempSync(join(tmpdir(), 'dle-nested-'));
+  root = temporaryFolder(onTestFinished);
   port = (await freePorts(1))[0]!;
 });
-afterEach(() => rmSync(root, { recursive: true }));
 
 /** Starts a node and counts one up. Returns the counter and the warnings of the node. */
 async function count(dataDir: string, id = 1) {

@@ -1,9 +1,11 @@
 /** Checks the files in `deploy` as far as possible without containers. */
+
 import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { temporaryFolder } from '@dle/common/test-support';
 import { expect, it, onTestFinished } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
 import { readConfiguration } from '../../src/cli/configuration.js';
@@ -125,8 +127,7 @@ it('the backup job ends before the next one, and has no secret of the nodes', ()
 it.each(['dle.service', 'Dockerfile'])(
   'the settings file takes precedence over the variables of %s',
   async (name) => {
-    const directory = mkdtempSync(join(tmpdir(), 'dle-deploy-'));
-    onTestFinished(() => rmSync(directory, { recursive: true }));
+    const directory = temporaryFolder(onTestFinished);
     const config = join(directory, 'dle.json');
     const given = { dataDir: '/big/disk', host: '127.0.0.1', http: 9101 };
     writeFileSync(config, JSON.stringify(given));
@@ -188,7 +189,7 @@ it.runIf(isInstalled('promtool'))(
   () => {
     const shown = execFileSync('promtool', ['check', 'rules', join(FOLDER, 'alerts.yaml')]);
     expect(shown.toString()).toContain('SUCCESS');
-    const cases = fileURLToPath(new URL('../http/alerts.yaml', import.meta.url));
+    const cases = join(import.meta.dirname, '../http/alerts.yaml');
     const { status, stdout, stderr } = spawnSync('promtool', ['test', 'rules', cases]);
     expect({ status, said: `${stdout}${stderr}` }).toMatchObject({ status: 0 });
   },

@@ -53,8 +53,10 @@ const OF_CLIENT: Record<string, Call<Client>> = {
     }
   },
   'a range of several pages': async (client) => {
-    const values = [];
-    for await (const { value } of client.range({ prefix: 'page/' }, PATIENT)) values.push(value);
+    const values = await Array.fromAsync(
+      client.range({ prefix: 'page/' }, PATIENT),
+      ({ value }) => value,
+    );
     expect(values.length).toBe(2);
     return values[1];
   },

@@ -1,10 +1,9 @@
 // @module-tag long
 
 import { randomBytes } from 'node:crypto';
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { existsSync, readFileSync } from 'node:fs';
 import { connect } from '@dle/client';
+import { temporaryFolder } from '@dle/common/test-support';
 import { LogStore, nativeStatus } from '@dle/storage';
 import { MappedValue } from '@dle/storage/internal';
 import { Redis } from 'ioredis';
@@ -17,8 +16,7 @@ import { eventually } from '../support/eventually.js';
 const VALUE = randomBytes(1_000_000);
 
 function newFolder(): string {
-  const folder = mkdtempSync(join(tmpdir(), 'dle-large-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const folder = temporaryFolder(onTestFinished);
   return folder;
 }
 

@@ -1,11 +1,9 @@
 // @module-tag long
 
 import { execFile } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { temporaryFolder } from '@dle/common/test-support';
 import { expect, it, onTestFinished } from 'vitest';
 import { freePorts } from '../../src/testing/process-cluster.js';
 
@@ -46,14 +44,13 @@ const PROGRAM = `
   process.exit();`;
 
 it('an answered Redis call needs no full garbage collection, at a leader or a follower', async () => {
-  const dataDir = mkdtempSync(join(tmpdir(), 'dle-old-'));
-  onTestFinished(() => rmSync(dataDir, { recursive: true }));
+  const dataDir = temporaryFolder(onTestFinished);
   const flags = ['--expose-gc', '--no-allocation-site-pretenuring', '--min-semi-space-size=16'];
   const settings = JSON.stringify([dataDir, await freePorts(4)]);
   const { stdout } = await promisify(execFile)(
     process.execPath,
     [...flags, '--input-type=module', '--eval', PROGRAM, settings],
-    { cwd: fileURLToPath(new URL('../..', import.meta.url)), timeout: 50_000 },
+    { cwd: join(import.meta.dirname, '../..'), timeout: 50_000 },
   );
   const bytes = stdout.trim().split('\n').map(Number);
   expect(bytes).toHaveLength(2);

@@ -1,9 +1,9 @@
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { Client } from '@dle/client';
+import { temporaryFolder } from '@dle/common/test-support';
 import { expect, it, onTestFinished } from 'vitest';
 import { createNode } from '../../src/index.js';
 
@@ -15,8 +15,7 @@ const PUTS = 10_000;
 const KEYS = 500;
 
 it('the memory of a node does not grow with completed puts, segments and compactions', async () => {
-  const dataDir = mkdtempSync(join(tmpdir(), 'dle-steady-'));
-  onTestFinished(() => rmSync(dataDir, { recursive: true }));
+  const dataDir = temporaryFolder(onTestFinished);
   const options = { dataDir, port: 0, segmentSize: 32 * 1024, logRetentionBytes: 0 };
   await using node = await createNode(options);
   await using client = new Client({}, { endpoints: [node.address] });

@@ -6,7 +6,6 @@ import { mkdirSync, mkdtempSync, rmdirSync, rmSync } from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { Redis } from 'ioredis';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { ProcessCluster } from '../../src/testing/index.js';
@@ -14,7 +13,7 @@ import { freePorts } from '../../src/testing/process-cluster.js';
 import { eventually, STEADY_ELECTION_MS } from '../support/eventually.js';
 import { createCgroup, entering, NO_CGROUP } from './cgroups.js';
 
-const PROGRAM = fileURLToPath(new URL('../../bin/dle-server.js', import.meta.url));
+const PROGRAM = join(import.meta.dirname, '../../bin/dle-server.js');
 const MIB = 1024 * 1024;
 const ADVICE =
   / has 512 MiB of memory, and the call needs at least \d+ MiB; the limit grows up to \d+ with 1920 MiB$/;

@@ -1,13 +1,12 @@
 // @module-tag long
 
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { connect as connectTls } from 'node:tls';
 import { Client } from '@dle/client';
 import { silentLogger } from '@dle/common';
+import { temporaryFolder } from '@dle/common/test-support';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { createNode } from '../../src/index.js';
 import { Certificates } from '../../src/testing/index.js';
@@ -19,8 +18,7 @@ const adminToken = 'the-token-of-an-administrator';
 
 /** Starts a node, and returns the uses of its three ports. */
 async function usesOfNode(hasTls: boolean): Promise<Round[]> {
-  const dataDir = mkdtempSync(join(tmpdir(), 'dle-steady-'));
-  onTestFinished(() => rmSync(dataDir, { recursive: true }));
+  const dataDir = temporaryFolder(onTestFinished);
   const files = new Certificates(dataDir);
   files.authority();
   files.make('node');

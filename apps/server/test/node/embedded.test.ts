@@ -1,11 +1,10 @@
 // @module-tag long
 
-import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { Client } from '@dle/client';
-import { refusingAddress } from '@dle/common/test-support';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { refusingAddress, temporaryFolder } from '@dle/common/test-support';
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { createNode } from '../../src/index.js';
 
 /** A single node with a short election timeout, so that it becomes the leader quickly. */
@@ -14,11 +13,7 @@ const ALONE = { port: 0, electionTimeoutMs: 100, heartbeatIntervalMs: 20 };
 let dataDir: string;
 
 beforeEach(() => {
-  dataDir = mkdtempSync(join(tmpdir(), 'dle-node-'));
-});
-
-afterEach(() => {
-  rmSync(dataDir, { recursive: true, force: true });
+  dataDir = temporaryFolder(onTestFinished);
 });
 
 describe('an embedded node', () => {

@@ -69,8 +69,7 @@ it('append overwrites no key, and keeps the order of the writes', async () => {
   const keys = names('', 40).map((n) => `log/${n.padStart(16, '0')}`);
   await client.txn({ do: keys.map((put) => ({ put, value: 'copied' })) });
   for (const value of ['a', 'b', 'c']) await client.txn({ do: [{ append: 'log/', value }] });
-  const values: string[] = [];
-  for await (const { value } of client.range({ prefix: 'log/' })) values.push(`${value}`);
+  const values = await Array.fromAsync(client.range({ prefix: 'log/' }), ({ value }) => `${value}`);
   expect(values.filter((value) => value !== 'copied')).toEqual(['a', 'b', 'c']);
   expect(values).toHaveLength(43);
 });
@@ -105,8 +104,7 @@ it('more jobs than one entry holds become due together, and start in order', asy
   await world.until('the jobs', () => started.length === jobs.length);
   expect(started).toEqual([...jobs.slice(1_190), ...jobs.slice(0, 1_190)]);
   await drained(queue);
-  const left: string[] = [];
-  for await (const { key } of client.range({ prefix: 'queue/' })) left.push(`${key}`);
+  const left = await Array.fromAsync(client.range({ prefix: 'queue/' }), ({ key }) => `${key}`);
   expect(left).toEqual([expect.stringContaining('/owner/')]);
 });
 
@@ -252,7 +250,6 @@ it('the leader leaves keys alone that only look like those of a queue', async ()
   );
   for (const key of keys) await client.put(key, 'mine');
   await world.sleep(2_000);
-  const left: string[] = [];
-  for await (const { key } of client.range({ prefix: 'queue/' })) left.push(`${key}`);
+  const left = await Array.fromAsync(client.range({ prefix: 'queue/' }), ({ key }) => `${key}`);
   expect([left, await client.queues()]).toEqual([keys, []]);
 });

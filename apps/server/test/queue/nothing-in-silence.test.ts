@@ -97,8 +97,7 @@ it('a failed job names the causes of its error', async () => {
   for (const text of Object.keys(thrown)) await queue.add(text);
   await queue.work((text) => Promise.reject(thrown[text]), { tries: 1, ...QUIET });
   await drained(queue);
-  const errors: unknown[] = [];
-  for await (const { error } of queue.list()) errors.push(error);
+  const errors = await Array.fromAsync(queue.list(), ({ error }) => error);
   expect(errors).toEqual(Object.keys(thrown));
 });
 

@@ -24,9 +24,7 @@ export function application(cluster: VirtualCluster): Application {
 
 /** Returns `state job tries` for each job. */
 export async function listed(queue: Queue<string>, only?: JobState): Promise<string[]> {
-  const jobs: string[] = [];
-  for await (const { state, job, tries } of queue.list(only)) jobs.push(`${state} ${job} ${tries}`);
-  return jobs;
+  return Array.fromAsync(queue.list(only), ({ state, job, tries }) => `${state} ${job} ${tries}`);
 }
 
 export function drained(queue: Queue<string>, timeoutMs?: number): Promise<boolean> {
@@ -44,7 +42,9 @@ export function forever(): Promise<never> {
 
 /** Does what `dle dump` and `dle load` do: keys lose their revisions, times to live and sessions. */
 export async function dump(client: Client): Promise<(to: Client) => Promise<unknown>> {
-  const pairs: [Uint8Array, Uint8Array][] = [];
-  for await (const { key, value } of client.dump()) pairs.push([key.slice(), value.slice()]);
+  const pairs = await Array.fromAsync(
+    client.dump(),
+    ({ key, value }) => [key.slice(), value.slice()] as const,
+  );
   return (to) => Promise.all(pairs.map(([key, value]) => to.put(key, value)));
 }

@@ -190,8 +190,9 @@ describe('clients of dle', () => {
     for (let at = 0; at < 20; at++) pipeline.rpush(`list/${at}`, 'a').sadd(`set/${at}`, 'a');
     await pipeline.select(4).set('other', 1).exec();
     const onOmitted = vi.fn();
-    const keys: string[] = [];
-    for await (const { key } of cluster.client.dump({ onOmitted })) keys.push(String(key));
+    const keys = await Array.fromAsync(cluster.client.dump({ onOmitted }), ({ key }) =>
+      String(key),
+    );
     expect(keys).toEqual(Object.keys(strings));
     expect(onOmitted.mock.calls).toEqual([[{ collections: 40, otherKeys: 1 }]]);
   });

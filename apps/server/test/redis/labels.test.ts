@@ -70,8 +70,7 @@ describe.each(Object.keys(WRITES))('the label %s', (label) => {
     await redis.del('k/a');
     await WRITES[label]!(redis);
     const { revision: until } = await space.put('b', label);
-    const labels: unknown[] = [];
-    for await (const entry of client.range({ prefix: 'k/' })) labels.push(entry.label);
+    const labels = await Array.fromAsync(client.range({ prefix: 'k/' }), (entry) => entry.label);
     expect(labels).toEqual([label, undefined]);
     const changes: Change[] = [];
     for await (const event of client.watch({ prefix: 'k/' }, { after: 0, until }))

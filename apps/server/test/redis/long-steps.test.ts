@@ -1,9 +1,8 @@
 // @module-tag long
 
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { readFileSync } from 'node:fs';
 import { Client } from '@dle/client';
+import { temporaryFolder } from '@dle/common/test-support';
 import { Redis, type RedisOptions } from 'ioredis';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import {
@@ -43,8 +42,7 @@ async function start(stepTimeoutMs: number, options: ProcessClusterOptions) {
 it('with TLS and renewed certificates, clients wait for a long script and keep their locks', {
   timeout: 120_000,
 }, async () => {
-  const directory = mkdtempSync(join(tmpdir(), 'dle-long-steps-'));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const directory = temporaryFolder(onTestFinished);
   const files = new Certificates(directory);
   const textOf = (file: string): string => readFileSync(files.path(file), 'utf8');
   for (const name of ['old', 'new']) files.authority(name);

@@ -246,8 +246,7 @@ it('a string above 8 MiB is a label to native calls, and its earlier values stay
   expect(await redis.getrange('k', 0, 3)).toBe('Bext');
   await redis.setbit('sparse', 200_000, 1);
   const onOmitted = vi.fn();
-  const dumped: string[] = [];
-  for await (const { value } of client.dump({ onOmitted })) dumped.push(hashOf(value));
+  const dumped = await Array.fromAsync(client.dump({ onOmitted }), ({ value }) => hashOf(value));
   expect(dumped).toEqual([hashOf(await redis.getBuffer('sparse'))]);
   expect(onOmitted.mock.calls).toEqual([[{ collections: 1, otherKeys: 0 }]]);
   await redis.rename('k', 'moved');

@@ -69,8 +69,10 @@ it('each new expiry is a revision, and the move of a deadline record is none', a
   await redis.watch('k');
   expect((await writtenBy(cluster, () => world.sleep(4_000))).deadlines).toBe(2);
   expect(await redis.multi().get('k').exec()).toEqual([[null, LARGE]]);
-  const listed = [];
-  for await (const entry of client.range({})) listed.push([entry.revision, entry.value?.length]);
+  const listed = await Array.fromAsync(client.range({}), (entry) => [
+    entry.revision,
+    entry.value?.length,
+  ]);
   expect(listed).toEqual([[revision, LARGE.length]]);
 
   const watch = async () => {

@@ -1,10 +1,9 @@
 // @module-tag long
 
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDleError } from '@dle/common';
+import { temporaryFolder } from '@dle/common/test-support';
 import { Redis } from 'ioredis';
 import { expect, it, onTestFinished } from 'vitest';
 import { Certificates, ProcessCluster } from '../../src/testing/index.js';
@@ -16,8 +15,7 @@ const OPTIONS = { timeout: 3 * PATIENCE_MS };
 
 /** Starts a cluster that requires TLS and tokens. Its clients have the keys `own/`. */
 async function start() {
-  const directory = mkdtempSync(join(tmpdir(), 'dle-chunks-'));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const directory = temporaryFolder(onTestFinished);
   const files = new Certificates(directory);
   files.authority();
   files.make('node');

@@ -13,9 +13,7 @@ onVirtualTime();
 const OFTEN = { snapshotAfterBytes: 750 };
 
 async function dumpOf(client: Client): Promise<Pair[]> {
-  const pairs: Pair[] = [];
-  for await (const pair of client.dump()) pairs.push(pair);
-  return pairs;
+  return Array.fromAsync(client.dump());
 }
 
 async function load(client: Client, pairs: readonly Pair[]): Promise<void> {

@@ -50,7 +50,7 @@ export class StoredList extends List {
   }
 
   isFatal(error: unknown): boolean {
-    return error instanceof Error && error.message === 'disk full';
+    return Error.isError(error) && error.message === 'disk full';
   }
 }
 

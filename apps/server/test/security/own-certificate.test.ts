@@ -1,13 +1,11 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { readFileSync } from 'node:fs';
+import { temporaryFolder } from '@dle/common/test-support';
 import { expect, it, onTestFinished } from 'vitest';
 import { certificateDefect, readCertificates } from '../../src/base/security/certificates.js';
 import { Certificates } from '../../src/testing/index.js';
 
 it('a node does not warn about another spelling of the name in its certificate', () => {
-  const root = mkdtempSync(join(tmpdir(), 'dle-names-'));
-  onTestFinished(() => rmSync(root, { recursive: true }));
+  const root = temporaryFolder(onTestFinished);
   const files = new Certificates(root);
   files.authority();
   files.make('node', { names: 'DNS:node1.dle.example,DNS:*.all.example,IP:10.0.0.1' });

@@ -9,7 +9,7 @@ function itemsOf(...chunks: (number | Error)[][]) {
       for (const chunk of chunks) {
         const next = (): number | undefined => {
           const item = chunk.shift();
-          if (item instanceof Error) throw item;
+          if (Error.isError(item)) throw item;
           return item;
         };
         yield { next };

@@ -1,10 +1,10 @@
 import { type ChildProcess, spawn } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { vi } from 'vitest';
 import { run } from '../../src/cli/run.js';
 
 /** The built command, as users start it. */
-const DLE = fileURLToPath(new URL('../../bin/dle.js', import.meta.url));
+const DLE = join(import.meta.dirname, '../../bin/dle.js');
 
 export interface Outcome {
   readonly code: number | null;

@@ -1,11 +1,8 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { temporaryFolder } from '@dle/common/test-support';
 import { onTestFinished } from 'vitest';
 
 /** Creates a directory that is removed at the end of the test. */
 export function temporaryDirectory(): string {
-  const path = mkdtempSync(join(tmpdir(), 'dle-client-'));
-  onTestFinished(() => rmSync(path, { recursive: true, force: true }));
+  const path = temporaryFolder(onTestFinished);
   return path;
 }

@@ -186,9 +186,7 @@ it('the first state of an empty range has no keys', async () => {
 
 describe('a watch with `until`', () => {
   async function eventsOf(events: AsyncIterable<WatchEvent>): Promise<string[]> {
-    const found: string[] = [];
-    for await (const { revision, changes } of events) found.push(`${revision}:${changes.length}`);
-    return found;
+    return Array.fromAsync(events, ({ revision, changes }) => `${revision}:${changes.length}`);
   }
 
   it('ends at this revision, even if the last changes are those of other keys', async () => {

@@ -31,7 +31,7 @@ test('peers that never read stay below the shared limit and are closed first', a
     const request = encodeFrame(FrameKind.request, id, { length: 4 * MIB });
     for (const peer of peers) peer.say(request);
   }
-  // From Node 22 on, the last write of a closed socket fails, and its bytes never count as sent.
+  // The last write of a closed socket fails, and its bytes never count as sent.
   const open = () => rpcs.filter((rpc) => rpc.closedReason === undefined);
   const held = (): number => open().reduce((sum, rpc) => sum + rpc.bufferedBytes, 0);
   await until(() => held() > 12 * MIB);

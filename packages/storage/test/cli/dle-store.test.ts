@@ -1,10 +1,10 @@
 // @module-tag long
 
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { temporaryFolder } from '@dle/common/test-support';
+import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { LogStore } from '../../src/index.js';
 import { endOf, runHere, runProcess, startProgram } from '../support/program.js';
 
@@ -12,11 +12,9 @@ let scratch: string;
 let directory: string;
 
 beforeEach(() => {
-  scratch = mkdtempSync(join(tmpdir(), 'dle-cli-'));
+  scratch = temporaryFolder(onTestFinished);
   directory = join(scratch, 'store');
 });
-
-afterEach(() => rmSync(scratch, { recursive: true, force: true }));
 
 const run = (...words: string[]) => runHere([directory, ...words]);
 

@@ -1,21 +1,17 @@
 // @module-tag long
 
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { rounds } from '@dle/common/test-support';
+import { rounds, temporaryFolder } from '@dle/common/test-support';
 import * as fc from 'fast-check';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { LogStore } from '../../src/index.js';
 import { OPTIONS } from '../support/compacting.js';
 
 let root: string;
 
-beforeEach(async () => {
-  root = await mkdtemp(join(tmpdir(), 'dle-live-'));
+beforeEach(() => {
+  root = temporaryFolder(onTestFinished);
 });
-
-afterEach(() => rm(root, { recursive: true }));
 
 const KEYS = Array.from({ length: 40 }, (_, n) => `${n}`.repeat(1 + (n % 7) * (n % 5)));
 

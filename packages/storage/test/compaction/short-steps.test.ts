@@ -1,9 +1,7 @@
 // @module-tag long
 
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { systemClock } from '@dle/common';
+import { temporaryFolder } from '@dle/common/test-support';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { CompactionJob } from '../../src/compaction/compaction-job.js';
 import type { CompactionHost, CompactionOrder } from '../../src/compaction/compaction-order.js';
@@ -18,8 +16,7 @@ const SEGMENT = 16 * 1024 * 1024;
 it.runIf(nativeStatus().loaded)(
   'a job that shares its thread with requests copies and writes little between two pauses',
   async () => {
-    const directory = await mkdtemp(join(tmpdir(), 'dle-steps-'));
-    onTestFinished(() => rm(directory, { recursive: true }));
+    const directory = temporaryFolder(onTestFinished);
     const compaction = { automatic: false };
     const store = await LogStore.open(directory, { segmentSize: SEGMENT, compaction });
     const sessionOf = (n: number) => `${n * 7_919} ${'{"cookie":true}'.padEnd(200, `${n}.`)}`;

@@ -1,8 +1,6 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { rounds } from '@dle/common/test-support';
+import { rounds, temporaryFolder } from '@dle/common/test-support';
 import * as fc from 'fast-check';
 import { expect, it, onTestFinished } from 'vitest';
 import { decodeBlock } from '../../src/compression/lz4-decode.js';
@@ -53,8 +51,7 @@ it('a block decodes to its input', async () => {
 const hasLiblz4 = spawnSync('cc', ['-E', '-'], { input: '#include <lz4hc.h>' }).status === 0;
 
 it.skipIf(!hasLiblz4)("liblz4 and dle read each other's blocks (needs liblz4-dev)", async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'dle-lz4-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const folder = temporaryFolder(onTestFinished);
   const program = join(folder, 'liblz4');
   execFileSync('cc', [join(import.meta.dirname, '../support/liblz4.c'), '-llz4', '-o', program]);
   const check = (known: Uint8Array, input: Uint8Array): void => {

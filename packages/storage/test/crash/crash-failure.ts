@@ -7,7 +7,7 @@ export class CrashFailure extends Error {
   readonly what: string;
 
   constructor(seed: number, lines: readonly string[], cause: unknown) {
-    const what = cause instanceof Error ? cause.message : String(cause);
+    const what = Error.isError(cause) ? cause.message : String(cause);
     const skipped = Math.max(0, lines.length - SHOWN_LINES);
     const text = [
       `seed ${seed}: ${what}`,

@@ -1,9 +1,9 @@
-import { mkdtemp, open, readdir, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { open, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { crc32, SeededRandom } from '@dle/common';
 import { randomBelow } from '@dle/common/internal';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { temporaryFolder } from '@dle/common/test-support';
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { LogStore } from '../../src/index.js';
 
 const OPTIONS = {
@@ -14,11 +14,9 @@ const OPTIONS = {
 
 let directory: string;
 
-beforeEach(async () => {
-  directory = await mkdtemp(join(tmpdir(), 'dle-compaction-'));
+beforeEach(() => {
+  directory = temporaryFolder(onTestFinished);
 });
-
-afterEach(() => rm(directory, { recursive: true }));
 
 /**
  * Writes and deletes few keys again and again. Some values are larger than a read of the

@@ -1,9 +1,9 @@
 import { spawnSync } from 'node:child_process';
 import { closeSync, openSync, statSync, symlinkSync } from 'node:fs';
-import { mkdtemp, rm } from 'node:fs/promises';
 import { constants, tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { temporaryFolder } from '@dle/common/test-support';
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { nativeStatus } from '../../src/index.js';
 import { NodeVfs } from '../../src/internal.js';
 import { nativeBinding } from '../../src/native/native.js';
@@ -13,11 +13,9 @@ const vfs = new NodeVfs();
 
 let directory: string;
 
-beforeEach(async () => {
-  directory = await mkdtemp(join(tmpdir(), 'dle-files-'));
+beforeEach(() => {
+  directory = temporaryFolder(onTestFinished);
 });
-
-afterEach(() => rm(directory, { recursive: true }));
 
 describe('preallocation', () => {
   it('allocates blocks on the disk', async () => {

@@ -4,12 +4,11 @@ import { randomBytes } from 'node:crypto';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { LogStore, nativeStatus } from '../../src/index.js';
 import { hasContainers } from '../support/child.js';
 
-const SCRIPT = fileURLToPath(new URL('../support/foreign-reader.mjs', import.meta.url));
+const SCRIPT = join(import.meta.dirname, '../support/foreign-reader.mjs');
 const KEYS = 400;
 const MOUNT = 'mount -t overlay overlay -o lowerdir=lower:empty merged';
 

@@ -1,12 +1,11 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync } from 'node:fs';
-import { cp, mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { cp, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { crc32 as zlibCrc32 } from 'node:zlib';
 import { crc32Between } from '@dle/common/internal';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { temporaryFolder } from '@dle/common/test-support';
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { nativeStatus } from '../../src/index.js';
 import { NativeLoading, nativeBinding } from '../../src/native/native.js';
 import { NATIVE_VERSION } from '../../src/native/native-binding.js';
@@ -17,11 +16,9 @@ const MODE = process.env.DLE_NATIVE;
 
 let directory: string;
 
-beforeEach(async () => {
-  directory = await mkdtemp(join(tmpdir(), 'dle-native-'));
+beforeEach(() => {
+  directory = temporaryFolder(onTestFinished);
 });
-
-afterEach(() => rm(directory, { recursive: true }));
 
 /** Why a binary is not loaded from `directory`, and what to do. */
 function missing(): string {
@@ -96,7 +93,7 @@ describe('loading the addon', () => {
 
 describe('building the addon', () => {
   it('says what to install if there is no compiler, and fails only if the addon is required', async () => {
-    const sources = fileURLToPath(new URL('../../native', import.meta.url));
+    const sources = join(import.meta.dirname, '../../native');
     await cp(sources, join(directory, 'native'), { recursive: true });
     const build = (...flags: string[]) =>
       spawnSync(process.execPath, [join(directory, 'native/build.mjs'), ...flags], {
@@ -117,9 +114,9 @@ describe('building the addon', () => {
     ['a warning', 'int one(void) { int unused; return 1; }', true],
   ])('fails at %s only in a strict build (needs a C compiler)', async (_, source, isBuilt) => {
     const script = join(directory, 'native/build.mjs');
-    await cp(fileURLToPath(new URL('../../native/build.mjs', import.meta.url)), script);
+    await cp(join(import.meta.dirname, '../../native/build.mjs'), script);
     await writeFile(join(directory, 'native/one.c'), `${source}\n`);
-    const NODE_PATH = fileURLToPath(new URL('../../../../node_modules', import.meta.url));
+    const NODE_PATH = join(import.meta.dirname, '../../../../node_modules');
     const build = (DLE_STRICT_BUILD: string) =>
       spawnSync(process.execPath, [script, '--if-possible'], {
         env: { ...process.env, CI: 'true', NODE_PATH, DLE_STRICT_BUILD },

@@ -4,7 +4,6 @@ import { cp, mkdir, mkdtemp, rm, symlink } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { LogStore, nativeStatus } from '../../src/index.js';
 import { Child } from '../support/child.js';
@@ -17,13 +16,13 @@ import {
   run,
 } from '../support/other-runtimes.js';
 
-/** The oldest glibc that Node 20 supports. */
+/** The oldest glibc that Node 26 supports. */
 const OLDEST_GLIBC = 28;
 /** The functions of Node-API 8, the version in native/dle.h. */
 const NODE_API = Object.values<string>(
   createRequire(import.meta.url)('node-api-headers').symbols.v8,
 ).flat();
-const PACKAGE = fileURLToPath(new URL('../..', import.meta.url));
+const PACKAGE = join(import.meta.dirname, '../..');
 const MINUTES = 60_000;
 
 const possible = nativeStatus().loaded && canRunOthers();

@@ -1,12 +1,10 @@
 // @module-tag long
 
 import { once } from 'node:events';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
-import { rounds } from '@dle/common/test-support';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { rounds, temporaryFolder } from '@dle/common/test-support';
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { LogStore, nativeStatus } from '../../src/index.js';
 import { Child } from '../support/child.js';
 import { expectReads } from '../support/read-forms.js';
@@ -18,11 +16,9 @@ const ROUNDS = 1 + rounds(1);
 
 let directory: string;
 
-beforeEach(async () => {
-  directory = await mkdtemp(join(tmpdir(), 'dle-readers-'));
+beforeEach(() => {
+  directory = temporaryFolder(onTestFinished);
 });
-
-afterEach(() => rm(directory, { recursive: true }));
 
 async function expectWhole(place: string): Promise<void> {
   const store = await LogStore.open(place);

@@ -2,13 +2,10 @@
 
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { Worker } from 'node:worker_threads';
-import { rounds } from '@dle/common/test-support';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { rounds, temporaryFolder } from '@dle/common/test-support';
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { LogStore, nativeStatus } from '../../src/index.js';
 import { Child } from '../support/child.js';
 
@@ -19,11 +16,9 @@ const ROUNDS = 1 + rounds(1);
 
 let directory: string;
 
-beforeEach(async () => {
-  directory = await mkdtemp(join(tmpdir(), 'dle-threads-'));
+beforeEach(() => {
+  directory = temporaryFolder(onTestFinished);
 });
-
-afterEach(() => rm(directory, { recursive: true }));
 
 /**
  * Starts a worker thread that writes to the store in `place`. Returns its first message as well.
@@ -43,7 +38,7 @@ async function expectIntact(place: string): Promise<void> {
 it.runIf(process.platform === 'linux')(
   'ends its idle background thread, and starts it again',
   () => {
-    const program = fileURLToPath(new URL('../support/idle-thread.mjs', import.meta.url));
+    const program = join(import.meta.dirname, '../support/idle-thread.mjs');
     const options = { encoding: 'utf8', timeout: 120_000 } as const;
     expect(execFileSync(process.execPath, [program, directory], options)).toBe('1,1 third\n');
   },
@@ -53,14 +48,14 @@ it.runIf(process.platform === 'linux').each([
   [6_000, 0],
   [1, 1],
 ])('with %i ms or more for a small segment, compaction starts %i threads', (segmentMs, threads) => {
-  const program = fileURLToPath(new URL('../support/slow-store.mjs', import.meta.url));
+  const program = join(import.meta.dirname, '../support/slow-store.mjs');
   const options = { encoding: 'utf8', timeout: 20_000 } as const;
   const said = execFileSync(process.execPath, [program, directory, `${segmentMs}`], options);
   expect(said).toBe(`${threads} third\n`);
 });
 
 it('the background thread collects its buffers if the program exposes the collector', () => {
-  const program = fileURLToPath(new URL('../support/old-buffers.mjs', import.meta.url));
+  const program = join(import.meta.dirname, '../support/old-buffers.mjs');
   const options = { encoding: 'utf8', timeout: 60_000 } as const;
   const mostMib = Number(execFileSync(process.execPath, ['--expose-gc', program], options));
   expect(mostMib).toBeGreaterThan(2);

@@ -2,11 +2,10 @@
 
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
-import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { temporaryFolder } from '@dle/common/test-support';
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { LogStore, nativeStatus } from '../../src/index.js';
 import { Child } from '../support/child.js';
 import { expectReads } from '../support/read-forms.js';
@@ -16,11 +15,9 @@ const hasViews = nativeStatus().loaded && process.platform === 'linux';
 
 let directory: string;
 
-beforeEach(async () => {
-  directory = await mkdtemp(join(tmpdir(), 'dle-views-'));
+beforeEach(() => {
+  directory = temporaryFolder(onTestFinished);
 });
-
-afterEach(() => rm(directory, { recursive: true }));
 
 describe('a view of a value', () => {
   it('stays valid after its key is deleted and its store is closed and garbage-collected', async () => {
@@ -30,7 +27,7 @@ describe('a view of a value', () => {
   });
 
   it.runIf(nativeStatus().loaded && canTrace())('lets another thread free its deleted file', () => {
-    const script = fileURLToPath(new URL('../support/view-dropper.mjs', import.meta.url));
+    const script = join(import.meta.dirname, '../support/view-dropper.mjs');
     const trace = join(directory, 'trace');
     const node = [process.execPath, '--expose-gc', script, join(directory, 'store')];
     const words = ['-f', '-o', trace, '-s', '64', '-e', 'trace=munmap,write', ...node];
@@ -82,7 +79,7 @@ it.runIf(hasViews)(
   () => {
     const program = join(directory, 'shared-map');
     const sources = ['test/support/shared-map.c', 'native/map.c', 'native/cache-probe.c'];
-    const cwd = fileURLToPath(new URL('../..', import.meta.url));
+    const cwd = join(import.meta.dirname, '../..');
     execFileSync('cc', ['-U__linux__', '-Wall', '-Werror', '-o', program, ...sources], { cwd });
     const file = join(directory, 'file');
     writeFileSync(file, 'bytes');

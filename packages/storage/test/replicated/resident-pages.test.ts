@@ -1,7 +1,6 @@
-import { mkdtemp, readFile, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { readFile } from 'node:fs/promises';
 import { systemClock, toBytes } from '@dle/common';
+import { temporaryFolder } from '@dle/common/test-support';
 import { expect, it, onTestFinished } from 'vitest';
 import { LogStore, nativeStatus } from '../../src/index.js';
 import { EntryBatchBuilder } from '../../src/internal.js';
@@ -20,8 +19,7 @@ async function residentBytes(directory: string): Promise<number> {
 it.runIf(process.platform === 'linux' && nativeStatus().loaded)(
   'the overwritten part of the log does not count as memory (needs the native addon)',
   async () => {
-    const directory = await mkdtemp(join(tmpdir(), 'dle-resident-'));
-    onTestFinished(() => rm(directory, { recursive: true }));
+    const directory = temporaryFolder(onTestFinished);
     await using store = await LogStore.open(directory, { replicated: true, segmentSize: 2 * MIB });
     const write = async (index: number, keys: readonly string[]): Promise<void> => {
       const builder = new EntryBatchBuilder(index, 1);
@@ -47,8 +45,7 @@ it.runIf(process.platform === 'linux' && nativeStatus().loaded)(
 it.runIf(process.platform === 'linux' && nativeStatus().loaded)(
   'what a small store has read some seconds ago does not count as memory (needs the native addon)',
   async () => {
-    const directory = await mkdtemp(join(tmpdir(), 'dle-resident-'));
-    onTestFinished(() => rm(directory, { recursive: true }));
+    const directory = temporaryFolder(onTestFinished);
     let now = 0;
     const clock = { ...systemClock, now: () => now };
     await using store = await LogStore.open(directory, { replicated: true }, { clock });

@@ -175,8 +175,7 @@ async function expectRange(
   expect(shown(found)).toEqual(shown(expected));
   expect(await store.keys(options).all()).toHaveLength(expected.length);
   expect(await store.count(options)).toBe(expected.length);
-  const values = [];
-  for await (const value of store.values(options)) values.push(value);
+  const values = await Array.fromAsync(store.values(options));
   expect(values.map((value) => Buffer.from(value))).toEqual(
     expected.map(([, value]) => Buffer.from(value)),
   );

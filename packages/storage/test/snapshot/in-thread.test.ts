@@ -5,7 +5,6 @@ import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { SeededRandom, toBytes } from '@dle/common';
 import { EMPTY_BYTES } from '@dle/common/internal';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
@@ -141,7 +140,7 @@ it('a read that has begun ends well if the export and the store are closed', asy
 });
 
 it('an import continues after its process was killed', async () => {
-  const program = fileURLToPath(new URL('../support/importing.mjs', import.meta.url));
+  const program = join(import.meta.dirname, '../support/importing.mjs');
   const target = join(root, 'killed');
   const starts: string[] = [];
   for (const chunks of ['3', '4', 'all']) {

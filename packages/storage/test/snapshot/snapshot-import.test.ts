@@ -1,10 +1,10 @@
 // @module-tag long
 
-import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { toBytes } from '@dle/common';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { temporaryFolder } from '@dle/common/test-support';
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { type Floor, LogStore, type LogStoreOptions } from '../../src/index.js';
 import { EntryBatchBuilder } from '../../src/internal.js';
 import type { SnapshotExport } from '../../src/snapshot/snapshot-export.js';
@@ -340,10 +340,9 @@ describe('the snapshot of a replicated store', () => {
 
 describe('on a real file system', () => {
   let directory: string;
-  beforeEach(async () => {
-    directory = await mkdtemp(join(tmpdir(), 'dle-snapshot-'));
+  beforeEach(() => {
+    directory = temporaryFolder(onTestFinished);
   });
-  afterEach(() => rm(directory, { recursive: true }));
 
   it('a snapshot replaces a store', async () => {
     const member = await source();

@@ -1,9 +1,8 @@
 import { closeSync, openSync, readdirSync, readFileSync, writeSync } from 'node:fs';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { isDleError } from '@dle/common';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { temporaryFolder } from '@dle/common/test-support';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { LogStore } from '../../src/index.js';
 import { expectReads, READ_FORMS } from '../support/read-forms.js';
 
@@ -17,7 +16,7 @@ let store: LogStore;
 let file: string;
 
 beforeEach(async () => {
-  directory = await mkdtemp(join(tmpdir(), 'dle-damaged-'));
+  directory = temporaryFolder(onTestFinished);
   store = await LogStore.open(directory);
   for (const key of KEYS) await store.put(key, contentOf(key));
   const name = readdirSync(directory).find((name) => name.endsWith('.segment'))!;
@@ -26,7 +25,6 @@ beforeEach(async () => {
 
 afterEach(async () => {
   await store.close();
-  await rm(directory, { recursive: true });
 });
 
 /** Changes a bit in the file while the store is open. */

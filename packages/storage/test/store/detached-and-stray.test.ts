@@ -1,15 +1,12 @@
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { temporaryFolder } from '@dle/common/test-support';
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { LogStore, nativeStatus } from '../../src/index.js';
 import { expectReads } from '../support/read-forms.js';
 
 let directory: string;
-beforeEach(async () => {
-  directory = await mkdtemp(join(tmpdir(), 'dle-late-'));
+beforeEach(() => {
+  directory = temporaryFolder(onTestFinished);
 });
-afterEach(() => rm(directory, { recursive: true }));
 
 describe.runIf(nativeStatus().loaded && process.platform === 'linux')(
   'an accidental write into a view (needs a C compiler)',

@@ -1,7 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { temporaryFolder } from '@dle/common/test-support';
 import { expect, it, onTestFinished } from 'vitest';
 import { LogStore, nativeStatus } from '../../src/index.js';
 
@@ -11,8 +9,7 @@ it.runIf(nativeStatus().loaded && process.platform === 'linux')(
   'views of a large segment copy nothing, and have no buffer that starts a full collection (needs a C compiler)',
   { tags: 'long' },
   async () => {
-    const directory = await mkdtemp(join(tmpdir(), 'dle-views-'));
-    onTestFinished(() => rm(directory, { recursive: true }));
+    const directory = temporaryFolder(onTestFinished);
     await using store = await LogStore.open(directory);
     // One entry gets one segment. The third value has the largest size, and begins near 16 MiB.
     const values = [8, 7.999, 8, 0.001, 8, 8, 8, 1].map((mib) => randomBytes(Math.ceil(mib * MIB)));

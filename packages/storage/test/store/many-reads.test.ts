@@ -1,11 +1,8 @@
 // @module-tag long
 
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { rounds } from '@dle/common/test-support';
+import { rounds, temporaryFolder } from '@dle/common/test-support';
 import * as fc from 'fast-check';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { json, LogStore } from '../../src/index.js';
 import { boundMethods, overrideVfs } from '../../src/test-support/override-vfs.js';
 import type { VfsFile } from '../../src/vfs/vfs.js';
@@ -20,13 +17,12 @@ let directory: string;
 let store: LogStore;
 
 beforeEach(async () => {
-  directory = await mkdtemp(join(tmpdir(), 'dle-many-'));
+  directory = temporaryFolder(onTestFinished);
   store = await LogStore.open(directory, { segmentSize: 65_536, durability: 'none' });
 });
 
 afterEach(async () => {
   await store.close();
-  await rm(directory, { recursive: true });
 });
 
 const TARGET = new Uint8Array(8 * 1024 * 1024);

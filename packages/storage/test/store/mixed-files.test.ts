@@ -1,21 +1,20 @@
 // @module-tag long
 
-import { cp, mkdtemp, readdir, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { cp, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { temporaryFolder } from '@dle/common/test-support';
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { LogStore } from '../../src/index.js';
 import { Child } from '../support/child.js';
 
 let root: string;
 let data: string;
 let copy: string;
-beforeEach(async () => {
-  root = await mkdtemp(join(tmpdir(), 'dle-mixed-'));
+beforeEach(() => {
+  root = temporaryFolder(onTestFinished);
   data = join(root, 'data');
   copy = join(root, 'copy');
 });
-afterEach(() => rm(root, { recursive: true }));
 
 const options = { segmentSize: 65_536, compaction: { automatic: false } };
 

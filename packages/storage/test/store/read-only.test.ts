@@ -1,13 +1,11 @@
 // @module-tag long
 
 import { spawnSync } from 'node:child_process';
-import { chmodSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { chmodSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { crc32 } from '@dle/common';
-import { testSeeds } from '@dle/common/test-support';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { temporaryFolder, testSeeds } from '@dle/common/test-support';
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { LogStore } from '../../src/index.js';
 import { Child } from '../support/child.js';
 import { DIRECTORY, Machine } from '../support/logs.js';
@@ -17,10 +15,8 @@ import { WriteModel } from '../support/write-model.js';
 let root: string;
 
 beforeEach(() => {
-  root = mkdtempSync(join(tmpdir(), 'dle-read-'));
+  root = temporaryFolder(onTestFinished);
 });
-
-afterEach(() => rmSync(root, { recursive: true }));
 
 /** Returns all names in the directory with the content and time of each file. */
 function contentOf(directory: string): object[] {
@@ -162,7 +158,7 @@ describe('a read-only store', () => {
 
   it('can be on a read-only disk, also for the commands that read', async () => {
     await fill(root);
-    const program = fileURLToPath(new URL('../../bin/dle-store.js', import.meta.url));
+    const program = join(import.meta.dirname, '../../bin/dle-store.js');
     const within = `mount --bind "$0" "$0" && mount -o remount,ro,bind "$0" && exec "$@"`;
     const words = [process.execPath, program, root, 'scan', '--show', 'count'];
     const { stdout, stderr } = spawnSync('unshare', [

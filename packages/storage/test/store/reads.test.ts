@@ -1,7 +1,5 @@
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { temporaryFolder } from '@dle/common/test-support';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { LogStore } from '../../src/index.js';
 import { expectReads, READ_FORMS } from '../support/read-forms.js';
 
@@ -17,7 +15,7 @@ let directory: string;
 let store: LogStore;
 
 beforeEach(async () => {
-  directory = await mkdtemp(join(tmpdir(), 'dle-reads-'));
+  directory = temporaryFolder(onTestFinished);
   store = await LogStore.open(directory);
   await store.batch([
     { type: 'put', key: KEY, value: VALUE },
@@ -27,7 +25,6 @@ beforeEach(async () => {
 
 afterEach(async () => {
   await store.close();
-  await rm(directory, { recursive: true });
 });
 
 describe('getInto', () => {

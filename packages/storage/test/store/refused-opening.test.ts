@@ -1,8 +1,9 @@
-import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { hostname, tmpdir } from 'node:os';
+import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
+import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { temporaryFolder } from '@dle/common/test-support';
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { type DleError, LogStore } from '../../src/index.js';
 import { Child } from '../support/child.js';
 import { textOf } from '../support/stores.js';
@@ -10,10 +11,8 @@ import { textOf } from '../support/stores.js';
 let root: string;
 
 beforeEach(() => {
-  root = mkdtempSync(join(tmpdir(), 'dle-opening-'));
+  root = temporaryFolder(onTestFinished);
 });
-
-afterEach(() => rmSync(root, { recursive: true, force: true }));
 
 /** Returns the message of a call that fails. */
 async function refusal(call: Promise<unknown>): Promise<string> {

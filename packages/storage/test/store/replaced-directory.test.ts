@@ -1,18 +1,17 @@
 // @module-tag long
 
-import { cp, mkdir, mkdtemp, readdir, readFile, rename, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { cp, mkdir, readdir, readFile, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { temporaryFolder } from '@dle/common/test-support';
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { LogStore } from '../../src/index.js';
 
 let root: string;
 let data: string;
-beforeEach(async () => {
-  root = await mkdtemp(join(tmpdir(), 'dle-replaced-'));
+beforeEach(() => {
+  root = temporaryFolder(onTestFinished);
   data = join(root, 'data');
 });
-afterEach(() => rm(root, { recursive: true }));
 
 const GONE = { message: expect.stringMatching(/data was renamed, deleted or replaced while/) };
 const page = 'x'.repeat(10_000);

@@ -1,6 +1,6 @@
-import { mkdtemp, rm, symlink } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { symlink } from 'node:fs/promises';
 import { join } from 'node:path';
+import { temporaryFolder } from '@dle/common/test-support';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { DleError, isDleError, LogStore } from '../../src/index.js';
 import { Machine } from '../support/logs.js';
@@ -48,8 +48,7 @@ describe('shared', () => {
   });
 
   it('finds the store from another copy of the module, and through a symbolic link', async () => {
-    const place = await mkdtemp(join(tmpdir(), 'dle-shared-'));
-    onTestFinished(() => rm(place, { recursive: true }));
+    const place = temporaryFolder(onTestFinished);
     await symlink(place, join(place, 'link'));
     const built = new URL('../../dist/index.js', import.meta.url).href;
     const copy: { LogStore: typeof LogStore } = await import(built);

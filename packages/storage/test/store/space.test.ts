@@ -1,8 +1,7 @@
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { runInNewContext } from 'node:vm';
-import { afterEach, beforeEach, expect, expectTypeOf, it } from 'vitest';
+import { temporaryFolder } from '@dle/common/test-support';
+import { afterEach, beforeEach, expect, expectTypeOf, it, onTestFinished } from 'vitest';
 import { DELETE_KEY, json, LogStore, msgpack, type StoreSpace, utf8 } from '../../src/index.js';
 
 interface User {
@@ -18,7 +17,7 @@ const ANNA = { name: 'Anna' };
 const BEN = { name: 'Ben' };
 
 beforeEach(async () => {
-  directory = await mkdtemp(join(tmpdir(), 'dle-space-'));
+  directory = temporaryFolder(onTestFinished);
   store = await LogStore.open(directory);
   users = store.space('user/', json<User>());
   // Neighbours that no call of the space may return or change.
@@ -29,7 +28,6 @@ beforeEach(async () => {
 afterEach(async () => {
   expect(String(await store.keys().all())).toMatch(/^user,user\.,.*user0$/);
   await store.close();
-  await rm(directory, { recursive: true });
 });
 
 it('keys leave out the prefix, and values have a type', async () => {
@@ -96,8 +94,7 @@ it('a batch may have conditions', async () => {
 });
 
 it('ranges are within the space', async () => {
-  const all: [string, User][] = [];
-  for await (const pair of users.iterator()) all.push(pair);
+  const all = await Array.fromAsync(users.iterator());
   expect(all).toEqual([
     ['1', ANNA],
     ['2', BEN],

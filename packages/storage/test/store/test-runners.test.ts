@@ -1,18 +1,17 @@
 // What test runners do to the programs that they test: fake timers, and globals of another context.
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+
 import { join } from 'node:path';
 import { createContext, runInContext } from 'node:vm';
-import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { temporaryFolder } from '@dle/common/test-support';
+import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { LogStore } from '../../src/index.js';
 
 let directory: string;
-beforeEach(async () => {
-  directory = await mkdtemp(join(tmpdir(), 'dle-runners-'));
+beforeEach(() => {
+  directory = temporaryFolder(onTestFinished);
 });
 afterEach(async () => {
   vi.useRealTimers();
-  await rm(directory, { recursive: true });
 });
 
 it('a store works while a test replaces the timers and the time', async () => {

@@ -1,21 +1,18 @@
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { temporaryFolder } from '@dle/common/test-support';
+import { afterEach, beforeEach, expect, it, onTestFinished } from 'vitest';
 import { LogStore } from '../../src/index.js';
 
 let directory: string;
 let store: LogStore;
 
 beforeEach(async () => {
-  directory = await mkdtemp(join(tmpdir(), 'dle-text-'));
+  directory = temporaryFolder(onTestFinished);
   store = await LogStore.open(directory);
   await store.put('5', '7');
   await store.put('6', '8'.repeat(3_000));
 });
 afterEach(async () => {
   await store.close();
-  await rm(directory, { recursive: true });
 });
 
 const long = '8'.repeat(3_000);

@@ -1,7 +1,5 @@
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { temporaryFolder } from '@dle/common/test-support';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { LogStore } from '../../src/index.js';
 import { textOf } from '../support/stores.js';
 
@@ -9,13 +7,12 @@ let directory: string;
 let store: LogStore;
 
 beforeEach(async () => {
-  directory = await mkdtemp(join(tmpdir(), 'dle-transfer-'));
+  directory = temporaryFolder(onTestFinished);
   store = await LogStore.open(directory);
   for (const key of ['a', 'b', 'c']) await store.put(key, `value of ${key}`);
 });
 afterEach(async () => {
   await store.close();
-  await rm(directory, { recursive: true });
 });
 
 /** Transfers the memory to another thread. */
@@ -23,7 +20,7 @@ function transfer(bytes: Uint8Array): void {
   try {
     structuredClone(bytes, { transfer: [bytes.buffer as ArrayBuffer] });
   } catch (thrown) {
-    // Node 20 copies instead of transferring.
+    // Node refuses to transfer memory that several values share.
     expect(thrown).toMatchObject({ name: 'DataCloneError' });
   }
 }
@@ -43,9 +40,7 @@ const FORMS: Record<string, () => Promise<(Uint8Array | undefined)[]>> = {
   getManySync: async () => store.getManySync(['a', 'b', 'c']),
   iterator: async () => (await store.iterator().all()).flat(),
   'iterator, one by one': async () => {
-    const found = [];
-    for await (const pair of store.iterator({ reverse: true })) found.push(...pair);
-    return found;
+    return (await Array.fromAsync(store.iterator({ reverse: true }))).flat();
   },
   keys: () => store.keys().all(),
   values: () => store.values({ snapshot: past() }).all(),
@@ -71,7 +66,6 @@ describe('a value that is transferred to another thread', () => {
   });
 
   it('can be part of a byte stream: later reads get other memory', async () => {
-    // Node 24 refuses this. Earlier versions transfer the whole buffer of the value.
     const start = (controller: ReadableByteStreamController): void => {
       try {
         controller.enqueue(store.getSync('a')!);

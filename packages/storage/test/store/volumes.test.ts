@@ -1,14 +1,13 @@
-import { mkdir, mkdtemp, readdir, rm, symlink } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdir, readdir, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { temporaryFolder } from '@dle/common/test-support';
+import { beforeEach, expect, it, onTestFinished } from 'vitest';
 import { LogStore } from '../../src/index.js';
 
 let root: string;
-beforeEach(async () => {
-  root = await mkdtemp(join(tmpdir(), 'dle-volumes-'));
+beforeEach(() => {
+  root = temporaryFolder(onTestFinished);
 });
-afterEach(() => rm(root, { recursive: true }));
 
 it('the root of a new ext4 volume can hold a store, a backup and a restored store', async () => {
   const volume = async (name: string): Promise<string> => {

@@ -1,10 +1,10 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
+import { join } from 'node:path';
 import { Readable } from 'node:stream';
-import { fileURLToPath } from 'node:url';
 import { vi } from 'vitest';
 import { run } from '../../src/cli/run.js';
 
-const PROGRAM = fileURLToPath(new URL('../../bin/dle-store.js', import.meta.url));
+const PROGRAM = join(import.meta.dirname, '../../bin/dle-store.js');
 
 /** The result of a command. */
 export interface Ended {

@@ -8,7 +8,8 @@ import { syncBuiltinESMExports } from 'node:module';
 import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { temporaryFolder } from '@dle/common/test-support';
+import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { nativeStatus } from '../../src/index.js';
 import { holderOf, NodeVfs } from '../../src/internal.js';
 import { nativeBinding } from '../../src/native/native.js';
@@ -18,11 +19,9 @@ import { Child, hasContainers } from '../support/child.js';
 let directory: string;
 const vfs = new NodeVfs();
 
-beforeEach(async () => {
-  directory = await mkdtemp(join(tmpdir(), 'dle-lock-'));
+beforeEach(() => {
+  directory = temporaryFolder(onTestFinished);
 });
-
-afterEach(() => rm(directory, { recursive: true, force: true }));
 
 const lockFile = () => join(directory, 'lock');
 
