@@ -111,7 +111,7 @@ describe.runIf(existsSync('/proc/self/schedstat'))(
     it('measures the cluster of the previous release', {
       tags: 'release',
     }, async () => {
-      const started = start('compare', '93060cf8', '--only', 'put,SET', ...SHORT);
+      const started = start('compare', '5da98910', '--only', 'put,SET', ...SHORT);
       const { exitCode, stderr } = await finish(started);
       expect({ exitCode, stderr }).toEqual({ exitCode: 0, stderr: '' });
       const ratio = { value: POSITIVE };

@@ -110,7 +110,7 @@ it('--keep without --every makes one backup in a directory, and deletes old ones
   expect(others).not.toContain(left[0]);
 });
 
-it('a backup can be made and verified before the upgrade of the cluster is finished', async () => {
+it('a backup can be made and verified as soon as a node has raised an old cluster version', async () => {
   const dataDir = mkdtempSync(join(tmpdir(), 'dle-early-'));
   const [port] = await freePorts(1);
   await createClusterOfVersion(8, dataDir, port!);

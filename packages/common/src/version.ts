@@ -8,7 +8,7 @@ export const VERSION = '0.8.0';
  * The version that a node reports. A build that is given out between two releases has a number
  * after `+`, so that `dle upgrade` tells it from the release.
  */
-export const BUILD_VERSION: string = '0.8.0';
+export const BUILD_VERSION: string = '0.8.0+1';
 
 /** Orders versions such as `0.2.0-rc.1`, `0.2.0`, `0.2.0+4` and `0.10.0`, as `sort` expects. */
 export function compareVersions(one: string, other: string): number {

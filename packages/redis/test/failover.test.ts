@@ -47,8 +47,6 @@ async function startCluster() {
     for (let round = 0; round < count; round++) {
       for (const [id, { port }] of nodes) if (!old.has(id)) await port.reviewNodes();
     }
-    // A node of an earlier release passes on what its clients forge.
-    nodes.get(3)!.port.answer(words('publish +switch-master forged'));
     nodes.get(3)!.port.answer(words('publish marks end'));
     const heard: string[] = [];
     while (heard.at(-1) !== 'message marks end') {

@@ -44,17 +44,16 @@ describe('decide', () => {
       const decision = decide(member(1), answers(...infos));
       return decision.kind === 'form' ? decision.level : decision.kind;
     };
-    expect(levelWith(info(2, { level: 8 }), info(3))).toBe(8);
     expect(levelWith(info(2, { level: 10 }), info(3, { level: 10 }))).toBe(9);
   });
 
   // Nodes of the first release do not report a level.
-  it.each([undefined, 7])(
+  it.each([undefined, 8])(
     'forms no cluster with a node of level %s, and names the way',
     (level) => {
       expect(decide(member(1), answers(info(2, { level } as NodeInfo), info(3)))).toEqual({
         kind: 'wait',
-        reason: expect.stringMatching(/node 2 .* to 0\.7\.0 first, .* together/),
+        reason: expect.stringMatching(/node 2 .* to 0\.8\.0 first, .* together/),
         met: metOf(member(1)),
       });
     },

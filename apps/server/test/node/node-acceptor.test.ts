@@ -75,13 +75,13 @@ describe('a node that accepts connections from members', () => {
 
   it('refuses and disconnects an outdated member when the new level is committed', () => {
     const { index, configuration } = CONFIGURATION;
-    const members = { ...configuration.members, level: NEWEST_CLUSTER_VERSION };
+    const members = { ...configuration.members, level: NEWEST_CLUSTER_VERSION + 1 };
     const roster = new Roster();
     roster.update({ index, configuration: { ...configuration, members } }, 4);
     const upgrading = acceptorWith(roster);
     const closed: DleError[] = [];
     const close = (reason: DleError): void => void closed.push(reason);
-    for (const level of [8, NEWEST_CLUSTER_VERSION]) {
+    for (const level of [NEWEST_CLUSTER_VERSION, members.level]) {
       const said = { ...hello(2, 'i2'), level };
       upgrading.hello(said);
       upgrading.accepted({
@@ -96,19 +96,17 @@ describe('a node that accepts connections from members', () => {
     expect(closed.map(({ code }) => code)).toEqual(['DLE_HELLO_REFUSED']);
     expect(closed[0]!.message).toMatch(
       new RegExp(
-        `node 2 runs a release that is too old .* version 8, .* version ${NEWEST_CLUSTER_VERSION}`,
+        `node 2 runs a release that is too old .* version ${NEWEST_CLUSTER_VERSION}, .* version ${members.level}`,
       ),
     );
-    expect(codeOf(() => upgrading.hello({ ...hello(2, 'i2'), level: 8 }))).toBe(
-      'DLE_HELLO_REFUSED',
-    );
-    const newest = { level: NEWEST_CLUSTER_VERSION };
-    expect(upgrading.hello({ ...hello(2, 'i2'), ...newest })).toMatchObject({ node: 1, ...newest });
+    const greet = (level: number) => upgrading.hello({ ...hello(2, 'i2'), level });
+    expect(codeOf(() => greet(NEWEST_CLUSTER_VERSION))).toBe('DLE_HELLO_REFUSED');
+    expect(greet(members.level)).toMatchObject({ node: 1, level: NEWEST_CLUSTER_VERSION });
   });
 
-  it.each([undefined, 7])('refuses a member of cluster version %s, and names the way', (level) => {
+  it.each([undefined, 8])('refuses a member of cluster version %s, and names the way', (level) => {
     const said = { ...hello(2, 'i2'), level } as ReturnType<typeof hello>;
-    expect(() => acceptor().hello(said)).toThrow(/node 2 .* to 0\.7\.0 first, .* together/);
+    expect(() => acceptor().hello(said)).toThrow(/node 2 .* to 0\.8\.0 first, .* together/);
   });
 
   it('refuses another data directory even before it knows a configuration', () => {

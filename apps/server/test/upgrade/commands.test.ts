@@ -98,10 +98,9 @@ describe('a cluster of the previous release', { timeout: TIMEOUT_MS }, () => {
 
   it('tells its old node from its new one', async () => {
     const upgrade = await dle(DLE, 'upgrade');
-    expect(upgrade).toMatch(/^1 .* old +0\.7\.0\n2 .* new /m);
+    expect(upgrade).toMatch(/^1 .* old +0\.8\.0\n2 .* new /m);
     expect(upgrade).toContain(BUILD_VERSION);
     expect(await dle(DLE, 'status')).toContain('Node 1 runs an old release');
-    await expect(dle(DLE, 'upgrade', 'finish')).rejects.toThrow('with the new release: node 1');
   });
 
   it('serves all under an old leader', () => expectServed(2));

@@ -8,6 +8,7 @@ import { NEWEST_CLUSTER_VERSION } from '@dle/protocol/internal';
 import { LogStore } from '@dle/storage';
 import { Redis } from 'ioredis';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { OLDEST_SERVED } from '../../src/base/shared/cluster-version.js';
 import { restoreState } from '../../src/cluster/backup/restore.js';
 import { withSurvivingState } from '../../src/cluster/backup/surviving-log.js';
 import { createNode, type DleNode, type NodeOptions } from '../../src/index.js';
@@ -45,30 +46,18 @@ it('the leader deletes expired keys as soon as it has raised the cluster version
   expect(await client.get('before')).toBeDefined();
 });
 
-it('the keys of the cluster itself do not prevent the end of an upgrade', async () => {
-  const { node, client } = await startAt(NEWEST_CLUSTER_VERSION - 1);
+it('a lone node raises cluster version 8, and keeps the keys of the cluster itself', async () => {
+  const { node, client } = await startAt(8);
   const session = await client.session();
   await client.put('owned', '1', { session });
+  await client.put('key', '1', { ttlMs: 60_000 });
+  await client.touch('key', { ttlMs: 600_000 });
+  expect((await client.entry('key')).ttlMs).toBeGreaterThan(60_000);
+  expect(node.status().level).toBe(OLDEST_SERVED.version);
   await client.finishUpgrade();
   expect(node.status().level).toBe(NEWEST_CLUSTER_VERSION);
   await session.close();
   expect(await client.get('owned')).toBeUndefined();
-});
-
-it('touch waits for the end of the upgrade, and holds up no later write', async () => {
-  const { client } = await startAt(8);
-  await client.put('key', '1', { ttlMs: 60_000 });
-  const [touched, later] = await Promise.allSettled([
-    client.touch('key', { ttlMs: 600_000 }),
-    client.increment('later'),
-  ]);
-  expect([touched, later]).toMatchObject([
-    { reason: { code: 'DLE_UNSUPPORTED', message: expect.stringContaining('dle upgrade finish') } },
-    { value: { value: 1 } },
-  ]);
-  await client.finishUpgrade();
-  await client.touch('key', { ttlMs: 600_000 });
-  expect((await client.entry('key')).ttlMs).toBeGreaterThan(60_000);
 });
 
 it('a node does not start if its cluster needs a newer release', async () => {
@@ -79,22 +68,21 @@ it('a node does not start if its cluster needs a newer release', async () => {
   });
 });
 
-it('pops get receipts by default only after the upgrade', async () => {
+it('pops get receipts by default as soon as the cluster version is raised', async () => {
   const [redisPort] = (await freePorts(1)) as [number];
-  const { node, client } = await startAt(8, { redisPort, redisRedeliver: ['other'] });
+  const { node } = await startAt(8, { redisPort, redisRedeliver: ['other'] });
   const redis = new Redis(redisPort, '127.0.0.1');
   onTestFinished(() => redis.disconnect());
   await redis.rpush('jobs', 'a', 'b');
   const added = vi.spyOn(node.internals.consensus!.replica.counts.receipts as Set<string>, 'add');
-  expect([await redis.lpop('jobs'), added.mock.calls.length]).toEqual(['a', 0]);
-  await client.finishUpgrade();
-  expect([await redis.lpop('jobs'), added.mock.calls.length]).toEqual(['b', 1]);
+  expect([await redis.lpop('jobs'), added.mock.calls.length]).toEqual(['a', 1]);
   expect(await redis.info('stats')).toContain('dle_redeliver0:prefix=other,pops=0\r\n');
 });
 
-it.each([8, NEWEST_CLUSTER_VERSION])('a node leaves cluster version %d as it is', async (level) => {
+it('a node leaves the oldest cluster version that it serves as it is', async () => {
+  const level = OLDEST_SERVED.version;
   const { node, client } = await startAt(level);
-  await client.put('short', '1', { ttlMs: 500 });
+  await client.put('short', '1', { ttlMs: 100 });
   await expect.poll(() => client.get('short'), { timeout: 20_000 }).toBeUndefined();
   expect(node.status().level).toBe(level);
   expect(node.internals.consensus!.raft.core.configuration!.index).toBe(1);
@@ -115,5 +103,5 @@ it('a survivor of cluster version 1 is recovered with all keys, and raised', asy
   await using node = await createNode({ id: 1, port, dataDir });
   await using client = new Client(node.address);
   await client.increment('new');
-  expect(node.status()).toMatchObject({ level: 8, keys: 12 });
+  expect(node.status()).toMatchObject({ level: OLDEST_SERVED.version, keys: 12 });
 });

@@ -1,4 +1,4 @@
-// @module-tag long
+// @module-tag release
 
 import { execFile } from 'node:child_process';
 import { mkdtemp, readFile, rm } from 'node:fs/promises';

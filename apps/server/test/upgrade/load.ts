@@ -2,7 +2,7 @@ import type { Client } from '@dle/client';
 import { isUnknownOutcome } from './unknown-outcome.js';
 
 /** Pause between two operations of one worker, in milliseconds, so that the nodes get CPU time. */
-const REST_MS = 5;
+const REST_MS = 20;
 
 /** Clients that write and read until `stop`, with the results that they received. */
 export class Load {

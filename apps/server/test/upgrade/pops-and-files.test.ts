@@ -1,4 +1,4 @@
-// @module-tag long
+// @module-tag release
 
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';

@@ -4,9 +4,9 @@ import { buildCommit } from '@dle/harness';
 
 /** The release before this one. The hash is whole, because a short one can become ambiguous. */
 export const PREVIOUS = {
-  commit: '93060cf821b3b3c6e620351a18e0081ce93cb511',
-  version: '0.7.0',
-  level: 8,
+  commit: '5da98910b831eb09c5bf3c23783d5a959c297f2a',
+  version: '0.8.0',
+  level: 9,
 } as const;
 
 export interface Release {

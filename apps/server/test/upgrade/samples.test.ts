@@ -66,7 +66,7 @@ it('a node without a majority serves no old data, and says why', async () => {
   const root = unpack(join(SAMPLES, '2d7d81b/cluster.tar.gz'));
   const cluster = await startNodes(root, [1], SOON_AFTER);
   await expect(cluster.clientOf(1).get('a', { level: 'stale' })).rejects.toThrow(
-    /cluster version 1 is raised to 8, which needs a leader. It cannot reach node 2/,
+    /cluster version 1 is raised to 9, which needs a leader. It cannot reach node 2/,
   );
 });
 

@@ -1,7 +1,4 @@
-/**
- * On a busy machine the leader can change at any time: the first release has no flag for its
- * election timeout. It also has no sessions, so the client cannot retry a write by itself.
- */
+/** On a busy machine the leader can change at any time. */
 
 /** Errors that a change of the leader can cause. */
 const CODES: ReadonlySet<unknown> = new Set(['DLE_OUTCOME_UNKNOWN', 'DLE_TIMEOUT']);

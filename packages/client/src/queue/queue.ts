@@ -1,11 +1,4 @@
-import {
-  type Codec,
-  checkOptions,
-  DleError,
-  isDleError,
-  MAX_VALUE_BYTES,
-  type OptionNames,
-} from '@dle/common';
+import { type Codec, checkOptions, DleError, MAX_VALUE_BYTES, type OptionNames } from '@dle/common';
 import { bytesOf, TypedRecords } from '@dle/common/internal';
 import type { FoundEntry, JobState, KeyEntry, QueueCounts } from '@dle/protocol';
 import {
@@ -279,19 +272,10 @@ export class Queue<Job> {
   }
 
   /** Reads the jobs of all states at one revision, because a job can move between two reads. */
-  async *#allJobs(options: CallOptions | undefined): AsyncIterable<KeyEntry> {
+  #allJobs(options: CallOptions | undefined): AsyncIterable<KeyEntry> {
     const { start } = this.#keys;
     const prefixes = JOB_STATES.map((state) => this.#keys[state]);
-    try {
-      yield* this.#queues.components.readPrefixes(start, prefixes, options);
-    } catch (thrown) {
-      if (!isDleError(thrown, 'DLE_UNSUPPORTED')) throw thrown;
-      // Release 0.7.0 has refused the first page, because it knows no prefixes.
-      for await (const entry of this.#client.range({ prefix: start }, options)) {
-        const key = entry.key.toString();
-        if (prefixes.some((prefix) => key.startsWith(prefix))) yield entry;
-      }
-    }
+    return this.#queues.components.readPrefixes(start, prefixes, options);
   }
 
   async #retryAll(jobs: readonly Stored[]): Promise<number> {

@@ -469,16 +469,13 @@ export class Worker<Job> implements AsyncDisposable {
     return [{ put: keys.id(id), value, ttlMs: keepMs }];
   }
 
-  /**
-   * Runs a transaction, and retries it while the cluster cannot be reached, or a node of an earlier
-   * release leads.
-   */
+  /** Runs a transaction, and retries it while the cluster cannot be reached. */
   #insist(txn: Txn): Promise<TxnAnswer> {
     const { client, runtime } = this.#components;
     const { signal } = this.#stopping;
     const canRetry = (thrown: unknown): boolean => {
       const error = DleError.from(thrown);
-      if (signal.aborted || !(isTransient(error) || error.code === 'DLE_UNSUPPORTED')) return false;
+      if (signal.aborted || !isTransient(error)) return false;
       this.#tell(error);
       return true;
     };

@@ -215,7 +215,7 @@ export class Transactions {
     const { pool, clock } = this.#components;
     const { name, session, isRead = false, signal, waitUntil } = batch.options;
     const deadline = clock.now() + timeoutMs;
-    let raw = encodeTransactions(batch.waiting, batch.bytes);
+    const raw = encodeTransactions(batch.waiting, batch.bytes);
     let isRetry = wasRetry;
     const envelopeOf = (): Envelope => {
       if (waitUntil === undefined) return transactionsRequest(raw, isRetry);
@@ -226,24 +226,11 @@ export class Transactions {
       isRetry = true;
       return envelopeOf();
     };
-    // Release 0.7.0 refuses a whole request that has a `touch`. While a node runs it, no other node
-    // would execute the `touch`.
-    const mayBeRefused = batch.waiting.some(touches);
-    const dropTouches = (cause: DleError): boolean => {
-      const refused = batch.waiting.filter(touches);
-      if (refused.length === 0) return false;
-      batch.waiting = batch.waiting.filter((one) => !touches(one));
-      raw = encodeTransactions(batch.waiting, batch.bytes);
-      const error = touchUnsupported(cause);
-      for (const one of refused) one.fail(isRetry ? outcomeUnknown(batch.options, error) : error);
-      return batch.waiting.length > 0;
-    };
     perform(this.#components, {
       name,
       envelope: envelopeOf(),
-      // The remaining time to wait and the transactions can change between attempts.
-      renewed: waitUntil !== undefined || mayBeRefused ? envelopeOf : undefined,
-      dropUnsupported: mayBeRefused ? dropTouches : undefined,
+      // The remaining time to wait changes between attempts.
+      renewed: waitUntil === undefined ? undefined : envelopeOf,
       waitMs: waitUntil && MAX_WAIT_MS,
       operations: batch.waiting.length,
       idempotent: session !== undefined || isRead,
@@ -318,20 +305,6 @@ function hasUnavailable(outcomes: TransactionsResult['outcomes']): boolean {
 
 function onlyDeletes({ whenMet }: Transaction): boolean {
   return whenMet.length > 0 && whenMet.every(({ type }) => DELETING.has(type));
-}
-
-function touches({ whenMet, otherwise }: Transaction): boolean {
-  return whenMet.some(isTouch) || otherwise.some(isTouch);
-}
-
-function isTouch({ type }: Operation): boolean {
-  return type === 'touch';
-}
-
-function touchUnsupported(cause: DleError): DleError {
-  const message =
-    "touch needs this release on all nodes: upgrade them, and run 'dle upgrade finish'";
-  return new DleError('DLE_UNSUPPORTED', message, { cause });
 }
 
 /** Whether two transactions can be sent, retried and aborted together. */

@@ -84,11 +84,6 @@ export interface Call<Result> {
    * function. `spentMs` is how much of `timeoutMs` has passed.
    */
   readonly instead?: (spentMs: number) => Result;
-  /**
-   * Called if a node of an earlier release has refused the whole request. Takes the new parts out
-   * of it, and returns whether others are left. Those are sent again, at the same `place`.
-   */
-  readonly dropUnsupported?: ((error: DleError) => boolean) | undefined;
   /** How much of `timeoutMs` an earlier call has used, in milliseconds. Default 0. */
   readonly spentMs?: number;
   /** Timeout of the first attempt of an idempotent call, if it is shorter than usual. */
@@ -343,7 +338,7 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
   }
 
   #failed(connection: NodeConnection, error: DleError): void {
-    const { instead, dropUnsupported, timeoutMs, place } = this.#call;
+    const { instead, timeoutMs, place } = this.#call;
     const { line } = this.#components;
     if (place !== undefined) line.failed(place, error);
     if (instead !== undefined) {
@@ -353,11 +348,6 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
     }
     this.#mayHaveEffect ||= mayHaveEffect(error);
     const isUnknown = hasCode(error, 'DLE_UNSUPPORTED') && error.cause !== undefined;
-    if (isUnknown && dropUnsupported !== undefined) {
-      if (dropUnsupported(error)) this.#attemptWhen(Promise.resolve());
-      else this.#end(error);
-      return;
-    }
     const mayRetry = isUnknown ? this.#mayOtherSupport(connection) : canRetry(this.#call, error);
     const givesWay = place !== undefined && line.blocksDeletes(place, error);
     if (mayRetry && !givesWay) this.#retry(connection, error);

@@ -22,7 +22,7 @@ const RESERVED = {
   renamed: Buffer.from('ff646c6663', 'hex'),
 };
 
-/** Lets a cluster raise its version to the one that compresses, and then damages a value. */
+/** Lets a cluster raise its version to one that compresses, and then damages a value. */
 class CompressionRun {
   readonly cluster: ScriptedCluster;
   readonly #values = new Map<string, Uint8Array>();
@@ -172,7 +172,7 @@ class CompressionRun {
     let installed: number | undefined;
     const hasRaised = ({ node }: Machine): boolean => {
       const members = node?.internals.consensus?.raft.core.configuration?.configuration.members;
-      return (members as { level?: number } | undefined)?.level === VERSION_FOR.compression;
+      return ((members as { level?: number } | undefined)?.level ?? 0) >= VERSION_FOR.compression;
     };
     const leader = await new Promise<Machine>((resolve) => {
       let first: Machine | undefined;

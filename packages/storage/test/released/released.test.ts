@@ -8,7 +8,7 @@ import { LogStore } from '../../src/index.js';
 import { pairsOf } from '../support/pairs.js';
 
 /** Stores written by released versions, with their content: keys and values as JSON. */
-const FORMATS = ['format-1', 'format-2', 'format-3', 'format-4', 'format-5'];
+const FORMATS = ['format-1', 'format-2', 'format-3', 'format-4', 'format-5', 'release-0.8.0'];
 
 let root = '';
 beforeEach(() => {
@@ -46,3 +46,12 @@ it.each(FORMATS)(
     await expect(LogStore.open(directory)).rejects.toMatchObject({ code: 'DLE_CORRUPT' });
   },
 );
+
+it('a store of 0.8.0 with a long key and a large value opens completely', async () => {
+  execFileSync('tar', ['xzf', sample('large-records.tar.gz'), '-C', root]);
+  await using store = await LogStore.open(join(root, 'large'));
+  expect(await Array.fromAsync(store.keys(), ({ length }) => length)).toEqual([30_000, 5]);
+  expect(`${await store.get('k'.repeat(30_000))}`).toBe('long key');
+  expect(Buffer.alloc(12 * 1024 * 1024, 'ab').equals((await store.get('large'))!)).toBe(true);
+  expect((await store.verify()).damage).toEqual([]);
+});

@@ -9,7 +9,7 @@ import type { Floor } from '@dle/storage';
  * it. A node runs beside no earlier release, and raises the version of older data: see
  * `VersionRaise`.
  */
-export const OLDEST_SERVED = { version: 8, release: '0.7.0' } as const;
+export const OLDEST_SERVED = { version: 9, release: '0.8.0' } as const;
 
 /**
  * What a cluster can do from which cluster version on. The cluster version, `level` on the wire and
@@ -18,12 +18,6 @@ export const OLDEST_SERVED = { version: 8, release: '0.7.0' } as const;
 export const VERSION_FOR = {
   /** A node compresses its sorted tables. An older release cannot open its data then. */
   compression: 8,
-  /**
-   * Pops have receipts by default. An older leader would not ask the witnesses of their replies.
-   */
-  witnesses: 9,
-  /** `touch` writes a lifetime record that an older release would take for a collection. */
-  touch: 9,
 } as const;
 
 /**

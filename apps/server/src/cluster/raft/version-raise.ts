@@ -141,7 +141,11 @@ export class VersionRaise {
     if (rpc?.welcome.level !== OLDEST_SERVED.version) return;
     const request = { op: 'finishUpgrade', forwarded: false } as const;
     const { control } = forwardRequest(request, access.adminHashes[0]);
-    await rpc.request(control, undefined, { timeoutMs: waits.forwardMs });
+    await rpc.request(control, undefined, { timeoutMs: waits.forwardMs }).catch((thrown) => {
+      const { code, details } = DleError.from(thrown);
+      // A leader answers so while it raises the version by itself.
+      if (code !== 'DLE_UNAVAILABLE' && details?.reason !== 'changeUnderWay') throw thrown;
+    });
   }
 
   #advice({ message }: DleError): string {

@@ -1,8 +1,7 @@
-import { type Logger, type Random, toBytes } from '@dle/common';
+import { type Random, toBytes } from '@dle/common';
 import { type Resolvers, startMicrotask, withResolvers } from '@dle/common/internal';
 import type { Step } from '@dle/redis';
 import { type Cover, type CoveredPops, mayCover, type Receipt } from '@dle/redis/internal';
-import { clusterVersionOf, VERSION_FOR } from '../../base/shared/cluster-version.js';
 import type { Availability } from '../../cluster/raft/availability.js';
 import type { Consensus } from '../../cluster/raft/raft-runner.js';
 import type { CallRouter } from './call-router.js';
@@ -16,7 +15,6 @@ const CONFIRMED_AT_ONCE = 4_096;
 export interface OwnReceiptsComponents extends StallsComponents {
   readonly availability: Pick<Availability, 'isCutOff'>;
   readonly random: Random;
-  readonly logger: Logger;
   readonly commands: Pick<CallRouter, 'settleReceipts'>;
   readonly consensus: () => Consensus | undefined;
 }
@@ -60,7 +58,6 @@ class OwnReceipt implements Receipt {
 export class OwnReceipts {
   readonly covered: readonly CoveredPops[];
   readonly #components: OwnReceiptsComponents;
-  /** What the settings cover. The cluster version may allow less. */
   readonly #cover: Cover;
   /** The beginning of each id. Its random part keeps apart the processes of a node. */
   readonly #origin: string;
@@ -74,8 +71,6 @@ export class OwnReceipts {
   /** The places of the delivered receipts that the witnesses are yet to hear of. */
   #untold: number[] = [];
   #pops = 0;
-  #isUpgraded = false;
-  #hasWarned = false;
   #isStopped = false;
   #cancelTimer: (() => void) | undefined;
   #finished: Resolvers<void> | undefined;
@@ -143,8 +138,8 @@ export class OwnReceipts {
     let hasReceipts = false;
     for (const { receipt } of steps) {
       if (receipt === undefined) continue;
-      receipt.cover = this.#allowedCover();
-      hasReceipts ||= receipt.cover !== undefined;
+      receipt.cover = this.#cover;
+      hasReceipts = true;
     }
     if (mayConfirm && this.#delivered.length > 0) return this.#takeDelivered();
     return hasReceipts ? [] : undefined;
@@ -201,20 +196,5 @@ export class OwnReceipts {
     const ids = receipts.map(({ id }) => id);
     this.#confirming.set(ids, receipts);
     return ids;
-  }
-
-  /** Returns what the cluster version allows to cover. That version never falls. */
-  #allowedCover(): Cover | undefined {
-    if (this.#isUpgraded) return this.#cover;
-    const { consensus, logger } = this.#components;
-    const configuration = consensus()?.raft.core.configuration?.configuration;
-    this.#isUpgraded = clusterVersionOf(configuration) >= VERSION_FOR.witnesses;
-    if (this.#isUpgraded) return this.#cover;
-    if (configuration !== undefined && !this.#hasWarned) {
-      this.#hasWarned = true;
-      logger.warn({}, "a crash can lose popped jobs until 'dle upgrade finish' has run");
-    }
-    const { redeliver } = this.#cover;
-    return redeliver.length > 0 ? { redeliver, atMostOnce: undefined } : undefined;
   }
 }

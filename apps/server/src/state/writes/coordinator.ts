@@ -17,7 +17,7 @@ import type { SlowLog } from '@dle/redis';
 import type { LogStore } from '@dle/storage';
 import { backlogOf } from '@dle/storage/internal';
 import type { HeardReading } from '../../base/shared/clock-reading.js';
-import { clusterVersionOf, isServed } from '../../base/shared/cluster-version.js';
+import { isServed } from '../../base/shared/cluster-version.js';
 import { type DiskRead, DiskWaits } from '../../base/shared/disk-waits.js';
 import { unavailable } from '../../base/shared/errors.js';
 import type { LongPolls } from '../../base/shared/long-polls.js';
@@ -209,10 +209,8 @@ export class Coordinator {
     const appliedKeys = (): RequestKeys => this.appliedKeys(this.#timeNow(true));
     this.#scheduler = new JobScheduler({ ...parts, store, counts, appliedKeys });
     const jobs = new Jobs({ clock, counts, appliedKeys });
-    const clusterVersion = (): number =>
-      clusterVersionOf(components.raft.core.configuration?.configuration);
     const locks = this.#locks;
-    this.#evaluator = new Evaluator({ ...parts, locks, jobs, slowLog, clusterVersion });
+    this.#evaluator = new Evaluator({ ...parts, locks, jobs, slowLog });
     const { observed } = components;
     const evaluator = this.#evaluator;
     this.#waiting = new WaitingTransactions({ clock, random, polls, push, observed, evaluator });

@@ -24,7 +24,6 @@ import {
 } from '@dle/protocol/internal';
 import type { SlowLog } from '@dle/redis';
 import { NOT_IN_MEMORY } from '@dle/storage/internal';
-import { VERSION_FOR } from '../../base/shared/cluster-version.js';
 import { unavailable } from '../../base/shared/errors.js';
 import { KEY_WORK, LIST_WORK } from '../../base/shared/work-meter.js';
 import type { Caller } from '../access/access.js';
@@ -69,7 +68,6 @@ export interface EvaluatorComponents {
   readonly sessions: Sessions;
   readonly locks: Locks;
   readonly jobs: Jobs;
-  readonly clusterVersion: () => number;
   readonly requestKeysOf: RequestKeysOf;
   readonly rehearse: RehearseOnKeys;
   /** Called when the store could not be read. */
@@ -256,7 +254,6 @@ export class Evaluator {
       case 'increment':
         return this.#increment(operation, evaluation);
       case 'touch':
-        if (this.#components.clusterVersion() < VERSION_FOR.touch) throw touchUnsupported();
         refuseSystemKey(operation.key);
         refuseRepeat(keys, operation.key);
         return keys.touch(operation.key, operation.ttlMs);
@@ -396,12 +393,6 @@ function refuseRepeat(keys: RequestKeys, key: Uint8Array): void {
   if (!keys.hasChanged(key)) return;
   const message = `a transaction can change each key only once, but it changes "${toText(key)}" twice`;
   throw new DleError('DLE_INVALID_ARGUMENT', message);
-}
-
-function touchUnsupported(): DleError {
-  const message =
-    "touch needs this release on all nodes: upgrade them, and run 'dle upgrade finish'";
-  return new DleError('DLE_UNSUPPORTED', message);
 }
 
 /** Returns the keys of clients in `range`. @throws DleError `DLE_LIMIT` */

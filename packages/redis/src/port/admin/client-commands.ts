@@ -33,9 +33,7 @@ const NO_SUCH_CLIENT = errorMessage('ERR No such client');
 const BAD_ID = errorMessage('ERR client-id should be greater than 0');
 const BAD_REASON = errorMessage('ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR');
 const BAD_PAUSE = errorMessage('ERR CLIENT PAUSE mode must be WRITE or ALL');
-const NOT_EVERYWHERE = errorMessage(
-  'ERR not all nodes have confirmed it: try again, or finish the upgrade of the cluster',
-);
+const NOT_EVERYWHERE = errorMessage('ERR not all nodes have confirmed it: try again');
 const INVALID_ID = errorMessage('ERR Invalid client ID');
 /** The usual length of a line of `CLIENT LIST`, without the name. */
 const LINE_BYTES = 300;

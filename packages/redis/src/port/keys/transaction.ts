@@ -152,7 +152,7 @@ function* executeMixed(
 ): PortWork {
   const commands: Command[] = [];
   const { database } = client;
-  // The backend gets only a `SELECT` that changes the database, which needs cluster version 4.
+  // The backend gets only a `SELECT` that changes the database.
   const switches = new Set<Queued>();
   const early = new Map<Queued, Uint8Array>();
   let selected = database;

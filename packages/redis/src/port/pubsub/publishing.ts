@@ -1,7 +1,6 @@
 import { DleError } from '@dle/common';
 import { nextTurn, type TimeBudget } from '@dle/common/internal';
 import type { Backend } from '../../backend.js';
-import { isServerChannel } from '../../protocol/channels.js';
 import { errorReply } from '../../protocol/errors.js';
 import { detachMessages, type StepMessage, type StepNote } from '../../protocol/messages.js';
 import { thresholds } from '../../thresholds.js';
@@ -101,9 +100,8 @@ export async function publishAttached(
       bare[at] = detached.reply;
       detached.notes.forEach(noted);
       // Channels above the limit cannot have subscribers, and would be slow to match with patterns.
-      // A leader of the previous release lets scripts publish on the channels of the server.
       const messages = detached.messages.filter(
-        ({ channel }) => channel.length <= MAX_BYTES.channels && !isServerChannel(channel),
+        ({ channel }) => channel.length <= MAX_BYTES.channels,
       );
       const fail = (thrown: unknown): void => {
         const { code, message } = DleError.from(thrown);

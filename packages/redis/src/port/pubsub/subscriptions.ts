@@ -148,8 +148,7 @@ export class Subscriptions {
 
   /** Publishes a message of another node. Its sender may not wait, so the backlog has a limit. */
   relay(channel: Uint8Array, message: Uint8Array, isSharded: boolean): number | Promise<number> {
-    // A node of the previous release lets its clients publish on the channels of the server.
-    if (this.isEmpty || isServerChannel(channel)) return 0;
+    if (this.isEmpty) return 0;
     const bytes = channel.length + message.length + MESSAGE_OVERHEAD;
     if (this.#backlogBytes + bytes > MAX_BACKLOG_BYTES) {
       this.#overflow();

@@ -4,7 +4,7 @@
  */
 import { isDleError } from '@dle/common';
 import type { CellView, CollectionType, MembersView } from '@dle/console/internal';
-import { type KeyReader, lacksCommands, type Reply, type Words } from './key-reader.js';
+import type { KeyReader, Reply, Words } from './key-reader.js';
 import { cellOf, hexIn, invalid, type Query } from './query.js';
 
 const ROWS_PER_PAGE = 100;
@@ -85,13 +85,8 @@ export async function collectionType(
   { redis }: KeyReader,
   key: Uint8Array,
 ): Promise<CollectionType | undefined> {
-  try {
-    const type = `${await redis([['TYPE', key]])}`;
-    return Object.hasOwn(KINDS, type) ? (type as CollectionType) : undefined;
-  } catch (thrown) {
-    if (lacksCommands(thrown)) return undefined;
-    throw thrown;
-  }
+  const type = `${await redis([['TYPE', key]])}`;
+  return Object.hasOwn(KINDS, type) ? (type as CollectionType) : undefined;
 }
 
 /** Returns the page of the collection `key` that begins at `from`. */

@@ -2,7 +2,7 @@
 import { concatBytes, MAX_KEY_BYTES } from '@dle/common';
 import { prefixEnd } from '@dle/common/internal';
 import type { KeysView, KeyView, SizeView } from '@dle/console/internal';
-import { type KeyReader, lacksCommands } from './key-reader.js';
+import type { KeyReader } from './key-reader.js';
 import { bufferOf, fromHex, hexIn, type Query, toHex } from './query.js';
 
 const ROWS_PER_PAGE = 100;
@@ -175,7 +175,7 @@ async function describe({ redis, clock }: KeyReader, keys: readonly KeyView[]): 
     }
   } catch (thrown) {
     // A key has got another type between the commands. The next refresh describes it.
-    if (!lacksCommands(thrown) && !`${thrown}`.includes('WRONGTYPE')) throw thrown;
+    if (!`${thrown}`.includes('WRONGTYPE')) throw thrown;
   }
   return [...described, ...keys.slice(described.length)];
 }

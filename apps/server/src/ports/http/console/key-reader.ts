@@ -1,5 +1,5 @@
 import type { Client } from '@dle/client';
-import { type Clock, DleError, isDleError, toBytes } from '@dle/common';
+import { type Clock, DleError, toBytes } from '@dle/common';
 import { atOnce } from '@dle/common/internal';
 import type { Backend } from '@dle/redis';
 import {
@@ -59,11 +59,6 @@ export async function runCommands(
     for (const reply of some) replies.push(toReply(reply));
   }
   return replies;
-}
-
-/** Whether a cluster is of a version that has no Redis commands, and so no collections. */
-export function lacksCommands(thrown: unknown): boolean {
-  return isDleError(thrown, 'DLE_UNSUPPORTED');
 }
 
 /** See `KeyReader.grantedBelow`. `granted`: all prefixes that the role may read. */
