@@ -1,19 +1,6 @@
 import { setMaxListeners } from 'node:events';
 import { offAbort, onAbort } from './abort-listeners.js';
 
-const sources = new WeakMap<AbortSignal, readonly AbortSignal[]>();
-
-/**
- * Returns a signal that aborts as soon as any of `signals` does. It keeps them in memory, because
- * Node would collect an `AbortSignal.timeout` without listeners, and the result would then never
- * abort.
- */
-export function anySignal(signals: readonly AbortSignal[]): AbortSignal {
-  const combined = AbortSignal.any([...signals]);
-  sources.set(combined, signals);
-  return combined;
-}
-
 interface LinkedSignal {
   readonly signal: AbortSignal;
   /** Removes the listeners from the sources. An abort does that too. */
@@ -22,8 +9,8 @@ interface LinkedSignal {
 
 /**
  * Returns a signal that aborts as soon as any of `signals` does, and that can be unlinked. Use it
- * if one of them lives long: with `anySignal`, Node keeps some bytes for each link as long as the
- * source lives.
+ * if one of them lives long: Node keeps a signal of `AbortSignal.any` that has a listener as long as
+ * a source lives.
  */
 export function linkSignal(...signals: readonly (AbortSignal | undefined)[]): LinkedSignal {
   const given = signals.filter((signal) => signal !== undefined);

@@ -1,7 +1,7 @@
 /** Tools for the other packages of this repository. They may change in any release. */
 
 export { offAbort, onAbort } from './abort-listeners.js';
-export { allowListeners, anySignal, linkSignal, withSignals } from './any-signal.js';
+export { allowListeners, linkSignal, withSignals } from './any-signal.js';
 export {
   bytesOf,
   checkWellFormed,
@@ -70,4 +70,3 @@ export { valueAfterUpdate } from './update.js';
 export { variableIn, withoutQuotes } from './variable.js';
 export { BUILD_VERSION, compareVersions, VERSION } from './version.js';
 export { type ObserveLine, WaitingLines } from './waiting-lines.js';
-export { type Resolvers, withResolvers } from './with-resolvers.js';

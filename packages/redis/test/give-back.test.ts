@@ -1,6 +1,5 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
-import { withResolvers } from '@dle/common/internal';
 import { expect, test, vi } from 'vitest';
 import { PortClient } from '../src/port/client.js';
 import { encodeCommand } from '../src/testing/raw-client.js';
@@ -28,7 +27,7 @@ async function leaveDuring(lines: string[], leave: 'destroy' | 'end', protocol =
     received += chunk;
   });
   const run = backend.run.bind(backend);
-  const left = withResolvers<void>();
+  const left = Promise.withResolvers<void>();
   const enqueue = vi.spyOn(PortClient.prototype, 'enqueue');
   vi.spyOn(backend, 'run').mockImplementationOnce((steps, options, done) =>
     run(steps, options, async (replies) => {

@@ -2,7 +2,6 @@ import { connect, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect as connectTls } from 'node:tls';
 import { DleError, type DleErrorCode } from '@dle/common';
-import { type Resolvers, withResolvers } from '@dle/common/internal';
 import type { Address } from './address.js';
 import { explainCertificate, type Trust, tlsOptionsOf } from './certificate.js';
 import { accepted, Refused, type Reply, ReplyReader } from './replies.js';
@@ -67,7 +66,7 @@ export class Connection {
   #socket!: Socket;
   #reader!: ReplyReader;
   readonly #timeoutMs: number;
-  #waiting: { count: number; replies: Reply[]; done: Resolvers<Reply[]> } | undefined;
+  #waiting: { count: number; replies: Reply[]; done: PromiseWithResolvers<Reply[]> } | undefined;
   #failure: DleError | undefined;
   #hasAnswered = false;
   #isEnded = false;
@@ -195,7 +194,7 @@ export class Connection {
   async send(commands: readonly Words[], keepsErrors = false): Promise<Reply[]> {
     if (this.#failure !== undefined) throw this.#failure;
     if (commands.length === 0) return [];
-    const done = withResolvers<Reply[]>();
+    const done = Promise.withResolvers<Reply[]>();
     this.#waiting = { count: commands.length, replies: [], done };
     this.#reader.keepsErrors = keepsErrors;
     this.#socket.setTimeout(this.#timeoutMs);

@@ -1,5 +1,4 @@
 import type { DleError } from '@dle/common';
-import { withResolvers } from '@dle/common/internal';
 import type { Connection, Words } from './connection.js';
 import type { Batch } from './entry.js';
 import type { RdbReader } from './rdb-reader.js';
@@ -188,7 +187,7 @@ export class Replication {
     if (this.#hasSentinels) await this.#link.send([['REPLCONF', 'listening-port', '-1']]);
     this.#spool.resume();
     this.#loss = undefined;
-    const answered = withResolvers<string>();
+    const answered = Promise.withResolvers<string>();
     let line: string | undefined = '';
     this.#link.raw = {
       data: (chunk) => {

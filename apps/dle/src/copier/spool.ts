@@ -3,7 +3,6 @@ import { closeSync, openSync, readSync, unlinkSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { DleError } from '@dle/common';
-import { type Resolvers, withResolvers } from '@dle/common/internal';
 
 const SEGMENT_BYTES = 64 * 1024 * 1024;
 const PIECE_BYTES = 1024 * 1024;
@@ -75,7 +74,7 @@ export class TemporaryFile {
 export class Spool {
   readonly #segments: TemporaryFile[] = [];
   #at = 0;
-  #waiting: Resolvers<void> | undefined;
+  #waiting: PromiseWithResolvers<void> | undefined;
   #failure: unknown;
 
   append(bytes: Uint8Array): void {
@@ -115,7 +114,7 @@ export class Spool {
         this.#at = 0;
       } else if (this.#failure !== undefined) throw this.#failure;
       else {
-        this.#waiting = withResolvers<void>();
+        this.#waiting = Promise.withResolvers<void>();
         await this.#waiting.promise;
       }
     }

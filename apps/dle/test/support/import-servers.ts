@@ -1,6 +1,5 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
-import { withResolvers } from '@dle/common/internal';
 import { temporaryFolder } from '@dle/common/test-support';
 import type { Endpoint } from '@dle/redis';
 import { RawClient, startRedis } from '@dle/redis/test-support';
@@ -94,7 +93,7 @@ export async function hanging(
   server: Endpoint,
   text: string,
 ): Promise<{ url: string; hangs: Promise<void>; wake(): Promise<void> }> {
-  const hangs = withResolvers<void>();
+  const hangs = Promise.withResolvers<void>();
   let held: { behind: Socket; chunks: Buffer[] } | undefined;
   const url = await startProxy((client) => {
     const behind = connect(server).on('error', () => client.destroy());

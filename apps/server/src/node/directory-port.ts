@@ -1,6 +1,6 @@
 import type { Socket as NodeSocket } from 'node:net';
 import { DleError, isDleError, systemClock } from '@dle/common';
-import { realSleep, sleep, withResolvers } from '@dle/common/internal';
+import { realSleep, sleep } from '@dle/common/internal';
 import type { Address, Arrivals, Listening, Socket, Sockets } from '@dle/net';
 import { memorySockets, withDirectIo } from '@dle/net/internal';
 import { type Hold, SharedDirectory } from '@dle/storage/internal/sharing';
@@ -106,7 +106,7 @@ export class DirectoryPort implements Sockets {
     // New connections wait, so that their clients elect a holder only when the lock is free.
     this.#hold.acceptWith(undefined);
     if (!this.hasOthers) return;
-    const { promise, resolve } = withResolvers<void>();
+    const { promise, resolve } = Promise.withResolvers<void>();
     this.#onLastClosed = resolve;
     await promise;
   }

@@ -1,4 +1,3 @@
-import { withResolvers } from '@dle/common/internal';
 import type { Vfs } from '@dle/storage/internal';
 import type { NodeMetrics } from '../base/metrics/node-metrics.js';
 import type { Busy } from '../base/shared/busy.js';
@@ -39,7 +38,7 @@ export function openData(
   signal: AbortSignal,
 ): NodeData {
   const { vfs, tuning, life, roster, metrics } = components;
-  const waiting = withResolvers<string>();
+  const waiting = Promise.withResolvers<string>();
   const repair: AwaitRepairOptions = {
     id,
     directory,

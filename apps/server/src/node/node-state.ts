@@ -1,5 +1,4 @@
 import type { DleError } from '@dle/common';
-import { type Resolvers, withResolvers } from '@dle/common/internal';
 import type { FairTurns } from '@dle/net';
 import { NEWEST_CLUSTER_VERSION } from '@dle/protocol/internal';
 import type { LogStore } from '@dle/storage';
@@ -48,7 +47,7 @@ export class NodeState {
   #self: Member;
   #wasAdded = false;
   /** Resolves when the cluster and the members in the files of this node are known. */
-  readonly stored: Resolvers<void> = withResolvers();
+  readonly stored: PromiseWithResolvers<void> = Promise.withResolvers();
 
   constructor(
     life: Life,

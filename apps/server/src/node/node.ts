@@ -1,6 +1,5 @@
 import { resolve } from 'node:path';
 import { DleError, silentLogger, systemClock, systemRandom } from '@dle/common';
-import { type Resolvers, withResolvers } from '@dle/common/internal';
 import { type Address, formatAddress, TcpServer } from '@dle/net';
 import type { NodeStatus } from '@dle/protocol';
 import { NodeVfs } from '@dle/storage/internal';
@@ -82,7 +81,7 @@ export class DleNode {
   readonly #stopping: AbortController;
   #joining: Promise<void> = Promise.resolve();
   #closing: Promise<void> | undefined;
-  readonly #closed: Resolvers<void> = withResolvers();
+  readonly #closed: PromiseWithResolvers<void> = Promise.withResolvers();
   /** What the node does in each closing step. */
   readonly #closingSteps: Readonly<Record<ClosingStep, () => unknown>>;
 

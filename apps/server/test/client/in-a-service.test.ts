@@ -5,7 +5,6 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { bytes, type CallTrace, type Client, connect, json, msgpack, utf8 } from '@dle/client';
-import { withResolvers } from '@dle/common/internal';
 import { pino } from 'pino';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { createNode, type DleNode } from '../../src/index.js';
@@ -185,7 +184,7 @@ it.each(Object.entries(CALLS).flatMap((call) => [1, 50].map((count) => [count, .
 it('close lets a running job end, and starts no other', async () => {
   const queue = client.queue('closing', json());
   await Promise.all([queue.add(1), queue.add(2)]);
-  const [started, mayEnd] = [withResolvers(), withResolvers()];
+  const [started, mayEnd] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
   await queue.work(async () => {
     started.resolve();
     await mayEnd.promise;

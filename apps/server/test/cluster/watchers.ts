@@ -1,7 +1,7 @@
 import type { Client, WatchEvent } from '@dle/client';
 import { WatchedState } from '@dle/client/testing';
 import { isDleError, type Random, SeededRandom } from '@dle/common';
-import { anySignal, randomBelow } from '@dle/common/internal';
+import { randomBelow } from '@dle/common/internal';
 import type { History } from '../../src/testing/history/history.js';
 import { nameOfPayload, payloadOf } from '../../src/testing/history/payload.js';
 import type { FaultyCluster } from './faulty-cluster.js';
@@ -176,7 +176,7 @@ export class Watchers {
   #signalFor(isRestless: boolean): AbortSignal {
     const { signal } = this.#leaving;
     // The node may have lost its data or may have been removed from the cluster.
-    return isRestless ? anySignal([signal, AbortSignal.timeout(MAX_VISIT_MS)]) : signal;
+    return isRestless ? AbortSignal.any([signal, AbortSignal.timeout(MAX_VISIT_MS)]) : signal;
   }
 
   #clientFor(isRestless: boolean, random: Random): Client {

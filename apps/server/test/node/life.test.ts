@@ -1,7 +1,6 @@
 // @module-tag long
 
 import { DleError, silentLogger } from '@dle/common';
-import { withResolvers } from '@dle/common/internal';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import {
@@ -123,7 +122,7 @@ describe('a node of a cluster', () => {
 
   it('does not start Raft again if it stops while it replaces its data', async () => {
     let member: Parts['member'];
-    const raftStopped = withResolvers<void>();
+    const raftStopped = Promise.withResolvers<void>();
     watchLives(({ state, parts }) => {
       member = parts.member;
       if (state.name === 'stopping' && state.step === 'closeServer') raftStopped.resolve();

@@ -2,7 +2,6 @@
 
 import type { SnapshotContext, StateMachine } from '@dle/client';
 import { DleError } from '@dle/common';
-import { withResolvers } from '@dle/common/internal';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it } from 'vitest';
 import { VirtualCluster } from '../support/virtual-cluster.js';
@@ -112,7 +111,7 @@ it('a copy notices commands that are deleted just before it reads them', async (
 it('a command whose result a snapshot has replaced fails with a code of its own', async () => {
   const cluster = await VirtualCluster.start(1, FORGETFUL);
   const client = cluster.newClient();
-  const { promise: gate, resolve: open } = withResolvers();
+  const { promise: gate, resolve: open } = Promise.withResolvers<void>();
   const watch = client.watch.bind(client);
   client.watch = async function* (...given) {
     await gate;
@@ -161,7 +160,7 @@ it('a snapshot that reads the live state holds back commands, unless it resumes 
   expect((await start(cluster, new ChunkedList())).machine).toMatchObject({ items, restores: 1 });
 
   const resuming = new ChunkedList();
-  const { promise: gate, resolve: open } = withResolvers();
+  const { promise: gate, resolve: open } = Promise.withResolvers<void>();
   let views = 0;
   resuming.snapshot = async function* ({ resume }) {
     const view = [...this.items];
@@ -305,7 +304,7 @@ it('the error of a snapshot is reported even if its parts cannot be deleted', as
 it('close does not wait for a snapshot that stalls, and reads no more of it', async () => {
   const cluster = await VirtualCluster.start(1);
   const machine = new ChunkedList();
-  const { promise: gate, resolve: open } = withResolvers();
+  const { promise: gate, resolve: open } = Promise.withResolvers<void>();
   const steps: string[] = [];
   machine.snapshot = async function* () {
     try {

@@ -1,5 +1,5 @@
 import { type Codec, concatBytes, DleError, isDleError, type StoredBytes } from '@dle/common';
-import { bytesOf, isBytes, storedView, untilAborted, withResolvers } from '@dle/common/internal';
+import { bytesOf, isBytes, storedView, untilAborted } from '@dle/common/internal';
 import { type CommandGroup, type Head, isPlace, type Place, revisionOf, START } from './layout.js';
 import {
   ANSWER_UNKNOWN,
@@ -192,7 +192,7 @@ export class Applier<Command> {
   async snapshot({ signal, onChunk, store }: SnapshotReader): Promise<Place> {
     const { machine } = this.#components;
     const place = this.#place;
-    const { promise: pause, resolve } = withResolvers();
+    const { promise: pause, resolve } = Promise.withResolvers<void>();
     const resume = (): void => {
       if (this.#pause === pause) this.#pause = undefined;
       resolve();

@@ -1,13 +1,5 @@
 import { type Codec, checkOptions, DleError, isDleError, type OptionNames } from '@dle/common';
-import {
-  bytesOf,
-  offAbort,
-  onAbort,
-  pooledCopy,
-  sleep,
-  TypedRecords,
-  withResolvers,
-} from '@dle/common/internal';
+import { bytesOf, offAbort, onAbort, pooledCopy, sleep, TypedRecords } from '@dle/common/internal';
 import { CALL_OPTIONS, type CallLimits, type CallOptions } from '../base/client-options.js';
 import { inThisContext } from '../base/context.js';
 import { callListener } from '../base/listener-call.js';
@@ -96,7 +88,7 @@ export class MachineCopy<Command = unknown, Result = unknown> implements AsyncDi
   readonly #startsEarly: boolean;
   readonly #submitVersion: number;
   readonly #report: (error: unknown) => void;
-  readonly #closed = withResolvers();
+  readonly #closed = Promise.withResolvers<void>();
   readonly #ending = new AbortController();
   /** The parts that need the cluster. They are set before the application gets the replica. */
   #parts: Parts | undefined;

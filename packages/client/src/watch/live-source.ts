@@ -5,7 +5,6 @@ import {
   onAbort,
   type TypedRecords,
   untilAborted,
-  withResolvers,
 } from '@dle/common/internal';
 import type { KeyEntry } from '@dle/protocol';
 import type { CallOptions } from '../base/client-options.js';
@@ -53,7 +52,7 @@ export class LiveSource<Value> {
   readonly #components: LiveComponents;
   readonly #range: Prefix;
   readonly #readers = new Set<Reader<Value>>();
-  readonly #ready = withResolvers();
+  readonly #ready = Promise.withResolvers<void>();
   readonly #ending = new AbortController();
   /** Notifies when the map is confirmed up to a higher revision. */
   readonly #confirmed: Notifier;

@@ -1,6 +1,5 @@
 import { inspect } from 'node:util';
 import { DleError } from '@dle/common';
-import { withResolvers } from '@dle/common/internal';
 import { describe, expect, it } from 'vitest';
 import {
   bytes,
@@ -128,7 +127,7 @@ describe('seen', () => {
   it('waits until the watch of the map has reported the write', async () => {
     const { client, node } = await start();
     await client.put('flag/a', '1');
-    const release = withResolvers();
+    const release = Promise.withResolvers<void>();
     node.behaviour = (request) => {
       // Only the watch of the map waits for changes.
       if (request.op !== 'watch' || request.waitMs === 0) return undefined;

@@ -6,13 +6,7 @@ import {
   type Logger,
   type OptionNames,
 } from '@dle/common';
-import {
-  EMPTY_BYTES,
-  isBytes,
-  pooledCopy,
-  type Resolvers,
-  withResolvers,
-} from '@dle/common/internal';
+import { EMPTY_BYTES, isBytes, pooledCopy } from '@dle/common/internal';
 import { FrameKind } from '../wire/frame.js';
 import type { FrameParser } from '../wire/frame-parser.js';
 import { MAX_CLIENT_BODY_BYTES, MAX_MEMBER_BODY_BYTES } from '../wire/limits.js';
@@ -124,7 +118,7 @@ export class Rpc {
   readonly #silence: Silence | undefined;
   readonly #maxAnswerBytes: number;
   readonly #maxHandlingBytes: number;
-  readonly #gone: Resolvers<DleError> = withResolvers();
+  readonly #gone: PromiseWithResolvers<DleError> = Promise.withResolvers();
   /** Resolves with the reason when the connection is closed. */
   readonly gone: Promise<DleError> = this.#gone.promise;
   /** The size of all requests in progress. */

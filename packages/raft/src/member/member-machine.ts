@@ -1,12 +1,5 @@
 import { DleError } from '@dle/common';
-import {
-  endOfTurn,
-  quickNow,
-  type Resolvers,
-  SNAPSHOT_PATIENCE_MS,
-  untilAborted,
-  withResolvers,
-} from '@dle/common/internal';
+import { endOfTurn, quickNow, SNAPSHOT_PATIENCE_MS, untilAborted } from '@dle/common/internal';
 import { SLICE_MS } from '../driver/applier.js';
 import type { StateMachine } from '../driver/ports.js';
 import { CommandMachine } from '../log/commands.js';
@@ -28,7 +21,7 @@ interface Pause {
   /** The last entry that the driver has handed over. */
   index: number;
   isCatchingUp?: true;
-  readonly ended: Resolvers<void>;
+  readonly ended: PromiseWithResolvers<void>;
   /** Lets the driver hand over entries again. */
   retry?: () => void;
 }
@@ -92,7 +85,7 @@ export class MemberMachine<Result> implements StateMachine {
    * application resumes, or `signal` aborts.
    */
   async snapshot(write: (data: SnapshotData) => Promise<void>, signal: AbortSignal): Promise<void> {
-    const pause: Pause = { index: this.stateIndex, ended: withResolvers() };
+    const pause: Pause = { index: this.stateIndex, ended: Promise.withResolvers() };
     const resume = (): void => {
       if (pause.isCatchingUp) return;
       pause.isCatchingUp = true;

@@ -1,5 +1,5 @@
 import { DleError, MAX_VALUE_BYTES } from '@dle/common';
-import { bytesOf, type Resolvers, randomId, withResolvers } from '@dle/common/internal';
+import { bytesOf, randomId } from '@dle/common/internal';
 import { outcomeUnknown } from '../driver/errors.js';
 import type { RaftConfig } from '../driver/raft-config.js';
 import type { Runtime } from './options.js';
@@ -24,7 +24,7 @@ interface Call<Result> {
   readonly number: number;
   readonly command: Uint8Array;
   readonly deadline: number;
-  readonly result: Resolvers<Result>;
+  readonly result: PromiseWithResolvers<Result>;
   /** The term of the attempt that may take effect, or 0 if there is none. */
   term: number;
   /** Whether that attempt may be part of a snapshot, which does not show its commands. */
@@ -87,7 +87,7 @@ export class Proposals<Result> {
       number: ++this.#count,
       command: Buffer.from(bytes),
       deadline: this.#runtime.clock.now() + this.#config.requestTimeoutMs,
-      result: withResolvers(),
+      result: Promise.withResolvers(),
       term: 0,
       mayBeSkipped: false,
     };

@@ -1,4 +1,3 @@
-import { withResolvers } from '@dle/common/internal';
 import type { Dice } from '@dle/common/testing';
 import type { World } from '@dle/virtual';
 import { RunHistory } from '../checks/run-history.js';
@@ -27,7 +26,7 @@ export class MemberCluster implements Surroundings {
   /** The largest number of members that were paused for their snapshots at one time. */
   mostPaused = 0;
   installs = 0;
-  readonly #failure = withResolvers<never>();
+  readonly #failure = Promise.withResolvers<never>();
 
   constructor({ world, dice, trace }: MemberClusterComponents, size: number, options: Options) {
     this.world = world;

@@ -1,5 +1,4 @@
 import type { Clock } from '@dle/common';
-import { withResolvers } from '@dle/common/internal';
 
 /** Compaction aims at 1.4 at most. At this multiple of the live data, it has fallen behind. */
 const MAX_SPACE = 2.5;
@@ -68,7 +67,7 @@ export class CompactionBacklog {
     this.#checkedBytes = files;
     if (this.#wait === undefined) {
       if (!this.#isBehind()) return;
-      const { promise, resolve } = withResolvers<void>();
+      const { promise, resolve } = Promise.withResolvers<void>();
       this.cleared = promise;
       this.#wait = { since: this.#components.clock.now(), end: resolve, owedBytes: 0 };
     }

@@ -1,4 +1,4 @@
-import { threadPool, withResolvers } from '@dle/common/internal';
+import { threadPool } from '@dle/common/internal';
 import {
   offsetOf,
   type Position,
@@ -131,7 +131,7 @@ export class RecordLoader {
    */
   load(wanted: ReadonlyMap<Position, Part>, options: LoadOptions = {}): Promise<void> {
     if (wanted.size === 0 || this.#isClosed) return Promise.resolve();
-    const { promise, resolve } = withResolvers<void>();
+    const { promise, resolve } = Promise.withResolvers<void>();
     const hold = this.catalog?.hold();
     const end = (): void => {
       hold?.release();

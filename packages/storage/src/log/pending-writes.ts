@@ -1,5 +1,4 @@
 import type { DleError } from '@dle/common';
-import { type Resolvers, withResolvers } from '@dle/common/internal';
 import type { Segment } from './segment.js';
 import type { Pieces, SpaceBehind } from './segment-space.js';
 
@@ -57,12 +56,12 @@ export interface PendingFrame {
 
 /** Pending calls of `whenFlushed`. All calls for the same frame share one promise. */
 export class FlushWaiters {
-  readonly #groups = new Map<number, Resolvers<void>>();
+  readonly #groups = new Map<number, PromiseWithResolvers<void>>();
 
   wait(sequence: number): Promise<void> {
     let group = this.#groups.get(sequence);
     if (group === undefined) {
-      group = withResolvers();
+      group = Promise.withResolvers();
       this.#groups.set(sequence, group);
     }
     return group.promise;

@@ -1,5 +1,5 @@
 import { type Clock, DleError, isDleError } from '@dle/common';
-import { EMPTY_BYTES, type Resolvers, withResolvers } from '@dle/common/internal';
+import { EMPTY_BYTES } from '@dle/common/internal';
 import type { Catalog, SealedFile } from '../files/catalog.js';
 import type { ClearList } from '../files/clear-list.js';
 import type { DamageList } from '../files/damage.js';
@@ -111,7 +111,7 @@ export class RangeScans implements IteratorHost {
    * would keep all results until a full garbage collection.
    */
   #reading = 0;
-  #idle: Resolvers<void> | undefined;
+  #idle: PromiseWithResolvers<void> | undefined;
   /**
    * These two clean up after snapshots and iterators that are garbage-collected without `close`.
    */
@@ -383,7 +383,7 @@ export class RangeScans implements IteratorHost {
   async close(): Promise<void> {
     this.#closed = true;
     while (this.#reading > 0) {
-      this.#idle ??= withResolvers();
+      this.#idle ??= Promise.withResolvers();
       await this.#idle.promise;
     }
     this.dropView();

@@ -2,7 +2,7 @@ import * as fs from 'node:fs';
 import type { Server, Socket } from 'node:net';
 import { join } from 'node:path';
 import { systemRandom } from '@dle/common';
-import { offAbort, onAbort, randomId, realSleep, withResolvers } from '@dle/common/internal';
+import { offAbort, onAbort, randomId, realSleep } from '@dle/common/internal';
 import {
   connectIn,
   type DirectorySocket,
@@ -99,7 +99,7 @@ export class SharedDirectory {
     const lock = await new NodeVfs().lock(this.#folder);
     const waiting: Socket[] = [];
     const servers: Socket[] = [];
-    const wanted = withResolvers<void>();
+    const wanted = Promise.withResolvers<void>();
     let accept: ((socket: Socket) => void) | undefined;
     const sockets = [
       await this.#listen(NODE, (socket) => (accept ? accept(socket) : waiting.push(socket))),

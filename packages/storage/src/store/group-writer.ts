@@ -1,10 +1,5 @@
 import { DleError, isDleError } from '@dle/common';
-import {
-  type Resolvers,
-  startMicrotask,
-  transientBytesOf,
-  withResolvers,
-} from '@dle/common/internal';
+import { startMicrotask, transientBytesOf } from '@dle/common/internal';
 import type { CompactionBacklog } from '../compaction/backlog.js';
 import { checkSpace, type DiskSpace, withSpace } from '../files/disk-reserve.js';
 import type { EntryBatch } from '../log/entry-batch.js';
@@ -46,7 +41,7 @@ export interface BatchTarget {
 
 /** All writes of one event-loop turn. They share one batch, one append and one promise. */
 class WriteGroup {
-  readonly outcome: Resolvers<void> = withResolvers();
+  readonly outcome: PromiseWithResolvers<void> = Promise.withResolvers();
   readonly builder: EntryBatchBuilder;
   /** Set if the group is a clear, and holds nothing else. */
   readonly cleared: KeySpan | undefined;

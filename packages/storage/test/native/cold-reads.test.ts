@@ -4,7 +4,7 @@ import { chmodSync, readdirSync, readFileSync, statfsSync, truncateSync } from '
 import { mkdtemp, rm } from 'node:fs/promises';
 import os, { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { threadPool, withResolvers } from '@dle/common/internal';
+import { threadPool } from '@dle/common/internal';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import * as segmentMaps from '../../src/files/segment-maps.js';
 import { LogStore, nativeStatus } from '../../src/index.js';
@@ -225,7 +225,7 @@ describe.runIf(canDrop).each([
   it('a small load does not wait for the end of a large one', async () => {
     // Batches end in any order, so the disk holds back all but the first three.
     const { load } = lookup;
-    const held = withResolvers<void>();
+    const held = Promise.withResolvers<void>();
     let batches = 0;
     lookup.load = async (...batch) => {
       if (++batches > 3) await held.promise;

@@ -1,5 +1,4 @@
 import { toBytes } from '@dle/common';
-import { withResolvers } from '@dle/common/internal';
 import { coveringSeeds, turns } from '@dle/common/test-support';
 import { describe, expect, it } from 'vitest';
 import { LogStore } from '../../src/index.js';
@@ -51,7 +50,7 @@ describe('a floor', () => {
 
   it('leaves no removed segment open for a read of the log that began before it', async () => {
     const machine = new Machine();
-    const { promise: isRemoving, resolve: beginRemoval } = withResolvers<void>();
+    const { promise: isRemoving, resolve: beginRemoval } = Promise.withResolvers<void>();
     let holdsReads = false;
     // The first part of the read ends when the next file is closed and not yet unlinked.
     const vfs = overrideVfs(machine.vfs, {

@@ -1,5 +1,5 @@
 import { DleError } from '@dle/common';
-import { FaultLog, Listeners, timeOfDayOn, withResolvers } from '@dle/common/internal';
+import { FaultLog, Listeners, timeOfDayOn } from '@dle/common/internal';
 import {
   type Answer,
   type Control,
@@ -134,7 +134,7 @@ export class PeerTransport implements Transport {
   async refreshReports(): Promise<void> {
     const asked = new Set([...this.peers].filter(({ isAnswering }) => isAnswering));
     if (asked.size === 0) return;
-    const { promise, resolve } = withResolvers<void>();
+    const { promise, resolve } = Promise.withResolvers<void>();
     const usualMs = Math.max(...[...asked].map(({ report }) => report?.usualRoundTripMs ?? 0));
     const cancel = this.#components.clock.setTimer(resolve, usualMs + REFRESH_MS);
     const stop = this.onProbed((peer) => asked.delete(peer) && asked.size === 0 && resolve());

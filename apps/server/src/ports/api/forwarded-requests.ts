@@ -1,5 +1,4 @@
 import { type Clock, DleError, type Random } from '@dle/common';
-import { type Resolvers, withResolvers } from '@dle/common/internal';
 import type { Answer, Control, Reply, Rpc } from '@dle/net';
 import { type ClientRequest, forwardRequest, type LeaderRequest } from '@dle/protocol';
 import { LEADER_HINT, MAX_WAIT_MS } from '@dle/protocol/internal';
@@ -67,7 +66,7 @@ export class ForwardedRequests {
   #isCheckScheduled = false;
   /** The number of forwarded writes that have no outcome yet, not counting long polls. */
   #writes = 0;
-  #finished: Resolvers<void> | undefined;
+  #finished: PromiseWithResolvers<void> | undefined;
 
   constructor(components: { readonly clock: Clock; readonly random: Random } & WaitSettings) {
     const { forwardMs, leaseMs } = waitsOf(components);
@@ -83,7 +82,7 @@ export class ForwardedRequests {
 
   /** Refuses further requests. Resolves when the writes in progress have their outcomes. */
   finish(): Promise<void> {
-    this.#finished ??= withResolvers();
+    this.#finished ??= Promise.withResolvers();
     if (this.#writes === 0) this.#finished.resolve();
     return this.#finished.promise;
   }

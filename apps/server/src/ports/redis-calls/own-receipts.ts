@@ -1,5 +1,5 @@
 import { type Random, toBytes } from '@dle/common';
-import { type Resolvers, startMicrotask, withResolvers } from '@dle/common/internal';
+import { startMicrotask } from '@dle/common/internal';
 import type { Step } from '@dle/redis';
 import { type Cover, type CoveredPops, mayCover, type Receipt } from '@dle/redis/internal';
 import type { Availability } from '../../cluster/raft/availability.js';
@@ -73,7 +73,7 @@ export class OwnReceipts {
   #pops = 0;
   #isStopped = false;
   #cancelTimer: (() => void) | undefined;
-  #finished: Resolvers<void> | undefined;
+  #finished: PromiseWithResolvers<void> | undefined;
 
   constructor(components: OwnReceiptsComponents, options: OwnReceiptsOptions) {
     const { id, redisRedeliver, redisAtMostOnce } = options;
@@ -155,7 +155,7 @@ export class OwnReceipts {
 
   /** For a node that stops: confirms at once, and resolves when it holds no receipt. */
   finish(): Promise<void> {
-    this.#finished ??= withResolvers();
+    this.#finished ??= Promise.withResolvers();
     this.#confirm();
     this.#proceed();
     return this.#finished.promise;

@@ -1,5 +1,5 @@
 import { DleError } from '@dle/common';
-import { assert, type Resolvers, withResolvers } from '@dle/common/internal';
+import { assert } from '@dle/common/internal';
 import type { QueuedCall, ReplyRest, Step } from '../../backend.js';
 import { isPop } from '../../commands/give-back.js';
 import { hasBlocked, isReadOnly } from '../../commands/run-step.js';
@@ -67,7 +67,7 @@ export class Burst {
   /** See `CallListener.beforeReplies`. */
   beforeReplies: (() => void) | undefined;
   /** See `Pipeline.whenAnswered`. */
-  answered: Resolvers<void> | undefined;
+  answered: PromiseWithResolvers<void> | undefined;
 
   constructor(from: number, now: number) {
     this.from = from;
@@ -190,7 +190,7 @@ export class Pipeline implements CallListener<Burst> {
   whenAnswered(): Promise<void> | undefined {
     if (!this.isBusy) return undefined;
     const last = this.#bursts.at(-1)!;
-    last.answered ??= withResolvers();
+    last.answered ??= Promise.withResolvers();
     return last.answered.promise;
   }
 

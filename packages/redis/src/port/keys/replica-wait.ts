@@ -1,4 +1,4 @@
-import { sleep, withResolvers } from '@dle/common/internal';
+import { sleep } from '@dle/common/internal';
 import type { Command } from '../../backend.js';
 import { NOT_AN_INTEGER } from '../../protocol/errors.js';
 import { parseInteger } from '../../protocol/integers.js';
@@ -94,7 +94,7 @@ async function countInPipeline(
   if (!OPEN_ROUNDS.has(client)) queueMicrotask(() => OPEN_ROUNDS.delete(client));
   const round = OPEN_ROUNDS.get(client) ?? new ReplicaRound(client);
   OPEN_ROUNDS.set(client, round);
-  const { promise, resolve } = withResolvers<void>();
+  const { promise, resolve } = Promise.withResolvers<void>();
   const stop = round.follow(wanted, resolve);
   const cancel = client.port.clock.setTimer(resolve, Math.min(timeoutMs, MAX_TIMER_MS));
   await promise;
