@@ -188,6 +188,9 @@ importers:
       tape:
         specifier: 5.12.0
         version: 5.12.0
+      tsx:
+        specifier: 4.23.18
+        version: 4.23.18
       vite:
         specifier: 8.4.6
         version: 8.4.6(@types/node@26.6.13)(esbuild@0.28.2)(jiti@2.7.0)(terser@5.51.4)(tsx@4.23.18)(yaml@2.9.1)
@@ -326,9 +329,6 @@ importers:
       rdf-data-factory:
         specifier: 2.1.0
         version: 2.1.0
-      tsx:
-        specifier: 4.23.18
-        version: 4.23.18
       zod:
         specifier: 4.7.4
         version: 4.7.4

@@ -17,46 +17,42 @@ const flagCodec: Codec<z.infer<typeof Flag>> = {
 };
 
 const endpoints = process.env.DLE_ENDPOINTS ?? '127.0.0.1:9001,127.0.0.1:9002,127.0.0.1:9003';
-const client = await connect(endpoints).catch((error: unknown) => {
+await using client = await connect(endpoints).catch((error: unknown) => {
   console.error(`${error}\nStart a cluster with "npx dle up", or set DLE_ENDPOINTS.`);
   process.exit(1);
 });
 const stopped = new Promise((resolve) => process.on('SIGINT', resolve).on('SIGTERM', resolve));
 
-try {
-  // Resolves when all flags are loaded, so the first request already gets the right answer.
-  const flags = await client.live('flag/', flagCodec, {
-    onError: (key, { cause, message }) => {
-      const reason = cause instanceof z.ZodError ? z.prettifyError(cause) : message;
-      console.error(key === undefined ? reason : `${key} is invalid, and so off: ${reason}`);
-    },
-  });
+// Resolves when all flags are loaded, so the first request already gets the right answer.
+const flags = await client.live('flag/', flagCodec, {
+  onError: (key, { cause, message }) => {
+    const reason = cause instanceof z.ZodError ? z.prettifyError(cause) : message;
+    console.error(key === undefined ? reason : `${key} is invalid, and so off: ${reason}`);
+  },
+});
 
-  const isEnabled = (name: string, user: string): boolean => {
-    const flag = flags.get(name);
-    if (flag === undefined) return false;
-    // A user gets the same answer in every process, and keeps the feature as the percentage grows.
-    // With the name in the hash, each flag reaches other users first.
-    const position = createHash('sha256').update(`${name}/${user}`).digest().readUInt32BE();
-    return flag.always?.includes(user) || (position / 2 ** 32) * 100 < flag.percent;
-  };
+const isEnabled = (name: string, user: string): boolean => {
+  const flag = flags.get(name);
+  if (flag === undefined) return false;
+  // A user gets the same answer in every process, and keeps the feature as the percentage grows.
+  // With the name in the hash, each flag reaches other users first.
+  const position = createHash('sha256').update(`${name}/${user}`).digest().readUInt32BE();
+  return flag.always?.includes(user) || (position / 2 ** 32) * 100 < flag.percent;
+};
 
-  // Stands for your request handlers.
-  const show = () => {
-    const users = ['ada', 'bob', 'cy', 'dan', 'eve', 'fay', 'gus', 'hal'];
-    const chosen = users.filter((user) => isEnabled('new-search', user));
-    console.log(`new-search is on for ${chosen.length} of ${users.length}: [${chosen}]`);
-  };
-  flags.onChange(show);
-  client.on('state', ({ state }) => {
-    if (state !== 'disconnected') return;
-    console.error('no connection to the cluster: the flags stay as they are');
-    show();
-  });
+// Stands for your request handlers.
+const show = () => {
+  const users = ['ada', 'bob', 'cy', 'dan', 'eve', 'fay', 'gus', 'hal'];
+  const chosen = users.filter((user) => isEnabled('new-search', user));
+  console.log(`new-search is on for ${chosen.length} of ${users.length}: [${chosen}]`);
+};
+flags.onChange(show);
+client.on('state', ({ state }) => {
+  if (state !== 'disconnected') return;
+  console.error('no connection to the cluster: the flags stay as they are');
   show();
-  console.log(`Roll it out: npx dle put flag/new-search '{"percent":50}'`);
+});
+show();
+console.log(`Roll it out: npx dle put flag/new-search '{"percent":50}'`);
 
-  await stopped;
-} finally {
-  await client.close();
-}
+await stopped;

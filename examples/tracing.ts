@@ -66,7 +66,7 @@ function makeSpans<Message extends CallTrace | JobTrace>(
   channel.asyncEnd.subscribe((message) => {
     const span = spans.get(message as Message);
     const { error } = message as Message;
-    if (error instanceof Error) span?.recordException(error);
+    if (Error.isError(error)) span?.recordException(error);
     if (error !== undefined)
       span?.setStatus({ code: SpanStatusCode.ERROR, message: String(error) });
     span?.end();

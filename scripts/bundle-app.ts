@@ -1,8 +1,10 @@
 /** Bundles an app with what `tsc -b` has built of all packages, for `dle` and `@dle/server`. */
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join, posix, relative } from 'node:path';
-import { fingerprint, STAMP } from './bundle-stamp.ts';
+import type { CodeSplittingGroup, Plugin } from 'rolldown';
+import { fingerprint, STAMP } from './bundle-stamp.mjs';
 import { LICENCES, licencesOf, READABLE_OUTPUT, SHARED_PLUGINS } from './bundling.ts';
+import { OLD_SYNTAX, writeGuards } from './node-guard.ts';
 
 const PACKAGES = '../../packages';
 
@@ -15,21 +17,29 @@ export const SERVER_THREADS = {
 /**
  * A CommonJS file that `require`s an inner entry on first use. It stays a file of its own:
  * otherwise the entry would be copied into the file that imports it.
- *
- * @typedef {{ file: string, source: string, entry: string }} Loader
  */
+export interface Loader {
+  file: string;
+  source: string;
+  entry: string;
+}
 
-/**
- * @typedef {object} App
- * @property {string} folder All other paths are relative to it.
- * @property {string} target the folder of the bundle
- * @property {Record<string, string>} programs what users run
- * @property {Record<string, string>} [imported] what users import
- * @property {Record<string, string>} inner what the code loads or starts by its file name
- * @property {readonly Loader[]} [loaders]
- * @property {string[]} [external] the libraries that stay outside
- * @property {import('rolldown').CodeSplittingGroup[]} [groups]
- */
+export interface App {
+  /** All other paths are relative to it. */
+  folder: string;
+  /** the folder of the bundle */
+  target: string;
+  /** what users run */
+  programs: Record<string, string>;
+  /** what users import */
+  imported?: Record<string, string>;
+  /** what the code loads or starts by its file name */
+  inner: Record<string, string>;
+  loaders?: readonly Loader[];
+  /** the libraries that stay outside */
+  external?: string[];
+  groups?: CodeSplittingGroup[];
+}
 
 const LUA = { lua: `${PACKAGES}/lua/dist/internal.js` };
 const LUA_LOADER = {
@@ -38,12 +48,8 @@ const LUA_LOADER = {
   entry: 'lua',
 };
 
-/**
- * Does nothing if the bundle is up to date.
- *
- * @param {App} app
- */
-export async function bundleApp(app) {
+/** Does nothing if the bundle is up to date. */
+export async function bundleApp(app: App) {
   const { folder, programs, imported, inner, external = [], groups = [] } = app;
   if (isUpToDate(folder)) return;
   const loaders = [...(app.loaders ?? []), LUA_LOADER];
@@ -53,6 +59,7 @@ export async function bundleApp(app) {
     input: { ...imported, ...programs, ...inner, ...LUA },
     platform: 'node',
     external,
+    transform: OLD_SYNTAX,
     plugins: [...SHARED_PLUGINS, keepLoaders(folder, loaders), lazyHelpLayout],
     write: false,
     output: {
@@ -69,6 +76,7 @@ export async function bundleApp(app) {
   }
   const chunks = output.filter((file) => file.type === 'chunk');
   for (const { fileName, code } of chunks) writeFileSync(join(target, fileName), code);
+  writeGuards(target);
   for (const { file, source, entry } of loaders) {
     const code = readFileSync(join(folder, source), 'utf8')
       .replace(/require\('.*'\)/, `require('./${entry}.js')`)
@@ -82,31 +90,22 @@ export async function bundleApp(app) {
   writeFileSync(join(folder, STAMP), JSON.stringify({ paths, checksum }));
 }
 
-/** @param {string} folder */
-function isUpToDate(folder) {
+function isUpToDate(folder: string) {
   if (!existsSync(join(folder, STAMP))) return false;
   const { paths, checksum } = JSON.parse(readFileSync(join(folder, STAMP), 'utf8'));
-  const exists = (/** @type {string} */ path) => existsSync(join(folder, path));
+  const exists = (path: string) => existsSync(join(folder, path));
   return paths.every(exists) && fingerprint(folder, paths) === checksum;
 }
 
-/**
- * @param {App} app
- * @param {string} name of a file of the bundle
- */
-function headOf({ target, programs, imported = {} }, name) {
+/** @param name of a file of the bundle */
+function headOf({ target, programs, imported = {} }: App, name: string) {
   const check = `import '${posix.relative(target, 'bundle/refuse-stale.mjs')}';`;
-  if (name in programs) return `#!/usr/bin/env node\n${check}`;
-  return name in imported ? check : '';
+  if (name in programs) return `#!/usr/bin/env node\nimport './guard-command.js';\n${check}`;
+  return name in imported ? `import './guard-import.js';\n${check}` : '';
 }
 
-/**
- * Returns the files that change whenever one of `modules` does.
- *
- * @param {string} folder
- * @param {readonly string[]} modules
- */
-function witnessesOf(folder, modules) {
+/** Returns the files that change whenever one of `modules` does. */
+function witnessesOf(folder: string, modules: readonly string[]) {
   const paths = modules.map((path) => relative(folder, path).replaceAll('\\', '/'));
   const builds = paths
     .filter((path) => !path.includes('node_modules/'))
@@ -115,19 +114,16 @@ function witnessesOf(folder, modules) {
     ...new Set(builds.map((build) => `${build}.tsbuildinfo`)),
     // vite writes the page of the console.
     `${PACKAGES}/console/dist/site.js`,
-    'bundle/build.mjs',
+    'bundle/build.ts',
     '../../scripts/bundle-app.ts',
     '../../scripts/bundling.ts',
+    '../../scripts/node-guard.ts',
+    '../../scripts/old-node.mjs',
     '../../pnpm-lock.yaml',
   ];
 }
 
-/**
- * @param {string} folder
- * @param {readonly Loader[]} loaders
- * @returns {import('rolldown').Plugin}
- */
-function keepLoaders(folder, loaders) {
+function keepLoaders(folder: string, loaders: readonly Loader[]): Plugin {
   return {
     name: 'keep-loaders',
     resolveId: {
@@ -144,10 +140,8 @@ function keepLoaders(folder, loaders) {
 /**
  * yargs imports two libraries that only lay out its help. They load tables of Unicode, which takes
  * as long as the rest of yargs. This plugin gives each a file that is loaded on the first call.
- *
- * @type {import('rolldown').Plugin}
  */
-const lazyHelpLayout = {
+const lazyHelpLayout: Plugin = {
   name: 'lazy-help-layout',
   resolveId: {
     filter: { id: /^(?:cliui|string-width)$/ },

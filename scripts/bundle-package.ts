@@ -3,10 +3,16 @@
  * names. pnpm runs it before it packs. The entries share their modules, and other packages stay
  * outside, so a program gets each class once.
  */
-import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
-import { build } from 'rolldown';
-import { LICENCES, licencesOf, READABLE_OUTPUT, SHARED_PLUGINS } from './bundling.ts';
+import { build, type Plugin } from 'rolldown';
+import {
+  LICENCES,
+  licencesOf,
+  READABLE_OUTPUT,
+  SHARED_PLUGINS,
+  withSourceMaps,
+} from './bundling.ts';
 import { publishedExports, readJson } from './workspace.ts';
 
 /**
@@ -19,19 +25,6 @@ const INNER_ENTRIES = ['dist/background/background-worker.js', 'dist/cli/lock-wa
 /** The libraries that become part of the bundle, because every start loads them. */
 const BUNDLED = ['crc-32', 'msgpackr'];
 
-/**
- * Lets the source maps of the bundle lead to the TypeScript sources.
- *
- * @type {import('rolldown').Plugin}
- */
-const withSourceMaps = {
-  name: 'with-source-maps',
-  load: (id) =>
-    existsSync(`${id}.map`)
-      ? { code: readFileSync(id, 'utf8'), map: readFileSync(`${id}.map`, 'utf8') }
-      : null,
-};
-
 const exports = publishedExports(readJson('package.json'));
 const entries = Object.entries(exports)
   .filter(([, entry]) => entry.default !== undefined)
@@ -43,8 +36,7 @@ const inner = INNER_ENTRIES.filter(existsSync).map((file) => [basename(file, '.j
  * packages load both entries.
  */
 const main = new Set([resolve(exports['./internal'].default)]);
-/** @type {import('rolldown').Plugin} */
-const findMain = {
+const findMain: Plugin = {
   name: 'find-main',
   buildEnd() {
     for (const id of this.getModuleInfo(resolve(exports['.'].default))?.importedIds ?? [])

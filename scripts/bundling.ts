@@ -3,11 +3,11 @@
  * Node needs about a millisecond to find, read and link each module. The code is not minified, so
  * stack traces keep their names.
  */
-import { readdirSync, readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { dirname, join, relative } from 'node:path';
+import type { OutputOptions, Plugin } from 'rolldown';
 
-/** @type {import('rolldown').OutputOptions} */
-export const READABLE_OUTPUT = {
+export const READABLE_OUTPUT: OutputOptions = {
   chunkFileNames: '[name].part.js',
   comments: { legal: true, annotation: true, jsdoc: false },
   keepNames: true,
@@ -16,14 +16,12 @@ export const READABLE_OUTPUT = {
 
 export const LICENCES = 'third-party-licenses.txt';
 
-/**
- * Returns the licences of the bundled libraries.
- *
- * @param {readonly string[]} modules
- */
-export function licencesOf(modules) {
-  const library = /^.*[\\/]node_modules[\\/](?:@[^\\/]+[\\/])?[^\\/]+/;
-  const folders = new Set(modules.flatMap((path) => library.exec(path) ?? []));
+/** Returns the licences of the bundled libraries. */
+export function licencesOf(modules: readonly string[]) {
+  const library = /^(?:.*[\\/])?node_modules[\\/](?:@[^\\/]+[\\/])?[^\\/]+/;
+  // The checkout itself may lie in a folder node_modules.
+  const paths = modules.map((path) => relative(process.cwd(), path));
+  const folders = new Set(paths.flatMap((path) => library.exec(path) ?? []));
   const texts = Array.from(folders, (folder) => {
     const { name, version } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
     const file = readdirSync(folder).find((found) => /^licen[cs]e/i.test(found));
@@ -37,10 +35,8 @@ export function licencesOf(modules) {
  * Bundles msgpackr without its streams, and loads its native addon for strings only after it has
  * decoded some large values. The addon takes as long to load as the whole client, and helps only
  * with large values.
- *
- * @type {import('rolldown').Plugin}
  */
-const leanMsgpackr = {
+const leanMsgpackr: Plugin = {
   name: 'lean-msgpackr',
   resolveId: {
     filter: { id: /^msgpackr$/ },
@@ -79,10 +75,8 @@ const leanMsgpackr = {
 /**
  * Without its addon, msgpackr reads long strings with a `TextDecoder` that drops a leading byte
  * order mark. It has no option for that.
- *
- * @type {import('rolldown').Plugin}
  */
-const keepByteOrderMarks = {
+const keepByteOrderMarks: Plugin = {
   name: 'keep-byte-order-marks',
   transform: {
     filter: { id: /msgpackr[\\/]unpack\.js$/ },
@@ -96,10 +90,8 @@ const keepByteOrderMarks = {
 /**
  * Turns crc-32 into an ES module, with the switch that it has for that. As CommonJS, it would need
  * the helpers of rolldown, which are one more file to load.
- *
- * @type {import('rolldown').Plugin}
  */
-const crc32AsModule = {
+const crc32AsModule: Plugin = {
   name: 'crc-32-as-module',
   transform: {
     filter: { id: /crc-32[\\/]crc32\.js$/ },
@@ -113,10 +105,8 @@ const crc32AsModule = {
 /**
  * Rewrites the finished files so that they load faster. No line moves, so their source maps stay
  * valid.
- *
- * @type {import('rolldown').Plugin}
  */
-const cheaperText = {
+const cheaperText: Plugin = {
   name: 'cheaper-text',
   generateBundle(_, files) {
     for (const file of Object.values(files)) {
@@ -129,10 +119,8 @@ const cheaperText = {
 /**
  * Inlines the helper `__name` of rolldown. Most files need no other helper, and the helpers would
  * be one more file to load.
- *
- * @param {string} code
  */
-function withOwnHelper(code) {
+function withOwnHelper(code: string) {
   const rename = 'Object.defineProperty(target, "name", { value, configurable: true })';
   return code.replace(
     /^import (\{ __name \} from )?"\.\/rolldown-runtime\.part\.js";$/m,
@@ -144,14 +132,12 @@ function withOwnHelper(code) {
  * Replaces imports of built-in modules by `process.getBuiltinModule`. An import reads all exports
  * of the module, and so loads the parts that Node would load lazily. Like an import, the
  * replacement does not follow later changes of the module.
- *
- * @param {string} code
  */
-function withoutImportsOfNode(code) {
+export function withoutImportsOfNode(code: string) {
   const load = 'process.getBuiltinModule';
   return code
     .replace(
-      /^import (\{.*\}) from ("node:.*");$/gm,
+      /^import (\{.*\}) from (["']node:.*["']);$/gm,
       (_, names, module) => `const ${names.replaceAll(' as ', ': ')} = ${load}(${module});`,
     )
     .replace(
@@ -164,14 +150,21 @@ function withoutImportsOfNode(code) {
 /**
  * Escapes all characters beyond ASCII. A single character beyond Latin-1 makes V8 store the whole
  * source with two bytes per character, and parse it more slowly.
- *
- * @param {string} code
  */
-function asAscii(code) {
+function asAscii(code: string) {
   return code.replace(
     /[\u0080-\uffff]/g,
     (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`,
   );
 }
+
+/** Lets the source maps of the bundle lead to the TypeScript sources. */
+export const withSourceMaps: Plugin = {
+  name: 'with-source-maps',
+  load: (id) =>
+    existsSync(`${id}.map`)
+      ? { code: readFileSync(id, 'utf8'), map: readFileSync(`${id}.map`, 'utf8') }
+      : null,
+};
 
 export const SHARED_PLUGINS = [leanMsgpackr, keepByteOrderMarks, crc32AsModule, cheaperText];

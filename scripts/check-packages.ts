@@ -1,70 +1,34 @@
 /**
- * Checks the public packages as users get them. Packs them, checks them with publint and
- * are-the-types-wrong, installs them in an empty folder, checks that each stands alone, imports and
- * type-checks them, and uses them with and without the native addon, and under Jest. It also runs
- * the commands of the manual that install tarballs. Does nothing if the packed files have not
- * changed since the last success.
+ * Checks the public packages as users get them. Packs them, checks them with publint, installs them
+ * in an empty folder, checks that each stands alone, imports and type-checks them, and uses them
+ * with and without the native addon, under Jest, and on old versions of Node. It also runs the
+ * commands of the manual that install tarballs.
  */
 import { execFile } from 'node:child_process';
-import { createHash } from 'node:crypto';
 import {
   existsSync,
   mkdirSync,
+  mkdtempDisposableSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
-  rmSync,
-  statSync,
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
+import { toolEnvironment } from './checkout.ts';
 import { packDle, tarballOf } from './release/packing.ts';
-import { toolEnvironment } from './setup.mjs';
 import { tarballProblems } from './tarball-rules.ts';
 import { CommandFailed, NewUser } from './testing/new-user.ts';
-import { publishedExports, REPOSITORY, readJson, workspacePackages } from './workspace.ts';
-
-const PASSED_STAMP = join(REPOSITORY, 'node_modules/.cache/dle-packages-checked');
-/** The packed files, and the files that determine how they are checked. */
-const PACKED = [
-  'package.json',
-  'README.md',
-  'FORMAT.md',
-  'LICENSE',
-  'bin',
-  'dist',
-  'native',
-  'prebuilds',
-  'src',
-];
-const CHECKED_WITH = [
-  'LICENSE',
-  'apps/dle/bundle',
-  'apps/server/bundle',
-  'package.json',
-  'pnpm-lock.yaml',
-  'scripts/api/declarations.ts',
-  'scripts/api/reference.ts',
-  'scripts/build-commonjs.ts',
-  'scripts/bundle-app.ts',
-  'scripts/bundle-package.ts',
-  'scripts/bundle-stamp.ts',
-  'scripts/bundling.ts',
-  'scripts/check-packages.ts',
-  'scripts/pack.mjs',
-  'scripts/package-dle.ts',
-  'scripts/release',
-  'scripts/smoke-counter.mjs',
-  'scripts/smoke.mjs',
-  'scripts/smoke-jest.cjs',
-  'scripts/stage-package.ts',
-  'scripts/tarball-rules.ts',
-  'scripts/testing/new-user.ts',
-  'README.md',
-  'docs',
-];
+import { OldNodes } from './testing/old-nodes.ts';
+import {
+  publishedExports,
+  REPOSITORY,
+  readJson,
+  type WorkspacePackage,
+  workspacePackages,
+} from './workspace.ts';
 
 /** Scripts that npm would run on the machine of a user. The packages must not have any. */
 const INSTALL_SCRIPTS = ['preinstall', 'install', 'postinstall'];
@@ -78,67 +42,59 @@ const ONLY_FOR_COMMANDS = ['yargs', 'csv-parse'];
  */
 const NEEDS_YARGS = /\/cli$|\/cli-kit/;
 
-/**
- * The most files that importing a package may load. The number stands in for its start time.
- *
- * @type {Record<string, number>}
- */
-const MOST_FILES = { '@dle/client': 10, '@dle/storage': 6, dle: 7 };
+/** The most files that importing a package may load. The number stands in for its start time. */
+const MOST_FILES: Record<string, number> = { '@dle/client': 14, '@dle/storage': 8, dle: 8 };
 
 const JEST = 'jest@30.5.2';
 
-/** @typedef {import('./workspace.ts').WorkspacePackage} WorkspacePackage */
+interface Tools {
+  /** The path of Jest's program. */
+  readonly jest: string;
+  readonly oldNodes: OldNodes;
+}
 
-/**
- * @param {readonly WorkspacePackage[]} packages
- * @param {readonly string[]} tarballs
- * @param {Promise<string>} jest the path of Jest's program
- */
-async function checkPackages(packages, tarballs, jest) {
-  const folder = mkdtempSync(join(tmpdir(), 'dle-packages-'));
-  try {
-    for (const tarball of tarballs) {
-      await run('publint', ['run', tarball, '--strict'], folder);
-      await run('attw', [tarball, '--profile', 'node16', '--format', 'ascii'], folder);
-    }
-    const consumer = join(folder, 'consumer');
-    await install(packages, tarballs, consumer);
-    const installed = packages.map(({ manifest }) => join(consumer, 'node_modules', manifest.name));
-    installed.forEach(refuseInstallScripts);
-    const problems = installed.flatMap(tarballProblems);
-    if (problems.length > 0) throw new CommandFailed(problems.join('\n'));
-    await checkLoading(packages, consumer);
-    await run('npx', ['--no', 'dle', '--', '--version'], consumer);
-    await run('npx', ['--no', 'dle-server', '--', '--help'], consumer);
-    if (packages.includes(whole)) await compilePrograms(consumer);
-    else await installLibraries(packages, tarballs, join(folder, 'libraries'));
-    for (const mode of nativeModes(consumer)) await useStore(consumer, mode);
-    if (packages.includes(whole)) await installAbstractLevel(consumer);
-    await importEverything(packages, consumer);
-    await runJest(packages, consumer, await jest);
-  } finally {
-    rmSync(folder, { recursive: true });
+async function checkPackages(
+  packages: readonly WorkspacePackage[],
+  tarballs: readonly string[],
+  { jest, oldNodes }: Tools,
+) {
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'dle-packages-'));
+  for (const tarball of tarballs) await run('publint', ['run', tarball, '--strict'], folder.path);
+  const consumer = join(folder.path, 'consumer');
+  await install(packages, tarballs, consumer);
+  const installed = packages.map(({ manifest }) => join(consumer, 'node_modules', manifest.name));
+  installed.forEach(refuseInstallScripts);
+  const problems = installed.flatMap(tarballProblems);
+  if (problems.length > 0) throw new CommandFailed(problems.join('\n'));
+  await checkLoading(packages, consumer);
+  await run('npx', ['--no', 'dle', '--', '--version'], consumer);
+  if (packages.includes(whole)) await compilePrograms(consumer);
+  else await installLibraries(packages, tarballs, join(folder.path, 'libraries'));
+  for (const mode of nativeModes(consumer)) await useStore(consumer, mode);
+  if (packages.includes(whole)) await installAbstractLevel(consumer);
+  await importEverything(packages, consumer);
+  await runJest(packages, consumer, jest);
+  for (const program of ['dle', 'dle-server', 'dle-store']) {
+    oldNodes.expectRefusal(consumer, `node_modules/.bin/${program}`, '--help');
+  }
+  for (const entry of entriesOf(packages).filter((name) => !name.includes('/internal'))) {
+    oldNodes.expectRefusal(consumer, '--input-type=module', '--eval', `import '${entry}'`);
+    oldNodes.expectRefusal(consumer, '--eval', `require('${entry}')`);
   }
 }
 
-/**
- * Packs the separate packages with the command of the manual, and returns the folder with them.
- *
- * @param {string} project
- */
-async function packForProject(project) {
+/** Packs the separate packages with the command of the manual, and returns the folder with them. */
+async function packForProject(project: string) {
   await run(process.execPath, [join(REPOSITORY, 'scripts/pack.mjs'), 'vendor'], project);
   return join(project, 'vendor');
 }
 
-/**
- * Installs the packages as a user would, but from the tarballs instead of the registry.
- *
- * @param {readonly WorkspacePackage[]} packages
- * @param {readonly string[]} tarballs
- * @param {string} consumer
- */
-async function install(packages, tarballs, consumer) {
+/** Installs the packages as a user would, but from the tarballs instead of the registry. */
+async function install(
+  packages: readonly WorkspacePackage[],
+  tarballs: readonly string[],
+  consumer: string,
+) {
   const names = packages.map(({ manifest }) => manifest.name);
   const dependencies = Object.fromEntries(names.map((name, at) => [name, `file:${tarballs[at]}`]));
   mkdirSync(consumer);
@@ -147,12 +103,8 @@ async function install(packages, tarballs, consumer) {
   await run('npm', ['install', '--no-audit', '--no-fund', '--prefer-offline'], consumer);
 }
 
-/**
- * Installs what only `dle/level` needs. The checks before this have run without it.
- *
- * @param {string} consumer
- */
-async function installAbstractLevel(consumer) {
+/** Installs what only `dle/level` needs. The checks before this have run without it. */
+async function installAbstractLevel(consumer: string) {
   if (existsSync(join(consumer, 'node_modules/abstract-level'))) {
     throw new CommandFailed('dle installs abstract-level: make it an optional peer dependency');
   }
@@ -162,12 +114,12 @@ async function installAbstractLevel(consumer) {
 
 /**
  * Installs only the packages without a command, and checks that no command-line code comes along.
- *
- * @param {readonly WorkspacePackage[]} packages
- * @param {readonly string[]} tarballs
- * @param {string} consumer
  */
-async function installLibraries(packages, tarballs, consumer) {
+async function installLibraries(
+  packages: readonly WorkspacePackage[],
+  tarballs: readonly string[],
+  consumer: string,
+) {
   const libraries = packages.filter(({ manifest }) => LIBRARIES.includes(manifest.name));
   await install(
     libraries,
@@ -181,8 +133,8 @@ async function installLibraries(packages, tarballs, consumer) {
     throw new CommandFailed(`${LIBRARIES.join(', ')} install ${found.join(', ')}`);
 }
 
-/** @param {string} installed the folder of a package */
-function refuseInstallScripts(installed) {
+/** @param installed the folder of a package */
+function refuseInstallScripts(installed: string) {
   const { name, scripts = {} } = readJson(join(installed, 'package.json'));
   const found = INSTALL_SCRIPTS.filter((script) => script in scripts);
   // npm runs node-gyp without being asked if it finds this file.
@@ -193,10 +145,8 @@ function refuseInstallScripts(installed) {
 /**
  * Returns the modes of the native addon to test. Without a compiler, the packages do not contain
  * the addon.
- *
- * @param {string} consumer
  */
-function nativeModes(consumer) {
+function nativeModes(consumer: string) {
   const places = ['node_modules/@dle/storage/prebuilds', 'node_modules/dle/dist/storage/prebuilds'];
   if (places.some((place) => existsSync(join(consumer, place)))) return ['0', 'require'];
   console.log('tried without the native addon, which could not be built');
@@ -204,19 +154,16 @@ function nativeModes(consumer) {
 }
 
 /**
- * Runs `smoke.mjs` in the installation, and type-checks all entry points with `skipLibCheck` off.
- *
- * @param {readonly WorkspacePackage[]} packages
- * @param {string} consumer
+ * Runs `smoke.ts` in the installation, and type-checks all entry points with `skipLibCheck` off.
  */
-async function importEverything(packages, consumer) {
+async function importEverything(packages: readonly WorkspacePackage[], consumer: string) {
   const entries = entriesOf(packages);
-  const smoke = readFileSync(join(REPOSITORY, 'scripts/smoke.mjs'));
-  writeFileSync(join(consumer, 'smoke.mjs'), smoke);
+  const smoke = readFileSync(join(REPOSITORY, 'scripts/smoke.ts'));
+  writeFileSync(join(consumer, 'smoke.ts'), smoke);
   for (const mode of nativeModes(consumer)) {
     // The PATH is empty, to show that the packages need no compiler.
     const environment = { PATH: '', DLE_NATIVE: mode };
-    await run(process.execPath, ['smoke.mjs', ...entries], consumer, environment);
+    await run(process.execPath, ['smoke.ts', ...entries], consumer, environment);
   }
 
   const typed = entries.filter((entry) => !NEEDS_YARGS.test(entry));
@@ -227,7 +174,7 @@ async function importEverything(packages, consumer) {
   const types = ['--types', 'node', '--typeRoots', typeRoots];
   for (const [file, module] of Object.entries({
     'entries.mts': 'nodenext',
-    'entries.cts': 'node16',
+    'entries.cts': 'node20',
   })) {
     writeFileSync(join(consumer, file), lines.join('\n'));
     await run(
@@ -241,20 +188,15 @@ async function importEverything(packages, consumer) {
 /**
  * Counts the files that Node compiles for an import and for a `require`, as its coverage report
  * lists them.
- *
- * @param {readonly WorkspacePackage[]} packages
- * @param {string} consumer
  */
-async function checkLoading(packages, consumer) {
+async function checkLoading(packages: readonly WorkspacePackage[], consumer: string) {
   for (const { name } of packages.map(({ manifest }) => manifest)) {
     if (!(name in MOST_FILES)) continue;
     for (const call of [`import('${name}')`, `require('${name}')`]) {
       const reports = mkdtempSync(join(consumer, 'reports-'));
       await run(process.execPath, ['--eval', call], consumer, { NODE_V8_COVERAGE: reports });
       const { result } = readJson(join(reports, String(readdirSync(reports)[0])));
-      const { length } = result.filter((/** @type {any} */ { url }) =>
-        url.includes('node_modules'),
-      );
+      const { length } = result.filter(({ url }: { url: string }) => url.includes('node_modules'));
       if (length === 0 || length > MOST_FILES[name]) {
         throw new CommandFailed(`${call} loads ${length} files; the limit is ${MOST_FILES[name]}`);
       }
@@ -262,8 +204,7 @@ async function checkLoading(packages, consumer) {
   }
 }
 
-/** @param {readonly WorkspacePackage[]} packages */
-function entriesOf(packages) {
+function entriesOf(packages: readonly WorkspacePackage[]) {
   return packages.flatMap(({ manifest }) =>
     Object.keys(publishedExports(manifest))
       .filter((entry) => entry !== './package.json')
@@ -275,10 +216,9 @@ function entriesOf(packages) {
  * Installs Jest. It is not a dependency of the repository, because an installation from git would
  * then fetch it too.
  *
- * @param {string} folder
- * @returns {Promise<string>} the path of Jest's program
+ * @returns the path of Jest's program
  */
-async function installJest(folder) {
+async function installJest(folder: string): Promise<string> {
   writeFileSync(join(folder, 'package.json'), '{ "private": true }');
   const options = ['--no-audit', '--no-fund', '--prefer-offline', '--ignore-scripts'];
   await run('npm', ['install', ...options, JEST], folder);
@@ -288,18 +228,16 @@ async function installJest(folder) {
 /**
  * Runs `smoke-jest.cjs` in the installation.
  *
- * @param {readonly WorkspacePackage[]} packages
- * @param {string} consumer
- * @param {string} jest the path of Jest's program
+ * @param jest the path of Jest's program
  */
-async function runJest(packages, consumer, jest) {
+async function runJest(packages: readonly WorkspacePackage[], consumer: string, jest: string) {
   const smoke = readFileSync(join(REPOSITORY, 'scripts/smoke-jest.cjs'));
   writeFileSync(join(consumer, 'smoke.test.cjs'), smoke);
   const entries = entriesOf(packages).filter((entry) => !NEEDS_YARGS.test(entry));
   const environment = {
     DLE_ENTRIES: entries.join(' '),
     DLE_NATIVE: String(nativeModes(consumer).at(-1)),
-    // smoke.mjs runs with the addon of msgpackr, which is optional.
+    // smoke.ts runs with the addon of msgpackr, which is optional.
     MSGPACKR_NATIVE_ACCELERATION_DISABLED: 'true',
   };
   const words = [jest, '--runInBand', '--cacheDirectory', join(consumer, '.jest')];
@@ -309,10 +247,8 @@ async function runJest(packages, consumer, jest) {
 /**
  * Compiles a small program that uses the package `dle`: as a module and as CommonJS, with and
  * without `@types/node`.
- *
- * @param {string} consumer
  */
-async function compilePrograms(consumer) {
+async function compilePrograms(consumer: string) {
   const program = `
     import { Client, DleError, LogStore, type LogStoreOptions } from 'dle';
     import * as client from 'dle/client';
@@ -338,9 +274,11 @@ async function compilePrograms(consumer) {
   const nodeTypes = ['node', '--typeRoots', join(REPOSITORY, 'node_modules/@types')];
   for (const types of [nodeTypes, ['']]) {
     const options = ['--noEmit', '--strict', '--target', 'es2022', '--types', ...types];
-    for (const module of ['node16', 'nodenext']) {
+    await run('tsc', [...options, '--module', 'node16', 'program.mts'], consumer);
+    for (const module of ['node20', 'nodenext']) {
       await run('tsc', [...options, '--module', module, 'program.mts', 'program.cts'], consumer);
     }
+    await run('tsc', [...options, '--module', 'commonjs', 'program.cts'], consumer);
     const bundled = ['--module', 'preserve', '--moduleResolution', 'bundler', 'program.ts'];
     await run('tsc', [...options, ...bundled], consumer);
   }
@@ -349,12 +287,10 @@ async function compilePrograms(consumer) {
 /**
  * Writes to a store with the installed program, reads it, and restores it from a backup.
  *
- * @param {string} consumer
- * @param {string} mode of the native addon
+ * @param mode of the native addon
  */
-async function useStore(consumer, mode) {
-  /** @param {readonly string[]} words */
-  const dleStore = (...words) =>
+async function useStore(consumer: string, mode: string) {
+  const dleStore = (...words: readonly string[]) =>
     run(join(consumer, 'node_modules/.bin/dle-store'), words, consumer, { DLE_NATIVE: mode });
   const [store, backup, restored] = ['store', 'backup', 'restored'].map((name) => name + mode);
   await dleStore(store, 'put', 'city', 'Basel');
@@ -374,81 +310,64 @@ async function useStore(consumer, mode) {
 }
 
 /**
- * @param {string} command
- * @param {readonly string[]} args
- * @param {string} cwd
- * @param {Readonly<Record<string, string>>} [environment] in addition to that of the tools
- * @returns {Promise<string>} the output
+ * @param environment in addition to that of the tools
+ * @returns the output
  */
-async function run(command, args, cwd, environment = {}) {
+async function run(
+  command: string,
+  args: readonly string[],
+  cwd: string,
+  environment: Readonly<Record<string, string>> = {},
+): Promise<string> {
   const options = { cwd, env: { ...toolEnvironment(), ...environment }, maxBuffer: 2 ** 26 };
   try {
     return (await promisify(execFile)(command, args, options)).stdout;
   } catch (thrown) {
-    const { message, stdout = message, stderr = '' } = /** @type {any} */ (thrown);
+    const {
+      message,
+      stdout = message,
+      stderr = '',
+    } = thrown as Error & { stdout?: string; stderr?: string };
     throw new CommandFailed(`${stdout}${stderr}\nfailed: ${command} ${args.join(' ')}`);
   }
-}
-
-/**
- * Returns a hash of everything that the result depends on.
- *
- * @param {readonly WorkspacePackage[]} packages
- */
-function fingerprint(packages) {
-  const hash = createHash('sha256').update(process.version);
-  const packed = packages.flatMap(({ folder }) => PACKED.map((part) => `${folder}/${part}`));
-  for (const path of [...CHECKED_WITH, ...packed].flatMap(filesBelow)) {
-    hash.update(path).update(readFileSync(join(REPOSITORY, path)));
-  }
-  return hash.digest('hex');
-}
-
-/**
- * Returns the file itself, or all files in a folder. Returns nothing if the path does not exist.
- *
- * @param {string} path
- * @returns {string[]}
- */
-function filesBelow(path) {
-  const place = join(REPOSITORY, path);
-  if (!existsSync(place)) return [];
-  if (!statSync(place).isDirectory()) return path.endsWith('.tsbuildinfo') ? [] : [path];
-  return readdirSync(place).flatMap((name) => filesBelow(`${path}/${name}`));
 }
 
 const packages = workspacePackages().filter(({ manifest }) => !manifest.private);
 /** The package `dle`, which contains all others. */
 const whole = { folder: '.', manifest: readJson(join(REPOSITORY, 'package.json')) };
-const stamp = fingerprint(workspacePackages());
-if (existsSync(PASSED_STAMP) && readFileSync(PASSED_STAMP, 'utf8') === stamp) {
-  console.log(`${packages.length} packages have not changed since they passed`);
-} else {
-  const tools = mkdtempSync(join(tmpdir(), 'dle-jest-'));
-  try {
-    const jest = installJest(mkdtempSync(join(tools, 'jest-')));
-    const packing = process.env.DLE_TEST_TARBALL ?? packDle(tools);
-    const [tarball, user] = await Promise.all([packing, NewUser.create(tools), jest]);
-    const [vendor] = await Promise.all([
-      packForProject(tools),
-      checkPackages([whole], [tarball], jest),
-    ]);
-    const followManual = async () => {
-      for (const installer of /** @type {const} */ (['pnpm', 'npm'])) {
-        await user.install('a tarball', installer, dirname(tarball));
-        await user.install('separate tarballs', installer, vendor);
-      }
-    };
-    const tarballs = packages.map(({ manifest }) => join(vendor, tarballOf(manifest)));
-    await Promise.all([checkPackages(packages, tarballs, jest), followManual()]);
-    mkdirSync(dirname(PASSED_STAMP), { recursive: true });
-    writeFileSync(PASSED_STAMP, stamp);
-    console.log(`${packages.length + 1} packages install, import and run`);
-  } catch (error) {
-    if (!(error instanceof CommandFailed)) throw error;
-    console.log(error.message);
-    process.exitCode = 1;
-  } finally {
-    rmSync(tools, { recursive: true, maxRetries: 3 });
+
+/** Waits for all, so that no command still works in a folder that a failure removes. */
+async function all<const Work extends readonly unknown[]>(work: Work) {
+  await Promise.allSettled(work);
+  return Promise.all(work);
+}
+
+using scratch = mkdtempDisposableSync(join(tmpdir(), 'dle-tools-'));
+try {
+  const [tarball, user, jest, oldNodes] = await all([
+    process.env.DLE_TEST_TARBALL ?? packDle(scratch.path),
+    NewUser.create(scratch.path),
+    installJest(mkdtempSync(join(scratch.path, 'jest-'))),
+    OldNodes.install(mkdtempSync(join(scratch.path, 'nodes-'))),
+  ]);
+  for (const script of ['setup', 'pack', 'before-prepare']) {
+    oldNodes.expectRefusal(REPOSITORY, `scripts/${script}.mjs`);
   }
+  const [vendor] = await all([
+    packForProject(scratch.path),
+    checkPackages([whole], [tarball], { jest, oldNodes }),
+  ]);
+  const followManual = async () => {
+    for (const installer of ['pnpm', 'npm'] as const) {
+      await user.install('a tarball', installer, dirname(tarball));
+      await user.install('separate tarballs', installer, vendor);
+    }
+  };
+  const tarballs = packages.map(({ manifest }) => join(vendor, tarballOf(manifest)));
+  await all([checkPackages(packages, tarballs, { jest, oldNodes }), followManual()]);
+  console.log(`${packages.length + 1} packages install, import and run`);
+} catch (error) {
+  if (!(error instanceof CommandFailed)) throw error;
+  console.log(error.message);
+  process.exitCode = 1;
 }

@@ -5,7 +5,7 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { isAbsolute, join } from 'node:path';
-import { toolEnvironment } from './setup.mjs';
+import { toolEnvironment } from './checkout.ts';
 import { tagOf } from './testing/run-tier.ts';
 import { REPOSITORY } from './workspace.ts';
 

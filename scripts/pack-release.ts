@@ -4,17 +4,13 @@
  */
 import { writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { SetupError, setUp } from './checkout.ts';
 import { ReleaseError } from './release/changelog.ts';
 import { buildAddons, packDle, packSeparately, tarballOf } from './release/packing.ts';
 import { checkRelease, publishingOrder } from './release/publishing.ts';
-import { SetupError, setUp } from './setup.mjs';
 import { REPOSITORY } from './workspace.ts';
 
-/**
- * @param {string} tag
- * @param {string} destination
- */
-async function packRelease(tag, destination) {
+async function packRelease(tag: string, destination: string) {
   checkRelease(REPOSITORY, tag);
   const packages = publishingOrder(REPOSITORY);
   setUp();

@@ -18,9 +18,9 @@ import {
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { buildCommonJs } from './build-commonjs.ts';
-import { STALE_CHECK } from './bundle-stamp.ts';
-import { install } from './setup.mjs';
-import { REPOSITORY, readJson, workspacePackages } from './workspace.ts';
+import { STALE_CHECK } from './bundle-stamp.mjs';
+import { install } from './checkout.ts';
+import { type Manifest, REPOSITORY, readJson, workspacePackages } from './workspace.ts';
 
 const DESTINATION = join(REPOSITORY, 'dist');
 /**
@@ -33,26 +33,24 @@ const BUNDLE = /^[^.].*\.(?:c?js|txt)$/;
 const DECLARATIONS = /^(?!(?:testing|test-support)[\\/]).*\.d\.ts$/;
 const SISTER_IMPORT = /(\bfrom |\bimport |\bimport\()'(@dle\/[^']+)'/g;
 const SOURCE_MAP_COMMENT = /^\/\/# sourceMappingURL=.*\n?/gm;
-const RELATIVE_IMPORT = /((?:\bfrom |\bimport\()'\.[^']*)\.js'/g;
 
-/**
- * @typedef {object} Part
- * @property {string} name such as `@dle/storage`
- * @property {string} folder in the repository
- * @property {string} place in `dist`
- * @property {Record<string, any>} exports
- */
+interface Part {
+  /** such as `@dle/storage` */
+  name: string;
+  /** in the repository */
+  folder: string;
+  /** in `dist` */
+  place: string;
+  exports: Manifest['exports'];
+}
 
 /** Returns `@dle/dle` and all packages that it depends on. */
 function parts() {
   const packages = new Map(workspacePackages().map((found) => [found.manifest.name, found]));
-  /** @type {Map<string, Part>} */
-  const found = new Map();
-  const add = (/** @type {string} */ name) => {
+  const found: Map<string, Part> = new Map();
+  const add = (name: string) => {
     if (found.has(name)) return;
-    const { folder, manifest } = /** @type {import('./workspace.ts').WorkspacePackage} */ (
-      packages.get(name)
-    );
+    const { folder, manifest } = packages.get(name)!;
     const place = join(DESTINATION, name.slice('@dle/'.length));
     found.set(name, { name, folder, place, exports: manifest.exports });
     Object.keys(manifest.dependencies ?? {})
@@ -66,10 +64,8 @@ function parts() {
 /**
  * Links the packages to each other if npm has installed only the dependencies at the top. pnpm
  * creates these links itself.
- *
- * @param {Iterable<Part>} linked
  */
-function linkPackages(linked) {
+function linkPackages(linked: Iterable<Part>) {
   if (existsSync(join(REPOSITORY, 'packages/storage/node_modules'))) return;
   const scope = join(REPOSITORY, 'node_modules/@dle');
   mkdirSync(scope, { recursive: true });
@@ -80,14 +76,15 @@ function linkPackages(linked) {
   }
 }
 
-/** @param {readonly string[]} words */
-function runNode(...words) {
-  const { status } = spawnSync(process.execPath, words, { cwd: REPOSITORY, stdio: 'inherit' });
+function runNode(...words: readonly string[]) {
+  const { status } = spawnSync(process.execPath, [...process.execArgv, ...words], {
+    cwd: REPOSITORY,
+    stdio: 'inherit',
+  });
   if (status !== 0) process.exit(status ?? 1);
 }
 
-/** @param {ReadonlyMap<string, Part>} all */
-function copy(all) {
+function copy(all: ReadonlyMap<string, Part>) {
   rmSync(DESTINATION, { force: true, recursive: true });
   for (const { folder, place } of all.values()) {
     const built = join(REPOSITORY, folder, 'dist');
@@ -110,23 +107,20 @@ function copy(all) {
 /**
  * Replaces imports of the other packages by relative paths, because all are parts of one package.
  *
- * @param {string} file with declarations
- * @param {ReadonlyMap<string, Part>} all
+ * @param file with declarations
  */
-function rewrite(file, all) {
+function rewrite(file: string, all: ReadonlyMap<string, Part>) {
   const text = readFileSync(file, 'utf8');
   const rewritten = text
     .replace(SOURCE_MAP_COMMENT, '')
     .replace(SISTER_IMPORT, (_, before, specifier) => {
       const [scope, name, ...entry] = specifier.split('/');
-      const imported = /** @type {Part} */ (all.get(`${scope}/${name}`));
+      const imported = all.get(`${scope}/${name}`) as Part;
       const target = imported.exports[['.', ...entry].join('/')].default;
       const path = relative(dirname(file), join(imported.place, target)).replaceAll('\\', '/');
       return `${before}'${path.startsWith('.') ? path : `./${path}`}'`;
     });
   if (rewritten !== text) writeFileSync(file, rewritten);
-  // TypeScript decides by the file name whether declarations belong to CommonJS.
-  writeFileSync(file.replace(/\.ts$/, '.cts'), rewritten.replace(RELATIVE_IMPORT, "$1.cjs'"));
 }
 
 /** Adds the examples of `@dle/raft`, with the import that works in the package `dle`. */
@@ -156,7 +150,7 @@ for (const name of ['playground', 'console']) {
   const config = `packages/${name}/vite.config.ts`;
   runNode(join(dirname(vite), readJson(vite).bin.vite), 'build', '--config', config);
 }
-runNode('apps/dle/bundle/build.mjs');
+runNode('apps/dle/bundle/build.ts');
 copy(all);
 copyRaftExamples();
 // When npm installs dle from git, it installs only the tools at the top.
@@ -164,6 +158,6 @@ if (existsSync(join(REPOSITORY, 'scripts/api/node_modules'))) {
   runNode('scripts/api/reference.ts', 'apps/dle', 'dist/api');
 }
 await buildCommonJs(REPOSITORY);
-for (const program of Object.values(readJson(join(REPOSITORY, 'package.json')).bin)) {
+for (const program of Object.values<string>(readJson(join(REPOSITORY, 'package.json')).bin)) {
   chmodSync(join(REPOSITORY, program), 0o755);
 }

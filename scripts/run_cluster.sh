@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Installs, builds, and starts a dle cluster on this machine. --help tells the rest.
 if ! command -v node >/dev/null; then
-  echo 'run_cluster.sh: node was not found; install Node 22.12 or newer.' >&2
+  echo 'run_cluster.sh: node was not found; install Node 26.' >&2
   exit 1
 fi
 top="$(cd "$(dirname "$0")/.." && pwd)"

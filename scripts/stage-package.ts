@@ -1,11 +1,13 @@
 /**
- * Copies the package in the working directory into the folder that pnpm packs, and adds its pages
- * of the manual and its API reference. pnpm runs this script before it packs.
+ * Copies the package in the working directory into the folder that pnpm packs, and adds its guard,
+ * its CommonJS copy, its pages of the manual and its API reference. pnpm runs this before it packs.
  */
 import { execFileSync } from 'node:child_process';
 import { appendFileSync, cpSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { join, relative } from 'node:path';
-import { STALE_CHECK, STAMP } from './bundle-stamp.ts';
+import { join, relative, resolve } from 'node:path';
+import { buildCommonJs } from './build-commonjs.ts';
+import { STALE_CHECK, STAMP } from './bundle-stamp.mjs';
+import { guardPackage } from './node-guard.ts';
 import { writeManual } from './release/manual.ts';
 import { isPacked } from './tidy/link-rules.ts';
 import { publishedExports, REPOSITORY, readJson } from './workspace.ts';
@@ -33,6 +35,8 @@ if (existsSync(STAMP)) {
 const files = [...manifest.files, 'api', 'manual'];
 const staged = { ...manifest, exports: publishedExports(manifest), publishConfig, files };
 writeFileSync(join(directory, 'package.json'), JSON.stringify(staged));
+await guardPackage(resolve(directory), { ...staged, ...publishConfig });
+await buildCommonJs(resolve(directory));
 writeManual(REPOSITORY, folder, directory, (path) => isPacked(REPOSITORY, folder, path));
 const reference = join(REPOSITORY, 'scripts/api/reference.ts');
 execFileSync(process.execPath, [reference, folder, join(directory, 'api')], { stdio: 'inherit' });

@@ -14,17 +14,14 @@ const HARNESS = /(?:^|\/)(?:test|test-support|testdata|mutants)\/|\.test\.|vites
 /** The endings of a source file and of what the compiler makes of it. */
 const ENDING = /(?:\.d)?\.c?[jt]s(?:\.map)?$/;
 
-/**
- * @param {string} root the folder of an installed package
- * @returns {string[]}
- */
-export function tarballProblems(root) {
+/** @param root the folder of an installed package */
+export function tarballProblems(root: string): string[] {
   const { name, keywords, exports } = readJson(join(root, 'package.json'));
   const paths = readdirSync(root, { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile())
     .map((entry) => posix.relative(root, join(entry.parentPath, entry.name)))
     .filter((path) => !path.startsWith('node_modules/'));
-  const read = (/** @type {string} */ path) => readFileSync(join(root, path), 'utf8');
+  const read = (path: string) => readFileSync(join(root, path), 'utf8');
   const pages = paths.filter((path) => path.endsWith('.md'));
   const files = pages.map((path) => ({
     path,
@@ -48,7 +45,7 @@ export function tarballProblems(root) {
       problems.push(`an example in ${page} imports ${entry}: export what it needs`);
     }
   }
-  const entry = exports?.['./testing']?.types?.default;
+  const entry = exports?.['./testing']?.types;
   const readme = pages.includes('README.md') ? read('README.md') : '';
   if (entry !== undefined && !readme.includes(`${name}/testing`)) {
     problems.push(`README.md does not mention ${name}/testing: say what it offers`);
@@ -59,7 +56,7 @@ export function tarballProblems(root) {
   }
   const offered = entry === undefined ? new Set() : importedBy(root, entry);
   for (const path of paths) {
-    const module = path.replace(/^(?:src|dist\/cjs\/types)\//, 'dist/').replace(ENDING, '');
+    const module = path.replace(/^src\//, 'dist/').replace(ENDING, '');
     if (HARNESS.test(path) || (HELPER.test(path) && !offered.has(module))) {
       problems.push(
         `${path} is for tests, and no part of ${name}/testing: leave it out of "files"`,
@@ -69,13 +66,8 @@ export function tarballProblems(root) {
   return problems.map((problem) => `${name}: ${problem}`);
 }
 
-/**
- * Returns `entry` and the modules that it or its types import, all without their ending.
- *
- * @param {string} root
- * @param {string} entry
- */
-function importedBy(root, entry) {
+/** Returns `entry` and the modules that it or its types import, all without their ending. */
+function importedBy(root: string, entry: string) {
   const modules = new Set([posix.normalize(entry).replace(ENDING, '')]);
   for (const module of modules) {
     const files = [`${module}.js`, `${module.replace(/^dist\//, 'src/')}.ts`];

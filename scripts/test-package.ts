@@ -3,7 +3,7 @@
  * working directory. Usage: `node test-package.ts [--all] [part of a file name]…`.
  */
 import { basename, dirname } from 'node:path';
-import { install } from './setup.mjs';
+import { install } from './checkout.ts';
 import { exitWith, printSum } from './testing/results.ts';
 import { runTier, useBundle } from './testing/run-tier.ts';
 import { TIERS } from './testing/tiers.ts';

@@ -1,45 +1,50 @@
 /** Finds the packages of this repository, for all scripts. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 
 /** The top folder of the repository. */
-export const REPOSITORY = fileURLToPath(new URL('..', import.meta.url));
+export const REPOSITORY = join(import.meta.dirname, '../');
 
 /** The folders that contain the packages, as in pnpm-workspace.yaml. */
 const PACKAGE_FOLDERS = ['packages', 'apps'];
 
-/**
- * @typedef {object} WorkspacePackage
- * @property {string} folder relative to the top folder, with forward slashes, such as
- *   `packages/net`
- * @property {any} manifest the content of its package.json
- */
+type Names = Record<string, string>;
 
-/**
- * Returns all packages below `root`, sorted by folder.
- * @param {string} root
- * @returns {WorkspacePackage[]}
- */
-export function workspacePackages(root = REPOSITORY) {
+/** The content of a package.json. */
+export interface Manifest {
+  [field: string]: unknown;
+  name: string;
+  version: string;
+  private?: boolean;
+  /** The files of each entry point, by their conditions. */
+  exports: Record<string, Names>;
+  bin?: Names;
+  dependencies?: Names;
+  devDependencies?: Names;
+  peerDependencies?: Names;
+  optionalDependencies?: Names;
+}
+
+export interface WorkspacePackage {
+  /** relative to the top folder, with forward slashes, such as `packages/net` */
+  folder: string;
+  manifest: Manifest;
+}
+
+/** Returns all packages below `root`, sorted by folder. */
+export function workspacePackages(root: string = REPOSITORY): WorkspacePackage[] {
   return PACKAGE_FOLDERS.filter((folder) => existsSync(join(root, folder)))
     .flatMap((folder) => readdirSync(join(root, folder)).map((name) => `${folder}/${name}`))
     .filter((folder) => existsSync(join(root, folder, 'package.json')))
     .map((folder) => ({ folder, manifest: readJson(join(root, folder, 'package.json')) }));
 }
 
-/** @param {string} file */
-export function readJson(file) {
+export function readJson(file: string) {
   return JSON.parse(readFileSync(file, 'utf8'));
 }
 
-/**
- * Returns the `exports` of a package as users get them.
- *
- * @param {any} manifest
- * @returns {Record<string, any>}
- */
-export function publishedExports(manifest) {
+/** Returns the `exports` of a package as users get them. */
+export function publishedExports(manifest: Manifest) {
   const { './test-support': _, ...published } = manifest.exports;
   return published;
 }

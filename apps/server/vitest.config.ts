@@ -2,7 +2,7 @@ import { packageTests, projectTests } from '../../vitest.shared.ts';
 
 const root = import.meta.dirname;
 /** Brings the bundle of `dle-server` up to date. */
-const BUNDLE = `${root}/bundle/build.mjs`;
+const BUNDLE = `${root}/bundle/build.ts`;
 const MEMORY = 'test/memory/**/*.test.ts';
 
 export default packageTests({

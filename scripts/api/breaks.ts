@@ -4,17 +4,15 @@ import ts from 'typescript';
 /**
  * Something that a program gives or gets: a field, such as `Options.ttl`, or an argument, such as
  * `open(1)`. `isPassed`: dle passes it to a function that a program may have written.
- *
- * @typedef {{ parent: string, isRequired: boolean, isPassed?: boolean }} Slot
  */
+interface Slot {
+  parent: string;
+  isRequired: boolean;
+  isPassed?: boolean;
+}
 
-/**
- * Returns a sentence for each break between two lists of signatures.
- *
- * @param {readonly string[]} before
- * @param {readonly string[]} after
- */
-export function breaksBetween(before, after) {
+/** Returns a sentence for each break between two lists of signatures. */
+export function breaksBetween(before: readonly string[], after: readonly string[]) {
   const known = slotsOf(before);
   return [...slotsOf(after)].flatMap(([path, { parent, isRequired, isPassed }]) => {
     if (!known.has(parent)) return [];
@@ -24,13 +22,8 @@ export function breaksBetween(before, after) {
   });
 }
 
-/**
- * Returns a sentence for each export, member or word of a union that only `before` has.
- *
- * @param {readonly string[]} before
- * @param {readonly string[]} after
- */
-export function namesGone(before, after) {
+/** Returns a sentence for each export, member or word of a union that only `before` has. */
+export function namesGone(before: readonly string[], after: readonly string[]) {
   const exported = new Set(after.flatMap((line) => [line, line.replace(' value ', ' type ')]));
   const exports = before.filter((line) => line.startsWith('export ') && !exported.has(line));
   const kept = slotsOf(after);
@@ -40,16 +33,17 @@ export function namesGone(before, after) {
   return [...exports, ...members].map((name) => `${name} is gone`);
 }
 
-/** @param {readonly string[]} lines */
-function slotsOf(lines) {
+function slotsOf(lines: readonly string[]) {
   const statements = parse(lines);
-  /** @type {Map<string, Slot>} */
-  const slots = new Map();
-  /** @type {Map<string, number>} The fewest arguments that an overload of a function needs. */
-  const fewest = new Map();
+  const slots: Map<string, Slot> = new Map();
+  /** The fewest arguments that an overload of a function needs. */
+  const fewest: Map<string, number> = new Map();
 
-  /** @type {(node: ts.SignatureDeclaration, path: string, isPassed: boolean) => void} */
-  const addCall = ({ parameters, type }, path, isPassed) => {
+  const addCall: (node: ts.SignatureDeclaration, path: string, isPassed: boolean) => void = (
+    { parameters, type },
+    path,
+    isPassed,
+  ) => {
     const needed = parameters.filter((one) => !one.questionToken && !one.dotDotDotToken).length;
     const least = Math.min(needed, fewest.get(path) ?? needed);
     fewest.set(path, least);
@@ -60,9 +54,12 @@ function slotsOf(lines) {
     if (isPassed) addType(type, path);
   };
 
-  /** @type {(node: ts.Node, parent: string, isOurs: boolean) => void} */
-  const addMember = (node, parent, isOurs) => {
-    const { name, questionToken, type } = /** @type {ts.PropertySignature} */ (node);
+  const addMember: (node: ts.Node, parent: string, isOurs: boolean) => void = (
+    node,
+    parent,
+    isOurs,
+  ) => {
+    const { name, questionToken, type } = node as ts.PropertySignature;
     const path = [parent, name?.getText()].filter(Boolean).join('.');
     if (name) slots.set(path, { parent, isRequired: !isOurs && !questionToken });
     const call = type && !ts.isFunctionLike(node) ? type : node;
@@ -70,8 +67,7 @@ function slotsOf(lines) {
     else if (!isOurs) addType(type, path);
   };
 
-  /** @type {(node: ts.Node | undefined, path: string) => void} */
-  const addType = (node, path) => {
+  const addType: (node: ts.Node | undefined, path: string) => void = (node, path) => {
     if (node === undefined) return;
     if (ts.isFunctionTypeNode(node)) addCall(node, path, true);
     else if (ts.isTypeElement(node)) addMember(node, path, false);
@@ -93,8 +89,10 @@ function slotsOf(lines) {
     } else ts.forEachChild(node, (child) => addType(child, path));
   };
 
-  /** @type {(node: ts.ClassDeclaration, path: string) => void} */
-  const addClass = ({ members, heritageClauses }, path) => {
+  const addClass: (node: ts.ClassDeclaration, path: string) => void = (
+    { members, heritageClauses },
+    path,
+  ) => {
     const name = heritageClauses?.[0].types[0].expression.getText();
     const base = statements.filter(ts.isClassDeclaration).find((one) => one.name?.text === name);
     if (base) addClass(base, path);
@@ -117,17 +115,12 @@ function slotsOf(lines) {
   return slots;
 }
 
-/** @param {ts.Node} node */
-function hasFields(node) {
+function hasFields(node: ts.Node) {
   return node.getText().includes('{');
 }
 
-/**
- * Turns the lines of `signaturesOf` back into declarations.
- *
- * @param {readonly string[]} lines
- */
-function parse(lines) {
+/** Turns the lines of `signaturesOf` back into declarations. */
+function parse(lines: readonly string[]) {
   const declarations = lines.map((line) => {
     const [, name, kind, rest] = /^(\w+) (class|interface|type|function)\b(.*)/.exec(line) ?? [];
     if (kind === undefined) return /^\w+:/.test(line) ? `const ${line};` : '';

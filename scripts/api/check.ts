@@ -27,8 +27,7 @@ console.log(
 );
 if (problems.length > 0) process.exitCode = 1;
 
-/** @param {string} folder */
-function checkSignatures(folder) {
+function checkSignatures(folder: string) {
   const path = `${folder}/api-signatures.txt`;
   const own = signatures.filter(({ file }) => join(file).startsWith(join(REPOSITORY, folder, '/')));
   const after = own.map(({ line }) => line).sort();
@@ -38,8 +37,7 @@ function checkSignatures(folder) {
   if (breaks.length > 0 && !isBreaking) {
     return [`${folder} breaks programs: keep what they use, ${IF_INTENDED}`, ...breaks];
   }
-  /** @type {string[]} */
-  const before = read(path).match(/.+/g) ?? [];
+  const before: string[] = read(path).match(/.+/g) ?? [];
   const changed = before.filter((line) => !after.includes(line));
   const added = after.filter((line) => !before.includes(line));
   if (changed.length > 0 && !isBreaking && !process.argv.includes('--compatible')) {
@@ -63,8 +61,7 @@ function checkPage() {
   return undescribed.map((name) => `${name} needs a doc comment that begins with a sentence`);
 }
 
-/** @param {string} path */
-function readEarlier(path) {
+function readEarlier(path: string) {
   const at = process.argv.indexOf('--since');
   if (at < 0) return read(path);
   const commit = `${process.argv[at + 1]}`;
@@ -73,22 +70,16 @@ function readEarlier(path) {
   return '';
 }
 
-/** @param {string[]} words */
-function git(...words) {
+function git(...words: string[]) {
   return execFileSync('git', words, { cwd: REPOSITORY, encoding: 'utf8' });
 }
 
-/** @param {string} path */
-function read(path) {
+function read(path: string) {
   const file = join(REPOSITORY, path);
   return existsSync(file) ? readFileSync(file, 'utf8') : '';
 }
 
-/**
- * @param {string} path
- * @param {string} text
- */
-function update(path, text) {
+function update(path: string, text: string) {
   if (text === read(path)) return [];
   if (!process.argv.includes('--update')) return [`${path} is outdated: run "npx pnpm api"`];
   writeFileSync(join(REPOSITORY, path), text);

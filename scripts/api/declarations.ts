@@ -4,7 +4,11 @@ import { join } from 'node:path';
 import ts from 'typescript';
 import { REPOSITORY, readJson } from '../workspace.ts';
 
-/** @typedef {{ name: string, file: string }} Entry an entry point, such as `@dle/net/testing` */
+/** an entry point, such as `@dle/net/testing` */
+export interface Entry {
+  name: string;
+  file: string;
+}
 
 /** The folder with the sources of the package `dle`. */
 export const WHOLE = 'apps/dle';
@@ -15,23 +19,21 @@ export const FOR_APPLICATIONS = /^(?:dle|@?dle\/(?:client|level|server|storage))
 /**
  * Returns the entry points of a package, without those that only this repository uses.
  *
- * @param {string} folder such as `packages/net`
- * @returns {Entry[]}
+ * @param folder such as `packages/net`
  */
-export function entriesOf(folder) {
+export function entriesOf(folder: string): Entry[] {
   const { name, exports } = readJson(
     join(REPOSITORY, folder === WHOLE ? '' : folder, 'package.json'),
   );
-  return Object.entries(exports)
+  return Object.entries<{ types: string }>(exports)
     .filter(([path, { types }]) => types !== undefined && !/internal|test-support/.test(path))
     .map(([path, { types }]) => ({
       name: name + path.slice(1),
-      file: join(REPOSITORY, folder, types.default.replace('dist/dle/', '')),
+      file: join(REPOSITORY, folder, types.replace('dist/dle/', '')),
     }));
 }
 
-/** @param {readonly Entry[]} entries */
-export function programOf(entries) {
+export function programOf(entries: readonly Entry[]) {
   const files = entries.map(({ file }) => file);
   const missing = files.find((file) => !existsSync(file));
   if (missing) throw new Error(`there is no ${missing}: run "node scripts/setup.mjs" first`);
@@ -44,16 +46,11 @@ export function programOf(entries) {
   });
 }
 
-/**
- * @param {ts.Program} program
- * @param {Entry} entry
- */
-export function moduleOf(program, { file }) {
-  const source = /** @type {ts.SourceFile} */ (program.getSourceFile(file));
-  return /** @type {ts.Symbol} */ (program.getTypeChecker().getSymbolAtLocation(source));
+export function moduleOf(program: ts.Program, { file }: Entry) {
+  const source = program.getSourceFile(file) as ts.SourceFile;
+  return program.getTypeChecker().getSymbolAtLocation(source) as ts.Symbol;
 }
 
-/** @param {ts.Declaration} declaration */
-export function isOurs(declaration) {
+export function isOurs(declaration: ts.Declaration) {
   return !declaration.getSourceFile().fileName.includes('/node_modules/');
 }

@@ -3,7 +3,7 @@
  * comment. A class also has its members. `@internal` hides a name.
  */
 import ts from 'typescript';
-import { isOurs, moduleOf } from './declarations.ts';
+import { type Entry, isOurs, moduleOf } from './declarations.ts';
 
 const HEAD = `# API
 
@@ -14,21 +14,19 @@ This page lists every name that applications use. \`dle\` itself exports the mos
 The guides have examples and options: [open](open.md), [store](store.md), [client](client.md),
 [coordination](coordination.md), [jobs](jobs.md), [replicate](replicate.md), [Level](level.md).`;
 
-/** @typedef {{ name: string, symbol: ts.Symbol }} Named */
+export interface Named {
+  name: string;
+  symbol: ts.Symbol;
+}
 
 /**
  * Returns the page, and the names that have no sentence. A name that several entries export is
  * listed under the first.
- *
- * @param {ts.Program} program
- * @param {readonly import('./declarations.ts').Entry[]} entries
  */
-export function pageOf(program, entries) {
+export function pageOf(program: ts.Program, entries: readonly Entry[]) {
   const checker = program.getTypeChecker();
-  /** @type {string[]} */
-  const undescribed = [];
-  /** @type {(owner: string) => (named: Named) => string} */
-  const itemIn =
+  const undescribed: string[] = [];
+  const itemIn: (owner: string) => (named: Named) => string =
     (owner) =>
     ({ name, symbol }) => {
       const sentence = sentenceOf(checker, symbol);
@@ -36,8 +34,7 @@ export function pageOf(program, entries) {
       return `- \`${name}${parametersOf(symbol)}\`: ${sentence}`;
     };
   const paragraphs = [HEAD];
-  /** @type {Set<ts.Symbol>} */
-  const listed = new Set();
+  const listed: Set<ts.Symbol> = new Set();
   for (const entry of entries) {
     const exports = exportsOf(program, entry).filter(({ symbol }) => !listed.has(symbol));
     for (const { symbol } of exports) listed.add(symbol);
@@ -58,12 +55,7 @@ export function pageOf(program, entries) {
   return { text: `${paragraphs.join('\n\n')}\n`, undescribed };
 }
 
-/**
- * @param {ts.Program} program
- * @param {import('./declarations.ts').Entry} entry
- * @returns {Named[]}
- */
-function exportsOf(program, entry) {
+function exportsOf(program: ts.Program, entry: Entry): Named[] {
   const checker = program.getTypeChecker();
   return checker
     .getExportsOfModule(moduleOf(program, entry))
@@ -77,14 +69,9 @@ function exportsOf(program, entry) {
 
 /**
  * Returns the static and other members of a class in the order of its source, also inherited ones.
- *
- * @param {ts.TypeChecker} checker
- * @param {ts.Symbol} owner
- * @returns {Named[]}
  */
-function membersOf(checker, owner) {
-  /** @type {(type: ts.Type, prefix: string) => Named[]} */
-  const of = (type, prefix) =>
+function membersOf(checker: ts.TypeChecker, owner: ts.Symbol): Named[] {
+  const of: (type: ts.Type, prefix: string) => Named[] = (type, prefix) =>
     type
       .getProperties()
       // Symbols, private names, and the `name` of an error say nothing to a reader.
@@ -96,8 +83,7 @@ function membersOf(checker, owner) {
   ];
 }
 
-/** @param {ts.Symbol} symbol */
-function isShown({ declarations = [] }) {
+function isShown({ declarations = [] }: ts.Symbol) {
   return declarations.some(
     (declaration) =>
       isOurs(declaration) &&
@@ -108,21 +94,15 @@ function isShown({ declarations = [] }) {
   );
 }
 
-/**
- * @param {ts.TypeChecker} checker
- * @param {ts.Symbol} symbol
- */
-function sentenceOf(checker, symbol) {
+function sentenceOf(checker: ts.TypeChecker, symbol: ts.Symbol) {
   const comment = ts.displayPartsToString(symbol.getDocumentationComment(checker));
   return /^(?:`[^`]*`|[^`])+?[.](?= |$)/.exec(comment.replace(/\s+/g, ' '))?.[0] ?? '';
 }
 
 /**
  * Returns `(key, options?)` for a function or method. Of overloads, the last is the most general.
- *
- * @param {ts.Symbol} symbol
  */
-function parametersOf({ declarations = [] }) {
+function parametersOf({ declarations = [] }: ts.Symbol) {
   const last = declarations.at(-1);
   if (last === undefined || !ts.isFunctionLike(last) || ts.isAccessor(last)) return '';
   const names = last.parameters.map(

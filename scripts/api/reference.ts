@@ -3,14 +3,14 @@
  * Usage: `node scripts/api/reference.ts packages/net DESTINATION`.
  */
 import { resolve } from 'node:path';
-import { Application, PageEvent } from 'typedoc';
-import { load } from 'typedoc-plugin-markdown';
+import { Application, PageEvent, type Reflection, type TypeDocOptions } from 'typedoc';
+import { load, type PluginOptions } from 'typedoc-plugin-markdown';
+import type { SourceFile } from 'typescript';
 import { entriesOf, FOR_APPLICATIONS, programOf } from './declarations.ts';
 
 const [folder, destination] = process.argv.slice(2);
 const entries = entriesOf(folder);
-/** @type {import('typedoc').TypeDocOptions & import('typedoc-plugin-markdown').PluginOptions} */
-const options = {
+const options: TypeDocOptions & PluginOptions = {
   plugin: [load],
   name: `The API of ${entries[0].name}`,
   out: resolve(destination),
@@ -37,7 +37,7 @@ const project = typedoc.converter.convert(
   entries.map(({ name, file }) => ({
     displayName: name,
     program,
-    sourceFile: /** @type {import('typescript').SourceFile} */ (program.getSourceFile(file)),
+    sourceFile: program.getSourceFile(file) as SourceFile,
   })),
 );
 typedoc.renderer.on(PageEvent.END, (page) => {
@@ -48,7 +48,7 @@ if (typedoc.logger.hasErrors()) process.exitCode = 1;
 
 /** Lists each name for applications, and then only the entry points of the building blocks. */
 function firstPage() {
-  const link = (/** @type {import('typedoc').Reflection} */ target) =>
+  const link = (target: Reflection) =>
     `[\`${target.name}\`](${typedoc.renderer.router?.getFullUrl(target)})`;
   const modules = project.children ?? [];
   const leading = modules.filter(({ name }) => FOR_APPLICATIONS.test(name));

@@ -4,19 +4,18 @@
  * `@internal`: `Lock { token: number; }`.
  */
 import ts from 'typescript';
-import { isOurs, moduleOf } from './declarations.ts';
+import { type Entry, isOurs, moduleOf } from './declarations.ts';
 
 const printer = ts.createPrinter({ removeComments: true });
 
 /**
  * Returns each line with the file that declares it. `isUsable` says whether a program can call or
  * build the declaration as it stands.
- *
- * @param {ts.Program} program
- * @param {readonly import('./declarations.ts').Entry[]} entries
- * @returns {{ file: string, line: string, isUsable: boolean }[]}
  */
-export function signaturesOf(program, entries) {
+export function signaturesOf(
+  program: ts.Program,
+  entries: readonly Entry[],
+): { file: string; line: string; isUsable: boolean }[] {
   const checker = program.getTypeChecker();
   const reached = new Set(
     entries
@@ -24,8 +23,7 @@ export function signaturesOf(program, entries) {
       .flatMap((symbol) => declarationsOf(checker, symbol)),
   );
   const usable = usableFrom(checker, reached);
-  /** @type {(node: ts.Node) => void} */
-  const follow = (node) => {
+  const follow: (node: ts.Node) => void = (node) => {
     if (isHidden(node)) return;
     const symbol = ts.isIdentifier(node) ? checker.getSymbolAtLocation(node) : undefined;
     for (const each of declarationsOf(checker, symbol)) reached.add(each);
@@ -43,11 +41,8 @@ export function signaturesOf(program, entries) {
 /**
  * Returns lines such as `export @dle/net value TcpServer`. An `export *` is one line, because the
  * names behind it are listed where they come from.
- *
- * @param {ts.Program} program
- * @param {import('./declarations.ts').Entry} entry
  */
-function exportsOf(program, entry) {
+function exportsOf(program: ts.Program, entry: Entry) {
   const module = moduleOf(program, entry);
   // A class that is exported with `export type` is no property of the module.
   const values = program.getTypeChecker().getTypeOfSymbol(module);
@@ -61,14 +56,10 @@ function exportsOf(program, entry) {
 /**
  * Returns the exports, and the types that they mention as a whole. It leaves out the classes that
  * are not exported, which no program can construct.
- *
- * @param {ts.TypeChecker} checker
- * @param {ReadonlySet<ts.Declaration>} exported
  */
-function usableFrom(checker, exported) {
+function usableFrom(checker: ts.TypeChecker, exported: ReadonlySet<ts.Declaration>) {
   const usable = new Set(exported);
-  /** @type {(node: ts.Node) => void} */
-  const follow = (node) => {
+  const follow: (node: ts.Node) => void = (node) => {
     if (isHidden(node) || ts.isIndexedAccessTypeNode(node)) return;
     if (ts.isTypeNode(node) && /^(?:Partial|Pick)<.*>$/s.test(node.getText())) return;
     const symbol = ts.isIdentifier(node) ? checker.getSymbolAtLocation(node) : undefined;
@@ -81,13 +72,8 @@ function usableFrom(checker, exported) {
   return usable;
 }
 
-/**
- * Returns the declarations of a symbol that stand at the top level of one of our files.
- *
- * @param {ts.TypeChecker} checker
- * @param {ts.Symbol | undefined} symbol
- */
-function declarationsOf(checker, symbol) {
+/** Returns the declarations of a symbol that stand at the top level of one of our files. */
+function declarationsOf(checker: ts.TypeChecker, symbol: ts.Symbol | undefined) {
   const isAlias = symbol !== undefined && symbol.flags & ts.SymbolFlags.Alias;
   const declarations = (isAlias ? checker.getAliasedSymbol(symbol) : symbol)?.declarations ?? [];
   return declarations.filter(
@@ -96,8 +82,7 @@ function declarationsOf(checker, symbol) {
   );
 }
 
-/** @param {ts.Declaration} declaration */
-function linesOf(declaration) {
+function linesOf(declaration: ts.Declaration) {
   const whole = textOf(declaration).replace(/^(?:export )?(?:declare )?(\w+) (\w+)/, '$2 $1');
   if (!ts.isClassDeclaration(declaration) && !ts.isInterfaceDeclaration(declaration)) {
     return [whole];
@@ -111,15 +96,13 @@ function linesOf(declaration) {
   ];
 }
 
-/** @param {ts.Node} node */
-function textOf(node) {
+function textOf(node: ts.Node) {
   return printer
     .printNode(ts.EmitHint.Unspecified, node, node.getSourceFile())
     .replace(/\s+/g, ' ');
 }
 
-/** @param {ts.Node} node */
-function isHidden(node) {
+function isHidden(node: ts.Node) {
   if (ts.isClassElement(node) && /^#?private\b/.test(node.getText())) return true;
   return ts.getJSDocTags(node).some(({ tagName }) => tagName.text === 'internal');
 }

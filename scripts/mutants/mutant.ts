@@ -4,37 +4,30 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-/**
- * @typedef {object} Mutant
- * @property {string} name the file name without `.patch`
- * @property {string} file
- * @property {string} mistake a description of the mistake, as a sentence
- * @property {number} seeds the simulation must find the mistake within the seeds 1 to this number
- * @property {string[]} flags the flags of the simulation that choose the runs for this mutant
- */
+export interface Mutant {
+  /** the file name without `.patch` */
+  name: string;
+  file: string;
+  /** a description of the mistake, as a sentence */
+  mistake: string;
+  /** the simulation must find the mistake within the seeds 1 to this number */
+  seeds: number;
+  /** the flags of the simulation that choose the runs for this mutant */
+  flags: string[];
+}
 
 const FLAGS = /^# Simulate with (?<flags>--.+)\.$/m;
 const HEADING = /^# (?<mistake>.+\.) Caught within (?<seeds>\d+) seeds\.$/;
 
-/**
- * Returns all patches in `folder`, sorted by name.
- *
- * @param {string} folder
- * @returns {Mutant[]}
- */
-export function readMutants(folder) {
+/** Returns all patches in `folder`, sorted by name. */
+export function readMutants(folder: string): Mutant[] {
   return readdirSync(folder)
     .filter((file) => file.endsWith('.patch'))
     .sort()
     .map((file) => readMutant(join(folder, file), file.slice(0, -'.patch'.length)));
 }
 
-/**
- * @param {string} file
- * @param {string} name
- * @returns {Mutant}
- */
-function readMutant(file, name) {
+function readMutant(file: string, name: string): Mutant {
   const text = readFileSync(file, 'utf8');
   const [first = ''] = text.split('\n', 1);
   const { mistake, seeds } = HEADING.exec(first)?.groups ?? {};

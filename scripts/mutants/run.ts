@@ -1,8 +1,8 @@
 /** Tests a simulation with mutants: it must find each deliberate mistake. */
 import { resolve } from 'node:path';
-import { readMutants } from './mutant.ts';
+import { type Mutant, readMutants } from './mutant.ts';
 import { sharesOf } from './shares.ts';
-import { Workbench } from './workbench.ts';
+import { type Subject, Workbench } from './workbench.ts';
 
 const OPTIONS = `  --only NAME    this one; may be given more than once
   --share N      the share that this number chooses; N to N + shares - 1 give all mutants
@@ -13,32 +13,30 @@ const OPTIONS = `  --only NAME    this one; may be given more than once
   --patches DIR  where they are
 `;
 
-/**
- * @typedef {import('./mutant.ts').Mutant} Mutant
- * @typedef {import('./workbench.ts').Subject} Subject
- * @typedef {object} Task
- * @property {string} about a description for the help
- * @property {string} patches the folder of the patches
- * @property {Subject} subject the sources that the patches change
- * @property {typeof import('node:util').parseArgs} parseFlags that of @dle/cli-kit
- */
+export interface Task {
+  /** a description for the help */
+  about: string;
+  /** the folder of the patches */
+  patches: string;
+  /** the sources that the patches change */
+  subject: Subject;
+  /** that of */
+  parseFlags: typeof import('node:util').parseArgs;
+}
 
 /**
  * Runs the command line of a mutant test. The simulation must find each mutant within its number of
  * seeds.
- *
- * @param {Task} task
  */
-export async function runMutants(task) {
+export async function runMutants(task: Task) {
   try {
     await run(task);
   } catch (thrown) {
-    fail(thrown instanceof Error ? thrown.message : String(thrown));
+    fail(Error.isError(thrown) ? thrown.message : String(thrown));
   }
 }
 
-/** @param {Task} task */
-async function run({ about, patches, subject, parseFlags }) {
+async function run({ about, patches, subject, parseFlags }: Task) {
   const { values } = parseFlags({
     args: process.argv.slice(2).filter((argument) => argument !== '--'),
     options: {
@@ -76,10 +74,8 @@ async function run({ about, patches, subject, parseFlags }) {
 
   let caught = 0;
   const queue = [...chosen];
-  /** @type {Search} */
-  const search = { first, margin, passing: new Set() };
-  /** @param {Workbench} workbench */
-  const work = async (workbench) => {
+  const search: Search = { first, margin, passing: new Set() };
+  const work = async (workbench: Workbench) => {
     for (let mutant = queue.shift(); mutant !== undefined; mutant = queue.shift()) {
       if (await isCaught(workbench, mutant, search)) caught++;
     }
@@ -92,11 +88,8 @@ async function run({ about, patches, subject, parseFlags }) {
 /**
  * Whether all patches apply and compile. A patch with an outdated name in its new lines would be
  * caught for the wrong reason.
- *
- * @param {Workbench} workbench
- * @param {readonly Mutant[]} mutants
  */
-async function allFit(workbench, mutants) {
+async function allFit(workbench: Workbench, mutants: readonly Mutant[]) {
   const misfits = [];
   for (const { name, file } of mutants) {
     const problem = await workbench.apply(file, '--check');
@@ -104,8 +97,7 @@ async function allFit(workbench, mutants) {
   }
   // Checking types is slow, so each round checks all patches that apply together.
   for (let left = mutants.map(({ file }) => file); left.length > 0 && misfits.length === 0;) {
-    /** @type {string[]} */
-    const applied = [];
+    const applied: string[] = [];
     for (const file of left) if ((await workbench.apply(file)) === undefined) applied.push(file);
     const problem = await workbench.checkTypes(applied);
     if (problem !== undefined) misfits.push(`a patch does not compile:\n${problem}`);
@@ -117,21 +109,21 @@ async function allFit(workbench, mutants) {
   return misfits.length === 0;
 }
 
-/**
- * @typedef {object} Search
- * @property {number} first the first seed
- * @property {number} margin the factor by which a mutant may exceed its number of seeds
- * @property {Set<string>} passing the runs that are known to pass without a patch
- */
+export interface Search {
+  /** the first seed */
+  first: number;
+  /** the factor by which a mutant may exceed its number of seeds */
+  margin: number;
+  /** the runs that are known to pass without a patch */
+  passing: Set<string>;
+}
 
-/**
- * Whether a seed fails a check with the patch, and passes without it.
- *
- * @param {Workbench} workbench
- * @param {Mutant} mutant
- * @param {Search} search
- */
-export async function isCaught(workbench, { name, file, mistake, seeds, flags }, search) {
+/** Whether a seed fails a check with the patch, and passes without it. */
+export async function isCaught(
+  workbench: Workbench,
+  { name, file, mistake, seeds, flags }: Mutant,
+  search: Search,
+) {
   const most = seeds * search.margin;
   const found = await workbench.withPatch(file, () =>
     workbench.simulate(most, search.first, flags),
@@ -157,12 +149,7 @@ export async function isCaught(workbench, { name, file, mistake, seeds, flags },
   return true;
 }
 
-/**
- * @template T
- * @param {Subject} subject
- * @param {(workbench: Workbench) => Promise<T>} task
- */
-async function onWorkbench(subject, task) {
+async function onWorkbench<T>(subject: Subject, task: (workbench: Workbench) => Promise<T>) {
   const workbench = await Workbench.create(subject);
   try {
     return await task(workbench);
@@ -171,23 +158,17 @@ async function onWorkbench(subject, task) {
   }
 }
 
-/**
- * @param {string} name
- * @param {string} text
- */
-function wholeNumber(name, text, least = 1) {
+function wholeNumber(name: string, text: string, least = 1) {
   const value = Number(text);
   if (Number.isSafeInteger(value) && value >= least) return value;
   throw new Error(`${name} must be a whole number of at least ${least}, not ${text}`);
 }
 
-/** @param {string} line */
-function say(line) {
+function say(line: string) {
   process.stdout.write(`${line}\n`);
 }
 
-/** @param {string} line */
-function fail(line) {
+function fail(line: string) {
   process.stdout.write(`${line}\n`);
   process.exitCode = 1;
 }

@@ -1,12 +1,15 @@
 /** Divides mutants into shares of bounded time, so that each run of CI can take another one. */
+import type { Mutant } from './mutant.ts';
 
-/**
- * @typedef {import('./mutant.ts').Mutant} Mutant
- * @typedef {object} Costs seconds of one core
- * @property {number} share the most that a share may take
- * @property {number} start compiling a mutant, and starting the simulation with and without it
- * @property {(mutant: Mutant) => number} seedOf one seed of a mutant
- */
+/** seconds of one core */
+export interface Costs {
+  /** the most that a share may take */
+  share: number;
+  /** compiling a mutant, and starting the simulation with and without it */
+  start: number;
+  /** one seed of a mutant */
+  seedOf: (mutant: Mutant) => number;
+}
 
 /** The bound of a mutant is at least so many times the number of seeds that it needs on average. */
 const BOUND_FACTOR = 3;
@@ -14,13 +17,10 @@ const BOUND_FACTOR = 3;
 /**
  * Returns shares that together have each mutant once.
  *
- * @param {readonly Mutant[]} mutants
- * @param {Costs} costs
  * @throws Error if a mutant alone takes longer than a share may
  */
-export function sharesOf(mutants, costs) {
-  /** @type {{ mutants: Mutant[], seconds: number }[]} */
-  const shares = [];
+export function sharesOf(mutants: readonly Mutant[], costs: Costs) {
+  const shares: { mutants: Mutant[]; seconds: number }[] = [];
   for (const mutant of mutants) {
     const seconds = costs.start + (mutant.seeds / BOUND_FACTOR) * costs.seedOf(mutant);
     if (seconds > costs.share) {

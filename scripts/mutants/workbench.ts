@@ -1,23 +1,24 @@
 /** A copy of some packages of the working tree, in which mutants are applied, compiled and run. */
 
-import { execFile } from 'node:child_process';
+import { type ExecFileOptions, execFile } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { cp, mkdtemp, readFile, realpath, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import type { Costs } from './shares.ts';
 
-/**
- * @typedef {object} Subject
- * @property {string} folder the package to copy, with all packages that it depends on
- * @property {string} [patched] the folder that all patches apply to; default: each patch contains
- *   it
- * @property {string} program the simulation, which ends with exit code 0 if it finds nothing
- * @property {(seeds: number, first: number) => readonly string[]} argumentsFor
- * @property {import('./shares.ts').Costs} costs
- */
+export interface Subject {
+  /** the package to copy, with all packages that it depends on */
+  folder: string;
+  /** the folder that all patches apply to; default: each patch contains it */
+  patched?: string;
+  /** the simulation, which ends with exit code 0 if it finds nothing */
+  program: string;
+  argumentsFor: (seeds: number, first: number) => readonly string[];
+  costs: Costs;
+}
 
-const REPOSITORY = fileURLToPath(new URL('../..', import.meta.url));
+const REPOSITORY = join(import.meta.dirname, '../../');
 /** Files that are not copied: caches and source maps. */
 const LEFT_OUT = /node_modules\/\.|\.map$|\.tsbuildinfo$/;
 const CHANGED_FILE = /^\+\+\+ b\/(?:((?:packages|apps)\/[^/]+)\/)?(src\/\S+)/gm;
@@ -49,21 +50,16 @@ const COMPILER_OPTIONS = {
 };
 
 export class Workbench {
-  /**
-   * @param {string} folder
-   * @param {Subject} subject
-   */
-  constructor(folder, subject) {
+  readonly folder: string;
+  readonly subject: Subject;
+
+  constructor(folder: string, subject: Subject) {
     this.folder = folder;
     this.subject = subject;
   }
 
-  /**
-   * Copies the files of the working tree, including uncommitted changes.
-   *
-   * @param {Subject} subject
-   */
-  static async create(subject) {
+  /** Copies the files of the working tree, including uncommitted changes. */
+  static async create(subject: Subject) {
     const folder = await mkdtemp(join(tmpdir(), 'dle-mutant-'));
     await symlink(join(REPOSITORY, 'node_modules'), join(folder, 'node_modules'), 'dir');
     for (const packageFolder of await withDependencies(subject.folder)) {
@@ -74,11 +70,8 @@ export class Workbench {
 
   /**
    * Applies `patch`, or takes it back. Returns the error if it does not apply, otherwise undefined.
-   *
-   * @param {string} patch
-   * @param {('--check' | '--reverse')[]} mode
    */
-  async apply(patch, ...mode) {
+  async apply(patch: string, ...mode: ('--check' | '--reverse')[]) {
     const { patched } = this.subject;
     const place = patched === undefined ? [] : [`--directory=${patched}`];
     // Prevents git from using a repository that contains the temporary folder.
@@ -91,10 +84,8 @@ export class Workbench {
   /**
    * Checks the types of the packages that `patches` change. Returns the errors, or undefined if
    * there are none.
-   *
-   * @param {readonly string[]} patches
    */
-  async checkTypes(patches) {
+  async checkTypes(patches: readonly string[]) {
     for (const packageFolder of this.#changedFiles(patches).keys()) {
       const settings = { compilerOptions: { noEmit: true }, include: ['src'] };
       const problem = await this.#compile(packageFolder, settings);
@@ -103,14 +94,8 @@ export class Workbench {
     return undefined;
   }
 
-  /**
-   * Runs `task` while `patch` is applied and compiled, and then restores the files.
-   *
-   * @template T
-   * @param {string} patch
-   * @param {() => Promise<T>} task
-   */
-  async withPatch(patch, task) {
+  /** Runs `task` while `patch` is applied and compiled, and then restores the files. */
+  async withPatch<T>(patch: string, task: () => Promise<T>) {
     await this.#change(patch);
     try {
       return await task();
@@ -123,12 +108,8 @@ export class Workbench {
    * Runs the simulation with `seeds` seeds from `first` on. Returns the first failing seed, the
    * number of seeds up to it, and the failure, or undefined if there is none. `isTimeout` says that
    * real time has run out before any check failed.
-   *
-   * @param {number} seeds
-   * @param {number} first
-   * @param {readonly string[]} flags
    */
-  async simulate(seeds, first, flags) {
+  async simulate(seeds: number, first: number, flags: readonly string[]) {
     const { program, argumentsFor } = this.subject;
     const options = [join(this.folder, program), ...argumentsFor(seeds, first), ...flags];
     const { code, output } = await run(process.execPath, options);
@@ -141,13 +122,8 @@ export class Workbench {
     return { seed: Number(seed), ran: Number(ran), violation, isTimeout: WATCHDOG.test(violation) };
   }
 
-  /**
-   * Compiles only the changed files and checks no types, which takes a tenth of the time.
-   *
-   * @param {string} patch
-   * @param {'--reverse'[]} mode
-   */
-  async #change(patch, ...mode) {
+  /** Compiles only the changed files and checks no types, which takes a tenth of the time. */
+  async #change(patch: string, ...mode: '--reverse'[]) {
     let problem = await this.apply(patch, ...mode);
     for (const [packageFolder, changed] of this.#changedFiles([patch])) {
       const files = changed.filter((file) => existsSync(join(this.folder, packageFolder, file)));
@@ -158,14 +134,9 @@ export class Workbench {
     if (problem !== undefined) throw new Error(`${patch}: ${problem}`);
   }
 
-  /**
-   * Returns the files that `patches` change, by the folders of their packages.
-   *
-   * @param {readonly string[]} patches
-   */
-  #changedFiles(patches) {
-    /** @type {Map<string, string[]>} */
-    const changed = new Map();
+  /** Returns the files that `patches` change, by the folders of their packages. */
+  #changedFiles(patches: readonly string[]) {
+    const changed: Map<string, string[]> = new Map();
     for (const patch of patches) {
       for (const [, prefix, file] of readFileSync(patch, 'utf8').matchAll(CHANGED_FILE)) {
         const packageFolder = this.subject.patched ?? prefix;
@@ -176,11 +147,10 @@ export class Workbench {
     return changed;
   }
 
-  /**
-   * @param {string} packageFolder
-   * @param {{ compilerOptions: object, files?: string[], include?: string[] }} settings
-   */
-  async #compile(packageFolder, settings) {
+  async #compile(
+    packageFolder: string,
+    settings: { compilerOptions: object; files?: string[]; include?: string[] },
+  ) {
     const project = join(this.folder, packageFolder);
     const configuration = {
       ...settings,
@@ -200,13 +170,11 @@ export class Workbench {
   }
 }
 
-/**
- * @param {string} program
- * @param {string[]} args
- * @param {import('node:child_process').ExecFileOptions} [options]
- * @returns {Promise<{ code: number | string, output: string }>}
- */
-function run(program, args, options = {}) {
+function run(
+  program: string,
+  args: string[],
+  options: ExecFileOptions = {},
+): Promise<{ code: number | string; output: string }> {
   const bounds = { timeout: MAX_RUN_MS, maxBuffer: MAX_OUTPUT_BYTES };
   return new Promise((resolve) => {
     execFile(program, args, { ...bounds, ...options }, (failure, stdout, stderr) => {
@@ -216,18 +184,13 @@ function run(program, args, options = {}) {
   });
 }
 
-/**
- * Returns the folders of a package and of all packages of this repository that it depends on.
- *
- * @param {string} packageFolder
- * @param {Set<string>} [found]
- */
-async function withDependencies(packageFolder, found = new Set()) {
+/** Returns the folders of a package and of all packages of this repository that it depends on. */
+async function withDependencies(packageFolder: string, found: Set<string> = new Set()) {
   if (found.has(packageFolder)) return found;
   found.add(packageFolder);
   const place = join(REPOSITORY, packageFolder);
   const { dependencies = {} } = JSON.parse(await readFile(join(place, 'package.json'), 'utf8'));
-  for (const [name, version] of Object.entries(dependencies)) {
+  for (const [name, version] of Object.entries<string>(dependencies)) {
     if (!version.startsWith('workspace:')) continue;
     const dependency = await realpath(join(place, 'node_modules', name));
     await withDependencies(relative(await realpath(REPOSITORY), dependency), found);
@@ -235,11 +198,7 @@ async function withDependencies(packageFolder, found = new Set()) {
   return found;
 }
 
-/**
- * @param {string} folder
- * @param {string} packageFolder
- */
-async function copyPackage(folder, packageFolder) {
+async function copyPackage(folder: string, packageFolder: string) {
   const from = join(REPOSITORY, packageFolder);
   const to = join(folder, packageFolder);
   for (const part of ['src', 'dist', 'node_modules', 'package.json']) {

@@ -9,20 +9,16 @@ const CHANGESET = /^\s*---(.*?)\n---(.*)$/s;
 /** A problem that the user has to solve. The message says how. */
 export class ReleaseError extends Error {}
 
-/**
- * @typedef {object} Note
- * @property {string} file the changeset
- * @property {string | undefined} section undefined if the changeset names no package
- * @property {string} text
- */
+export interface Note {
+  /** the changeset */
+  file: string;
+  /** undefined if the changeset names no package */
+  section: string | undefined;
+  text: string;
+}
 
-/**
- * Returns the changesets that wait for a release, ordered by name.
- *
- * @param {string} root
- * @returns {Note[]}
- */
-export function readNotes(root) {
+/** Returns the changesets that wait for a release, ordered by name. */
+export function readNotes(root: string): Note[] {
   const folder = join(root, '.changeset');
   const names = readdirSync(folder).filter((name) => name.endsWith('.md') && name !== 'README.md');
   return names.sort().map((name) => {
@@ -41,12 +37,8 @@ export function readNotes(root) {
 /**
  * Returns the changelog with the notes in the entry of `version`, which is the newest one. The
  * entry and its sections are created if they are missing.
- *
- * @param {string} changelog
- * @param {string} version
- * @param {readonly Note[]} notes
  */
-export function withNotes(changelog, version, notes) {
+export function withNotes(changelog: string, version: string, notes: readonly Note[]) {
   const [title = '', ...entries] = changelog.split(/^(?=## )/m);
   if (newestVersion(changelog) !== version) entries.unshift(`## ${version}`);
   const parts = entries[0].split(/^(?=### )/m).map((part) => part.trimEnd());
@@ -60,7 +52,6 @@ export function withNotes(changelog, version, notes) {
   return `${[title, ...parts, ...entries.slice(1)].map((part) => part.trimEnd()).join('\n\n')}\n`;
 }
 
-/** @param {string} changelog */
-export function newestVersion(changelog) {
+export function newestVersion(changelog: string) {
   return /^## (\S+)/m.exec(changelog)?.[1];
 }

@@ -10,19 +10,27 @@ const CODE_OR_LINK =
  * Writes the README of a package into `destination`, and the pages and their pictures into its
  * folder `manual`. Their links to further pages become text that says where to find those.
  *
- * @param {string} root the top folder of the repository
- * @param {string} folder of the package, such as `packages/net`
- * @param {string} destination
- * @param {(path: string) => boolean} isPacked whether the package has this file anyway
+ * @param root the top folder of the repository
+ * @param folder of the package, such as `packages/net`
+ * @param isPacked whether the package has this file anyway
  */
-export function writeManual(root, folder, destination, isPacked) {
+export function writeManual(
+  root: string,
+  folder: string,
+  destination: string,
+  isPacked: (path: string) => boolean,
+) {
   const readme = `${folder}/README.md`;
-  const placeOf = (/** @type {string} */ path) =>
+  const placeOf = (path: string) =>
     isPacked(path) ? posix.relative(folder, path) : `manual/${path}`;
   const files = new Set([readme]);
   for (const file of files) {
-    /** @type {(whole: string, text: string, target?: string, anchor?: string) => string} */
-    const relink = (whole, text, target, anchor = '') => {
+    const relink: (whole: string, text: string, target?: string, anchor?: string) => string = (
+      whole,
+      text,
+      target,
+      anchor = '',
+    ) => {
       if (target === undefined) return whole;
       const path = posix.join(posix.dirname(file), target);
       const mark = whole.startsWith('!') ? '!' : '';

@@ -4,21 +4,18 @@ import { mkdirSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { toolEnvironment } from '../setup.mjs';
+import { toolEnvironment } from '../checkout.ts';
 import { REPOSITORY, readJson, workspacePackages } from '../workspace.ts';
 import { ReleaseError } from './changelog.ts';
 
-/** @param {{ name: string, version: string }} manifest */
-export function tarballOf({ name, version }) {
+export function tarballOf({ name, version }: { name: string; version: string }) {
   return `${name.replace('@', '').replace('/', '-')}-${version}.tgz`;
 }
 
 /**
  * Builds the native addons for this machine and for Linux, and returns what the build has printed.
- *
- * @param {readonly string[]} flags
  */
-export function buildAddons(...flags) {
+export function buildAddons(...flags: readonly string[]) {
   return run('packages/storage', process.execPath, 'native/build.mjs', '--all', ...flags);
 }
 
@@ -26,9 +23,9 @@ export function buildAddons(...flags) {
  * Builds and packs the package `dle`, and returns the path of its tarball. It rebuilds the console,
  * so the separate packages must not be packed meanwhile.
  *
- * @param {string} destination an absolute path
+ * @param destination an absolute path
  */
-export async function packDle(destination) {
+export async function packDle(destination: string) {
   await run('.', 'npm', 'pack', '--pack-destination', destination);
   return join(destination, tarballOf(readJson(join(REPOSITORY, 'package.json'))));
 }
@@ -36,9 +33,9 @@ export async function packDle(destination) {
 /**
  * Packs the separate packages, which must be built, and returns their manifests.
  *
- * @param {string} destination an absolute path
+ * @param destination an absolute path
  */
-export async function packSeparately(destination) {
+export async function packSeparately(destination: string) {
   mkdirSync(destination, { recursive: true });
   const packages = workspacePackages().filter(({ manifest }) => !manifest.private);
   const remaining = packages.values();
@@ -52,17 +49,12 @@ export async function packSeparately(destination) {
   return packages.map(({ manifest }) => manifest);
 }
 
-/**
- * @param {string} folder
- * @param {string} program
- * @param {readonly string[]} words
- */
-async function run(folder, program, ...words) {
+async function run(folder: string, program: string, ...words: readonly string[]) {
   const options = { cwd: join(REPOSITORY, folder), env: toolEnvironment(), maxBuffer: 2 ** 26 };
   try {
     return (await promisify(execFile)(program, words, options)).stdout;
   } catch (thrown) {
-    const { message, stdout = '' } = /** @type {any} */ (thrown);
+    const { message, stdout = '' } = thrown as Error & { stdout?: string };
     throw new ReleaseError(`${stdout}${message}`);
   }
 }

@@ -1,22 +1,15 @@
 /** Decides whether a checkout can be published, and in which order. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { readJson, workspacePackages } from '../workspace.ts';
+import { readJson, type WorkspacePackage, workspacePackages } from '../workspace.ts';
 import { newestVersion, ReleaseError, readNotes } from './changelog.ts';
 import { VERSION_FILE } from './version-places.ts';
 
-/** @typedef {import('../workspace.ts').WorkspacePackage} WorkspacePackage */
-
-/**
- * Throws unless the checkout is the complete release that `tag` names.
- *
- * @param {string} root
- * @param {string} tag
- */
-export function checkRelease(root, tag) {
-  const read = (/** @type {string} */ path) => readFileSync(join(root, path), 'utf8');
+/** Throws unless the checkout is the complete release that `tag` names. */
+export function checkRelease(root: string, tag: string) {
+  const read = (path: string) => readFileSync(join(root, path), 'utf8');
   const { version } = readJson(join(root, 'package.json'));
-  const refuse = (/** @type {string} */ reason) => {
+  const refuse = (reason: string) => {
     throw new ReleaseError(`cannot release ${tag}: ${reason}`);
   };
   if (tag !== `v${version}`) refuse(`the version is ${version}, so its tag is v${version}`);
@@ -32,15 +25,11 @@ export function checkRelease(root, tag) {
 /**
  * Returns the public packages, each after its dependencies, and the package at the top last. Every
  * package can then be installed, even if publishing stops halfway.
- *
- * @param {string} root
- * @returns {WorkspacePackage[]}
  */
-export function publishingOrder(root) {
+export function publishingOrder(root: string): WorkspacePackage[] {
   const all = workspacePackages(root);
-  /** @type {Set<WorkspacePackage>} */
-  const ordered = new Set();
-  const add = (/** @type {WorkspacePackage} */ found) => {
+  const ordered: Set<WorkspacePackage> = new Set();
+  const add = (found: WorkspacePackage) => {
     const { name, dependencies = {} } = found.manifest;
     for (const needed of all.filter(({ manifest }) => manifest.name in dependencies)) {
       if (needed.manifest.private) {

@@ -16,8 +16,8 @@ const PLACES = [
 /**
  * Returns the pattern of the version in the lines of a file, or undefined if the file names none.
  *
- * @param {string} path relative to the top folder
+ * @param path relative to the top folder
  */
-export function versionPattern(path) {
+export function versionPattern(path: string) {
   return PLACES.find(({ file }) => file.test(path))?.version;
 }

@@ -10,12 +10,8 @@ import { VERSION_FILE, versionPattern } from './version-places.ts';
 
 const BUILD_NUMBER = /(?<=BUILD_VERSION: string = '[^'+]+)(?:\+(\d+))?(?=')/;
 
-/**
- * Lets changesets choose the next version, and writes it and its notes everywhere.
- *
- * @param {string} root
- */
-export function nextVersion(root) {
+/** Lets changesets choose the next version, and writes it and its notes everywhere. */
+export function nextVersion(root: string) {
   const notes = readNotes(root);
   if (!notes.some(({ section }) => section !== undefined)) {
     throw new ReleaseError('there is nothing to release: describe a change with "npx changeset"');
@@ -38,43 +34,26 @@ export function nextVersion(root) {
   return `The version is ${version}. Edit its entry in CHANGELOG.md, and commit.`;
 }
 
-/**
- * Moves the changesets into the entry of the current version, which must not be published yet.
- *
- * @param {string} root
- */
-export function amendVersion(root) {
+/** Moves the changesets into the entry of the current version, which must not be published yet. */
+export function amendVersion(root: string) {
   const [version, notes] = [versionOf(root), readNotes(root)];
   edit(root, 'CHANGELOG.md', (text) => withNotes(text, version, notes));
   for (const { file } of notes) rmSync(file);
   return `The version stays ${version}. Changesets moved into CHANGELOG.md: ${notes.length}.`;
 }
 
-/**
- * Raises the number after the `+` of the version that nodes report.
- *
- * @param {string} root
- */
-export function nextBuild(root) {
+/** Raises the number after the `+` of the version that nodes report. */
+export function nextBuild(root: string) {
   const [, last = '0'] = BUILD_NUMBER.exec(readFileSync(join(root, VERSION_FILE), 'utf8')) ?? [];
   const build = `+${Number(last) + 1}`;
   edit(root, VERSION_FILE, (text) => text.replace(BUILD_NUMBER, build));
   return `Nodes report ${versionOf(root)}${build}.`;
 }
 
-/**
- * @param {string} root
- * @returns {string}
- */
-function versionOf(root) {
+function versionOf(root: string): string {
   return workspacePackages(root)[0].manifest.version;
 }
 
-/**
- * @param {string} root
- * @param {string} path
- * @param {(text: string) => string} change
- */
-function edit(root, path, change) {
+function edit(root: string, path: string, change: (text: string) => string) {
   writeFileSync(join(root, path), change(readFileSync(join(root, path), 'utf8')));
 }

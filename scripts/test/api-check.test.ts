@@ -96,8 +96,8 @@ it('the signatures show a changed parameter, result or hidden type, and no inter
   expect(after.join()).not.toMatch(/hurry|private/);
 });
 
-/** @param {string} source has `«before|after»` at each change */
-function breaksIn(source) {
+/** @param source has `«before|after»` at each change */
+function breaksIn(source: string) {
   const files = ['$1', '$2'].map(
     (side) => `${source.replace(/«(.*?)\|(.*?)»/g, side)}; export {};`,
   );

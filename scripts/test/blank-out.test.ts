@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { blankOut } from '../tidy/blank-out.ts';
 
 /** What is left of `source`, with runs of spaces as one. */
-const left = (/** @type {string} */ source) => blankOut(source).replaceAll(/ +/g, ' ').trim();
+const left = (source: string) => blankOut(source).replaceAll(/ +/g, ' ').trim();
 
 test('keeps the length and the lines', () => {
   const source = 'a /* b\nc */ d // e\n`f\n${g}`';

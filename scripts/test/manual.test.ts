@@ -12,7 +12,7 @@ it('a package gets the pages that its README links to, and no dead link', () => 
     'docs/two.md': '',
   });
   writeManual(root, 'packages/a', join(root, 'out'), (path) => path.startsWith('packages/a/'));
-  const read = (/** @type {string} */ path) => readFileSync(join(root, 'out', path), 'utf8');
+  const read = (path: string) => readFileSync(join(root, 'out', path), 'utf8');
   expect(read('README.md')).toBe(
     '[`one`](manual/docs/one.md#top) `f[0](x)` [web](https://example.org)',
   );

@@ -4,7 +4,7 @@ import { sharesOf } from '../mutants/shares.ts';
 const COSTS = { share: 100, start: 10, seedOf: () => 3 };
 
 /** A mutant that takes 10 seconds more than its number of seeds. */
-const mutant = (/** @type {number} */ seeds) => ({
+const mutant = (seeds: number) => ({
   name: `${seeds}`,
   file: '',
   mistake: '',

@@ -34,7 +34,7 @@ test.each([
   const costs = { share: 1, start: 1, seedOf: () => 1 };
   const subject = { folder, program: 'sim.mjs', argumentsFor: () => [], costs };
   const mutant = { name: 'mistake', file, mistake: 'It fails.', seeds: 1, flags: [] };
-  const search = { first: 1, margin: 1, passing: new Set() };
+  const search = { first: 1, margin: 1, passing: new Set<string>() };
   expect(await isCaught(new Workbench(folder, subject), mutant, search)).toBe(verdict === 'caught');
   expect(write).toHaveBeenCalledWith(expect.stringMatching(`^${verdict} +mistake`));
 });

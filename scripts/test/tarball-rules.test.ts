@@ -8,7 +8,7 @@ const MANIFEST = {
   name: '@dle/one',
   keywords: ['raft'],
   files: ['dist', 'src', 'MORE.md'],
-  exports: { './testing': { types: { default: './dist/testing/index.d.ts' } } },
+  exports: { './testing': { types: './dist/testing/index.d.ts' } },
 };
 const GOOD = {
   'package.json': JSON.stringify(MANIFEST),
@@ -22,8 +22,7 @@ const GOOD = {
   'src/testing/fake.ts': '',
 };
 
-/** @param {Record<string, string | undefined>} changes */
-function problemsWith(changes) {
+function problemsWith(changes: Record<string, string | undefined>) {
   const root = mkdtempSync(join(tmpdir(), 'dle-tarball-'));
   onTestFinished(() => rmSync(root, { recursive: true }));
   for (const [path, text] of Object.entries({ ...GOOD, ...changes })) {

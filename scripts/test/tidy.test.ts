@@ -396,7 +396,7 @@ describe('links of the docs', () => {
 
 describe('the README at the top', () => {
   /** What the rule says of a README with this one line of shell. */
-  function problemsOf(/** @type {string} */ line) {
+  function problemsOf(line: string) {
     const root = makeFolder({
       'README.md': `# x\n\`\`\`sh\n${line}\n\`\`\`\n`,
       'package.json': { scripts: { bench: 'x' }, devDependencies: { turbo: '1' } },

@@ -3,14 +3,14 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import { readTree } from '../tidy/tree.ts';
+import { type Problem, readTree, type Tree } from '../tidy/tree.ts';
 
 /**
  * A folder with these files in it, removed after the test.
  *
- * @param {Record<string, string | object>} files text, or what becomes JSON, by path
+ * @param files text, or what becomes JSON, by path
  */
-export function makeFolder(files) {
+export function makeFolder(files: Record<string, string | object>) {
   const root = mkdtempSync(join(tmpdir(), 'dle-scripts-'));
   onTestFinished(() => rmSync(root, { recursive: true }));
   for (const [path, content] of Object.entries(files)) {
@@ -21,25 +21,17 @@ export function makeFolder(files) {
   return root;
 }
 
-/**
- * What `rule` finds in such a folder, as `path:line: message`.
- *
- * @param {(tree: import('../tidy/tree.ts').Tree) => Iterable<import('../tidy/tree.ts').Problem>}
- *   rule
- * @param {Record<string, string | object>} files
- */
-export function findings(rule, files) {
+/** What `rule` finds in such a folder, as `path:line: message`. */
+export function findings(
+  rule: (tree: Tree) => Iterable<Problem>,
+  files: Record<string, string | object>,
+) {
   const tree = readTree(makeFolder(files));
   return [...rule(tree)].map(({ file, line, message }) => `${file}:${line}: ${message}`);
 }
 
-/**
- * A package.json with everything in it, but for what `changes` change.
- *
- * @param {string} name
- * @param {object} changes
- */
-export function manifest(name, changes = {}) {
+/** A package.json with everything in it, but for what `changes` change. */
+export function manifest(name: string, changes: object = {}) {
   return {
     name,
     version: '1.0.0',

@@ -9,10 +9,10 @@ import { versionProblems } from '../tidy/version-rules.ts';
 import { REPOSITORY, readJson, workspacePackages } from '../workspace.ts';
 import { findings, makeFolder, manifest } from './trees.ts';
 
-/** @type {(root: string, path: string) => string} */
-const read = (root, path) => readFileSync(join(root, path), 'utf8');
-/** @type {(name: string, kind: string, text: string) => string} */
-const changeset = (name, kind, text) => `---\n'${name}': ${kind}\n---\n\n${text}\n`;
+const read: (root: string, path: string) => string = (root, path) =>
+  readFileSync(join(root, path), 'utf8');
+const changeset: (name: string, kind: string, text: string) => string = (name, kind, text) =>
+  `---\n'${name}': ${kind}\n---\n\n${text}\n`;
 
 const OLD_ENTRY = '## 1.0.0\n\n### New\n\n- Everything.\n';
 const { version: CURRENT } = readJson(join(REPOSITORY, 'package.json'));

@@ -8,7 +8,7 @@ import { REPOSITORY } from '../workspace.ts';
 /** A command failed. The message is its output. */
 export class CommandFailed extends Error {}
 
-/** @typedef {'npm' | 'pnpm'} Installer */
+export type Installer = 'npm' | 'pnpm';
 
 const FROM_LOCK_FILE = {
   npm: 'npm ci',
@@ -16,13 +16,8 @@ const FROM_LOCK_FILE = {
   pnpm: 'pnpm install --frozen-lockfile --store-dir ../empty-store',
 };
 
-/**
- * Returns the commands in a row of the table in docs/install.md.
- *
- * @param {string} source
- * @param {Installer} installer
- */
-export function documentedCommands(source, installer) {
+/** Returns the commands in a row of the table in docs/install.md. */
+export function documentedCommands(source: string, installer: Installer) {
   const rows = readFileSync(join(REPOSITORY, 'docs/install.md'), 'utf8').split('\n');
   const row = rows.find((line) => line.startsWith(`| ${source} | ${installer} |`));
   if (row === undefined) throw new Error(`docs/install.md has no row "${source} | ${installer}"`);
@@ -33,8 +28,8 @@ export class NewUser {
   #home;
   #environment;
 
-  /** @param {string} home a temporary folder for the installers and the projects */
-  static async create(home) {
+  /** @param home a temporary folder for the installers and the projects */
+  static async create(home: string) {
     const user = new NewUser(home);
     mkdirSync(join(home, 'installers'));
     const manifest = { private: true, allowScripts: { pnpm: true } };
@@ -44,8 +39,7 @@ export class NewUser {
     return user;
   }
 
-  /** @param {string} home */
-  constructor(home) {
+  constructor(home: string) {
     this.#home = home;
     const kept = Object.entries(process.env).filter(([name]) => !/^(?:npm|DLE|TURBO)_/i.test(name));
     const path = (process.env.PATH ?? '').split(delimiter);
@@ -59,16 +53,13 @@ export class NewUser {
     };
   }
 
-  /**
-   * @param {string} cwd
-   * @param {string} line for the shell
-   */
-  async run(cwd, line) {
+  /** @param line for the shell */
+  async run(cwd: string, line: string) {
     const options = { cwd, env: this.#environment, maxBuffer: 2 ** 26 };
     try {
       return (await promisify(exec)(line, options)).stdout;
     } catch (thrown) {
-      const { message, stdout = '' } = /** @type {any} */ (thrown);
+      const { message, stdout = '' } = thrown as Error & { stdout?: string };
       throw new CommandFailed(`${stdout}${message}`);
     }
   }
@@ -76,11 +67,13 @@ export class NewUser {
   /**
    * Installs into a new project, and then from the lock file into a copy of it. Uses both.
    *
-   * @param {'git' | 'a tarball' | 'separate tarballs'} source
-   * @param {Installer} installer
-   * @param {string} path of the clone, or of the folder with the tarballs
+   * @param path of the clone, or of the folder with the tarballs
    */
-  async install(source, installer, path) {
+  async install(
+    source: 'git' | 'a tarball' | 'separate tarballs',
+    installer: Installer,
+    path: string,
+  ) {
     const place = mkdtempSync(join(this.#home, `${installer}-`));
     const [project, copy] = [join(place, 'my project'), join(place, 'its copy')];
     mkdirSync(project);
@@ -99,14 +92,10 @@ export class NewUser {
     console.log(`${installer} ${version} installs from ${source}, and again from its lock file`);
   }
 
-  /**
-   * @param {string} project
-   * @param {'dle' | '@dle'} name
-   */
-  async #use(project, name) {
-    cpSync(join(REPOSITORY, 'scripts/smoke-counter.mjs'), join(project, 'smoke.mjs'));
+  async #use(project: string, name: 'dle' | '@dle') {
+    cpSync(join(REPOSITORY, 'scripts/smoke-counter.ts'), join(project, 'smoke.mts'));
     const examples = name === 'dle' ? 'dle/dist/examples' : '@dle/raft/examples';
-    await this.run(project, `cp node_modules/${examples}/counter.mjs . && node smoke.mjs`);
+    await this.run(project, `cp node_modules/${examples}/counter.mjs . && node smoke.mts`);
     for (const program of ['dle', 'dle-server', 'dle-store']) {
       await this.run(project, `node_modules/.bin/${program} --help`);
     }

@@ -70,8 +70,8 @@ export function stagesOf(tier: TierName, scratch: string, tarball: string): Step
     ...(tier === 'release' ? [installations] : []),
     [
       step('the addon with sanitizers', 120, 'node scripts/check-sanitizers.ts'),
-      step('the installed package under load', 90, 'node scripts/check-node-versions.ts 26'),
-      step('types of the package', 40, 'attw --profile node16 --', tarball),
+      step('the installed package under load', 90, 'node scripts/check-installed.ts'),
+      step('types of the package', 40, 'attw --profile esm-only --', tarball),
     ],
     // Packing has rebuilt the pages. A test that builds would restore them while others read.
     [step('build', 15, 'node scripts/setup.mjs')],

@@ -16,13 +16,11 @@ const LOOK_BACK = 200;
 /**
  * Replaces the content of comments, strings, templates and regular expressions by spaces. The
  * length and the lines of the text do not change. Quotes and the expressions in templates remain.
- *
- * @param {string} source
  */
-export function blankOut(source) {
+export function blankOut(source: string) {
   let code = '';
   /** For each open template, the number of open braces in its current expression. */
-  const openBraces = /** @type {number[]} */ ([]);
+  const openBraces = [] as number[];
   while (code.length < source.length) code += next();
   return code;
 
@@ -53,22 +51,17 @@ export function blankOut(source) {
     return BEFORE_EXPRESSION.test(code.slice(-LOOK_BACK).trimEnd());
   }
 
-  /** @param {RegExp} pattern */
-  function take(pattern) {
+  function take(pattern: RegExp) {
     pattern.lastIndex = code.length;
     return pattern.exec(source)?.[0];
   }
 }
 
-/** @param {string} text */
-function hide(text) {
+function hide(text: string) {
   return text.replaceAll(/[^\n]/g, ' ');
 }
 
-/**
- * @param {string} text
- * @param {number} tail the number of characters at the end that remain
- */
-function hideInside(text, tail) {
+/** @param tail the number of characters at the end that remain */
+function hideInside(text: string, tail: number) {
   return text[0] + hide(text.slice(1, -tail)) + text.slice(-tail);
 }

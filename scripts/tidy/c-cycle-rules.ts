@@ -3,12 +3,13 @@
  * `noImportCycles` does this for TypeScript and JavaScript.
  */
 import { posix } from 'node:path';
-import { lineAt } from './tree.ts';
+import { lineAt, type Problem, type Tree } from './tree.ts';
 
-/**
- * @typedef {import('./tree.ts').Problem} Problem
- * @typedef {{ to: string, file: string, line: number }} Edge
- */
+interface Edge {
+  to: string;
+  file: string;
+  line: number;
+}
 
 const C_FILE = /\.[ch]$/;
 const C_INCLUDE = /^#include "(.+)"/gm;
@@ -17,22 +18,13 @@ const C_IGNORED = /\/\*[\s\S]*?\*\/|\/\/.*|"(?:\\.|[^"\\\n])*"|^\w[\w *]*\([^;{]
 /** The definition of a function that other files can call. */
 const C_DEFINITION = /^(?!static)\w[\w *]*?(\w+)\([^;{]*\{/gm;
 
-/**
- * Reports each cycle once, at the use that closes it.
- *
- * @param {import('./tree.ts').Tree} tree
- * @returns {Generator<Problem>}
- */
-export function* cCycleProblems(tree) {
+/** Reports each cycle once, at the use that closes it. */
+export function* cCycleProblems(tree: Tree): Generator<Problem> {
   const edges = usesBetweenCFiles(tree);
   const finished = new Set();
-  const trail = /** @type {string[]} */ ([]);
+  const trail = [] as string[];
 
-  /**
-   * @param {string} path
-   * @returns {Generator<Problem>}
-   */
-  function* walk(path) {
+  function* walk(path: string): Generator<Problem> {
     trail.push(path);
     for (const { to, file, line } of edges.get(path) ?? []) {
       const start = trail.indexOf(to);
@@ -51,13 +43,10 @@ export function* cCycleProblems(tree) {
 /**
  * A C file and its header count as one. It uses another one if it includes its header, or names one
  * of its functions.
- *
- * @param {import('./tree.ts').Tree} tree
- * @returns {Map<string, Edge[]>}
  */
-function usesBetweenCFiles({ files }) {
+function usesBetweenCFiles({ files }: Tree): Map<string, Edge[]> {
   const paths = new Set(files.map(({ path }) => path));
-  const unitOf = (/** @type {string} */ path) => {
+  const unitOf = (path: string) => {
     const source = path.replace(C_FILE, '.c');
     return paths.has(source) ? source : path;
   };
@@ -72,13 +61,12 @@ function usesBetweenCFiles({ files }) {
       [...code.matchAll(C_DEFINITION)].map(([, name]) => [name, path]),
     ),
   );
-  /** @type {Map<string, Edge[]>} */
-  const edges = new Map();
+  const edges: Map<string, Edge[]> = new Map();
   for (const { path, text, code } of sources) {
     const from = unitOf(path);
     const found = edges.get(from) ?? [];
     edges.set(from, found);
-    const add = (/** @type {string | undefined} */ used, /** @type {number} */ offset) => {
+    const add = (used: string | undefined, offset: number) => {
       const to = used && unitOf(used);
       if (!to || to === from || found.some((edge) => edge.to === to)) return;
       found.push({ to, file: path, line: lineAt(text, offset) });

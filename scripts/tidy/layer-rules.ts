@@ -3,15 +3,14 @@
  * package.
  */
 import { posix } from 'node:path';
-import { packageOf } from './tree.ts';
+import type { Manifest } from '../workspace.ts';
+import { type Problem, packageOf, type Tree } from './tree.ts';
 
 /**
  * The table of ARCHITECTURE.md: for each package, the packages that it may import. This applies to
  * its tests as well, because they are built together with it.
- *
- * @type {Record<string, readonly string[]>}
  */
-const ALLOWED_IMPORTS = {
+const ALLOWED_IMPORTS: Record<string, readonly string[]> = {
   '@dle/common': [],
   '@dle/cli-kit': ['@dle/common'],
   '@dle/storage': ['@dle/common', '@dle/cli-kit'],
@@ -48,10 +47,8 @@ const THIS_TABLE = 'ALLOWED_IMPORTS in scripts/tidy/layer-rules.ts';
  * The folders of some packages, from the lowest row to the highest. A folder imports only from
  * lower rows. Files directly in `src`, and test helpers, may import everything. The README of each
  * package shows the same rows under "Source folders", from the highest to the lowest.
- *
- * @type {Record<string, readonly (readonly string[])[]>}
  */
-const ROWS = {
+const ROWS: Record<string, readonly (readonly string[])[]> = {
   'packages/storage': [
     ['shared'],
     ['native'],
@@ -89,12 +86,8 @@ const ROWS = {
   ],
   'apps/server': [['base'], ['state'], ['cluster'], ['ports'], ['node'], ['cli']],
 };
-/**
- * The folders inside the groups of the server. Each imports only those behind it.
- *
- * @type {Record<string, readonly string[]>}
- */
-const GROUPS = {
+/** The folders inside the groups of the server. Each imports only those behind it. */
+const GROUPS: Record<string, readonly string[]> = {
   'apps/server/src/ports': ['http', 'redis-port', 'redis-calls', 'api', 'redis-steps'],
   'apps/server/src/cluster': [
     'backup',
@@ -136,16 +129,7 @@ const TESTS =
   /^(?:(?:packages|apps)\/[^/]+\/(?:test|src\/testing|src\/test-support)|apps\/bench|packages\/(?:sim|virtual|playground))\//;
 const ENTRY_POINT = /^(?:|internal(?:\/\w+)?|testing|test-support|package\.json|level)$/;
 
-/**
- * @typedef {import('./tree.ts').Tree} Tree
- * @typedef {import('./tree.ts').Problem} Problem
- */
-
-/**
- * @param {Tree} tree
- * @returns {Generator<Problem>}
- */
-export function* layerProblems(tree) {
+export function* layerProblems(tree: Tree): Generator<Problem> {
   for (const { folder, manifest } of tree.packages) {
     const file = `${folder}/package.json`;
     if (!(manifest.name in ALLOWED_IMPORTS)) {
@@ -172,13 +156,8 @@ export function* layerProblems(tree) {
   yield* mapProblems(tree);
 }
 
-/**
- * Compares the maps of folders in the READMEs with `ROWS`.
- *
- * @param {Tree} tree
- * @returns {Generator<Problem>}
- */
-function* mapProblems(tree) {
+/** Compares the maps of folders in the READMEs with `ROWS`. */
+function* mapProblems(tree: Tree): Generator<Problem> {
   for (const [owner, rows] of Object.entries(ROWS)) {
     const readme = tree.files.find(({ path }) => path === `${owner}/README.md`);
     if (readme === undefined) continue;
@@ -194,11 +173,7 @@ function* mapProblems(tree) {
   }
 }
 
-/**
- * @param {string | undefined} owner
- * @param {string | undefined} name
- */
-function layerProblem(owner, name) {
+function layerProblem(owner: string | undefined, name: string | undefined) {
   if (!owner || !(owner in ALLOWED_IMPORTS) || !name?.startsWith('@dle/')) return undefined;
   // Any package may use the test packages in its tests. `entryPointProblem` keeps them out of
   // published code.
@@ -207,11 +182,7 @@ function layerProblem(owner, name) {
   return `${owner} may not import ${name}: imports only point down; move the code, or pass it in`;
 }
 
-/**
- * @param {string} path
- * @param {string} specifier
- */
-function rowProblem(path, specifier) {
+function rowProblem(path: string, specifier: string) {
   const [, owner, from] = FOLDER.exec(path) ?? [];
   if (owner === undefined || !specifier.startsWith('.')) return undefined;
   const to = FOLDER.exec(posix.join(posix.dirname(path), specifier))?.[2];
@@ -228,11 +199,7 @@ function rowProblem(path, specifier) {
     : `${from} may not import ${to}: imports only point to lower rows of ${owner}/README.md`;
 }
 
-/**
- * @param {string} path
- * @param {string} specifier
- */
-function groupProblem(path, specifier) {
+function groupProblem(path: string, specifier: string) {
   const group = Object.keys(GROUPS).find((name) => path.startsWith(`${name}/`));
   const target = posix.join(posix.dirname(path), specifier);
   if (group === undefined || !specifier.startsWith('.') || !target.startsWith(`${group}/`))
@@ -245,11 +212,7 @@ function groupProblem(path, specifier) {
     : `${from} may not import ${to}: in a group, imports only point to later folders of GROUPS`;
 }
 
-/**
- * @param {string} path
- * @param {string} specifier
- */
-function entryPointProblem(path, specifier) {
+function entryPointProblem(path: string, specifier: string) {
   if (specifier.startsWith('.')) {
     const owner = packageOf(posix.join(posix.dirname(path), specifier));
     return owner && owner !== packageOf(path)
@@ -277,25 +240,22 @@ function entryPointProblem(path, specifier) {
 /**
  * Returns the package of an import: `@dle/x` for `@dle/x/internal`. Returns undefined for other
  * imports.
- *
- * @param {string} specifier
  */
-function packageNameOf(specifier) {
+function packageNameOf(specifier: string) {
   return /^@dle\/[^/]+/.exec(specifier)?.[0];
 }
 
-/** @param {any} manifest */
-function dependencyNames(manifest) {
-  const kinds = ['dependencies', 'devDependencies', 'peerDependencies', 'optionalDependencies'];
+function dependencyNames(manifest: Manifest) {
+  const kinds = [
+    'dependencies',
+    'devDependencies',
+    'peerDependencies',
+    'optionalDependencies',
+  ] as const;
   return kinds.flatMap((kind) => Object.keys(manifest[kind] ?? {}));
 }
 
-/**
- * @param {Tree} tree
- * @param {string} path
- * @param {string} text
- */
-function lineOf(tree, path, text) {
+function lineOf(tree: Tree, path: string, text: string) {
   const lines = tree.files.find((file) => file.path === path)?.lines ?? [];
   return Math.max(1, lines.findIndex((line) => line.includes(text)) + 1);
 }

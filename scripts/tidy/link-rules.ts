@@ -2,7 +2,7 @@
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import { readJson } from '../workspace.ts';
-import { packageOf } from './tree.ts';
+import { type Problem, packageOf, type Tree } from './tree.ts';
 
 const LINK = /\]\(([^)\s]+)\)/g;
 const ELSEWHERE = /^[a-z]+:/;
@@ -10,13 +10,8 @@ const MANUAL = /^docs\/.*\.md$|\/(?:FORMAT|INTERNALS)\.md$/;
 /** npm always packs these files. */
 const ALWAYS_PACKED = /^(?:README|LICENSE|package\.json)/;
 
-/**
- * @param {import('./tree.ts').Tree} tree
- * @returns {Generator<import('./tree.ts').Problem>}
- */
-export function* linkProblems(tree) {
-  /** @type {Map<string, Set<string>>} */
-  const anchors = new Map();
+export function* linkProblems(tree: Tree): Generator<Problem> {
+  const anchors: Map<string, Set<string>> = new Map();
   for (const { path, lines } of tree.files.filter(({ path }) => path.endsWith('.md'))) {
     let isCode = false;
     for (const [index, text] of lines.entries()) {
@@ -30,14 +25,13 @@ export function* linkProblems(tree) {
   }
 }
 
-/**
- * @param {import('./tree.ts').Tree} tree
- * @param {string} from
- * @param {string} target
- * @param {Map<string, Set<string>>} anchors of the pages that were read so far
- * @returns {string | undefined}
- */
-function linkProblem({ root }, from, target, anchors) {
+/** @param anchors of the pages that were read so far */
+function linkProblem(
+  { root }: Tree,
+  from: string,
+  target: string,
+  anchors: Map<string, Set<string>>,
+): string | undefined {
   if (ELSEWHERE.test(target)) return undefined;
   const [file = '', anchor] = target.split('#');
   const path = file === '' ? from : posix.join(posix.dirname(from), file);
@@ -61,39 +55,26 @@ function linkProblem({ root }, from, target, anchors) {
 /**
  * Returns the folder of the published package that contains `path`. The package at the top has the
  * folder ''.
- *
- * @param {string} root
- * @param {string} path
  */
-function owningPackage(root, path) {
+function owningPackage(root: string, path: string) {
   const folder = packageOf(path) ?? '';
   const manifest = join(root, folder, 'package.json');
   return existsSync(manifest) && !readJson(manifest).private ? folder : undefined;
 }
 
-/**
- * @param {string} root
- * @param {string} owner
- * @param {string} path
- */
-export function isPacked(root, owner, path) {
+export function isPacked(root: string, owner: string, path: string) {
   const inside = posix.relative(owner, path);
   if (ALWAYS_PACKED.test(inside)) return true;
-  const files = /** @type {string[]} */ (readJson(join(root, owner, 'package.json')).files ?? []);
+  const files: string[] = readJson(join(root, owner, 'package.json')).files ?? [];
   return files.some((entry) => {
     const pattern = entry.replace(/[.+]/g, '\\$&').replaceAll('*', '[^/]*');
     return new RegExp(`^${pattern}(?:/|$)`).test(inside);
   });
 }
 
-/**
- * Returns the anchors of the headings of a page, as GitHub generates them.
- *
- * @param {string} file
- */
-function anchorsOf(file) {
-  /** @type {Map<string, number>} */
-  const seen = new Map();
+/** Returns the anchors of the headings of a page, as GitHub generates them. */
+function anchorsOf(file: string) {
+  const seen: Map<string, number> = new Map();
   const text = readFileSync(file, 'utf8').replace(/^\s*```[\s\S]*?^\s*```/gm, '');
   const anchors = [...text.matchAll(/^#+\s+(.+)$/gm)].map(([, heading = '']) => {
     const anchor = heading

@@ -2,26 +2,19 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readJson } from '../workspace.ts';
+import type { Problem, Tree } from './tree.ts';
 
 const FIELDS = ['version', 'description', 'license', 'type', 'engines', 'exports', 'files'];
 const ERROR_CODES = 'packages/common/src/errors.ts';
 const ERROR_PAGE = 'docs/errors.md';
 
-/**
- * @param {import('./tree.ts').Tree} tree
- * @returns {Generator<import('./tree.ts').Problem>}
- */
-export function* packageProblems(tree) {
+export function* packageProblems(tree: Tree): Generator<Problem> {
   yield* manifestProblems(tree);
   yield* topProblems(tree);
   yield* errorCodeProblems(tree);
 }
 
-/**
- * @param {import('./tree.ts').Tree} tree
- * @returns {Generator<import('./tree.ts').Problem>}
- */
-function* manifestProblems({ root, packages }) {
+function* manifestProblems({ root, packages }: Tree): Generator<Problem> {
   for (const { folder, manifest } of packages) {
     const file = `${folder}/package.json`;
     for (const field of FIELDS.filter((field) => manifest[field] === undefined)) {
@@ -41,11 +34,8 @@ function* manifestProblems({ root, packages }) {
 /**
  * Checks the package `dle` in the package.json at the top. It contains the published packages, so
  * it needs all their dependencies. Those that it bundles are `devDependencies`.
- *
- * @param {import('./tree.ts').Tree} tree
- * @returns {Generator<import('./tree.ts').Problem>}
  */
-function* topProblems({ root, packages }) {
+function* topProblems({ root, packages }: Tree): Generator<Problem> {
   const file = 'package.json';
   const published = packages.filter(({ manifest }) => !manifest.private);
   if (!existsSync(join(root, file)) || published.length === 0) return;
@@ -66,13 +56,8 @@ function* topProblems({ root, packages }) {
   }
 }
 
-/**
- * Finds error codes without an explanation in the docs.
- *
- * @param {import('./tree.ts').Tree} tree
- * @returns {Generator<import('./tree.ts').Problem>}
- */
-function* errorCodeProblems({ root, files }) {
+/** Finds error codes without an explanation in the docs. */
+function* errorCodeProblems({ root, files }: Tree): Generator<Problem> {
   const source = files.find(({ path }) => path === ERROR_CODES);
   const page = join(root, ERROR_PAGE);
   const described = existsSync(page) ? readFileSync(page, 'utf8') : '';

@@ -2,7 +2,7 @@
  * Checks that time and random numbers come from `Clock` and `Random`, and that the Raft core has
  * neither. Otherwise a simulation could not repeat a run.
  */
-import { lineAt } from './tree.ts';
+import { lineAt, type Problem, type SourceFile, type Tree } from './tree.ts';
 
 const CORE = /^packages\/raft\/src\/core\//;
 const CORE_IMPORTS = /^(?:\.\/|@dle\/common(?:\/internal)?$)/;
@@ -31,22 +31,14 @@ const IMPURE = new RegExp(
   'g',
 );
 
-/**
- * @param {import('./tree.ts').Tree} tree
- * @returns {Generator<import('./tree.ts').Problem>}
- */
-export function* portProblems(tree) {
+export function* portProblems(tree: Tree): Generator<Problem> {
   for (const file of tree.files) {
     if (CORE.test(file.path)) yield* coreProblems(file);
     else if (PORTED.test(file.path) && !UNPORTED.test(file.path)) yield* clockProblems(file);
   }
 }
 
-/**
- * @param {import('./tree.ts').SourceFile} file
- * @returns {Generator<import('./tree.ts').Problem>}
- */
-function* coreProblems({ path, code, imports }) {
+function* coreProblems({ path, code, imports }: SourceFile): Generator<Problem> {
   for (const { specifier, line } of imports) {
     if (CORE_IMPORTS.test(specifier)) continue;
     const message = `the core may not import ${specifier}: only files beside it and @dle/common`;
@@ -58,11 +50,7 @@ function* coreProblems({ path, code, imports }) {
   }
 }
 
-/**
- * @param {import('./tree.ts').SourceFile} file
- * @returns {Generator<import('./tree.ts').Problem>}
- */
-function* clockProblems({ path, code, imports }) {
+function* clockProblems({ path, code, imports }: SourceFile): Generator<Problem> {
   const remedy = 'use the Clock or Random that you are given, so that a simulator can own it';
   for (const { specifier, line } of imports) {
     if (!CLOCK_MODULES.test(specifier)) continue;

@@ -2,6 +2,7 @@
 import { accessSync, constants, existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { readJson } from '../workspace.ts';
+import type { Problem, Tree } from './tree.ts';
 
 const README = 'README.md';
 const HERE = 'scripts/tidy/readme-rules.ts';
@@ -12,13 +13,8 @@ const ORDINARY = new Set([
 ]);
 const PNPM_COMMANDS = new Set(['add', 'exec', 'install', 'pack', 'publish', 'run', 'test']);
 
-/**
- * Finds unknown commands in the `sh` blocks of the README at the top.
- *
- * @param {import('./tree.ts').Tree} tree
- * @returns {Generator<import('./tree.ts').Problem>}
- */
-export function* readmeProblems(tree) {
+/** Finds unknown commands in the `sh` blocks of the README at the top. */
+export function* readmeProblems(tree: Tree): Generator<Problem> {
   const lines = tree.files.find(({ path }) => path === README)?.lines ?? [];
   let isInShell = false;
   let continues = false;
@@ -32,12 +28,8 @@ export function* readmeProblems(tree) {
   }
 }
 
-/**
- * @param {import('./tree.ts').Tree} tree
- * @param {string} text one line of a shell block
- * @returns {string | undefined}
- */
-function commandProblem(tree, text) {
+/** @param text one line of a shell block */
+function commandProblem(tree: Tree, text: string): string | undefined {
   const words = text
     .replace(/^\s*\$ /, '')
     .split(/\s+/)
@@ -63,30 +55,20 @@ function commandProblem(tree, text) {
   return `${command} is not known: correct it, or add it to ORDINARY in ${HERE}`;
 }
 
-/**
- * Whether `name` is a program of a package here, or of a development dependency.
- *
- * @param {import('./tree.ts').Tree} tree
- * @param {string} name
- */
-function isProgram(tree, name) {
+/** Whether `name` is a program of a package here, or of a development dependency. */
+function isProgram(tree: Tree, name: string) {
   const { devDependencies = {} } = readJson(join(tree.root, 'package.json'));
   return (
     name in devDependencies || tree.packages.some(({ manifest }) => name in (manifest.bin ?? {}))
   );
 }
 
-/**
- * @param {import('./tree.ts').Tree} tree
- * @param {string} name
- */
-function isScript(tree, name) {
+function isScript(tree: Tree, name: string) {
   const { scripts = {} } = readJson(join(tree.root, 'package.json'));
   return PNPM_COMMANDS.has(name) || name in scripts;
 }
 
-/** @param {string} file */
-function isExecutable(file) {
+function isExecutable(file: string) {
   try {
     accessSync(file, constants.X_OK);
     return true;

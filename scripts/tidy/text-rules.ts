@@ -1,5 +1,6 @@
 /** Checks the names and the format of files. */
 import { basename } from 'node:path';
+import type { Problem, Tree } from './tree.ts';
 
 const MAX_LINES = 400;
 const MAX_COLUMNS = 100;
@@ -27,11 +28,7 @@ const ENCODED_PATH = /import\.meta\.url\)\.pathname/;
 /** A property test whose promise is dropped passes whatever it finds. */
 const DROPPED_PROPERTY = /^\s*fc\.assert\(/;
 
-/**
- * @param {import('./tree.ts').Tree} tree
- * @returns {Generator<import('./tree.ts').Problem>}
- */
-export function* textProblems(tree) {
+export function* textProblems(tree: Tree): Generator<Problem> {
   for (const { path, lines } of tree.files) {
     for (const [index, text] of lines.entries()) {
       const leftover = LEFTOVER.exec(text)?.[0];
@@ -69,11 +66,8 @@ export function* textProblems(tree) {
 /**
  * Finds files that may have more than one job. These are warnings: one idea belongs in one file,
  * even if it is long.
- *
- * @param {import('./tree.ts').Tree} tree
- * @returns {Generator<import('./tree.ts').Problem>}
  */
-export function* longFiles(tree) {
+export function* longFiles(tree: Tree): Generator<Problem> {
   for (const { path, lines } of tree.files) {
     if (!CODE.test(path) || path.includes('/test/')) continue;
     const length = lines.filter((line) => !COMMENT.test(line)).length;

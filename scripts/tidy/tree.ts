@@ -1,7 +1,7 @@
 /** Reads all files that the rules check: their lines, their code and their imports. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
-import { workspacePackages } from '../workspace.ts';
+import { type WorkspacePackage, workspacePackages } from '../workspace.ts';
 import { blankOut } from './blank-out.ts';
 
 /** Folders with generated files and test data, which the rules do not apply to. */
@@ -13,43 +13,41 @@ const LOCK_FILE = 'pnpm-lock.yaml';
 const TEXT = /\.(?:ts|tsx|mjs|js|json|md|sh|c|h|yaml)$/;
 const IMPORT = /(?<![.\w])(?:from\s*|import\s*\(?\s*)(['"]) *\1/g;
 
-/**
- * @typedef {object} Import
- * @property {string} specifier
- * @property {number} line
- *
- * @typedef {object} SourceFile
- * @property {string} path relative to the top folder, with forward slashes
- * @property {string[]} lines
- * @property {string} code the text with comments, strings and the like blanked out; '' if not code
- * @property {Import[]} imports
- *
- * @typedef {object} Problem
- * @property {string} file
- * @property {number} line 1 when the whole file is meant
- * @property {string} message what is wrong, and what to do
- *
- * @typedef {object} Tree
- * @property {string} root
- * @property {import('../workspace.ts').WorkspacePackage[]} packages
- * @property {SourceFile[]} files
- */
+interface Import {
+  specifier: string;
+  line: number;
+}
 
-/**
- * @param {string} root the top folder of the repository
- * @returns {Tree}
- */
-export function readTree(root) {
+export interface SourceFile {
+  /** relative to the top folder, with forward slashes */
+  path: string;
+  lines: string[];
+  /** the text with comments, strings and the like blanked out; '' if not code */
+  code: string;
+  imports: Import[];
+}
+
+export interface Problem {
+  file: string;
+  /** 1 when the whole file is meant */
+  line: number;
+  /** what is wrong, and what to do */
+  message: string;
+}
+
+export interface Tree {
+  root: string;
+  packages: WorkspacePackage[];
+  files: SourceFile[];
+}
+
+/** @param root the top folder of the repository */
+export function readTree(root: string): Tree {
   const files = listFiles(root, '').map((path) => readSource(root, path));
   return { root, packages: workspacePackages(root), files };
 }
 
-/**
- * @param {string} root
- * @param {string} folder
- * @returns {string[]}
- */
-function listFiles(root, folder) {
+function listFiles(root: string, folder: string): string[] {
   return readdirSync(join(root, folder), { withFileTypes: true }).flatMap((entry) => {
     const { name } = entry;
     const path = posix.join(folder, name);
@@ -59,12 +57,7 @@ function listFiles(root, folder) {
   });
 }
 
-/**
- * @param {string} root
- * @param {string} path
- * @returns {SourceFile}
- */
-function readSource(root, path) {
+function readSource(root: string, path: string): SourceFile {
   const text = readFileSync(join(root, path), 'utf8');
   const code = SOURCE.test(path) ? blankOut(text) : '';
   const lines = text.split('\n');
@@ -72,12 +65,7 @@ function readSource(root, path) {
   return { path, lines, code, imports: findImports(text, code) };
 }
 
-/**
- * @param {string} text
- * @param {string} code
- * @returns {Import[]}
- */
-function findImports(text, code) {
+function findImports(text: string, code: string): Import[] {
   return [...code.matchAll(IMPORT)].map((match) => {
     const end = match.index + match[0].length - 1;
     const start = code.lastIndexOf(match[1], end - 1) + 1;
@@ -85,22 +73,15 @@ function findImports(text, code) {
   });
 }
 
-/**
- * Returns the line number, from 1, of `offset`.
- *
- * @param {string} text
- * @param {number} offset
- */
-export function lineAt(text, offset) {
+/** Returns the line number, from 1, of `offset`. */
+export function lineAt(text: string, offset: number) {
   return text.slice(0, offset).split('\n').length;
 }
 
 /**
  * Returns the folder of the package that contains a file, such as `packages/net`. Returns undefined
  * for other files.
- *
- * @param {string} path
  */
-export function packageOf(path) {
+export function packageOf(path: string) {
   return /^(?:packages|apps)\/[^/]+(?=\/)/.exec(path)?.[0];
 }

@@ -1,11 +1,8 @@
 /** Checks that all files name the same version. */
 import { versionPattern } from '../release/version-places.ts';
+import type { Problem, Tree } from './tree.ts';
 
-/**
- * @param {import('./tree.ts').Tree} tree
- * @returns {Generator<import('./tree.ts').Problem>}
- */
-export function* versionProblems({ files, packages }) {
+export function* versionProblems({ files, packages }: Tree): Generator<Problem> {
   const version = packages[0]?.manifest.version;
   for (const { path, lines } of files) {
     const pattern = versionPattern(path);

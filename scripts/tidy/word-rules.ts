@@ -1,4 +1,5 @@
 /** Refuses home-made words for things that have a usual name, which readers search for. */
+import type { Problem, Tree } from './tree.ts';
 
 /** Only words that are wrong wherever they appear. "try", "pause" and "program" have good uses. */
 const WORDS = [
@@ -13,11 +14,7 @@ const WORDS = [
 /** This rule and its test have to name the words. JSON files are often generated. */
 const EXEMPT = /^scripts\/(?:tidy|test)\/word-rules\.|\.json$/;
 
-/**
- * @param {import('./tree.ts').Tree} tree
- * @returns {Generator<import('./tree.ts').Problem>}
- */
-export function* wordProblems(tree) {
+export function* wordProblems(tree: Tree): Generator<Problem> {
   for (const { path, lines } of tree.files.filter(({ path }) => !EXEMPT.test(path))) {
     for (const [index, text] of lines.entries()) {
       for (const { avoid, use } of WORDS) {

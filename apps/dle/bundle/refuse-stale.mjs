@@ -1,4 +1,4 @@
 /** The entry points import this file in a clone, and not in the npm package. */
-import { refuseStale } from '../../../scripts/bundle-stamp.ts';
+import { refuseStale } from '../../../scripts/bundle-stamp.mjs';
 
 refuseStale(import.meta.url);

@@ -83,8 +83,7 @@ describe.concurrent('on a healthy cluster', () => {
   });
 
   it('tracing: a call is a span in that of its request or job', async (test) => {
-    // This one starts as the README says for older versions of Node.
-    const run = start(test, '--import tsx tracing.ts');
+    const run = start(test, 'tracing.ts');
     await run.prints(/queue.add: span \w+ in (\w+), ok.*sign up: span \1 in none/s);
     await run.prints(/increment: span \w+ in (\w+), ok.*process greetings: span \1 in none, ok/s);
     await run.prints(/process greetings: .*the name is empty/);

@@ -9,7 +9,6 @@ import {
   rmSync,
   statSync,
 } from 'node:fs';
-import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -17,7 +16,7 @@ import { promisify } from 'node:util';
 import { afterAll, describe, expect, it } from 'vitest';
 import { connect, createNode, DleNode } from '../dist/index.js';
 
-const PACKAGE = fileURLToPath(new URL('..', import.meta.url));
+const PACKAGE = join(import.meta.dirname, '..');
 const place = mkdtempSync(join(tmpdir(), 'dle-loading-'));
 afterAll(() => rmSync(place, { recursive: true }));
 const newFolder = () => mkdtempSync(join(place, 'folder-'));
@@ -118,7 +117,7 @@ describe('createNode, which loads the server,', () => {
       await createNode({ port: -1 }).catch((thrown) => {
         console.log(thrown.constructor === DleError);
       });`;
-    const tsx = createRequire(join(PACKAGE, '../../examples/package.json')).resolve('tsx');
+    const tsx = import.meta.resolve('tsx');
     expect((await node(['--import', tsx, ...script(code)])).stdout).toBe('true\n');
   });
 
@@ -145,7 +144,7 @@ it('the bundle refuses to run after a package in it was built again', async () =
   const { paths } = JSON.parse(readFileSync(join(PACKAGE, stamp), 'utf8'));
   const clone = newFolder();
   const copy = join(clone, 'apps/dle');
-  for (const path of [...paths, stamp, 'bundle', '../../scripts/bundle-stamp.ts']) {
+  for (const path of [...paths, stamp, 'bundle', '../../scripts/bundle-stamp.mjs']) {
     cpSync(join(PACKAGE, path), join(copy, path), { recursive: true });
   }
   await node([join(copy, check)]);

@@ -10,7 +10,8 @@ const CHECKOUT = join(import.meta.dirname, '../../..');
 /** Holds a folder for each built commit. From here, Node finds the packages of the root. */
 const BUILDS = join(CHECKOUT, '.cache/releases');
 
-const BUNDLER = 'apps/server/bundle/build.mjs';
+/** A commit has one of these, or none if it has no bundle. */
+const BUNDLERS = ['apps/server/bundle/build.ts', 'apps/server/bundle/build.mjs'];
 
 const DRAFT = 'draft-';
 /** A draft of this age was left by an interrupted build. */
@@ -75,8 +76,8 @@ async function build(folder: string): Promise<void> {
     if (existsSync(page)) await run(page, join(CHECKOUT, 'node_modules/.bin/vite'), 'build');
   }
   await run(folder, process.execPath, 'packages/storage/native/build.mjs', '--if-possible');
-  // A benchmark may compare with a commit that has no bundle.
-  if (existsSync(join(folder, BUNDLER))) await run(folder, process.execPath, BUNDLER);
+  const bundler = BUNDLERS.find((path) => existsSync(join(folder, path)));
+  if (bundler) await run(folder, process.execPath, bundler);
 }
 
 async function removeAbandonedDrafts(): Promise<void> {

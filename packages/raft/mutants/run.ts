@@ -1,11 +1,10 @@
 /** Checks that the simulation of the core finds deliberate mistakes. */
-import { fileURLToPath } from 'node:url';
 import { parseFlags } from '@dle/cli-kit/internal';
 import { runMutants } from '../../../scripts/mutants/run.ts';
 
 await runMutants({
   about: 'Adds one mistake at a time to @dle/raft, and simulates until an invariant is violated.',
-  patches: fileURLToPath(new URL('.', import.meta.url)),
+  patches: import.meta.dirname,
   parseFlags,
   subject: {
     folder: 'packages/raft',

@@ -1,14 +1,9 @@
 /** Checks that the simulation of clusters finds known mistakes. */
-import { fileURLToPath } from 'node:url';
 import { parseFlags } from '@dle/cli-kit/internal';
 import { runMutants } from '../../../scripts/mutants/run.ts';
 
-/**
- * Returns about how many seconds one seed of a mutant takes.
- *
- * @param {{ flags: string[] }} mutant
- */
-function seedOf({ flags }) {
+/** Returns about how many seconds one seed of a mutant takes. */
+function seedOf({ flags }: { flags: string[] }) {
   if (flags.includes('replicate')) return 12;
   if (flags.includes('--impatient')) return 2;
   return /redis|coordination|singleFault|queue|expiry|redelivery/.test(flags.join()) ? 5 : 2;
@@ -17,7 +12,7 @@ function seedOf({ flags }) {
 await runMutants({
   about:
     'Compiles dle with one mistake at a time, and simulates clusters until the mistake is found.',
-  patches: fileURLToPath(new URL('.', import.meta.url)),
+  patches: import.meta.dirname,
   parseFlags,
   subject: {
     folder: 'packages/sim',

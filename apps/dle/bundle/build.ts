@@ -2,12 +2,11 @@
  * Bundles what `tsc -b` has built of all packages into a few files in `dist`. Does nothing if the
  * bundle is up to date.
  */
-import { readFileSync, realpathSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { bundleApp, SERVER_THREADS } from '../../../scripts/bundle-app.ts';
 
-const FOLDER = fileURLToPath(new URL('..', import.meta.url));
+const FOLDER = join(import.meta.dirname, '..');
 const PACKAGES = '../../packages';
 
 const PUBLIC_ENTRIES = {
@@ -37,7 +36,8 @@ const LOADERS = [
  * without their commands, and the libraries that those import.
  */
 const GROUPS = Object.entries({
-  common: /\/packages\/common\/dist\/|\/node_modules\/msgpackr\//,
+  // With the helper that stands for `using`.
+  common: /\/packages\/common\/dist\/|\/node_modules\/msgpackr\/|@oxc-project/,
   client: /\/packages\/(?:net|protocol|client)\/dist\/(?!cli\/)|\/modules\/open\/place\.js/,
   // What loads the server at its first use.
   node: /\/modules\/(?:node|with-server)\.js/,
@@ -51,7 +51,7 @@ const GROUPS = Object.entries({
     /\/(?:packages\/(?:redis|console)|apps\/server)\/dist\/(?!cli\/|main\.js|cluster\/peers\/busy-heartbeats\/(?:heartbeat-sender|beat-worker))/,
 }).map(([name, pattern], place, all) => ({
   name,
-  test: (/** @type {string} */ path) => pattern.test(path.replaceAll('\\', '/')),
+  test: (path: string) => pattern.test(path.replaceAll('\\', '/')),
   priority: all.length - place,
 }));
 
@@ -75,4 +75,4 @@ export async function setup() {
   });
 }
 
-if (realpathSync(process.argv[1]) === fileURLToPath(import.meta.url)) await setup();
+if (import.meta.main) await setup();

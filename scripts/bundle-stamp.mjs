@@ -1,4 +1,7 @@
-/** Tells whether the bundle of an app was made from the present builds of the packages. */
+/**
+ * Tells whether the bundle of an app was made from the present builds of the packages. Each start
+ * in a clone loads this file. As TypeScript, it would cost the time and memory of stripping types.
+ */
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { crc32 } from 'node:zlib';
@@ -28,6 +31,6 @@ export function refuseStale(caller) {
   const folder = fileURLToPath(url);
   const { paths, checksum } = JSON.parse(readFileSync(`${folder}/${STAMP}`, 'utf8'));
   if (fingerprint(folder, paths) !== checksum) {
-    throw new Error(`the bundle of dle is out of date; run: node ${folder}/bundle/build.mjs`);
+    throw new Error(`the bundle of dle is out of date; run: node ${folder}/bundle/build.ts`);
   }
 }

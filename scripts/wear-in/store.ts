@@ -1,21 +1,17 @@
 /**
  * Writes 350 MB to an embedded store with default settings, and reads them in each way. Compacts,
- * backs up, and opens the store and the backup again. Usage: `node store.mjs FOLDER`.
+ * backs up, and opens the store and the backup again. Usage: `node store.ts FOLDER`.
  */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { check, contentOf, dle, forAllKeys, KEYS, ROUNDS } from './records.mjs';
+import { check, contentOf, dle, forAllKeys, KEYS, ROUNDS } from './records.ts';
 
 const [data, backup, restored] = ['data', 'backup', 'restored'].map((name) =>
   join(process.argv[2], name),
 );
 const target = new Uint8Array(8 * 1024 * 1024);
 
-/**
- * @param {Awaited<ReturnType<typeof dle.LogStore.open>>} store
- * @param {number} round
- */
-async function readAll(store, round) {
+async function readAll(store: Awaited<ReturnType<typeof dle.LogStore.open>>, round: number) {
   const snapshot = store.snapshot();
   await forAllKeys(async (key) => {
     check(key, round, store.getView(key));

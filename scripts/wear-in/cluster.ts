@@ -1,6 +1,6 @@
 /**
  * Writes 350 MB to three nodes with default settings, and reads them, through both ports. Waits for
- * a compaction, backs up, stops the nodes, and starts them again. Usage: `node cluster.mjs FOLDER`.
+ * a compaction, backs up, stops the nodes, and starts them again. Usage: `node cluster.ts FOLDER`.
  */
 import assert from 'node:assert/strict';
 import { execFile, spawn } from 'node:child_process';
@@ -10,7 +10,7 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { check, contentOf, dle, forAllKeys, importInstalled, ROUNDS } from './records.mjs';
+import { check, contentOf, dle, forAllKeys, importInstalled, ROUNDS } from './records.ts';
 
 const { Redis } = await importInstalled('ioredis');
 const HOST = '127.0.0.1';
@@ -24,8 +24,8 @@ const redisPorts = ports.splice(IDS.length);
 const endpoints = ports.map((port) => `${HOST}:${port}`).join();
 process.on('SIGTERM', () => process.exit(1));
 
-/** Finds ports below those that the system gives to outgoing connections. @param {number} count */
-async function freePorts(count) {
+/** Finds ports below those that the system gives to outgoing connections. */
+async function freePorts(count: number) {
   const free = [];
   for (
     let port = Number.parseInt(process.env.DLE_TEST_PORTS ?? '10000', 10);
@@ -40,8 +40,8 @@ async function freePorts(count) {
   return free;
 }
 
-/** Starts a node, and returns a function that stops it. @param {number} id */
-function startNode(id) {
+/** Starts a node, and returns a function that stops it. */
+function startNode(id: number) {
   const flags = {
     id,
     port: ports[id - 1],
@@ -73,18 +73,17 @@ async function startCluster() {
   const client = await dle.connect({ endpoints, requestTimeoutMs: PATIENCE_MS });
   // A node may not listen yet. ioredis then connects again, and commands fail if it gives up.
   const connections = redisPorts.map((port) => new Redis(port, HOST).on('error', () => {}));
-  const redisFor = (/** @type {number} */ at) => connections[at % connections.length];
+  const redisFor = (at: number) => connections[at % connections.length];
   return {
     client,
-    /** Each key is written through both ports in turn. @param {number} round */
-    write: (round) =>
+    /** Each key is written through both ports in turn. */
+    write: (round: number) =>
       forAllKeys((key, at) =>
         (at + round) % 2 === 0
           ? client.put(key, contentOf(key, round), { exactlyOnce: true })
           : redisFor(at).set(key, contentOf(key, round), 'EX', 3_600),
       ),
-    /** @param {number} round */
-    read: (round) =>
+    read: (round: number) =>
       forAllKeys(async (key, at) => {
         const redis = redisFor(at + round);
         check(key, round, await client.get(key));
@@ -101,8 +100,8 @@ async function startCluster() {
   };
 }
 
-/** Compaction writes sorted tables. @param {number} id */
-function hasCompacted(id) {
+/** Compaction writes sorted tables. */
+function hasCompacted(id: number) {
   return readdirSync(join(folder, `node-${id}`)).some((name) => name.endsWith('.sorted'));
 }
 
