@@ -1,10 +1,10 @@
 import { fork } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { type BenchName, DEFAULTS, type Settings } from './benches.js';
 import type { All } from './command-line.js';
 import type { Report } from './report.js';
 
-const PROGRAM = fileURLToPath(new URL('./part-process.js', import.meta.url));
+const PROGRAM = join(import.meta.dirname, 'part-process.js');
 /** The time that a benchmark gets to clean up before it is killed. */
 const GRACE_MS = 10_000;
 /** A benchmark may take this many times its share of the time limit, if that much is left. */

@@ -1,12 +1,12 @@
 import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
+import { join } from 'node:path';
 import type { Readable, Writable } from 'node:stream';
-import { fileURLToPath } from 'node:url';
 import { FrameReader, FrameWriter, parseReply } from './probe-frames.js';
 import { commandAt, type Distance, portAt } from './zones/distance.js';
 
-const PROGRAM = fileURLToPath(new URL('./probe-process.js', import.meta.url));
+const PROGRAM = join(import.meta.dirname, 'probe-process.js');
 
 export interface Connection {
   readonly writer: FrameWriter;

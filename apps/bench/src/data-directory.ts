@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, rmSync, statfsSync } from 'node:fs';
+import { mkdirSync, mkdtempDisposableSync, statfsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 
@@ -27,12 +27,8 @@ export async function withDataDirectory<Result>(
 ): Promise<Result> {
   const home = parent === undefined ? defaultParent() : fromWhereTyped(parent);
   mkdirSync(home, { recursive: true });
-  const directory = mkdtempSync(join(home, 'dle-bench-'));
-  try {
-    return await work(directory);
-  } finally {
-    rmSync(directory, { recursive: true, force: true });
-  }
+  using directory = mkdtempDisposableSync(join(home, 'dle-bench-'));
+  return await work(directory.path);
 }
 
 /** Returns the directory of the system for temporary files, or another one if that is in memory. */

@@ -3,7 +3,6 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Readable, Writable } from 'node:stream';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { untilAborted } from '@dle/common/internal';
 import type { DriveOptions, Round } from './drive.js';
@@ -11,7 +10,7 @@ import type { EtcdOperation } from './etcd-cluster.js';
 import { isInstalled, kill } from './programs.js';
 import { RANGE } from './workload.js';
 
-const SOURCE = fileURLToPath(new URL('../etcd-load/main.go', import.meta.url));
+const SOURCE = join(import.meta.dirname, '../etcd-load/main.go');
 /** Debian installs the sources of Go libraries here. */
 const GOPATH = '/usr/share/gocode';
 /**

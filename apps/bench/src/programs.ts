@@ -1,9 +1,8 @@
 import type { ChildProcess } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 
-export const DLE_COMMAND: string = fileURLToPath(new URL('../../dle/bin/dle.js', import.meta.url));
+export const DLE_COMMAND: string = join(import.meta.dirname, '../../dle/bin/dle.js');
 
 export function isInstalled(program: string): boolean {
   const path = (process.env.PATH ?? '').split(delimiter);

@@ -19,26 +19,22 @@ export async function measureReplicate(
     snapshot: () => `${total}`,
     restore: (snapshot: Uint8Array) => (total = Number(snapshot)),
   };
-  const copy = await client.replicate('bench', counter, { codec: bytes });
-  try {
-    const plan = {
-      operation: 'replicate submit',
-      durability: 'flushed to the device by a majority, once',
-      subject: (at: number) => copy.submit(work.records.value(at)),
-      limit: work.put,
-      compileMs: WARM_UP_MS / 4,
-    };
-    const one = await comparer.row({ ...plan, inFlight: 1 });
-    const many = await comparer.row({ ...plan, inFlight: BUSY });
-    const asLong = one.measured.medianMs / one.limit.medianMs;
-    const busy = `replicated commands, ${BUSY} in flight, relative to puts`;
-    const single = 'time of a single replicated command relative to a put';
-    const targets = [
-      target(busy, undefined, atLeast(0.7, '×'), ofLimit(many)),
-      target(single, undefined, atMost(2, '×'), asLong),
-    ];
-    return { rows: [one, many], targets };
-  } finally {
-    await copy.close();
-  }
+  await using copy = await client.replicate('bench', counter, { codec: bytes });
+  const plan = {
+    operation: 'replicate submit',
+    durability: 'flushed to the device by a majority, once',
+    subject: (at: number) => copy.submit(work.records.value(at)),
+    limit: work.put,
+    compileMs: WARM_UP_MS / 4,
+  };
+  const one = await comparer.row({ ...plan, inFlight: 1 });
+  const many = await comparer.row({ ...plan, inFlight: BUSY });
+  const asLong = one.measured.medianMs / one.limit.medianMs;
+  const busy = `replicated commands, ${BUSY} in flight, relative to puts`;
+  const single = 'time of a single replicated command relative to a put';
+  const targets = [
+    target(busy, undefined, atLeast(0.7, '×'), ofLimit(many)),
+    target(single, undefined, atMost(2, '×'), asLong),
+  ];
+  return { rows: [one, many], targets };
 }

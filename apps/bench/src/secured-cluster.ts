@@ -36,11 +36,7 @@ export function securedOptions(directory: string): Secured {
 
 /** Creates a token that the cluster stores, with a role that is limited to `prefix`. */
 export async function applicationToken(cluster: ProcessCluster, prefix = 'key-'): Promise<string> {
-  const admin = cluster.client();
-  try {
-    await admin.access.setRole('application', { read: [prefix], write: [prefix] });
-    return (await admin.access.createToken({ role: 'application' })).token;
-  } finally {
-    await admin.close();
-  }
+  await using admin = cluster.client();
+  await admin.access.setRole('application', { read: [prefix], write: [prefix] });
+  return (await admin.access.createToken({ role: 'application' })).token;
 }

@@ -74,7 +74,7 @@ function warnOfRepeat(program: string, name: string, values: readonly unknown[])
 
 function byName(given: readonly GivenOption[]): Map<string, GivenOption['value'][]> {
   const all = new Map<string, GivenOption['value'][]>();
-  for (const { name, value } of given) all.set(name, [...(all.get(name) ?? []), value]);
+  for (const { name, value } of given) all.getOrInsert(name, []).push(value);
   return all;
 }
 

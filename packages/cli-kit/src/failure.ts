@@ -62,7 +62,7 @@ export function failureLine(
  * Converts an error of the operating system, such as a missing file or a full disk, to a DleError.
  */
 export function failureOf(thrown: unknown): DleError {
-  const system = thrown instanceof Error && 'syscall' in thrown;
+  const system = Error.isError(thrown) && 'syscall' in thrown;
   return DleError.from(thrown, system ? 'DLE_IO' : 'DLE_INTERNAL');
 }
 

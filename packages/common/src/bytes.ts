@@ -18,10 +18,9 @@ export const isBytes: (value: unknown) => value is Uint8Array = types.isUint8Arr
 /**
  * Prevents the transfer of `bytes` to another thread, and returns `bytes`. For memory that several
  * arrays share: if an application transfers one of the arrays (`structuredClone`, `postMessage`),
- * the others would become empty. Node refuses the transfer, or copies the memory (Node 20), as it
- * does for its own small Buffers.
+ * the others would become empty. Node refuses the transfer, as it does for its own small Buffers.
  *
- * Not for the memory of a native addon. Node already refuses to transfer it, and Node 24 ends the
+ * Not for the memory of a native addon. Node already refuses to transfer it, and can end the
  * process if such a mark is present when a thread ends.
  */
 export function untransferable<Bytes extends Uint8Array | ArrayBuffer>(bytes: Bytes): Bytes {
@@ -35,9 +34,6 @@ export const EMPTY_BYTES: StoredBytes = untransferable(new StoredBytes(0));
 export function toBytes(value: Uint8Array | string): Uint8Array {
   return typeof value === 'string' ? encoder.encode(value) : value;
 }
-
-/** A method of ES2024, which Node has had since version 20. */
-type WellFormed = string & { isWellFormed(): boolean };
 
 /**
  * Checks a key or value of a user, and returns it as bytes: a string as UTF-8, bytes unchanged.
@@ -53,16 +49,8 @@ export function bytesOf(value: Uint8Array | string, name: string): Uint8Array {
     return toBytes(value);
   }
   if (!isBytes(value)) throw notBytes(name, describeOther(value));
-  if (isEmpty(value)) checkPresent(value, name);
+  if (value.length === 0) checkPresent(value, name);
   return value;
-}
-
-/**
- * Whether `bytes` are empty, or were transferred. `length` does not tell: in Node 20, optimized code
- * that has seen a resizable buffer returns the length from before the transfer.
- */
-export function isEmpty(bytes: Uint8Array): boolean {
-  return bytes[0] === undefined;
 }
 
 /**
@@ -77,7 +65,7 @@ export function transientBytesOf(value: Uint8Array | string, name: string): Uint
 
 /** @throws DleError `DLE_INVALID_ARGUMENT`, as `bytesOf` does */
 export function checkWellFormed(text: string, name: string): void {
-  if (!(text as WellFormed).isWellFormed()) throw notBytes(name, 'it holds half a surrogate pair');
+  if (!text.isWellFormed()) throw notBytes(name, 'it holds half a surrogate pair');
 }
 
 /** Throws if the bytes were transferred or their buffer was resized. They would look empty. */

@@ -124,9 +124,17 @@ export class DleError extends Error {
     options: DleErrorOptions = {},
   ): DleError {
     if (thrown instanceof DleError) return thrown;
-    const message = thrown instanceof Error ? thrown.message : String(thrown);
+    const message = isError(thrown) ? thrown.message : String(thrown);
     return new DleError(code, message, { ...options, cause: thrown });
   }
+}
+
+/**
+ * Whether `thrown` is an error of any context, or inherits from `Error` without being one, as the
+ * errors of some libraries do. Use it for what the code of an application has thrown.
+ */
+export function isError(thrown: unknown): thrown is Error {
+  return Error.isError(thrown) || thrown instanceof Error;
 }
 
 /** Whether `thrown` is a DleError with one of `codes`, or with any code if none is given. */

@@ -121,7 +121,7 @@ export class FaultLog {
 function codesOf(error: DleError): string {
   const codes: string[] = [];
   let cause: unknown = error;
-  while (cause instanceof Error && codes.length < MAX_KINDS) {
+  while (Error.isError(cause) && codes.length < MAX_KINDS) {
     codes.push('code' in cause ? String(cause.code) : cause.name);
     cause = cause.cause;
   }

@@ -1,7 +1,7 @@
 import { resourceLimits } from 'node:worker_threads';
 
 const MIB = 1024 * 1024;
-/** The young generation counts as at most this large, which is its default size in Node 22. */
+/** The young generation counts as at most this large. */
 const COUNTED_YOUNG_BYTES = 48 * MIB;
 
 /**

@@ -7,7 +7,6 @@ export {
   checkWellFormed,
   EMPTY_BYTES,
   isBytes,
-  isEmpty,
   isZero,
   prefixEnd,
   readUint64,
@@ -26,7 +25,7 @@ export {
 } from './clock.js';
 export { closest } from './closest.js';
 export { crc32Between, useFasterCrc32 } from './crc32.js';
-export { assert } from './errors.js';
+export { assert, isError } from './errors.js';
 export { FaultLog } from './fault-log.js';
 export { KeepAlive } from './keep-alive.js';
 export {

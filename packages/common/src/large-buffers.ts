@@ -1,5 +1,5 @@
 /*
- * Reuses the memory of large log entries. From Node 24 on, some 16 MB of new buffers cause a full
+ * Reuses the memory of large log entries. Some 16 MB of new buffers cause a full
  * garbage collection, however briefly they live.
  *
  * A buffer is reused when its last holder releases it. One that is never released is ordinary

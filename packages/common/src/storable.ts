@@ -34,7 +34,7 @@ function check(
   deep: object[],
 ): Refusal | undefined {
   if (typeof value === 'string') {
-    return isJson || isWellFormed(value) ? undefined : refusal('half a surrogate pair');
+    return isJson || value.isWellFormed() ? undefined : refusal('half a surrogate pair');
   }
   if (typeof value === 'number') {
     return !isJson || Number.isFinite(value) ? undefined : refusal(`the number ${value}`);
@@ -63,7 +63,7 @@ function checkObject(
     }
     return undefined;
   }
-  // Before Node 22, iterators have the constructor of plain objects, and differ only by their tag.
+  // Async iterators have the constructor of plain objects, and differ only by their tag.
   if ((value.constructor !== Object || Symbol.toStringTag in value) && !isPlain(value)) {
     return !isJson && isPacked(value) ? undefined : refusalOf(value);
   }
@@ -77,7 +77,7 @@ function checkObject(
       return refusal(`the inherited field ${JSON.stringify(name)}`);
     }
     // msgpackr renames `__proto__` when it reads.
-    if (!isJson && (name === '__proto__' || !isWellFormed(name))) {
+    if (!isJson && (name === '__proto__' || !name.isWellFormed())) {
       return refusal(`the name ${JSON.stringify(name)}`);
     }
     const found = check(field, isJson, depth, deep);
@@ -126,8 +126,4 @@ function isPacked(value: object): boolean {
 
 function hasToJson(value: object): boolean {
   return typeof (value as { readonly toJSON?: unknown }).toJSON === 'function';
-}
-
-function isWellFormed(text: string): boolean {
-  return (text as string & { isWellFormed(): boolean }).isWellFormed();
 }

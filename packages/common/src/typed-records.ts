@@ -1,6 +1,6 @@
 import { checkWellFormed, toText } from './bytes.js';
 import type { Codec } from './codecs.js';
-import { DleError } from './errors.js';
+import { DleError, isError } from './errors.js';
 
 /** Converts the keys and values of a space: keys leave out its prefix, and values have a type. */
 export class TypedRecords<Value> {
@@ -31,7 +31,7 @@ export class TypedRecords<Value> {
   relative(key: Uint8Array): string {
     const text = toText(key);
     if (text !== undefined) return text.slice(this.prefix.length);
-    const message = `the space "${this.prefix}" has a key that is not UTF-8: ${Buffer.from(key).toString('hex')}`;
+    const message = `the space "${this.prefix}" has a key that is not UTF-8: ${key.toHex()}`;
     throw new DleError('DLE_FORMAT', message);
   }
 
@@ -67,7 +67,7 @@ export class TypedRecords<Value> {
     key: string,
     cause: unknown,
   ): DleError {
-    const why = cause instanceof Error ? cause.message : String(cause);
+    const why = isError(cause) ? cause.message : String(cause);
     return new DleError(code, `space "${this.prefix}": ${what}: ${why}`, {
       cause,
       details: { key },

@@ -1,7 +1,7 @@
 /** Builds commits from the history of this clone, for upgrade tests and benchmarks. */
 import { execFile } from 'node:child_process';
 import { existsSync, statSync } from 'node:fs';
-import { mkdir, mkdtemp, readdir, rename, rm, symlink } from 'node:fs/promises';
+import { mkdir, mkdtempDisposable, readdir, rename, rm, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 
@@ -40,17 +40,13 @@ export async function buildCommit(name: string): Promise<string> {
 async function buildAtomically(commit: string, folder: string): Promise<void> {
   await mkdir(BUILDS, { recursive: true });
   await removeAbandonedDrafts();
-  const draft = await mkdtemp(join(BUILDS, DRAFT));
-  try {
-    await checkOut(commit, draft);
-    await build(draft);
-    await rename(draft, folder).catch((thrown) => {
-      // Another process has built the same commit meanwhile.
-      if (!existsSync(folder)) throw thrown;
-    });
-  } finally {
-    await rm(draft, { recursive: true, force: true });
-  }
+  await using draft = await mkdtempDisposable(join(BUILDS, DRAFT));
+  await checkOut(commit, draft.path);
+  await build(draft.path);
+  await rename(draft.path, folder).catch((thrown) => {
+    // Another process has built the same commit meanwhile.
+    if (!existsSync(folder)) throw thrown;
+  });
 }
 
 async function checkOut(commit: string, folder: string): Promise<void> {

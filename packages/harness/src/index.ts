@@ -1,4 +1,4 @@
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 
 export { buildCommit } from './build-commit.js';
 export { FencedFile, type FencedWrite, fencedProblems } from './fenced.js';
@@ -8,5 +8,5 @@ export type { FromHolder, ToHolder } from './lock-holder.js';
 export type { FromWorker, TestJob, ToWorker } from './queue-worker.js';
 
 /** The paths of two programs for `fork`. */
-export const LOCK_HOLDER: string = fileURLToPath(new URL('lock-holder.js', import.meta.url));
-export const QUEUE_WORKER: string = fileURLToPath(new URL('queue-worker.js', import.meta.url));
+export const LOCK_HOLDER: string = join(import.meta.dirname, 'lock-holder.js');
+export const QUEUE_WORKER: string = join(import.meta.dirname, 'queue-worker.js');

@@ -71,5 +71,5 @@ function reaches({ gte, lt, isRange }: Changed, key: Uint8Array): boolean {
 }
 
 function textOf(key: Uint8Array): string {
-  return (toText(key) ?? Buffer.from(key).toString('hex')).slice(0, MAX_SHOWN_KEY_LENGTH);
+  return (toText(key) ?? key.toHex()).slice(0, MAX_SHOWN_KEY_LENGTH);
 }

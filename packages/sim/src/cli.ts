@@ -157,7 +157,7 @@ async function runWorkload(
     try {
       await run(seed);
     } catch (thrown) {
-      process.stderr.write(`seed ${seed}: ${thrown instanceof Error ? thrown.message : thrown}\n`);
+      process.stderr.write(`seed ${seed}: ${Error.isError(thrown) ? thrown.message : thrown}\n`);
       process.exitCode = 1;
       return;
     }

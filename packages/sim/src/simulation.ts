@@ -129,7 +129,7 @@ export class SimulationFailure extends Error {
     cause: unknown,
   ) {
     const { seed } = result;
-    const what = cause instanceof Error ? cause.message : String(cause);
+    const what = Error.isError(cause) ? cause.message : String(cause);
     const again = `again: ${commandFor(seed, options)}`;
     super([`seed ${seed}: ${what}`, ...lines, `seed ${seed}: ${what}`, again].join('\n'), {
       cause,

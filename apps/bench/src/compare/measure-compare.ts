@@ -82,7 +82,7 @@ export async function measureCompare(
       const until = Math.max(deadline, performance.now() + (seconds * 1_000) / starts / 2);
       for await (const [row, figures] of measureStart(pair, common, until)) {
         const sample = { old: figures[pair.indexOf(old)]!, new: figures[pair.indexOf(fresh)]! };
-        samples.set(row, [...(samples.get(row) ?? []), sample]);
+        samples.getOrInsert(row, []).push(sample);
       }
     };
     try {

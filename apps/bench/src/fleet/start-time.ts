@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { DURABILITY } from '../dle-cluster.js';
 import { drive } from '../drive.js';
@@ -9,7 +9,7 @@ import { atMost, target } from '../targets.js';
 import type { Fleet, Results } from './fleet.js';
 
 /** The build from which the package `dle` is made. */
-const ENTRY = fileURLToPath(new URL('../../../dle/dist/index.js', import.meta.url));
+const ENTRY = join(import.meta.dirname, '../../../dle/dist/index.js');
 const STARTS_A_ROUND = 3;
 
 /** Compares processes that use dle with an empty one, from their start to their end. */

@@ -4,7 +4,6 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { cp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { freePorts } from '@dle/server/test-support';
 import { ProcessCluster } from '@dle/server/testing';
@@ -89,7 +88,7 @@ export async function dleSystem(directory: string, signal: AbortSignal): Promise
 
 /** Three processes of `bare-server.ts`. */
 export async function bareSystem(folder: string, signal: AbortSignal): Promise<System> {
-  const program = fileURLToPath(new URL('../../dist/grown/bare-server.js', import.meta.url));
+  const program = join(import.meta.dirname, '../../dist/grown/bare-server.js');
   const ports = await freePorts(3);
   const children: ChildProcess[] = [];
   return {

@@ -1,9 +1,9 @@
 import { type ChildProcess, fork } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import type { Answer, Ask } from './subject.js';
 import type { SubjectKind } from './subject-names.js';
 
-const PROGRAM = fileURLToPath(new URL('./subject-process.js', import.meta.url));
+const PROGRAM = join(import.meta.dirname, 'subject-process.js');
 /** A `Map` of ten million strings needs this much memory. All subjects get the same flags. */
 const FLAGS = ['--max-old-space-size=8000', '--expose-gc'];
 

@@ -67,7 +67,7 @@ async function answer({ id, action, amount }: Ask): Promise<Answer> {
   try {
     return { id, result: await (await subject)[action]!(amount) };
   } catch (thrown) {
-    return { id, error: thrown instanceof Error ? (thrown.stack ?? thrown.message) : `${thrown}` };
+    return { id, error: Error.isError(thrown) ? (thrown.stack ?? thrown.message) : `${thrown}` };
   }
 }
 

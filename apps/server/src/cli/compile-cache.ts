@@ -1,24 +1,20 @@
 import { lstatSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
-import Module from 'node:module';
+import { enableCompileCache, flushCompileCache } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-
-/** Node 20 has neither function. */
-const cache = Module as { enableCompileCache?(folder: string): void; flushCompileCache?(): void };
 
 /** About twice the size of the cache of the bundle. */
 const CACHE_BYTES = 4 * 1024 * 1024;
 
 /** Loads modules through Node's compile cache. */
 export async function withCompileCache<Loaded>(load: () => Promise<Loaded>): Promise<Loaded> {
-  if (cache.flushCompileCache === undefined || process.env.NODE_DISABLE_COMPILE_CACHE)
-    return load();
+  if (process.env.NODE_DISABLE_COMPILE_CACHE) return load();
   const folder = process.env.NODE_COMPILE_CACHE || privateFolder();
   if (folder === undefined || !hasRoom(folder)) return load();
-  cache.enableCompileCache!(folder);
+  enableCompileCache(folder);
   const loaded = await load();
   // Node would write the cache when the process exits, which a killed server never does.
-  cache.flushCompileCache();
+  flushCompileCache();
   return loaded;
 }
 

@@ -2,23 +2,11 @@ import { setV8Flags } from '@dle/common/internal';
 import { tuneAllocator } from './allocator.js';
 import { isFlagGiven } from './start-flags.js';
 
-/**
- * Most code of a node runs once for hundreds of puts, so with V8's thresholds a new leader would
- * take minutes to reach its full speed. Node 20 counts the bytes of executed bytecode (default
- * 67,584), and Node 22 counts calls (3,000). Later versions have a fast compiler for such code.
- * There, a lower threshold gains little, and lets the slow compiler take the CPU from a new leader.
- */
-const EARLY_OPTIMIZATION: Readonly<Record<number, readonly string[]>> = {
-  20: ['--interrupt-budget=10000'],
-  22: ['--invocation-count-for-turbofan=450'],
-};
-
 const FLAGS = [
   // Requests that wait for a flush survive a garbage collection. In some runs, V8 concludes that
   // all later ones live long, and allocates them in the old generation. The full collections for
   // them then take a third of the time of a busy node.
   '--no-allocation-site-pretenuring',
-  ...(EARLY_OPTIMIZATION[Number.parseInt(process.versions.node, 10)] ?? []),
   // A process that could not restart with `START_FLAGS` gets the function `gc` here.
   '--expose-gc',
   // After a burst such as a snapshot, V8 would put off its next full collection until 60 MB of

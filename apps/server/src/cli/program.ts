@@ -142,7 +142,7 @@ async function runNode(
   } catch (caught) {
     const thrown = withOwner(withNames(caught, configuration));
     const { code, message, cause } = thrown;
-    const reason = cause instanceof Error ? cause.message : undefined;
+    const reason = Error.isError(cause) ? cause.message : undefined;
     // If both outputs are terminals, the error would be shown twice.
     const isSeenTwice = isTerminal('stdout') && isTerminal('stderr');
     if (!isSeenTwice) logger.error({ code, cause: reason }, message);

@@ -6,7 +6,7 @@ import { basename } from 'node:path';
  * pass the same.
  */
 export const START_FLAGS = [
-  // The young generation of Node 24 would grow to 128 MiB under any steady load.
+  // The young generation would grow to many times this size under any steady load.
   '--max-semi-space-size=8',
   // Four threads of V8 would work at once, and keep requests from the processor.
   '--v8-pool-size=1',
@@ -50,9 +50,8 @@ export function missingStartFlags(): string[] {
  * as this one has.
  */
 export function restartWithStartFlags(): void {
-  const { execPath, execArgv, argv, env } = process;
-  // Node has this function from 22.15 on.
-  const { execve } = process as { execve?(file: string, words: string[], env: object): never };
+  // Windows has no `execve`.
+  const { execPath, execArgv, execve, argv, env } = process;
   const flags = missingStartFlags();
   if (execve === undefined || flags.length === 0) return;
   try {
@@ -62,7 +61,7 @@ export function restartWithStartFlags(): void {
     if (mayRepeatInput() || wouldLoseDescriptor() || !canStartNode(words)) return;
     execve(execPath, [process.argv0, ...words], env);
   } catch {
-    // The system has no /proc, or Node's permission model forbids it.
+    // The system has no /proc or refuses `execve`, or Node's permission model forbids it.
   }
 }
 
@@ -78,8 +77,8 @@ function mayRepeatInput(): boolean {
 }
 
 /**
- * Tries the start in a child, because Node 22 and 24 abort if the system refuses `execve`. The file
- * may also be another program: the dynamic loader, or a Node that was installed meanwhile.
+ * Tries the start in a child, because the file may be another program: the dynamic loader, or a
+ * Node that was installed meanwhile.
  */
 function canStartNode(words: readonly string[]): boolean {
   const { spawnSync } = process.getBuiltinModule('node:child_process');

@@ -14,6 +14,13 @@ import type { Access } from '../state/access/access.js';
 import type { Replica } from '../state/replica/replica.js';
 import type { Life, Parts } from './life.js';
 
+/** Not `PromiseWithResolvers`, which the `lib` of an application's compiler may lack. */
+interface Settling {
+  readonly promise: Promise<void>;
+  readonly resolve: () => void;
+  readonly reject: (error: unknown) => void;
+}
+
 /** What simulations and the holder of a directory read about a node. */
 export type NodeInternals = Pick<
   NodeState,
@@ -47,7 +54,7 @@ export class NodeState {
   #self: Member;
   #wasAdded = false;
   /** Resolves when the cluster and the members in the files of this node are known. */
-  readonly stored: PromiseWithResolvers<void> = Promise.withResolvers();
+  readonly stored: Settling = Promise.withResolvers<void>();
 
   constructor(
     life: Life,

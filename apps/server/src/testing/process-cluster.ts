@@ -142,14 +142,12 @@ export class ProcessCluster {
   /** Returns the status of a node, or undefined if it does not answer. */
   async status(id: number): Promise<NodeStatus | undefined> {
     const server = this.server(id);
-    const client = this.client([server.address]);
+    await using client = this.client([server.address]);
     try {
       return await client.status(server.address, { timeoutMs: 1_000 });
     } catch (thrown) {
       if (thrown instanceof DleError) return undefined;
       throw thrown;
-    } finally {
-      await client.close();
     }
   }
 

@@ -131,7 +131,7 @@ function parseJson(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch (cause) {
-    throw badLine(`not JSON (${cause instanceof Error ? cause.message : cause})`);
+    throw badLine(`not JSON (${Error.isError(cause) ? cause.message : cause})`);
   }
 }
 
@@ -181,7 +181,7 @@ function withoutSpace(json: Buffer): Uint8Array {
 
 /** Returns a field for JSON: a string for valid UTF-8, otherwise `{"base64":"…"}`. */
 export function bytesToJson(bytes: Uint8Array): string | { base64: string } {
-  return toText(bytes) ?? { base64: Buffer.from(bytes).toString('base64') };
+  return toText(bytes) ?? { base64: bytes.toBase64() };
 }
 
 function recordText({ key, value, expiresAt }: WrittenPair): string {

@@ -1,3 +1,4 @@
+import { isError } from '@dle/common/internal';
 import type { Warn } from './logging.js';
 
 /**
@@ -13,7 +14,7 @@ export async function callListener<Event>(
   try {
     await listener(event);
   } catch (thrown) {
-    const detail = thrown instanceof Error ? (thrown.stack ?? thrown.message) : String(thrown);
+    const detail = isError(thrown) ? (thrown.stack ?? thrown.message) : String(thrown);
     warn(`a ${name} of a dle client has failed`, detail);
   }
 }

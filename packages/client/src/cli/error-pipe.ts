@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { constants, mkdtempSync, openSync, rmSync } from 'node:fs';
+import { constants, mkdtempDisposableSync, openSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -16,10 +16,9 @@ export interface ErrorPipe {
  */
 export function openErrorPipe(): ErrorPipe | undefined {
   if (process.platform === 'win32') return undefined;
-  let folder: string | undefined;
   try {
-    folder = mkdtempSync(join(tmpdir(), 'dle-'));
-    const path = join(folder, 'errors');
+    using folder = mkdtempDisposableSync(join(tmpdir(), 'dle-'));
+    const path = join(folder.path, 'errors');
     execFileSync('mkfifo', [path], { stdio: 'ignore' });
     const fd = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
     // The command counts as a reader too, so it gets no SIGPIPE if this process is killed.
@@ -27,7 +26,5 @@ export function openErrorPipe(): ErrorPipe | undefined {
     return { descriptor, output: new Socket({ fd, readable: true, writable: false }) };
   } catch {
     return undefined;
-  } finally {
-    if (folder !== undefined) rmSync(folder, { recursive: true, force: true });
   }
 }

@@ -287,7 +287,7 @@ export class Worker<Job> implements AsyncDisposable {
   ): Promise<WorkerEpoch> {
     const { client, keys } = this.#components;
     const signal = this.#sessionSignal;
-    const owner = CURRENT_WORKER + Buffer.from(session.id).toString('hex');
+    const owner = CURRENT_WORKER + session.id.toHex();
     const options = { signal: this.#leaving.signal };
     const { revision } = await client.put(keys.owner(owner), '', { session, ...options });
     const returns: Txn[] = [];

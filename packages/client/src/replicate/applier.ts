@@ -289,8 +289,7 @@ export class Applier<Command> {
 }
 
 async function joined(chunks: AsyncIterable<StoredBytes>): Promise<StoredBytes> {
-  const all: StoredBytes[] = [];
-  for await (const chunk of chunks) all.push(chunk);
+  const all = await Array.fromAsync(chunks);
   return all.length === 1 ? all[0]! : storedView(concatBytes(all));
 }
 

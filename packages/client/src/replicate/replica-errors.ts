@@ -1,4 +1,5 @@
 import { DleError } from '@dle/common';
+import { isError } from '@dle/common/internal';
 import { describeDuration } from '../base/duration.js';
 
 /** `details.reason` of `DLE_COPY_STOPPED`. docs/errors.md explains each. */
@@ -51,7 +52,7 @@ export function lateError(what: string, timeoutMs: number): DleError {
 }
 
 export function messageOf(thrown: unknown): string {
-  return thrown instanceof Error ? thrown.message : String(thrown);
+  return isError(thrown) ? thrown.message : String(thrown);
 }
 
 export function invalid(message: string): DleError {

@@ -49,8 +49,7 @@ export function comparedWatch<Range, Event extends AnyWatchEvent>(
   };
   const compare = async (): Promise<void> => {
     for (;;) {
-      const found: FoundKey[] = [];
-      for await (const entry of source.range(range)) found.push(entry);
+      const found = await Array.fromAsync(source.range(range));
       const difference = state.differenceFrom(found);
       if (difference === undefined) return;
       await withinPatience(clock, next(), difference);

@@ -114,7 +114,7 @@ function describeAll(
     // Many messages contain the address. It is removed, so that equal errors can be merged.
     const report = error === undefined ? 'no answer yet' : describe(error);
     const shared = report.replace(`: ${address} `, ': ').replace(` to ${address}`, '');
-    addresses.set(shared, [...(addresses.get(shared) ?? []), name]);
+    addresses.getOrInsert(shared, []).push(name);
   }
   return [...addresses].map(([report, those]) => `${those.join(', ')} (${report})`);
 }

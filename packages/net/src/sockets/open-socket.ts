@@ -179,8 +179,7 @@ function whenOpen(
  * is not suitable, because it ignores faults that happen only once.
  */
 function logTlsChange(logger: Logger, where: string, whyPlain: string | undefined): void {
-  const reasons = plainReasons.get(logger) ?? new Map<string, string>();
-  plainReasons.set(logger, reasons);
+  const reasons = plainReasons.getOrInsertComputed(logger, () => new Map());
   if (reasons.get(where) === whyPlain) return;
   if (whyPlain === undefined) {
     reasons.delete(where);

@@ -39,8 +39,7 @@ export function contextsOf(material: TlsMaterial): readonly SecureContext[] {
  * them. Returns no list if all names differ anyway.
  */
 function withUniqueNames(authorities: readonly X509Certificate[]): X509Certificate[][] {
-  const groups = new Map<string, X509Certificate[]>();
-  for (const one of authorities) groups.set(one.subject, [...(groups.get(one.subject) ?? []), one]);
+  const groups = Map.groupBy(authorities, ({ subject }) => subject);
   const largestGroup = Math.max(0, ...Array.from(groups.values(), ({ length }) => length));
   if (largestGroup < 2) return [];
   return Array.from({ length: largestGroup }, (_, at) =>

@@ -45,7 +45,7 @@ export class SimulationFailure extends Error {
   readonly seed: number;
 
   constructor(seed: number, trace: readonly string[], cause: unknown) {
-    const what = cause instanceof Error ? cause.message : String(cause);
+    const what = Error.isError(cause) ? cause.message : String(cause);
     super(`seed ${seed}: ${what}\n${trace.join('\n')}\nseed ${seed}: ${what}`, { cause });
     this.seed = seed;
   }

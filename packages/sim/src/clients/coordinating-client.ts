@@ -334,7 +334,7 @@ export class CoordinatingClient implements ClientProcess {
       const session = await this.client.session({ ttlMs });
       this.#tenure = tenures.session(this, session);
       cluster.coverage.count('session opened');
-      cluster.say(this.name, `has session ${Buffer.from(session.id).toString('hex')}`);
+      cluster.say(this.name, `has session ${session.id.toHex()}`);
       return session;
     });
     const own = this.#session;

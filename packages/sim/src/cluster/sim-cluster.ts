@@ -197,8 +197,7 @@ export class SimCluster {
   markDamaged(machine: Machine, path?: string): void {
     this.#damaged.add(machine);
     if (path === undefined) return;
-    const paths = this.#everDamaged.get(machine) ?? new Set();
-    this.#everDamaged.set(machine, paths.add(path));
+    this.#everDamaged.getOrInsert(machine, new Set()).add(path);
   }
 
   /** Returns all files of `machine` that were ever damaged. */

@@ -75,7 +75,7 @@ export class ChunkImporter {
       segmentBytes: order.segmentSize,
       nextId: () => order.firstId + this.#progress.segments,
       onWritten: (records) => {
-        this.#written = Buffer.from(lastKeyIn(records)).toString('base64');
+        this.#written = lastKeyIn(records).toBase64();
       },
       onFull: (writer) => this.#finish(writer),
     });

@@ -239,7 +239,7 @@ export function decodeManifest(bytes: Uint8Array, origin: Origin): Manifest {
   if (crc32(bytes.subarray(headerBytes)) !== view.getUint32(headerBytes - 8, true)) {
     throw corrupt(origin, headerBytes, 'wrong checksum');
   }
-  const storeId = Buffer.from(bytes.subarray(24, 40)).toString('hex');
+  const storeId = bytes.subarray(24, 40).toHex();
   const sorted = Array.from({ length: sortedCount }, (_, place) =>
     readSorted(view, headerBytes + place * SORTED_BYTES, version, origin),
   );

@@ -136,7 +136,7 @@ export function readHintFileHeader(
       ? { dictionaryBytes: readUint64(view, 40), plainBytes: readUint64(view, 88) }
       : undefined,
     segment: readUint64(view, 16),
-    storeId: Buffer.from(bytes.subarray(24, 40)).toString('hex'),
+    storeId: bytes.subarray(24, 40).toHex(),
     lastSequence: isCompressed ? 0 : readUint64(view, 40),
     lastChecksum: view.getUint32(48, true),
     tailChecksum: view.getUint32(52, true),

@@ -1,5 +1,5 @@
 import { DleError, isDleError, StoredBytes } from '@dle/common';
-import { isBytes, isEmpty } from '@dle/common/internal';
+import { isBytes } from '@dle/common/internal';
 import { type ClearList, unlessCleared } from '../files/clear-list.js';
 import type { RecordLoader } from '../files/record-loader.js';
 import { inWindow, type NativeIndex } from '../files/segment-maps.js';
@@ -100,7 +100,7 @@ export class KeyReader {
     const record = this.find(key);
     if (record === undefined) return ABSENT;
     const { value } = record;
-    const room = isEmpty(target) ? 0 : target.length;
+    const room = target.length;
     if (value.length > room) {
       const message = `the target is too small: ${value.length} bytes needed, ${room} available`;
       const details = { valueLength: value.length };
@@ -159,7 +159,6 @@ export class KeyReader {
     key: Uint8Array,
     maxCopied: number,
   ): MappedValue | StoredBytes | undefined {
-    this.#pool.checkPresent();
     const { results } = native;
     const length = results[4]!;
     if (results[1] === COMPRESSED) {

@@ -1,6 +1,6 @@
 import { types } from 'node:util';
 import { DleError, StoredBytes } from '@dle/common';
-import { isBytes, isEmpty } from '@dle/common/internal';
+import { isBytes } from '@dle/common/internal';
 import { type ClearList, unlessCleared } from '../files/clear-list.js';
 import type { RecordLoader, Wanted } from '../files/record-loader.js';
 import type { NativeIndex } from '../files/segment-maps.js';
@@ -104,7 +104,6 @@ export class ManyReader {
   #copyMapped(table: KeyTable, values: Values): void {
     const pool = this.#pool;
     const { count } = table;
-    pool.checkPresent();
     // The values from this row on have a place in the pool, and are not copied yet.
     let from = 0;
     for (let at = 0; at < count; at++) {
@@ -337,7 +336,7 @@ function checkTargets(keys: number, target: Uint8Array, places: Int32Array): voi
 const MAX_TARGET_BYTES = 2 ** 31 - 1;
 
 function checkRoom(target: Uint8Array, valuesLength: number): void {
-  const room = isEmpty(target) ? 0 : Math.min(target.length, MAX_TARGET_BYTES);
+  const room = Math.min(target.length, MAX_TARGET_BYTES);
   if (valuesLength <= room) return;
   const message = `the target is too small: ${valuesLength} bytes needed, ${room} available`;
   throw new DleError('DLE_INVALID_ARGUMENT', message, { details: { valuesLength } });

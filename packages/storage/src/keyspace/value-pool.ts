@@ -1,5 +1,5 @@
 import { StoredBytes } from '@dle/common';
-import { isEmpty, untransferable } from '@dle/common/internal';
+import { untransferable } from '@dle/common/internal';
 import { allocate } from '../shared/bytes.js';
 
 /** Size of a buffer. It fits into the first-level cache of a processor. */
@@ -40,17 +40,8 @@ export class ValuePool {
   /** Returns a copy of `value`. */
   copy(value: Uint8Array): StoredBytes {
     if (value.length > MAX_POOLED_BYTES) return new StoredBytes(value);
-    this.checkPresent();
     this.bytes.set(value, this.at);
     return this.take(value.length);
-  }
-
-  /**
-   * Replaces the buffer if it is detached. Before Node 24, enqueuing a value in a byte stream
-   * detaches its buffer.
-   */
-  checkPresent(): void {
-    if (isEmpty(this.bytes)) this.#renew();
   }
 
   #renew(): void {

@@ -476,7 +476,7 @@ export class LogWriter {
   /** Stops all writing, because after the error `thrown` the content of the disk is unknown. */
   fail(thrown: unknown): void {
     if (this.#failure !== undefined) return;
-    const why = thrown instanceof Error ? thrown.message : String(thrown);
+    const why = Error.isError(thrown) ? thrown.message : String(thrown);
     this.#failure = new DleError(
       'DLE_STORAGE_POISONED',
       `the store accepts no more writes, because a write or fsync has failed and the content of the disk is unknown: ${why}`,

@@ -115,7 +115,7 @@ function damagedDirectory(directory: string, number: number): string {
 }
 
 function reportFile(what: string, report: Repaired): ReportFile {
-  const toText = (key: Uint8Array): string => Buffer.from(key).toString('base64');
+  const toText = (key: Uint8Array): string => key.toBase64();
   return { what, report: { ...report, lost: withKeys(report.lost, toText) } };
 }
 

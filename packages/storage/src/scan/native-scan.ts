@@ -112,7 +112,6 @@ export class NativeScan extends Scan {
     const page = own === undefined ? pool.buffer : untransferable(own);
     const start = own === undefined ? pool.at : 0;
     if (own === undefined) pool.skip(PAGE[BYTES]!);
-    else pool.checkPresent();
     this.bytes += PAGE[BYTES]!;
     const { shape } = this.options;
     if (shape === 'pairs') showPairs(into, page, start);

@@ -268,5 +268,5 @@ function checkFloor({ index, term, state }: Floor): void {
 function startAt(after: Uint8Array | undefined): string {
   return after === undefined
     ? 'with the first key'
-    : `after the key ${Buffer.from(after).toString('hex')} (hexadecimal)`;
+    : `after the key ${after.toHex()} (hexadecimal)`;
 }

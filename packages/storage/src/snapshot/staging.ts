@@ -17,7 +17,7 @@ export function stagingOf(directory: string): string {
 }
 
 export function newProgress(storeId: string, { index, term, state }: Floor): StagingProgress {
-  const floor = { index, term, state: Buffer.from(state).toString('base64') };
+  const floor = { index, term, state: state.toBase64() };
   return { storeId, floor, segments: 0, complete: false };
 }
 

@@ -201,9 +201,7 @@ export class Start {
       const info = { id, lastSequence: 0, sorted: true };
       const lastIndex = await hintFiles.lastIndexOf(info);
       if (lastIndex < lowestIndex) continue;
-      const files = runs.get(run) ?? [];
-      runs.set(run, files);
-      files.push(info);
+      runs.getOrInsert(run, []).push(info);
       unindexed.push({ id, sorted: true, end: bytes, lastIndex });
     }
     const gone = new Set(gaps.map(({ end }) => end.segment));

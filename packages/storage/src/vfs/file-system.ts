@@ -74,12 +74,7 @@ export class FileModes {
 
   /** Returns the mode for new files in `directory`. */
   of(directory: string): number {
-    let mode = this.#known.get(directory);
-    if (mode === undefined) {
-      mode = modeOfSegments(directory);
-      this.#known.set(directory, mode);
-    }
-    return mode;
+    return this.#known.getOrInsertComputed(directory, modeOfSegments);
   }
 }
 

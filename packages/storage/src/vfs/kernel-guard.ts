@@ -74,7 +74,7 @@ async function takeSocket(directory: string, shared: boolean): Promise<KernelGua
 
 /** Listens on an abstract socket. Returns undefined if the name is taken. */
 function listen(name: string): Promise<net.Server | undefined> {
-  // Node 20 pads the name with zeros, later versions do not. With padding it is the same for all.
+  // The padding is a part of the name, which must be the same in all releases of dle.
   const path = `\0${name}`.padEnd(SOCKET_NAME_BYTES, '\0');
   return new Promise((resolve, reject) => {
     const server = net.createServer((socket) => socket.destroy());

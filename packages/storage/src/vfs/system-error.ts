@@ -31,7 +31,7 @@ export function fromSystemError(
   if (thrown instanceof DleError) return thrown;
   const system = systemCode(thrown);
   const advice = (system === 'EEXIST' ? describeLostLink(operand) : undefined) ?? ADVICE[system];
-  const said = thrown instanceof Error ? thrown.message : String(thrown);
+  const said = Error.isError(thrown) ? thrown.message : String(thrown);
   const why = advice === undefined ? said : `${advice} (${system})`;
   const message = `cannot ${operation} ${operand}: ${why}`;
   const retryable = FULL.has(system);

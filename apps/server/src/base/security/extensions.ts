@@ -51,5 +51,5 @@ export function elementsIn(bytes: Uint8Array): Element[] {
 }
 
 function idOf({ content }: Element): string {
-  return Buffer.from(content).toString('hex');
+  return content.toHex();
 }

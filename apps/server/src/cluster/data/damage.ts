@@ -91,5 +91,5 @@ export function isHintFileDamage({ code, details }: DleError): boolean {
 }
 
 function systemCode(cause: unknown): unknown {
-  return cause instanceof Error && 'code' in cause ? cause.code : undefined;
+  return Error.isError(cause) && 'code' in cause ? cause.code : undefined;
 }

@@ -61,7 +61,7 @@ export async function scheduleStoreReset(
 ): Promise<boolean> {
   const { vfs, clock } = components;
   const states = Array.from(store.states, ([key, value]) => {
-    return [key, Buffer.from(value).toString('base64')] as const;
+    return [key, value.toBase64()] as const;
   });
   const before = await readJsonFile(vfs, directory, RESET_FILE);
   // A reset is recorded already, and some files may be gone.

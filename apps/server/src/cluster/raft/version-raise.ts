@@ -123,7 +123,7 @@ export class VersionRaise {
       batch.add(draft);
     };
     const report = (): void => {
-      const [from, to] = [key, renamed].map((bytes) => Buffer.from(bytes).toString('hex'));
+      const [from, to] = [key, renamed].map((bytes) => bytes.toHex());
       const message = `the key ${from} is renamed to ${to} (in hexadecimal digits), because the cluster reserves its first bytes`;
       logger.warn({ from, to }, message);
     };

@@ -24,7 +24,7 @@ export async function listHeldLocks(
     locks.push({
       key: name,
       token: index,
-      session: Buffer.from(session).toString('hex'),
+      session: session.toHex(),
       holder: holder && Buffer.from(holder.name).toString(),
       since: holder?.since,
       waiting: coordinator.countWaiting(name),

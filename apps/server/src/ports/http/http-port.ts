@@ -136,7 +136,7 @@ export class HttpPort {
         reserve,
       });
     } catch (thrown) {
-      const message = thrown instanceof Error ? thrown.message : String(thrown);
+      const message = Error.isError(thrown) ? thrown.message : String(thrown);
       this.#components.logger.error({ path }, `an HTTP request failed: ${message}`);
       return { status: 500, type: TEXT, body: `${message}\n` };
     } finally {

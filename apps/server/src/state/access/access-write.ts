@@ -234,7 +234,7 @@ function pageOf(state: LatestState, after: string = ''): Omit<AccessPage, 'isOn'
 }
 
 function hexOf(bytes: Uint8Array): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('hex');
+  return bytes.toHex();
 }
 
 function hashFrom(hash: string): Uint8Array {

@@ -41,5 +41,5 @@ export class BackupParts {
 }
 
 function nameOf(after: Key, maxBytes: number): string {
-  return after === undefined ? `${maxBytes}` : `${maxBytes} ${Buffer.from(after).toString('hex')}`;
+  return after === undefined ? `${maxBytes}` : `${maxBytes} ${after.toHex()}`;
 }

@@ -147,7 +147,7 @@ function unreachable({ findings }: Survey): string[] {
     const { code, message } = isLate ? DleError.from(error.cause) : error;
     const why = message.replace(`${address} cannot be reached: `, '').replace(`${address} is `, '');
     const reason = `${code}: ${why}`;
-    addresses.set(reason, [...(addresses.get(reason) ?? []), address]);
+    addresses.getOrInsert(reason, []).push(address);
   }
   return [...addresses].map(([reason, those]) => {
     return `${those.join(', ')} ${those.length === 1 ? 'is' : 'are'} unreachable (${reason})`;

@@ -58,7 +58,7 @@ function parseTxn(text: string): Txn {
     return JSON.parse(text, (_, part) => (isBase64(part) ? bytesOfBase64(part.base64) : part));
   } catch (cause) {
     if (cause instanceof DleError) throw cause;
-    const why = cause instanceof Error ? cause.message : cause;
+    const why = Error.isError(cause) ? cause.message : cause;
     throw new DleError('DLE_INVALID_ARGUMENT', `the transaction is not JSON: ${why}`, { cause });
   }
 }

@@ -40,13 +40,6 @@ export class Connection<Database = unknown> {
     this.exec(`PRAGMA busy_timeout = ${BUSY_MS}`);
   }
 
-  /**
-   * Whether the driver has all features that are needed. Early releases of `node:sqlite` lack some.
-   */
-  get isComplete(): boolean {
-    return typeof this.#driver.function === 'function' && this.#backup() !== undefined;
-  }
-
   exec(sql: string): void {
     this.#driver.exec(sql);
   }
@@ -81,19 +74,13 @@ export class Connection<Database = unknown> {
 
   /** Copies the database over `file` in one transaction. The event loop keeps running meanwhile. */
   async copyTo(file: string): Promise<void> {
-    await this.#backup()!(file);
+    const driver = this.#driver;
+    if (driver.backup !== undefined) await driver.backup(file);
+    else await process.getBuiltinModule('node:sqlite').backup(driver as never, file);
   }
 
   close(): void {
     this.#driver.close();
-  }
-
-  #backup(): ((file: string) => Promise<unknown>) | undefined {
-    const driver = this.#driver;
-    if (driver.backup !== undefined) return (file) => driver.backup!(file);
-    type Module = { backup?(source: Driver, file: string): Promise<unknown> } | undefined;
-    const backup = (process.getBuiltinModule('node:sqlite') as Module)?.backup;
-    return backup && ((file) => backup(driver, file));
   }
 
   #prepare(sql: string): Query {

@@ -46,7 +46,7 @@ const CHUNK_BYTES: number = 1024 * 1024;
 /**
  * Opens a SQLite file as a machine for `client.replicate`.
  *
- * @throws DleError `DLE_INVALID_ARGUMENT`, `DLE_UNSUPPORTED`, and the errors of the driver
+ * @throws DleError `DLE_INVALID_ARGUMENT` and the errors of the driver
  */
 export function sqliteMachine<Database, Name extends string>(
   options: SqliteOptions<Database, Name>,
@@ -75,9 +75,6 @@ export function sqliteMachine<Database, Name extends string>(
   };
   try {
     const plain = open(':memory:');
-    if (!plain.isComplete) {
-      throw new DleError('DLE_UNSUPPORTED', 'sqliteMachine: node:sqlite needs Node 22.16 or newer');
-    }
     const runner = new SqlRunner(open(file), plain);
     const reader = open(file);
     reader.exec('PRAGMA query_only = ON');

@@ -112,7 +112,7 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
         return;
       }
       // A pooled chunk keeps its whole pool in memory, so a connection holds at most one such
-      // chunk. From Node 24 on, a pool has 64 KiB.
+      // chunk. A pool has 64 KiB.
       const isPooled = this.memory.bytes === 0 && length < NEGLIGIBLE_BYTES;
       const chunk = isPooled
         ? (pooledBytes(length) as unknown as Buffer)

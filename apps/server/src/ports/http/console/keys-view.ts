@@ -29,7 +29,7 @@ export async function viewValue(reader: KeyReader, query: Query): Promise<ValueV
   }
   const { value, revision, ttlMs, isLabel } = await shownEntry(client, key);
   if (value === undefined) return { revision };
-  const start = Buffer.from(value.subarray(0, SHOWN_BYTES)).toString('base64');
+  const start = value.subarray(0, SHOWN_BYTES).toBase64();
   const expiresAt = ttlMs === undefined ? undefined : timeOfDay() + ttlMs;
   const collection = isLabel ? await collectionType(reader, key) : undefined;
   return { revision, value: { bytes: value.length, start, expiresAt, ttlMs, collection } };

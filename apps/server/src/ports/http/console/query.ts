@@ -32,7 +32,7 @@ export function bufferOf(bytes: Uint8Array): Buffer {
 }
 
 export function toHex(bytes: Uint8Array): string {
-  return bufferOf(bytes).toString('hex');
+  return bytes.toHex();
 }
 
 export function cellOf(bytes: Uint8Array): CellView {
