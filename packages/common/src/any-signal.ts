@@ -9,8 +9,8 @@ interface LinkedSignal {
 
 /**
  * Returns a signal that aborts as soon as any of `signals` does, and that can be unlinked. Use it
- * if one of them lives long: Node keeps a signal of `AbortSignal.any` that has a listener as long as
- * a source lives.
+ * if one of them lives long: Node keeps a signal of `AbortSignal.any` that has a listener as long
+ * as a source lives.
  */
 export function linkSignal(...signals: readonly (AbortSignal | undefined)[]): LinkedSignal {
   const given = signals.filter((signal) => signal !== undefined);
