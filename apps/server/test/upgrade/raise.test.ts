@@ -50,7 +50,10 @@ it('a roll raises the version at its first node, and can go back', OPTIONS, asyn
   expect(values.map(String)).toEqual(written);
 });
 
-it('a node says what to do if its old leader misses a member', OPTIONS, async () => {
+it('a node says what to do if its old leader misses a member', {
+  ...OPTIONS,
+  tags: 'release',
+}, async () => {
   const mixed = await start({ level: PREVIOUS.level - 1, hasLostLearner: true });
   const [id] = await followersOf(mixed);
   await mixed.restart(id, 'new');

@@ -47,15 +47,19 @@ onVirtualTime();
 const RELEASES = readdirSync(SAMPLES);
 const backupOf = (release: string): string => join(SAMPLES, release, 'sample.backup.gz');
 const WITH_BACKUP = RELEASES.filter((release) => existsSync(backupOf(release)));
+/** Large backups whose contents CI reads in their clusters, and in the backups of later releases. */
+const SIMILAR_BACKUPS = ['2027ef1', 'c970f60', 'cbb4cdc', 'c86c1dd'];
 
 it.each(RELEASES)('each node serves the stored sample of %s', async (release) => {
   await expectSample(await startFrom(join(SAMPLES, release, 'cluster.tar.gz')), release);
 });
 
-it.each(WITH_BACKUP)('a node serves the restored backup of %s', async (release) => {
-  const cluster = await startRestored(backupOf(release));
-  await expectSample(cluster, release);
-});
+for (const release of WITH_BACKUP) {
+  const tags = SIMILAR_BACKUPS.includes(release) ? ['release'] : [];
+  it(`a node serves the restored backup of ${release}`, { tags }, async () => {
+    await expectSample(await startRestored(backupOf(release)), release);
+  });
+}
 
 it('a stored cluster serves although a member is lost', async () => {
   const cluster = await startFrom(join(SAMPLES, '2d7d81b/cluster.tar.gz'), SOON_AFTER, [1, 3]);
