@@ -74,7 +74,7 @@ try {
   assert.match(run('dle', 'up', '--stop'), /Stopped node 1, node 2, node 3\./);
 }
 for (const port of ports) {
-  await using socket = connect(port, '127.0.0.1');
+  const socket = connect(port, '127.0.0.1');
   await assert.rejects(once(socket, 'connect'), `dle up --stop left the node on port ${port}`);
 }
 // The nodes were killed, because Windows has no signals. That must not keep their data locked.
