@@ -1,5 +1,6 @@
-// For users whose TypeScript has a lower target, and no @types/node: stores and clients are disposable.
+// The declarations use `Symbol.dispose` and `PromiseWithResolvers`, whichever `lib` a user has.
 /// <reference lib="esnext.disposable" preserve="true" />
+/// <reference lib="es2024.promise" preserve="true" />
 
 export { compareBytes, concatBytes, equalBytes, toBytes, toText } from './bytes.js';
 export { checkOptions, type OptionNames } from './check-options.js';
