@@ -14,13 +14,6 @@ import type { Access } from '../state/access/access.js';
 import type { Replica } from '../state/replica/replica.js';
 import type { Life, Parts } from './life.js';
 
-/** Not `PromiseWithResolvers`, which the `lib` of an application's compiler may lack. */
-interface Settling {
-  readonly promise: Promise<void>;
-  readonly resolve: () => void;
-  readonly reject: (error: unknown) => void;
-}
-
 /** What simulations and the holder of a directory read about a node. */
 export type NodeInternals = Pick<
   NodeState,
@@ -54,7 +47,7 @@ export class NodeState {
   #self: Member;
   #wasAdded = false;
   /** Resolves when the cluster and the members in the files of this node are known. */
-  readonly stored: Settling = Promise.withResolvers<void>();
+  readonly stored: PromiseWithResolvers<void> = Promise.withResolvers();
 
   constructor(
     life: Life,

@@ -67,7 +67,7 @@ export class Burst {
   /** See `CallListener.beforeReplies`. */
   beforeReplies: (() => void) | undefined;
   /** See `Pipeline.whenAnswered`. */
-  answered: { readonly promise: Promise<void>; readonly resolve: () => void } | undefined;
+  answered: PromiseWithResolvers<void> | undefined;
 
   constructor(from: number, now: number) {
     this.from = from;
