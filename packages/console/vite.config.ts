@@ -36,6 +36,8 @@ function inOneModule(): Plugin {
 export default defineConfig({
   root: PAGE,
   base: './',
+  // Vite reads no tsconfig.json below node_modules, where an installer may put its clone of dle.
+  oxc: { jsx: { importSource: 'preact' } },
   build: {
     outDir: SITE,
     emptyOutDir: true,

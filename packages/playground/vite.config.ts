@@ -8,6 +8,8 @@ import { defineConfig, type UserConfig } from 'vite';
 const config: UserConfig = defineConfig({
   root: fileURLToPath(new URL('src', import.meta.url)),
   base: './',
+  // Vite reads no tsconfig.json below node_modules, where an installer may put its clone of dle.
+  oxc: { jsx: { importSource: 'preact' } },
   build: {
     outDir: fileURLToPath(new URL('dist/site', import.meta.url)),
     emptyOutDir: true,
