@@ -1,5 +1,5 @@
 import { DleError } from '@dle/common';
-import type { VfsFile } from '../vfs/vfs.js';
+import { type VfsFile, ZEROS } from '../vfs/vfs.js';
 import type { MemInode } from './mem-inode.js';
 
 /** Injected errors of a file. */
@@ -76,7 +76,13 @@ export class MemFile implements VfsFile {
   }
 
   allocateSync(position: number, length: number): boolean {
-    this.writeSync([new Uint8Array(length)], position);
+    const parts: Uint8Array[] = [];
+    // No part ends within a sector, which a crash would then tear.
+    for (let at = position; at < position + length; at += parts.at(-1)!.length) {
+      const end = Math.min(position + length, at - (at % ZEROS.length) + ZEROS.length);
+      parts.push(ZEROS.subarray(0, end - at));
+    }
+    this.writeSync(parts, position);
     return true;
   }
 

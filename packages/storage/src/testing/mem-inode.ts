@@ -1,6 +1,7 @@
 import type { Random } from '@dle/common';
 import { randomBelow } from '@dle/common/internal';
 import { copyOf } from '../shared/bytes.js';
+import { ZEROS } from '../vfs/vfs.js';
 import { Unflushed } from './unflushed.js';
 
 /** A disk writes a sector atomically. */
@@ -12,29 +13,34 @@ const SECTOR_BYTES = 512;
  */
 const SURVIVAL_PERCENT = [0, 10, 50, 90, 100];
 
-/** A growing buffer with zeros after its end. */
+/** Most zeros that are written ahead of a log stay unused, so they are not stored. */
+const areZeros = (bytes: Uint8Array): boolean => bytes.buffer === ZEROS.buffer;
+
+/** A growing buffer with zeros after its end, which may lie before `size`. */
 class Image {
   #bytes: Uint8Array = new Uint8Array(SECTOR_BYTES);
   size = 0;
 
   write(bytes: Uint8Array, position: number): void {
     const end = position + bytes.length;
-    if (end > this.#bytes.length) {
-      const larger = new Uint8Array(Math.max(end, this.#bytes.length * 2));
-      larger.set(this.#bytes);
-      this.#bytes = larger;
+    if (areZeros(bytes)) this.#bytes.fill(0, position, end);
+    else {
+      this.#growTo(end);
+      this.#bytes.set(bytes, position);
     }
-    this.#bytes.set(bytes, position);
     this.size = Math.max(this.size, end);
   }
 
   read(target: Uint8Array, position: number): number {
-    const part = this.#bytes.subarray(position, Math.min(this.size, position + target.length));
+    const length = Math.max(0, Math.min(this.size - position, target.length));
+    const part = this.#bytes.subarray(position, position + length);
     target.set(part);
-    return part.length;
+    target.fill(0, part.length, length);
+    return length;
   }
 
   flip(position: number, bit: number): void {
+    if (position < this.size) this.#growTo(position + 1);
     this.#bytes[position] = (this.#bytes[position] ?? 0) ^ (1 << bit);
   }
 
@@ -43,6 +49,13 @@ class Image {
     twin.#bytes = copyOf(this.#bytes);
     twin.size = this.size;
     return twin;
+  }
+
+  #growTo(length: number): void {
+    if (length <= this.#bytes.length) return;
+    const larger = new Uint8Array(Math.max(length, this.#bytes.length * 2));
+    larger.set(this.#bytes);
+    this.#bytes = larger;
   }
 }
 
@@ -81,7 +94,7 @@ export class MemInode {
   write(bytes: Uint8Array, position: number): void {
     this.#cache(position, bytes.length);
     this.#seen.write(bytes, position);
-    this.#unflushed.push({ position, bytes: copyOf(bytes) });
+    this.#unflushed.push({ position, bytes: areZeros(bytes) ? bytes : copyOf(bytes) });
   }
 
   read(target: Uint8Array, position: number): number {
