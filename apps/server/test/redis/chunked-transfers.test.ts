@@ -1,10 +1,10 @@
 import { SeededRandom } from '@dle/common';
 import type { Control, Reply, Rpc } from '@dle/net';
+import { ByteWriter } from '@dle/protocol';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Thresholds, thresholds } from '../../src/base/shared/thresholds.js';
 import { ChunkedTransfers } from '../../src/ports/redis-calls/chunked-transfers.js';
-import * as encoding from '../../src/ports/redis-steps/encoding.js';
 import type { VirtualCluster } from '../support/virtual-cluster.js';
 import { RawConnection } from './raw-connection.js';
 import { startRedisCluster } from './redis-cluster.js';
@@ -138,14 +138,17 @@ describe.each([
 it('a large command is not encoded for each retry while there is no leader', async () => {
   const { cluster, connect } = await startRedisCluster(3);
   const redis = connect(3);
-  await redis.set('key', 'small');
+  const value = 'v'.repeat(300_000);
+  const append = vi.spyOn(ByteWriter.prototype, 'bytes');
+  onTestFinished(() => append.mockRestore());
+  const encodings = () => append.mock.calls.filter(([bytes]) => bytes.length > value.length).length;
+  await redis.set('key', value);
+  expect(encodings()).toBe(1);
   for (const id of [1, 2]) cluster.killNode(id);
   const { core } = cluster.node(3).internals.consensus!.raft;
   await world.until('a node without a leader', () => core.leader === 0 || undefined);
-  const encode = vi.spyOn(encoding, 'writeSteps');
-  onTestFinished(() => encode.mockRestore());
-  await expect(redis.set('key', 'v'.repeat(300_000))).rejects.toThrow(/no leader/);
-  expect(encode).not.toHaveBeenCalled();
+  await expect(redis.set('key', value)).rejects.toThrow(/no leader/);
+  expect(encodings()).toBe(1);
 });
 
 describe('a reply that is too large for its slot', { tags: 'long' }, () => {

@@ -3,7 +3,12 @@ import { addressOf } from '@dle/virtual';
 import { world } from '@dle/virtual/testing';
 import { AbstractConnector, Redis } from 'ioredis';
 import { type MockInstance, onTestFinished, vi } from 'vitest';
-import * as stepsWrite from '../../src/ports/redis-steps/steps-write.js';
+import { RunningSteps } from '../../src/ports/redis-calls/running-steps.js';
+import {
+  type SettleSteps,
+  type StepsCall,
+  writeAtLeader,
+} from '../../src/ports/redis-steps/steps-write.js';
 import type { ClusterOptions } from '../support/virtual-cluster.js';
 import { VirtualCluster } from '../support/virtual-cluster.js';
 
@@ -63,16 +68,17 @@ export async function elect(cluster: VirtualCluster, id: number): Promise<void> 
   });
 }
 
-type RunSteps = (call: stepsWrite.StepsCall, settle: stepsWrite.SettleSteps) => void;
+type RunSteps = (call: StepsCall, settle: SettleSteps) => void;
 
 /** Passes each call of steps that reaches a leader to `intercept`, until the test ends. */
 export function interceptSteps(
   intercept = (...[call, settle, run]: [...Parameters<RunSteps>, RunSteps]) => run(call, settle),
-): MockInstance<typeof stepsWrite.writeAtLeader> {
-  const write = stepsWrite.writeAtLeader;
-  const spy = vi.spyOn(stepsWrite, 'writeAtLeader').mockImplementation((call, parts, settle) => {
-    intercept(call, settle, (changed, done) => write(changed, parts, done));
-  });
+): MockInstance<RunningSteps['submit']> {
+  const spy = vi
+    .spyOn(RunningSteps.prototype, 'submit')
+    .mockImplementation((call, parts, settle) => {
+      intercept(call, settle, (changed, done) => writeAtLeader(changed, parts, done));
+    });
   onTestFinished(() => spy.mockRestore());
   return spy;
 }

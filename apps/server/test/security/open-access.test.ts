@@ -1,8 +1,8 @@
 import { getRequest } from '@dle/protocol';
+import { RaftLog } from '@dle/raft';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { refuseOpenAccess } from '../../src/base/security/open-access.js';
-import * as storedMembership from '../../src/cluster/data/stored-membership.js';
 import { type NodeOptions, resolveOptions } from '../../src/node/options.js';
 import { endpointOf, VirtualCluster } from '../support/virtual-cluster.js';
 
@@ -48,12 +48,13 @@ it('a restarting node serves nobody before it has read that clients need a token
   await cluster.client.put('card', 'private');
   await cluster.client.access.createToken();
   await cluster.stopNode(1);
-  const { readStoredMembership } = storedMembership;
-  const slow = vi.spyOn(storedMembership, 'readStoredMembership');
+  // The node reads its membership before the tokens.
+  const { latestConfiguration } = RaftLog.prototype;
+  const slow = vi.spyOn(RaftLog.prototype, 'latestConfiguration');
   onTestFinished(() => slow.mockRestore());
-  slow.mockImplementation((...given) =>
-    world.sleep(1_500).then(() => readStoredMembership(...given)),
-  );
+  slow.mockImplementation(function (this: RaftLog) {
+    return world.sleep(1_500).then(() => latestConfiguration.call(this));
+  });
   await cluster.startNode(1);
   const rpc = await cluster.connect(1);
   const { control, raw } = getRequest(Buffer.from('card'), 'stale');

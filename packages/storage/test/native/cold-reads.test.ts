@@ -6,9 +6,9 @@ import os, { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { threadPool } from '@dle/common/internal';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import * as segmentMaps from '../../src/files/segment-maps.js';
 import { LogStore, nativeStatus } from '../../src/index.js';
 import { EntryBatchBuilder, NOT_IN_MEMORY } from '../../src/internal.js';
+import { KeyReader } from '../../src/keyspace/key-reader.js';
 import type { Lookup } from '../../src/native/lookup.js';
 
 const MIB = 1024 * 1024;
@@ -75,10 +75,11 @@ describe.runIf(canDrop).each([
     store.apply(append(numbers.map((n) => [n, valueFor(n)])));
     await store.setFloor({ index: KEYS, term: 1, state: new Uint8Array(0) });
     await store.close();
-    const createIndex = vi.spyOn(segmentMaps, 'createNativeIndex');
     store = await LogStore.open(directory, OPTIONS);
-    lookup = createIndex.mock.results.at(-1)!.value.lookup;
     store.apply(KEYS);
+    const native = vi.spyOn(KeyReader.prototype, 'usableNative');
+    store.has('missing');
+    lookup = native.mock.results.at(-1)!.value.lookup;
     await store.keys().all();
     dropCaches();
     waits = 0;

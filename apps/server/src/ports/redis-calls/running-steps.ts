@@ -4,6 +4,7 @@ import type { Answer, Control, Rpc } from '@dle/net';
 import type { SessionCall } from '@dle/protocol';
 import { isUnbounded } from '@dle/redis/internal';
 import type { Consensus } from '../../cluster/raft/raft-runner.js';
+import type { WriteParts } from '../../state/writes/coordinator.js';
 import { CallChains } from '../redis-steps/call-chains.js';
 import { type SettleSteps, type StepsCall, writeAtLeader } from '../redis-steps/steps-write.js';
 
@@ -53,9 +54,14 @@ export class RunningSteps {
     const part = end < 0 ? call : { ...call, steps: call.steps.slice(0, Math.max(end, 1)) };
     const { writeParts } = consensus.coordinator;
     if (end === 0) this.#queue(() => this.#writeAlone(consensus, part, settle, node));
-    else if (this.#last === undefined || !call.after) writeAtLeader(part, writeParts, settle);
+    else if (this.#last === undefined || !call.after) this.submit(part, writeParts, settle);
     // The call in front of this one may be in the queue.
-    else this.#queue(() => writeAtLeader(part, writeParts, settle));
+    else this.#queue(() => this.submit(part, writeParts, settle));
+  }
+
+  /** Each call that reaches the leader passes here, so this is where tests inject faults. */
+  submit(call: StepsCall, parts: WriteParts, settle: SettleSteps): void {
+    writeAtLeader(call, parts, settle);
   }
 
   #queue(write: () => void | Promise<void>): void {
@@ -103,7 +109,7 @@ export class RunningSteps {
     // all clients a round trip.
     await sleep(this.#components.clock, 1);
     await new Promise<void>((evaluated) =>
-      writeAtLeader({ ...call, evaluated }, coordinator.writeParts, (error, result) => {
+      this.submit({ ...call, evaluated }, coordinator.writeParts, (error, result) => {
         evaluated();
         settle(error, result);
       }),
