@@ -9,6 +9,7 @@ import {
 import { LEADER_HINT, NEWEST_CLUSTER_VERSION } from '@dle/protocol/internal';
 import type { Configuration, MembershipChange } from '@dle/raft';
 import { describe, expect, it } from 'vitest';
+import { OLDEST_SERVED } from '../../src/base/shared/cluster-version.js';
 import type { Member } from '../../src/base/shared/member.js';
 import {
   MemberChanges,
@@ -274,7 +275,7 @@ describe('the end of an upgrade', () => {
     leader.unreachable.add(2);
     await refusalOf(leader.changes().raiseOldVersion(TERM - 1));
     await leader.changes().raiseOldVersion(TERM);
-    expect(leader.asked).toMatchObject([{ members: { level: NEWEST_CLUSTER_VERSION - 1 } }]);
+    expect(leader.asked).toMatchObject([{ members: { level: OLDEST_SERVED.version } }]);
   });
 });
 

@@ -1,6 +1,7 @@
 import { NEWEST_CLUSTER_VERSION } from '@dle/protocol/internal';
 import { RaftLog } from '@dle/raft';
 import { LogStore } from '@dle/storage';
+import { EntryBatchBuilder } from '@dle/storage/internal';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it, onTestFinished } from 'vitest';
 import { firstConfiguration } from '../../src/state/records/membership.js';
@@ -67,9 +68,16 @@ it('a node that joins ignores the cluster version from before an upgrade', LONG,
   const store = await LogStore.open('/data/node-1', { replicated: true }, components);
   const member = { id: 1, instance: store.log.storeId, address: endpointOf(1) };
   await new RaftLog(store).bootstrap(firstConfiguration('c', [member], 3));
+  // These entries lie between the old configuration and the one that raises the version.
+  for (let at = 0; at < 16; at++) {
+    const entry = new EntryBatchBuilder(at + 2, 1);
+    entry.put(Buffer.from(`k${at}`), new Uint8Array(1 << 19));
+    entry.endEntry();
+    await store.log.whenFlushed(store.log.append(entry.finish()));
+  }
   await store.close();
   await cluster.startNode(1, { segmentSize: 1 << 26 });
-  for (let at = 0; at < 16; at++) await cluster.client.put(`k${at}`, new Uint8Array(1 << 19));
+  await cluster.leader();
   await cluster.client.finishUpgrade();
   const id = await cluster.startJoiningNode();
   world.network.slowDown(1, 20);
