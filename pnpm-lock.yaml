@@ -586,9 +586,6 @@ importers:
       node-api-headers:
         specifier: 1.9.0
         version: 1.9.0
-      tsx:
-        specifier: 4.23.18
-        version: 4.23.18
     linkDirectory: false
     publishDirectory: .pack
 

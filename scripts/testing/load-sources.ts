@@ -1,4 +1,4 @@
-/** Prepares a worker of Vitest for loading the sources as they are, without Vite. */
+/** Lets Node load the sources and the tests as they are, without a build. */
 import { registerHooks } from 'node:module';
 
 const TYPESCRIPT = /\.ts(?:\?|$)/;

@@ -3,7 +3,7 @@
  * docs/install.md lists each such reliance, and the documented way that dle takes otherwise.
  */
 
-/** The newest major version of Node that scripts/node-versions.ts lists. */
+/** The newest major version of Node with which all tests have passed. */
 const NEWEST_TESTED_NODE = 26;
 
 /** Whether this runtime is Node, in a version whose internals dle was tested with. */

@@ -30,7 +30,7 @@ const SLOW_RECOVERY_MS = 3_000;
 const MOST_TIMES_SLOWER = 3;
 
 /** Runs the command `faults`, see USAGE. Returns the exit code. */
-export async function main(args: readonly string[]): Promise<number> {
+async function main(args: readonly string[]): Promise<number> {
   // Exit handlers stop the server processes.
   for (const signal of ['SIGINT', 'SIGTERM'] as const)
     process.once(signal, () => process.exit(130));
@@ -124,3 +124,5 @@ async function measureFailover(samples: number): Promise<void> {
     console.log(`${name}: median ${median.toFixed(0)} ms, worst ${sorted.at(-1)!.toFixed(0)} ms`);
   }
 }
+
+process.exitCode = await main(process.argv.slice(2));
