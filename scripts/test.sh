@@ -10,6 +10,8 @@ stop() {
 }
 
 command -v node >/dev/null || stop 'test.sh: node was not found; install Node 26.'
+node -e "import('./scripts/old-node.mjs').then((check) => check.exitOnOldNode())" ||
+  stop 'test.sh: nothing was tested.'
 export TURBO_TELEMETRY_DISABLED=1 DO_NOT_TRACK=1
 [ -t 1 ] || export NO_COLOR=1
 

@@ -32,7 +32,5 @@ jobs:
           init-shell: none
       - run: .ci/run --release
         env:
-          # Five times the seeds, kills and faults.
+          # Five times the seeds, kills and faults. Each run draws new seeds.
           DLE_TEST_EFFORT: 5
-          # Each night has other seeds, also without a new commit.
-          DLE_TEST_ROTATION: ${{ github.run_number }}

@@ -90,14 +90,15 @@ test('a quick run imports no long file, prints sums, and says what it has left o
   expect(failed).toBe(0);
 });
 
-test('a run of all tests includes the long ones, and runs none twice', {
+test('CI runs a long file in one mode, and a release run in each', {
   tags: 'long',
 }, async () => {
-  const { lines } = await run({ tier: 'all' }, { ...MIXED, long: `${LONG}test('a', () => {});` });
-  expect(lines.at(-1)).toBe('7 passed, 0 failed');
+  const tests = { ...MIXED, long: `${LONG}test('a', () => {});` };
+  const { lines } = await run({ tier: 'all' }, tests);
+  expect(lines.at(-1)).toBe('6 passed, 0 failed');
   expect(lines.join()).not.toContain('--all');
   expect(lines).toContain('Left for --release: the release tests of 1 files');
-  expect((await run({ tier: 'release' }, MIXED)).lines.at(-1)).toBe('7 passed, 0 failed');
+  expect((await run({ tier: 'release' }, tests)).lines.at(-1)).toBe('9 passed, 0 failed');
 });
 
 test('each kind of failure is counted, and shown in full', async () => {

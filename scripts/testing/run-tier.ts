@@ -52,9 +52,10 @@ async function runTests(root: string, tier: Tier, options: Options): Promise<Rep
     const all = await vitest.globTestSpecifications(filters);
     const paths = all.map(({ moduleId }) => moduleId);
     const left = new Set(paths.filter((path) => leftOut.includes(tagOf(path))));
-    const chosen = (leftOut.includes('long') ? onceEach(all) : all).filter(
-      ({ moduleId }) => !left.has(moduleId),
-    );
+    const last = lastOfEach(all);
+    const chosen = all
+      .filter(({ moduleId }) => !left.has(moduleId))
+      .filter((file) => last.includes(file) || tier.hasAllModes(tagOf(file.moduleId)));
     hangs = await Promise.race([
       vitest.runTestSpecifications(chosen, true).then(() => false),
       sleep(timeout * 1_000, true, { ref: false }),
@@ -80,7 +81,7 @@ async function runTests(root: string, tier: Tier, options: Options): Promise<Rep
 }
 
 /** Keeps a file that runs in several projects only in the last. */
-function onceEach(files: readonly TestSpecification[]): TestSpecification[] {
+function lastOfEach(files: readonly TestSpecification[]): TestSpecification[] {
   const position = ({ project }: TestSpecification) => project.vitest.projects.indexOf(project);
   const sorted = files.toSorted((one, other) => position(one) - position(other));
   const byPath = new Map(sorted.map((file) => [file.moduleId, file]));

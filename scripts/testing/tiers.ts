@@ -11,6 +11,8 @@ export interface Budgets {
 export interface Tier {
   /** The tags of the tests that the tier does not run. */
   readonly leftOut: readonly string[];
+  /** Whether a file with this tag runs in each of its projects, and not only in the last. */
+  readonly hasAllModes: (tag: string) => boolean;
   /** The next tier, and the tests that it adds. */
   readonly next: string;
   readonly budgets: Budgets;
@@ -19,16 +21,19 @@ export interface Tier {
 export const TIERS = {
   quick: {
     leftOut: ['long', 'release', 'soak'],
+    hasAllModes: () => false,
     next: '--all: the long',
     budgets: { run: 4 * 60, tests: 170, file: 15 },
   },
   all: {
     leftOut: ['release', 'soak'],
+    hasAllModes: (tag) => tag !== 'long',
     next: '--release: the release',
     budgets: { run: 25 * 60, tests: 20 * 60, file: 120 },
   },
   release: {
     leftOut: ['soak'],
+    hasAllModes: () => true,
     next: 'the soak test: the other',
     budgets: { run: 60 * 60, tests: 45 * 60, file: 600 },
   },
@@ -69,7 +74,9 @@ export function stagesOf(tier: TierName, scratch: string, tarball: string): Step
     [step('packing', 60, 'npm pack --silent --pack-destination', scratch)],
     ...(tier === 'release' ? [installations] : []),
     [
-      step('the addon with sanitizers', 120, 'node scripts/check-sanitizers.ts'),
+      tier === 'release'
+        ? step('the store with sanitizers', 150, 'node scripts/check-sanitizers.ts --all')
+        : step('the addon with sanitizers', 90, 'node scripts/check-sanitizers.ts'),
       step('the installed package under load', 90, 'node scripts/check-installed.ts'),
       step('types of the package', 40, 'attw --profile esm-only --', tarball),
     ],

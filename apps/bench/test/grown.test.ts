@@ -10,7 +10,7 @@ import { bareSystem } from '../src/grown/systems.js';
 import { keepLeaders } from './support/steady-leader.js';
 
 it('takes a cluster through its upkeep under load', {
-  tags: 'long',
+  tags: 'release',
   timeout: 240_000,
 }, async () => {
   keepLeaders();

@@ -20,6 +20,8 @@ import {
 } from './support/program.js';
 import { keepLeaders } from './support/steady-leader.js';
 
+/** These runs take long even with tiny rounds, and no user relies on them. */
+const RELEASE = { tags: 'release' };
 const TINY = ['--ops', '100', '--rounds', '1', '--round-ms', '50'];
 
 describe('the benchmark programs', () => {
@@ -62,7 +64,7 @@ describe('the benchmark programs', () => {
     expect(readdirSync(directory)).toEqual(['out.json']);
   });
 
-  it('bench fleet measures each of its workloads', async () => {
+  it('bench fleet measures each of its workloads', RELEASE, async () => {
     const started = startAlone('fleet', ...TINY, '--json', 'out.json', '--html', 'out.html');
     const { exitCode, stdout, stderr } = await finish(started);
     expect({ exitCode, stderr }).toEqual({ exitCode: 0, stderr: '' });
@@ -88,7 +90,7 @@ describe('the benchmark programs', () => {
     expect(readdirSync(directory).sort()).toEqual(['out.html', 'out.json']);
   });
 
-  it('bench latency measures fixed rates, and kills leaders', async () => {
+  it('bench latency measures fixed rates, and kills leaders', RELEASE, async () => {
     const started = start('latency', ...TINY, '--kills', '2', '--json', 'out.json');
     const { exitCode, stderr } = await finish(started);
     expect({ exitCode, stderr }).toEqual({ exitCode: 0, stderr: '' });
@@ -101,7 +103,7 @@ describe('the benchmark programs', () => {
     expect(readdirSync(directory)).toEqual(['out.json']);
   });
 
-  it('bench all keeps the results of the others if a benchmark fails', async () => {
+  it('bench all keeps the results of the others if a benchmark fails', RELEASE, async () => {
     const words = ['--only', 'store,growth,redis', '--ops', '100', '--keys', '2000,4500'];
     const started = startAlone('all', ...words, '--json', 'out.json', '--html', 'out.html');
     const { exitCode, stdout, stderr } = await finish(started);
@@ -142,6 +144,7 @@ describe('the benchmark programs', () => {
 
   it.skipIf(!hasRedis())(
     'bench redis compares one and three nodes with redis-server (needs redis-server)',
+    RELEASE,
     async () => {
       keepLeaders();
       const started = start(
@@ -168,6 +171,7 @@ describe('the benchmark programs', () => {
 
   it.skipIf(!hasRedis() || !ValkeyTrio.isInstalled)(
     'bench redis compares with a replicated Valkey, and counts bytes (needs valkey-server)',
+    RELEASE,
     async () => {
       keepLeaders();
       const words = ['--ops', '100', '--only', 'valkey,secured,log-bytes', '--json', 'out.json'];

@@ -12,7 +12,7 @@ const MACHINE = {} as Machine;
 const LEVEL: Memory = { resident: 100, mapped: 90, heap: 30, outside: 20 };
 
 it('plays each scene on three nodes with right results', {
-  tags: 'long',
+  tags: 'release',
   timeout: 180_000,
 }, async () => {
   const lines: string[] = [];

@@ -1,4 +1,4 @@
-// @module-tag long
+// @module-tag release
 import { expect, it } from 'vitest';
 import { isInstalled } from '../src/programs.js';
 import { DISTANCES } from '../src/zones/distance.js';

@@ -91,23 +91,31 @@ const BUNDLERS: Record<string, (folder: string) => Promise<string>> = {
     });
     return join(folder, 'program.mjs');
   },
-  async webpack(folder) {
-    const output = { path: folder, filename: 'program.cjs' };
-    const options = { mode: 'production', target: 'node', entry: input } as const;
-    const stats = await new Promise<webpack.Stats | undefined>((resolve, reject) => {
-      webpack({ ...options, output }, (error, result) => (error ? reject(error) : resolve(result)));
-    });
-    expect(stats?.toJson({ all: false, errors: true, warnings: true })).toMatchObject({
-      errors: [],
-      warnings: [],
-    });
-    return join(folder, 'program.cjs');
-  },
+  webpack: (folder) => runWebpack(folder, false),
 };
+
+async function runWebpack(folder: string, minimize: boolean): Promise<string> {
+  const output = { path: folder, filename: 'program.cjs' };
+  const options = {
+    mode: 'production',
+    target: 'node',
+    entry: input,
+    optimization: { minimize },
+  } as const;
+  const stats = await new Promise<webpack.Stats | undefined>((resolve, reject) => {
+    webpack({ ...options, output }, (error, result) => (error ? reject(error) : resolve(result)));
+  });
+  expect(stats?.toJson({ all: false, errors: true, warnings: true })).toMatchObject({
+    errors: [],
+    warnings: [],
+  });
+  return join(folder, 'program.cjs');
+}
 
 async function runRolldown(file: string, format: 'esm' | 'cjs'): Promise<string> {
   const bundle = await rolldown({ input, platform: 'node', logLevel: 'silent' });
-  await bundle.write({ file, format });
+  // One of the two is minified, which rolldown does much faster than webpack.
+  await bundle.write({ file, format, minify: format === 'cjs' });
   return file;
 }
 
@@ -124,7 +132,7 @@ async function run(program: string): Promise<object> {
 const { path: addon = '' } = nativeStatus();
 const isBuilt = existsSync(addon);
 
-it.each(Object.entries(BUNDLERS))('a bundle of %s works', async (name, bundle) => {
+async function expectToWork(name: string, bundle: (folder: string) => Promise<string>) {
   const folder = join(place, name.replaceAll(/\W+/g, '-'));
   mkdirSync(folder);
   const program = await bundle(folder);
@@ -137,7 +145,13 @@ it.each(Object.entries(BUNDLERS))('a bundle of %s works', async (name, bundle) =
     logs: true,
     native: { loaded: isBuilt, path: join(folder, 'dle-storage.node') },
   });
-});
+}
+
+it.each(Object.entries(BUNDLERS))('a bundle of %s works', expectToWork);
+
+it('a bundle that webpack has minified works', { tags: 'release' }, () =>
+  expectToWork('minified', (folder) => runWebpack(folder, true)),
+);
 
 it('the bundle names the file to copy for the native addon', async () => {
   const folder = join(place, 'alone');

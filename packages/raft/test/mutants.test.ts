@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 const PROGRAM = join(import.meta.dirname, '../mutants/run.ts');
-/** `.ci/run` takes this number from the commit. */
+/** Each release run draws another number. */
 const SHARE = process.env.DLE_TEST_ROTATION ?? '1';
 /** Any change of the code moves the seeds that find a mutant, so the search may pass its bound. */
 const MARGIN = '5';
@@ -26,7 +26,7 @@ describe('mutants', () => {
     expect(code, output).toBe(0);
   });
 
-  it('of one share are found by the simulation', { timeout: 1_800_000 }, async () => {
+  it('of one share are found by the simulation', { tags: 'release' }, async () => {
     const { code, output } = await mutants('--share', SHARE, '--margin', MARGIN);
     expect(code, output).toBe(0);
     expect(output).toMatch(/^([1-9]\d*) of \1 mutants caught$/m);

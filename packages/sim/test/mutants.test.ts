@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 
 const FOLDER = join(import.meta.dirname, '../mutants');
-/** `.ci/run` takes this number from the commit. */
+/** Each release run draws another number. */
 const SHARE = process.env.DLE_TEST_ROTATION ?? '1';
 /** Any change of the code moves the seeds that find a mutant, so the search may pass its bound. */
 const MARGIN = '5';
@@ -29,12 +29,15 @@ describe('mutants', () => {
     }
   });
 
-  it('all apply to the current sources, and compile', { timeout: 600_000 }, async () => {
+  it('all apply to the current sources, and compile', async () => {
     const { code, output } = await mutants('--check');
     expect(code, output).toBe(0);
   });
 
-  it('of one share are found by the simulation', { timeout: 1_800_000 }, async () => {
+  it('of one share are found by the simulation', {
+    tags: 'release',
+    timeout: 1_800_000,
+  }, async () => {
     const { code, output } = await mutants('--share', SHARE, '--margin', MARGIN);
     expect(code, output).toBe(0);
     expect(output).toMatch(/^([1-9]\d*) of \1 mutants caught$/m);

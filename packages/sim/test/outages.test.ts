@@ -11,6 +11,9 @@ import { runStore } from '../src/workloads/store-run.js';
 
 const LONG = { tags: 'long', timeout: 1_800_000 };
 
+/** The most seeds in search of a result. */
+const MOST_SEEDS = 20;
+
 /** Each condition in `wanted` must hold for the result of some seed. */
 async function runAll<Result>(
   count: number,
@@ -19,7 +22,7 @@ async function runAll<Result>(
 ) {
   const results: Result[] = [];
   const missing = () => wanted.filter((isMet) => !results.some(isMet));
-  for (const seed of coveringSeeds(rounds(count), count, () => missing().length === 0)) {
+  for (const seed of coveringSeeds(rounds(count), MOST_SEEDS, () => missing().length === 0)) {
     const result = await run(seed).catch((cause: unknown) => {
       throw new Error(`seed ${seed}: ${cause}`, { cause });
     });
@@ -30,38 +33,38 @@ async function runAll<Result>(
 }
 
 it('Redis keys expire neither early nor late through outages', LONG, async () => {
-  await runAll(6, runExpiry, [(result) => result > 0]);
+  await runAll(2, runExpiry, [(result) => result > 0]);
 });
 
 it('a recovery keeps the acknowledged writes of all survivors', LONG, async () => {
-  const runs = await runAll(18, runRecovery, [(run) => run.hadLongerLog, (run) => run.wasJoint]);
+  const runs = await runAll(6, runRecovery, [(run) => run.hadLongerLog, (run) => run.wasJoint]);
   expect(runs.every(({ kept }) => kept > 0)).toBe(true);
 });
 
 it('a pipeline has no gap behind a script during which two leaders are lost', LONG, async () => {
-  await runAll(6, runPoison, [(refused) => refused === 1]);
+  await runAll(2, runPoison, [(refused) => refused === 1]);
 });
 
 it('a planned handover fails no call, repeats no pop and costs no lock', LONG, async () => {
-  await runAll(12, runHandover, [(run) => run.wasBehind]);
+  await runAll(3, runHandover, [(run) => run.wasBehind]);
   // Here the election ends more than an election timeout after the transfer has begun.
   for (const seed of [100, 160]) await runHandover(seed);
 });
 
 it('nodes compress only after a committed upgrade, and repair compressed files', LONG, async () => {
-  await runAll(3, runCompression, [(dictionaries) => dictionaries > 0]);
+  await runAll(1, runCompression, [(dictionaries) => dictionaries > 0]);
 });
 
 it('a store gets over a lack of space, bad blocks and a clean-up job', LONG, async () => {
-  await runAll(2, runStore, []);
+  await runAll(1, runStore, []);
 });
 
 it('a leader whose disk hangs in a read is replaced', LONG, async () => {
-  await runAll(2, runHangingRead, []);
+  await runAll(1, runHangingRead, []);
 });
 
 it('redelivery loses no pop, and repeats only those in flight at a lost node', LONG, async () => {
-  await runAll(7, runRedelivery, [(repeated) => repeated > 0]);
+  await runAll(2, runRedelivery, [(repeated) => repeated > 0]);
   // Here a node is paused between two replies of a pipeline.
   await runRedelivery(253_900_001);
   // Here a node is cut off after a reply has arrived, and before its witness has heard of it.

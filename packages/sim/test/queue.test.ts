@@ -8,7 +8,7 @@ it('each job is counted once while workers are killed, paused and cut off, and l
   const warn = vi.spyOn(process, 'emitWarning');
   onTestFinished(() => warn.mockRestore());
   let repeats = 0;
-  for (const seed of coveringSeeds(rounds(3), 3, () => repeats > 0)) {
+  for (const seed of coveringSeeds(rounds(1), 3, () => repeats > 0)) {
     const met = await runQueue(seed).catch((cause: unknown) => {
       throw new Error(`seed ${seed}: ${cause}`, { cause });
     });

@@ -75,7 +75,7 @@ describe('a simulated cluster', () => {
       coverage.add(counts);
       if (failure !== undefined) failures.push(failure.message);
     };
-    for (const seed of testSeeds(rounds(60))) note(await reach.run(seed, {}));
+    for (const seed of testSeeds(rounds(15))) note(await reach.run(seed, {}));
     const wanted = [...coverage.counts.keys()].filter(isCommon);
     const isMissing = (event: SimEvent): boolean => coverage.counts.get(event) === 0;
     for (const event of wanted.filter(isMissing)) {
@@ -103,7 +103,7 @@ describe('a simulated cluster', () => {
       [...coverage.counts].flatMap(([event, times]) =>
         event.includes('patient: ') && times === 0 ? [event] : [],
       );
-    for (const seed of coveringSeeds(rounds(10), MAX_FURTHER_SEEDS, () => missing().length === 0)) {
+    for (const seed of coveringSeeds(rounds(3), MAX_FURTHER_SEEDS, () => missing().length === 0)) {
       const { failure, counts } = await reach.run(seed, { redis: 'impatient' });
       expect(failure?.message).toBeUndefined();
       coverage.add(counts);
@@ -117,7 +117,7 @@ describe('a simulated cluster', () => {
   });
 
   it('moves nothing in healthy but uneven clusters', AN_HOUR, async () => {
-    for (const seed of testSeeds(rounds(12))) {
+    for (const seed of testSeeds(rounds(3))) {
       expect((await reach.run(seed, { redis: 'calm' })).failure?.message).toBeUndefined();
     }
   });

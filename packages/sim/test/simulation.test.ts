@@ -1,3 +1,4 @@
+import { rounds, testSeeds } from '@dle/common/test-support';
 import type { Vfs } from '@dle/storage/internal';
 import { overrideVfs, withFlush } from '@dle/storage/test-support';
 import type { MemVfs } from '@dle/storage/testing';
@@ -23,7 +24,8 @@ describe('a simulated cluster', () => {
 
   it('has the same history for the same seed, and a different one for another', LONG, async () => {
     const options = { events: 700 };
-    for (const seed of [3, 4, 5, 6]) {
+    // Seed 6 has Redis clients.
+    for (const seed of testSeeds(rounds(1), 6)) {
       const lines: string[] = [];
       const trace = (line: string): void => void lines.push(line);
       const first = await simulate(seed, { ...options, trace });

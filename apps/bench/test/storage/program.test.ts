@@ -1,4 +1,4 @@
-// @module-tag long
+// @module-tag release
 
 import { readdirSync } from 'node:fs';
 import { expect, it } from 'vitest';

@@ -114,6 +114,10 @@ it.each(['lasting', 'sudden'])(
 it.each([
   ['transfer', REFUSED],
   ['stop', { hasMoved: true, elections: 1 }],
-] as const)('a %s with a backlog of 10 s repeats no pop and costs no lock', async (how, result) => {
-  expect(await underBacklog(10_000, how)).toMatchObject(result);
-});
+] as const)(
+  'a %s with a backlog of 10 s repeats no pop and costs no lock',
+  { tags: 'release' },
+  async (how, result) => {
+    expect(await underBacklog(10_000, how)).toMatchObject(result);
+  },
+);

@@ -440,5 +440,5 @@ it('nothing grows with a few rounds of each use', { timeout: 900_000 }, () =>
 );
 
 for (const [name, uses, atOnce] of GROUPS) {
-  it(`nothing grows with ${name}`, () => expectNoGrowth(uses, 'full', atOnce));
+  it(`nothing grows with ${name}`, { tags: 'release' }, () => expectNoGrowth(uses, 'full', atOnce));
 }

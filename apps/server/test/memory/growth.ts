@@ -94,7 +94,7 @@ interface HeapObject {
 function takeSnapshot(): Buffer {
   const stream = getHeapSnapshot();
   const chunks: Buffer[] = [];
-  // From Node 26 on, `read` returns only one chunk.
+  // `read` returns only one chunk.
   for (let chunk = stream.read(); chunk !== null; chunk = stream.read()) chunks.push(chunk);
   return Buffer.concat(chunks);
 }

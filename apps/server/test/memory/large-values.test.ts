@@ -15,13 +15,8 @@ import { eventually } from '../support/eventually.js';
 
 const VALUE = randomBytes(1_000_000);
 
-function newFolder(): string {
-  const folder = temporaryFolder(onTestFinished);
-  return folder;
-}
-
 async function startNode() {
-  const dataDir = newFolder();
+  const dataDir = temporaryFolder(onTestFinished);
   const [port, redisPort] = (await freePorts(2)) as [number, number];
   const node = await createNode({ id: 1, port, redisPort, dataDir });
   onTestFinished(() => node.close());
@@ -86,7 +81,9 @@ describe.runIf(nativeStatus().loaded && existsSync('/proc/self/maps'))('with the
   });
 
   it('a read in slices keeps its value while compaction removes the file of it', async () => {
-    const store = await LogStore.open(newFolder(), { compaction: { automatic: false } });
+    const store = await LogStore.open(temporaryFolder(onTestFinished), {
+      compaction: { automatic: false },
+    });
     onTestFinished(() => store.close());
     const key = Buffer.from('key');
     for (const name of ['key', 'key', 'other']) await store.put(name, VALUE);

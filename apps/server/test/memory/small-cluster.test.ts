@@ -53,14 +53,15 @@ it('nodes in 256 MiB serve 20 clients that send long pipelines at the same time'
   await expectAllWell(cluster);
 });
 
-it.for([
-  ['put', 'leader'],
-  ['del', 'leader'],
-  ['put', 'follower'],
-  ['del', 'follower'],
-] as const)(
-  'nodes in 256 MiB serve 50 clients that each call %s for 4,000 sessions at once, at a %s',
-  async ([name, role], test) => {
+for (const [name, role, tags] of [
+  ['put', 'leader', 'release'],
+  ['del', 'leader', 'long'],
+  ['put', 'follower', 'long'],
+  ['del', 'follower', 'release'],
+] as const) {
+  it(`nodes in 256 MiB serve 50 clients that each call ${name} for 4,000 sessions at once, at a ${role}`, {
+    tags,
+  }, async (test) => {
     const { cluster } = await smallCluster(test);
     const load = async (sender: number): Promise<number> => {
       await using client = cluster.client([cluster.server(role === 'leader' ? 1 : 2).address]);
@@ -76,15 +77,17 @@ it.for([
     const done = await Promise.all(Array.from({ length: 50 }, (_, sender) => load(sender)));
     expect(new Set(done)).toEqual(new Set([4_000]));
     await expectAllWell(cluster);
-  },
-);
+  });
+}
 
 const SESSIONS = 1_000_000;
 const keyOf = (n: number): string => `sess:${(Math.imul(n, 2654435761) >>> 0).toString(16)}`;
 const sessionOf = (n: number): string => `{"user":${n},"csrf":"${keyOf(n + 7)}"}`.padEnd(200);
 const numbers = (from: number, count: number) => Array.from({ length: count }, (_, n) => from + n);
 
-it('nodes in 256 MiB hold a million sessions through a backup, a kill and a new node', async (test) => {
+it('nodes in 256 MiB hold a million sessions through a backup, a kill and a new node', {
+  tags: 'release',
+}, async (test) => {
   const { cluster, start } = await smallCluster(test);
   const redis = new Redis(cluster.redisPorts[0]!, '127.0.0.1', { retryStrategy: () => null });
   onTestFinished(() => redis.disconnect());

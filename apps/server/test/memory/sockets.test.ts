@@ -100,5 +100,5 @@ async function expectNoGrowth(size: Size): Promise<void> {
 
 describe('nothing grows with real connections, TLS, wrong tokens, metrics and logins', () => {
   it('in a few rounds', { timeout: 300_000 }, () => expectNoGrowth('small'));
-  it('in many rounds', () => expectNoGrowth('full'));
+  it('in many rounds', { tags: 'release' }, () => expectNoGrowth('full'));
 });

@@ -62,7 +62,9 @@ it('a leader keeps twice the data as log for a member that is down, and only the
   expect(keptMib()).toBeLessThan(49);
 });
 
-it('the log for a member that has just died does not follow the rate of writes', async () => {
+it('the log for a member that has just died does not follow the rate of writes', {
+  tags: 'release',
+}, async () => {
   const cluster = await start(3);
   const [leader, [away]] = [await cluster.leader(), await cluster.followers()];
   await write(cluster, 30, 30);

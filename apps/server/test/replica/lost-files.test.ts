@@ -88,9 +88,12 @@ it.each([...MISTAKES, ['files are deleted', deleteFiles(), /directory .* is miss
   60_000,
 );
 
-it.each(MISTAKES)(
-  'the other nodes repair a leader whose %s',
-  async (_name, mistake, reason) => {
+// CI has one mistake for each reason. The single node above shows that the others have the same.
+for (const [name, mistake, reason] of MISTAKES) {
+  const isFirst = MISTAKES.find((one) => `${one[2]}` === `${reason}`)![0] === name;
+  it(`the other nodes repair a leader whose ${name}`, {
+    tags: isFirst ? [] : ['release'],
+  }, async () => {
     const server = await begin(3, mistake);
     await using client = cluster.client();
     await Promise.all(KEYS.map((key) => client.put(`later ${key}`, '1', { exactlyOnce: true })));
@@ -101,6 +104,5 @@ it.each(MISTAKES)(
     await cluster.converged();
     expect((await cluster.statuses()).map(({ keys }) => keys)).toEqual([100, 100, 100]);
     for (const key of KEYS) expect(String(await client.get(key))).toBe('newer');
-  },
-  90_000,
-);
+  });
+}

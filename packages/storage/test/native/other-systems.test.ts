@@ -1,4 +1,4 @@
-// @module-tag long
+// @module-tag release
 
 import { cp, mkdir, mkdtemp, rm, symlink } from 'node:fs/promises';
 import { createRequire } from 'node:module';

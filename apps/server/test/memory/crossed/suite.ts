@@ -34,8 +34,8 @@ async function serve(nodes: SmallNodes, load: Load): Promise<void> {
 }
 
 /**
- * Tests all loads on one kind of cluster: those of the table in CI, and the others in the soak test.
- * Each kind has its own file, so that they run at the same time.
+ * Tests all loads on one kind of cluster: those of the table in CI, and the others in the soak
+ * test. Each kind has its own file, so that they run at the same time.
  */
 export function describeLoads(mib: number, hasTls: boolean): void {
   describe(`nodes in ${mib} MiB (TLS: ${hasTls}) stay alive and serve a small writer`, () => {

@@ -12,7 +12,7 @@ type Row = readonly [
 ];
 
 /** The loads of CI. Each pair of values from two columns occurs in some row. */
-export const TABLE: readonly Row[] = [
+const TABLE: readonly Row[] = [
   // Without a limit for garbage, the first three kill a node.
   [256, false, 100, 1, 'large replies', 'fast', 'redis', 'follower'],
   [256, false, 100, 1, 'large replies', 'gone', 'native', 'leader'],
