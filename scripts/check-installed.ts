@@ -1,5 +1,6 @@
 /**
  * Installs the packed package `dle`, and wears in a store and a cluster with default settings.
+ * Usage: `node scripts/check-installed.ts [store] [cluster]`.
  * `DLE_TEST_TARBALL` names the tarball. Without it, this script packs one.
  */
 import { spawnSync } from 'node:child_process';
@@ -33,7 +34,7 @@ writeFileSync(join(project.path, 'package.json'), '{ "private": true, "type": "m
 cpSync(join(REPOSITORY, 'scripts/wear-in'), project.path, { recursive: true });
 const options = ['--no-audit', '--no-fund', '--prefer-offline'];
 if (passes('installing', 'npm', 'install', ...options, tarball, `ioredis@${ioredis}`)) {
-  for (const name of ['store', 'cluster']) {
+  for (const name of process.argv.length > 2 ? process.argv.slice(2) : ['store', 'cluster']) {
     using data = mkdtempDisposableSync(join(project.path, 'data-'));
     passes(`the ${name}`, process.execPath, `${name}.ts`, data.path);
   }

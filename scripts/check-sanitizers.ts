@@ -1,6 +1,6 @@
 /**
- * Runs the tests of the addon with a build that AddressSanitizer and UBSan check. With `--all`, the
- * other quick tests of the store follow. It works on a copy, and needs Linux and GCC's libasan.
+ * Runs the store's tests with an addon that AddressSanitizer and UBSan check: the quick tests, and
+ * the long ones of the addon. It works on a copy of the package, and needs Linux and GCC's libasan.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
@@ -51,7 +51,7 @@ if (process.platform === 'linux' && isAbsolute(library)) {
   const ofAddon = files.filter((file) => file.startsWith('test/native/'));
   const others = files.filter((file) => !ofAddon.includes(file) && !tagOf(join(COPY, file)));
   runTests(library, ofAddon);
-  if (process.argv.includes('--all')) runTests(library, ['--tags-filter=!long', ...others]);
+  runTests(library, ['--tags-filter=!long', ...others]);
   for (const name of readdirSync(REPORTS)) {
     console.log(readFileSync(join(REPORTS, name), 'utf8'));
     process.exitCode = 1;

@@ -59,10 +59,24 @@ export function stagesOf(tier: TierName, scratch: string, tarball: string): Step
     step('lint', 15, 'biome check --error-on-warnings .'),
   ];
   if (tier === 'quick') return [style];
-  const installations = [
-    step('packages as their users get them', 420, 'node scripts/check-packages.ts'),
-    step('installation from git', 420, 'node scripts/check-git-install.ts'),
-  ];
+  const types = step('types of the package', 30, 'attw --profile esm-only --', tarball);
+  const packed = {
+    all: [
+      [step('the installed store under load', 60, 'node scripts/check-installed.ts store'), types],
+    ],
+    release: [
+      // The first builds in the checkout, so only a step with a clone of its own runs beside it.
+      [
+        step('packages as their users get them', 360, 'node scripts/check-packages.ts'),
+        step('installation from git', 360, 'node scripts/check-git-install.ts'),
+      ],
+      [
+        step('the store with sanitizers', 300, 'node scripts/check-sanitizers.ts'),
+        step('the installed package under load', 180, 'node scripts/check-installed.ts'),
+        types,
+      ],
+    ],
+  };
   return [
     [
       step('types of the tests', 60, 'pnpm --silent typecheck'),
@@ -72,14 +86,7 @@ export function stagesOf(tier: TierName, scratch: string, tarball: string): Step
       ...style,
     ],
     [step('packing', 60, 'npm pack --silent --pack-destination', scratch)],
-    ...(tier === 'release' ? [installations] : []),
-    [
-      tier === 'release'
-        ? step('the store with sanitizers', 150, 'node scripts/check-sanitizers.ts --all')
-        : step('the addon with sanitizers', 90, 'node scripts/check-sanitizers.ts'),
-      step('the installed package under load', 90, 'node scripts/check-installed.ts'),
-      step('types of the package', 40, 'attw --profile esm-only --', tarball),
-    ],
+    ...packed[tier],
     // Packing has rebuilt the pages. A test that builds would restore them while others read.
     [step('build', 15, 'node scripts/setup.mjs')],
   ];

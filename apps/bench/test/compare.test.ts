@@ -75,7 +75,7 @@ describe.runIf(existsSync('/proc/self/schedstat'))(
   'bench compare (needs Linux)',
   { tags: 'long' },
   () => {
-    it('finds a store that does more work', async () => {
+    it('finds a store that does more work', { tags: 'release' }, async () => {
       const build = join(directory, 'wasteful');
       mkdirSync(join(build, 'apps/server/dist'), { recursive: true });
       mkdirSync(join(build, 'packages/storage/dist'), { recursive: true });

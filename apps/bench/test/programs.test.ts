@@ -43,7 +43,9 @@ describe('the benchmark programs', () => {
     expect(readdirSync(directory)).toEqual(['out.json']);
   });
 
-  it('bench cluster measures three nodes, and ends its processes and removes its files', async () => {
+  it('bench cluster measures three nodes, and ends its processes and removes its files', {
+    tags: 'release',
+  }, async () => {
     const started = startAlone('cluster', ...TINY, '--json', 'out.json');
     const { exitCode, stdout, stderr } = await finish(started);
     expect({ exitCode, stderr }).toEqual({ exitCode: 0, stderr: '' });

@@ -52,7 +52,7 @@ it.for([
   { words: ['dle', 'lock', '--list'], least: 1 },
   { words: ['dle-store', 'DIR'], least: 12 },
   { words: ['bench'], least: 1 },
-])('$words warns of each option that does not add up', { timeout: 180_000 }, ({ words, least }) => {
+])('$words warns of each option that does not add up', { tags: 'release' }, ({ words, least }) => {
   const commands = [...commandsOf(words, least === 1)];
   expect(commands.length).toBeGreaterThanOrEqual(least);
   for (const command of commands) {
@@ -66,7 +66,7 @@ it.for([
   }
 });
 
-it('dle-server refuses each second value, and warns of each switch', { timeout: 180_000 }, () => {
+it('dle-server refuses each second value, and warns of each switch', { tags: 'release' }, () => {
   const [command] = commandsOf(['dle-server', 'recover'], true);
   const switches = command!.options.filter(({ isSwitch }) => isSwitch);
   expect(warnedIn(twice(command!, switches).stderr)).toEqual(switches.map(({ flag }) => flag));

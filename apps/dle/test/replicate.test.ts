@@ -79,6 +79,7 @@ interface Report {
 
 it.runIf(hasSqlite)(
   'SQLite files end equal while copies and leaders are killed (needs better-sqlite3)',
+  { tags: 'release' },
   async () => {
     const folder = newFolder();
     copyFileSync(new URL('support/book-seats.mjs', import.meta.url), join(folder, 'book.mjs'));

@@ -35,7 +35,7 @@ function checkCosts(size: number): void {
 }
 
 test('commands on a few members touch a few pages', () => checkCosts(12_000));
-test('they do at a million members too', { tags: 'long' }, () => checkCosts(1_000_000));
+test('they do at a million members too', { tags: 'release' }, () => checkCosts(1_000_000));
 
 test('a trim that leaves little of a list reads little, and keeps the expiry', () => {
   const store = new Store(64).fill('RPUSH list', 200_000);

@@ -1,11 +1,11 @@
 // @module-tag long
 
-import { coveringSeeds, rounds, testSeeds } from '@dle/common/test-support';
+import { rounds, testSeeds } from '@dle/common/test-support';
 import { describe, expect, it } from 'vitest';
 import type { SimEvent } from '../src/checks/coverage.js';
 import { reasonFor } from '../src/reach/reasons.js';
 import { SourceFiles } from '../src/reach/source-files.js';
-import type { SeedReport } from '../src/seed-report.js';
+import type { SimulationOptions } from '../src/simulation.js';
 
 // V8 lists only the functions of modules that are loaded after this.
 const files = new SourceFiles();
@@ -67,25 +67,18 @@ const COMMON: readonly SimEvent[] = [
 /** Each test gets it, because the timeout of a tag overrides that of a `describe`. */
 const AN_HOUR = { timeout: 3_600_000 };
 
+const coverage = new Coverage();
+const isMissing = (event: SimEvent): boolean => coverage.counts.get(event) === 0;
+
+async function expectToPass(seed: number, options: SimulationOptions = {}): Promise<void> {
+  const { counts, failure } = await reach.run(seed, options);
+  coverage.add(counts);
+  expect(failure?.message).toBeUndefined();
+}
+
 describe('a simulated cluster', () => {
   it('violates no invariant under faults, and settles without them', AN_HOUR, async () => {
-    const coverage = new Coverage();
-    const failures: string[] = [];
-    const note = ({ counts, failure }: SeedReport): void => {
-      coverage.add(counts);
-      if (failure !== undefined) failures.push(failure.message);
-    };
-    for (const seed of testSeeds(rounds(15))) note(await reach.run(seed, {}));
-    const wanted = [...coverage.counts.keys()].filter(isCommon);
-    const isMissing = (event: SimEvent): boolean => coverage.counts.get(event) === 0;
-    for (const event of wanted.filter(isMissing)) {
-      for (const seed of seedsWith(event)) {
-        if (!isMissing(event)) break;
-        note(await reach.run(seed, {}));
-      }
-    }
-    expect(failures).toEqual([]);
-    expect(wanted.filter(isMissing)).toEqual([]);
+    for (const seed of testSeeds(rounds(15))) await expectToPass(seed);
   });
 
   it.each([
@@ -94,39 +87,49 @@ describe('a simulated cluster', () => {
     ['a new leader whose disk hangs while it reads entries for its followers', 270_105_301],
     ['a degraded leader whose disk reads too slowly for its followers to keep up', 270_108_279],
   ])('passes with %s', async (_, seed) => {
-    expect((await reach.run(seed, {})).failure?.message).toBeUndefined();
+    await expectToPass(seed);
   });
 
   it('leaves no gap and runs nothing late for clients that give up', AN_HOUR, async () => {
-    const coverage = new Coverage();
-    const missing = (): SimEvent[] =>
-      [...coverage.counts].flatMap(([event, times]) =>
-        event.includes('patient: ') && times === 0 ? [event] : [],
-      );
-    for (const seed of coveringSeeds(rounds(3), MAX_FURTHER_SEEDS, () => missing().length === 0)) {
-      const { failure, counts } = await reach.run(seed, { redis: 'impatient' });
-      expect(failure?.message).toBeUndefined();
-      coverage.add(counts);
-    }
-    expect(missing()).toEqual([]);
+    for (const seed of testSeeds(rounds(3))) await expectToPass(seed, { redis: 'impatient' });
   });
 
   it('passes if a leader restarts after a partial answer to a client that has left', async () => {
-    const { failure } = await reach.run(452_190_003, { redis: 'impatient' });
-    expect(failure?.message).toBeUndefined();
+    await expectToPass(452_190_003, { redis: 'impatient' });
   });
 
   it('moves nothing in healthy but uneven clusters', AN_HOUR, async () => {
-    for (const seed of testSeeds(rounds(3))) {
-      expect((await reach.run(seed, { redis: 'calm' })).failure?.message).toBeUndefined();
-    }
+    for (const seed of testSeeds(rounds(3))) await expectToPass(seed, { redis: 'calm' });
   });
 });
 
-// The seeds above have run most of them.
-it('each kind of message and each file of the server is run by a seed, or has a reason', {
-  timeout: 1_800_000,
-}, async () => {
-  const left = await reach.search(1, 300, console.log);
-  expect(left.filter((name) => reasonFor(name) === undefined)).toEqual([]);
+// The seeds above have done most of this. The search for the rest takes longer than they do.
+describe('further seeds', { tags: 'release' }, () => {
+  it('meet each fault and each common event', AN_HOUR, async () => {
+    const wanted = [...coverage.counts.keys()].filter(isCommon);
+    for (const event of wanted) {
+      for (const seed of seedsWith(event)) {
+        if (!isMissing(event)) break;
+        await expectToPass(seed);
+      }
+    }
+    expect(wanted.filter(isMissing)).toEqual([]);
+  });
+
+  it('meet each way in which a client gives up', AN_HOUR, async () => {
+    const wanted = [...coverage.counts.keys()].filter((event) => event.includes('patient: '));
+    for (let seed = 1; seed <= MAX_FURTHER_SEEDS && wanted.some(isMissing); seed++) {
+      await expectToPass(seed, { redis: 'impatient' });
+    }
+    expect(wanted.filter(isMissing)).toEqual([]);
+  });
+
+  it(
+    'run each kind of message and each file of the server that has no reason',
+    AN_HOUR,
+    async () => {
+      const left = await reach.search(1, 300, console.log);
+      expect(left.filter((name) => reasonFor(name) === undefined)).toEqual([]);
+    },
+  );
 });

@@ -1,4 +1,4 @@
-// @module-tag long
+// @module-tag release
 
 import { join } from 'node:path';
 import { MIXED_COMMANDS, randomScenario } from '@dle/redis/testing';

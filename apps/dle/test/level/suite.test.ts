@@ -31,7 +31,7 @@ const require = createRequire(import.meta.url);
 const tape: { createHarness(): Harness } = require('tape');
 const suite: (options: object) => void = require('abstract-level/test');
 
-it('a store passes the test suite of abstract-level', async () => {
+it('a store passes the test suite of abstract-level', { tags: 'release' }, async () => {
   const directory = temporaryFolder(onTestFinished);
   let count = 0;
   await passSuite((options) => new DleLevel(join(directory, `${++count}`), options), 5_000);

@@ -100,7 +100,9 @@ async function start(host: string, edit = (text: string): string => text) {
 }
 
 describe.skipIf(!hasHaproxy)('deploy/haproxy.cfg (needs haproxy)', { timeout: 120_000 }, () => {
-  it('serves names from /etc/hosts, also after all periods of DNS have ended', LONG, async () => {
+  it('serves names from /etc/hosts, also after all periods of DNS have ended', {
+    tags: 'release',
+  }, async () => {
     const { isServing, connectToAll } = await start('localhost', (text) =>
       text.replaceAll(/(hold \w+) \w+/g, '$1 100ms'),
     );
@@ -165,7 +167,7 @@ describe.skipIf(!hasHaproxy)('deploy/haproxy.cfg (needs haproxy)', { timeout: 12
     expect(log()).not.toMatch(/node\d is DOWN/);
   });
 
-  it('keeps the sessions of a degraded node', LONG, async () => {
+  it('keeps the sessions of a degraded node', { tags: 'release' }, async () => {
     // A node is not degraded while the others are slow too, as on a disk that all tests share.
     vi.stubEnv('TMPDIR', '/dev/shm');
     onTestFinished(() => void vi.unstubAllEnvs());

@@ -62,6 +62,11 @@ const OF_CLIENT: Record<string, Call<Client>> = {
   },
 };
 
+const IN_CI: Record<string, string> = {
+  'a GET behind a write': 'follower',
+  'a get from the disk': 'leader',
+};
+
 function redisAt({ cluster }: SmallNodes, id: number): Redis {
   const options = { maxRetriesPerRequest: 0, lazyConnect: true };
   const redis = new Redis(cluster.redisPorts[id - 1]!, '127.0.0.1', options).on('error', () => {});
@@ -117,10 +122,11 @@ describe(`nodes in 256 MiB serve ${CLIENTS} clients that each get 7 MB`, () => {
   const run = onSmallNodes({ mib: 256, hasTls: false, fill });
   const dice = new Dice(testSeeds(1)[0]!, 1);
   for (const name of [...Object.keys(OF_REDIS), ...Object.keys(OF_CLIENT)]) {
-    // The long tests run each kind of call at one of the two roles.
+    // A release run has each kind of call at one of the two roles.
     const drawn = dice.pick(['leader', 'follower']);
     for (const role of ['leader', 'follower'] as const) {
-      it(`by ${name}, at a ${role}`, { tags: role === drawn ? [] : ['release'] }, (test) =>
+      const tier = IN_CI[name] === role ? 'long' : role === drawn ? 'release' : 'soak';
+      it(`by ${name}, at a ${role}`, { tags: tier }, (test) =>
         run(test, async (nodes) => {
           const id = await nodes.idOf(role);
           const connect = async (): Promise<() => Promise<unknown>> => {

@@ -1,4 +1,4 @@
-// @module-tag long
+// @module-tag release
 
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';

@@ -54,10 +54,10 @@ it('nodes in 256 MiB serve 20 clients that send long pipelines at the same time'
 });
 
 for (const [name, role, tags] of [
-  ['put', 'leader', 'release'],
-  ['del', 'leader', 'long'],
-  ['put', 'follower', 'long'],
-  ['del', 'follower', 'release'],
+  ['put', 'leader', 'soak'],
+  ['del', 'leader', 'release'],
+  ['put', 'follower', 'release'],
+  ['del', 'follower', 'soak'],
 ] as const) {
   it(`nodes in 256 MiB serve 50 clients that each call ${name} for 4,000 sessions at once, at a ${role}`, {
     tags,

@@ -96,6 +96,7 @@ it('a node in 256 MiB releases the replies of a pipeline as it sends them', asyn
 });
 
 it('a node below a group of 512 MiB refuses the replies and calls that only a larger member could hold', {
+  tags: 'release',
   timeout: 120_000,
 }, async (test) => {
   const cgroup = createCgroup(512);

@@ -299,7 +299,7 @@ describe('a large reply or command', LONG, () => {
     expect(await redis.llen('list')).toBe(0);
   });
 
-  it('runs a transaction of 80,000 commands', async () => {
+  it('runs a transaction of 80,000 commands', { tags: 'release' }, async () => {
     const { connect } = await startRedisCluster(2);
     const multi = connect(2).multi();
     for (let at = 0; at < 80_000; at++) multi.set(`key/${at}`, at);

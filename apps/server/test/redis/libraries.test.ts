@@ -133,7 +133,9 @@ it('BullMQ, redlock and a rate limiter lose nothing when leaders are killed', as
   expect(await queue.getJobCountByTypes('wait', 'delayed', 'active')).toBe(0);
 });
 
-it("BullMQ's drain of 10,000 jobs finishes, and causes no election", async () => {
+it("BullMQ's drain of 10,000 jobs finishes, and causes no election", {
+  tags: 'release',
+}, async () => {
   // Other tests take processor time away from the script.
   vi.stubEnv('DLE_ELECTION_TIMEOUT_MS', `${STEADY_ELECTION_MS}`);
   onTestFinished(() => void vi.unstubAllEnvs());

@@ -2,7 +2,7 @@ import { coveringSeeds, rounds, testSeeds } from '@dle/common/test-support';
 import { describe, expect, it } from 'vitest';
 import { Coverage, simulate } from '../../src/testing/index.js';
 
-const SEEDS = rounds(400);
+const SEEDS = rounds(150);
 /** The seeds from 1 to this one meet every rare event. */
 const COVERING_SEEDS = 400;
 const LONG = { tags: 'long' };

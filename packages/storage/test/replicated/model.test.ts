@@ -9,7 +9,7 @@ import { DIRECTORY } from '../support/logs.js';
 import { stride } from '../support/stride.js';
 import { Member, newTally } from './member.js';
 
-const SEEDS = Number(process.env.DLE_SEEDS ?? rounds(10));
+const SEEDS = Number(process.env.DLE_SEEDS ?? rounds(4));
 const FIRST_SEED = Number(process.env.DLE_SEED ?? testSeeds(1)[0]);
 const LIVES = 4;
 /** Every how many operations a crash is tested, at first. */

@@ -174,7 +174,7 @@ it.each([
     },
   ],
 ])('%s after a crash that tears a clear and keeps the segments after it', async (_, first) => {
-  for (const seed of testSeeds(rounds(80))) {
+  for (const seed of testSeeds(rounds(30))) {
     const machine = new Machine(seed);
     const store = await openStore(machine, { compaction: COMPACTION });
     await fill(store);

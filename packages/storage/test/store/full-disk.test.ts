@@ -108,6 +108,8 @@ describe.runIf(probe)('a store on a full disk (needs root)', () => {
 
   it.each([65_536, 16_384])(
     'frees space after deletes without help: segments of %i bytes',
+    // CI has this on a disk in memory.
+    { tags: 'release' },
     async (segmentSize) => {
       const store = await LogStore.open(directory, { segmentSize });
       const count = await fill(store);

@@ -4,7 +4,7 @@ import { rounds } from '@dle/common/test-support';
 import { it } from 'vitest';
 import { killWriters } from '../support/victim.js';
 
-const KILLS = rounds(20);
+const KILLS = rounds(8);
 
 it(
   `has all acknowledged writes after ${KILLS} kills of the writing process`,

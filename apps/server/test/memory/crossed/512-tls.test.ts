@@ -1,3 +1,5 @@
+// @module-tag release
+
 import { describeLoads } from './suite.js';
 
 describeLoads(512, true);

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, it } from 'vitest';
 import { LONG_WAIT_MS, onSmallNodes, type SmallNodes } from '../small-nodes.js';
 import { LOADS, type Load, SIZES, startLoad, valueOfSize } from './loads.js';
-import { isInTable } from './table.js';
+import { tagOf } from './table.js';
 
 const LOAD_MS = 3_000;
 
@@ -34,14 +34,14 @@ async function serve(nodes: SmallNodes, load: Load): Promise<void> {
 }
 
 /**
- * Tests all loads on one kind of cluster: those of the table in CI, and the others in the soak
- * test. Each kind has its own file, so that they run at the same time.
+ * Tests all loads on one kind of cluster. Each kind has its own file, so that they run at the same
+ * time.
  */
 export function describeLoads(mib: number, hasTls: boolean): void {
   describe(`nodes in ${mib} MiB (TLS: ${hasTls}) stay alive and serve a small writer`, () => {
     const run = onSmallNodes({ mib, hasTls, fill });
     for (const load of LOADS) {
-      const options = { tags: isInTable(mib, hasTls, load) ? 'long' : 'soak', timeout: 300_000 };
+      const options = { tags: tagOf(mib, hasTls, load), timeout: 300_000 };
       it(`beside ${Object.entries(load).flat().join(' ')}`, options, (test) =>
         run(test, (nodes) => serve(nodes, load)),
       );

@@ -1,13 +1,13 @@
 import { expect, it } from 'vitest';
 import { KINDS, LOADS } from './loads.js';
-import { isInTable } from './table.js';
+import { tagOf } from './table.js';
 
 const COLUMNS = { mib: [256, 512], hasTls: [false, true], ...KINDS };
 
-it('the loads of CI have each pair of values', () => {
+it('the loads of a release run have each pair of values', () => {
   const chosen = COLUMNS.mib.flatMap((mib) =>
     COLUMNS.hasTls.flatMap((hasTls) =>
-      LOADS.filter((load) => isInTable(mib, hasTls, load)).map((load) =>
+      LOADS.filter((load) => tagOf(mib, hasTls, load) !== 'soak').map((load) =>
         Object.entries({ mib, hasTls, ...load }).map(String),
       ),
     ),

@@ -11,12 +11,16 @@ type Row = readonly [
   Load['at'],
 ];
 
-/** The loads of CI. Each pair of values from two columns occurs in some row. */
-const TABLE: readonly Row[] = [
-  // Without a limit for garbage, the first three kill a node.
+/** Without a limit for garbage, these loads kill a node. */
+const FATAL: readonly Row[] = [
   [256, false, 100, 1, 'large replies', 'fast', 'redis', 'follower'],
   [256, false, 100, 1, 'large replies', 'gone', 'native', 'leader'],
   [256, false, 4_000, 256, 'large requests', 'fast', 'redis', 'leader'],
+];
+
+/** Each pair of values from two columns occurs in some row. */
+const TABLE: readonly Row[] = [
+  ...FATAL,
   [256, false, 1, 1, 'small', 'slow', 'redis', 'follower'],
   [256, true, 1, 256, 'large replies', 'fast', 'native', 'follower'],
   [256, true, 100, 1, 'large requests', 'gone', 'redis', 'follower'],
@@ -28,6 +32,8 @@ const TABLE: readonly Row[] = [
   [512, true, 100, 256, 'large replies', 'slow', 'native', 'follower'],
 ];
 
-export function isInTable(mib: number, hasTls: boolean, load: Load): boolean {
-  return TABLE.some((row) => `${row}` === `${[mib, hasTls, ...Object.values(load)]}`);
+/** Returns the tag of the test of a load. */
+export function tagOf(mib: number, hasTls: boolean, load: Load): 'long' | 'release' | 'soak' {
+  const isThis = (row: Row) => `${row}` === `${[mib, hasTls, ...Object.values(load)]}`;
+  return FATAL.some(isThis) ? 'long' : TABLE.some(isThis) ? 'release' : 'soak';
 }
