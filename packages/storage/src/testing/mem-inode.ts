@@ -23,7 +23,7 @@ class Image {
 
   write(bytes: Uint8Array, position: number): void {
     const end = position + bytes.length;
-    if (areZeros(bytes)) this.#bytes.fill(0, position, end);
+    if (areZeros(bytes)) this.#bytes.subarray(position, end).fill(0);
     else {
       this.#growTo(end);
       this.#bytes.set(bytes, position);

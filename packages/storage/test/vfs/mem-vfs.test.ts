@@ -34,6 +34,23 @@ describe('MemVfs', () => {
     }
   });
 
+  it('has zeros in allocated space, also beyond the end of a file from before a crash', async () => {
+    const vfs = makeVfs(1);
+    const content = new Uint8Array(600_000).fill(7, 0, 100);
+    vfs.createSync(PATH).writeSync([new Uint8Array(200).fill(7)], 0);
+    const before = vfs.openSync(PATH);
+    await before.datasync();
+    await vfs.syncDirectory('/d');
+    before.writeSync([Uint8Array.of(7)], 0);
+    vfs.crash();
+    vfs.restart();
+    const file = vfs.openSync(PATH);
+    file.allocateSync(100, content.length - 100);
+    const read = new Uint8Array(content.length + 1).fill(9);
+    expect(file.readSync(read, 0)).toBe(content.length);
+    expect(read).toEqual(new Uint8Array([...content, 9]));
+  });
+
   it('reports how the process has ended, and in which operation', async () => {
     const vfs = makeVfs(1);
     expect(vfs.end).toBeUndefined();
