@@ -184,7 +184,7 @@ describe.skipIf(!hasRedis())('what the copier copies (needs redis-server)', () =
     expect(await read(gzipSync(bytes))).toMatchObject({ equal: 3, isComplete: true });
     await expect(read(bytes.subarray(0, -20))).rejects.toThrow(/is cut off/);
     await expect(read(gzipSync(bytes).subarray(0, -20))).rejects.toThrow(/is cut off/);
-    await expect(read(Buffer.from(bytes).fill(1, bytes.length - 1))).rejects.toThrow(/checksum/);
+    await expect(read(bytes.with(-1, bytes.at(-1)! ^ 1))).rejects.toThrow(/checksum/);
     await expect(read('*2\r\n$6\r\nSELECT\r\n')).rejects.toThrow(/append-only/);
     await expect(read('REDIS0011c\x01k')).rejects.toThrow(/no type 99/);
   });
