@@ -117,6 +117,7 @@ test('each kind of failure is counted, and shown in full', async () => {
   expect(lines.filter((line) => line.startsWith('failed: ')).sort()).toEqual(
     [...twice, ...twice, 'lint'].map((name) => `failed: ${name}`).sort(),
   );
+  expect(lines).toContainEqual(expect.stringMatching(/^ +adds: expected 2 to be 3/));
   expect([lines.at(-1), failed]).toEqual(['4 passed, 9 failed', 1]);
   expect(lines.filter((line) => line.startsWith('repeat: ')).sort()).toEqual(
     ['broken', 'hook', 'wrong'].map((name) =>

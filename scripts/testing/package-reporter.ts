@@ -36,8 +36,12 @@ export class PackageReporter extends DefaultReporter {
     const name = basename(root);
     const now = performance.now();
     // A failure is named at once, because its details follow only at the end, which can be many
-    // minutes away.
+    // minutes away, and not at all if the run hangs.
     if (!module.ok()) this.log(`FAIL  ${relative(this.ctx.config.root, module.moduleId)}`);
+    for (const test of module.children.allTests('failed')) {
+      const [reason] = (test.result().errors?.[0]?.message ?? '').split('\n');
+      this.log(`        ${test.fullName}: ${reason}`);
+    }
     if (ended.length === files) {
       const { passed, failures } = count(ended.map(resultOf), root);
       const [mark, failed] = failures.length ? ['FAIL', `, ${failures.length} failed`] : ['ok', ''];
