@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { expect, test, vi } from 'vitest';
 import { Page } from '../src/collections/page.js';
 import { readInSlices } from '../src/internal.js';

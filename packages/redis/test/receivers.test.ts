@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { latin1 } from '@dle/common/internal';
 import { rounds, testSeeds } from '@dle/common/test-support';
 import { LuaTable, type Value } from '@dle/lua';

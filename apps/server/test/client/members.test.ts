@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { Client, json } from '@dle/client';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it, vi } from 'vitest';

@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { testSeeds } from '@dle/common/test-support';
 import { Dice } from '@dle/common/testing';
 import { onVirtualTime, world } from '@dle/virtual/testing';

@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { toBytes } from '@dle/common';
 import { lostDataStates, RaftLog } from '@dle/raft';
 import { LogStore } from '@dle/storage';

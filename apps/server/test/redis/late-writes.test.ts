@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { crc32 } from 'node:zlib';
 import type { Clock, DleError } from '@dle/common';
 import { type DelRequest, forwardRequest, parseRequest, putRequest } from '@dle/protocol';

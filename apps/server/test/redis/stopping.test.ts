@@ -1,3 +1,5 @@
+// @module-tag long
+
 import { crc32 } from 'node:zlib';
 import { DleError } from '@dle/common';
 import { putRequest } from '@dle/protocol';

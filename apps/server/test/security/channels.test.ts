@@ -1,3 +1,5 @@
+// @module-tag long
+
 import type { Grants } from '@dle/protocol';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it, onTestFinished, vi } from 'vitest';
