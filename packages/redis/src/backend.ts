@@ -28,7 +28,10 @@ export interface Step {
    * The expiry that the key of a pop had. The port copies it here from the `REPORTS_EXPIRY` note.
    */
   expiresAt?: Uint8Array | undefined;
-  /** The port numbers the pops of a connection, so that it can put them back in their order. */
+  /**
+   * The port numbers the pops of a connection, so that it can put them back in their order. Another
+   * write has the number of the last pop in front of it.
+   */
   popNumber?: number | undefined;
   /** Set for a step that puts a popped element back. `RunOptions.late` treats it as a pop. */
   readonly isReturn?: boolean | undefined;
@@ -51,7 +54,9 @@ export interface Receipt {
   isWritten?: boolean | undefined;
   /** The port sets this if the reply counts as delivered only when the client has gone on. */
   awaitsClient?: boolean | undefined;
-  /** When the port began to write the reply, on its clock. */
+  /** The port also sets this if the client drops the job unless it gets its next reply. */
+  needsReply?: boolean | undefined;
+  /** When the port began to write the reply, on its clock. Undefined if the pop has to stay. */
   sentAt?: number | undefined;
 }
 

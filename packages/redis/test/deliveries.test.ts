@@ -30,3 +30,19 @@ it.each([true, false])(
     await expect.poll(() => closed, { timeout: 10_000 }).toEqual([reads]);
   },
 );
+
+it('a pop stays delivered if its client leaves during a long reply behind it', async () => {
+  const closed: boolean[] = [];
+  const port = await startPort({
+    receipts: {
+      open: () => ({ id: 'pop', cover: { redeliver: [], atMostOnce: [] } }),
+      close: (_receipt, isDelivered) => void closed.push(isDelivered),
+    },
+  });
+  await send(await port.connect(), 'RPUSH jobs job', `SET long ${'x'.repeat(ELEMENT_BYTES)}`);
+  const worker = connect(port.backend.own);
+  worker.write(`LPOP jobs\r\n${'GET long\r\n'.repeat(ELEMENTS)}`);
+  await once(worker, 'data');
+  worker.destroy();
+  await expect.poll(() => closed, { timeout: 10_000 }).toEqual([true]);
+});

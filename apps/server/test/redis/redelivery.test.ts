@@ -11,6 +11,7 @@ import { interceptSteps, type RedisCluster, startRedisCluster } from './redis-cl
 onVirtualTime();
 
 const LONG = { tags: 'long' };
+const CELERY = 'BRPOP jobs jobs:3 0';
 const REDELIVER = { redisRedeliver: ['other', 'jobs'] };
 
 /** The tests of a `describe` can change these. */
@@ -66,6 +67,48 @@ it.each([1, 2])(
     expect(await other.zrange('jobs:later', 0, -1)).toEqual(['x', 'y']);
   },
 );
+
+it('a hang undoes no pop that its client has received', async () => {
+  const { cluster, redis } = await start({}, 1);
+  await redis.zadd('jobs:later', 1, 'x', 2, 'y', 3, 'z');
+  const open = () => RawConnection.open(1, 'INCR warm');
+  const clients = await Promise.all([open(), open(), open()]);
+  expect(await clients[0].send(POLL)).toBe('x');
+  cluster.processOf(1).pause(1_500);
+  expect([await clients[1].send(POLL), await clients[2].send('LPOP jobs')]).toEqual(['y', 'a']);
+  for (const client of clients) client.close();
+  await world.sleep(7_000);
+  expect([await redis.zcard('jobs:later'), await redis.llen('jobs')]).toEqual([1, 3]);
+});
+
+it.each([
+  ['leaves', 0],
+  ['leaves in a hang', 1_500],
+])('a client that %s has no pop undone from the middle of its pipeline', async (_, hangMs) => {
+  const { cluster, redis } = await start({}, 1);
+  for (const [behind, left] of [
+    ['INCR dropped', 'bcd'],
+    ['PUBLISH dropped job', 'bcd'],
+    ['LLEN jobs', 'abcd'],
+  ] as const) {
+    await redis.multi().del('jobs').rpush('jobs', JOBS).sadd('codes', 'p').exec();
+    const client = await RawConnection.open(1, 'INCR warm');
+    const spy = interceptSteps((call, settle, run) =>
+      run(call, (...outcome) => {
+        spy.mockRestore();
+        client.close();
+        // After a hang, the node answers before it reads the end of the connection.
+        const node = cluster.processOf(1);
+        node.components.clock.setTimer(() => settle(...outcome), hangMs === 0 ? 100 : 0);
+        node.pause(hangMs);
+      }),
+    );
+    client.pipeline(['LPOP jobs', behind, 'RPOP jobs', 'SPOP codes']);
+    await world.sleep(5_000);
+    const found = [(await redis.lrange('jobs', 0, -1)).join(''), await redis.scard('codes')];
+    expect([...found, receiptsAt(cluster, 1)], behind).toEqual([left, 1, 0]);
+  }
+});
 
 it('the job that a script takes goes back if the master crashes before the reply', async () => {
   const { cluster, redis, connect } = await start();
@@ -163,20 +206,24 @@ describe.each([
   });
 
   it.each([
-    ['leaves', ['a', 'b', 'c', 'd']],
-    ['goes on', ['a', 'b', 'c']],
-    ['stays', ['a', 'b', 'c']],
-  ])('a client that waits through a hang, gets a reply and then %s', async (what, left) => {
+    ['BRPOP jobs 0', 'leaves'],
+    [CELERY, 'leaves'],
+    [CELERY, 'quits'],
+    [CELERY, 'goes on'],
+    [CELERY, 'stays'],
+  ])('a client that waits through a hang, gets the reply of %s and then %s', async (pop, what) => {
     const { cluster, connect } = await start();
     const worker = await RawConnection.open(1, 'INCR warm');
     cluster.processOf(1).pause(3_000);
-    expect(await worker.send('BRPOP jobs 0')).toEqual(['jobs', 'd']);
+    expect(await worker.send(pop)).toEqual(['jobs', 'd']);
     await world.sleep(1_000);
     if (what === 'goes on') await worker.send('INCR warm');
+    if (what === 'quits') await worker.send('QUIT');
     if (what === 'stays') await world.sleep(5_000);
     worker.close();
     await world.sleep(10_000);
-    expect(await connect(2).lrange('jobs', 0, -1)).toEqual(left);
+    const isDropped = what === 'leaves' && (pop === CELERY || given === REDELIVER);
+    expect(await connect(2).lrange('jobs', 0, -1)).toEqual(JOBS.slice(0, isDropped ? 4 : 3));
   });
 
   it.each([

@@ -28,6 +28,7 @@ import type { CallSource, SlowLog } from './admin/slow-log.js';
 import type { CommandStats, Totals } from './admin/totals.js';
 import type { CommandKind, ConnectionMemory, PortHost } from './host.js';
 import { Deliveries } from './keys/deliveries.js';
+import { PopOrder } from './keys/pop-order.js';
 import type { FailedPops, Popper, Returns } from './keys/returns.js';
 import type { ScanCursors } from './keys/scan-cursors.js';
 import type { TransactionQueue } from './keys/transaction-queue.js';
@@ -205,6 +206,7 @@ export class PortClient implements Subscriber, Popper {
   tracker: Tracker | undefined;
   /** Set by the first pop that has a receipt. */
   deliveries: Deliveries | undefined;
+  readonly popOrder: PopOrder = new PopOrder();
   /** The memory of the commands that are running, without the received bytes. */
   runningBytes = 0;
   /** The memory reserved for subscriptions, including those that the running command will add. */
@@ -231,7 +233,6 @@ export class PortClient implements Subscriber, Popper {
   readonly push: (message: Uint8Array) => void;
   #watches: Watch[] = [];
   #outbox: Outbox | undefined;
-  #pops = 0;
 
   constructor(port: PortState, id: number, addresses: Addresses, link: Link) {
     this.port = port;
@@ -366,6 +367,14 @@ export class PortClient implements Subscriber, Popper {
     return this.port.returns.add(this, { steps, caller, outcome });
   };
 
+  /** To be called when the connection has ended: puts back the pops whose replies have not left. */
+  endDeliveries(): void {
+    const pops = this.deliveries?.close();
+    const caller = this.caller ?? this.port.backend.ownCaller;
+    if (pops?.steps.length && caller !== undefined)
+      void this.giveBack(pops.steps, caller, pops.replies);
+  }
+
   whenAnswered(): Promise<void> | undefined {
     return this.link.whenAnswered();
   }
@@ -410,7 +419,9 @@ export class PortClient implements Subscriber, Popper {
     let isPlain = tracker === undefined;
     for (const step of steps) {
       const pops = isPop(step);
-      if (pops || (backend.receipts !== undefined && mayPop(step))) this.#beginPop(step, !pops);
+      const canPop = pops || (backend.receipts !== undefined && mayPop(step));
+      this.popOrder.number(step, canPop);
+      if (canPop) this.#beginPop(step, !pops);
       if (pops) step.reports = REPORTS_EXPIRY;
       else if (monitors.isOn && hasScript(step)) step.reports = REPORTS_CALLS;
       if (hasWatchOrFlush(step)) isPlain = false;
@@ -424,6 +435,7 @@ export class PortClient implements Subscriber, Popper {
       }
       listener.ran?.(call, replies, rest);
       listener.passed?.(call, replies.length);
+      this.popOrder.answered(steps, replies);
       this.deliveries?.answered(steps, replies);
       listener.done(call, replies);
     };
@@ -437,11 +449,10 @@ export class PortClient implements Subscriber, Popper {
   #beginPop(step: Step, isConditional: boolean): void {
     const { backend, clock } = this.port;
     const { receipts } = backend;
-    step.popNumber = ++this.#pops;
     if (receipts === undefined) return;
     step.receipt = receipts.open(step, isConditional);
     if (step.receipt === undefined) return;
-    this.deliveries ??= new Deliveries(receipts, clock, this.connectedAt);
+    this.deliveries ??= new Deliveries(receipts, clock, this.popOrder, this.connectedAt);
   }
 
   /** Ends a call with watches, flushes, messages, notes or slices. */
@@ -460,6 +471,7 @@ export class PortClient implements Subscriber, Popper {
     listener.ran?.(call, replies, rest);
     const notes: StepNote[] = [];
     const pass = (bare: readonly Uint8Array[]): void => {
+      this.popOrder.answered(steps, bare);
       this.deliveries?.answered(steps, bare);
       // The slices are joined if the client has turned replies off: only a whole reply can be
       // skipped.

@@ -4,6 +4,7 @@ import { OF_REDIS } from '../checks/system-records.js';
 import { leaderOf } from '../cluster/at-rest.js';
 import type { Machine } from '../cluster/machine.js';
 import { Connection, errorIn, type Reply, type Words } from '../redis/connection.js';
+import { checkLeavingClients } from './leaving-clients.js';
 import { ScriptedCluster } from './scripted-cluster.js';
 
 const HOST = 401;
@@ -271,6 +272,8 @@ export function runRedelivery(
   if (onConnect !== undefined) run.cluster.network.onConnect = onConnect;
   return run.cluster.run(async () => {
     await run.round(HARMLESS[seed % HARMLESS.length]!);
-    return run.round(LOSSES[seed % LOSSES.length]!);
+    const repeated = await run.round(LOSSES[seed % LOSSES.length]!);
+    await checkLeavingClients(run.cluster);
+    return repeated;
   });
 }

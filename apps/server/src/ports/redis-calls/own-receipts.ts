@@ -33,6 +33,9 @@ class OwnReceipt implements Receipt {
   cover: Cover | undefined = undefined;
   isWritten = false;
   awaitsClient = false;
+  needsReply = false;
+  /** The term of the last attempt of the pop. */
+  term = 0;
   sentAt: number | undefined = undefined;
 
   constructor(origin: string, place: number, isConditional: boolean) {
@@ -52,8 +55,9 @@ class OwnReceipt implements Receipt {
  * until the cluster has deleted it, or until it is certain that the client gets no reply.
  * `Redelivery` puts back the elements of the receipts that no node holds and no witness knows.
  *
- * A node that hangs or is cut off gives up the receipts with `awaitsClient`, as if it had crashed.
- * Their clients may have got the jobs, and have dropped them because their next command failed.
+ * A node gives up the receipts with `awaitsClient`, as if it had crashed, if the next commands of
+ * their clients can have failed, so that these have dropped the jobs. A write fails if the node is
+ * cut off, or hangs through an election. Any hang can cost a reply, because the client times out.
  */
 export class OwnReceipts {
   readonly covered: readonly CoveredPops[];
@@ -139,6 +143,7 @@ export class OwnReceipts {
     for (const { receipt } of steps) {
       if (receipt === undefined) continue;
       receipt.cover = this.#cover;
+      (receipt as OwnReceipt).term = this.#term;
       hasReceipts = true;
     }
     if (mayConfirm && this.#delivered.length > 0) return this.#takeDelivered();
@@ -167,6 +172,10 @@ export class OwnReceipts {
     this.#cancelTimer?.();
   }
 
+  get #term(): number {
+    return this.#components.consensus()?.raft.core.term ?? 0;
+  }
+
   #proceed(): void {
     if (this.#held.size === 0) this.#finished?.resolve();
     if (this.#delivered.length === 0 || this.#isStopped) return;
@@ -188,8 +197,9 @@ export class OwnReceipts {
     const { isCutOff } = this.#components.availability;
     const hungAt = this.#stalls.hungAt();
     const receipts = this.#delivered.splice(0, CONFIRMED_AT_ONCE).filter((receipt) => {
-      const { place, awaitsClient, sentAt } = receipt;
-      const isInDoubt = awaitsClient && sentAt !== undefined && (isCutOff || sentAt < hungAt);
+      const { place, awaitsClient, needsReply, sentAt, term } = receipt;
+      if (!awaitsClient || sentAt === undefined) return true;
+      const isInDoubt = isCutOff || (sentAt < hungAt && (needsReply || term !== this.#term));
       if (isInDoubt) this.#held.delete(place);
       return !isInDoubt;
     });

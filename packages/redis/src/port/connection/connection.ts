@@ -296,6 +296,7 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
     const { totals } = this.client.port;
     totals.reads++;
     totals.receivedBytes += chunk.length;
+    this.client.deliveries?.heard();
     this.#reader.push(chunk);
     this.#advance();
   }
@@ -419,13 +420,14 @@ export class Connection implements HostedConnection, Link, PipelineOwner {
       return;
     }
     this.#pipeline.close();
-    this.client.deliveries?.close();
+    this.#output.close();
+    this.client.endDeliveries();
     this.client.reset();
     this.memory.close();
   }
 
   /**
-   * Writes the replies that the pipeline has. Popped elements are put back if the client has left.
+   * Writes the replies that the pipeline has. If the client has left, its last pops are undone.
    */
   #reply(): void {
     const { client } = this;

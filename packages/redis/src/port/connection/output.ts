@@ -91,12 +91,25 @@ export class Output {
     return this.#socket.writableLength === 0 ? 0 : this.#writes;
   }
 
-  /** Calls `sent` when the operating system has accepted all writes so far. It may never do so. */
-  whenSent(sent: () => void): void {
+  /**
+   * Calls `sent` when the operating system has accepted all writes so far, except for their last
+   * `laterBytes`. It may never do so.
+   */
+  whenSent(sent: () => void, laterBytes = 0): void {
     if (!this.#socket.writable) return;
     this.#awaiting ??= [];
-    this.#awaiting.push({ end: this.#writtenBytes + this.#delayedBytes, sent });
+    this.#awaiting.push({ end: this.#writtenBytes + this.#delayedBytes - laterBytes, sent });
     this.#reportSent();
+  }
+
+  /**
+   * To be called when the socket has closed. It does not tell how much of an unfinished write it
+   * has sent, so only the last byte is certain to be missing. All before it counts as sent.
+   */
+  close(): void {
+    for (const { end, sent } of this.#awaiting?.splice(0) ?? []) {
+      if (end < this.#writtenBytes) sent();
+    }
   }
 
   #reportSent(): void {

@@ -1,13 +1,13 @@
 import { DleError } from '@dle/common';
 import { assert } from '@dle/common/internal';
 import type { QueuedCall, ReplyRest, Step } from '../../backend.js';
-import { isPop } from '../../commands/give-back.js';
 import { hasBlocked, isReadOnly } from '../../commands/run-step.js';
 import { errorReply } from '../../protocol/errors.js';
 import { thresholds } from '../../thresholds.js';
 import { failure, isStep, Message } from '../answers.js';
 import type { CallListener, PortClient } from '../client.js';
 import { BEHIND_DROPPED, isDropped } from '../dropped.js';
+import { hasPopped } from '../keys/pop-order.js';
 import type { Tally } from './tally.js';
 
 /** A reply of this size needs no check of the memory. */
@@ -125,6 +125,8 @@ export class Pipeline implements CallListener<Burst> {
   #blocked: Step | undefined;
   /** The first dropped step of a call, until the messages in front of it are sent. */
   #dropped: Step | undefined;
+  /** The `popNumber` of the last pop that has run. */
+  #popNumber = 0;
 
   constructor(client: PortClient, tally: Tally, owner: PipelineOwner) {
     this.#client = client;
@@ -263,7 +265,11 @@ export class Pipeline implements CallListener<Burst> {
       const reply = replies[next++]!;
       size += reply.length;
       const fits =
-        reply.length <= SMALL_REPLY_BYTES || rest !== undefined || this.#owner.hasRoomFor(size);
+        reply.length <= SMALL_REPLY_BYTES ||
+        rest !== undefined ||
+        this.#owner.hasRoomFor(size) ||
+        // The elements of a pop that cannot be undone exist only in this reply.
+        (hasPopped(source as Step) && !this.#client.popOrder.isLast(source as Step));
       burst.replies[at] = fits ? reply : this.#inPlaceOfReply(source as Step, reply);
       if (fits && reply.length > SMALL_REPLY_BYTES) kept += reply.length;
     }
@@ -337,13 +343,14 @@ export class Pipeline implements CallListener<Burst> {
     return replies[written] ?? PENDING;
   }
 
-  /** Returns the pops that have run, and whose replies are not written. */
+  /** Returns the pops that have run, whose replies are not written, and that can be undone. */
   unsentPops(): { readonly steps: Step[]; readonly replies: Uint8Array[] } {
     const pops = { steps: [] as Step[], replies: [] as Uint8Array[] };
     for (const { sources, replies, written, passed } of this.#bursts) {
       for (let at = written; at < passed; at++) {
         const source = sources[at];
         if (source === undefined || !isStep(source) || !hasPopped(source)) continue;
+        if (!this.#client.popOrder.mayUndo(source)) continue;
         pops.steps.push(source);
         pops.replies.push(replies[at]!);
       }
@@ -388,6 +395,7 @@ export class Pipeline implements CallListener<Burst> {
         if (hasMessages && source instanceof Message) this.#publish(burst, burst.passed, source);
         else if (source !== undefined) {
           if (left-- === 0) return;
+          this.#popNumber = (source as Step).popNumber ?? this.#popNumber;
           if (source === this.#dropped) [this.isBroken, this.#dropped] = [true, undefined];
         }
       }
@@ -401,6 +409,7 @@ export class Pipeline implements CallListener<Burst> {
       this.#arrive(burst, false);
     };
     const refusal = this.isBroken ? BEHIND_DROPPED : burst.refusal;
+    if (refusal === undefined) this.#client.popOrder.keep({ popNumber: this.#popNumber });
     const sent = refusal === undefined ? message.send() : Promise.resolve(refusal);
     sent.then(end, (error) => end(failure(error)));
   }
@@ -423,10 +432,6 @@ export class Pipeline implements CallListener<Burst> {
     this.#awaited--;
     if (--burst.awaited === 0) this.#owner.answered(isStuck);
   }
-}
-
-function hasPopped(step: Step): boolean {
-  return isPop(step) || step.receipt?.isWritten === true;
 }
 
 /** Appends an item. Most bursts have one command, for which `push` would allocate room for 17. */

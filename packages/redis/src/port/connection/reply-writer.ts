@@ -70,11 +70,25 @@ export class ReplyWriter {
   }
 
   #follow(replies: readonly Uint8Array[]): void {
+    let laterBytes = 0;
+    if (this.#output.unsentBytes() === 0) {
+      this.#whenSent(replies, laterBytes);
+      return;
+    }
+    // A client can have the reply of a pop long before the replies behind it are sent.
+    for (const { length } of replies) laterBytes += length;
+    for (const reply of replies) {
+      laterBytes -= reply.length;
+      if (this.#client.deliveries!.awaits(reply)) this.#whenSent([reply], laterBytes);
+    }
+  }
+
+  #whenSent(replies: readonly Uint8Array[], laterBytes: number): void {
     const client = this.#client;
     this.#output.whenSent(() => {
       client.deliveries!.sent(replies);
       if (client.isLeaving) client.deliveries!.confirm();
-    });
+    }, laterBytes);
   }
 
   /** To be called before the `write` whose last reply goes on with `rest`. */

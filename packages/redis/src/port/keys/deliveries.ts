@@ -1,8 +1,10 @@
 import type { Clock } from '@dle/common';
-import type { Backend, Receipt, Step } from '../../backend.js';
+import type { Backend, Step } from '../../backend.js';
+import { isPop } from '../../commands/give-back.js';
 import { isError, isNull } from '../../protocol/replies.js';
 import { countKey, countPop } from './covered-pops.js';
 import { needsAnotherCommand } from './job-libraries.js';
+import type { PopOrder } from './pop-order.js';
 
 /** A client that sends no further step has its reply after this time, in milliseconds. */
 const ARRIVAL_MS = 100;
@@ -25,31 +27,34 @@ type Receipts = NonNullable<Backend['receipts']>;
  *
  * The operating system also accepts a reply for a client that has left, if the node has not read
  * the end of the connection yet. So after a stall of the node, the next reply needs a probe. After
- * a hang, a client that is still connected may have stopped reading, as Celery does when one of its
- * other connections has failed. If it then leaves without another step, the reply is not delivered.
+ * a hang, a worker that is still connected may have stopped reading, as Celery does when one of its
+ * other connections has failed. It runs no job without another command (`needsReply`), so it does
+ * not have the job if it leaves without one.
  */
 export class Deliveries {
   readonly #receipts: Receipts;
   readonly #clock: Clock;
-  /** The receipts of the replies that the operating system has not accepted. */
-  readonly #unsent = new Map<Uint8Array, Receipt>();
-  readonly #sent: Receipt[] = [];
+  readonly #order: PopOrder;
+  /** The pops whose replies the operating system has not accepted, also those without a receipt. */
+  readonly #unsent = new Map<Uint8Array, Step>();
+  readonly #sent: Step[] = [];
   #cancelTimer: (() => void) | undefined;
   /** The time of the last evidence that the client was there. */
   #seenAt: number;
   #isInDoubt = false;
 
-  constructor(receipts: Receipts, clock: Clock, openedAt: number) {
+  constructor(receipts: Receipts, clock: Clock, order: PopOrder, openedAt: number) {
     this.#seenAt = openedAt - BACKLOG_MS;
     this.#receipts = receipts;
     this.#clock = clock;
+    this.#order = order;
   }
 
   /** To be called for each key from which a script or transaction with a receipt has popped. */
-  noted(step: Step, key: Uint8Array): void {
+  noted({ receipt }: Step, key: Uint8Array): void {
     const { covered = [] } = this.#receipts;
-    step.receipt!.isWritten = true;
-    if (countKey(covered, key)) step.receipt!.awaitsClient = true;
+    receipt!.isWritten = true;
+    if (countKey(covered, key)) receipt!.awaitsClient = receipt!.needsReply = true;
   }
 
   /** To be called when a call has ended, with the very replies that will be written. */
@@ -57,17 +62,20 @@ export class Deliveries {
     for (let at = 0; at < steps.length; at++) {
       const step = steps[at]!;
       const { receipt } = step;
-      if (receipt === undefined) continue;
       const reply = replies[at];
+      if (receipt === undefined) {
+        if (isPop(step) && this.#hasElements(reply)) this.#unsent.set(reply, step);
+        continue;
+      }
       const mayHaveRecord = receipt.cover && (!receipt.isConditional || receipt.isWritten);
       if (!mayHaveRecord || !this.#hasElements(reply)) {
         this.#receipts.close(receipt, false);
         continue;
       }
-      this.#unsent.set(reply, receipt);
+      this.#unsent.set(reply, step);
       if (receipt.isConditional) continue;
       const { covered = [] } = this.#receipts;
-      receipt.awaitsClient =
+      receipt.awaitsClient = receipt.needsReply =
         countPop(covered, step, reply) || needsAnotherCommand(step.commands[0]!);
     }
   }
@@ -80,12 +88,17 @@ export class Deliveries {
 
   /** To be called when `reply` will be written as a part of `whole`. */
   replace(reply: Uint8Array, whole: Uint8Array): void {
-    const receipt = this.#take(reply);
-    if (receipt !== undefined) this.#unsent.set(whole, receipt);
+    const pop = this.#take(reply);
+    if (pop !== undefined) this.#unsent.set(whole, pop);
   }
 
   get isAwaiting(): boolean {
     return this.#unsent.size > 0;
+  }
+
+  /** Whether this is the reply of a pop, and is not sent. */
+  awaits(reply: Uint8Array): boolean {
+    return this.#unsent.has(reply);
   }
 
   /**
@@ -96,33 +109,42 @@ export class Deliveries {
     const stalledAt = this.#receipts.stalledAt?.() ?? Number.NEGATIVE_INFINITY;
     const now = this.#clock.now();
     let hasPops = false;
+    let needsReply = false;
     for (const reply of replies) {
-      const receipt = this.#unsent.get(reply);
+      const receipt = this.#unsent.get(reply)?.receipt;
       if (receipt === undefined) continue;
       receipt.sentAt = now;
       hasPops = true;
+      needsReply ||= receipt.needsReply === true;
     }
     if (!hasPops || stalledAt <= this.#seenAt) return false;
     const hungAt = this.#receipts.hungAt?.() ?? Number.NEGATIVE_INFINITY;
-    this.#isInDoubt = hungAt > this.#seenAt && now - hungAt < DOUBT_MS;
+    this.#isInDoubt = needsReply && hungAt > this.#seenAt && now - hungAt < DOUBT_MS;
     this.#seenAt = now;
     return true;
   }
 
-  /** To be called when the operating system has accepted these replies. */
+  /** To be called when the operating system has accepted these replies, or may have. */
   sent(replies: readonly Uint8Array[]): void {
     for (const reply of replies) {
-      const receipt = this.#take(reply);
-      if (receipt === undefined) continue;
-      if (!receipt.awaitsClient && !this.#isInDoubt) {
-        this.#receipts.close(receipt, true);
+      const pop = this.#take(reply);
+      if (pop === undefined) continue;
+      if (!pop.receipt?.awaitsClient) {
+        // The pops in front of this one could only go back from the middle of the pipeline.
+        this.#order.keep(pop);
+        this.#close(pop, true);
         continue;
       }
-      this.#sent.push(receipt);
+      this.#sent.push(pop);
       const waitMs = this.#isInDoubt ? DOUBT_MS : ARRIVAL_MS;
       this.#cancelTimer ??= this.#clock.setTimer(() => this.confirm(), waitMs);
     }
     this.#receipts.announce?.();
+  }
+
+  /** To be called when the client sends anything. Even a `QUIT` shows that it has not given up. */
+  heard(): void {
+    if (this.#isInDoubt) this.confirm();
   }
 
   /** Counts all replies that are sent as delivered. */
@@ -130,17 +152,27 @@ export class Deliveries {
     this.#settle(true);
   }
 
-  /** To be called when the connection has ended. */
-  close(): void {
-    this.abandon(this.#unsent.keys());
+  /** To be called when the connection has ended. Returns the pops that have to be put back. */
+  close(): { readonly steps: Step[]; readonly replies: Uint8Array[] } {
     if (this.#isInDoubt) this.#settle(false);
+    const pops = { steps: [] as Step[], replies: [] as Uint8Array[] };
+    for (const [reply, pop] of this.#unsent) {
+      const mayUndo = this.#order.mayUndo(pop);
+      this.#close(pop, !mayUndo);
+      if (!mayUndo) continue;
+      pops.steps.push(pop);
+      pops.replies.push(reply);
+    }
+    this.#unsent.clear();
+    this.#receipts.announce?.();
+    return pops;
   }
 
   /** Gives up replies that will not be sent. */
   abandon(replies: Iterable<Uint8Array>): void {
     for (const reply of replies) {
-      const receipt = this.#take(reply);
-      if (receipt !== undefined) this.#receipts.close(receipt, false);
+      const pop = this.#take(reply);
+      if (pop !== undefined) this.#close(pop, false);
     }
   }
 
@@ -149,13 +181,21 @@ export class Deliveries {
     this.#cancelTimer?.();
     this.#cancelTimer = undefined;
     this.#isInDoubt = false;
-    for (const receipt of this.#sent.splice(0)) this.#receipts.close(receipt, isDelivered);
+    for (const pop of this.#sent.splice(0))
+      this.#close(pop, isDelivered || !this.#order.mayUndo(pop));
     this.#receipts.announce?.();
   }
 
-  #take(reply: Uint8Array): Receipt | undefined {
-    const receipt = this.#unsent.get(reply);
+  #close(pop: Step, isDelivered: boolean): void {
+    const { receipt } = pop;
+    if (receipt === undefined) return;
+    if (!this.#order.mayUndo(pop)) receipt.sentAt = undefined;
+    this.#receipts.close(receipt, isDelivered);
+  }
+
+  #take(reply: Uint8Array): Step | undefined {
+    const pop = this.#unsent.get(reply);
     this.#unsent.delete(reply);
-    return receipt;
+    return pop;
   }
 }
