@@ -2,7 +2,7 @@ import { ByteReader } from './byte-reader.js';
 import { ByteWriter } from './byte-writer.js';
 import { badAnswer, badRequest, FieldReader } from './field-reader.js';
 import { type Envelope, type Forwardable, type LeaderHint, readHint } from './message.js';
-import { readKey } from './payload.js';
+import { checkValueLength, readKey } from './payload.js';
 import { readCall, type SessionCall, writeCall } from './transactions.js';
 
 /** Maximum length of the name of a lock's holder, in bytes. */
@@ -51,6 +51,7 @@ export function keepAliveRequest(session: Uint8Array, ifBusy = false): Envelope 
 }
 
 export function lockRequest({ call, key, value, holder }: LockCall): Envelope {
+  if (value !== undefined) checkValueLength(value.length);
   const writer = new ByteWriter();
   writeCall(writer, call);
   writer.key(key);

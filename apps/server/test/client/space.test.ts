@@ -182,3 +182,16 @@ it('its locks are shared with the client', async () => {
   expect(await jobs.get('leader')).toEqual({ state: 'new', by: 'me' });
   expect(await jobs.withLock('8', async ({ token }) => token)).toBeGreaterThan(leader.token);
 });
+
+it('a transaction that no request can hold names its limit, and fails alone', async () => {
+  const { client } = cluster;
+  const value = new Uint8Array(6e6);
+  const puts = ['a', 'b', 'c'].map((put) => ({ put, value }));
+  const small = client.increment('beside a large one');
+  const limit = { code: 'DLE_LIMIT', message: expect.stringContaining('12 MiB') };
+  await expect(client.txn({ do: puts })).rejects.toMatchObject(limit);
+  await expect(client.txn({ do: puts.slice(1), else: puts.slice(2) })).rejects.toMatchObject(limit);
+  expect((await small).value).toBe(1);
+  const tooLarge = { code: 'DLE_VALUE_TOO_LARGE' };
+  await expect(client.campaign('a', new Uint8Array(2e7))).rejects.toMatchObject(tooLarge);
+});

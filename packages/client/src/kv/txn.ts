@@ -1,7 +1,7 @@
 import { DleError } from '@dle/common';
-import { bytesOf } from '@dle/common/internal';
+import { bytesOf, isBytes } from '@dle/common/internal';
 import { type Condition, type FoundEntry, newPut, type Operation } from '@dle/protocol';
-import { checkValueLength } from '@dle/protocol/internal';
+import { checkValueLength, MAX_CALL_BYTES, MAX_CALL_KEYS } from '@dle/protocol/internal';
 import { type Bytes, keyOf } from '../base/bytes.js';
 import { checkGuarded } from '../base/guards.js';
 import { guardedBoundsOf, type KeyRange } from '../base/key-range.js';
@@ -101,6 +101,50 @@ const OPERATIONS = {
   append: { append: true, value: true, ttlMs: true, session: true },
   move: { move: true, to: true },
 } as const;
+
+/**
+ * The size of the tests and both lists together. The rest of the 16 MiB of a request is for the
+ * transactions that share it.
+ */
+const MAX_TXN_BYTES: number = 16 * 1024 * 1024 - 64 * 1024;
+/** A test or operation takes at most this many bytes in a request, besides its keys and value. */
+const PART_BYTES = 32;
+
+/**
+ * Refuses a transaction that is too large, before it can fail the others in its request.
+ *
+ * @throws DleError `DLE_LIMIT`
+ */
+export function checkSize(
+  conditions: readonly Condition[],
+  whenMet: readonly Operation[],
+  otherwise: readonly Operation[],
+): void {
+  const [met, other] = [sizeOf(whenMet), sizeOf(otherwise)];
+  const parts = conditions.length + whenMet.length + otherwise.length;
+  const bytes = sizeOf(conditions) + met + other + parts * PART_BYTES;
+  if (bytes <= MAX_TXN_BYTES) return;
+  const changed = Math.max(met, other);
+  const limit = `one call can change at most ${MAX_CALL_KEYS} keys and ${MAX_CALL_BYTES} bytes (12 MiB)`;
+  const message =
+    changed > MAX_CALL_BYTES
+      ? `txn: its operations have ${changed} bytes, but ${limit}`
+      : `txn: if, do and else have ${bytes} bytes together, but can have ${MAX_TXN_BYTES}, and ${limit}`;
+  throw new DleError('DLE_LIMIT', `${message}: split it`);
+}
+
+/** Returns the size of the keys, bounds and values in `parts`. */
+function sizeOf(parts: readonly object[]): number {
+  let bytes = 0;
+  for (const part of parts) {
+    for (const name in part) {
+      const field: unknown = part[name as keyof object];
+      if (isBytes(field) || typeof field === 'string') bytes += name === 'type' ? 0 : field.length;
+      else if (name === 'range') bytes += sizeOf([field as object]);
+    }
+  }
+  return bytes;
+}
 
 /** @throws DleError `DLE_INVALID_ARGUMENT`, `DLE_KEY_TOO_LARGE` */
 export function conditionOf(test: Test): Condition {

@@ -27,6 +27,7 @@ import {
 import type { Calls } from '../transport/calls.js';
 import { type DeleteProgress, deleteInParts, type PartsOptions } from './range-deletes.js';
 import {
+  checkSize,
   conditionOf,
   incrementOf,
   operationOf,
@@ -259,6 +260,7 @@ export class Writes {
       whenMet: whenMet.map((operation) => operationOf(operation, usual)),
       otherwise: otherwise.map((operation) => operationOf(operation, usual)),
     };
+    checkSize(conditions, content.whenMet, content.otherwise);
     checkChangedOnce(content.whenMet);
     checkChangedOnce(content.otherwise);
     const operations = [...whenMet, ...otherwise];
