@@ -49,6 +49,7 @@ export type { DeleteProgress } from './kv/range-deletes.js';
 export type { DumpedPair, RangeOptions } from './kv/ranges.js';
 export type { Entry } from './kv/reads.js';
 export type { SpaceRange, SpaceTxnResult } from './kv/space-conversion.js';
+export type { OperationIn, TestIn } from './kv/space-txn.js';
 export type { QueueOperation, Test, Txn, TxnOperation, TxnResult } from './kv/txn.js';
 export type { UpdateOptions } from './kv/updates.js';
 export type {

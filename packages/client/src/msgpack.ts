@@ -1,5 +1,5 @@
 import type { Codec } from '@dle/common';
-import { msgpackCodec } from '@dle/common/internal';
+import { msgpackCodec, refuseSchema } from '@dle/common/internal';
 import { Packr } from 'msgpackr';
 
 let shared: Codec<unknown> | undefined;
@@ -14,7 +14,9 @@ let shared: Codec<unknown> | undefined;
  *
  * All calls return the same object, so that live maps can share their content.
  */
-export function msgpack<Value = unknown>(): Codec<Value> {
+export function msgpack<Value = unknown>(): Codec<Value>;
+export function msgpack(schema?: unknown): Codec<unknown> {
+  refuseSchema('msgpack', schema);
   shared ??= msgpackCodec(Packr);
-  return shared as Codec<Value>;
+  return shared;
 }

@@ -120,7 +120,7 @@ export class Space<Value> {
 
   /** Resolves with the number of keys in a range. Default: all keys of this namespace. */
   async count(range: SpaceRange = {}, options?: CountOptions): Promise<number> {
-    return this.#client.count(this.#conversion.rangeOf(range), options);
+    return this.#client.count(this.#conversion.rangeOf(range, 'count'), options);
   }
 
   /** Returns the entries of a range in key order. With `keysOnly`, `value` is `undefined`. */
@@ -136,10 +136,18 @@ export class Space<Value> {
     range: SpaceRange = {},
     options?: RangeOptions,
   ): AsyncGenerator<SpaceKeyEntry<Value | undefined>, void, undefined> {
-    return mapped(this.#client.range(this.#conversion.rangeOf(range), options), (entry) => {
-      const key = this.#records.relative(entry.key);
-      return { key, value: this.#valueOf(key, entry), revision: entry.revision, asOf: entry.asOf };
-    });
+    return mapped(
+      this.#client.range(this.#conversion.rangeOf(range, 'range'), options),
+      (entry) => {
+        const key = this.#records.relative(entry.key);
+        return {
+          key,
+          value: this.#valueOf(key, entry),
+          revision: entry.revision,
+          asOf: entry.asOf,
+        };
+      },
+    );
   }
 
   /** Returns the changes of a range. */
@@ -152,7 +160,7 @@ export class Space<Value> {
     if (onError !== undefined) checkListener(onError, 'watch: onError');
     const report = onError && inThisContext(onError);
     const plain = { after, initial, until, ...(signal !== undefined && { signal }) };
-    const events = this.#client.watch(this.#conversion.rangeOf(range), plain);
+    const events = this.#client.watch(this.#conversion.rangeOf(range, 'watch'), plain);
     return mapped(events, (event) => this.#eventOf(event, report));
   }
 

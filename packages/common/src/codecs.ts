@@ -41,8 +41,19 @@ const JSON_CODEC: Codec<unknown> = {
  * a `Date`, an object of a class, or `NaN`. The codec does not check that a value has the type
  * `Value`. All calls return the same object, so that live maps can share their content.
  */
-export function json<Value = unknown>(): Codec<Value> {
-  return JSON_CODEC as Codec<Value>;
+export function json<Value = unknown>(): Codec<Value>;
+export function json(schema?: unknown): Codec<unknown> {
+  refuseSchema('json', schema);
+  return JSON_CODEC;
+}
+
+/** An ignored schema would look as if it validated the values. @throws DleError */
+export function refuseSchema(codec: string, schema: unknown): void {
+  if (schema === undefined) return;
+  const message =
+    `${codec}() takes no argument, and validates no value: ` +
+    'for a schema, write a codec { encode, decode } that calls it';
+  throw new DleError('DLE_INVALID_ARGUMENT', message);
 }
 
 function textOf(value: Uint8Array): string {

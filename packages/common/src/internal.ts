@@ -24,6 +24,7 @@ export {
   timeOfDayOn,
 } from './clock.js';
 export { closest } from './closest.js';
+export { refuseSchema } from './codecs.js';
 export { crc32Between, useFasterCrc32 } from './crc32.js';
 export { assert, isError } from './errors.js';
 export { FaultLog } from './fault-log.js';

@@ -8,6 +8,8 @@ const MAX_DEPTH = 500;
 /** What cannot be stored, and the fields that lead to it, from the innermost on. */
 interface Refusal {
   readonly what: string;
+  /** Whether MessagePack could hold it. */
+  readonly isPacked: boolean;
   readonly fields: (string | number)[];
 }
 
@@ -23,7 +25,8 @@ export function checkStorable(value: unknown, format: Format): void {
   if (found === undefined) return;
   const { what, fields } = found;
   const where = fields.length === 0 ? '' : ` in the field "${fields.reverse().join('.')}"`;
-  const advice = 'convert it to plain data, or use a codec of your own';
+  const codec = found.isPacked ? 'the codec msgpack()' : 'a codec of your own';
+  const advice = `convert it to plain data, or use ${codec}`;
   throw new TypeError(`${format} cannot hold ${what}${where}: ${advice}`);
 }
 
@@ -37,7 +40,7 @@ function check(
     return isJson || value.isWellFormed() ? undefined : refusal('half a surrogate pair');
   }
   if (typeof value === 'number') {
-    return !isJson || Number.isFinite(value) ? undefined : refusal(`the number ${value}`);
+    return !isJson || Number.isFinite(value) ? undefined : refusal(`the number ${value}`, true);
   }
   if (typeof value === 'object') {
     return value === null ? undefined : checkObject(value, isJson, depth + 1, deep);
@@ -93,14 +96,15 @@ function checkSymbols(value: object, symbols: readonly symbol[]): Refusal | unde
   return key && refusal(`the key ${String(key)}`);
 }
 
-function refusal(what: string): Refusal {
-  return { what, fields: [] };
+function refusal(what: string, isPacked = false): Refusal {
+  return { what, isPacked, fields: [] };
 }
 
 function refusalOf(value: object): Refusal {
   const isInvalid = value instanceof Date && Number.isNaN(value.getTime());
   return refusal(
     `the ${isInvalid ? 'invalid Date' : value.constructor?.name || 'object of a class'}`,
+    isPacked(value),
   );
 }
 

@@ -88,3 +88,7 @@ it.each(['JSON', 'MessagePack'] as const)('the check for %s does not limit the d
   for (let depth = 0; depth < 50_000; depth++) value = [value];
   expect(() => checkStorable(value, format)).toThrow('cannot hold the symbol');
 });
+
+it('json() refuses a schema, which it would ignore', () => {
+  expect(() => Reflect.apply(json, undefined, [{ parse: String }])).toThrow('takes no argument');
+});

@@ -3,6 +3,7 @@ import { DleError } from '@dle/common';
 import { bytesOf } from '@dle/common/internal';
 import type { BatchOperation, BytesLike, Snapshot } from '@dle/storage';
 import * as level from 'abstract-level';
+import { namesNodes } from '../open/place.js';
 import type { Backend, CallOptions, Opening } from './backend.js';
 import { ClusterBackend } from './cluster-backend.js';
 import { levelError, rethrow } from './errors.js';
@@ -125,7 +126,8 @@ export class DleLevel extends level.AbstractLevel<BytesLike> {
 }
 
 function backendOf(place: string | Client, prefix: unknown, sync: unknown): Backend {
-  if (typeof place === 'string' && place !== '') return new StoreBackend(place, sync !== false);
+  const isPath = typeof place === 'string' && place !== '' && !namesNodes(place);
+  if (isPath) return new StoreBackend(place, sync !== false);
   // The client may come from another copy of the package, such as `@dle/client`.
   if (typeof (place as Partial<Client> | undefined)?.txn !== 'function') {
     const message = 'DleLevel takes the path of a directory, or the result of await connect(…)';

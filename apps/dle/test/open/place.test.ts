@@ -22,15 +22,24 @@ it.each([
   [new URL('dle://a:7'), ['a:7']],
 ])('%j is a cluster', (place, endpoints) => expect(parsePlace(place)).toEqual({ endpoints }));
 
-it.each(['data', './host:9001', '../a b/ü', '/var/lib/a,b'])('%j is a directory', (path) => {
-  const expected = { directory: resolve(path) };
-  const url = pathToFileURL(path);
-  expect([path, url, url.href].map(parsePlace)).toEqual([expected, expected, expected]);
-});
+it.each(['data', './host:9001', './a,b', 'data/a,b', '../a b/ü', '/var/lib/a,b'])(
+  '%j is a directory',
+  (path) => {
+    const expected = { directory: resolve(path) };
+    const url = pathToFileURL(path);
+    expect([path, url, url.href].map(parsePlace)).toEqual([expected, expected, expected]);
+  },
+);
 
 it.each([
   ['localhost:9001', 'looks like the address of a node'],
   ['a:1,b:2', 'looks like the address of a node'],
+  ['dle-1,dle-2,dle-3', 'looks like the address of a node'],
+  ['"dle-1, dle-2/"', 'looks like the address of a node'],
+  ['//dle-1;dle-2', 'looks like the address of a node'],
+  ['dle//dle-1', 'looks like the address of a node'],
+  ['10.0.0.1', 'looks like the address of a node'],
+  ['localhost', 'looks like the address of a node'],
   ['dle:a', 'looks like the address of a node'],
   ['dle://', 'is not the address of a node'],
   ['dle://a,,b', 'is not the address of a node'],

@@ -134,6 +134,15 @@ it('refuses bad ranges and options', async () => {
     client.has('a', { limit: 1 } as never),
     space.count({ lte: 5 } as never),
     space.count(null as never),
+    space.count(Promise.resolve({ prefix: 'a' }) as never),
+    ...[{ key: undefined }, { prefix: undefined, gt: 'a' }].flatMap((unset) =>
+      [client, space].flatMap((kv) => [
+        kv.count(unset as never),
+        Promise.try(() => kv.range(unset as never).next()),
+        Promise.try(() => kv.watch(unset as never).next()),
+      ]),
+    ),
+    client.locks({ prefix: undefined as never }).next(),
     client.deleteRange({ prefix: 's/', gt: undefined } as never),
     space.deleteRange({ lte: undefined } as never),
     space.deleteRange({ prefix: undefined, gt: '' } as never),

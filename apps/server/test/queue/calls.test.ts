@@ -117,6 +117,26 @@ it('a handler can refuse a retry, or name its time without using up an attempt',
   expect(onError).toHaveBeenCalledOnce();
 });
 
+it('changes that are refused do not repeat the side effects of their job', async () => {
+  const { queue, client } = application(await VirtualCluster.start(1));
+  const space = client.space('sent/', json());
+  await client.put('text', 'no number');
+  for (const job of ['date', 'counter', 'changed']) await queue.add(job);
+  const steps: string[] = [];
+  await queue.work((job, { done }) => {
+    steps.push(job);
+    const value = { at: job === 'date' ? new Date() : 1 };
+    done(job === 'counter' ? { increment: 'text' } : { space, put: job, value });
+    steps.push('accepted');
+    value.at = 2;
+  }, QUIET);
+  await drained(queue);
+  expect(steps).toEqual(['date', 'counter', 'accepted', 'changed', 'accepted']);
+  expect(await listed(queue)).toEqual(['failed date 1', 'failed counter 1']);
+  expect((await queue.list().next()).value?.error).toContain('msgpack()');
+  expect(await space.get('changed')).toEqual({ at: 1 });
+});
+
 it('an attempt fails at its time limit, whatever its handler does then', async () => {
   const { queue, client, sleep } = application(await VirtualCluster.start(1));
   await queue.add('hangs');

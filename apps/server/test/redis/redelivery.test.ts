@@ -91,7 +91,12 @@ it.each([
     ['PUBLISH dropped job', 'bcd'],
     ['LLEN jobs', 'abcd'],
   ] as const) {
-    await redis.multi().del('jobs').rpush('jobs', JOBS).sadd('codes', 'p').exec();
+    await redis
+      .multi()
+      .del('jobs')
+      .rpush('jobs', ...JOBS)
+      .sadd('codes', 'p')
+      .exec();
     const client = await RawConnection.open(1, 'INCR warm');
     const spy = interceptSteps((call, settle, run) =>
       run(call, (...outcome) => {

@@ -1,12 +1,5 @@
-import {
-  checkOptions,
-  compareBytes,
-  concatBytes,
-  DleError,
-  MAX_KEY_BYTES,
-  type OptionNames,
-} from '@dle/common';
-import { EMPTY_BYTES, prefixEnd } from '@dle/common/internal';
+import { compareBytes, concatBytes, DleError, MAX_KEY_BYTES, type OptionNames } from '@dle/common';
+import { EMPTY_BYTES, guardedCheck, prefixEnd } from '@dle/common/internal';
 import type { KeyBounds } from '@dle/protocol';
 import { type Bytes, keyOf, transientKeyOf } from './bytes.js';
 import { checkGuarded } from './guards.js';
@@ -36,6 +29,17 @@ const NAMES: OptionNames<AnyRange> = {
   lte: true,
 };
 
+/** An undefined bound is the first page. An undefined key or prefix would read everybody's keys. */
+const checkRead = guardedCheck(['key', 'prefix']);
+
+/** @throws DleError `DLE_INVALID_ARGUMENT` */
+export function checkRange(range: KeyRange, call: string): void {
+  checkRead(range as AnyRange, NAMES, call);
+  if (range !== null && typeof range === 'object') return;
+  const message = `${call}: a range must be { key }, { prefix }, { gte, lt }, or {} for all keys`;
+  throw new DleError('DLE_INVALID_ARGUMENT', message);
+}
+
 /**
  * Returns the bounds of a range that decides what a write does. Refuses a bound that is named but
  * undefined: only `{}` means all keys.
@@ -49,11 +53,7 @@ export function guardedBoundsOf(range: KeyRange, call: 'deleteRange' | 'txn'): K
 
 /** @throws DleError `DLE_INVALID_ARGUMENT` */
 export function boundsOf(range: KeyRange, call: string): KeyBounds {
-  checkOptions(range as AnyRange, NAMES, call);
-  if (range === null || typeof range !== 'object') {
-    const message = `${call}: a range must be { key }, { prefix }, { gte, lt }, or {} for all keys`;
-    throw new DleError('DLE_INVALID_ARGUMENT', message);
-  }
+  checkRange(range, call);
   const { key, prefix, gt, gte, lt, lte } = range as AnyRange;
   if (key !== undefined) {
     if ([prefix, gt, gte, lt, lte].some((other) => other !== undefined)) {

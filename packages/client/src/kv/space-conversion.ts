@@ -1,7 +1,7 @@
 import { type Codec, DleError, toBytes } from '@dle/common';
 import { pooledCopy, type TypedRecords } from '@dle/common/internal';
 import type { FoundEntry } from '@dle/protocol';
-import { guardedBoundsOf, type KeyRange } from '../base/key-range.js';
+import { checkRange, guardedBoundsOf, type KeyRange } from '../base/key-range.js';
 import type { Test, TxnOperation, TxnResult } from './txn.js';
 
 /** A `KeyRange` in a namespace. */
@@ -50,21 +50,22 @@ export class SpaceConversion<Value> {
     throw new DleError('DLE_INVALID_ARGUMENT', message);
   }
 
-  rangeOf(range: SpaceRange): KeyRange {
-    if (typeof range !== 'object' || range === null) return range;
-    const whole: Record<string, string | undefined> = { ...range };
-    if (whole.key === undefined && whole.prefix === undefined) whole.prefix = '';
+  /** @throws DleError `DLE_INVALID_ARGUMENT` */
+  rangeOf(range: SpaceRange, call: string): KeyRange {
+    // Without this check, an undefined prefix would become the whole space.
+    checkRange(range, call);
+    const given: Readonly<Record<string, string | undefined>> = range;
+    const whole: Record<string, string> = 'key' in range ? {} : { prefix: this.#records.prefix };
     for (const name of KEYS_OF_RANGE) {
-      const key = whole[name];
+      const key = given[name];
       if (key !== undefined) whole[name] = this.#records.keyOf(key);
     }
     return whole;
   }
 
   guardedRangeOf(range: SpaceRange, call: 'deleteRange' | 'txn'): KeyRange {
-    // Without this check, an undefined prefix would become the whole space.
     guardedBoundsOf(range, call);
-    return this.rangeOf(range);
+    return this.rangeOf(range, call);
   }
 
   testOf(test: SpaceTest<Value>): Test {

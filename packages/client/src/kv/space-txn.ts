@@ -26,8 +26,20 @@ type Unnamed<List extends readonly unknown[] | undefined> = NonNullable<List>[nu
   readonly space?: never;
 };
 
+/** An operation that names one of the spaces `Space`, for a list that is built step by step. */
+export type OperationIn<Space> = Named<Space> & SpaceOperation<ValueIn<Space>> & Paired<Space>;
+/** A test that names one of the spaces `Space`, for a list that is built step by step. */
+export type TestIn<Space> = Named<Space> & SpaceTest<ValueIn<Space>> & Paired<Space>;
+
+/** In a list that is no literal, `Space` is a union. A value must fit the space beside it. */
+type Paired<Space> =
+  | { readonly value?: undefined }
+  | (Space extends NamedSpace<infer Value>
+      ? { readonly space: Space; readonly value: Value }
+      : never);
+
 export type OperationsIn<Own extends readonly unknown[] | undefined, All extends Spaces> = {
-  readonly [At in keyof All]: Unnamed<Own> | (Named<All[At]> & SpaceOperation<ValueIn<All[At]>>);
+  readonly [At in keyof All]: Unnamed<Own> | OperationIn<All[At]>;
 };
 
 /** The transaction `Own`, in which each test and operation can name a `space` instead. */
@@ -38,7 +50,7 @@ export interface TxnInSpaces<
   Else extends Spaces,
 > {
   readonly if?: {
-    readonly [At in keyof If]: Unnamed<Own['if']> | (Named<If[At]> & SpaceTest<ValueIn<If[At]>>);
+    readonly [At in keyof If]: Unnamed<Own['if']> | TestIn<If[At]>;
   };
   readonly do?: OperationsIn<Own['do'], Do>;
   readonly else?: OperationsIn<Own['else'], Else>;
@@ -71,12 +83,7 @@ export function sendInSpaces(
   send: (whole: Txn) => Promise<TxnAnswer>,
 ): Promise<TxnAnswer<unknown>> {
   if (!hasSpace(txn?.if) && !hasSpace(txn?.do) && !hasSpace(txn?.else)) return send(txn);
-  const whole = mapParts(txn, (part, list) => {
-    if (!namesSpace(part)) return part;
-    const { space: _, ...own } = part;
-    const conversion = conversionOf(part, client);
-    return list === 'if' ? conversion.testOf(own as never) : conversion.operationOf(own as never);
-  });
+  const whole = withoutSpaces(client, txn);
   // The caller may change its lists while the transaction is under way.
   const [whenMet, otherwise] = [txn.do?.slice?.(), txn.else?.slice?.()];
   return send(whole).then(({ revision, succeeded, results }) => {
@@ -86,6 +93,20 @@ export function sendInSpaces(
       return conversionOf(operation, client).resultOf(operation as never, result);
     });
     return writtenWith(revision, { succeeded, results: typed });
+  });
+}
+
+/**
+ * Returns `txn` with whole keys and encoded values.
+ *
+ * @throws DleError `DLE_INVALID_ARGUMENT`
+ */
+export function withoutSpaces(client: object, txn: Txn): Txn {
+  return mapParts(txn, (part, list) => {
+    if (!namesSpace(part)) return part;
+    const { space: _, ...own } = part;
+    const conversion = conversionOf(part, client);
+    return list === 'if' ? conversion.testOf(own as never) : conversion.operationOf(own as never);
   });
 }
 

@@ -3,6 +3,7 @@ import { describeDuration } from '../base/duration.js';
 import { areJobsTraced, traceJob } from '../base/tracing.js';
 import type { OperationsIn, Spaces } from '../kv/space-txn.js';
 import type { TxnOperation } from '../kv/txn.js';
+import { fixedChanges } from './done-changes.js';
 
 /** The second argument of a job handler. */
 export interface JobRun {
@@ -20,7 +21,8 @@ export interface JobRun {
   /**
    * Adds changes to the transaction that marks the job as done. Each can name a `space`.
    *
-   * @throws DleError `DLE_CLOSED`: the attempt is over, so the changes cannot be stored
+   * @throws DleError `DLE_CLOSED`: the attempt is over, so the changes cannot be stored;
+   *   `DLE_INVALID_ARGUMENT` and others: a change is invalid, which fails the job without a retry
    */
   readonly done: <All extends Spaces = []>(
     ...changes: OperationsIn<readonly TxnOperation[], All>
@@ -55,6 +57,8 @@ const MAX_GRACE_MS = 3_000;
 
 interface AttemptComponents {
   readonly clock: Clock;
+  /** The client whose spaces the changes can name. */
+  readonly client: object;
 }
 
 /** Calls a handler once. Never rejects. */
@@ -74,7 +78,7 @@ export function runAttempt(
 }
 
 async function callHandler(
-  { clock }: AttemptComponents,
+  { clock, client }: AttemptComponents,
   { id, tries, stalls, timeoutMs, controller }: Attempt,
   handler: (run: JobRun) => unknown,
 ): Promise<AttemptOutcome> {
@@ -90,7 +94,7 @@ async function callHandler(
     },
     done: (...more) => {
       if (hasEnded || isCut()) throw lateDoneError(id, controller.signal);
-      changes.push(...(more as readonly TxnOperation[]));
+      changes.push(...fixedChanges(client, more as readonly TxnOperation[]));
     },
   };
   // A handler that has read the signal may return because of the abort, with its work half done.

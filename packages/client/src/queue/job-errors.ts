@@ -17,8 +17,13 @@ export class NoRetryError extends Error {
 
   constructor(message?: string, options?: { readonly cause?: unknown }) {
     super(message, options);
-    Object.defineProperty(this, RETRY, { value: 'never' });
+    withoutRetry(this);
   }
+}
+
+/** Marks `error`, so that it fails a job at once. */
+export function withoutRetry(error: Error): Error {
+  return Object.defineProperty(error, RETRY, { value: 'never' });
 }
 
 /** A handler throws this to run its job again after `delayMs`. That uses up no attempt. */

@@ -19,6 +19,7 @@ import type { Txn, TxnOperation } from '../kv/txn.js';
 import type { TxnAnswer } from '../kv/writes.js';
 import type { Session } from '../sessions/session.js';
 import { type JobHandler, type JobRun, runAttempt } from './attempt.js';
+import { refusalOfChanges } from './done-changes.js';
 import { afterError } from './job-changes.js';
 import { describeError, retryAskedBy } from './job-errors.js';
 import type { Queues, QueuesComponents } from './queues.js';
@@ -392,11 +393,11 @@ export class Worker<Job> implements AsyncDisposable {
   }
 
   async #attempt(epoch: WorkerEpoch, taken: Taken): Promise<Taken | undefined> {
-    const { decode, handler, keys, runtime } = this.#components;
+    const { client, decode, handler, keys, runtime } = this.#components;
     const { id, record, controller } = taken;
     const { tries = 0, stalls = 0, timeoutMs = this.#options.jobTimeoutMs } = record;
     let outcome = await runAttempt(
-      { clock: runtime.clock },
+      { clock: runtime.clock, client },
       { queue: keys.name, id, tries, stalls, timeoutMs, controller },
       (run: JobRun) => handler(decode(id, record.job), run),
     );
@@ -405,8 +406,9 @@ export class Worker<Job> implements AsyncDisposable {
         // The operation on the id comes first. If it frees the id, the handler's changes can add a
         // new job with it.
         return await this.#end(epoch, taken, [...this.#keepId(record), ...outcome.changes], true);
-      } catch (error) {
+      } catch (thrown) {
         // The cluster has refused the changes of the handler.
+        const error = refusalOfChanges(thrown);
         outcome = this.#stopping.signal.aborted ? { type: 'stopped' } : { type: 'failed', error };
       }
     }

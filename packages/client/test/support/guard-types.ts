@@ -1,8 +1,10 @@
 /** guard-types.test.ts compiles this file with the settings of a usual application. */
 import type {
   Client,
+  JobRun,
   KeyRange,
   Lock,
+  OperationIn,
   PutOptions,
   Space,
   Txn,
@@ -128,3 +130,33 @@ void users.txn({ else: [{ space, put: '17', value: { mail: 'a' } }] });
 void client.txn({ do: [{ put: '17', value: { mail: 'a' } }] });
 // @ts-expect-error
 void client.txn({ do: [{ space, deleteRange: { lte: text } }] });
+
+// So it has in a list that is built step by step.
+const fitting = [];
+fitting.push({ space: users, put: '17', value: { mail: 'a' } });
+fitting.push({ space, put: 'a', value: '17' });
+fitting.push({ space: number ? users : space, del: 'b' });
+void client.txn({ do: fitting });
+const swapped = [];
+swapped.push({ space: users, put: '17', value: '17' });
+swapped.push({ space, put: 'a', value: { mail: 'a' } });
+// @ts-expect-error
+void client.txn({ do: swapped });
+// @ts-expect-error
+void users.txn({ else: [...swapped] });
+declare const run: JobRun;
+run.done(...fitting);
+// @ts-expect-error
+run.done(...swapped);
+const tests = [
+  { space: users, key: '17', value: '17' },
+  { space, key: 'a', value: { mail: 'a' } },
+];
+// @ts-expect-error
+void client.txn({ if: tests });
+const declared: OperationIn<typeof users | typeof space>[] = [{ space, put: 'a', value: '17' }];
+// @ts-expect-error
+declared.push({ space: users, put: '17', value: '17' });
+void client.txn({ do: declared });
+void (<Value>(own: Space<Value>, value: Value) =>
+  client.txn({ do: [{ space: own, put: 'a', value }] }));

@@ -1,5 +1,17 @@
-import { checkOptions, compareBytes, concatBytes, DleError, type OptionNames } from '@dle/common';
-import { bytesOf, checkWellFormed, EMPTY_BYTES, prefixEnd } from '@dle/common/internal';
+import {
+  type checkOptions,
+  compareBytes,
+  concatBytes,
+  DleError,
+  type OptionNames,
+} from '@dle/common';
+import {
+  bytesOf,
+  checkWellFormed,
+  EMPTY_BYTES,
+  guardedCheck,
+  prefixEnd,
+} from '@dle/common/internal';
 import type { KeySpan } from '../log/key-span.js';
 import { ownBytesOf } from '../shared/bytes.js';
 import { checkSignal } from '../shared/check-signal.js';
@@ -34,6 +46,9 @@ const RANGE: OptionNames<IteratorOptions & ClearOptions> = {
   signal: true,
 };
 
+/** An undefined bound is the first page. An undefined prefix would read everybody's keys. */
+const checkRead = guardedCheck(['prefix']);
+
 /** Turns a key of a space into the whole key. Throws `DLE_INVALID_ARGUMENT`. */
 export type KeyOf = (key: string) => string;
 
@@ -59,7 +74,7 @@ export class RangeInSpace implements IteratorOptions {
 export function rangeOf(
   given: IteratorOptions,
   call: string,
-  check: typeof checkOptions = checkOptions,
+  check: typeof checkOptions = checkRead,
 ): Range {
   const isInSpace = given instanceof RangeInSpace;
   const options = isInSpace ? given.relative : given;

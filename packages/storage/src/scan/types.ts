@@ -4,8 +4,8 @@ import type { BytesLike } from '../shared/types.js';
  * A range of keys in bytewise order. A key is in it if it meets all bounds that are given.
  */
 export interface KeyRange {
-  /** Only keys with this prefix. The other bounds apply as well. */
-  readonly prefix?: BytesLike | undefined;
+  /** Only keys with this prefix. The other bounds apply as well. `undefined` is an error. */
+  readonly prefix?: BytesLike;
   /** Only keys greater than this one. */
   readonly gt?: BytesLike | undefined;
   /** Only keys greater than or equal to this one. */

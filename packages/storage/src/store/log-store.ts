@@ -258,8 +258,8 @@ export class LogStore {
    * resolves with whether they are. The conditions see all writes that were accepted before, also
    * unfinished ones. No other write comes between the check and the operations.
    */
-  async batch<Values extends readonly unknown[] | []>(
-    operations: InSpaces<BatchOperation, Values>,
+  async batch<Spaces extends readonly unknown[] | []>(
+    operations: InSpaces<BatchOperation, Spaces>,
     options: SpacesConditionalOptions<Condition>,
   ): Promise<boolean>;
   /**
@@ -267,8 +267,8 @@ export class LogStore {
    * 1,048,576 operations, and 320 MiB including 36 bytes for each. An operation or a condition with
    * the field `space` has a key and a value of that namespace. Resolves and rejects as `put` does.
    */
-  async batch<Values extends readonly unknown[] | []>(
-    operations: InSpaces<BatchOperation, Values>,
+  async batch<Spaces extends readonly unknown[] | []>(
+    operations: InSpaces<BatchOperation, Spaces>,
     options?: WriteOptions,
   ): Promise<void>;
   async batch(

@@ -17,7 +17,7 @@ import type {
 /** `Options` with keys of a namespace in place of whole keys. */
 type WithRelativeKeys<Options> = {
   readonly [Name in keyof Options]: Name extends 'prefix' | 'gt' | 'gte' | 'lt' | 'lte'
-    ? string | undefined
+    ? Exclude<Options[Name], Uint8Array>
     : Options[Name];
 };
 
@@ -33,13 +33,20 @@ export type SpaceOperation<Value> =
 
 /**
  * The operations of a batch that spans namespaces. Each is an `Own`, or names its `space` and has a
- * key and a value of that namespace. `Values` are the types of those values.
+ * key and a value of that namespace. `Spaces` are the types of those namespaces.
  */
-export type InSpaces<Own, Values extends readonly unknown[]> = {
-  readonly [At in keyof Values]:
+export type InSpaces<Own, Spaces extends readonly unknown[]> = {
+  readonly [At in keyof Spaces]:
     | (Own & { readonly space?: never })
-    | (SpaceOperation<NoInfer<Values[At]>> & { readonly space: StoreSpace<Values[At]> });
+    | ({ readonly space: Spaces[At] & AnySpace } & OperationFor<Spaces[At]>);
 };
+
+/** In a list that is no literal, `Space` is a union. A value must fit the space beside it. */
+type OperationFor<Space> =
+  | SpaceOperation<never>
+  | (Space extends StoreSpace<infer Value>
+      ? { readonly space: Space } & SpaceOperation<Value>
+      : never);
 
 /** The conditions of a batch that spans namespaces. */
 export interface SpacesConditionalOptions<Own> extends WriteOptions {
@@ -169,12 +176,12 @@ export class StoreSpace<Value> {
   }
 
   /** Applies `operations` atomically, if all conditions are met. */
-  async batch<Values extends readonly unknown[] | []>(
-    operations: InSpaces<SpaceOperation<Value>, Values>,
+  async batch<Spaces extends readonly unknown[] | []>(
+    operations: InSpaces<SpaceOperation<Value>, Spaces>,
     options: SpacesConditionalOptions<SpaceCondition<Value>>,
   ): Promise<boolean>;
-  async batch<Values extends readonly unknown[] | []>(
-    operations: InSpaces<SpaceOperation<Value>, Values>,
+  async batch<Spaces extends readonly unknown[] | []>(
+    operations: InSpaces<SpaceOperation<Value>, Spaces>,
     options?: WriteOptions,
   ): Promise<void>;
   async batch(
@@ -232,7 +239,7 @@ export class StoreSpace<Value> {
   readonly #valueOf = (pair: readonly [Uint8Array, Uint8Array]): Value =>
     this.#records.decode(pair[0], pair[1])!;
 
-  #rangeOf(options: SpaceIteratorOptions): IteratorOptions {
+  #rangeOf(options: SpaceIteratorOptions): RangeInSpace {
     return new RangeInSpace(options, this.#records.keyOf);
   }
 

@@ -162,7 +162,8 @@ describe('a prefix', () => {
     expect(await keysOf(store, { prefix: 'session/', gte: 't' })).toEqual([]);
     expect(await keysOf(store, { prefix: '' })).toEqual(KEYS);
     // For reads, an undefined bound is the same as no bound.
-    expect(await keysOf(store, { prefix: undefined, gte: 't' })).toEqual(['user/1']);
+    expect(await keysOf(store, { lt: undefined, gte: 't' })).toEqual(['user/1']);
+    expect(() => store.keys({ prefix: undefined as never })).toThrow('prefix is undefined');
     const before = store.snapshot();
     await store.clear({ prefix: 'session/' });
     expect(await keysOf(store)).toEqual(['user/1']);

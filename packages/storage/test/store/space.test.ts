@@ -102,7 +102,8 @@ it('ranges are within the space', async () => {
   expect(await users.values({ reverse: true, limit: 1 }).all()).toEqual([BEN]);
   expect(await users.keys({ gt: '1', lte: '9' }).all()).toEqual(['2']);
   expect(await users.keys({ prefix: '1' }).all()).toEqual(['1']);
-  expect(await users.keys({ prefix: undefined, lt: undefined }).all()).toEqual(['1', '2']);
+  expect(await users.keys({ lt: undefined }).all()).toEqual(['1', '2']);
+  expect(() => users.keys({ prefix: undefined as never })).toThrow('prefix is undefined');
   const snapshot = store.snapshot();
   await users.put('1', BEN);
   expect(await users.values({ snapshot }).all()).toEqual([ANNA, BEN]);
@@ -115,7 +116,7 @@ it('ranges are within the space', async () => {
 
 it('clear deletes within the space, and refuses an undefined bound', async () => {
   const refused = { code: 'DLE_INVALID_ARGUMENT' };
-  await expect(users.clear({ prefix: undefined })).rejects.toMatchObject(refused);
+  await expect(users.clear({ prefix: undefined as never })).rejects.toMatchObject(refused);
   await expect(users.clear(null as never)).rejects.toMatchObject(refused);
   expect(await users.keys().all()).toEqual(['1', '2']);
   await users.clear({ lt: '2' });
@@ -177,6 +178,15 @@ it('writes to several spaces in one batch, with the key and the codec of each', 
   // @ts-expect-error: the value must have the type of its space
   const mistyped = users.batch([{ type: 'put', space: mails, key: 'a', value: BEN }]);
   await expect(mistyped).rejects.toThrow('not a string');
+  const fitting = [];
+  fitting.push({ type: 'put' as const, space: users, key: '8', value: BEN });
+  fitting.push({ type: 'put' as const, space: mails, key: 'a', value: '8' });
+  await store.batch(fitting);
+  const swapped = [];
+  swapped.push({ type: 'put' as const, space: users, key: '8', value: '8' });
+  swapped.push({ type: 'put' as const, space: mails, key: 'a', value: BEN });
+  // @ts-expect-error: also in a list that is built step by step
+  await expect(store.batch(swapped)).rejects.toThrow('not a string');
 });
 
 it('refuses a whole batch for a space of another store, or for an unknown field', async () => {
