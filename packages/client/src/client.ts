@@ -119,13 +119,13 @@ import { type WatchEvent, Watches, type WatchOptions } from './watch/watch.js';
 
 /** A clock, random source, logger or network to use in place of the real one. */
 export interface ClientComponents {
-  readonly clock?: Clock;
-  readonly random?: Random;
-  readonly logger?: Logger;
+  readonly clock?: Clock | undefined;
+  readonly random?: Random | undefined;
+  readonly logger?: Logger | undefined;
   /** Default: TCP or TLS sockets of the operating system. */
-  readonly sockets?: Sockets;
+  readonly sockets?: Sockets | undefined;
   /** Set by `open`. @internal */
-  readonly local?: LocalNode;
+  readonly local?: LocalNode | undefined;
 }
 
 /**

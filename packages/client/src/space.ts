@@ -126,7 +126,7 @@ export class Space<Value> {
   /** Returns the entries of a range in key order. With `keysOnly`, `value` is `undefined`. */
   range(
     range?: SpaceRange,
-    options?: RangeOptions & { readonly keysOnly?: false },
+    options?: RangeOptions & { readonly keysOnly?: false | undefined },
   ): AsyncGenerator<SpaceKeyEntry<Value>, void, undefined>;
   range(
     range: SpaceRange | undefined,

@@ -62,3 +62,15 @@ export function guardedCheck(guards: readonly string[]): typeof checkOptions {
     }
   };
 }
+
+/** `Options` when each optional field has a value. */
+export type Complete<Options> = { [Name in keyof Options]-?: Exclude<Options[Name], undefined> };
+
+/** Returns `options` with the default for each option that is missing or undefined. */
+export function withDefaults<Defaults extends object, Options extends object>(
+  defaults: Defaults,
+  options: Options,
+): Defaults & Omit<Options, keyof Defaults> {
+  const given = Object.entries(options).filter(([, value]) => value !== undefined);
+  return { ...defaults, ...Object.fromEntries(given) } as never;
+}

@@ -67,9 +67,9 @@ export interface DleErrorOptions {
   /** The original error, for the log. */
   readonly cause?: unknown;
   /** Whether the same call may succeed later without any other action. Default `false`. */
-  readonly retryable?: boolean;
+  readonly retryable?: boolean | undefined;
   /** Default `none`. */
-  readonly effect?: Effect;
+  readonly effect?: Effect | undefined;
   readonly details?: ErrorDetails | undefined;
 }
 

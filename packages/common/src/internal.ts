@@ -14,7 +14,7 @@ export {
   untransferable,
   writeUint64,
 } from './bytes.js';
-export { guardedCheck } from './check-options.js';
+export { type Complete, guardedCheck, withDefaults } from './check-options.js';
 export {
   countJumps,
   countSleep,

@@ -19,14 +19,14 @@ import { ids, type LuaFunction, LuaTable, type Native, type Value } from './runt
 
 export interface LuaOptions {
   /** Further globals, or others in place of the standard ones. Their tables become read-only. */
-  readonly globals?: Readonly<Record<string, Value | Native>>;
+  readonly globals?: Readonly<Record<string, Value | Native>> | undefined;
   /** The names of the globals that each run sets with `setInput`. */
-  readonly inputs?: readonly string[];
+  readonly inputs?: readonly string[] | undefined;
   /**
    * Called with `_G` and the name when a script reads a global that does not exist. It returns a
    * value, or fails.
    */
-  readonly missingGlobal?: Native;
+  readonly missingGlobal?: Native | undefined;
 }
 
 export interface Limits {

@@ -1,3 +1,4 @@
+import type { Complete } from '@dle/common/internal';
 import type { Dice } from '@dle/common/testing';
 import type { NodeComponents, NodeOptions } from '@dle/server';
 import { drawNetworkPlan, type NetworkPlan } from '@dle/virtual';
@@ -17,7 +18,7 @@ export interface Plan {
   readonly nodes: number;
   /** Number of nodes that can be added later. */
   readonly spares: number;
-  readonly options: Required<
+  readonly options: Complete<
     Pick<NodeOptions, 'segmentSize' | 'electionTimeoutMs' | 'heartbeatIntervalMs'>
   >;
   readonly tuning: Tuning;

@@ -3,7 +3,7 @@ import { inspect, isDeepStrictEqual } from 'node:util';
 import { UsageError } from '@dle/cli-kit';
 import { readWholeText } from '@dle/cli-kit/internal';
 import { DleError } from '@dle/common';
-import { closest, variableIn, withoutQuotes } from '@dle/common/internal';
+import { type Complete, closest, variableIn, withoutQuotes } from '@dle/common/internal';
 import { formatAddress } from '@dle/net';
 import { type NameOption, type NodeOptions, resolveOptions } from '../node/options.js';
 import { type ChosenId, chooseId } from './auto-id.js';
@@ -35,7 +35,7 @@ const SHELL_SYNTAX = /^~(?=[\\/]|$)|\$[\w({]|\s#|^["']|["']$/;
 
 /** The settings of a node, merged from all sources. */
 export interface Configuration {
-  readonly settings: Settings & Required<Pick<Settings, 'id' | 'dataDir' | 'logLevel'>>;
+  readonly settings: Settings & Complete<Pick<Settings, 'id' | 'dataDir' | 'logLevel'>>;
   /** Set with `--id auto`. */
   readonly chosen: ChosenId | undefined;
   readonly sources: Readonly<Record<SettingName, Source>>;

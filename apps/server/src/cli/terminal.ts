@@ -31,8 +31,8 @@ export function greeting(
   node: {
     readonly id: number;
     readonly dataDir: string;
-    readonly peers?: readonly string[];
-    readonly join?: boolean;
+    readonly peers?: readonly string[] | undefined;
+    readonly join?: boolean | undefined;
   },
 ): string {
   const { id, dataDir, peers = [], join = false } = node;

@@ -7,6 +7,7 @@ import {
   type OptionNames,
   type Random,
 } from '@dle/common';
+import type { Complete } from '@dle/common/internal';
 import { type AdmissionOptions, parseAddress, type Sockets } from '@dle/net';
 import { isWildcard } from '@dle/net/internal';
 import { MAX_NODE_ID } from '@dle/protocol/internal';
@@ -38,11 +39,11 @@ export interface LowerLimits {
 /** Options of `createNode`: the settings of `dle-server`. */
 export interface NodeOptions {
   /** Id of this node, unique in its cluster. Default 1. */
-  readonly id?: number;
+  readonly id?: number | undefined;
   /** Address to listen on. Default 127.0.0.1. */
-  readonly host?: string;
+  readonly host?: string | undefined;
   /** Port for members and clients. 0 selects a free port. Default 9001. */
-  readonly port?: number;
+  readonly port?: number | undefined;
   /** `host:port` at which others reach this node. Default: `host` and `port`. */
   readonly advertise?: string | undefined;
   /**
@@ -50,7 +51,7 @@ export interface NodeOptions {
    * form the cluster. After that, the node uses them only to find members that have moved. Default:
    * none, which forms a cluster of one node.
    */
-  readonly peers?: readonly string[];
+  readonly peers?: readonly string[] | undefined;
   /**
    * How many nodes form the cluster, 1 to 32. Default: all that `peers` names, or three if `peers`
    * has a name that several nodes share, such as that of a load balancer. Has no effect once the
@@ -61,75 +62,75 @@ export interface NodeOptions {
    * Never form a cluster, but wait until this node is added to one (`dle member add`). Has no
    * effect once the node is in a cluster. Default false.
    */
-  readonly join?: boolean;
+  readonly join?: boolean | undefined;
   /**
    * Parent of this node's data directory `node-<id>`: a path or a `file:` URL. A relative path is
    * resolved when the node is created. Default ./data.
    */
-  readonly dataDir?: string | URL;
+  readonly dataDir?: string | URL | undefined;
   /** Size of a segment file in bytes, 4 KiB to 1 GiB. Default 64 MiB. */
-  readonly segmentSize?: number;
+  readonly segmentSize?: number | undefined;
   /**
    * Whether to compress the files that compaction and snapshots write, once the upgrade of the
    * cluster is finished. The members of a cluster may differ in it. Default true.
    */
-  readonly compression?: boolean;
+  readonly compression?: boolean | undefined;
   /**
    * How many bytes of the log are kept for members that are down. A member that needs older entries
    * receives a snapshot. Watches can resume within the same entries. Default: 32 to 256 MiB. That
    * is 1/16 of the uncompressed data, and more while a member is down, a watch is far behind or an
    * upgrade is unfinished.
    */
-  readonly logRetentionBytes?: number;
+  readonly logRetentionBytes?: number | undefined;
   /**
    * Bandwidth for all snapshots and backups of this node, in bytes per second; at least 512 KiB.
    * Default 64 MiB: half the bandwidth of a 1 Gbit/s network, and about a tenth of the main
    * thread's time on both sides.
    */
-  readonly snapshotBytesPerSecond?: number;
+  readonly snapshotBytesPerSecond?: number | undefined;
   /**
    * Shortest time without a leader before an election, 50 to 60,000 ms. Each wait is random, up to
    * twice as long. The default of 500 is ten heartbeats: longer than the pauses of a healthy
    * process and disk, and short enough to replace a leader within a second.
    */
-  readonly electionTimeoutMs?: number;
+  readonly electionTimeoutMs?: number | undefined;
   /**
    * From 0 to 100. The leadership goes to a healthy voter with the highest priority, so give a far
    * or small node a lower one. Default 50.
    */
-  readonly priority?: number;
+  readonly priority?: number | undefined;
   /**
    * Whether this node hands the leadership on when it is degraded, or when another node has a
    * higher priority or is the master of the sentinels. Default true.
    */
-  readonly automaticTransfers?: boolean;
+  readonly automaticTransfers?: boolean | undefined;
   /**
    * Whether Redis reads and reads of the level `lease` rely on the lease of the leader, and so on
    * clocks. Without it, each waits for a majority. Default true.
    */
-  readonly leaseReads?: boolean;
+  readonly leaseReads?: boolean | undefined;
   /** Time between two heartbeats of an idle leader, 5 to 10,000 ms. Default 50. */
-  readonly heartbeatIntervalMs?: number;
+  readonly heartbeatIntervalMs?: number | undefined;
   /**
    * How long a Redis command, transaction or script may run, 10 to 600,000 ms. Other clients wait
    * meanwhile. One that takes longer is stopped, and changes nothing. Default 10,000.
    */
-  readonly stepTimeoutMs?: number;
+  readonly stepTimeoutMs?: number | undefined;
   /**
    * How many keys a Redis command, transaction or script may change, 10,000 to 8,388,608. Default
    * 1,048,576.
    */
-  readonly maxStepKeys?: number;
+  readonly maxStepKeys?: number | undefined;
   /**
    * How many bytes a Redis command, transaction or script may write, 16 MiB to 1 GiB. The node
    * needs three times as much memory. Default 256 MiB.
    */
-  readonly maxStepBytes?: number;
+  readonly maxStepBytes?: number | undefined;
   /**
    * Whether connections are encrypted: `off`, `required`, or `optional`. `optional` accepts both
    * kinds while a cluster changes to TLS. Default `off`.
    */
-  readonly tls?: TlsMode;
+  readonly tls?: TlsMode | undefined;
   /** File with the certificate of this node, in PEM format. */
   readonly tlsCert?: string | undefined;
   /** File with the private key of the certificate. */
@@ -149,14 +150,14 @@ export interface NodeOptions {
    * Lets `host` and `http` be other addresses than localhost without `tls: 'required'` and a token
    * of an administrator. Default false.
    */
-  readonly insecure?: boolean;
+  readonly insecure?: boolean | undefined;
   /** Port for health and metrics over HTTP, on 127.0.0.1, or `host:port`. Default: no such port. */
   readonly http?: number | string | undefined;
   /**
    * Further host names under which browsers may open the console, such as that of a reverse proxy.
    * Default: none.
    */
-  readonly httpNames?: readonly string[];
+  readonly httpNames?: readonly string[] | undefined;
   /** Port for Redis clients, on `host`. 0 selects a free port. Default: no such port. */
   readonly redisPort?: number | undefined;
   /**
@@ -169,19 +170,19 @@ export interface NodeOptions {
    * Jedis. It adds no command. Scripts see the version of the node that runs them. Default:
    * `7.2.4`.
    */
-  readonly redisVersion?: string;
+  readonly redisVersion?: string | undefined;
   /**
    * Pops at this node from keys with these prefixes, also from sets, are undone if the node is lost
    * shortly after its reply, and not only before it. Default: none.
    */
-  readonly redisRedeliver?: readonly string[];
+  readonly redisRedeliver?: readonly string[] | undefined;
   /**
    * Pops at this node from keys with these prefixes are never undone after a crash, which can then
    * lose their elements. Default: none.
    */
-  readonly redisAtMostOnce?: readonly string[];
+  readonly redisAtMostOnce?: readonly string[] | undefined;
   /** Names of the master that `SENTINEL MASTERS` lists besides `dle`. Default: none. */
-  readonly redisMasterNames?: readonly string[];
+  readonly redisMasterNames?: readonly string[] | undefined;
 }
 
 /** A clock, random source, logger or network to use in place of the real one. */
@@ -190,27 +191,29 @@ export interface NodeComponents {
   readonly random: Random;
   readonly logger: Logger;
   /** Default: the file system of this machine. */
-  readonly vfs?: Vfs;
+  readonly vfs?: Vfs | undefined;
   /** Default: the network of this machine. */
-  readonly sockets?: Sockets;
+  readonly sockets?: Sockets | undefined;
   /** Default: a real thread, unless `sockets` is set. @internal */
   readonly startBeatThread?: StartBeatThread | undefined;
   /** The socket in a directory that `open` holds. Default: taken over from it. @internal */
   readonly directoryPort?: HeldPort | undefined;
   /** The defaults suit every deployment; simulations draw unusual values. @internal */
-  readonly tuning?: {
-    readonly store?: Omit<LogStoreOptions, 'segmentSize' | 'replicated'>;
-    readonly core?: CoreTuning;
-    /** Returns the CPU time of the process so far, in milliseconds. */
-    readonly cpuMs?: () => number;
-    readonly snapshotChunkBytes?: number;
-    /** A larger Redis step is written in pieces of this size. */
-    readonly pieceBytes?: number;
-  };
+  readonly tuning?:
+    | {
+        readonly store?: Omit<LogStoreOptions, 'segmentSize' | 'replicated'>;
+        readonly core?: CoreTuning;
+        /** Returns the CPU time of the process so far, in milliseconds. */
+        readonly cpuMs?: () => number;
+        readonly snapshotChunkBytes?: number;
+        /** A larger Redis step is written in pieces of this size. */
+        readonly pieceBytes?: number;
+      }
+    | undefined;
 }
 
 export interface ResolvedOptions
-  extends Required<
+  extends Complete<
       Omit<
         NodeOptions,
         | 'peers'

@@ -6,17 +6,17 @@ const KEY = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes'];
 
 export interface CertificateOptions {
   /** Name of the authority that signs. Default `ca`. */
-  readonly by?: string;
+  readonly by?: string | undefined;
   /** Subject alternative names. Default: localhost and 127.0.0.1. */
-  readonly names?: string;
+  readonly names?: string | undefined;
   /** Extended key usage. Default: servers and clients. Empty: no restriction. */
-  readonly purposes?: string;
+  readonly purposes?: string | undefined;
   /** Validity in days. 0 creates an expired certificate. Default 1. */
-  readonly days?: number;
+  readonly days?: number | undefined;
   /** Common name. Default: the name of the file. */
-  readonly subject?: string;
+  readonly subject?: string | undefined;
   /** Further extensions, in the format of OpenSSL. */
-  readonly extensions?: string;
+  readonly extensions?: string | undefined;
 }
 
 /**

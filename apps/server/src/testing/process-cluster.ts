@@ -13,21 +13,21 @@ import { ServerProcess } from './server-process.js';
 
 export interface ProcessClusterOptions {
   /** Default 3. */
-  readonly nodes?: number;
+  readonly nodes?: number | undefined;
   /** Default: a new temporary directory, which `destroy` deletes. */
-  readonly dataDir?: string;
+  readonly dataDir?: string | undefined;
   /** Further flags of dle-server for all nodes. */
-  readonly flags?: readonly string[];
+  readonly flags?: readonly string[] | undefined;
   /** Credentials for the clients of the cluster. */
-  readonly credentials?: Pick<ClientOptions, 'tls' | 'token'>;
+  readonly credentials?: Pick<ClientOptions, 'tls' | 'token'> | undefined;
   /** Whether the nodes serve health and metrics over HTTP. See `isReady`. */
-  readonly http?: boolean;
+  readonly http?: boolean | undefined;
   /** Whether the nodes serve Redis clients. See `redisPorts`. */
-  readonly redis?: boolean;
+  readonly redis?: boolean | undefined;
   /** Starts a proxy in front of a node. Resolves to the address at which other nodes reach it. */
-  readonly front?: (id: number, port: number) => Promise<string>;
+  readonly front?: ((id: number, port: number) => Promise<string>) | undefined;
   /** See `ServerProcessOptions`. */
-  readonly launcher?: readonly string[];
+  readonly launcher?: readonly string[] | undefined;
 }
 
 /** Delay between two checks of a condition, in milliseconds. */

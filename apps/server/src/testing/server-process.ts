@@ -17,7 +17,7 @@ export interface ServerProcessOptions {
   /** Standard output and error are appended to this file. */
   readonly logFile: string;
   /** Further flags of dle-server. */
-  readonly flags?: readonly string[];
+  readonly flags?: readonly string[] | undefined;
   /**
    * A command that is put before `node`, such as a wrapper that sets limits. It must replace itself
    * with the node's process, as `exec` does.

@@ -138,8 +138,8 @@ it('refuses bad ranges and options', async () => {
     ...[{ key: undefined }, { prefix: undefined, gt: 'a' }].flatMap((unset) =>
       [client, space].flatMap((kv) => [
         kv.count(unset as never),
-        Promise.try(() => kv.range(unset as never).next()),
-        Promise.try(() => kv.watch(unset as never).next()),
+        Promise.try(async () => kv.range(unset as never).next()),
+        Promise.try(async () => kv.watch(unset as never).next()),
       ]),
     ),
     client.locks({ prefix: undefined as never }).next(),

@@ -26,7 +26,7 @@ export interface TokenOptions {
   /** Required once clients need a token. Default: `admin`, for the first token. */
   readonly role?: string;
   /** A description for users. */
-  readonly note?: string;
+  readonly note?: string | undefined;
 }
 
 const TOKEN_OPTIONS: OptionNames<TokenOptions> = { role: true, note: true };

@@ -15,7 +15,7 @@ export interface ClientOptions {
    * How long a call may take, in milliseconds, unless the call sets `timeoutMs`. The default of
    * 10,000 is several times as long as an election.
    */
-  readonly requestTimeoutMs?: number;
+  readonly requestTimeoutMs?: number | undefined;
   /** The token of this client. Needed if the cluster requires tokens. */
   readonly token?: string | undefined;
   /**
@@ -39,28 +39,27 @@ export interface CloseOptions {
 /** The timeout and the signal that every call takes. */
 export interface CallOptions {
   /** How long the call may take, in milliseconds. Default: `requestTimeoutMs` of the client. */
-  readonly timeoutMs?: number;
-  readonly signal?: AbortSignal;
+  readonly timeoutMs?: number | undefined;
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** Options of a read. */
 export interface ReadOptions extends CallOptions {
   /** Default `linearizable`. */
-  readonly level?: ReadLevel;
+  readonly level?: ReadLevel | undefined;
 }
 
 /** Options of `dump`. */
 export interface DumpOptions extends ReadOptions {
   /** Address (`host:port`) of the node to ask. Default: any node. */
-  readonly endpoint?: string;
+  readonly endpoint?: string | undefined;
   /**
    * Called at the end if the cluster has data of Redis clients that only a backup contains. Without
    * it, such a dump fails with `DLE_WRONG_TYPE` after its last entry.
    */
-  readonly onOmitted?: (omitted: {
-    readonly collections: number;
-    readonly otherKeys: number;
-  }) => void;
+  readonly onOmitted?:
+    | ((omitted: { readonly collections: number; readonly otherKeys: number }) => void)
+    | undefined;
 }
 
 const CLIENT_OPTIONS: OptionNames<ClientOptions> = {

@@ -30,9 +30,9 @@ export interface RangeOptions extends ReadOptions {
   /** Returns at most this number of entries, the first in the chosen order. Default `Infinity`. */
   readonly limit?: number | undefined;
   /** Returns the entries from the highest key to the lowest. Default `false`. */
-  readonly reverse?: boolean;
+  readonly reverse?: boolean | undefined;
   /** Leaves out the values: `value` is `undefined`. Default `false`. */
-  readonly keysOnly?: boolean;
+  readonly keysOnly?: boolean | undefined;
   /** Leaves out Redis collections, as a dump does. Called at the end if there were any. */
   readonly onOmitted?: DumpOptions['onOmitted'] | undefined;
 }

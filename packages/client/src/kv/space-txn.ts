@@ -52,8 +52,8 @@ export interface TxnInSpaces<
   readonly if?: {
     readonly [At in keyof If]: Unnamed<Own['if']> | TestIn<If[At]>;
   };
-  readonly do?: OperationsIn<Own['do'], Do>;
-  readonly else?: OperationsIn<Own['else'], Else>;
+  readonly do?: OperationsIn<Own['do'], Do> | undefined;
+  readonly else?: OperationsIn<Own['else'], Else> | undefined;
 }
 
 /** The results of the operations that name a `space`. */

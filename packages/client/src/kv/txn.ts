@@ -48,7 +48,11 @@ export type TxnOperation<Key = Bytes, Value = Bytes, Range = KeyRange> =
   | ({ readonly put: Key; readonly value: Value } & Pick<PutOptions, 'ttlMs' | 'session'>)
   | { readonly del: Key }
   | { readonly deleteRange: Range }
-  | { readonly increment: Key; readonly by?: number; readonly ttlMs?: number }
+  | {
+      readonly increment: Key;
+      readonly by?: number | undefined;
+      readonly ttlMs?: number | undefined;
+    }
   /** Reads the state before the transaction. */
   | { readonly get: Key }
   /**
@@ -69,9 +73,9 @@ export type TxnOperation<Key = Bytes, Value = Bytes, Range = KeyRange> =
 export interface Txn<Key = Bytes, Value = Bytes, Range = KeyRange> {
   /** The tests that must all be met. Default: none. */
   readonly if?: readonly Test<Key, Value, Range>[];
-  readonly do?: readonly TxnOperation<Key, Value, Range>[];
+  readonly do?: readonly TxnOperation<Key, Value, Range>[] | undefined;
   /** The operations if a test is not met. */
-  readonly else?: readonly TxnOperation<Key, Value, Range>[];
+  readonly else?: readonly TxnOperation<Key, Value, Range>[] | undefined;
 }
 
 /**

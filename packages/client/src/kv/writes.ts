@@ -42,7 +42,7 @@ import {
 /** Options of `increment`. */
 export interface IncrementOptions extends CallOptions {
   /** Time to live of the key in milliseconds, if the increment creates it. */
-  readonly ttlMs?: number;
+  readonly ttlMs?: number | undefined;
 }
 
 /** Options of `touch`. */
@@ -57,9 +57,9 @@ export interface RangeWriteOptions extends Omit<WriteOptions, 'ifRevision'> {
    * Deletes any number of keys, if necessary in several steps. Without this option, the call
    * deletes up to 10,000 keys in one step, or none.
    */
-  readonly inParts?: boolean;
+  readonly inParts?: boolean | undefined;
   /** Called after each step. */
-  readonly onProgress?: (progress: DeleteProgress) => void;
+  readonly onProgress?: ((progress: DeleteProgress) => void) | undefined;
 }
 
 /** Options of `txn`. */
@@ -69,7 +69,7 @@ export interface TxnOptions extends CallOptions {
    * several transactions wait for the same test, a change wakes them one after the other. Default
    * 0.
    */
-  readonly waitMs?: number;
+  readonly waitMs?: number | undefined;
 }
 
 /** The result of `txn`. */

@@ -29,19 +29,19 @@ export interface QueueOptions {
    * How long the id of a job that is done stays taken, in milliseconds. Default: one day. Only for
    * jobs that were added with an id.
    */
-  readonly keepMs?: number;
+  readonly keepMs?: number | undefined;
 }
 
 /** The id, delay, priority and timeout of a job. */
 export interface JobOptions {
   /** A job with this id is added only once. Default: the cluster chooses an id. */
-  readonly id?: string;
+  readonly id?: string | undefined;
   /** The job is ready after this number of milliseconds, or about a second later. Default 0. */
-  readonly delayMs?: number;
+  readonly delayMs?: number | undefined;
   /** Jobs with a higher priority come first, 0 to 9. Default 5. */
-  readonly priority?: number;
+  readonly priority?: number | undefined;
   /** An attempt fails after this number of milliseconds. Default: the option of the worker. */
-  readonly jobTimeoutMs?: number;
+  readonly jobTimeoutMs?: number | undefined;
 }
 
 /** Options of `queue.add`. */

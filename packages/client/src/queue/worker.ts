@@ -1,5 +1,5 @@
 import { checkOptions, DleError, type DleErrorCode, isDleError, toBytes } from '@dle/common';
-import { linkSignal, timeOfDayOn } from '@dle/common/internal';
+import { type Complete, linkSignal, timeOfDayOn } from '@dle/common/internal';
 import type { FoundEntry } from '@dle/protocol';
 import {
   CURRENT_WORKER,
@@ -27,31 +27,29 @@ import type { Queues, QueuesComponents } from './queues.js';
 /** Options of `queue.work`. */
 export interface WorkOptions {
   /** How many jobs this worker runs at the same time. Default 1. */
-  readonly concurrency?: number;
+  readonly concurrency?: number | undefined;
   /** Maximum number of attempts for a job. Default 5. */
-  readonly tries?: number;
+  readonly tries?: number | undefined;
   /**
    * Backoff after the first failed attempt, in milliseconds. Each later one is four times as long,
    * up to an hour. Default 1,000.
    */
-  readonly pauseMs?: number;
+  readonly pauseMs?: number | undefined;
   /**
    * How long the cluster waits for a keep-alive from the worker before others get its jobs, 5,000
    * to 600,000 ms. Default 10,000.
    */
-  readonly ttlMs?: number;
+  readonly ttlMs?: number | undefined;
   /** An attempt fails after this time, unless its job has a limit of its own. Default: none. */
-  readonly jobTimeoutMs?: number;
+  readonly jobTimeoutMs?: number | undefined;
   /**
    * Called with each error of the handler, and if the worker has lost a job. Default: a warning of
    * the process.
    */
-  readonly onError?: (error: unknown, id: string) => unknown;
+  readonly onError?: ((error: unknown, id: string) => unknown) | undefined;
 }
 
-type Settings = Required<Omit<WorkOptions, 'jobTimeoutMs'>> & {
-  readonly jobTimeoutMs: number | undefined;
-};
+type Settings = Complete<Omit<WorkOptions, 'jobTimeoutMs'>> & Pick<WorkOptions, 'jobTimeoutMs'>;
 
 export interface WorkerComponents<Job> extends QueuesComponents {
   readonly queues: Queues;
@@ -73,7 +71,7 @@ interface WorkerEpoch {
   /** Revision of the key of the owner. */
   readonly revision: number;
   /** The conditions and the operation of the transaction that moves the next job to this worker. */
-  readonly taking: Required<Pick<Txn, 'if' | 'do'>>;
+  readonly taking: Complete<Pick<Txn, 'if' | 'do'>>;
   /**
    * Set if the cluster may have given this worker a job without the worker learning of it. The next
    * epoch gives that job back.
@@ -179,7 +177,7 @@ export class Worker<Job> implements AsyncDisposable {
    * Then aborts their signals and gives them back, so that other workers start them at once. That
    * takes at most a second more. A further call can shorten the time.
    */
-  async close(options?: { readonly timeoutMs?: number }): Promise<void> {
+  async close(options?: { readonly timeoutMs?: number | undefined }): Promise<void> {
     checkOptions(options, { timeoutMs: true }, 'close');
     const { timeoutMs = 10_000 } = options ?? {};
     if (typeof timeoutMs !== 'number' || Number.isNaN(timeoutMs)) {

@@ -22,22 +22,22 @@ import { SnapshotWriter } from './snapshot-writer.js';
  */
 export interface ReplicateOptions<Command = unknown> extends CallOptions {
   /** Converts the commands. Default: `msgpack()`. */
-  readonly codec?: Codec<Command>;
+  readonly codec?: Codec<Command> | undefined;
   /**
    * A snapshot is due after this many bytes of commands, or after as many as the last snapshot has
    * if that is more. Default: 4 MiB. With the default, a replica also takes early snapshots before
    * that, so that a faulty `snapshot` or `restore` shows during development.
    */
-  readonly snapshotAfterBytes?: number;
+  readonly snapshotAfterBytes?: number | undefined;
   /** The version of the commands that this replica submits. Default: the version of the machine. */
-  readonly submitVersion?: number;
+  readonly submitVersion?: number | undefined;
   /**
    * Receives errors after which the replica continues, such as a failed snapshot. Default: a
    * warning of the process.
    */
-  readonly onError?: (error: unknown) => unknown;
+  readonly onError?: ((error: unknown) => unknown) | undefined;
   /** Called with the new revision after commands or a restore, once `replicate` has resolved. */
-  readonly onChange?: (revision: number) => unknown;
+  readonly onChange?: ((revision: number) => unknown) | undefined;
 }
 
 const OPTIONS: OptionNames<ReplicateOptions> = {

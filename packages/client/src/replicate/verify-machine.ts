@@ -10,9 +10,9 @@ import { chunksOf } from './snapshot-parts.js';
 /** Options of `verifyMachine`. */
 export interface VerifyOptions<Command = unknown, Machine = StateMachine<Command>> {
   /** Converts the commands. Default: `msgpack()`. */
-  readonly codec?: Codec<Command>;
+  readonly codec?: Codec<Command> | undefined;
   /** Returns the state to compare. Default: the fields of the machine, and its snapshot. */
-  readonly read?: (machine: Machine) => unknown;
+  readonly read?: ((machine: Machine) => unknown) | undefined;
 }
 
 /** The `now` of the first command. Each further one comes a second later. */

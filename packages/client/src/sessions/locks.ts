@@ -32,12 +32,12 @@ export interface LockOptions extends CallOptions {
    * free. If the cluster does not answer, the call takes up to two seconds longer. Default: no
    * timeout.
    */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | undefined;
   /**
    * The session that holds the lock. The lock is released when the session ends. Default: the
    * client's own session.
    */
-  readonly session?: Session;
+  readonly session?: Session | undefined;
 }
 
 const OPTIONS: OptionNames<LockOptions> = { session: true, ...CALL_OPTIONS };

@@ -37,7 +37,7 @@ export interface SessionOptions extends CallOptions {
    * How long the session lives without a keep-alive from the client, 5,000 to 600,000 ms. Default
    * 30,000.
    */
-  readonly ttlMs?: number;
+  readonly ttlMs?: number | undefined;
 }
 
 const OPTIONS: OptionNames<SessionOptions> = { ttlMs: true, ...CALL_OPTIONS };

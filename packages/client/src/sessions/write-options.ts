@@ -25,7 +25,7 @@ export interface WriteOptions extends CallOptions {
    * Retries the request until it is answered, and takes effect once. Without this option, a lost
    * answer leads to `DLE_OUTCOME_UNKNOWN`.
    */
-  readonly exactlyOnce?: boolean;
+  readonly exactlyOnce?: boolean | undefined;
 }
 
 /** Options of `put`. */
@@ -37,9 +37,9 @@ export interface PutOptions extends WriteOptions {
    * live or the session that the key has, and `'unlimited'` removes it. Default: `'keep'` with
    * `whileHeld` and in `update`, otherwise `'unlimited'`.
    */
-  readonly ttlMs?: number | 'keep' | 'unlimited';
+  readonly ttlMs?: number | 'keep' | 'unlimited' | undefined;
   /** Deletes the key when this session ends. */
-  readonly session?: Session;
+  readonly session?: Session | undefined;
 }
 
 export const WRITE_OPTIONS: OptionNames<WriteOptions> = {

@@ -12,13 +12,13 @@ import type { LiveSource, Reader } from './live-source.js';
 /** Options of `live`. */
 export interface LiveOptions {
   /** Ends the map, as `close` does. */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
   /**
    * Is called for each value that cannot be decoded. The map leaves it out. Without a key, the map
    * cannot be brought up to date, for example because the token was revoked. It keeps its content
    * and retries. Default: a warning of the process for the first error.
    */
-  readonly onError?: (key: string | undefined, error: DleError) => unknown;
+  readonly onError?: ((key: string | undefined, error: DleError) => unknown) | undefined;
 }
 
 /** The listener of `live.onChange`. */

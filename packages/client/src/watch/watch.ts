@@ -42,13 +42,13 @@ export interface WatchOptions {
    * again. With `after`, the watch starts with the state only if the cluster has forgotten changes
    * after that revision.
    */
-  readonly initial?: boolean;
+  readonly initial?: boolean | undefined;
   /**
    * Ends the loop when it has returned all changes up to this revision. It may return some later
    * ones, too. Another watch continues after the `revision` of the last event.
    */
   readonly until?: number | undefined;
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** A put or a delete that a watch reports. */

@@ -1,6 +1,7 @@
 /** guard-types.test.ts compiles this file with the settings of a usual application. */
 import type {
   Client,
+  Codec,
   JobRun,
   KeyRange,
   Lock,
@@ -160,3 +161,11 @@ declared.push({ space: users, put: '17', value: '17' });
 void client.txn({ do: declared });
 void (<Value>(own: Space<Value>, value: Value) =>
   client.txn({ do: [{ space: own, put: 'a', value }] }));
+
+// An option that guards no write may be undefined. The types of the tests check this exactly.
+void client.put('a', 'b', { ttlMs: number, timeoutMs: number, signal: undefined });
+void client.txn({ do: [{ increment: 'a', by: number, ttlMs: number }], else: undefined });
+void space.lock('a', { timeoutMs: number, session: undefined });
+void space.range({}, { reverse: undefined, keysOnly: undefined, level: undefined });
+void client.queue('a', json(), { keepMs: number }).add({}, { id: text, delayMs: number });
+declare const json: () => Codec<unknown>;

@@ -46,13 +46,13 @@ export interface AdmissionOptions {
    * members are still accepted. Default: three quarters of the file descriptors, at most 50,000,
    * and no more than fit into the memory.
    */
-  readonly maxConnections?: number;
+  readonly maxConnections?: number | undefined;
   /**
    * Limit for the memory of all connections except members, in bytes: incomplete and unanswered
    * requests, and queued answers. Above it, large requests and answers fail with DLE_OVERLOADED,
    * and connections without progress are closed. Default 256 MiB.
    */
-  readonly maxSharedBytes?: number;
+  readonly maxSharedBytes?: number | undefined;
 }
 
 /** TCP checks a silent connection after this time, in milliseconds. */

@@ -31,12 +31,12 @@ const LARGE_ANSWER_BYTES = 1024 * 1024;
 
 export interface RequestOptions {
   /** Timeout for the response, in milliseconds. Default 30,000. */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | undefined;
   /**
    * A shorter timeout, in milliseconds. It is extended, up to `timeoutMs`, while a long frame is
    * being received: the response may be that frame, or may be after it. Default `timeoutMs`.
    */
-  readonly patienceMs?: number;
+  readonly patienceMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
   /**
    * Called with a successful response that arrives after the request has timed out or was aborted.
@@ -47,7 +47,7 @@ export interface RequestOptions {
    * Whether the request may overtake earlier ones. If the other side is in this thread, its handler
    * is then called without a frame, and may answer before `ask` returns. @internal
    */
-  readonly mayOvertake?: boolean;
+  readonly mayOvertake?: boolean | undefined;
 }
 
 const REQUEST_OPTIONS: OptionNames<RequestOptions> = {

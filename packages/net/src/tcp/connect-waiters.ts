@@ -7,8 +7,8 @@ const DEFAULT_TIMEOUT_MS = 10_000;
 
 export interface ConnectOptions {
   /** Timeout for the connection, in milliseconds. Default 10,000. */
-  readonly timeoutMs?: number;
-  readonly signal?: AbortSignal;
+  readonly timeoutMs?: number | undefined;
+  readonly signal?: AbortSignal | undefined;
 }
 
 export const CONNECT_OPTIONS: OptionNames<ConnectOptions> = { timeoutMs: true, signal: true };

@@ -7,7 +7,7 @@ import {
   type OptionNames,
   type Random,
 } from '@dle/common';
-import { FaultLog, Listeners, sleep } from '@dle/common/internal';
+import { FaultLog, Listeners, sleep, withDefaults } from '@dle/common/internal';
 import type { Rpc, RpcHandler } from '../rpc/rpc.js';
 import { type Address, formatAddress, parseAddress } from '../sockets/address.js';
 import { nodeSockets, type Sockets } from '../sockets/sockets.js';
@@ -45,17 +45,17 @@ export interface TcpClientOptions {
    * Timeout for opening the connection, and again for the welcome, for each address, in
    * milliseconds. Default 5,000.
    */
-  readonly connectTimeoutMs?: number;
+  readonly connectTimeoutMs?: number | undefined;
   /**
    * The backoff after all addresses have failed or a connection was lost. Default 50 to 2,000 ms.
    */
-  readonly backoff?: Backoff;
+  readonly backoff?: Backoff | undefined;
   /** See `TcpServerOptions`. Default 5,000. */
-  readonly keepaliveMs?: number;
+  readonly keepaliveMs?: number | undefined;
   /** See `TcpServerOptions`. Default 32 MiB. */
-  readonly maxQueuedBytes?: number;
+  readonly maxQueuedBytes?: number | undefined;
   /** See `TcpServerOptions`. Default 16 MiB. */
-  readonly maxHandlingBytes?: number;
+  readonly maxHandlingBytes?: number | undefined;
 }
 
 const OPTIONS: OptionNames<TcpClientOptions> = {
@@ -114,7 +114,7 @@ export class TcpClient {
     checkOptions(options, OPTIONS, 'new TcpClient');
     this.#components = components;
     this.#faults = components.faults ?? new FaultLog(components);
-    this.#options = { ...DEFAULTS, ...options };
+    this.#options = withDefaults(DEFAULTS, options);
     this.#waiters = new ConnectWaiters(components);
     const onError = (err: unknown): void => components.logger.error({ err }, 'a listener failed');
     this.#connected = new Listeners(onError);

@@ -1,4 +1,5 @@
 import { type Clock, checkOptions, DleError, type Logger, type OptionNames } from '@dle/common';
+import { type Complete, withDefaults } from '@dle/common/internal';
 import { Admission, type AdmissionOptions } from '../admission/admission.js';
 import type { Admitted } from '../admission/listener.js';
 import type { Address } from '../sockets/address.js';
@@ -31,21 +32,21 @@ export interface TcpServerOptions extends AdmissionOptions {
   /** 0 selects a free port. */
   readonly port: number;
   /** Timeout for the hello of a new connection, in milliseconds. Default 5,000. */
-  readonly helloTimeoutMs?: number;
+  readonly helloTimeoutMs?: number | undefined;
   /**
    * The keep-alive interval, in milliseconds. Each side sends something at least this often. A
    * connection is closed after two to three intervals of silence. Default 5,000.
    */
-  readonly keepaliveMs?: number;
+  readonly keepaliveMs?: number | undefined;
   /** Limit for the bytes that one connection has queued for sending. Default 32 MiB. */
-  readonly maxQueuedBytes?: number;
+  readonly maxQueuedBytes?: number | undefined;
   /**
    * Limit for the bytes of unanswered requests on one connection. Above it, no more requests are
    * read from it. Default 16 MiB.
    */
-  readonly maxHandlingBytes?: number;
+  readonly maxHandlingBytes?: number | undefined;
   /** How long `close` waits for requests in progress, in milliseconds. Default 5,000. */
-  readonly closeTimeoutMs?: number;
+  readonly closeTimeoutMs?: number | undefined;
 }
 
 const OPTIONS: OptionNames<TcpServerOptions> = {
@@ -75,7 +76,7 @@ export interface TcpServerStats {
 export class TcpServer {
   readonly #components: TcpServerComponents;
   readonly #admission: Admission;
-  readonly #options: Required<Omit<TcpServerOptions, keyof AdmissionOptions>>;
+  readonly #options: Complete<Omit<TcpServerOptions, keyof AdmissionOptions>>;
   readonly #connections = new Map<IncomingConnection, Admitted>();
   readonly #listening: Promise<Listening>[] = [];
   #welcomed = 0;
@@ -87,14 +88,14 @@ export class TcpServer {
     checkOptions(options, OPTIONS, 'new TcpServer');
     this.#components = components;
     this.#admission = components.admission ?? new Admission(components, options);
-    this.#options = {
+    const defaults = {
       helloTimeoutMs: 5_000,
       keepaliveMs: DEFAULT_KEEPALIVE_MS,
       maxQueuedBytes: DEFAULT_MAX_QUEUED_BYTES,
       maxHandlingBytes: DEFAULT_MAX_HANDLING_BYTES,
       closeTimeoutMs: 5_000,
-      ...options,
     };
+    this.#options = withDefaults(defaults, options);
   }
 
   /**

@@ -1,5 +1,6 @@
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
 import { type Clock, checkOptions, type OptionNames } from '@dle/common';
+import { withDefaults } from '@dle/common/internal';
 import { formatAddress, parseAddress } from '../sockets/address.js';
 import { FAULT_RULES, type FaultRules, OneWay } from './one-way.js';
 import { reset } from './reset.js';
@@ -8,9 +9,9 @@ export interface FaultProxyOptions {
   /** The address to forward to, as `host:port`. */
   readonly target: string;
   /** The address to listen on. Default `127.0.0.1`. */
-  readonly host?: string;
+  readonly host?: string | undefined;
   /** The port to listen on. Default 0, which selects a free port. */
-  readonly port?: number;
+  readonly port?: number | undefined;
   /**
    * Identifies the caller from all bytes received so far. Returns undefined if it needs more bytes.
    * With it, each caller can have its own rules. A connection is forwarded only after its caller is
@@ -56,7 +57,7 @@ export class FaultProxy {
   constructor(components: { readonly clock: Clock }, options: FaultProxyOptions) {
     checkOptions(options, OPTIONS, 'new FaultProxy');
     this.#clock = components.clock;
-    this.#options = { ...DEFAULTS, ...options };
+    this.#options = withDefaults(DEFAULTS, options);
     this.#server = createServer({ noDelay: true, allowHalfOpen: true }, (socket) => {
       const { callerOf } = this.#options;
       if (callerOf === undefined) this.#link(socket, undefined);

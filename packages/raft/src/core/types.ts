@@ -329,13 +329,13 @@ export interface CoreOptions {
    * The random part of the first timeout after a message of the leader, 10 to 100 percent of T.
    * With less, a lost leader is replaced sooner, and votes are split more often. Default 100.
    */
-  readonly failoverSpreadPercent?: number;
+  readonly failoverSpreadPercent?: number | undefined;
   /**
    * Whether a node campaigns before its timeout when that is safe: after all voters have restarted,
    * when it is the only one of three that can replace a silent leader, and as the better one of two
    * candidates that have split the vote. Default false.
    */
-  readonly eagerElections?: boolean;
+  readonly eagerElections?: boolean | undefined;
   /**
    * Whether reads may rely on a lease: those of this node, and those of all members while it leads.
    * Default true.
@@ -346,7 +346,7 @@ export interface CoreOptions {
    * node may restart with a shorter `electionTimeoutMs` if this value stays the same. Default:
    * `electionTimeoutMs`.
    */
-  readonly maxLeaseMs?: number;
+  readonly maxLeaseMs?: number | undefined;
   /**
    * The maximum difference in speed between the monotonic clocks of two members, in percent. It
    * shortens leases. 0 to 50, default 10; working clocks differ far less.

@@ -25,7 +25,7 @@ export interface RaftConfig extends CoreOptions {
    * longer. While `FollowerRotation` is on, a commit takes up to three times this much longer.
    * Default 0, which turns off both spare followers and rotation.
    */
-  readonly spareIntervalMs?: number;
+  readonly spareIntervalMs?: number | undefined;
 }
 
 /** Defaults for a cluster in one data center. */

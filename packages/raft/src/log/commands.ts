@@ -36,7 +36,7 @@ export interface CommandMachineOptions {
    */
   readonly apply: (command: Uint8Array, index: number) => void;
   /** For a state on disk: the index of the last command that it contains. Default 0. */
-  readonly appliedIndex?: number;
+  readonly appliedIndex?: number | undefined;
 }
 
 /** The state machine for the entries of `commandProposal`. `store` is that of the `RaftLog`. */

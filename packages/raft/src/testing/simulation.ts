@@ -24,9 +24,9 @@ const TRACE_LINES = 120;
 
 export interface SimulationOptions {
   /** Number of steps in the phase with faults. Default 1,500. */
-  readonly steps?: number;
+  readonly steps?: number | undefined;
   /** Receives a line for each event and effect. */
-  readonly trace?: (line: string) => void;
+  readonly trace?: ((line: string) => void) | undefined;
 }
 
 export interface SimulationResult {

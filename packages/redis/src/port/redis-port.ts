@@ -37,13 +37,13 @@ const NO_LIMIT: TimeBudget = { hasTime: () => true, postpone: (work) => work() }
 
 export interface RedisPortOptions {
   /** Default: random numbers of the operating system. */
-  readonly random?: Random;
+  readonly random?: Random | undefined;
   /** Long work, such as a message to many subscribers, pauses when this is used up. Default: never. */
-  readonly turns?: TimeBudget;
+  readonly turns?: TimeBudget | undefined;
   /** The clock of `turns`, and of the timeouts of blocking commands. Default: that of the system. */
-  readonly clock?: Clock;
+  readonly clock?: Clock | undefined;
   /** The slow log, if the owner shares it with other ports. Default: a new one. */
-  readonly slowLog?: SlowLog;
+  readonly slowLog?: SlowLog | undefined;
 }
 
 /** Serves clients of Redis, on sockets that its owner accepts. */

@@ -13,11 +13,11 @@ export interface Listener {
 
 export interface MemoryBackendOptions {
   /** Default: the time of day. */
-  readonly now?: Now;
+  readonly now?: Now | undefined;
   /** If set, clients must authenticate with this password. */
-  readonly password?: string;
+  readonly password?: string | undefined;
   /** The size of the pages of collections. Tests use tiny ones to get deep trees. Default: 512. */
-  readonly pageBytes?: number;
+  readonly pageBytes?: number | undefined;
 }
 
 /** A store in the memory of this process, with one node. */

@@ -2,6 +2,7 @@ import { existsSync, readdirSync } from 'node:fs';
 import { UsageError } from '@dle/cli-kit';
 import { print } from '@dle/cli-kit/internal';
 import { DleError } from '@dle/common';
+import type { Complete } from '@dle/common/internal';
 import { isStoreName } from '../files/store-names.js';
 import { isUnfinishedName } from '../files/unfinished.js';
 import type { TaskOptions, TaskProgress } from '../shared/types.js';
@@ -86,7 +87,7 @@ export class Context {
   async showing<T>(
     what: string,
     { json }: CommonArguments,
-    work: (options: Required<TaskOptions>) => Promise<T>,
+    work: (options: Complete<TaskOptions>) => Promise<T>,
   ): Promise<T> {
     const isShown = !json && process.stderr.isTTY;
     let shownAt = 0;

@@ -33,8 +33,8 @@ export interface CompactionProgress {
 
 /** Options of `compact`. */
 export interface CompactOptions {
-  readonly signal?: AbortSignal;
-  readonly onProgress?: (progress: CompactionProgress) => void;
+  readonly signal?: AbortSignal | undefined;
+  readonly onProgress?: ((progress: CompactionProgress) => void) | undefined;
 }
 
 export interface CompactorComponents extends JobRunnerComponents {

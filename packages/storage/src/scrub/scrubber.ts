@@ -31,11 +31,11 @@ export interface ScrubProgress {
 
 /** Options of `scrub`. */
 export interface ScrubOptions {
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
   /** The most bytes to read per second. 0 means no limit, which is the default. */
-  readonly bytesPerSecond?: number;
+  readonly bytesPerSecond?: number | undefined;
   /** Called after each file. */
-  readonly onProgress?: (progress: ScrubProgress) => void;
+  readonly onProgress?: ((progress: ScrubProgress) => void) | undefined;
 }
 
 /** The result of `scrub`. */

@@ -95,8 +95,8 @@ export interface TaskProgress {
 
 /** Options of `backup`, `restore`, `repair` and `verify`. */
 export interface TaskOptions {
-  readonly signal?: AbortSignal;
-  readonly onProgress?: (progress: TaskProgress) => void;
+  readonly signal?: AbortSignal | undefined;
+  readonly onProgress?: ((progress: TaskProgress) => void) | undefined;
 }
 
 /** What compaction has done since the store was opened. */

@@ -1,5 +1,5 @@
 import { checkOptions, DleError, type OptionNames, systemClock, systemRandom } from '@dle/common';
-import { bytesOf, guardedCheck } from '@dle/common/internal';
+import { bytesOf, type Complete, guardedCheck } from '@dle/common/internal';
 import type { CompactOptions } from '../compaction/compactor.js';
 import type { ReadOptions, Snapshot } from '../scan/types.js';
 import type { ScrubOptions } from '../scrub/scrubber.js';
@@ -167,7 +167,7 @@ export function componentsOf({
   vfs = new NodeVfs(),
   clock = systemClock,
   random = systemRandom,
-}: LogStoreComponents): Required<Omit<LogStoreComponents, 'counter'>> {
+}: LogStoreComponents): Complete<Omit<LogStoreComponents, 'counter'>> {
   return { vfs, clock, random };
 }
 

@@ -14,64 +14,64 @@ export interface LogStoreOptions {
    * write it meanwhile; `refresh` shows what they have written. Nothing is written, so the disk may
    * be read-only. Default false.
    */
-  readonly readOnly?: boolean;
+  readonly readOnly?: boolean | undefined;
   /**
    * Returns the store that this thread has already opened with `shared`, also through another copy
    * of this module. The last `close` closes it. `durability` must be the same each time; of the
    * other options, those of the first call count. Default false.
    */
-  readonly shared?: boolean;
+  readonly shared?: boolean | undefined;
   /**
    * How long `open` waits while another process has the store open for writing, in milliseconds.
    * Then it fails with `DLE_LOCKED`. `Infinity` waits forever. Default 0.
    */
-  readonly lockTimeoutMs?: number;
+  readonly lockTimeoutMs?: number | undefined;
   /**
    * Largest size of a segment file in bytes, 4 KiB to 1 GiB; default 64 MiB. A small store uses
    * smaller segments: 1/64 of its stored live data, but at least 2 MiB.
    */
-  readonly segmentSize?: number;
+  readonly segmentSize?: number | undefined;
   /** Durability of writes without this option. Default `flush`. */
-  readonly durability?: Durability;
+  readonly durability?: Durability | undefined;
   /**
    * Accepts writes only through `log` and `apply`, in the order that Raft decides. Default false.
    */
-  readonly replicated?: boolean;
+  readonly replicated?: boolean | undefined;
   /**
    * Id of a segment that the log is known to have begun, for example from `log.onSealed`. If the
    * log ends before it, `open` fails with `DLE_CORRUPT`, because the end of the log is lost.
    * Default: unknown. @internal
    */
-  readonly reachesSegment?: number;
+  readonly reachesSegment?: number | undefined;
   /**
    * Whether there is no other copy of the data. Then the store opens without its flush mark, and
    * creates a new one. Otherwise `open` fails with `DLE_CORRUPT` if the flush mark is lost. Default
    * false.
    */
-  readonly isOnlyCopy?: boolean;
+  readonly isOnlyCopy?: boolean | undefined;
   /**
    * Memory for the newest log entries in bytes, which replication reads. Entries that are not
    * applied yet may take eight times as much. Default 2 MiB.
    */
-  readonly tailCacheBytes?: number;
+  readonly tailCacheBytes?: number | undefined;
   /**
    * Largest memory for sorted keys in bytes. It fills up as range scans search for their first
    * key, with about 36 bytes for each key of 16 bytes. Default: 1/16 of the memory that the process
    * may use, at most 512 MiB.
    */
-  readonly keyCacheBytes?: number;
-  readonly compaction?: CompactionOptions;
+  readonly keyCacheBytes?: number | undefined;
+  readonly compaction?: CompactionOptions | undefined;
   /**
    * Whether compaction compresses the files that it writes. Releases before 0.7.0 cannot open such
    * a store. A function is asked before each job. Default true, and false with `replicated`.
    */
-  readonly compression?: boolean | (() => boolean);
-  readonly scrub?: ScrubbingOptions;
+  readonly compression?: boolean | (() => boolean) | undefined;
+  readonly scrub?: ScrubbingOptions | undefined;
   /**
    * Idle time in milliseconds after which the log records on disk that everything is flushed.
    * Default 100.
    */
-  readonly idleFlushMs?: number;
+  readonly idleFlushMs?: number | undefined;
 }
 
 /**
@@ -79,13 +79,13 @@ export interface LogStoreOptions {
  */
 export interface CompactionOptions {
   /** Whether compaction runs automatically. `compact()` always works. Default true. */
-  readonly automatic?: boolean;
+  readonly automatic?: boolean | undefined;
   /**
    * Limit for its reads and writes together, so that other reads and writes stay fast; 0 for no
    * limit. Default: 32 MiB, 128 MiB for `compact`, and no limit while the files are too large for
    * their live data.
    */
-  readonly bytesPerSecond?: number;
+  readonly bytesPerSecond?: number | undefined;
 }
 
 /**
@@ -94,21 +94,21 @@ export interface CompactionOptions {
  */
 export interface ScrubbingOptions {
   /** Whether the scrub runs automatically. `scrub()` always works. Default true. */
-  readonly automatic?: boolean;
+  readonly automatic?: boolean | undefined;
   /**
    * Limit for its reads; 0 for no limit. Default: fast enough to read the whole store once a day,
    * which is 12 MB per second for a terabyte.
    */
-  readonly bytesPerSecond?: number;
+  readonly bytesPerSecond?: number | undefined;
 }
 
 /** A file system, clock or random source to use in place of the real one. */
 export interface LogStoreComponents {
-  readonly vfs?: Vfs;
-  readonly clock?: Clock;
-  readonly random?: Random;
+  readonly vfs?: Vfs | undefined;
+  readonly clock?: Clock | undefined;
+  readonly random?: Random | undefined;
   /** @internal */
-  readonly counter?: KeyCounter;
+  readonly counter?: KeyCounter | undefined;
 }
 
 /** Options of a write. */

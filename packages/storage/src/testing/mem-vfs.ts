@@ -15,9 +15,9 @@ export interface MemVfsComponents {
 
 export interface MemVfsOptions {
   /** Size of the disk. Default: unlimited. */
-  readonly capacityBytes?: number;
+  readonly capacityBytes?: number | undefined;
   /** Whether the file system is copy-on-write, like btrfs. Default false. */
-  readonly copiesOnWrite?: boolean;
+  readonly copiesOnWrite?: boolean | undefined;
 }
 
 /** Planned faults. Numbers count calls from now on; 1 is the next call. */
