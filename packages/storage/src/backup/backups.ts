@@ -8,13 +8,8 @@ import type { Scrubber } from '../scrub/scrubber.js';
 import type { TaskOptions } from '../shared/types.js';
 import type { Vfs } from '../vfs/vfs.js';
 import { BackupSource, type BackupSourceComponents } from './backup-source.js';
+import { type BackupMarker, finishUpdate, isNewName, updateBackup } from './backup-update.js';
 import { type CopyReport, copyStore, type FileToCopy } from './file-copier.js';
-
-/** Content of the marker file of an unfinished backup. */
-interface BackupMarker {
-  readonly what: string;
-  readonly storeId: string;
-}
 
 /** The result of `backup`. */
 export interface BackupReport extends CopyReport {
@@ -72,12 +67,18 @@ export class Backups {
     await vfs.makeDirectory(target);
     const lock = await vfs.lock(target);
     try {
-      await refuseOtherContent(vfs, target, storeId);
+      const earlier = await readMarker<BackupMarker>(vfs, target, Unfinished.backup);
+      await refuseOtherContent(vfs, target, storeId, earlier);
       const { index, files } = await source.content();
       await this.#refuseDamage(files, options);
       const content: BackupMarker = { what: 'an unfinished backup of a store of dle', storeId };
-      const marker = { name: Unfinished.backup, content };
       const paths = { from: this.#directory, to: target };
+      if (earlier?.files !== undefined) await finishUpdate(vfs, target, earlier.files);
+      const names = await vfs.list(target);
+      if (names.some(isStoreName) && !names.includes(Unfinished.backup)) {
+        return { index, ...(await updateBackup(vfs, paths, files, content, options)) };
+      }
+      const marker = { name: Unfinished.backup, content };
       return { index, ...(await copyStore(vfs, paths, files, marker, options)) };
     } finally {
       await lock.release();
@@ -101,14 +102,18 @@ export class Backups {
 }
 
 /** A backup may replace only an older backup of the same store. */
-async function refuseOtherContent(vfs: Vfs, target: string, storeId: string): Promise<void> {
+async function refuseOtherContent(
+  vfs: Vfs,
+  target: string,
+  storeId: string,
+  marker: Partial<BackupMarker> | undefined,
+): Promise<void> {
   const names = await vfs.list(target);
   for (const name of names) {
     if (isStoreName(name) || isLockName(name) || isVolumeName(name)) continue;
-    if (isMarker(name, Unfinished.backup)) continue;
+    if (isMarker(name, Unfinished.backup) || isNewName(name)) continue;
     throw refused(join(target, name), 'is not part of a backup');
   }
-  const marker = await readMarker<BackupMarker>(vfs, target, Unfinished.backup);
   if (marker !== undefined && marker.storeId !== storeId) {
     throw refused(join(target, Unfinished.backup), 'belongs to a backup of another store');
   }

@@ -18,6 +18,11 @@ export interface FileToCopy {
   readonly tail?: Uint8Array;
 }
 
+export interface CopyPaths {
+  readonly from: string;
+  readonly to: string;
+}
+
 export interface CopyReport {
   readonly files: number;
   /** Total size of the files. */
@@ -28,7 +33,7 @@ export interface CopyReport {
 }
 
 /**
- * Fills the directory `to` with `files` of the store in `from`:
+ * Fills the directory `to`, which holds no complete store, with `files` of the store in `from`:
  *
  * 1. Write a marker, so that `to` cannot be opened before it is complete.
  * 2. Delete the store files that are not in `files`.
@@ -41,7 +46,7 @@ export interface CopyReport {
  */
 export async function copyStore(
   vfs: Vfs,
-  paths: { readonly from: string; readonly to: string },
+  paths: CopyPaths,
   files: readonly FileToCopy[],
   marker: { readonly name: Unfinished; readonly content: object },
   options: TaskOptions,
@@ -51,54 +56,67 @@ export async function copyStore(
   await writeMarker(vfs, to, marker.name, marker.content);
   const names = new Set(files.map(({ name }) => name));
   for (const name of present) if (!names.has(name)) await vfs.unlink(join(to, name));
-  const bytes = files.reduce((sum, file) => sum + sizeOf(file), 0);
-  const copier = new FileCopier(vfs, paths, bytes, options);
-  for (const file of files) await copier.copy(file, present.has(file.name));
+  const copier = new FileCopier(vfs, paths, files, options);
+  for (const file of files) await copier.copy(file, file.name, present.has(file.name));
   await vfs.syncDirectory(to);
   options.signal?.throwIfAborted();
   await removeMarker(vfs, to, marker.name);
-  return { files: files.length, bytes, ...copier.counters };
+  return copier.report;
 }
 
-class FileCopier {
-  readonly counters = { copiedFiles: 0, keptFiles: 0 };
+/** Copies files of a store one by one. The caller flushes the target directory. */
+export class FileCopier {
+  readonly #counters = { copiedFiles: 0, keptFiles: 0 };
   readonly #vfs: Vfs;
   readonly #from: string;
   readonly #to: string;
   readonly #options: TaskOptions;
+  readonly #files: number;
   readonly #totalBytes: number;
   #doneBytes = 0;
 
   constructor(
     vfs: Vfs,
-    { from, to }: { readonly from: string; readonly to: string },
-    totalBytes: number,
+    { from, to }: CopyPaths,
+    files: readonly FileToCopy[],
     options: TaskOptions,
   ) {
     this.#vfs = vfs;
     this.#from = from;
     this.#to = to;
-    this.#totalBytes = totalBytes;
+    this.#files = files.length;
+    this.#totalBytes = files.reduce((sum, file) => sum + sizeOf(file), 0);
     this.#options = options;
   }
 
-  /**
-   * Copies, flushes and verifies the content of one file. `exists` says whether the target
-   * directory has a file of this name. The caller flushes the directory.
-   */
-  async copy(file: FileToCopy, exists: boolean): Promise<void> {
+  get report(): CopyReport {
+    return { files: this.#files, bytes: this.#totalBytes, ...this.#counters };
+  }
+
+  /** Whether the existing file `name` is a copy of `file`, which then counts as done. */
+  async keeps(file: FileToCopy, name: string): Promise<boolean> {
     this.#options.signal?.throwIfAborted();
-    const target = join(this.#to, file.name);
-    if (exists) {
-      if (await this.#withBoth(file, (from, to) => this.#isIdentical(file, from, to))) {
-        this.counters.keptFiles++;
-        return this.#addProgress(sizeOf(file));
-      }
-      await this.#vfs.unlink(target);
-    }
+    const isSame = await this.#withBoth(file, name, (from, to) =>
+      this.#isIdentical(file, from, to),
+    );
+    if (!isSame) return false;
+    this.#counters.keptFiles++;
+    this.#addProgress(sizeOf(file));
+    return true;
+  }
+
+  /**
+   * Copies one file to `name`, and flushes and verifies it. `exists` says whether the target
+   * directory has a file of this name.
+   */
+  async copy(file: FileToCopy, name: string, exists: boolean): Promise<void> {
+    this.#options.signal?.throwIfAborted();
+    if (exists && (await this.keeps(file, name))) return;
+    const target = join(this.#to, name);
+    if (exists) await this.#vfs.unlink(target);
     await this.#vfs.createSync(target).close();
-    await this.#withBoth(file, (from, to) => this.#write(file, from, to));
-    this.counters.copiedFiles++;
+    await this.#withBoth(file, name, (from, to) => this.#write(file, from, to));
+    this.#counters.copiedFiles++;
   }
 
   async #isIdentical(file: FileToCopy, from: VfsFile, to: VfsFile): Promise<boolean> {
@@ -151,9 +169,13 @@ class FileCopier {
     if (tail !== undefined) yield { offset: length, bytes: tail };
   }
 
-  /** Opens the file in both directories, in the target also for writing. */
-  #withBoth<T>({ name }: FileToCopy, work: (from: VfsFile, to: VfsFile) => Promise<T>): Promise<T> {
-    return withFile(this.#vfs, join(this.#from, name), async (from) => {
+  /** Opens the file and its copy `name`, the latter also for writing. */
+  #withBoth<T>(
+    file: FileToCopy,
+    name: string,
+    work: (from: VfsFile, to: VfsFile) => Promise<T>,
+  ): Promise<T> {
+    return withFile(this.#vfs, join(this.#from, file.name), async (from) => {
       const to = this.#vfs.openSync(join(this.#to, name));
       try {
         return await work(from, to);

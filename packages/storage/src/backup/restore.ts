@@ -8,6 +8,7 @@ import { corrupt } from '../shared/errors.js';
 import type { TaskOptions } from '../shared/types.js';
 import { describeLostLink } from '../vfs/system-error.js';
 import { type Vfs, withFile } from '../vfs/vfs.js';
+import { asIfUpdated } from './backup-update.js';
 import { copyStore, type FileToCopy } from './file-copier.js';
 
 /** The result of `restore`. */
@@ -29,7 +30,7 @@ export async function restore(
   if (backup === directory) {
     throw new DleError('DLE_INVALID_ARGUMENT', `${directory} is the backup itself`);
   }
-  const present = await vfs.list(backup);
+  const present = await (await asIfUpdated(vfs, backup)).list(backup);
   refuseUnfinished(backup, present);
   if (!present.some(isStoreName)) {
     throw new DleError(
@@ -44,7 +45,9 @@ export async function restore(
     refuseOtherContent(directory, await vfs.list(directory));
     locks.push(await vfs.lock(backup, { shared: true }));
     const [first, second] = inTwoPasses(options);
-    const examined = await examine(components, backup, first);
+    // Only the lock keeps the next backup from changing the files.
+    const source = await asIfUpdated(vfs, backup);
+    const examined = await examine({ ...components, vfs: source }, backup, first);
     refuseDamaged(backup, examined);
     // The store rebuilds damaged hint files, so they are not copied.
     const damaged = new Set(examined.damage.map(({ file }) => file));
@@ -52,12 +55,12 @@ export async function restore(
     for (const name of examined.files) {
       const path = join(backup, name);
       if (damaged.has(path)) continue;
-      const bytes = await withFile(vfs, path, (file) => file.size());
+      const bytes = await withFile(source, path, (file) => file.size());
       files.push({ name, bytes });
     }
     const content = { what: 'an unfinished restore', from: backup };
     const marker = { name: Unfinished.restore, content };
-    const copied = await copyStore(vfs, { from: backup, to: directory }, files, marker, second);
+    const copied = await copyStore(source, { from: backup, to: directory }, files, marker, second);
     return { files: copied.files, bytes: copied.bytes, records: examined.records };
   } finally {
     for (const lock of locks) await lock.release();

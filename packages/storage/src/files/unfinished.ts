@@ -17,7 +17,8 @@ export const Unfinished = {
 export type Unfinished = (typeof Unfinished)[keyof typeof Unfinished];
 
 const WHAT_TO_DO: Readonly<Record<Unfinished, string>> = {
-  [Unfinished.backup]: 'an unfinished backup: run the backup again, or delete it',
+  [Unfinished.backup]:
+    'an unfinished backup: run the backup again. If it was to replace an older one, a restore still works',
   [Unfinished.restore]: 'an unfinished restore: run it again, or delete the directory',
   [Unfinished.repair]: 'an unfinished repair: run it again',
   [Unfinished.import]: 'a received snapshot that replaces the store: open it as a replicated store',

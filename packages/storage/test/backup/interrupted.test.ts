@@ -126,12 +126,13 @@ describe('a crash in any operation', () => {
     expect(times).toBeGreaterThan(30);
   });
 
-  it('of a second backup leaves one that can continue', async () => {
+  it('of a second backup does not ruin the older one', async () => {
     const history = new History();
     const first = new Machine();
     await makeStore(first, history);
     const store = await LogStore.open(DIRECTORY, QUIET, first);
     await store.backup(BACKUP);
+    const older = new Map(history.values);
     await history.write(store, 30);
     await store.compact();
     await store.close();
@@ -146,9 +147,14 @@ describe('a crash in any operation', () => {
         await again.close();
       },
       async (machine) => {
+        const before = filesOf(machine, BACKUP);
+        await LogStore.restore(BACKUP, RESTORED, {}, machine);
+        expect(filesOf(machine, BACKUP)).toEqual(before);
+        expect([older, history.values]).toContainEqual(await contentOf(machine, RESTORED));
         const again = await LogStore.open(DIRECTORY, QUIET, machine);
-        await again.backup(BACKUP);
+        const { files } = await again.backup(BACKUP);
         machine.vfs.restart();
+        expect(filesOf(machine, BACKUP).size).toBe(files);
         expect(await contentOf(machine, BACKUP)).toEqual(history.values);
       },
     );
@@ -301,6 +307,29 @@ describe('the marker of an operation that was killed before the flush', () => {
       await backUp();
       await interruptTwice(machine, () => LogStore.restore(BACKUP, RESTORED, {}, machine));
       expect(await machine.vfs.list(RESTORED)).toContain('restore.unfinished');
+    }
+  });
+
+  it('does not come back to name the incomplete files of the next backup', async () => {
+    for (const seed of testSeeds(4 * SEEDS)) {
+      const machine = new Machine(seed);
+      const backUp = async (value: string): Promise<void> => {
+        const store = await LogStore.open(DIRECTORY, QUIET, machine);
+        await store.put('key', value, { durability: 'flush' });
+        await store.backup(BACKUP);
+        await store.close();
+      };
+      await backUp('first');
+      const hasRemoved = (_: string, previous = ''): boolean =>
+        /^unlink .*unfinished$/.test(previous);
+      machine.vfs.plan({ killAtOperation: 1, counts: hasRemoved });
+      await expect(backUp('second')).rejects.toThrow('the process is gone');
+      machine.vfs.restart();
+      machine.vfs.plan({ crashAtOperation: 1, counts: (what) => /^flush .*\.new$/.test(what) });
+      await expect(backUp('third')).rejects.toThrow('the process is gone');
+      machine.vfs.restart();
+      await LogStore.restore(BACKUP, RESTORED, {}, machine);
+      expect(await contentOf(machine, RESTORED)).toEqual(new Map([['key', 'second']]));
     }
   });
 

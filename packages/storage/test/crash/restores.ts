@@ -86,7 +86,8 @@ export class Restores {
     const { full, ioError } = this.#faults;
     history.add(`not restored: ${thrown}`);
     const isRefused = isDleError(thrown, 'DLE_INVALID_ARGUMENT');
-    if (isRefused && /unfinished backup/.test(thrown.message) && backup.begun.length > 0) {
+    const isFirst = backup.made === undefined && backup.begun.length > 0;
+    if (isRefused && /unfinished backup/.test(thrown.message) && isFirst) {
       coverage.count('interrupted backup refused');
     } else if (isRefused && /holds no backup/.test(thrown.message) && backup.made === undefined) {
       coverage.count('missing backup refused');
