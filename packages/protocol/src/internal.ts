@@ -8,7 +8,6 @@ export { LOCKS_PER_PAGE } from './held-locks.js';
 export { writeUint32 } from './integers.js';
 export { notAValue, withLabel } from './labels.js';
 export {
-  CLUSTER_CLOCK_LAG,
   FIRST_CLUSTER_VERSION,
   MAX_CALL_BYTES,
   MAX_CALL_KEYS,

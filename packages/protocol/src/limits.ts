@@ -44,12 +44,6 @@ export const MAX_TTL_MS: number = 100 * 365 * 24 * 60 * 60 * 1_000;
 /** Maximum time that a node waits for a change before it answers a watch, in milliseconds. */
 export const MAX_WAIT_MS = 30_000;
 
-/**
- * The conservative clock, which times `ttlMs`, is slower than real time by this fraction. So no key
- * expires early, even if the clocks of the members differ.
- */
-export const CLUSTER_CLOCK_LAG = 0.1;
-
 /** The cluster version of clusters and nodes that report none. */
 export const FIRST_CLUSTER_VERSION = 1;
 /** The highest cluster version that this release supports. */

@@ -28,6 +28,8 @@ export interface Plan {
   readonly skew: number;
   /** How far the wall clocks differ when a node starts. Default: they have nothing in common. */
   readonly wallOffsetMs?: number;
+  /** With `wallOffsetMs`: the true time of day when the run begins. Default: 0. */
+  readonly wallStartMs?: number;
   /** Whether nodes lose data that the others have. */
   readonly losesData: boolean;
   /** Whether the faults begin only after the cluster is formed. */

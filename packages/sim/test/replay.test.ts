@@ -31,7 +31,7 @@ function problems(stampedAt: number, ...reads: RecordedCall[]): string[] {
     { index: 3, writtenAt: 50, records: [{ key: KEY, value: undefined }] },
   ];
   const put = call({ put: KEY, value: 'v', lifetime: { ttlMs: 10 } }, 0, 1, null);
-  return replayProblems({ entries, index: 3, downtimes: [] } as unknown as Ledger, [put, ...reads]);
+  return replayProblems({ entries, index: 3, elections: [] } as unknown as Ledger, [put, ...reads]);
 }
 
 it('lets a read miss a key before its delete only if the key had expired by then', () => {
@@ -62,7 +62,7 @@ it('explains each entry by another unknown call, also if the first entry fits tw
       records: [{ key: KEY, value: Buffer.from(value) }],
     }));
     return replayProblems(
-      { entries, index: values.length, downtimes: [] } as unknown as Ledger,
+      { entries, index: values.length, elections: [] } as unknown as Ledger,
       calls,
     );
   };

@@ -11,8 +11,6 @@ import {
   type WorkOptions,
 } from '@dle/client';
 import { rounds } from '@dle/common/test-support';
-import { CLUSTER_CLOCK_LAG } from '@dle/protocol/internal';
-import { DEFAULT_RAFT_CONFIG } from '@dle/raft';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { VirtualCluster } from '../support/virtual-cluster.js';
@@ -108,8 +106,7 @@ it('starts the jobs whose time has come while there was no worker', async () => 
   await world.until('the jobs', () => started === count);
 });
 
-it('measures delays in real time, although the clock of the cluster is slower', async () => {
-  expect(CLUSTER_CLOCK_LAG).toBe(DEFAULT_RAFT_CONFIG.maxClockDriftPercent / 100);
+it('measures delays in real time', async () => {
   const [queue] = queueOf(newClient());
   const { id } = await queue.add({ n: 1 }, { delayMs: 3_600_000 });
   expect(((await queue.get(id))!.dueAt! - Date.now()) / 1_000).toBeCloseTo(3_600, 0);

@@ -125,10 +125,9 @@ it.each(testSeeds(3))(
     const { client } = cluster;
     const dice = new Dice(seed, 0);
     const model = new Map<string, { revision: number; endsAt: number; goneAt: number }>();
-    /** A time to live ends about a tenth late. */
     const ends = (began: number, ttlMs: number) => ({
       endsAt: began + ttlMs,
-      goneAt: world.now + 1.2 * ttlMs + 300,
+      goneAt: world.now + ttlMs + 1,
     });
     for (let round = 0; round < 400; round++) {
       const key = `k${dice.between(1, 4)}`;

@@ -1,11 +1,16 @@
 import { systemClock } from '@dle/common';
 import { expect, it } from 'vitest';
 import { RealTimeClock } from '../../src/state/time/real-time-clock.js';
+import type { Stamp } from '../../src/state/time/stamps.js';
 
 const NOW = 1_000;
 const DAY = 1_000_000;
 /** A reading of `real` says that the time is now between `real` and `real + 100`. */
 const TRIP = { askedAt: NOW - 100, receivedAt: NOW };
+
+function stampOf(real: number, day: number): Stamp {
+  return { slow: 0, real, day, days: { highest: day, ofDeadline: day } };
+}
 
 function started(): RealTimeClock {
   return new RealTimeClock({ ...systemClock, now: () => NOW, timeOfDay: () => DAY });
@@ -36,7 +41,7 @@ it.each([
   ['continues the earlier time of a leader that it has never heard', 3, 10_500],
 ])('a new leader %s', (_, term, expected) => {
   const clock = running();
-  clock.noteStamp({ slow: 0, real: 10_000, day: DAY - 500 }, term, NOW);
+  clock.noteStamp(stampOf(10_000, DAY - 500), term, NOW);
   clock.startLeading(4);
   expect(clock.at(NOW)).toBe(expected);
 });
@@ -47,7 +52,7 @@ it.each([
   [-900_000, 15_000],
 ])('a downtime of %d ms by the wall clock counts only if a member confirms it', (ms, expected) => {
   const clock = started();
-  clock.noteStamp({ slow: 0, real: 10_000, day: DAY - ms }, 2, NOW);
+  clock.noteStamp(stampOf(10_000, DAY - ms), 2, NOW);
   clock.hear({ ...TRIP, real: 15_000, term: 2 }, false);
   clock.startLeading(3);
   expect(clock.at(NOW)).toBe(expected);

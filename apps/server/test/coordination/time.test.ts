@@ -45,6 +45,36 @@ it('deletes a key after its time to live, and not before', async () => {
   expect(await node.keys(true)).toEqual(['\xffdlec']);
 });
 
+it('a time to live does not run a ninth late, however it was set', async () => {
+  const ttlMs = 18_000;
+  await node.txn({ do: [put('put', '1', ttlMs), put('touched', '1', 1_000)] });
+  await node.txn({
+    do: [
+      { type: 'increment', key: toBytes('counter'), by: 1, ttlMs },
+      { type: 'touch', key: toBytes('touched'), ttlMs },
+      { type: 'append', key: toBytes('log'), value: toBytes('1'), lifetime: ttlMs },
+    ],
+  });
+  await node.live(ttlMs - 250);
+  expect(await node.keys()).toHaveLength(4);
+  expect(await ttlOf('put')).toBeLessThanOrEqual(250);
+  await node.live(1_000);
+  expect(await node.keys()).toEqual([]);
+});
+
+it('a move drops neither a time to live nor a session', async () => {
+  const session = await node.openSession(60_000);
+  await node.txn({ call: session.call(), do: [put('a1', '1', 2_000), put('a2', '1', 'session')] });
+  await node.txn({ do: [put('a3', '1'), put('b3', '1', 1_000)] });
+  const move = { type: 'move', from: toBytes('a'), to: toBytes('b') } as const;
+  for (let moved = 0; moved < 3; moved++) await node.txn({ do: [move] });
+  await node.live(1_750);
+  expect(await node.keys()).toEqual(['b1', 'b2', 'b3']);
+  await node.live(1_000);
+  await node.txn({ call: session.call(), do: [{ type: 'closeSession' }] });
+  expect([await node.keys(), await node.keys(true)]).toEqual([['b3'], ['\xffdlec']]);
+});
+
 it('a plain put ends the time to live of a key, unless it asks to keep it', async () => {
   await node.txn({ do: [put('plain', '1', 2_000), put('kept', '1', 2_000)] });
   node.put('plain', '2');
@@ -58,7 +88,7 @@ it('a plain put ends the time to live of a key, unless it asks to keep it', asyn
 
 it('keeps a key that is written again in the turn in which it expires', async () => {
   await node.txn({ do: [put('k', '1', 2_000)] });
-  await node.live(2_000);
+  await node.live(1_750);
   // The leader has found the key expired, but has not evaluated the delete yet.
   let renewal: ReturnType<ScriptedNode['txn']> | undefined;
   const { store } = node;
@@ -146,9 +176,10 @@ it('continues from the newest stamp of another leader, not from the highest time
   });
   await node.live(1_000);
   await node.lead();
-  await node.live(8_000);
+  // This deadline is on the conservative clock, which takes eleven seconds for these ten.
+  await node.live(9_750);
   expect(node.text('k')).toBe('1');
-  await node.live(4_000);
+  await node.live(2_250);
   expect(node.text('k')).toBeUndefined();
 });
 

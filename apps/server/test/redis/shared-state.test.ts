@@ -111,6 +111,7 @@ it('FLUSHDB leaves queues and machines, and both flushes are logged', async () =
   await queue.add('ready', { id: 'one' });
   await queue.add('later', { delayMs: 60_000 });
   await queue.pause();
+  await client.put('queue/mails/id/finished', 'done 1', { ttlMs: 600_000 });
   const machine = { apply: () => 0, snapshot: () => 'state', restore: () => {} };
   const copy = await client.replicate('ledger', machine, { snapshotAfterBytes: 1 });
   await copy.submit(1);

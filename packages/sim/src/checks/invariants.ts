@@ -344,7 +344,8 @@ export class Invariants {
     this.#leaders.set(term, leader);
     const { raft, coordinator } = machine.node!.internals.consensus!;
     this.#members.elected({ name, core: raft.core });
-    if (coordinator.clock.reading === undefined) this.ledger.downtimes.push(raft.core.lastIndex);
+    const wasDown = coordinator.clock.reading === undefined;
+    this.ledger.elections.push({ index: raft.core.lastIndex, wasDown });
     this.#components.coverage.count('leader elected');
     if (term > this.#lastTermLed) {
       if (this.#lastTermLed > 0) this.#components.coverage.count('leader replaced');

@@ -38,10 +38,10 @@ export type Pairs = ReadonlyMap<string, string>;
  */
 export class Ledger {
   /**
-   * The last index of each leader that knew of no node that had kept running. Its wall clock
-   * decides how long the cluster was down, so the keys before that index can expire at any time.
+   * The last index of each leader at its election. If it knew of no node that had kept running, its
+   * wall clock decides how long the cluster was down, so earlier keys can expire at any time.
    */
-  readonly downtimes: number[] = [];
+  readonly elections: { readonly index: number; readonly wasDown: boolean }[] = [];
   readonly #writes: Write[] = [];
   readonly #entries: LedgerEntry[] = [];
   readonly #records = new Map<string, Uint8Array>();

@@ -57,10 +57,13 @@ export interface Answer {
   readonly results: readonly Result[];
 }
 
+/** The lifetime that a write gives a key: also that of another key, which has moved. */
+type WrittenLifetime = Lifetime | Pick<Present, 'endsAt' | 'session'>;
+
 export interface Evaluation extends Answer {
   /** The writes of the call. Undefined for a deleted key. */
   readonly writes: ReadonlyMap<string, string | undefined>;
-  readonly lifetimes: ReadonlyMap<string, Lifetime>;
+  readonly lifetimes: ReadonlyMap<string, WrittenLifetime>;
 }
 
 /** An existing key, and when and why the cluster may delete it. */
@@ -77,7 +80,7 @@ const REVISION_DIGITS = 16;
 interface Draft {
   readonly revision: number;
   readonly writes: Map<string, string | undefined>;
-  readonly lifetimes: Map<string, Lifetime>;
+  readonly lifetimes: Map<string, WrittenLifetime>;
 }
 
 /**
@@ -86,6 +89,12 @@ interface Draft {
  */
 export class Model {
   readonly #keys = new Map<string, Present>();
+  readonly #fastestRate: number;
+
+  /** `fastestRate`: the highest speed of a node's clock, by which its keys expire. */
+  constructor(fastestRate = 1) {
+    this.#fastestRate = fastestRate;
+  }
 
   get(key: string): Present | undefined {
     return this.#keys.get(key);
@@ -115,16 +124,17 @@ export class Model {
     return this.expiringKeys.filter((key) => this.#keys.get(key)!.endsAt! <= now);
   }
 
-  /** Lets all keys with a time to live expire from `now` on. */
-  endAllBy(now: number): void {
+  /** Lets all keys with a time to live expire up to `ms` earlier. */
+  endAllEarlier(ms: number): void {
     for (const key of this.expiringKeys) {
       const found = this.#keys.get(key)!;
-      this.#keys.set(key, { ...found, endsAt: Math.min(found.endsAt!, now) });
+      this.#keys.set(key, { ...found, endsAt: found.endsAt! - ms });
     }
   }
 
-  /** Lets `key` live until `endsAt` at least, if it has a time to live. */
-  extend(key: string, endsAt: number): void {
+  /** Lets `key` live for `ttlMs` from `from` at least, if it has a time to live. */
+  extend(key: string, from: number, ttlMs: number): void {
+    const endsAt = from + ttlMs / this.#fastestRate;
     const found = this.#keys.get(key);
     if (found?.endsAt === undefined || found.endsAt >= endsAt) return;
     this.#keys.set(key, { ...found, endsAt });
@@ -133,7 +143,7 @@ export class Model {
   /** Returns a model for evaluations in which `keys` are absent. */
   without(keys: readonly string[]): Model {
     if (keys.length === 0) return this;
-    const rest = new Model();
+    const rest = new Model(this.#fastestRate);
     for (const [key, found] of this.#keys) if (!keys.includes(key)) rest.#keys.set(key, found);
     return rest;
   }
@@ -156,7 +166,7 @@ export class Model {
     revision: number,
     writtenAt: number,
     records: readonly LedgerRecord[],
-    lifetimes: ReadonlyMap<string, Lifetime>,
+    lifetimes: ReadonlyMap<string, WrittenLifetime>,
   ): void {
     for (const { key, value } of records) {
       const before = this.#keys.get(key);
@@ -171,8 +181,8 @@ export class Model {
           : lifetime === 'unlimited'
             ? []
             : 'ttlMs' in lifetime
-              ? [writtenAt + lifetime.ttlMs]
-              : [undefined, lifetime.session];
+              ? [writtenAt + lifetime.ttlMs / this.#fastestRate]
+              : ['endsAt' in lifetime ? lifetime.endsAt : undefined, lifetime.session];
       this.#keys.set(key, { value: latin1(value), revision, endsAt, session });
     }
   }
@@ -215,6 +225,7 @@ export class Model {
       const key = operation.to + first.slice(operation.move.length);
       writes.set(first, undefined);
       writes.set(key, found.value);
+      lifetimes.set(key, { endsAt: found.endsAt, session: found.session });
       return { key, value: found.value, revision: found.revision };
     }
     if ('del' in operation) {

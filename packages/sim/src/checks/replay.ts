@@ -16,6 +16,16 @@ const MAX_DUE_KEYS = 16;
 type Writes = ReadonlyMap<string, string | undefined>;
 type Done = RecordedCall & { readonly outcome: { readonly kind: 'done' } };
 
+/** How early the clocks of the nodes can end a time to live. */
+export interface ClockErrors {
+  /** The highest speed of a clock. */
+  readonly fastestRate: number;
+  /** By how much the clock of a new leader can be ahead of the previous one. */
+  readonly electionMs: number;
+}
+
+const EXACT_CLOCKS: ClockErrors = { fastestRate: 1, electionMs: 0 };
+
 /** A revision of a key, from an index on. */
 interface Step {
   readonly index: number;
@@ -33,24 +43,31 @@ interface Step {
  * - A touch writes no value, and no key expires before the time that a touch has promised.
  * - A call that waits for its conditions is done soon after they are met.
  */
-export function replayProblems(ledger: Ledger, calls: readonly RecordedCall[]): string[] {
-  const replay = new Replay(calls);
-  const downtimes = ledger.downtimes.toSorted((one, other) => one - other);
-  const passDowntimes = (index: number): void => {
-    while (downtimes[0]! <= index) replay.passDowntime(downtimes.shift()!);
+export function replayProblems(
+  ledger: Ledger,
+  calls: readonly RecordedCall[],
+  { fastestRate, electionMs }: ClockErrors = EXACT_CLOCKS,
+): string[] {
+  const replay = new Replay(calls, fastestRate);
+  const elections = ledger.elections.toSorted((one, other) => one.index - other.index);
+  const passElections = (upTo: number): void => {
+    while (elections.length > 0 && elections[0]!.index <= upTo) {
+      const { index, wasDown } = elections.shift()!;
+      replay.passElection(index, wasDown ? Number.POSITIVE_INFINITY : electionMs);
+    }
   };
   for (const entry of ledger.entries) {
-    passDowntimes(entry.index);
+    passElections(entry.index);
     replay.follow(entry);
   }
-  passDowntimes(ledger.index);
+  passElections(ledger.index);
   replay.finish(ledger.index);
   return replay.problems;
 }
 
 class Replay {
   readonly problems: string[] = [];
-  readonly #model = new Model();
+  readonly #model: Model;
   readonly #calls: readonly RecordedCall[];
   /** Acknowledged calls by revision that are not compared yet. */
   readonly #done: Done[];
@@ -66,10 +83,11 @@ class Replay {
   readonly #missed = new Map<string, number>();
   /** When the last entry was written. */
   #writtenAt = 0;
-  /** The index of the last downtime, which ends the promises of earlier touches. */
-  #downtime = 0;
+  /** The index of the last election, which ends the promises of earlier touches. */
+  #election = 0;
 
-  constructor(calls: readonly RecordedCall[]) {
+  constructor(calls: readonly RecordedCall[], fastestRate: number) {
+    this.#model = new Model(fastestRate);
     this.#calls = calls;
     this.#done = calls.filter(isDone).sort((a, b) => a.outcome.revision - b.outcome.revision);
     this.#unknown = calls
@@ -78,10 +96,10 @@ class Replay {
     this.#lateAnswers = new LateAnswers(calls);
   }
 
-  /** See `Ledger.downtimes`. */
-  passDowntime(index: number): void {
-    this.#downtime = index;
-    this.#model.endAllBy(this.#writtenAt);
+  /** See `Ledger.elections`. */
+  passElection(index: number, earlyMs: number): void {
+    this.#election = index;
+    this.#model.endAllEarlier(earlyMs);
   }
 
   follow(entry: LedgerEntry): void {
@@ -277,10 +295,10 @@ class Replay {
   /** An unanswered touch promises nothing, and the model knows only the earliest end of a key. */
   #extend({ outcome, whenMet, otherwise, began }: Done): void {
     const { revision, answer } = outcome;
-    if (revision <= this.#downtime) return;
+    if (revision <= this.#election) return;
     for (const [at, operation] of (answer.succeeded ? whenMet : otherwise).entries()) {
       if (!('touch' in operation) || answer.results[at] !== true) continue;
-      this.#model.extend(operation.touch, began + operation.ttlMs);
+      this.#model.extend(operation.touch, began, operation.ttlMs);
     }
   }
 

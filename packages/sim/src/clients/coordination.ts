@@ -111,7 +111,11 @@ export class Coordination {
     const { ledger } = this.#cluster.invariants;
     return [
       this.#calls.problems,
-      replayProblems(ledger, this.#calls.calls),
+      replayProblems(ledger, this.#calls.calls, {
+        fastestRate: 1 + this.#cluster.plan.skew,
+        // The clock of the previous leader may have stood still in the longest freeze.
+        electionMs: this.#cluster.timeouts(4),
+      }),
       slotProblems(ledger),
       sessionProblems(ledger, this.#tenures.sessions),
       watchProblems(ledger, this.#watches, this.#calls.calls),

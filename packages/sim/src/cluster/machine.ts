@@ -314,8 +314,8 @@ export class Machine {
 
   #begin(): Life {
     const { time, dice, nextNumber } = this.#components;
-    const { skew, wallOffsetMs } = this.#plan;
-    const earliestMs = wallOffsetMs === undefined ? 0 : time.now;
+    const { skew, wallOffsetMs, wallStartMs = 0 } = this.#plan;
+    const earliestMs = wallOffsetMs === undefined ? 0 : wallStartMs + time.now;
     return new Life(time, {
       number: nextNumber(),
       rate: 1 + dice.within(-skew, skew),

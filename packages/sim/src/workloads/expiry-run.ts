@@ -1,5 +1,5 @@
 import { Dice } from '@dle/common/testing';
-import { CLUSTER_CLOCK_LAG } from '@dle/protocol/internal';
+import { DEFAULT_RAFT_CONFIG } from '@dle/raft';
 import { OF_REDIS } from '../checks/system-records.js';
 import type { Machine } from '../cluster/machine.js';
 import { ScriptedCluster } from './scripted-cluster.js';
@@ -11,6 +11,8 @@ const HOUR_MS = 3_600_000;
 const ROUNDING_MS = 2;
 /** The conservative clock also loses the time that stamps and readings take to arrive. */
 const ROUND_TRIPS_MS = 1_000;
+const CONSERVATIVE_LAG = DEFAULT_RAFT_CONFIG.maxClockDriftPercent / 100;
+const WRONG_MS = HOUR_MS / 6;
 
 /** A key, and the true times between which it has to expire. */
 interface Token {
@@ -27,8 +29,8 @@ class ExpiryRun {
   readonly #delayMs: number;
   readonly #tokens: Token[] = [];
   readonly #faults: string[] = [];
-  /** A key with a `ttlMs` of an hour. */
-  #native: Token | undefined;
+  /** A key that ends in an hour by the conservative clock, as in old data. */
+  #old: Token | undefined;
   /** The time by which the outages so far may have delayed its end. */
   #uncountedMs = 0;
   #keys = 0;
@@ -42,6 +44,8 @@ class ExpiryRun {
     this.#cluster = new ScriptedCluster(seed, {
       nodes: dice.pick([3, 3, 5]),
       spares: 0,
+      // This leaves room for wall clocks that are behind.
+      wallStartMs: HOUR_MS,
       wallOffsetMs: this.#hasCommonDay ? 0 : HOUR_MS,
     });
   }
@@ -52,7 +56,8 @@ class ExpiryRun {
     for (const { id } of machines) network.addedDelays.set(id, () => this.#delayMs);
     return cluster.run(async () => {
       while (this.#tokens.length === 0) await this.#set(machines[0]!, HOUR_MS);
-      await this.#putNative();
+      await this.#putOld(await cluster.serving());
+      const lasting = [this.#tokens[0]!, await this.#put(HOUR_MS)];
       const work = this.#work();
       for (let round = 0; round < ROUNDS; round++) {
         await cluster.sleep(cluster.dice.between(this.#hasCommonDay ? 0 : 1_000, 2_000));
@@ -61,11 +66,12 @@ class ExpiryRun {
         const wasDown = await this.#disturb(leader);
         await cluster.serving();
         if (!wasDown) this.#uncountedMs += cluster.time.now - beganAt;
-        await Promise.all(machines.map((machine) => this.#check(machine, this.#tokens[0]!)));
-        await this.#checkNative(await cluster.serving());
+        await this.#checkEverywhere(lasting);
+        await this.#checkOld(await cluster.serving());
       }
       this.#isOver = true;
       await work;
+      if (this.#hasCommonDay) await this.#runWithWrongClocks(lasting);
       return this.#expired;
     });
   }
@@ -103,39 +109,91 @@ class ExpiryRun {
     return count === machines.length && ['crash', 'kill', 'close'].includes(outage);
   }
 
+  /** A run with wall clocks that are behind ends no key, and one that is ahead prolongs none. */
+  async #runWithWrongClocks(lasting: readonly Token[]): Promise<void> {
+    await this.#restartAll(-WRONG_MS);
+    if (this.#cluster.dice.chance(0.5)) await this.#put(HOUR_MS);
+    await this.#restartAll(0);
+    await this.#checkEverywhere(lasting);
+    await this.#restartAll(WRONG_MS);
+    await this.#restartAll(0);
+    const later = await this.#put(HOUR_MS);
+    await this.#restartAll(0);
+    await this.#checkEverywhere([later]);
+  }
+
+  /** Returns when the new leader has written a stamp. */
+  async #restartAll(wrongMs: number): Promise<void> {
+    const cluster = this.#cluster;
+    this.#faults.push(`restart all with wall clocks wrong by ${wrongMs} ms`);
+    for (const machine of cluster.machines) machine.kill();
+    await cluster.sleep(1_000);
+    for (const machine of cluster.machines) {
+      cluster.start(machine);
+      machine.stepClock(wrongMs);
+    }
+    await cluster.serving();
+    await cluster.sleep(1_000);
+  }
+
   async #set(machine: Machine, ttlMs: number): Promise<void> {
     const { time, dice } = this.#cluster;
     const key = `${OF_REDIS}token/${this.#keys++}`;
     const earliest = Math.floor(time.now + ttlMs);
     const isDate = this.#hasCommonDay && dice.chance(0.5);
-    const expiry = isDate ? ['PXAT', earliest] : ['PX', ttlMs];
+    const expiry = isDate ? ['PXAT', HOUR_MS + earliest] : ['PX', ttlMs];
     if ((await this.#cluster.ask(machine, ['SET', key, 'valid', ...expiry])) !== 'OK') return;
     this.#tokens.push({ key, earliest, latest: isDate ? earliest : time.now + ttlMs });
   }
 
-  async #putNative(): Promise<void> {
+  async #put(ttlMs: number): Promise<Token> {
     const { time, machines } = this.#cluster;
-    const [key, earliest] = [`${OF_REDIS}native`, time.now + HOUR_MS];
-    const client = this.#cluster.clientOf(machines);
-    await client.put(key, 'valid', { ttlMs: HOUR_MS });
-    this.#native = { key, earliest, latest: time.now + HOUR_MS };
-    await client.close();
+    const [key, earliest] = [`${OF_REDIS}native/${this.#keys++}`, time.now + ttlMs];
+    await using client = this.#cluster.clientOf(machines);
+    await client.put(key, 'valid', { ttlMs });
+    return { key, earliest, latest: time.now + ttlMs };
+  }
+
+  /** No call writes a new deadline on the conservative clock, so this goes past the ports. */
+  async #putOld(leader: Machine): Promise<void> {
+    const { time } = this.#cluster;
+    const { clock, writeParts } = leader.node!.internals.consensus!.coordinator;
+    const [key, earliest] = [`${OF_REDIS}old`, time.now + HOUR_MS];
+    const error = await new Promise((settle) => {
+      writeParts.push({
+        evaluate: (batch) => {
+          const keys = writeParts.requestKeysOf(batch.state);
+          const [draft, due] = [keys.draftOfSteps(batch), Math.ceil(clock.now().slow + HOUR_MS)];
+          keys.put(Buffer.from(key), Buffer.from('valid'), { clock: 'slow', due });
+          keys.write(batch, draft);
+          batch.add(draft);
+        },
+        settle,
+      });
+    });
+    if (error !== undefined) throw error;
+    this.#old = { key, earliest, latest: time.now + HOUR_MS };
   }
 
   /** The conservative clock is never early. It lags, and can miss a time without a leader. */
-  async #checkNative(leader: Machine): Promise<void> {
+  async #checkOld(leader: Machine): Promise<void> {
     const { time, fail } = this.#cluster;
-    const { key, earliest, latest } = this.#native!;
+    const { key, earliest, latest } = this.#old!;
     const askedAt = time.now;
     const leftMs = await this.#cluster.ask(leader, ['PTTL', key]);
     if (typeof leftMs !== 'number') return;
     const where = `after: ${this.#faults.join('; ')}`;
     const earlyMs = earliest - time.now - leftMs;
     if (earlyMs > ROUNDING_MS) fail(`${key} expires ${earlyMs} ms early ${where}`);
-    const lagMs = (askedAt - (earliest - HOUR_MS)) * CLUSTER_CLOCK_LAG;
+    const lagMs = (askedAt - (earliest - HOUR_MS)) * CONSERVATIVE_LAG;
     const lateMs = askedAt + leftMs - latest - lagMs;
     if (lateMs > this.#uncountedMs + ROUND_TRIPS_MS)
       fail(`${key} expires ${lateMs} ms late ${where}`);
+  }
+
+  async #checkEverywhere(tokens: readonly Token[]): Promise<void> {
+    const { machines } = this.#cluster;
+    await Promise.all(machines.flatMap((one) => tokens.map((token) => this.#check(one, token))));
   }
 
   async #check(machine: Machine, { key, earliest, latest }: Token): Promise<void> {

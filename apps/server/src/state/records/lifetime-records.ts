@@ -40,10 +40,11 @@ type LifetimeKind =
   | 'string';
 
 /**
- * Returns the kind of a lifetime record. `ttl` is a deadline from the option `ttlMs`. `slowExpiry`
- * and `realExpiry` are the expiry of a Redis key, on the conservative or the real-time clock.
- * `prolonged` is a `ttl` or `realExpiry` whose deadline record was filed under an earlier time. A
- * `touched`, `collection` or `string` record may begin with a lifetime of one of the other kinds.
+ * Returns the kind of a lifetime record. `realExpiry` is a deadline on the real-time clock. Old data
+ * has deadlines on the conservative clock: `ttl` from the option `ttlMs`, and `slowExpiry` from a
+ * Redis client. `prolonged` is a `ttl` or `realExpiry` whose deadline record was filed under an
+ * earlier time. A `touched`, `collection` or `string` record may begin with a lifetime of one of
+ * the other kinds.
  */
 export function kindOfLifetime(value: Uint8Array): LifetimeKind {
   const { length } = value;
@@ -71,7 +72,7 @@ export function isDue(lifetime: StoredLifetime | undefined, now: Moment): boolea
 
 /** Whether a lifetime record can say that `deadline` is filed under the earlier time `filedAt`. */
 export function canBeFiledAt({ clock, due, expiresAt }: Deadline, filedAt: number): boolean {
-  const hasTag = (clock === 'real') === (expiresAt !== undefined);
+  const hasTag = clock === 'real' || expiresAt === undefined;
   return hasTag && Math.max(due, expiresAt ?? 0) < 2 ** 48 && due - filedAt < 2 ** 32;
 }
 
@@ -86,10 +87,10 @@ export function encodeLifetime(lifetime: StoredLifetime): Uint8Array {
     value[16] = clock === 'real' ? TAGS.prolongedExpiry : TAGS.prolongedTtl;
     return value;
   }
-  if (expiresAt === undefined) return encodeNumber(due);
+  if (clock === 'slow' && expiresAt === undefined) return encodeNumber(due);
   const value = pooledBytes(clock === 'real' ? TAGGED_BYTES : 16);
   putNumber(value, 0, due);
-  putNumber(value, 8, expiresAt);
+  putNumber(value, 8, expiresAt ?? 0);
   if (clock === 'real') value[16] = TAGS.realExpiry;
   return value;
 }
@@ -105,11 +106,10 @@ export function decodeLifetime(value: Uint8Array): StoredLifetime | undefined {
   if (kind === 'prolonged') {
     const due = decodeNumber(value, 0, INDEX_BYTES);
     const filedAt = due - decodeNumber(value, 12, 4);
-    return value[16] === TAGS.prolongedTtl
-      ? { clock: 'slow', due, expiresAt: undefined, filedAt }
-      : { clock: 'real', due, expiresAt: decodeNumber(value, 6, INDEX_BYTES), filedAt };
+    const clock = value[16] === TAGS.prolongedTtl ? 'slow' : 'real';
+    return { clock, due, expiresAt: decodeNumber(value, 6, INDEX_BYTES) || undefined, filedAt };
   }
-  const expiresAt = kind === 'ttl' ? undefined : decodeNumber(value, 8);
+  const expiresAt = kind === 'ttl' ? undefined : decodeNumber(value, 8) || undefined;
   return { clock: kind === 'realExpiry' ? 'real' : 'slow', due: decodeNumber(value, 0), expiresAt };
 }
 

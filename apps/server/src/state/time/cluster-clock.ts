@@ -1,17 +1,12 @@
 import type { Clock } from '@dle/common';
-import { pooledBytes, timeOfDayOn } from '@dle/common/internal';
+import { timeOfDayOn } from '@dle/common/internal';
 import type { LogStore } from '@dle/storage';
 import type { ClockReading, HeardReading, Stamped } from '../../base/shared/clock-reading.js';
 import type { EntryDraft } from '../records/batch.js';
-import {
-  CLOCK_KEY,
-  decodeNumber,
-  type Moment,
-  putNumber,
-  TIME_LIMIT_KEY,
-} from '../records/system-keys.js';
+import { CLOCK_KEY, type Moment, TIME_LIMIT_KEY } from '../records/system-keys.js';
 import { DayClock } from './day-clock.js';
 import { RealTimeClock } from './real-time-clock.js';
+import { decodeStamp, encodeStamp, type Stamp, WallClockSettings } from './stamps.js';
 
 /** Maximum age of the newest stamp while keys have deadlines, in milliseconds. */
 const MAX_STAMP_AGE_MS = 10_000;
@@ -49,10 +44,11 @@ export interface ClusterClockComponents {
  * continues it by its monotonic clock, so neither a jump of the time of day nor a difference
  * between the members' times of day affects it.
  *
- * It consists of two clocks. `real` is the `RealTimeClock`. The conservative clock (`slow`) never
- * runs faster than real time. It continues from the newest stamp, and not from the highest time,
- * because the leader that wrote the newest stamp has set its deadlines by the same clock. Only if
- * no member has kept running does the time of day tell how old that stamp is.
+ * It consists of two clocks. New deadlines are on `real`, the `RealTimeClock`. Old data also has
+ * deadlines on the conservative clock (`slow`), which never runs faster than real time. It continues
+ * from the newest stamp, and not from the highest time, because the leader that wrote the newest
+ * stamp has set its deadlines by the same clock. Only if no member has kept running does the time
+ * of day tell how old that stamp is.
  */
 export class ClusterClock {
   /** The speed of the conservative clock, relative to real time. */
@@ -65,7 +61,8 @@ export class ClusterClock {
   readonly #real: RealTimeClock;
   #slow: SlowTime;
   /** The newest stamp that this node has read from its store. */
-  #stamp: Moment = { slow: 0, real: 0 };
+  #stamp: Stamp = { slow: 0, real: 0 };
+  #settings = new WallClockSettings();
   /** The term that this node has led, until another leader sets the conservative clock. */
   #ownTerm: number | undefined;
   /** Whether the stamps have the real-time clock and the time of day. */
@@ -75,6 +72,7 @@ export class ClusterClock {
   /** The conservative time of the last stamp that this node wrote as the leader. */
   #stampedAt = Number.NEGATIVE_INFINITY;
   #stampedReal = 0;
+  #stampedDay = 0;
   /** The applied index at which `mayHaveNewStamp` has last returned true. */
   #reviewedIndex = 0;
 
@@ -122,15 +120,16 @@ export class ClusterClock {
 
   /** Whether the leader has to write a stamp. Only needed while keys have deadlines. */
   get needsStamp(): boolean {
-    return this.#age >= MAX_STAMP_AGE_MS;
+    // The next start would count a correction of the wall clock as downtime.
+    return Math.max(this.#age, timeOfDayOn(this.#clock) - this.#stampedDay) >= MAX_STAMP_AGE_MS;
   }
 
   /**
-   * Returns the deadline, on the conservative clock, of a key that is written now. The caller must
+   * Returns the deadline, on the real-time clock, of a key that is written now. The caller must
    * pass the draft of the entry to `stampDeadline`.
    */
   deadline(ttlMs: number): number {
-    return Math.ceil(this.now().slow + ttlMs);
+    return Math.ceil(this.#real.at(this.#clock.now()) + ttlMs);
   }
 
   /**
@@ -143,22 +142,22 @@ export class ClusterClock {
       this.#stampedAt = Number.NEGATIVE_INFINITY;
     }
     if (draft.isStamped) return;
-    const isRealLater = isReal && this.#real.at(this.#clock.now()) >= this.#stampedReal + 1;
+    const real = this.#real.at(this.#clock.now());
+    this.#settings.noteDeadline(real, timeOfDayOn(this.#clock));
+    const isRealLater = isReal && real >= this.#stampedReal + 1;
     if (isRealLater || this.#age >= 1) this.stamp(draft);
   }
 
   stamp(draft: EntryDraft): void {
     this.#hasRealTimeClock = true;
-    const { slow, real, day } = this.now();
-    const value = pooledBytes(24);
-    putNumber(value, 0, Math.floor(slow));
-    putNumber(value, 8, Math.floor(real));
-    putNumber(value, 16, Math.floor(day!));
-    draft.put(CLOCK_KEY, value);
+    const now = this.now();
+    const { slow, real, day } = now;
+    draft.put(CLOCK_KEY, encodeStamp(now, this.#settings.daysAt(real, day!)));
     draft.isStamped = true;
     draft.whenAccepted(() => {
       this.#stampedAt = Math.floor(slow);
       this.#stampedReal = Math.floor(real);
+      this.#stampedDay = day!;
     });
   }
 
@@ -182,12 +181,11 @@ export class ClusterClock {
     const found = this.#store.getEntry(CLOCK_KEY);
     if (found === undefined || found.index === this.#slow.index) return;
     const { index, value } = found;
-    const slow = decodeNumber(value);
-    const real = value.length > 8 ? decodeNumber(value, 8) : 0;
-    const day = value.length > 16 ? decodeNumber(value, 16) : undefined;
+    const stamp = decodeStamp(value);
+    const { slow, day } = stamp;
     const [term, seenAt] = [this.#termOf(index), this.#clock.now()];
     const before = { ...this.#slow, stamped: this.#stamp };
-    this.#stamp = { slow, real, day };
+    this.#stamp = stamp;
     this.#real.noteStamp(this.#stamp, term, seenAt);
     // A stamp of this node can be committed long after it has stopped leading.
     if (term === this.#ownTerm) {
@@ -234,6 +232,7 @@ export class ClusterClock {
     this.update();
     this.day.startLeading(this.#store.getEntry(TIME_LIMIT_KEY)?.value);
     this.#stampedAt = Number.NEGATIVE_INFINITY;
+    this.#settings = new WallClockSettings(this.#stamp, timeOfDayOn(this.#clock));
     const wasDown = this.#real.term === undefined;
     this.#real.startLeading(term);
     this.#ownTerm = term;

@@ -51,12 +51,12 @@ export class Lifetimes {
   }
 
   /**
-   * Returns the deadline for the option `ttlMs`, which is never early.
+   * Returns the deadline for the option `ttlMs`.
    *
    * @throws DleError `DLE_INVALID_ARGUMENT`
    */
   after(ttlMs: number): Deadline {
-    if (ttlMs <= MAX_TTL_MS) return { clock: 'slow', due: this.#components.clock.deadline(ttlMs) };
+    if (ttlMs <= MAX_TTL_MS) return { clock: 'real', due: this.#components.clock.deadline(ttlMs) };
     throw new DleError('DLE_INVALID_ARGUMENT', `ttlMs must be at most ${MAX_TTL_MS}`);
   }
 

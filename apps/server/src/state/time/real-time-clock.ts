@@ -1,6 +1,6 @@
 import type { Clock } from '@dle/common';
 import { timeOfDayOn } from '@dle/common/internal';
-import type { Moment } from '../records/system-keys.js';
+import { dayOfStamp, type Stamp } from './stamps.js';
 
 /** The reading of another member, which it took at some moment of a round trip. */
 export interface RealReading {
@@ -12,7 +12,7 @@ export interface RealReading {
 }
 
 /**
- * The clock by which Redis keys expire. It keeps running at every member, with or without a leader.
+ * The clock by which keys expire. It keeps running at every member, with or without a leader.
  *
  * Stamps and readings arrive late by an unknown time. A clock that was set to them would lose that
  * time for good, so they only correct a clock that they prove wrong.
@@ -22,7 +22,7 @@ export class RealTimeClock {
   /** The time of the cluster minus the monotonic time of this process. */
   #offset: number;
   #term: number | undefined;
-  #stamp: Moment = { slow: 0, real: 0 };
+  #stamp: Stamp = { slow: 0, real: 0 };
   #stampTerm = 0;
 
   constructor(clock: Clock) {
@@ -44,7 +44,7 @@ export class RealTimeClock {
   }
 
   /** To be called with the newest applied stamp, and the term of its entry. */
-  noteStamp(stamp: Moment, term: number, now: number): void {
+  noteStamp(stamp: Stamp, term: number, now: number): void {
     this.#stamp = stamp;
     this.#stampTerm = term;
     if (this.#term === undefined || stamp.real > this.at(now)) this.#offset = stamp.real - now;
@@ -71,10 +71,11 @@ export class RealTimeClock {
    * a reading of that clock, only the time of day can tell how old the stamp is.
    */
   #estimate(): number {
-    const { real, day } = this.#stamp;
+    const { real, days } = this.#stamp;
     const term = this.#term;
-    if (day === undefined || (term !== undefined && term >= this.#stampTerm)) return this.#offset;
-    const byDay = real + Math.max(0, timeOfDayOn(this.#clock) - day) - this.#clock.now();
+    if (days === undefined || (term !== undefined && term >= this.#stampTerm)) return this.#offset;
+    const day = timeOfDayOn(this.#clock);
+    const byDay = real + Math.max(0, day - dayOfStamp(days, day)) - this.#clock.now();
     if (term === undefined) return Math.max(this.#offset, byDay);
     // That leader's clock may have been behind this one, and its keys must not expire early.
     return Math.min(this.#offset, byDay);

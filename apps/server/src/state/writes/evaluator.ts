@@ -358,13 +358,13 @@ export class Evaluator {
     const first = firstKeyIn(batch.state, keys, { gte: from, lt: prefixEnd(from) });
     if (first === undefined) return undefined;
     const entry = this.#get(first, evaluation);
-    const { paged } = keys.stored(first)!;
+    const { paged, lifetime } = keys.stored(first)!;
     const key = Buffer.concat([to, first.subarray(from.length)]);
     refuseRepeat(keys, first);
     keys.deleteListed(first);
     refuseRepeat(keys, key);
-    if (paged !== undefined) keys.putString(key, paged);
-    else keys.put(key, entry.value!);
+    if (paged !== undefined) keys.putString(key, paged, lifetime);
+    else keys.put(key, entry.value!, lifetime);
     return { ...entry, key };
   }
 

@@ -182,10 +182,10 @@ function perform(
     const [from, to] = [toText(one.from)!, toText(one.to)!];
     const [name] = [...before.keys.keys()].filter((other) => other.startsWith(from)).sort();
     if (name === undefined) return undefined;
-    const { value, revision: stored } = before.keys.get(name)!;
+    const { value, revision: stored, life } = before.keys.get(name)!;
     const moved = to + name.slice(from.length);
     change(undefined, name);
-    change({ value, revision, life: undefined }, moved);
+    change({ value, revision, life }, moved);
     return { key: moved, value, revision: stored };
   }
   switch (one.type) {
