@@ -705,7 +705,7 @@ export class Client implements AsyncDisposable {
   /**
    * Returns all keys and values as they were at one moment, in key order. They arrive in
    * pages from one node, so memory use is bounded. Leaving the loop early releases the snapshot on
-   * that node. `timeoutMs` applies to each page.
+   * that node. `timeoutMs` applies to each page. The keys of sessions are left out.
    *
    * @throws DleError `DLE_CURSOR_LOST`: the node has failed or released the snapshot; start the
    *   dump again. `DLE_WRONG_TYPE`, after the last entry: data of Redis clients was left out, and

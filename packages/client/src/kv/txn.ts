@@ -61,8 +61,8 @@ export type TxnOperation<Key = Bytes, Value = Bytes, Range = KeyRange> =
    */
   | ({ readonly append: Key; readonly value: Value } & Pick<PutOptions, 'ttlMs' | 'session'>)
   /**
-   * Renames the first key with the prefix `move`, by replacing that prefix with `to`. The new key
-   * has no time to live, and belongs to no session.
+   * Renames the first key with the prefix `move`, by replacing that prefix with `to`. The key keeps
+   * its time to live or its session.
    */
   | { readonly move: Key; readonly to: Key }
   | QueueOperation
