@@ -1,5 +1,6 @@
 /** Tools for the other packages of this repository. They may change in any release. */
 export type { Backend, Cover, CoveredPops, DatabaseSize, Receipt, TopicKind } from './backend.js';
+export { Page as CollectionPage } from './collections/page.js';
 export type { ReadAhead, Subtree } from './collections/pages.js';
 export { keysOf } from './commands/command-keys.js';
 export { giveBackOf, isPop, mayCover } from './commands/give-back.js';

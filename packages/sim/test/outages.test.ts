@@ -1,6 +1,7 @@
 import { coveringSeeds, rounds } from '@dle/common/test-support';
 import { expect, it } from 'vitest';
 import { runCompression } from '../src/workloads/compression-run.js';
+import { runErase } from '../src/workloads/erase-run.js';
 import { runExpiry } from '../src/workloads/expiry-run.js';
 import { runHandover } from '../src/workloads/handover-run.js';
 import { runHangingRead } from '../src/workloads/hanging-read-run.js';
@@ -32,8 +33,12 @@ async function runAll<Result>(
   return results;
 }
 
-it('Redis keys expire neither early nor late through outages', LONG, async () => {
+it('keys expire neither early nor late through outages', LONG, async () => {
   await runAll(2, runExpiry, [(result) => result > 0]);
+});
+
+it('backups and dumps hold nothing that was erased', LONG, async () => {
+  await runAll(2, runErase, []);
 });
 
 it('a recovery keeps the acknowledged writes of all survivors', LONG, async () => {

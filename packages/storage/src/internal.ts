@@ -1,4 +1,4 @@
-export type { CountedChunk, SnapshotChunk } from './chunks/chunk.js';
+export { type CountedChunk, editChunk, recordsOf, type SnapshotChunk } from './chunks/chunk.js';
 export { decodeManifest, isGone, MANIFEST_NAME, type Manifest } from './files/manifest.js';
 export { refuseOtherDatabase } from './files/other-database.js';
 export { isStoreName } from './files/store-names.js';

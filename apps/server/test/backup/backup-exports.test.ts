@@ -10,11 +10,12 @@ it('interrupted backups are replaced by a new one after a minute', async () => {
   let now = 0;
   let closed = 0;
   const base = {
-    read: async () => ({ records: EMPTY_BYTES, next: undefined }),
+    read: async () => ({ records: EMPTY_BYTES, next: Uint8Array.of(1) }),
     close: () => closed++,
   };
   const exports = new BackupExports({
     store: { exportSnapshot: () => base } as unknown as LogStore,
+    counts: { dropped: 0, endedStrings: 0, mayHavePagedStrings: false },
     clock: { ...systemClock, now: () => now, setTimer: () => () => {} },
     random: new SeededRandom(1),
   });

@@ -1,19 +1,22 @@
 // @module-tag long
 
-import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { randomUUID } from 'node:crypto';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Client } from '@dle/client';
 import { isDleError, SeededRandom } from '@dle/common';
 import { randomBelow } from '@dle/common/internal';
 import { rounds } from '@dle/common/test-support';
+import { Thresholds, thresholds } from '@dle/redis/internal';
 import { Redis } from 'ioredis';
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { restoreBackup, verifyBackup } from '../../src/cluster/backup/restore.js';
 import { writeBackup } from '../../src/cluster/backup/write-backup.js';
 import { createNode, type DleNode } from '../../src/index.js';
 import { hashOf } from '../../src/state/access/access.js';
 import { logoutsKey } from '../../src/state/records/system-keys.js';
+import { PageSweeper } from '../../src/state/redis-values/page-sweeper.js';
 import { freePorts } from '../../src/testing/process-cluster.js';
 import { eventually } from '../support/eventually.js';
 
@@ -23,6 +26,7 @@ const ELEMENTS = Array.from({ length: 500 }, (_, at) => `element ${at}`);
 let root: string;
 let node: DleNode;
 let client: Client;
+let redisLogin: { port: number; password: string };
 let file: string;
 let logouts: Uint8Array;
 
@@ -41,6 +45,7 @@ beforeAll(async () => {
   redis.disconnect();
   await client.access.createToken().then(({ token }) => {
     client = new Client({ endpoints: [node.address], token });
+    redisLogin = { port: redisPort!, password: token };
     logouts = logoutsKey(hashOf(token));
   });
   await client.access.logOut('0'.repeat(24));
@@ -61,7 +66,7 @@ async function codeOf(call: Promise<unknown>): Promise<unknown> {
 
 async function restored(more: {
   keepsTokens: boolean;
-}): Promise<{ node: DleNode; client: Client; redisPort: number }> {
+}): Promise<{ node: DleNode; client: Client; redisPort: number; dataDir: string }> {
   const dataDir = mkdtempSync(join(root, 'restored-'));
   const [port, redisPort] = (await freePorts(2)) as [number, number];
   const address = `127.0.0.1:${port}`;
@@ -72,7 +77,7 @@ async function restored(more: {
     await reader.close();
     await other.close();
   });
-  return { node: other, client: reader, redisPort };
+  return { node: other, client: reader, redisPort, dataDir };
 }
 
 describe('a backup', () => {
@@ -130,6 +135,73 @@ describe('a backup', () => {
     const { node: other, client: reader } = await restored({ keepsTokens: true });
     expect(await codeOf(reader.get('short'))).toBe('DLE_UNAUTHENTICATED');
     expect(await other.internals.store!.get(logouts)).toBeDefined();
+  });
+
+  it('and its restore keep nothing that was erased before it', async () => {
+    const sweeping = vi.spyOn(PageSweeper.prototype, 'review').mockResolvedValue();
+    thresholds.freedPages = 4;
+    onTestFinished(() => {
+      sweeping.mockRestore();
+      Object.assign(thresholds, new Thresholds());
+    });
+    const redis = new Redis(redisLogin);
+    onTestFinished(() => redis.disconnect());
+    // Compression cannot hide random text.
+    const secrets = new Map<string, string>();
+    const secret = (what: string): string => secrets.getOrInsert(what, randomUUID());
+    const many = (count: number, each: (at: number) => string[]): string[] =>
+      Array.from({ length: count }, (_, at) => each(at)).flat();
+    const padded = (what: string, bytes: number): string => secret(what).padEnd(bytes, '.');
+
+    await redis.config('SET', 'notify-keyspace-events', 'KA');
+    await redis.hset('deleted', ...many(2_000, (at) => [`${at}`, secret('page')]));
+    await redis.hset('replaced', 'field', secret('head'));
+    await redis.rpush('trimmed', ...many(2_000, (at) => [at < 3 ? `${at}` : secret('trimmed')]));
+    await redis.hset('hash', ...many(300, (at) => [`${at}`, at % 9 ? `${at}` : secret('patched')]));
+    await redis.set('string', padded('base', 20_000));
+    await redis.setrange('string', 10_000, secret('replaced bytes'));
+    await redis.set('ended', padded('ended base', 20_000));
+    await redis.append('ended', secret('ended page'));
+    await redis.set('large', padded('overflow', 5_000_000));
+    await redis.set('small', secret('reply'));
+    await redis.rpush(secret('key in events'), secret('receipt'));
+    await client.put('taken', secret('result'));
+
+    await client.txn({ do: [{ get: 'taken' }, { del: 'taken' }] });
+    await client.put('replaced', 'plain');
+    await redis.del('deleted', 'ended');
+    await redis.ltrim('trimmed', 0, 2);
+    await redis.hdel('hash', ...many(300, (at) => (at % 9 ? [] : [`${at}`])));
+    for (const at of [0, 10_000]) await redis.setrange('string', at, '-'.repeat(36));
+    await redis.getdel('large');
+    await redis.getdel('small');
+    const { counts } = node.internals.consensus!.replica;
+    expect([counts.dropped, counts.endedStrings]).toEqual([2, 1]);
+    await redis.lpop(secret('key in events'));
+    await writeBackup(client, file);
+
+    const { dataDir, redisPort } = await restored({ keepsTokens: false });
+    const paths = readdirSync(dataDir, { recursive: true, withFileTypes: true })
+      .filter((entry) => entry.isFile())
+      .map(({ parentPath, name }) => join(parentPath, name));
+    const found = [file, ...paths].flatMap((path) => {
+      const bytes = readFileSync(path);
+      return [...secrets].flatMap(([what, text]) => (bytes.includes(text) ? what : []));
+    });
+    expect(found).toEqual([]);
+    const other = new Redis({ port: redisPort });
+    onTestFinished(() => other.disconnect());
+    const changeAndRead = (one: Redis) =>
+      one
+        .multi()
+        .hset('hash', '1', 'new')
+        .rpush('trimmed', 'new')
+        .setrange('string', 10_001, 'new')
+        .hgetall('hash')
+        .lrange('trimmed', 0, -1)
+        .get('string')
+        .exec();
+    expect(await changeAndRead(other)).toEqual(await changeAndRead(redis));
   });
 
   it('continues after an interruption', async () => {

@@ -126,6 +126,16 @@ it('a full disk takes a step that frees more than it adds, and no other', async 
   expect([await redis.exists('job', 'many', 'small'), await redis.xlen('events')]).toEqual([1, 2]);
 });
 
+it('a dump does not make the keys of a session permanent', async () => {
+  const { client } = (await startRedisCluster(1)).cluster;
+  const session = await client.session();
+  for (const key of ['service', 'taken over']) await client.put(key, 'up', { session });
+  await client.campaign('leader', 'ada', { session });
+  await client.put('taken over', 'for good');
+  expect(await Array.fromAsync(client.dump(), ({ key }) => `${key}`)).toEqual(['taken over']);
+  expect(await Array.fromAsync(client.range({}, { onOmitted() {} }))).toHaveLength(3);
+});
+
 it('a dump has the expiry of each key, and a range can leave out labels', async () => {
   const { cluster, redis } = await startRedisCluster(3);
   const { client } = cluster;

@@ -104,6 +104,17 @@ export class Page {
     return record;
   }
 
+  /** Returns a record without the bytes that its change has replaced. Undefined if it has none. */
+  static withoutReplaced(record: Uint8Array): Uint8Array | undefined {
+    const { start, bytes } = Page.read(record);
+    if (HEADER_BYTES + bytes.length === record.length) return undefined;
+    const bare = pooledBytes(HEADER_BYTES + bytes.length);
+    putNumber(bare, 0, start);
+    putNumber(bare, 4, NEW);
+    bare.set(bytes, HEADER_BYTES);
+    return bare;
+  }
+
   /** Returns the size of the content in a record. */
   static contentBytes(record: Uint8Array): number {
     const replaced = numberAt(record, 4);

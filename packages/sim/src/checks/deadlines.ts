@@ -20,6 +20,13 @@ export function hasDeadline(entries: readonly LedgerEntry[], key: string, index:
   return deadlineOf(entries, key, index) !== undefined;
 }
 
+/** Whether the value that `key` has after the entry at `index` belongs to a session. */
+export function isOfSession(entries: readonly LedgerEntry[], key: string, index: number): boolean {
+  const last = lastChangeOf(entries, key, index);
+  const record = last && valueIn(last, systemKey('lifetime', key));
+  return record !== undefined && partsOf(record).lifetime.length === SESSION_ID_BYTES;
+}
+
 /** Whether `key` had a time to live after some entry from `least` on. */
 export function hasHadDeadline(
   entries: readonly LedgerEntry[],
@@ -45,19 +52,27 @@ export function hasExpired(entries: readonly LedgerEntry[], key: string, index: 
   });
 }
 
-/** A put without a lifetime record ends the time to live, and a touch writes only that record. */
 function deadlineOf(
   entries: readonly LedgerEntry[],
   key: string,
   index: number,
 ): Deadline | undefined {
+  const last = lastChangeOf(entries, key, index);
+  return last && deadlineIn(last, key);
+}
+
+/** A put without a lifetime record ends the lifetime, and a touch writes only that record. */
+function lastChangeOf(
+  entries: readonly LedgerEntry[],
+  key: string,
+  index: number,
+): LedgerEntry | undefined {
   const lifetimeKey = systemKey('lifetime', key);
-  const last = entries.findLast(
+  return entries.findLast(
     (entry) =>
       entry.index <= index &&
       entry.records.some((one) => one.key === key || one.key === lifetimeKey),
   );
-  return last && deadlineIn(last, key);
 }
 
 function deadlineIn(entry: LedgerEntry, key: string): Deadline | undefined {

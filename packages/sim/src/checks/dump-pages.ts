@@ -1,7 +1,7 @@
 import { compareBytes } from '@dle/common';
 import { latin1 } from '@dle/common/internal';
 import { type DumpPage, readPairs } from '@dle/protocol';
-import { hasDeadline, hasExpired } from './deadlines.js';
+import { hasDeadline, hasExpired, isOfSession } from './deadlines.js';
 import { type Ledger, nameOf, type Pairs } from './ledger.js';
 
 export interface DumpRules {
@@ -14,7 +14,7 @@ export interface DumpRules {
 
 /**
  * Compares the pages of a dump with the committed state at its index: each pair must be there
- * exactly once, in the order of the keys.
+ * exactly once, in the order of the keys, unless it belongs to a session.
  */
 export class DumpPages {
   readonly #ledger: Ledger;
@@ -53,6 +53,7 @@ export class DumpPages {
       const value = nameOf(key, pair.value);
       const expected = this.#state.get(key);
       if (value !== expected) return `${key} is ${value}, but it had ${expected} at ${this.#index}`;
+      if (this.#isOfSession(key)) return `${key} belongs to a session at ${this.#index}`;
       if (this.#found.has(key)) return `${key} is repeated`;
       if (this.#last !== undefined && compareBytes(this.#last, pair.key) > 0) {
         return `${key} is after ${latin1(this.#last)}`;
@@ -63,12 +64,17 @@ export class DumpPages {
     return undefined;
   }
 
-  /** A page is empty if the node has read only collections and expired keys for it. */
+  /** A page is empty if the node has read only keys that it leaves out. */
   #mayOmitKeys(): boolean {
     return this.#ledger.writes.some(
       ({ key, index, isCollection }) =>
-        index <= this.#index! && (isCollection || this.#mayHaveExpired(key)),
+        index <= this.#index! &&
+        (isCollection || this.#isOfSession(key) || this.#mayHaveExpired(key)),
     );
+  }
+
+  #isOfSession(key: string): boolean {
+    return isOfSession(this.#ledger.entries, key, this.#index!);
   }
 
   /** A stale dump goes by the clock of its node, which the log does not show. */
@@ -79,7 +85,7 @@ export class DumpPages {
 
   #missing(): string | undefined {
     const missing = [...this.#state.keys()].filter(
-      (key) => !this.#found.has(key) && !this.#mayHaveExpired(key),
+      (key) => !this.#found.has(key) && !this.#isOfSession(key) && !this.#mayHaveExpired(key),
     );
     return missing.length === 0 ? undefined : `missing: ${missing.join(', ')} at ${this.#index}`;
   }

@@ -1,5 +1,5 @@
 import { latin1 } from '@dle/common/internal';
-import { partsOf, systemKey } from './system-records.js';
+import { nameIn, partsOf, systemKey } from './system-records.js';
 
 /*
  * Reads paged strings from their records, as apps/server/FORMAT.md describes them. It shares no
@@ -12,6 +12,7 @@ const PAGE_COUNT_AT = 29;
 const PAGE_BYTES_AT = 41;
 const PAGE_HEADER_BYTES = 6;
 const NEW_PAGE = 0xffff;
+const KEPT_BASE = '\xff\xff\xff';
 
 type Records = ReadonlyMap<string, Uint8Array>;
 
@@ -55,6 +56,39 @@ export function stringProblems(name: string, records: Records): string[] {
   const orphans = keysOf('stringPage').filter((key) => !ids.has(key.slice(0, -3)));
   if (orphans.length > 0) problems.push(`${name}: ${orphans.length} pages belong to no string`);
   return problems;
+}
+
+/**
+ * Returns the records that the paged strings need, with none of the bytes that they had before:
+ * their pages, and their bases with zeros in place of these.
+ */
+export function presentStrings(records: Records): Map<string, Uint8Array> {
+  const present = new Map<string, Uint8Array>();
+  for (const mark of records.keys()) {
+    const key = nameIn('pagedString', mark);
+    const head = key === undefined ? undefined : headOf(records, key);
+    if (head === undefined) continue;
+    const prefix = systemKey('stringPage', idIn(head));
+    for (const [name, record] of records) {
+      if (!name.startsWith(prefix) || name === prefix + KEPT_BASE) continue;
+      const page = Buffer.from(record);
+      const replaced = page.readUInt16LE(4) % NEW_PAGE;
+      if (replaced > 0) page.writeUInt32LE(NEW_PAGE * 0x10000, 2);
+      const parts = [
+        page.subarray(0, PAGE_HEADER_BYTES),
+        page.subarray(PAGE_HEADER_BYTES + replaced),
+      ];
+      present.set(name, Buffer.concat(parts));
+    }
+    if (head.readUIntLE(0, 6) === 0) continue;
+    const [base, pageBytes] = [
+      new Uint8Array(records.get(key!)!),
+      head.readUInt16LE(PAGE_BYTES_AT),
+    ];
+    for (const [at] of pagesOf(records, head)) base.fill(0, at * pageBytes, (at + 1) * pageBytes);
+    present.set(key!, base);
+  }
+  return present;
 }
 
 function headOf(records: Records, key: string): Buffer | undefined {

@@ -5,6 +5,7 @@ const PREFIX = '\xffdle';
 const LETTERS = {
   session: 's',
   slot: 'r',
+  receipt: 'h',
   owned: 'o',
   lifetime: 't',
   deadline: 'd',

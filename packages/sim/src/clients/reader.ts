@@ -30,14 +30,16 @@ import type { Life } from '@dle/virtual';
 import { hasHadDeadline } from '../checks/deadlines.js';
 import { DumpPages } from '../checks/dump-pages.js';
 import { nameOf } from '../checks/ledger.js';
-import { systemKey } from '../checks/system-records.js';
+import { presentStrings } from '../checks/paged-strings.js';
+import { nameIn, systemKey } from '../checks/system-records.js';
 import type { Machine } from '../cluster/machine.js';
 import type { SimCluster } from '../cluster/sim-cluster.js';
+import { presentPages } from '../redis/page-problems.js';
 import { EXPECTED_CODES } from './call-log.js';
 
 const LEVELS: readonly ReadLevel[] = ['linearizable', 'lease', 'follower', 'stale'];
 const TIMEOUT_MS = 1_000;
-const BACKUP_PART_BYTES = 8_192;
+const BACKUP_PART_BYTES = [300, 1_024, 8_192];
 /** Longest pause between two reads, and between two pages of a dump, in election timeouts. */
 const REST_TIMEOUTS = 12;
 const PAGE_REST_TIMEOUTS = 3;
@@ -47,6 +49,17 @@ const COMPACTS = 0.5;
 const LET_GO = 0.1;
 /** Errors that a dump may get. */
 const CODES: readonly DleErrorCode[] = [...EXPECTED_CODES, 'DLE_CURSOR_LOST'];
+
+/** The kinds of records that can hold values which are deleted. */
+const OF_THE_PAST = [
+  'slot',
+  'receipt',
+  'events',
+  'dropped',
+  'endedString',
+  'page',
+  'stringPage',
+] as const;
 
 /** A node and the connection to it. */
 interface Source {
@@ -92,16 +105,22 @@ export class Reader {
     this.#wake();
   }
 
+  /** Makes a backup and a dump at `machine` now. */
+  async export(machine: Machine): Promise<void> {
+    await this.#read(machine, (source) => this.#backUp(source));
+    await this.#read(machine, (source) => this.#dump(source));
+  }
+
   async #work(): Promise<void> {
     for (;;) {
       await this.#rest(REST_TIMEOUTS);
       if (this.#stopped) break;
-      await this.#read(this.#dice.pick(this.#cluster.machines));
+      await this.#read(this.#dice.pick(this.#cluster.machines), (source) => this.#readFrom(source));
     }
     this.#working = false;
   }
 
-  async #read(machine: Machine): Promise<void> {
+  async #read(machine: Machine, read: (source: Source) => Promise<string>): Promise<void> {
     const { clock } = this.#life;
     const sockets = this.#cluster.network.socketsOf(this.#life, this.#host);
     const client = new TcpClient(
@@ -112,7 +131,7 @@ export class Reader {
       },
     );
     const source = { machine, client };
-    const outcome = await this.#readFrom(source).catch((thrown: unknown) => {
+    const outcome = await read(source).catch((thrown: unknown) => {
       const error = DleError.from(thrown);
       if (!isDleError(error, ...CODES)) this.#complain(`it got: ${error}`);
       return `${error}`;
@@ -145,10 +164,10 @@ export class Reader {
     return `${locks.length} locks`;
   }
 
-  /** A backup has every record of the committed state at its index, and no other. */
+  /** A backup has the committed state at its index, and nothing that is deleted or overwritten. */
   async #backUp(source: Source): Promise<string> {
     const { ledger } = this.#cluster.invariants;
-    const [maxBytes, least] = [BACKUP_PART_BYTES, this.#acknowledged()];
+    const [maxBytes, least] = [this.#dice.pick(BACKUP_PART_BYTES), this.#acknowledged()];
     let part: BackupPart | undefined;
     let missing: Map<string, Uint8Array> | undefined;
     do {
@@ -157,7 +176,7 @@ export class Reader {
       part = parseBackupPart(control, raw);
       const { index, records } = part;
       if (index < least) return this.#complain(`a backup at ${index} lacks entry ${least}`);
-      missing ??= ledger.recordsAt(index);
+      missing ??= backupOf(ledger.recordsAt(index));
       const record = new RecordView(records, { name: 'a part of a backup', offset: 0 });
       while (record.end < records.length) {
         record.moveTo(record.end);
@@ -166,6 +185,9 @@ export class Reader {
           return this.#complain(`a backup at ${index} has a wrong ${JSON.stringify(key)}`);
         }
         missing.delete(key);
+      }
+      if (part.next !== undefined && (records.length === 0 || !equalBytes(record.key, part.next))) {
+        return this.#complain(`a part of a backup at ${index} does not end with its last key`);
       }
       this.#compact(source.machine);
     } while (part.next !== undefined);
@@ -272,4 +294,11 @@ export class Reader {
       this.#life.clock.setTimer(resolve, this.#dice.within(0, mostMs));
     });
   }
+}
+
+function backupOf(records: ReadonlyMap<string, Uint8Array>): Map<string, Uint8Array> {
+  const others = [...records].filter(([key]) =>
+    OF_THE_PAST.every((kind) => nameIn(kind, key) === undefined),
+  );
+  return new Map([...others, ...presentPages(records), ...presentStrings(records)]);
 }

@@ -43,9 +43,21 @@ export function pageProblems(name: string, store: Store, coverage: Coverage): st
   return problems;
 }
 
+/** Returns the pages that the heads in `records` reach, with their patches applied. */
+export function presentPages(records: ReadonlyMap<string, Uint8Array>): Map<string, Uint8Array> {
+  const pages = new Map(records);
+  const walks = [...records].flatMap(([key, value]) => {
+    const idAndHead = nameIn('lifetime', key) === undefined ? undefined : partsOf(value).idAndHead;
+    return idAndHead === undefined ? [] : [new Walk(idAndHead, pages)];
+  });
+  return new Map(walks.flatMap(({ reached }) => [...reached]));
+}
+
 /** Follows the trees of one head, and takes the pages that it reaches out of `pages`. */
 class Walk {
   readonly problems: string[] = [];
+  /** The pages by their keys, with their patches applied. */
+  readonly reached = new Map<string, Uint8Array>();
   /** Those of the deepest tree, with its root. */
   levels = 0;
   patches = 0;
@@ -94,7 +106,10 @@ class Walk {
       this.#pages.delete(key);
       if (this.#pages.delete(`${key}\x80`)) this.patches++;
       if (child === undefined) this.problems.push(`page ${number} is missing, or in use twice`);
-      else items += this.#countItems(new Fields(patch ? patched(child, patch) : child), level + 1);
+      else {
+        this.reached.set(key, patch ? patched(child, patch) : child);
+        items += this.#countItems(new Fields(this.reached.get(key)!), level + 1);
+      }
     }
     return items;
   }

@@ -75,6 +75,21 @@ export function sealRecord(bytes: Uint8Array, view: DataView, offset: number, fl
   view.setUint32(offset + CHECKSUM_OFFSET, checksum, true);
 }
 
+/** Returns a copy of `record` with another value. */
+export function withValue(record: RecordView, value: Uint8Array): Uint8Array {
+  const { kind, namespace, keyLength, index, term } = record;
+  const valueLength = value.length;
+  const bytes = new Uint8Array(recordBytes(keyLength, valueLength));
+  const valueStart = RECORD_HEADER_BYTES + keyLength;
+  bytes.set(record.key, RECORD_HEADER_BYTES);
+  bytes.set(value, valueStart);
+  const payloadChecksum = crc32Between(bytes, RECORD_HEADER_BYTES, valueStart + valueLength);
+  const view = new DataView(bytes.buffer);
+  writeRecord(view, 0, { kind, namespace, keyLength, valueLength, payloadChecksum, index, term });
+  sealRecord(bytes, view, 0, record.lastOfEntry ? FLAG_LAST_OF_ENTRY : 0);
+  return bytes;
+}
+
 /**
  * Reads one record after the other from the same bytes. Each `read` changes the fields. `key` and
  * `value` share the memory of `bytes`.

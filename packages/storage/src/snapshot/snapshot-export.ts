@@ -35,9 +35,13 @@ export interface SnapshotExport {
    * Rejects with `DLE_CLOSED`, `DLE_CORRUPT`, `DLE_FORMAT`, `DLE_IO`, `DLE_INVALID_ARGUMENT`.
    */
   read(after: Uint8Array | undefined, maxBytes: number): Promise<CountedChunk>;
+  /** Calls `read` with the exported state, for other reads of the store. Rejects as `read` does. */
+  within<T>(read: (snapshot: Snapshot) => Promise<T>): Promise<T>;
   /** Releases the files. Idempotent. */
   close(): void;
 }
+
+type ExportFacts = Omit<SnapshotExport, 'read' | 'within' | 'close'>;
 
 export interface ExportComponents {
   readonly ordered: RangeScans;
@@ -62,7 +66,7 @@ export class StoreSnapshotExport implements SnapshotExport {
   /** Exports the current state of the store. */
   constructor(
     components: ExportComponents,
-    { index, term, state, bytes, storedBytes }: Required<Omit<SnapshotExport, 'read' | 'close'>>,
+    { index, term, state, bytes, storedBytes }: Required<ExportFacts>,
   ) {
     this.index = index;
     this.term = term;
@@ -92,14 +96,18 @@ export class StoreSnapshotExport implements SnapshotExport {
     }
     const { ordered, damages } = this.#components;
     const read = () => this.#job.call({ after: after && copyOf(after), maxBytes });
-    const { damage, hasCopies, ...chunk } = await ordered
-      .keepFiles(this.#snapshot, read)
-      .catch((thrown: unknown) => {
-        throw this.#failure ?? thrown;
-      });
+    const { damage, hasCopies, ...chunk } = await this.within((snapshot) =>
+      ordered.keepFiles(snapshot, read),
+    );
     this.#hasCopies = hasCopies;
     for (const found of damage) damages.add(found);
     return { ...chunk, after };
+  }
+
+  within<T>(read: (snapshot: Snapshot) => Promise<T>): Promise<T> {
+    return read(this.#snapshot).catch((thrown: unknown) => {
+      throw this.#failure ?? thrown;
+    });
   }
 
   close(): void {

@@ -7,8 +7,8 @@ import { encodeBaseState } from '@dle/raft/internal';
 import { LogStore, type LogStoreComponents } from '@dle/storage';
 import {
   type CountedChunk,
+  editChunk,
   NodeVfs,
-  RecordView,
   refuseOtherDatabase,
   type SnapshotExport,
 } from '@dle/storage/internal';
@@ -141,7 +141,9 @@ export async function createStore(
     let writing: Promise<void> | undefined;
     for await (const chunk of state.chunks) {
       const isLast = chunk.next === undefined;
-      const kept = keepsAll ? chunk : withoutAccess({ ...chunk, after });
+      const kept = keepsAll
+        ? chunk
+        : editChunk({ ...chunk, after }, ({ key }) => !isAccessKey(key));
       // All records of the chunk were roles and tokens.
       if (kept.records.length === 0 && !isLast) continue;
       await writing;
@@ -224,24 +226,4 @@ export async function* chunksOf(
     yield chunk;
     after = chunk.next;
   } while (after !== undefined);
-}
-
-/** Returns the chunk without the records of roles and tokens. */
-function withoutAccess({ after, records, next }: CountedChunk): CountedChunk {
-  const record = new RecordView(records, { name: 'a part of a backup', offset: 0 });
-  const kept: Uint8Array[] = [];
-  let [last, from, count] = [after, 0, 0];
-  while (record.end < records.length) {
-    record.moveTo(record.end);
-    const { key } = record;
-    if (isAccessKey(key)) {
-      kept.push(records.subarray(from, record.offset));
-      from = record.end;
-    } else {
-      last = key;
-      count++;
-    }
-  }
-  const bytes = from === 0 ? records : Buffer.concat([...kept, records.subarray(from)]);
-  return { after, records: bytes, next: next === undefined ? undefined : last, count };
 }

@@ -132,7 +132,10 @@ export const KINDS: Readonly<
     | 'ended'
     | 'session'
     | 'owned'
-    | 'receipt',
+    | 'receipt'
+    | 'slot'
+    | 'events'
+    | 'stringPage',
     number
   >
 > = {
@@ -145,6 +148,9 @@ export const KINDS: Readonly<
   session: kindOf(SESSION),
   owned: kindOf(OWNED),
   receipt: kindOf(RECEIPT),
+  slot: kindOf(SLOT),
+  events: kindOf(EVENTS_KEY),
+  stringPage: kindOf(STRING_PAGE),
 };
 
 /**
@@ -211,6 +217,23 @@ export function pageKey(
   return key;
 }
 
+/** Returns the id and the number in the key of a page, which must not be that of a patch. */
+export function pageIn(key: Uint8Array): { readonly id: Uint8Array; readonly number: number } {
+  const digits = key.subarray(TAG_BYTES + ID_BYTES);
+  const number = digits.reduceRight((sum, digit) => sum * 128 + digit, 0);
+  return { id: key.subarray(TAG_BYTES, TAG_BYTES + ID_BYTES), number };
+}
+
+/** Returns the key of the patch for the key of a page. */
+export function patchKeyOf(page: Uint8Array): Uint8Array {
+  return joinKey(page, Uint8Array.of(128));
+}
+
+/** Whether a key from `pageKey` is that of a patch. */
+export function isPatchKey(key: Uint8Array): boolean {
+  return key[key.length - 1] === 128;
+}
+
 export function droppedKey(id: Uint8Array): Uint8Array {
   return joinKey(DROPPED_COLLECTION, id);
 }
@@ -258,6 +281,11 @@ export function stringPageIn(
   for (let at = 0; at < id.length; at++) if (bytes[start + TAG_BYTES + at] !== id[at]) return -1;
   const end = start + length;
   return (bytes[end - 3]! << 16) | (bytes[end - 2]! << 8) | bytes[end - 1]!;
+}
+
+/** Returns the number in a key from `stringPageKey`. */
+export function numberOfStringPage(key: Uint8Array): number {
+  return stringPageIn(key, 0, key.length, key.subarray(TAG_BYTES, -3));
 }
 
 /** Key of the record that says that `key` is a paged string. */

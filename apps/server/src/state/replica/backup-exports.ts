@@ -1,10 +1,11 @@
 import { type Clock, DleError, isDleError } from '@dle/common';
-import { EMPTY_BYTES, memoryScale } from '@dle/common/internal';
+import { memoryScale } from '@dle/common/internal';
 import type { BackupPart, BackupRequest } from '@dle/protocol';
 import type { LogStore } from '@dle/storage';
 import type { SnapshotExport } from '@dle/storage/internal';
 import type { Membership } from '../records/membership.js';
 import { BackupParts, MAX_SKIP } from './backup-parts.js';
+import { type BackupCounts, BackupState } from './backup-state.js';
 import {
   type Cursor,
   type CursorComponents,
@@ -31,10 +32,12 @@ interface Export extends Cursor {
 /** Holds the states that clients are backing up from this node, and returns them in parts. */
 export class BackupExports {
   readonly #store: LogStore;
+  readonly #counts: BackupCounts;
   readonly #clock: Clock;
   readonly #exports: CursorTable<Export>;
 
-  constructor(components: CursorComponents) {
+  constructor(components: CursorComponents & { readonly counts: BackupCounts }) {
+    this.#counts = components.counts;
     this.#store = components.store;
     this.#clock = components.clock;
     this.#exports = new CursorTable(components, LIMITS);
@@ -92,10 +95,10 @@ export class BackupExports {
 
   #begin(owner: CursorOwner): string {
     const cursor = this.#exports.newId();
-    const reader = this.#store.exportSnapshot(EMPTY_BYTES);
+    const state = new BackupState(this.#store, this.#counts);
     this.#exports.set(cursor, {
-      reader,
-      parts: new BackupParts(reader),
+      reader: state.exported,
+      parts: new BackupParts(state),
       owner,
       usedAt: this.#clock.now(),
       endsAt: Number.POSITIVE_INFINITY,

@@ -9,12 +9,12 @@ type Key = Uint8Array | undefined;
 
 /** Reads the parts of one backup, of which a client may request several at a time. */
 export class BackupParts {
-  readonly #snapshot: SnapshotExport;
+  readonly #snapshot: Pick<SnapshotExport, 'read'>;
   readonly #reads = new TaskQueue();
   /** The last keys of the latest parts, so that skipping them needs no read. */
   readonly #ends = new Map<string, Key>();
 
-  constructor(snapshot: SnapshotExport) {
+  constructor(snapshot: Pick<SnapshotExport, 'read'>) {
     this.#snapshot = snapshot;
   }
 

@@ -13,7 +13,10 @@ export interface Omissions {
   readonly expiredAt?: Moment | undefined;
   /** Whether Redis collections and long strings are left out. */
   readonly omitsCollections?: boolean;
-  /** Whether the deadlines of the other keys are wanted. */
+  /**
+   * Whether the deadlines of the other keys are wanted, for a copy elsewhere. Keys of sessions are
+   * then left out, because nothing would end their copies.
+   */
   readonly hasDeadlines?: boolean;
   readonly reverse?: boolean;
 }
@@ -21,7 +24,7 @@ export interface Omissions {
 /** What a lifetime record says about the value with this index. */
 interface Finding {
   readonly index: number;
-  readonly fate: 'expired' | 'collection' | Deadline;
+  readonly fate: 'expired' | 'session' | 'collection' | Deadline;
 }
 
 /**
@@ -97,6 +100,7 @@ export class OmittedKeys {
     const { expiredAt, omitsCollections, hasDeadlines } = this.#omissions;
     const lifetime = decodeLifetime(record);
     if (expiredAt !== undefined && isDue(lifetime, expiredAt)) return 'expired';
+    if (hasDeadlines && lifetime !== undefined && 'session' in lifetime) return 'session';
     if (omitsCollections && isRecordOfLabel(record)) return 'collection';
     return hasDeadlines && lifetime !== undefined && 'due' in lifetime ? lifetime : undefined;
   }

@@ -226,7 +226,7 @@ export class Replica {
     this.#feed = components.feed;
     this.#feed.source = this;
     this.ranges = new RangeCursors({ ...components, store });
-    this.backups = new BackupExports({ ...components, store });
+    this.backups = new BackupExports({ ...components, store, counts: this.counts });
     longReadsOf(store).onEnded = ({ code, message }) => components.logger?.warn({ code }, message);
     backlogOf(store).onWaited = (ms) => {
       const message = 'writes have waited for compaction: give this node more CPU or a faster disk';
