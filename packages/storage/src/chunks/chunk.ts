@@ -32,8 +32,8 @@ export function* recordsOf({ records }: Pick<SnapshotChunk, 'records'>): Generat
 }
 
 /**
- * Returns a chunk without some of its records, or with other values. `edit` returns whether a record
- * stays, or its new value. If none stays, only the last chunk is still valid.
+ * Returns a chunk without some of its records, or with other values. `edit` returns whether a
+ * record stays, or its new value. If none stays, only the last chunk is still valid.
  */
 export function editChunk(
   chunk: CountedChunk,

@@ -679,8 +679,8 @@ export class LogStore {
    * `open` can open. It shares no block with the store, and so needs as much space. The store is
    * verified first, so that damage never replaces an intact backup. The backup is durable when the
    * promise resolves. If the directory contains an older or interrupted backup of this store, it is
-   * updated. An interrupted update leaves the older backup or the new one to `restore`. Rejects with
-   * `DLE_INVALID_ARGUMENT` (other files in the directory; a replicated store), `DLE_LOCKED`,
+   * updated. An interrupted update leaves the older backup or the new one to `restore`. Rejects
+   * with `DLE_INVALID_ARGUMENT` (other files in the directory; a replicated store), `DLE_LOCKED`,
    * `DLE_DISK_FULL`, `DLE_CORRUPT`, `DLE_IO`, `DLE_STORAGE_POISONED`, `DLE_CLOSED`, or the reason
    * of `signal`.
    */

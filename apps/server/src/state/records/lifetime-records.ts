@@ -40,10 +40,10 @@ type LifetimeKind =
   | 'string';
 
 /**
- * Returns the kind of a lifetime record. `realExpiry` is a deadline on the real-time clock. Old data
- * has deadlines on the conservative clock: `ttl` from the option `ttlMs`, and `slowExpiry` from a
- * Redis client. `prolonged` is a `ttl` or `realExpiry` whose deadline record was filed under an
- * earlier time. A `touched`, `collection` or `string` record may begin with a lifetime of one of
+ * Returns the kind of a lifetime record. `realExpiry` is a deadline on the real-time clock. Old
+ * data has deadlines on the conservative clock: `ttl` from the option `ttlMs`, and `slowExpiry`
+ * from a Redis client. `prolonged` is a `ttl` or `realExpiry` whose deadline record was filed under
+ * an earlier time. A `touched`, `collection` or `string` record may begin with a lifetime of one of
  * the other kinds.
  */
 export function kindOfLifetime(value: Uint8Array): LifetimeKind {

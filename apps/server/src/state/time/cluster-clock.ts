@@ -45,10 +45,10 @@ export interface ClusterClockComponents {
  * between the members' times of day affects it.
  *
  * It consists of two clocks. New deadlines are on `real`, the `RealTimeClock`. Old data also has
- * deadlines on the conservative clock (`slow`), which never runs faster than real time. It continues
- * from the newest stamp, and not from the highest time, because the leader that wrote the newest
- * stamp has set its deadlines by the same clock. Only if no member has kept running does the time
- * of day tell how old that stamp is.
+ * deadlines on the conservative clock (`slow`), which never runs faster than real time. It
+ * continues from the newest stamp, and not from the highest time, because the leader that wrote the
+ * newest stamp has set its deadlines by the same clock. Only if no member has kept running does the
+ * time of day tell how old that stamp is.
  */
 export class ClusterClock {
   /** The speed of the conservative clock, relative to real time. */

@@ -42,8 +42,8 @@ export function decodeStamp(value: Uint8Array): Stamp {
 
 /**
  * Returns the time of a stamp by the setting that the wall clock, which shows `day`, has now: the
- * nearer one. So the correction of a clock that was behind is no downtime, and downtime still counts
- * after a clock was ahead.
+ * nearer one. So the correction of a clock that was behind is no downtime, and downtime still
+ * counts after a clock was ahead.
  */
 export function dayOfStamp({ highest, ofDeadline }: Days, day: number): number {
   return day - ofDeadline < highest - day ? ofDeadline : highest;
