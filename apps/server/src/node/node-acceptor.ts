@@ -145,7 +145,12 @@ export class NodeAcceptor implements Acceptor {
           ? toRaft?.message?.(control, raw, rpc)
           : api.handleMessage(control, rpc),
       request: (control, raw, rpc) => {
-        if (control.op === CLOCK) return answerClock(node.clockInfo);
+        if (control.op === CLOCK) {
+          // Only members get the hashes, so they are no part of `clockInfo`.
+          const adminHashes = access.ownHashes;
+          const answer = answerClock(node.clockInfo);
+          return adminHashes.length > 0 ? { control: { ...answer.control, adminHashes } } : answer;
+        }
         if (control.op === CHOSEN && node.consensus) return acceptChoice(node.consensus);
         if (control.op === MASTER && member) return member.master.answer(control);
         return api.handleForwarded(control, raw, rpc);

@@ -10,7 +10,7 @@ import { Ticks } from '../cluster/health/ticks.js';
 import { LONG_PART } from '../cluster/peers/election-causes.js';
 import type { IdentifyComponents } from '../cluster/peers/identify.js';
 import { Monitoring } from '../ports/http/monitoring.js';
-import { Access } from '../state/access/access.js';
+import { Access, type AccessComponents } from '../state/access/access.js';
 import { ChangeFeed } from '../state/feed/change-feed.js';
 import { ObservedKeys } from '../state/feed/observed-keys.js';
 import type { LowerLimits, ResolvedOptions } from './options.js';
@@ -38,18 +38,17 @@ export interface NodeServices {
 }
 
 /**
- * Starts the services of a node. `wantsTokens` returns whether the configuration of the cluster
- * requires tokens from clients.
+ * Starts the services of a node. `membership` returns that of the newest configuration.
  *
  * @throws DleError `DLE_INVALID_ARGUMENT`, `DLE_ADDRESS_IN_USE`
  */
 export async function openServices(
   components: IdentifyComponents & LowerLimits & { readonly random: Random },
   options: ResolvedOptions,
-  wantsTokens: () => boolean,
+  membership: AccessComponents['membership'],
 ): Promise<NodeServices> {
   const refused = (): void => void metrics.authFailures++;
-  const access = new Access({ isRequired: wantsTokens, refused });
+  const access = new Access({ membership, refused });
   const credentials = await Credentials.load(components, options, (tokens) =>
     access.setAdminTokens(tokens),
   );

@@ -117,7 +117,7 @@ export class DleNode {
     const { vfs = new NodeVfs() } = components;
     const { id, host, port, advertise } = options;
     const roster = new Roster();
-    const services = await openServices(components, options, () => roster.wantsTokens);
+    const services = await openServices(components, options, () => roster.membership);
     const { sockets = services.credentials.sockets } = components;
     // A real thread can use only the network of this machine, not injected sockets.
     const { startBeatThread = components.sockets ? undefined : startHeartbeatWorker } = components;
@@ -213,6 +213,7 @@ export class DleNode {
     };
     const redelivery = new Redelivery(runner);
     services.leaderTasks.push(() => redelivery.review());
+    services.leaderTasks.push(async () => state.consensus?.tokens.review());
     const questions = new PeerQuestions(() => state.consensus?.transport, services.waits.answerMs);
     const slowCalls: MonitoredNode['slowCalls'] = (request) =>
       services.slowLog.askAll(request, (words) => questions.ask(words));
@@ -385,6 +386,7 @@ export class DleNode {
       joinsOnly,
       nodes,
       listens,
+      adminHashes: this.#services.access.ownHashes,
       signal: this.#stopping.signal,
       nodeInfo: () => this.#state.nodeInfo,
       refused: (reason) => this.#handleRefusal(reason),

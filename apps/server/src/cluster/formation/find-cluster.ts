@@ -27,6 +27,8 @@ const RESTORED_ATTEMPTS = 5;
 export interface FindClusterOptions extends FormationOptions {
   readonly directory: string;
   readonly signal: AbortSignal;
+  /** See `Membership.adminHashes`. */
+  readonly adminHashes: readonly string[];
   /** Called with the reason when a node refuses this one. */
   readonly refused: (reason: DleError) => void;
   /** Called with the cluster in the files of this node, or undefined, once `roster` is filled. */
@@ -79,7 +81,8 @@ export async function findCluster(
   if (decision.kind === 'form') {
     const formed = randomId(components.random);
     // Flushed before other nodes learn of it, so a crash cannot lead to two first configurations.
-    await replica.log.bootstrap(firstConfiguration(formed, members, decision.level));
+    const first = firstConfiguration(formed, members, decision.level, options.adminHashes);
+    await replica.log.bootstrap(first);
     return formed;
   }
   const { log } = replica.store;

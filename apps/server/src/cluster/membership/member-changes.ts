@@ -130,7 +130,16 @@ export class MemberChanges {
   wantTokens(wantsTokens: boolean): Promise<number> {
     return this.#change(({ membership }) => {
       if ((membership.wantsTokens ?? false) === wantsTokens) return 'done';
-      return { members: { ...membership, wantsTokens } };
+      const { adminHashes: _, ...others } = membership;
+      return { members: { ...others, wantsTokens } };
+    });
+  }
+
+  /** Sets `Membership.adminHashes`, and that clients need a token. Resolves as `run` does. */
+  shareAdminHashes(adminHashes: readonly string[]): Promise<number> {
+    return this.#change(({ membership }) => {
+      if (`${membership.adminHashes ?? []}` === `${adminHashes}`) return 'done';
+      return { members: { ...membership, wantsTokens: true, adminHashes } };
     });
   }
 

@@ -4,6 +4,7 @@ import type { Control, Rpc } from '@dle/net';
 import { type ClockReading, parseClockReading } from '../../base/shared/clock-reading.js';
 import { type HealthReport, parseHealthReport } from '../../base/shared/health-report.js';
 import { type NamedMaster, parseNamedMaster } from '../../base/shared/named-master.js';
+import { isTextList } from '../../state/records/membership.js';
 import type { Timing } from './election-causes.js';
 import { CLOCK } from './identify.js';
 
@@ -47,6 +48,8 @@ export interface PeerReport extends Timing {
   readonly redisAddress: string | undefined;
   /** The master that the member's Redis port names. */
   readonly master?: NamedMaster | undefined;
+  /** See `Access.ownHashes`. */
+  readonly adminHashes?: readonly string[] | undefined;
 }
 
 export interface ProbeComponents {
@@ -183,6 +186,7 @@ export class Probe {
       redisPort: numberOf(redisPort),
       redisAddress: textOf(redisAddress),
       master: parseNamedMaster(answer.master),
+      adminHashes: isTextList(answer.adminHashes) ? answer.adminHashes : undefined,
       electionTimeoutMs: numberOf(answer.electionTimeoutMs),
       flushMs: numberOf(answer.flushMs),
       pauseMs: numberOf(answer.pauseMs),

@@ -67,11 +67,6 @@ export class Roster {
     return this.membership?.replaced ?? [];
   }
 
-  /** Whether the cluster requires tokens from clients. */
-  get wantsTokens(): boolean {
-    return this.membership?.wantsTokens === true;
-  }
-
   /** The members in the newest configuration, or the initial members if there is none. */
   get members(): readonly Member[] {
     return this.membership?.members ?? this.#initial;

@@ -21,6 +21,7 @@ import type { NodeHealth } from '../health/node-health.js';
 import type { LeaderChoice } from '../leader/leader-choice.js';
 import type { MasterKeeper } from '../leader/master-keeper.js';
 import { MemberChanges } from '../membership/member-changes.js';
+import { SharedTokens, type SharedTokensComponents } from '../membership/shared-tokens.js';
 import type { IdentifyComponents } from '../peers/identify.js';
 import type { PeerTransport } from '../peers/peer-transport.js';
 import type { SnapshotSender } from '../snapshots/snapshot-sender.js';
@@ -49,6 +50,7 @@ export interface Consensus {
   readonly raft: RaftNode<LogProposal>;
   readonly transport: PeerTransport;
   readonly changes: MemberChanges;
+  readonly tokens: SharedTokens;
   readonly versionRaise: VersionRaise;
   readonly health: NodeHealth;
   readonly leaderChoice: LeaderChoice;
@@ -91,7 +93,7 @@ export interface RaftRunnerComponents extends IdentifyComponents {
   readonly leaderChoice: LeaderChoice;
   readonly master: MasterKeeper;
   readonly snapshots: SnapshotSender;
-  readonly access: VersionRaiseComponents['access'];
+  readonly access: VersionRaiseComponents['access'] & SharedTokensComponents['access'];
   readonly turns: FairTurns;
   readonly busy: Busy;
   readonly patientClock: PatientClock;
@@ -247,6 +249,7 @@ export class RaftRunner {
       raft,
       transport,
       changes,
+      tokens: new SharedTokens({ ...this.#components, raft, store, changes }),
       versionRaise,
       health,
       leaderChoice,

@@ -38,7 +38,7 @@ export async function changeAccess(
 }
 
 async function applyChange(
-  { coordinator, changes }: Consensus,
+  { coordinator, changes, tokens }: Consensus,
   { access, clock, random }: AccessComponents,
   change: AccessChange,
   caller: Caller,
@@ -56,7 +56,7 @@ async function applyChange(
     // This read checks the permission of the caller, which is impossible once the cluster has
     // stopped requiring tokens.
     await evaluate({ action: 'list' });
-    await changes.wantTokens(false);
+    if (tokens.inSettings.length === 0) await changes.wantTokens(false);
   }
   const answer = await evaluate(change).catch((thrown: unknown) => {
     if (!isDleError(thrown, 'DLE_DISK_FULL')) throw thrown;

@@ -330,9 +330,11 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
       case 'promoteMember':
       case 'removeMember':
       case 'replaceMember':
-        return this.#administer(request, caller, async ({ changes }) =>
-          changeResult({ index: await changes.run(request) }),
-        );
+        return this.#administer(request, caller, async ({ changes, tokens }) => {
+          // A new member serves clients by the configuration that adds it.
+          if (request.op === 'addMember') await tokens.update();
+          return changeResult({ index: await changes.run(request) });
+        });
       case 'transfer':
         return this.#administer(request, caller, (consensus) =>
           this.#transfer(consensus, request.target),

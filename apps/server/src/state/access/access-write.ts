@@ -39,7 +39,7 @@ export interface AccessWriteOptions {
   readonly caller: Caller;
   /** Whether clients need a token. */
   readonly isOn: boolean;
-  /** Whether the settings of this node contain an administrator token. */
+  /** Whether this node knows an administrator token from settings. */
   readonly hasOtherAdmin: boolean;
   /** Whether the disk is full. The log then accepts only deletes. */
   readonly isFull: boolean;

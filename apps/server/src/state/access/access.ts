@@ -4,6 +4,7 @@ import { latin1 } from '@dle/common/internal';
 import type { AccessChange, ClientRequest } from '@dle/protocol';
 import { ADMIN_ROLE } from '@dle/protocol/internal';
 import { unavailable } from '../../base/shared/errors.js';
+import type { Membership } from '../records/membership.js';
 import { ACCESS_KEY, roleKey, tokenKey } from '../records/system-keys.js';
 import { authorize, Permissions } from './permissions.js';
 import { type ReadableState, readRole, readToken } from './records.js';
@@ -26,8 +27,8 @@ interface CachedPermissions {
 }
 
 export interface AccessComponents {
-  /** Whether the configuration of the cluster requires tokens. */
-  readonly isRequired: () => boolean;
+  /** What the newest configuration of the cluster says about tokens. */
+  readonly membership: () => Pick<Membership, 'wantsTokens' | 'adminHashes'> | undefined;
   /** Called for each refused request. */
   readonly refused: () => void;
 }
@@ -49,8 +50,10 @@ export class Access {
   readonly #components: AccessComponents;
   /** The cached permissions, keyed by the hash of the token as Latin-1 text. */
   readonly #cache = new Map<string, CachedPermissions>();
-  /** Hashes of the administrator tokens in the settings of this node. */
-  #adminTokens: ReadonlySet<string> = new Set();
+  /** Hashes of the administrator tokens in the settings of this node, as Latin-1 text. */
+  #ownTokens: ReadonlySet<string> = new Set();
+  /** The same for `Membership.adminHashes`. */
+  readonly #sharedTokens = new WeakMap<readonly string[], ReadonlySet<string>>();
 
   constructor(components: AccessComponents) {
     this.#components = components;
@@ -58,22 +61,27 @@ export class Access {
 
   /** Whether clients need a token. */
   get isOn(): boolean {
-    return this.#adminTokens.size > 0 || this.#components.isRequired();
+    return this.#ownTokens.size > 0 || this.#components.membership()?.wantsTokens === true;
   }
 
-  /** Whether the settings of this node contain an administrator token. */
+  /** Whether this node knows an administrator token from settings. */
   get hasAdminTokens(): boolean {
     return this.#adminTokens.size > 0;
   }
 
-  /** SHA-256 of each administrator token in the settings of this node. */
+  /** What this node adds to `Membership.adminHashes`. */
+  get ownHashes(): string[] {
+    return [...this.#ownTokens].map((text) => Buffer.from(text, 'latin1').toHex()).sort();
+  }
+
+  /** SHA-256 of each administrator token that this node knows from settings. */
   get adminHashes(): Uint8Array[] {
     return [...this.#adminTokens].map((text) => Buffer.from(text, 'latin1'));
   }
 
   /** Sets the tokens that are administrators at this node, whatever the cluster stores. */
   setAdminTokens(tokens: readonly string[]): void {
-    this.#adminTokens = new Set(tokens.map((token) => latin1(hashOf(token))));
+    this.#ownTokens = new Set(tokens.map((token) => latin1(hashOf(token))));
   }
 
   callerWith(token: string | undefined): Caller {
@@ -108,6 +116,13 @@ export class Access {
     if (hash === undefined) return false;
     const text = latin1(hash);
     return this.#adminTokens.has(text) || this.#readCached(text, state, hash) !== undefined;
+  }
+
+  /** The administrator tokens of this node's settings, or else those of the other members'. */
+  get #adminTokens(): ReadonlySet<string> {
+    const shared =
+      this.#ownTokens.size > 0 ? undefined : this.#components.membership()?.adminHashes;
+    return shared ? this.#sharedTokens.getOrInsertComputed(shared, textsOf) : this.#ownTokens;
   }
 
   #permissionsOf(hash: Uint8Array | undefined, state: ReadableState): Permissions {
@@ -243,6 +258,10 @@ export class Caller {
   check(state: ReadableState, check: (permissions: Permissions) => void): void {
     if (this.isChecked) this.#access.check(this.hash, state, check);
   }
+}
+
+function textsOf(hashes: readonly string[]): ReadonlySet<string> {
+  return new Set(hashes.map((hex) => Buffer.from(hex, 'hex').toString('latin1')));
 }
 
 function readPermissions(state: ReadableState, hash: Uint8Array): Permissions | undefined {

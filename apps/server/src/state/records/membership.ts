@@ -27,6 +27,11 @@ export interface Membership {
   /** Whether clients need a token. */
   readonly wantsTokens?: boolean;
   /**
+   * The SHA-256 of the administrator tokens in the settings of the members, in hexadecimal digits.
+   * They apply at members whose settings have none.
+   */
+  readonly adminHashes?: readonly string[] | undefined;
+  /**
    * The clusters that this one has replaced. Their members must not elect a leader or serve clients
    * any more.
    */
@@ -41,8 +46,10 @@ export function firstConfiguration(
   cluster: string,
   members: readonly Member[],
   level: number,
+  adminHashes: readonly string[] = [],
 ): Configuration {
-  const membership: Membership = { cluster, members, retired: [], level };
+  const tokens = adminHashes.length > 0 && { wantsTokens: true, adminHashes };
+  const membership: Membership = { cluster, members, retired: [], level, ...tokens };
   return { voters: members.map(({ id }) => id), members: membership };
 }
 
@@ -58,6 +65,7 @@ export function membershipOf(configuration: Configuration | undefined): Membersh
   return {
     ...known,
     ...(membership?.wantsTokens === true && { wantsTokens: true }),
+    ...(isTextList(membership?.adminHashes) && { adminHashes: membership.adminHashes }),
     ...(isReplacedList(membership?.replaced) && { replaced: membership.replaced }),
   };
 }
