@@ -75,14 +75,8 @@ export class CoordinationBench {
     yield await comparer.row({
       operation: 'put ifRevision',
       durability: DURABILITY.put,
-      subject: this.#conditional({}),
+      subject: this.#conditional(),
       etcd: 'put-if',
-      ...writes,
-    });
-    yield await comparer.row({
-      operation: '  the same, exactlyOnce',
-      durability: counted,
-      subject: this.#conditional({ exactlyOnce: true }),
       ...writes,
     });
     yield await comparer.row({
@@ -106,23 +100,19 @@ export class CoordinationBench {
   /**
    * Returns puts with the current revision as their condition. Concurrent puts have different keys.
    */
-  #conditional({ exactlyOnce = false }: { readonly exactlyOnce?: boolean }): Operate {
+  #conditional(): Operate {
     const { client, records } = this.#parts;
     // These keys have no plain puts, which would change the revisions.
-    const prefix = exactlyOnce ? 'once' : 'when';
-    const keys = Array.from({ length: records.count }, (_, at) =>
-      toBytes(`${prefix}${keyText(at)}`),
-    );
+    const keys = Array.from({ length: records.count }, (_, at) => toBytes(`when${keyText(at)}`));
     const revisions = new Uint32Array(records.count);
     return async (at) => {
       const record = at % records.count;
       const ifRevision = revisions[record]!;
       const value = records.value(at);
-      const options = exactlyOnce ? { exactlyOnce, ifRevision } : { ifRevision };
       try {
-        revisions[record] = (await client.put(keys[record]!, value, options)).index;
+        revisions[record] = (await client.put(keys[record]!, value, { ifRevision })).index;
       } catch (thrown) {
-        // An earlier attempt has taken effect, and its answer was lost in an election.
+        // An earlier attempt has taken effect, and its time has run out.
         if (!isDleError(thrown, 'DLE_CONFLICT')) throw thrown;
         revisions[record] = Number(thrown.details?.revision);
       }

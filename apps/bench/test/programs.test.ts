@@ -56,7 +56,6 @@ describe('the benchmark programs', () => {
     const points = (operation: string) => [1, 256, 1_024].map((at) => row(operation, at));
     const coordination = [
       row('put ifRevision', 256),
-      row('  the same, exactlyOnce', 256),
       row('increment of one key', 256),
       row('range of 1,000', 1),
       row('replicate submit', 1),

@@ -72,8 +72,9 @@ async function killLeader(): Promise<void> {
 it('a power failure of all nodes loses no acknowledged write', async () => {
   cluster = await VirtualCluster.start(3);
   const keys = { acknowledged: [] as string[], unknown: [] as string[] };
-  let count = 0;
+  let [count, isWriting, wasCut] = [0, false, false];
   const cutPower = async (): Promise<void> => {
+    wasCut = isWriting;
     for (const id of IDS) {
       cluster.disks[id - 1]!.vfs.crash();
       cluster.processOf(id).kill();
@@ -82,15 +83,17 @@ it('a power failure of all nodes loses no acknowledged write', async () => {
   };
   await during(cutPower, async () => {
     const key = `${count++}`;
+    isWriting = true;
     await cluster.client.put(key, key, { timeoutMs: 300 }).then(
       () => keys.acknowledged.push(key),
       (error: DleError) => error.effect === 'unknown' && keys.unknown.push(key),
     );
+    isWriting = false;
   });
   const stored = await Array.fromAsync(cluster.client.range({}), ({ key }) => `${key}`);
   const certain = stored.filter((key) => !keys.unknown.includes(key));
   expect(certain).toEqual(keys.acknowledged.sort());
-  expect(keys.unknown).not.toEqual([]);
+  expect(wasCut).toBe(true);
 });
 
 it('a leader in the minority acknowledges no write and answers only stale reads', async () => {

@@ -10,19 +10,16 @@ import {
   systemClock,
   systemRandom,
 } from '@dle/common';
-import { bytesOf, KeepAlive, transientBytesOf } from '@dle/common/internal';
-import type { Reply, Sockets } from '@dle/net';
+import { KeepAlive, transientBytesOf } from '@dle/common/internal';
+import type { Sockets } from '@dle/net';
 import { idleSockets, TlsSockets } from '@dle/net/internal';
 import {
   addMemberRequest,
-  delRequest,
   type KeyEntry,
   type LockStatus,
   type NodeStatus,
   type NodeUsage,
   newPut,
-  type Put,
-  parseDelResult,
   parseUsage,
   promoteMemberRequest,
   type QueueCounts,
@@ -40,9 +37,8 @@ import {
   transferLeadership,
 } from './admin/membership.js';
 import { Batcher } from './base/batcher.js';
-import { type Bytes, keyOf, transientKeyOf } from './base/bytes.js';
+import { type Bytes, keyOf, transientKeyOf, transientValueOf } from './base/bytes.js';
 import {
-  type CallLimits,
   type CallOptions,
   type ClientOptions,
   type CloseOptions,
@@ -60,7 +56,7 @@ import type { KeyRange } from './base/key-range.js';
 import { warningsTo } from './base/logging.js';
 import { quietly } from './base/quiet-end.js';
 import { areCallsTraced, traceCall } from './base/tracing.js';
-import { type Written, writtenWith } from './base/written.js';
+import type { Written } from './base/written.js';
 import {
   type CountOptions,
   countKeys,
@@ -70,7 +66,7 @@ import {
   type RangeSize,
 } from './kv/counts.js';
 import { Gets } from './kv/gets.js';
-import { Puts } from './kv/puts.js';
+import { PlainWrites } from './kv/plain-writes.js';
 import { type DumpedPair, type RangeOptions, readDump, readRange } from './kv/ranges.js';
 import { type Entry, readEntries, readEntry } from './kv/reads.js';
 import { type ResultsIn, type Spaces, sendInSpaces, type TxnInSpaces } from './kv/space-txn.js';
@@ -108,11 +104,8 @@ import {
   type WriteOptions,
 } from './sessions/write-options.js';
 import { Space } from './space.js';
-import { perform } from './transport/call.js';
-import { Calls, openTransport } from './transport/calls.js';
+import { Calls, openTransport, refuseWrite } from './transport/calls.js';
 import type { LocalNode } from './transport/local-node.js';
-import type { NodeConnection } from './transport/node-connection.js';
-import { PLAIN_DELETE } from './transport/write-line.js';
 import type { Live, LiveOptions } from './watch/live.js';
 import { LiveMaps } from './watch/live-maps.js';
 import { type WatchEvent, Watches, type WatchOptions } from './watch/watch.js';
@@ -130,22 +123,20 @@ export interface ClientComponents {
 
 /**
  * A client of a dle cluster. It connects on first use, finds the leader, and follows it when
- * leadership changes. If a node fails, the client uses another one. It retries idempotent calls,
- * which are safe to send twice, until their timeout.
+ * leadership changes. If a node fails, the client uses another one. It retries reads and writes
+ * until their timeout, and each write takes effect once.
  *
  * Every call may reject with DleError `DLE_TIMEOUT` (`message` lists the error of each endpoint),
  * `DLE_ABORTED`, `DLE_CLOSED` or `DLE_INVALID_ARGUMENT`. The field `effect` says whether the call
- * may have taken effect. A write may also reject with `DLE_OUTCOME_UNKNOWN`: it may have taken
- * effect, and the client has not retried it.
+ * may have taken effect. A write may also reject with `DLE_OUTCOME_UNKNOWN`: it was sent, and then
+ * its time ran out or its session ended.
  */
 export class Client implements AsyncDisposable {
   /** Roles and tokens of the cluster. */
   readonly access: Access;
   readonly #calls: Calls;
-  /** Shared by puts and transactions, so that no write overtakes an earlier one. */
-  readonly #writeBatcher: Batcher;
   readonly #gate: WriteGate;
-  readonly #puts: Puts;
+  readonly #plainWrites: PlainWrites;
   readonly #gets: Gets;
 
   readonly #writes: Writes;
@@ -160,15 +151,8 @@ export class Client implements AsyncDisposable {
   readonly #states: StateEvents;
   #idle: Promise<void> | undefined;
   #closing: Promise<void> | undefined;
-  // Created once, because thousands of calls may be queued.
-  readonly #parseDel = (
-    { control }: Reply,
-    connection: NodeConnection,
-  ): Written & { existed: boolean } => {
-    const { index, existed, leader } = parseDelResult(control);
-    this.#calls.components.pool.followLeader(connection, leader);
-    return writtenWith(index, { existed });
-  };
+  /** Aborts when `close` no longer waits for writes. */
+  readonly #givingUp = new AbortController();
 
   /** @throws DleError `DLE_INVALID_ARGUMENT` */
   constructor(endpoints: Endpoints);
@@ -192,16 +176,17 @@ export class Client implements AsyncDisposable {
     const calls = new Calls(components, requestTimeoutMs);
     this.#calls = calls;
     this.#states = states;
-    this.#writeBatcher = new Batcher(clock);
-    const transactions = new Transactions(components, this.#writeBatcher);
-    const gate = new WriteGate({ clock, lateError: components.pool.lateError });
+    const batcher = new Batcher(clock);
+    const transactions = new Transactions(components, batcher);
+    const beforeWrite = (): void => this.#plainWrites.flush();
+    const gate = new WriteGate({ clock, lateError: components.pool.lateError, beforeWrite });
     this.#gate = gate;
     const sessions = new Sessions({ calls, transactions, gate, openConnections, states });
     this.#sessions = sessions;
     // A run on virtual time must not depend on the host name or the process id.
     const holder = clock === systemClock ? nameOfProcess() : undefined;
     this.#locks = new Locks({ calls, sessions, holder });
-    this.#puts = new Puts(components, this.#writeBatcher);
+    this.#plainWrites = new PlainWrites({ calls: components, batcher, gate, sessions });
     this.#gets = new Gets(calls);
 
     this.#writes = new Writes({ calls, transactions, sessions, gate });
@@ -248,27 +233,18 @@ export class Client implements AsyncDisposable {
 
   #put(key: Bytes, value: Bytes, options: PutOptions | undefined): Promise<Written> {
     try {
+      if (this.#calls.refusesWrites) refuseWrite();
+      const timeoutMs = this.#calls.timeout(options);
       if (!this.#writes.isPlain(options) || this.#writes.isLed(key)) {
-        return this.#calls.components.pending.add(
-          this.#writes.put(transientKeyOf(key), transientBytesOf(value, 'value'), options ?? {}),
-        );
+        const put = this.#writes.put(transientKeyOf(key), transientValueOf(value), options ?? {});
+        return this.#calls.components.pending.addWrite(put, timeoutMs);
       }
       checkGuarded(options, PUT_OPTIONS, 'put');
       const put = newPut(transientBytesOf(key, 'key'), transientBytesOf(value, 'value'));
-      const timeoutMs = this.#calls.timeout(options);
-      const signal = checkSignal(options?.signal);
-      if (this.#gate.tryPass()) return this.#puts.add(put, timeoutMs, signal);
-      return this.#calls.components.pending.add(this.#putLater(put, { timeoutMs, signal }));
+      return this.#plainWrites.put(put, timeoutMs, checkSignal(options?.signal));
     } catch (thrown) {
       return Promise.reject(thrown);
     }
-  }
-
-  /** A separate method, because a closure in `put` would cost each call an allocation. */
-  #putLater(put: Put, limits: CallLimits): Promise<Written> {
-    return this.#gate.pass(limits, ({ timeoutMs, signal }) =>
-      this.#puts.add(put, timeoutMs, signal),
-    );
   }
 
   /**
@@ -282,30 +258,14 @@ export class Client implements AsyncDisposable {
     options?: Guarded<Given, WriteOptions>,
   ): Promise<Written & { existed: boolean }>;
   del(key: Bytes, options?: WriteOptions): Promise<Written & { existed: boolean }> {
-    return this.#calls.run('del', key, () => this.#del(key, options));
+    return this.#calls.runWrite('del', key, options, () => this.#del(key, options));
   }
 
   #del(key: Bytes, options: WriteOptions | undefined): Promise<Written & { existed: boolean }> {
-    if (!this.#writes.isPlain(options)) return this.#writes.del(keyOf(key), options ?? {});
+    const bytes = transientKeyOf(key);
+    if (!this.#writes.isPlain(options)) return this.#writes.del(bytes, options ?? {});
     checkGuarded(options, WRITE_OPTIONS, 'del');
-    const envelope = delRequest(bytesOf(key, 'key'));
-    const send = ({ timeoutMs, signal }: CallLimits) => {
-      // A plain delete is sent in its own request, after the requests of earlier writes.
-      this.#writeBatcher.flush();
-      const { components } = this.#calls;
-      return perform(components, {
-        name: 'del',
-        envelope,
-        idempotent: false,
-        place: components.line.join(PLAIN_DELETE),
-        route: components.pool.leaderRoute,
-        parse: this.#parseDel,
-        timeoutMs,
-        signal,
-      });
-    };
-    const limits = this.#calls.limits(options);
-    return this.#gate.tryPass() ? send(limits) : this.#gate.pass(limits, send);
+    return this.#plainWrites.del(bytes, this.#calls.limits(options));
   }
 
   /**
@@ -338,14 +298,14 @@ export class Client implements AsyncDisposable {
    */
   entry(key: Bytes, options?: ReadOptions): Promise<Entry> {
     return this.#calls.run('entry', key, () =>
-      readEntry(this.#calls, bytesOf(key, 'key'), options),
+      readEntry(this.#calls, transientKeyOf(key), options),
     );
   }
 
   /** Returns the entries of `keys` in the same order, all read at one revision. */
   getMany(keys: readonly Bytes[], options?: ReadOptions): Promise<readonly Entry[]> {
     return this.#calls.run('getMany', undefined, () => {
-      const all = keys.map((key) => transientBytesOf(key, 'key'));
+      const all = keys.map((key) => transientKeyOf(key));
       return readEntries(this.#calls, all, options);
     });
   }
@@ -413,7 +373,7 @@ export class Client implements AsyncDisposable {
     range: KeyRange,
     options?: RangeWriteOptions,
   ): Promise<Written & { deleted: number }> {
-    return this.#calls.run('deleteRange', undefined, () =>
+    return this.#calls.runWrite('deleteRange', undefined, options, () =>
       this.#writes.deleteRange(range, options),
     );
   }
@@ -427,7 +387,7 @@ export class Client implements AsyncDisposable {
     by: number = 1,
     options?: IncrementOptions,
   ): Promise<Written & { value: number }> {
-    return this.#calls.run('increment', key, () =>
+    return this.#calls.runWrite('increment', key, options, () =>
       this.#writes.increment(transientKeyOf(key), by, options),
     );
   }
@@ -440,7 +400,9 @@ export class Client implements AsyncDisposable {
    * @returns `existed`: false if the key is missing or has expired
    */
   touch(key: Bytes, options: TouchOptions): Promise<Written & { existed: boolean }> {
-    return this.#calls.run('touch', key, () => this.#writes.touch(transientKeyOf(key), options));
+    return this.#calls.runWrite('touch', key, options, () =>
+      this.#writes.touch(transientKeyOf(key), options),
+    );
   }
 
   /**
@@ -457,9 +419,10 @@ export class Client implements AsyncDisposable {
     options?: TxnOptions,
   ): Promise<TxnAnswer<TxnResult | ResultsIn<Do> | ResultsIn<Else>>>;
   txn(txn: Txn, options?: TxnOptions): Promise<TxnAnswer<unknown>> {
-    return this.#calls.run('txn', undefined, () =>
-      sendInSpaces(this, txn, (whole) => this.#writes.txn(whole, options)),
-    );
+    const send = () => sendInSpaces(this, txn, (whole) => this.#writes.txn(whole, options));
+    // A transaction that waits for its tests does not hold up `close`.
+    if (options?.waitMs) return this.#calls.run('txn', undefined, send);
+    return this.#calls.runWrite('txn', undefined, options, send);
   }
 
   /**
@@ -479,7 +442,7 @@ export class Client implements AsyncDisposable {
     change: Change,
     options?: UpdateOptions,
   ): Promise<Written & { value: StoredBytes | undefined }> {
-    return this.#calls.run('update', key, () =>
+    return this.#calls.runWrite('update', key, options, () =>
       this.#calls.components.keepAlive.hold(this.#updates.update(keyOf(key), change, options)),
     );
   }
@@ -544,7 +507,7 @@ export class Client implements AsyncDisposable {
   campaign(key: Bytes, value: Bytes, options?: LockOptions): Promise<Lock> {
     return quietly(() =>
       this.#calls.run('campaign', key, async () => {
-        const lock = await this.#locks.take(keyOf(key), bytesOf(value, 'value'), options);
+        const lock = await this.#locks.take(keyOf(key), transientValueOf(value), options);
         this.#writes.lead(lock);
         return lock;
       }),
@@ -746,13 +709,14 @@ export class Client implements AsyncDisposable {
   }
 
   /**
-   * Closes all replicas, workers, sessions and connections. Calls in progress reject, the loops of
-   * watches end, and the client accepts no more calls.
+   * Closes all replicas, workers, sessions and connections. Writes that have begun are completed
+   * within their timeouts. Other calls in progress reject, the loops of watches end, and the client
+   * accepts no more calls.
    *
    * With `timeoutMs`, workers take no more jobs, and the client waits up to that long until no
    * job runs, no call is pending and no lock is held. It accepts calls meanwhile, so that work of
-   * several steps can end. A further call of `close` can shorten the time. Release or abort a
-   * `campaign` first, or the client waits for the whole time.
+   * several steps can end. Writes then get no more time. A further call of `close` can shorten the
+   * time. Release or abort a `campaign` first, or the client waits for the whole time.
    */
   close(options?: CloseOptions): Promise<void>;
   /** This form lets `close` be a listener, whatever the arguments of its event are. */
@@ -760,7 +724,8 @@ export class Client implements AsyncDisposable {
   close(options?: CloseOptions): Promise<void> {
     try {
       const timeoutMs = closeTimeoutOf(options);
-      if (timeoutMs > 0 && this.#closing === undefined) return this.#closeWhenIdle(timeoutMs);
+      if (timeoutMs === 0) this.#givingUp.abort();
+      else if (timeoutMs !== undefined) return this.#closeWhenIdle(timeoutMs);
     } catch (thrown) {
       return Promise.reject(thrown);
     }
@@ -769,10 +734,10 @@ export class Client implements AsyncDisposable {
   }
 
   async #closeWhenIdle(timeoutMs: number): Promise<void> {
-    const { clock, keepAlive, pending, pool } = this.#calls.components;
-    this.#idle ??= this.#queues.close(timeoutMs).then(() => pending.idle(clock));
+    const { keepAlive, pending, pool } = this.#calls.components;
+    this.#idle ??= this.#closing ?? this.#queues.close(timeoutMs).then(() => pending.idle());
     await keepAlive.hold(Promise.race([this.#idle, pool.closing.wait(timeoutMs, undefined)]));
-    await this.close();
+    await this.close({ timeoutMs: 0 });
   }
 
   async #close(): Promise<void> {
@@ -783,11 +748,13 @@ export class Client implements AsyncDisposable {
 
   async #closeAll(): Promise<void> {
     const { components } = this.#calls;
-    this.#puts.flush();
+    this.#plainWrites.flush();
     this.#gets.flush();
     if (this.#replicas.size > 0)
       await Promise.all([...this.#replicas].map((replica) => replica.close()));
     if (this.#queues.workers.size > 0) await this.#queues.close(0);
+    this.#calls.refusesWrites = true;
+    if (components.pending.hasWrites) await components.pending.writesEnded(this.#givingUp.signal);
     if (this.#sessions.isInUse) await this.#sessions.close();
     const closed = components.pool.close();
     this.#gate.close();

@@ -162,7 +162,7 @@ describe('Client', () => {
     expect(node.connections).toBe(1);
   });
 
-  it('rejects pending and later calls when it is closed', async () => {
+  it('rejects pending and later calls when it is closed at once', async () => {
     const node = await startNode();
     node.behaviour = silence;
     const client = createClient([node]);
@@ -170,7 +170,7 @@ describe('Client', () => {
     const sent = failureOf(client.put('a', ''));
     const unsent = failureOf(waiting.put('a', ''));
     while (node.requests.length === 0) await tick();
-    await Promise.all([client.close(), waiting.close()]);
+    await Promise.all([client, waiting].map((one) => one.close({ timeoutMs: 0 })));
     expect(await sent).toMatchObject({ code: 'DLE_OUTCOME_UNKNOWN', effect: 'unknown' });
     expect(await unsent).toMatchObject({ code: 'DLE_CLOSED', effect: 'none' });
     expect(await failureOf(client.get('a'))).toMatchObject({ code: 'DLE_CLOSED' });

@@ -85,7 +85,7 @@ async function workWith(lock: Lock): Promise<void> {
   const found = await client.get(key, { timeoutMs: TIMEOUT_MS });
   const write = { token, name: nextName(), before: Buffer.from(found ?? []).toString() };
   await tell({ type: 'tried', write });
-  const options = { whileHeld: lock, exactlyOnce: true, timeoutMs: TIMEOUT_MS };
+  const options = { whileHeld: lock, timeoutMs: TIMEOUT_MS };
   await client.put(key, write.name, options);
   await tell({ type: 'written', write });
 }

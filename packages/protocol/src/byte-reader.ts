@@ -14,9 +14,10 @@ export class ByteReader {
   /** Cached from `#bytes`: reading them each time takes as long as creating a view. */
   readonly #memory: ArrayBufferLike;
   readonly #start: number;
-  #at = 0;
+  #at: number;
 
-  constructor(bytes: Uint8Array, invalid: InvalidMessage) {
+  constructor(bytes: Uint8Array, invalid: InvalidMessage, at: number = 0) {
+    this.#at = at;
     this.invalid = invalid;
     this.#bytes = bytes;
     this.#memory = bytes.buffer;

@@ -2,9 +2,8 @@ import type { ByteReader } from './byte-reader.js';
 import { ByteWriter } from './byte-writer.js';
 import { badAnswer, FieldReader } from './field-reader.js';
 import type { Envelope, Forwardable } from './message.js';
-import { type SessionCall, writeCall } from './transactions.js';
+import { encodeCall, type SessionCall } from './session-calls.js';
 
-const CALL_BYTES = 26;
 const AFTER_BYTES = 20;
 
 /** Commands of a Redis client that a member sends to the leader. `@dle/redis` encodes them. */
@@ -63,7 +62,7 @@ export function commandsRequest(
 ): Envelope {
   const { call, repeated, from, parcel, readsWhole, isGroup, after } = fields;
   // Leaders below level 4 refuse the further fields, so they are absent unless they are needed.
-  const more = { call: call && callBytes(call), repeated: repeated || undefined, from };
+  const more = { call: call && encodeCall(call), repeated: repeated || undefined, from };
   const control = { op: 'commands', resp3, ...more };
   if (after) return { control: { ...control, parcel, readsWhole, after: afterBytes(after) }, raw };
   if (isGroup) return { control: { ...control, parcel, readsWhole, isGroup }, raw };
@@ -82,12 +81,6 @@ function afterBytes({ slot, sequence, steps, open }: EarlierCall): Uint8Array {
 export function readEarlierCall(reader: ByteReader): EarlierCall {
   const [slot, sequence] = [reader.uint32(), reader.uint64()];
   return { slot, sequence, steps: reader.uint32(), open: reader.uint32() };
-}
-
-function callBytes(call: SessionCall): Uint8Array {
-  const writer = new ByteWriter(CALL_BYTES);
-  writeCall(writer, call);
-  return writer.finish();
 }
 
 /** The fields that the answer to `commands` has in addition to the replies. */

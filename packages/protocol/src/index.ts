@@ -122,6 +122,7 @@ export {
   readResult,
 } from './reads.js';
 export { type ClientRequest, forwardRequest, type LeaderRequest } from './requests.js';
+export type { Repeatable, SessionCall } from './session-calls.js';
 export {
   type KeepAliveRequest,
   keepAliveRequest,
@@ -151,7 +152,6 @@ export {
   type Lifetime,
   type Operation,
   readTransactions,
-  type SessionCall,
   type Transaction,
   type TransactionsRequest,
   transactionsRequest,

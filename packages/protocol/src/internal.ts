@@ -17,9 +17,11 @@ export {
   MAX_SLOTS,
   MAX_TTL_MS,
   MAX_WAIT_MS,
+  MAX_WRITE_SLOTS,
   MIN_SESSION_TTL_MS,
   NEWEST_CLUSTER_VERSION,
   SESSION_ID_BYTES,
+  WRITE_SESSIONS_VERSION,
 } from './limits.js';
 export {
   DEGRADED_NOTICE,
@@ -29,8 +31,9 @@ export {
   UNKNOWN_OPERATION,
 } from './message.js';
 export { orderStateIn, outOfOrder } from './order.js';
+export { lacksResults } from './outcomes.js';
 export { checkKeyLength, checkValueLength } from './payload.js';
-export { MAX_PUTS, putBytes } from './puts.js';
+export { MAX_PUTS, PutsEncoder, putBytes } from './puts.js';
 export {
   CURRENT_WORKER,
   decodeJob,
@@ -53,5 +56,12 @@ export {
 } from './queues.js';
 export { isLeadersRead, READ_LEVELS, tooManyBytes } from './reads.js';
 export { withOrder } from './requests.js';
+export {
+  HOLDER_MARK,
+  isWriteSession,
+  WRITE_SESSION_TTL_MS,
+  writeSessionId,
+} from './session-calls.js';
 export { MAX_HOLDER_BYTES, readLock } from './sessions.js';
 export { spareVoters } from './status.js';
+export { encodedPutRequest, encodePutIndexes, indexOfPut, readPutIndexes } from './writes.js';

@@ -26,6 +26,8 @@ export const MAX_OWNED_KEY_BYTES = 4_000;
 
 /** Maximum number of calls that a session may have in progress. */
 export const MAX_SLOTS = 1_024;
+/** The same for a write session. A client has no more writes in progress than this. */
+export const MAX_WRITE_SLOTS = 4_096;
 
 export const SESSION_ID_BYTES = 12;
 
@@ -47,4 +49,6 @@ export const MAX_WAIT_MS = 30_000;
 /** The cluster version of clusters and nodes that report none. */
 export const FIRST_CLUSTER_VERSION = 1;
 /** The highest cluster version that this release supports. */
-export const NEWEST_CLUSTER_VERSION = 9;
+export const NEWEST_CLUSTER_VERSION = 10;
+/** From this cluster version on, every leader knows write sessions. */
+export const WRITE_SESSIONS_VERSION = 10;

@@ -104,6 +104,8 @@ export interface MembersNotice {
   readonly addresses: readonly string[];
   /** Whether the node itself is one of the members. */
   readonly isMember: boolean;
+  /** The cluster version. A node that supports none above 9 leaves it out. */
+  readonly level?: number | undefined;
 }
 
 const MEMBERS_NOTICE = 'members';
@@ -121,5 +123,6 @@ export function parseMembersNotice(control: Envelope['control']): MembersNotice 
     index: fields.integer('index'),
     addresses: fields.list('addresses', Number.MAX_SAFE_INTEGER).map(String),
     isMember: fields.flag('isMember'),
+    level: fields.optionalInteger('level'),
   };
 }

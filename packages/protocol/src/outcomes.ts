@@ -32,7 +32,7 @@ export type OperationResult = undefined | boolean | number | Uint8Array | FoundE
 export interface Outcome {
   /** The first condition that was not met. Undefined if all were met. */
   readonly failed?: FailedCondition | undefined;
-  /** Undefined for a retry if the results were too long to keep. */
+  /** Undefined for a retry if the cluster could not keep the results. */
   readonly results?: readonly OperationResult[] | undefined;
   /** Why the transaction was refused. The other fields are then undefined. */
   readonly refusal?: DleError | undefined;
@@ -64,6 +64,8 @@ export interface FailedCondition {
 const MET = 0;
 const FAILED = 1;
 const REFUSED = 2;
+/** The size of the status, the place and the revision of a failed condition. */
+const FAILED_BYTES = 11;
 /** Replaces the number of results if they were not kept. */
 const NOT_KEPT = 0xffff;
 
@@ -110,6 +112,12 @@ export function encodeOutcome(outcome: Outcome): Uint8Array {
   if (bytes.length <= MAX_SCRATCH_BYTES) return pooledCopy(bytes);
   scratch = new ByteWriter();
   return bytes;
+}
+
+/** Whether an encoded outcome is without its results. */
+export function lacksResults(outcome: Uint8Array): boolean {
+  const at = outcome[0] === FAILED ? FAILED_BYTES : 1;
+  return outcome[0] !== REFUSED && outcome[at]! + 256 * outcome[at + 1]! === NOT_KEPT;
 }
 
 function writeOutcome(writer: ByteWriter, { failed, results, refusal }: Outcome): void {

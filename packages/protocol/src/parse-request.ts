@@ -20,7 +20,7 @@ import { parsePuts } from './puts.js';
 import { type KeyBounds, type RangeRequest, readBounds } from './ranges.js';
 import { READ_LEVELS } from './reads.js';
 import type { ClientRequest } from './requests.js';
-import { readCall } from './transactions.js';
+import { readCall, readWriteCall } from './session-calls.js';
 import type { DelRequest } from './writes.js';
 
 /** Maximum number of prefixes in a range. */
@@ -83,7 +83,7 @@ const FIELDS: Readonly<Record<MappedOp, ReadonlySet<string>>> = {
   ]),
   count: new Set(['op', 'cursor', 'maxBytes', 'level', 'limit', 'reverse', 'keysOnly']),
   watch: new Set(['op', 'after', 'waitMs']),
-  del: new Set(['op', 'keyLength', 'checksum', 'order', 'forwarded', 'caller']),
+  del: new Set(['op', 'keyLength', 'checksum', 'call', 'repeated', 'order', 'forwarded', 'caller']),
   get: new Set(['op', 'level', 'forwarded', 'caller']),
   addMember: new Set(['op', 'id', 'address', 'forwarded', 'caller']),
   promoteMember: new Set(['op', 'id', 'forwarded', 'caller']),
@@ -125,8 +125,8 @@ const WITH_RAW: ReadonlySet<MappedOp> = new Set<MappedOp>([
 export function parseRequest(control: unknown, raw: Uint8Array): ClientRequest {
   const fields = new FieldReader(control, badRequest);
   if (fields.isEmpty) {
-    const { puts, forwarded, caller, order } = parsePuts(raw);
-    return { op: 'put', puts, forwarded, caller, order };
+    const { puts, call, repeated, forwarded, caller, order } = parsePuts(raw);
+    return { op: 'put', puts, call, repeated, forwarded, caller, order };
   }
   const op = readOp(fields);
   fields.checkNames(FIELDS[op]);
@@ -239,7 +239,10 @@ function parseDel(fields: FieldReader, raw: Uint8Array): DelRequest {
   if (keyLength !== raw.length) throw badRequest('keyLength does not match the key');
   const checksum = fields.integer('checksum', 0xffff_ffff);
   checkChecksum(checksum, crc32(raw));
-  return { op: 'del', key: raw, checksum, order: readOrder(fields), ...readForwarding(fields) };
+  const bytes = fields.optionalBytes('call');
+  const call = bytes && readWriteCall(new ByteReader(bytes, badRequest));
+  const [repeated, order] = [fields.optionalFlag('repeated'), readOrder(fields)];
+  return { op: 'del', key: raw, checksum, call, repeated, order, ...readForwarding(fields) };
 }
 
 function readOrder(fields: FieldReader): OrderMark | undefined {

@@ -1,4 +1,5 @@
 import { crc32Between } from '@dle/common/internal';
+import { ByteReader } from './byte-reader.js';
 import { badRequest } from './field-reader.js';
 import { readUint32, writeUint32 } from './integers.js';
 import { TOKEN_HASH_BYTES } from './limits.js';
@@ -11,14 +12,21 @@ import {
   writeOrderMark,
 } from './order.js';
 import { checkChecksum, checkKeyLength, checkValueLength, payloadChecksum } from './payload.js';
+import {
+  CALL_BYTES,
+  encodeCall,
+  type Repeatable,
+  readWriteCall,
+  type SessionCall,
+} from './session-calls.js';
 
 /*
  * The raw part of a put request, as described in FORMAT.md ("Client protocol"). It holds all
  * puts of one turn of the event loop. Separate requests would spend most of their time on headers
  * and checksums.
  *
- *    0    1       2        34      59
- *    ├ op ┼ flags ┼ caller ┼ order ┤    `caller` and `order` only with their flags
+ *    0    1       2      28       60      85
+ *    ├ op ┼ flags ┼ call ┼ caller ┼ order ┤    `call`, `caller` and `order` only with their flags
  *
  *    0          4           8             12
  *    ├ checksum ┼ keyLength ┼ valueLength ┼ key ┼ value ┤
@@ -31,6 +39,10 @@ const FLAG_FORWARDED = 1;
 const FLAG_CALLER = 2;
 /** An order mark follows. */
 const FLAG_ORDER = 4;
+/** The call of a session follows. All puts of the request share its slot. */
+const FLAG_CALL = 8;
+/** An earlier attempt of the call may have arrived. */
+const FLAG_REPEATED = 16;
 
 /**
  * Maximum number of puts in one request. Each becomes a log entry. They are accepted or refused
@@ -92,6 +104,11 @@ export class Puts implements Iterable<Put> {
     return this.#starts[place]! + PUT_HEADER_BYTES;
   }
 
+  /** Returns the puts from `place` on. */
+  from(place: number): Puts {
+    return place === 0 ? this : new Puts(this.bytes, this.#starts.slice(place));
+  }
+
   *[Symbol.iterator](): Generator<Put, void, undefined> {
     for (let place = 0; place < this.count; place++) {
       const start = this.payloadAt(place);
@@ -103,55 +120,79 @@ export class Puts implements Iterable<Put> {
   }
 }
 
-/**
- * Encodes 1 to `MAX_PUTS` puts. Copies all bytes, because a caller may reuse them after it has
- * aborted a put that is still being sent.
- */
-export function encodePuts(puts: readonly Put[]): Uint8Array {
-  let length = HEAD_BYTES;
-  for (const put of puts) length += putBytes(put);
-  const bytes = Buffer.allocUnsafe(length);
-  bytes[0] = OP_PUT;
-  bytes[1] = 0;
-  let at = HEAD_BYTES;
-  for (const { key, value, checksum } of puts) {
+/** Collects puts in their encoded form. It copies them at once, so a caller may reuse the bytes. */
+export class PutsEncoder {
+  count = 0;
+  /** The size of the puts, in bytes. */
+  length = 0;
+  #bytes: Uint8Array;
+
+  /** `capacity`: the expected size of the puts. */
+  constructor(capacity: number) {
+    this.#bytes = Buffer.allocUnsafe(capacity);
+  }
+
+  add(put: Put): void {
+    const { key, value, checksum } = put;
+    const at = this.length;
+    this.length += putBytes(put);
+    this.count++;
+    if (this.length > this.#bytes.length) {
+      const larger = Buffer.allocUnsafe(Math.max(this.length, 2 * at));
+      larger.set(this.#bytes);
+      this.#bytes = larger;
+    }
+    const bytes = this.#bytes;
     writeUint32(bytes, at, checksum);
     writeUint32(bytes, at + 4, key.length);
     writeUint32(bytes, at + 8, value.length);
     bytes.set(key, at + PUT_HEADER_BYTES);
-    at += PUT_HEADER_BYTES + key.length;
-    bytes.set(value, at);
-    at += value.length;
+    bytes.set(value, at + PUT_HEADER_BYTES + key.length);
   }
-  return bytes;
+
+  /** Returns the raw parts of a request with the 1 to `MAX_PUTS` puts that were added. */
+  finish(call: SessionCall | undefined, isRetry: boolean): readonly Uint8Array[] {
+    const bytes = this.#bytes;
+    const puts = bytes.length === this.length ? bytes : bytes.subarray(0, this.length);
+    return [headOf(isRetry ? FLAG_REPEATED : 0, call, undefined), puts];
+  }
 }
 
 /** Returns the puts as a member forwards them. `caller`: SHA-256 of the client's token. */
 export function forwardPuts(
-  { bytes }: Puts,
-  caller?: Uint8Array,
-  order?: OrderMark,
+  { puts, call, repeated }: ParsedPuts,
+  caller: Uint8Array | undefined,
 ): readonly Uint8Array[] {
-  return [headOf(FLAG_FORWARDED, caller, order), bytes];
+  return [headOf(FLAG_FORWARDED | (repeated ? FLAG_REPEATED : 0), call, caller), puts.bytes];
 }
 
-/** Adds a mark to the result of `encodePuts`. */
-export function markPuts(encoded: Uint8Array, order: OrderMark): readonly Uint8Array[] {
-  return [headOf(0, undefined, order), encoded.subarray(HEAD_BYTES)];
+/** Adds a mark to the result of `PutsEncoder.finish` or `forwardPuts`. */
+export function markPuts(
+  [head, puts]: readonly Uint8Array[],
+  order: OrderMark,
+): readonly Uint8Array[] {
+  const marked = new Uint8Array(head!.length + ORDER_MARK_BYTES);
+  marked.set(head!);
+  marked[1]! |= FLAG_ORDER;
+  return [writeOrderMark(marked, head!.length, order), puts!];
 }
 
 function headOf(
   flags: number,
+  call: SessionCall | undefined,
   caller: Uint8Array | undefined,
-  order: OrderMark | undefined,
 ): Uint8Array {
-  const orderAt = HEAD_BYTES + (caller?.length ?? 0);
-  const head = new Uint8Array(orderAt + (order === undefined ? 0 : ORDER_MARK_BYTES));
+  const callerAt = HEAD_BYTES + (call === undefined ? 0 : CALL_BYTES);
+  const head = new Uint8Array(callerAt + (caller?.length ?? 0));
   head[0] = OP_PUT;
-  head[1] =
-    flags | (caller === undefined ? 0 : FLAG_CALLER) | (order === undefined ? 0 : FLAG_ORDER);
-  if (caller !== undefined) head.set(caller, HEAD_BYTES);
-  return order === undefined ? head : writeOrderMark(head, orderAt, order);
+  head[1] = flags | (call === undefined ? 0 : FLAG_CALL) | (caller === undefined ? 0 : FLAG_CALLER);
+  if (call !== undefined) encodeCall(call, head, HEAD_BYTES);
+  if (caller !== undefined) head.set(caller, callerAt);
+  return head;
+}
+
+interface ParsedPuts extends Forwardable, Ordered, Repeatable {
+  readonly puts: Puts;
 }
 
 /**
@@ -160,18 +201,21 @@ function headOf(
  * @throws DleError `DLE_INVALID_ARGUMENT`, `DLE_KEY_TOO_LARGE`, `DLE_VALUE_TOO_LARGE`,
  * `DLE_CORRUPT`
  */
-export function parsePuts(raw: Uint8Array): Required<Forwardable & Ordered> & { puts: Puts } {
+export function parsePuts(raw: Uint8Array): ParsedPuts {
   if (raw.length < HEAD_BYTES) throw badRequest('the header is missing');
   if (raw[0] !== OP_PUT) throw badRequest(`${UNKNOWN_OP}${raw[0]}`);
   const flags = raw[1]!;
-  if (flags > (FLAG_FORWARDED | FLAG_CALLER | FLAG_ORDER))
+  if (flags > (FLAG_FORWARDED | FLAG_CALLER | FLAG_ORDER | FLAG_CALL | FLAG_REPEATED))
     throw badRequest(`unknown flags: ${flags}`);
+  const hasCall = (flags & FLAG_CALL) !== 0;
   const hasCaller = (flags & FLAG_CALLER) !== 0;
   const hasOrder = (flags & FLAG_ORDER) !== 0;
-  const orderAt = HEAD_BYTES + (hasCaller ? TOKEN_HASH_BYTES : 0);
+  const callerAt = HEAD_BYTES + (hasCall ? CALL_BYTES : 0);
+  const orderAt = callerAt + (hasCaller ? TOKEN_HASH_BYTES : 0);
   const head = orderAt + (hasOrder ? ORDER_MARK_BYTES : 0);
   if (raw.length < head) throw badRequest('a put is truncated');
-  const caller = hasCaller ? raw.subarray(HEAD_BYTES, orderAt) : undefined;
+  const call = hasCall ? readWriteCall(new ByteReader(raw, badRequest, HEAD_BYTES)) : undefined;
+  const caller = hasCaller ? raw.subarray(callerAt, orderAt) : undefined;
   const order = hasOrder ? readOrderMark(raw, orderAt) : undefined;
   const bytes = new Uint8Array(raw.buffer, raw.byteOffset + head, raw.length - head);
   const starts: number[] = [];
@@ -183,7 +227,8 @@ export function parsePuts(raw: Uint8Array): Required<Forwardable & Ordered> & { 
     at = checkPut(bytes, at);
   } while (at < bytes.length);
   const forwarded = (flags & FLAG_FORWARDED) !== 0;
-  return { puts: new Puts(bytes, starts), forwarded, caller, order };
+  const repeated = (flags & FLAG_REPEATED) !== 0;
+  return { puts: new Puts(bytes, starts), call, repeated, forwarded, caller, order };
 }
 
 /** Returns the offset after the put at `at`. */

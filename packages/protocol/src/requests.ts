@@ -37,7 +37,7 @@ import {
 } from './transactions.js';
 import type { UsageRequest } from './usage.js';
 import type { WatchRequest } from './watches.js';
-import type { DelRequest, PutRequest } from './writes.js';
+import { checkedDelRequest, type DelRequest, type PutRequest } from './writes.js';
 
 /** The requests that only the leader can answer. */
 export type LeaderRequest =
@@ -78,17 +78,19 @@ export function forwardRequest(
   caller?: Uint8Array,
   order?: OrderMark,
 ): Envelope {
-  if (request.op === 'put') {
-    return { control: EMPTY_CONTROL, raw: forwardPuts(request.puts, caller, order) };
-  }
-  const { control, raw } = envelopeOf(request);
-  const forwarded = { control: { ...control, forwarded: true, caller }, raw };
+  const forwarded = forwardedEnvelopeOf(request, caller);
   return order === undefined ? forwarded : withOrder(forwarded, order);
+}
+
+function forwardedEnvelopeOf(request: LeaderRequest, caller: Uint8Array | undefined): Envelope {
+  if (request.op === 'put') return { control: EMPTY_CONTROL, raw: forwardPuts(request, caller) };
+  const { control, raw } = envelopeOf(request);
+  return { control: { ...control, forwarded: true, caller }, raw };
 }
 
 /** Adds a mark to the result of `putRequest`, `delRequest` or `transactionsRequest`. */
 export function withOrder({ control, raw }: Envelope, mark: OrderMark): Envelope {
-  if (control === EMPTY_CONTROL) return { control, raw: markPuts(raw[0]!, mark) };
+  if (control === EMPTY_CONTROL) return { control, raw: markPuts(raw, mark) };
   const order = writeOrderMark(new Uint8Array(ORDER_MARK_BYTES), 0, mark);
   return { control: { ...control, order }, raw };
 }
@@ -119,10 +121,8 @@ function envelopeOf(request: Exclude<LeaderRequest, PutRequest>): Envelope {
       return accessRequest(request.change);
     case 'noteBackup':
       return noteBackupRequest(request.verifiedAt);
-    case 'del': {
-      const { key, checksum } = request;
-      return { control: { op: 'del', keyLength: key.length, checksum }, raw: [key] };
-    }
+    case 'del':
+      return checkedDelRequest(request);
     case 'get':
       return { control: { op: 'get', level: request.level }, raw: [request.key] };
     case 'addMember':

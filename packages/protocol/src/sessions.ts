@@ -3,7 +3,7 @@ import { ByteWriter } from './byte-writer.js';
 import { badAnswer, badRequest, FieldReader } from './field-reader.js';
 import { type Envelope, type Forwardable, type LeaderHint, readHint } from './message.js';
 import { checkValueLength, readKey } from './payload.js';
-import { readCall, type SessionCall, writeCall } from './transactions.js';
+import { encodeCall, readCall, type SessionCall } from './session-calls.js';
 
 /** Maximum length of the name of a lock's holder, in bytes. */
 export const MAX_HOLDER_BYTES = 128;
@@ -53,7 +53,7 @@ export function keepAliveRequest(session: Uint8Array, ifBusy = false): Envelope 
 export function lockRequest({ call, key, value, holder }: LockCall): Envelope {
   if (value !== undefined) checkValueLength(value.length);
   const writer = new ByteWriter();
-  writeCall(writer, call);
+  writer.bytes(encodeCall(call));
   writer.key(key);
   writer.uint8(value === undefined ? 0 : 1);
   if (value !== undefined) writer.value(value);

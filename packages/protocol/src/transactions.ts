@@ -2,7 +2,7 @@ import { crc32, DleError, toText } from '@dle/common';
 import { ByteReader } from './byte-reader.js';
 import { ByteWriter } from './byte-writer.js';
 import { badRequest } from './field-reader.js';
-import { MAX_CALL_KEYS, MAX_SLOTS, MAX_TTL_MS, SESSION_ID_BYTES } from './limits.js';
+import { MAX_CALL_KEYS, MAX_TTL_MS, SESSION_ID_BYTES } from './limits.js';
 import {
   type Envelope,
   type Forwardable,
@@ -19,24 +19,7 @@ import {
 } from './payload.js';
 import { isPosition } from './queues.js';
 import { type KeyBounds, readBounds, writeBounds } from './ranges.js';
-
-/**
- * Identifies one call of a session. It makes the call idempotent: the call takes effect at most
- * once, and each retry gets the same answer.
- */
-export interface SessionCall {
-  /** Id of the session. */
-  readonly session: Uint8Array;
-  /** The slot of the call. Each slot has at most one call in progress. */
-  readonly slot: number;
-  /** Rises with each call of the slot. */
-  readonly sequence: number;
-  /**
-   * A random number for each call. It distinguishes a retry from a different call of a cloned
-   * client, such as one in a restored virtual machine.
-   */
-  readonly random: number;
-}
+import { encodeCall, isWriteSession, readCall, type SessionCall } from './session-calls.js';
 
 export type Condition =
   /** Compare-and-swap: the key has this revision, or does not exist (0). */
@@ -103,6 +86,8 @@ export type Operation =
   /** An empty name counts the jobs of all queues. */
   | { readonly type: 'countJobs'; readonly queue: string }
   | { readonly type: 'openSession'; readonly ttlMs: number; readonly random: number }
+  /** Opens the write session with this id, unless it is open. */
+  | { readonly type: 'openWriteSession'; readonly id: Uint8Array }
   /** Ends the session of the call, and deletes its keys and locks. */
   | { readonly type: 'closeSession' }
   /** Releases the lock that the slot of the call holds, or stops waiting for it. */
@@ -153,6 +138,7 @@ const OPERATIONS = [
   'findJob',
   'countJobs',
   'touch',
+  'openWriteSession',
 ] as const;
 const NONE: readonly never[] = [];
 const LIFETIMES = ['unlimited', 'keep', 'session'] as const;
@@ -181,7 +167,7 @@ export function encodeTransactions(
 function writeTransaction(writer: ByteWriter, transaction: Transaction): void {
   const { call, conditions, whenMet, otherwise } = transaction;
   writer.uint8(call === undefined ? 0 : 1);
-  if (call !== undefined) writeCall(writer, call);
+  if (call !== undefined) writer.bytes(encodeCall(call));
   writer.uint16(conditions.length);
   writer.uint16(whenMet.length);
   writer.uint16(otherwise.length);
@@ -197,20 +183,6 @@ export function readTransactions(bytes: Uint8Array): Transaction[] {
   do transactions.push(readTransaction(reader));
   while (!reader.isAtEnd);
   return transactions;
-}
-
-export function writeCall(writer: ByteWriter, call: SessionCall): void {
-  writer.bytes(call.session);
-  writer.uint16(call.slot);
-  writer.uint64(call.sequence);
-  writer.uint32(call.random);
-}
-
-export function readCall(reader: ByteReader): SessionCall {
-  const session = reader.bytes(SESSION_ID_BYTES);
-  const slot = reader.uint16();
-  if (slot >= MAX_SLOTS) throw reader.invalid(`a session has no slot ${slot}`);
-  return { session, slot, sequence: reader.uint64(), random: reader.uint32() };
 }
 
 function writeCondition(writer: ByteWriter, condition: Condition): void {
@@ -258,6 +230,9 @@ function writeOperation(writer: ByteWriter, operation: Operation): void {
     case 'openSession':
       writer.uint32(operation.ttlMs);
       writer.uint32(operation.random);
+      break;
+    case 'openWriteSession':
+      writer.bytes(operation.id);
       break;
     case 'closeSession':
       break;
@@ -368,6 +343,11 @@ function readOperation(reader: ByteReader): Operation {
       return { type, range: readBounds(reader) };
     case 'openSession':
       return { type, ttlMs: reader.uint32(), random: reader.uint32() };
+    case 'openWriteSession': {
+      const id = reader.bytes(SESSION_ID_BYTES);
+      if (!isWriteSession(id)) throw reader.invalid('the id of a write session is invalid');
+      return { type, id };
+    }
     case 'closeSession':
       return { type };
     case 'append': {

@@ -39,6 +39,8 @@ const OF_SERVER: TinyValues<server.Thresholds> = {
   minWindowBytes: [1, 1_000],
   maxWindowBytes: [1_000, 5_000],
   orderedWriters: [3],
+  writeSessions: [1, 3],
+  keptOutcomeBytes: [30],
   batchEntries: [1, 3],
   batchBytes: [1, 500],
   unansweredBytes: [300, 3_000],

@@ -23,7 +23,7 @@ export async function measureStart(fleet: Fleet, { rows, targets }: Results): Pr
     const start = () => promisify(execFile)(process.execPath, words, { env, signal });
     return drive(start, { inFlight: 1, count, signal });
   };
-  await client.put('greeting', 'hello', { exactlyOnce: true });
+  await client.put('greeting', 'hello');
   const get = [DLE_COMMAND, 'get', 'greeting', '--endpoints', cluster.endpoints.join()];
   for (const [operation, words, durability, most] of [
     ["import 'dle'", [ENTRY], '', 2.5],

@@ -64,7 +64,7 @@ export async function measureWatchers(fleet: Fleet, { rows, targets }: Results):
 async function watchWith(watchers: readonly Client[], writer: Client): Promise<Operate> {
   const value = new Uint8Array(VALUE_BYTES).fill(1);
   // A put that took effect twice would reach each watcher twice.
-  const put = () => writer.put(KEY, value, { exactlyOnce: true });
+  const put = () => writer.put(KEY, value);
   const { index: after } = await put();
   let missing = 0;
   let reached = (): void => {};

@@ -45,7 +45,7 @@ export class World {
   /** Writes the live keys, and starts the worker of the native queue. */
   async prepare(): Promise<void> {
     const keys = Array.from({ length: LIVE_KEYS }, (_, at) => liveKey(at));
-    const options = { exactlyOnce: true, timeoutMs: 60_000 };
+    const options = { timeoutMs: 60_000 };
     await Promise.all(keys.map((key) => this.client.put(key, valueFor(0), options)));
     await this.client.access.setRole('reader', { read: ['live/'] });
     await this.queue.work(async (job) => void this.jobs.emit(job), { onError: () => {} });

@@ -33,6 +33,7 @@ export class DirectoryNode implements Sockets, LocalNode {
   /** Until it resolves, this process does not take the lock. */
   #standingBack: Promise<void> | undefined;
   #failures = 0;
+  #hasHeld = false;
   #presence: Promise<Presence> | undefined;
   #isClosed = false;
 
@@ -124,7 +125,11 @@ export class DirectoryNode implements Sockets, LocalNode {
     if (hold === undefined) return;
     const options = { nodeFolder: this.#nodeFolder, shared: this.#shared, logger: this.#logger };
     try {
-      this.#serve(await withServer((server) => server.startHolder({ ...options, hold })));
+      this.#serve(
+        await withServer((server) =>
+          server.startHolder({ ...options, hold, hasHeld: this.#hasHeld }),
+        ),
+      );
     } catch (thrown) {
       this.#standingBack = sleep(systemClock, doubledDelay(...BACKOFF_MS, this.#failures++));
       await hold.release();
@@ -134,6 +139,7 @@ export class DirectoryNode implements Sockets, LocalNode {
 
   #serve(holder: Holder): void {
     this.#holder = holder;
+    this.#hasHeld = true;
     this.#failures = 0;
     void holder.left.then(() => {
       this.#holder = undefined;

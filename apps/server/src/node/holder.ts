@@ -4,6 +4,7 @@ import { type Logger, silentLogger, systemClock } from '@dle/common';
 import { KeepAlive, sleep } from '@dle/common/internal';
 import type { Socket } from '@dle/net';
 import { DIRECTORY_ADDRESS } from '@dle/net/internal';
+import { HOLDER_MARK } from '@dle/protocol/internal';
 import { NodeVfs } from '@dle/storage/internal';
 import type { Hold, SharedDirectory } from '@dle/storage/internal/sharing';
 import { readIdentity } from '../cluster/data/identity.js';
@@ -34,6 +35,8 @@ interface HolderOptions {
   /** The holder releases it when it leaves. */
   readonly hold: Hold;
   readonly logger: Logger | undefined;
+  /** Whether this client has held the directory before, and may retry writes from then. */
+  readonly hasHeld: boolean;
 }
 
 /**
@@ -52,6 +55,7 @@ export async function startHolder(options: HolderOptions): Promise<Holder> {
     { logger, sockets: port, directoryPort: port },
   );
   await untilLeading(node, dirname(nodeFolder));
+  if (!options.hasHeld) node.internals.consensus?.coordinator.endSessionsOf(HOLDER_MARK);
   port.open(node.internals);
   return new Holder(node, port, hold);
 }

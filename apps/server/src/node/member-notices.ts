@@ -51,7 +51,7 @@ export class MemberNotices {
 
   #tell(rpc: Rpc): void {
     const { parts, roster, self } = this.#components.node;
-    const { index, members } = roster;
+    const { index, members, membership } = roster;
     const cluster = parts.member?.cluster;
     if (cluster === undefined || !this.#clients.has(rpc) || this.#clients.get(rpc) === index)
       return;
@@ -59,7 +59,7 @@ export class MemberNotices {
     const addresses = members.map(({ address }) => address);
     const isMember = members.some(({ id }) => id === self.id);
     try {
-      rpc.send(membersNotice({ cluster, index, addresses, isMember }));
+      rpc.send(membersNotice({ cluster, index, addresses, isMember, level: membership?.level }));
       this.#clients.set(rpc, index);
     } catch {
       // The connection is closed or full. The next review tries again.

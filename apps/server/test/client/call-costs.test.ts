@@ -13,7 +13,7 @@ const COMMIT = { client: 1, nodes: 1, flushes: 1 };
 async function start() {
   const { cluster, costOf } = await startCountingCluster(3);
   const [client, other] = [cluster.client, cluster.newClient()];
-  for (const one of [client, other]) await one.increment('count');
+  for (const one of [client, other]) await one.withLock('first', () => one.increment('count'));
   return { cluster, client, other, costOf };
 }
 
@@ -28,14 +28,14 @@ it('a write takes one commit, and a read one round trip between nodes or none', 
   expect(await costOf(byLease)).toEqual({ client: 1, nodes: 0, flushes: 0 });
 });
 
-it('the first call that needs a session takes one more commit', async () => {
+it('the first write of a client takes one more commit', async () => {
   const { cluster, costOf } = await start();
   let client: Client;
   const connect = (): Promise<unknown> => {
     client = cluster.newClient();
-    return client.put('key', 'value');
+    return client.get('key');
   };
-  const cost = await costOf(() => client.increment('count'), connect);
+  const cost = await costOf(() => client.put('key', 'value'), connect);
   expect(cost).toEqual({ client: 2, nodes: 2, flushes: 2 });
 });
 

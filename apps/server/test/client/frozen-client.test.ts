@@ -24,7 +24,8 @@ function freezable() {
 
 const CALLS: Record<string, (client: Client) => Promise<unknown>> = {
   increment: (client) => client.increment('n'),
-  exactlyOnce: (client) => client.put('key', 'value', { exactlyOnce: true }),
+  put: (client) => client.put('key', 'value'),
+  del: (client) => client.del('key'),
   update: (client) => client.update('key', () => 'value'),
   txn: (client) => client.txn({ do: [{ append: 'log/', value: 'line' }] }),
   lock: async (client) => (await client.lock('lock')).release(),

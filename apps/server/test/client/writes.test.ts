@@ -153,14 +153,16 @@ describe('what a key belongs to', () => {
     "put with 'keep'": [(key) => client.put(key, '2', { ttlMs: 'keep' }), true],
     'put with whileHeld': [
       (key) => client.withLock('l', (lock) => client.put(key, '2', { whileHeld: lock })),
+      false,
+    ],
+    'put with whileHeld under the key of the lock': [
+      (key) => client.withLock(key, (lock) => client.put(key, '2', { whileHeld: lock })),
       true,
     ],
-    "put with whileHeld and 'unlimited'": [
+    "put with whileHeld and 'keep'": [
       (key) =>
-        client.withLock('l', (lock) =>
-          client.put(key, '2', { whileHeld: lock, ttlMs: 'unlimited' }),
-        ),
-      false,
+        client.withLock('l', (lock) => client.put(key, '2', { whileHeld: lock, ttlMs: 'keep' })),
+      true,
     ],
     update: [(key) => client.update(key, () => '2'), true],
     "update with 'unlimited'": [
@@ -175,7 +177,7 @@ describe('what a key belongs to', () => {
         client.withLock('l', (lock) =>
           client.txn({ if: [{ held: lock }], do: [{ put: key, value: '2' }] }),
         ),
-      true,
+      false,
     ],
     'increment in a transaction': [(key) => client.txn({ do: [{ increment: key }] }), true],
   };

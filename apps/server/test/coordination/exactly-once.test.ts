@@ -1,8 +1,9 @@
-import { toBytes } from '@dle/common';
+import { DleError, toBytes } from '@dle/common';
+import type { FoundEntry, Outcome } from '@dle/protocol';
 import { onVirtualTime } from '@dle/virtual/testing';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { Access } from '../../src/state/access/access.js';
-import { put, revisionIs, ScriptedNode, type TestSession } from './support/scripted-node.js';
+import { del, put, revisionIs, ScriptedNode, type TestSession } from './support/scripted-node.js';
 
 onVirtualTime();
 
@@ -107,7 +108,10 @@ it('changes nothing if a later operation of a transaction is refused', async () 
 
 describe('a call whose token was revoked before its repetition', () => {
   // The cluster requires tokens, and does not know this one.
-  const revoked = new Access({ isRequired: () => true, refused: () => {} }).callerWith('revoked');
+  const revoked = new Access({
+    membership: () => ({ wantsTokens: true }),
+    refused: () => {},
+  }).callerWith('revoked');
 
   it('gets its result if it has taken effect', async () => {
     const wish = { call: session.call(), do: [increment] };
@@ -129,13 +133,35 @@ describe('a call whose token was revoked before its repetition', () => {
   });
 });
 
-it('answers the repetition of a call with a long result without the result', async () => {
-  const wish = {
-    call: session.call(),
-    do: [put('k', 'v'), { type: 'get' as const, key: toBytes('l') }],
-  };
-  await node.txn({ do: [put('l', 'x'.repeat(2_000))] });
-  expect((await node.txn(wish)).results).toHaveLength(2);
-  const { failed, results } = await node.txn(wish, true);
-  expect([failed, results]).toEqual([undefined, undefined]);
+describe('the repetition of a call with long results', () => {
+  const get = (key: string) => ({ type: 'get', key: toBytes(key) }) as const;
+  const sizesOf = ({ results }: Outcome) =>
+    results?.map((result) => (result as FoundEntry).value?.length);
+
+  it.each([2_000, 5_000_000])('gets all %i bytes of them from the next leader', async (bytes) => {
+    await node.txn({ do: [put('message', 'x'.repeat(bytes))] });
+    const wish = { call: session.call(), do: [get('message'), del('message')] };
+    const { revision } = await node.txn(wish);
+    await node.restart();
+    await node.lead();
+    const again = await node.txn(wish, true);
+    expect([again.revision, sizesOf(again)]).toEqual([revision, [bytes, undefined]]);
+  });
+
+  it('does not get those of an earlier call of its slot', async () => {
+    await node.txn({ do: [put('long', 'x'.repeat(5_000_000)), put('short', 'y'.repeat(2_000))] });
+    await node.txn({ call: session.call(), do: [get('long'), del('long')] });
+    const wish = { call: session.call(), do: [get('short'), del('short')] };
+    await node.txn(wish);
+    expect(sizesOf(await node.txn(wish, true))).toEqual([2_000, undefined]);
+  });
+
+  it('gets none from a full disk, where they would take the space of the next deletes', async () => {
+    await node.txn({ do: [put('message', 'x'.repeat(2_000))] });
+    node.refusal = new DleError('DLE_DISK_FULL', 'full', { retryable: true });
+    await expect(node.txn({ do: [put('more', '')] })).rejects.toBe(node.refusal);
+    const wish = { call: session.call(), do: [get('message'), del('message')] };
+    expect(sizesOf(await node.txn(wish))).toEqual([2_000, undefined]);
+    expect(sizesOf(await node.txn(wish, true))).toBeUndefined();
+  });
 });

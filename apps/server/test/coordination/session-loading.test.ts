@@ -33,7 +33,7 @@ it('a new leader opens sessions up to the limit before it has read the others, a
 
 /** Begins to load a stored session of one second, with a delay of half a second. */
 async function loadLate(store: LogStore, ownedKeys: number) {
-  const id = new Uint8Array(SESSION_ID_BYTES).fill(1);
+  const id = new Uint8Array(SESSION_ID_BYTES).fill(1, 0, 4);
   await store.put(sessionKey(id), encodeNumber(1_000));
   const mirror = Object.assign(new Set<string>(), { takeRenewed: () => [] });
   const counts = { sessions: new Set([String.fromCharCode(...id)]), ownedKeys };

@@ -15,7 +15,7 @@ async function newHolder() {
   const nodeFolder = join(root, 'node-1');
   const shared = await SharedDirectory.create(nodeFolder);
   const hold = await shared.hold({ leaves: true });
-  const holder = await startHolder({ nodeFolder, shared, hold, logger: undefined });
+  const holder = await startHolder({ nodeFolder, shared, hold, logger: undefined, hasHeld: false });
   onTestFinished(async () => {
     await holder.leave();
     rmSync(root, { recursive: true });

@@ -23,7 +23,7 @@ const puts = (...pairs: readonly (readonly [string, string])[]): LogProposal => 
   return {
     sizes,
     bytes: sizes.reduce((sum, size) => sum + size),
-    write: (builder) => writePuts(builder, puts),
+    write: (builder) => writePuts(builder, { puts, slot: undefined }),
   };
 };
 

@@ -19,7 +19,7 @@ it('a delete reports an unknown result if the old record is damaged', async () =
   await client.put('other', 'another one');
   cluster.damage(1, NEEDLE);
   await expect(client.del(NEEDLE)).rejects.toMatchObject({
-    code: 'DLE_OUTCOME_UNKNOWN',
+    code: 'DLE_RESULT_LOST',
     effect: 'unknown',
     message: expect.stringContaining('damaged'),
   });

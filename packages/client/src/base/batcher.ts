@@ -30,7 +30,8 @@ export class Batcher {
 
   /** Sends the open batch, and opens `batch`. */
   begin<Next extends Batch>(batch: Next): Next {
-    this.flush();
+    // Sending a batch can begin another one, such as the opening of a session.
+    while (this.#open !== undefined) this.flush();
     this.#open = batch;
     if (!this.#isScheduled) {
       this.#isScheduled = true;

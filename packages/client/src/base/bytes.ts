@@ -1,27 +1,38 @@
 import { StoredBytes } from '@dle/common';
-import { bytesOf, transientBytesOf } from '@dle/common/internal';
-import { checkKeyLength } from '@dle/protocol/internal';
+import { bytesOf, pooledCopy, transientBytesOf } from '@dle/common/internal';
+import { checkKeyLength, checkValueLength } from '@dle/protocol/internal';
 
-/**
- * Bytes, or a string, which is encoded as UTF-8. Do not change the bytes before the call has
- * settled.
- */
+/** Bytes, or a string, which is encoded as UTF-8. The caller may reuse the bytes after the call. */
 export type Bytes = Uint8Array | string;
 
 /**
- * Returns the bytes of a key, and checks their length.
+ * Returns the bytes of a key in memory of their own, and checks their length.
  *
  * @throws DleError `DLE_INVALID_ARGUMENT`, `DLE_KEY_TOO_LARGE`
  */
 export function keyOf(key: Bytes, name: string = 'key'): Uint8Array {
   const bytes = bytesOf(key, name);
   checkKeyLength(bytes.length);
-  return bytes;
+  return bytes === key ? copyBytes(bytes) : bytes;
 }
 
 /** Like `keyOf`, for a key that is only copied into a request and not kept. */
 export function transientKeyOf(key: Bytes, name: string = 'key'): Uint8Array {
-  return keyOf(transientBytesOf(key, name));
+  const bytes = transientBytesOf(key, name);
+  checkKeyLength(bytes.length);
+  return bytes === key ? pooledCopy(bytes) : bytes;
+}
+
+/**
+ * Returns the bytes that a value has now. Its request may be encoded later, when the caller has
+ * reused them.
+ *
+ * @throws DleError `DLE_INVALID_ARGUMENT`, `DLE_VALUE_TOO_LARGE`
+ */
+export function transientValueOf(value: Bytes, name: string = 'value'): Uint8Array {
+  const bytes = transientBytesOf(value, name);
+  checkValueLength(bytes.length);
+  return bytes === value ? pooledCopy(bytes) : bytes;
 }
 
 /**

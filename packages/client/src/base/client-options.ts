@@ -32,7 +32,10 @@ export interface ClientOptions {
 
 /** Options of `close`. */
 export interface CloseOptions {
-  /** How long to wait for pending calls and running jobs, in milliseconds. Default 0. */
+  /**
+   * How long to wait for pending calls and running jobs, in milliseconds. By default, `close` waits
+   * only for the writes that have begun.
+   */
   readonly timeoutMs?: number | undefined;
 }
 
@@ -171,11 +174,12 @@ export interface CallLimits {
   readonly signal: AbortSignal | undefined;
 }
 
-/** Returns how long `close` waits. @throws DleError `DLE_INVALID_ARGUMENT` */
-export function closeTimeoutOf(options: CloseOptions | undefined): number {
+/** Returns how long `close` waits, if the options say so. @throws DleError `DLE_INVALID_ARGUMENT` */
+export function closeTimeoutOf(options: CloseOptions | undefined): number | undefined {
   // As a listener, `close` gets the name of a signal or an event, which are no options.
-  const timeoutMs = options?.timeoutMs ?? 0;
+  const timeoutMs = options?.timeoutMs;
   if (options?.constructor === Object) checkOptions(options, { timeoutMs: true }, 'close');
+  if (timeoutMs === undefined || timeoutMs === null) return undefined;
   if (typeof timeoutMs === 'number' && !Number.isNaN(timeoutMs)) {
     return Math.max(0, Math.min(timeoutMs, NO_TIMEOUT_MS));
   }

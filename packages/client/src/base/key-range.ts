@@ -79,7 +79,7 @@ export function boundsOf(range: KeyRange, call: string): KeyBounds {
 }
 
 function ownKey(key: Bytes, name: string): Uint8Array {
-  return typeof key === 'string' ? transientKeyOf(key, name) : new Uint8Array(keyOf(key, name));
+  return typeof key === 'string' ? transientKeyOf(key, name) : keyOf(key, name);
 }
 
 function higher(one: Uint8Array, other: Uint8Array): Uint8Array {

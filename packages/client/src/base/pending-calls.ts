@@ -1,10 +1,17 @@
 import type { Clock } from '@dle/common';
 import { endOfTurn } from '@dle/common/internal';
+import { Notifier } from './notifier.js';
 
 /** Counts the calls that have not settled, so that `close` can wait for them. */
 export class PendingCalls {
+  readonly #clock: Clock;
   #count = 0;
   #onIdle: (() => void) | undefined;
+  /** The writes among the calls, and the longest timeout of one since there were none. */
+  #writes = 0;
+  #writeTimeoutMs = 0;
+  #endedWrites = 0;
+  #writesEnded: Notifier | undefined;
   readonly #resolved = <Result>(result: Result): Result => {
     this.end();
     return result;
@@ -13,6 +20,22 @@ export class PendingCalls {
     this.end();
     throw error;
   };
+  readonly #writeResolved = <Result>(result: Result): Result => {
+    this.endWrite();
+    return result;
+  };
+  readonly #writeRejected = (error: unknown): never => {
+    this.endWrite();
+    throw error;
+  };
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  get hasWrites(): boolean {
+    return this.#writes > 0;
+  }
 
   begin(): void {
     this.#count++;
@@ -28,12 +51,41 @@ export class PendingCalls {
     return call.then(this.#resolved, this.#rejected);
   }
 
+  beginWrite(timeoutMs: number): void {
+    this.begin();
+    if (this.#writes++ === 0 || timeoutMs > this.#writeTimeoutMs) this.#writeTimeoutMs = timeoutMs;
+  }
+
+  endWrite(): void {
+    this.#endedWrites++;
+    if (--this.#writes === 0) this.#writesEnded?.notify();
+    this.end();
+  }
+
+  /** Counts `write` until it settles. */
+  addWrite<Result>(write: Promise<Result>, timeoutMs: number): Promise<Result> {
+    this.beginWrite(timeoutMs);
+    return write.then(this.#writeResolved, this.#writeRejected);
+  }
+
   /** Resolves when no call is pending, and the last result has not led to another call. */
-  async idle(clock: Clock): Promise<void> {
-    for (await endOfTurn(clock); this.#count > 0; await endOfTurn(clock)) {
+  async idle(): Promise<void> {
+    for (await endOfTurn(this.#clock); this.#count > 0; await endOfTurn(this.#clock)) {
       await new Promise<void>((resolve) => {
         this.#onIdle = resolve;
       });
+    }
+  }
+
+  /**
+   * Resolves when no write is pending, or `signal` aborts. It also resolves when none has settled
+   * within the longest of their timeouts, because the function of an `update` may never return.
+   */
+  async writesEnded(signal: AbortSignal): Promise<void> {
+    this.#writesEnded ??= new Notifier(this.#clock);
+    for (let ended = -1; this.#writes > 0 && ended !== this.#endedWrites;) {
+      ended = this.#endedWrites;
+      await this.#writesEnded.wait(this.#writeTimeoutMs, signal);
     }
   }
 }

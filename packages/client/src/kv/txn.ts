@@ -1,8 +1,8 @@
 import { DleError } from '@dle/common';
-import { bytesOf, isBytes } from '@dle/common/internal';
+import { isBytes } from '@dle/common/internal';
 import { type Condition, type FoundEntry, newPut, type Operation } from '@dle/protocol';
-import { checkValueLength, MAX_CALL_BYTES, MAX_CALL_KEYS } from '@dle/protocol/internal';
-import { type Bytes, keyOf } from '../base/bytes.js';
+import { MAX_CALL_BYTES, MAX_CALL_KEYS } from '@dle/protocol/internal';
+import { type Bytes, keyOf, transientValueOf } from '../base/bytes.js';
 import { checkGuarded } from '../base/guards.js';
 import { guardedBoundsOf, type KeyRange } from '../base/key-range.js';
 import {
@@ -161,7 +161,7 @@ export function conditionOf(test: Test): Condition {
     return { type: isAbsent(test) ? 'none' : 'some', range: guardedBoundsOf(test.range, 'txn') };
   }
   const key = keyOf(test.key);
-  if ('value' in test) return { type: 'value', key, value: bytesOf(test.value, 'value') };
+  if ('value' in test) return { type: 'value', key, value: transientValueOf(test.value) };
   if ('revision' in test) {
     return { type: 'revision', key, revision: checkRevision(test.revision, 'revision') };
   }
@@ -194,14 +194,13 @@ export function operationOf(operation: TxnOperation, usual: UsualLifetime): Oper
   checkKind(operation, OPERATIONS, kinds);
   if ('put' in operation) {
     const key = keyOf(operation.put);
-    return putOf(key, bytesOf(operation.value, 'value'), operation, usual(key));
+    return putOf(key, transientValueOf(operation.value), operation, usual(key));
   }
   if ('del' in operation) return { type: 'delete', key: keyOf(operation.del) };
   if ('touch' in operation) return touchOf(keyOf(operation.touch), operation.ttlMs);
   if ('get' in operation) return { type: 'get', key: keyOf(operation.get) };
   if ('append' in operation) {
-    const [key, value] = [keyOf(operation.append), bytesOf(operation.value, 'value')];
-    checkValueLength(value.length);
+    const [key, value] = [keyOf(operation.append), transientValueOf(operation.value)];
     return { type: 'append', key, value, lifetime: lifetimeOf(operation, 'unlimited') };
   }
   if ('move' in operation) {

@@ -1,6 +1,6 @@
-import { DleError, isDleError, type OptionNames, toText } from '@dle/common';
+import { DleError, equalBytes, isDleError, type OptionNames, toText } from '@dle/common';
 import { bytesOf, EMPTY_BYTES, isBytes, latin1 } from '@dle/common/internal';
-import type { FoundEntry, Operation, OperationResult, Outcome } from '@dle/protocol';
+import type { Condition, FoundEntry, Operation, OperationResult, Outcome } from '@dle/protocol';
 import { checkChangedOnce, MAX_CALL_KEYS } from '@dle/protocol/internal';
 import { type Bytes, copyBytes } from '../base/bytes.js';
 import { CALL_OPTIONS, type CallLimits, type CallOptions } from '../base/client-options.js';
@@ -9,10 +9,11 @@ import { checkGuarded } from '../base/guards.js';
 import { guardedBoundsOf, type KeyRange } from '../base/key-range.js';
 import { type Written, written, writtenWith } from '../base/written.js';
 import type { Lock } from '../sessions/locks.js';
+import { type SendIn, type SessionChoice, sendInOrder } from '../sessions/ordered-writes.js';
 import type { Session } from '../sessions/session.js';
 import type { Sessions } from '../sessions/sessions.js';
 import type { ReadOutcome, TransactionContent, Transactions } from '../sessions/transactions.js';
-import type { Leave, WriteGate } from '../sessions/write-gate.js';
+import type { WriteGate } from '../sessions/write-gate.js';
 import {
   checkFlag,
   checkSession,
@@ -24,6 +25,7 @@ import {
   WRITE_OPTIONS,
   type WriteOptions,
 } from '../sessions/write-options.js';
+import { resultLost } from '../transport/call-errors.js';
 import type { Calls } from '../transport/calls.js';
 import { type DeleteProgress, deleteInParts, type PartsOptions } from './range-deletes.js';
 import {
@@ -76,10 +78,7 @@ export interface TxnOptions extends CallOptions {
 export interface TxnAnswer<Result = TxnResult> extends Written {
   /** `true` if all tests of `if` were met and `do` was run; `false` if `else` was run. */
   readonly succeeded: boolean;
-  /**
-   * The result of each operation, in order. The list is empty if the first answer was lost and the
-   * results have more than 1,000 bytes: the cluster does not keep those for a retry.
-   */
+  /** The result of each operation, in order. */
   readonly results: readonly Result[];
 }
 
@@ -131,24 +130,23 @@ export class Writes {
 
   /** Whether a put or delete needs no transaction. */
   isPlain(options: PutOptions | undefined): boolean {
-    return !this.#isNodeElsewhere() && (!options || isPlain(options));
+    if (options && !isPlain(options)) return false;
+    if (options?.exactlyOnce !== undefined) checkFlag(options.exactlyOnce, 'exactlyOnce');
+    return this.#components.sessions.hasWriteSessions || this.#sessionFor(options) === 'optional';
   }
 
-  /** Another process holds the directory. Its end is ordinary, and must fail no write. */
-  #isNodeElsewhere(): boolean {
-    return this.#components.calls.components.local?.isHere === false;
-  }
-
-  #sessionFor(options: WriteOptions | undefined): 'own' | undefined {
+  /** The end of another process that holds the directory is ordinary, and must fail no write. */
+  #sessionFor(options: WriteOptions | undefined): 'required' | 'optional' {
+    const isElsewhere = this.#components.calls.components.local?.isHere === false;
     const { exactlyOnce = false } = options ?? {};
-    return checkFlag(exactlyOnce, 'exactlyOnce') || this.#isNodeElsewhere() ? 'own' : undefined;
+    return checkFlag(exactlyOnce, 'exactlyOnce') || isElsewhere ? 'required' : 'optional';
   }
 
   put(key: Uint8Array, value: Uint8Array, options: PutOptions): Promise<Written> {
     checkGuarded(options, PUT_OPTIONS, 'put');
-    const usual = this.#usualLifetime(options.whileHeld !== undefined);
-    const whenMet = [putOf(key, value, options, usual(key))];
-    const content = { conditions: conditionsOf(key, options), whenMet, otherwise: NOTHING };
+    const conditions = conditionsOf(key, options);
+    const whenMet = [putOf(key, value, options, this.#usualLifetime(conditions)(key))];
+    const content = { conditions, whenMet, otherwise: NOTHING };
     return this.#send(
       'put',
       content,
@@ -191,17 +189,18 @@ export class Writes {
         whenMet: keys.map((key) => ({ type: 'delete', key }) as const),
         otherwise: NOTHING,
       };
-      return this.#send('deleteRange', part, options, 'own', readDeletedPart);
+      return this.#send('deleteRange', part, options, 'required', readDeletedPart);
     };
     // Later writes wait until the delete knows its starting revision, or it could delete their
     // keys.
     return gate.hold(gate.nextNumber(), calls.limits(options), async (limits, leave) => {
       try {
         const { sessions, transactions } = this.#components;
-        const done = await sessions.use('own', limits, (session, remaining) => {
+        const send = (session: Session | undefined, remaining: CallLimits) => {
           const sending = { name: 'deleteRange', session, ...remaining, leave: () => {} };
           return transactions.send(content, sending, readDeleteRange);
-        });
+        };
+        const done = await sessions.useForWrite(true, limits, send, () => true);
         leave();
         return report(done);
       } catch (thrown) {
@@ -220,7 +219,7 @@ export class Writes {
     checkGuarded(options, INCREMENT_OPTIONS, 'increment');
     const whenMet = [incrementOf(key, by, options?.ttlMs)];
     const content = { conditions: [], whenMet, otherwise: NOTHING };
-    return this.#send('increment', content, options, 'own', readIncrement);
+    return this.#send('increment', content, options, 'required', readIncrement);
   }
 
   touch(key: Uint8Array, options: TouchOptions): Promise<Written & { existed: boolean }> {
@@ -230,18 +229,14 @@ export class Writes {
     }
     checkGuarded(options, TOUCH_OPTIONS, 'touch');
     const content = { conditions: [], whenMet: [touchOf(key, options.ttlMs)], otherwise: NOTHING };
-    return this.#send('touch', content, options, 'own', readExisted);
+    return this.#send('touch', content, options, 'required', readExisted);
   }
 
   /**
-   * `usualSession` makes the transaction safe to retry. If the keys of the transaction belong to a
+   * `usualSession` takes the place of the write session. If the keys of the transaction belong to a
    * session, that session is used instead.
    */
-  txn(
-    txn: Txn,
-    options: TxnOptions | undefined,
-    usualSession: Session | 'own' = 'own',
-  ): Promise<TxnAnswer> {
+  txn(txn: Txn, options: TxnOptions | undefined, usualSession?: Session): Promise<TxnAnswer> {
     checkGuarded(txn, TXN, 'txn');
     checkGuarded(options, TXN_OPTIONS, 'txn');
     const { if: tests = [], do: whenMet = [], else: otherwise = [] } = txn ?? {};
@@ -254,7 +249,7 @@ export class Writes {
       throw new DleError('DLE_LIMIT', message);
     }
     const conditions = tests.map(conditionOf);
-    const usual = this.#usualLifetime(conditions.some(({ type }) => type === 'held'));
+    const usual = this.#usualLifetime(conditions);
     const content = {
       conditions,
       whenMet: whenMet.map((operation) => operationOf(operation, usual)),
@@ -265,10 +260,14 @@ export class Writes {
     checkChangedOnce(content.otherwise);
     const operations = [...whenMet, ...otherwise];
     const isRead = content.whenMet.every(onlyReads) && content.otherwise.every(onlyReads);
-    const session = isRead ? undefined : (ownerOf(operations) ?? usualSession);
+    const session = ownerOf(operations) ?? usualSession;
     const waitMs = checkWait(options?.waitMs ?? 0);
-    if (waitMs > 0) return this.#wait(content, session, options!, waitMs);
-    return this.#send('txn', content, options, session, readTxn, isRead);
+    if (waitMs > 0)
+      return this.#wait(content, isRead ? undefined : (session ?? 'own'), options!, waitMs);
+    if (!isRead) return this.#send('txn', content, options, session ?? 'required', readTxn);
+    const { calls, transactions } = this.#components;
+    const sending = { name: 'txn', session: undefined, isIdempotent: true };
+    return transactions.send(content, { ...sending, ...calls.limits(options) }, readTxn);
   }
 
   /**
@@ -300,68 +299,38 @@ export class Writes {
       }
     };
     if (owner === undefined) {
-      return transactions.send(content, { ...sending, session: undefined, isRead: true }, readTxn);
+      return transactions.send(
+        content,
+        { ...sending, session: undefined, isIdempotent: true },
+        readTxn,
+      );
     }
     return sessions.use(owner, { timeoutMs, signal }, send);
   }
 
   /**
-   * Returns the default lifetime for a put that specifies none. A put by the holder of a lock, or
-   * by an elected leader under its key, keeps the existing lifetime of the key.
+   * Returns the default lifetime for a put that specifies none. Under the key of a lock that it
+   * names, or of an election that this client has won, a put keeps the lifetime of the key.
    */
-  #usualLifetime(isHolder: boolean): UsualLifetime {
-    return (key) => (isHolder || this.isLed(key) ? 'keep' : 'unlimited');
+  #usualLifetime(conditions: readonly Condition[]): UsualLifetime {
+    return (key) => {
+      const isLock = conditions.some((one) => one.type === 'held' && equalBytes(one.key, key));
+      return isLock || this.isLed(key) ? 'keep' : 'unlimited';
+    };
   }
 
-  /**
-   * `session`: the session that makes the write idempotent. `'own'` uses the client's own session.
-   */
   #send<Result>(
     name: string,
     content: TransactionContent,
     options: CallOptions | undefined,
-    session: Session | 'own' | undefined,
+    choice: SessionChoice,
     readOutcome: ReadOutcome<Result>,
-    isRead: boolean = false,
   ): Promise<Result> {
-    const { calls, transactions, sessions, gate } = this.#components;
-    const limits = calls.limits(options);
-    if (isRead)
-      return transactions.send(
-        content,
-        { name, session: undefined, isRead, ...limits },
-        readOutcome,
-      );
-    const number = gate.nextNumber();
-    /** The session in which the write was sent. Undefined while the write waits at the gate. */
-    let sentIn: Session | undefined;
-    const enter = (remaining: CallLimits, leaveGate: Leave): Promise<Result> => {
-      const leave: Leave = (used) => {
-        sentIn = used;
-        leaveGate(used);
-      };
-      const send = (used: Session | undefined, { timeoutMs, signal }: CallLimits) =>
-        transactions.send(content, { name, session: used, timeoutMs, signal, leave }, readOutcome);
-      if (session === undefined) return send(undefined, remaining);
-      sentIn = undefined;
-      return sessions.use(session, remaining, send, () => sentIn === undefined);
-    };
-    const sent = gate.hold(number, limits, enter);
-    if (session !== 'own') return sent;
-    const repeat = (thrown: unknown): Promise<Result> => {
-      if (sentIn === undefined || !isDleError(thrown, 'DLE_SESSION_ENDED')) throw thrown;
-      if (!gate.mayRepeat(number, sentIn)) throw overtakenError(name, thrown);
-      return gate.hold(number, limits, enter).catch(repeat);
-    };
-    return sent.catch(repeat);
+    const { calls, transactions } = this.#components;
+    const send: SendIn<Result> = (session, { timeoutMs, signal }, leave) =>
+      transactions.send(content, { name, session, timeoutMs, signal, leave }, readOutcome);
+    return sendInOrder(this.#components, name, choice, calls.limits(options), send);
   }
-}
-
-function overtakenError(name: string, cause: DleError): DleError {
-  const message =
-    `the ${name} had no effect, because the session of the client had ended. ` +
-    'It was not sent again, since later writes have passed it: call again';
-  return new DleError('DLE_UNAVAILABLE', message, { cause, retryable: true });
 }
 
 /** @throws DleError `DLE_INVALID_ARGUMENT` */
@@ -409,11 +378,12 @@ const readDeletedPart: ReadOutcome<number | undefined> = (outcome, revision, { c
 const readIncrement: ReadOutcome<Written & { value: number }> = (outcome, revision) =>
   writtenWith(revision, { value: Number(firstOf(outcome)) });
 
-const readTxn: ReadOutcome<TxnAnswer> = ({ failed, results = [] }, revision) =>
-  writtenWith(revision, {
-    succeeded: failed === undefined,
-    results: results.map(resultOf),
-  });
+const readTxn: ReadOutcome<TxnAnswer> = ({ failed, results }, revision) => {
+  if (results === undefined) {
+    throw resultLost('txn', 'the answer was lost while the disks were full, or an old release led');
+  }
+  return writtenWith(revision, { succeeded: failed === undefined, results: results.map(resultOf) });
+};
 
 function resultOf(result: OperationResult): TxnResult {
   if (typeof result !== 'object') return result;

@@ -103,6 +103,7 @@ const RECOVERABLE_CODES: readonly DleErrorCode[] = [
   'DLE_SESSION_ENDED',
   'DLE_ABORTED',
   'DLE_CURSOR_LOST',
+  'DLE_RESULT_LOST',
 ];
 
 /** Takes jobs out of a queue and gives them to a handler. */
@@ -342,9 +343,6 @@ export class Worker<Job> implements AsyncDisposable {
    */
   #taken(epoch: WorkerEpoch, { results, revision }: TxnAnswer, at: number): Taken | undefined {
     this.#told = undefined;
-    // A retried transaction gets no results if they were too long to store. The job is then
-    // unknown, and the next epoch gives it back.
-    if (results.length === 0) epoch.isOver = true;
     const moved = results[at] as FoundEntry | undefined;
     if (epoch.isOver || epoch.signal.aborted || moved?.key === undefined) return undefined;
     const key = Buffer.from(moved.key).toString();

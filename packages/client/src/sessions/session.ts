@@ -1,7 +1,7 @@
 import { type Clock, DleError, type Random } from '@dle/common';
 import { allowListeners } from '@dle/common/internal';
 import type { SessionCall } from '@dle/protocol';
-import { MAX_SLOTS } from '@dle/protocol/internal';
+import { isWriteSession, MAX_SLOTS, MAX_WRITE_SLOTS } from '@dle/protocol/internal';
 import type { CallLimits } from '../base/client-options.js';
 import { inThisContext } from '../base/context.js';
 import type { LateError } from '../transport/call-errors.js';
@@ -39,7 +39,9 @@ export class Session implements AsyncDisposable {
   /** @internal */
   readonly id: Uint8Array;
   /** The slot of the call that ends the session. @internal */
-  readonly lastSlot: number = LAST_SLOT;
+  readonly lastSlot: number;
+  /** Whether it is a write session, which has no locks. @internal */
+  readonly isForWrites: boolean;
   /**
    * When the last answered keep-alive was sent, by the clock of the client. The cluster keeps the
    * session, its keys and locks for `ttlMs` from then on. @internal
@@ -49,7 +51,7 @@ export class Session implements AsyncDisposable {
   readonly #ending = new AbortController();
   /** The listeners of the signal run in the context of the call that has opened the session. */
   readonly #abort = inThisContext((reason: DleError) => this.#ending.abort(reason));
-  readonly #sequences = new Uint32Array(MAX_SLOTS);
+  #sequence = 0;
   readonly #forCalls: Slots;
   readonly #freeLockSlots: number[] = [];
   #isClosing = false;
@@ -62,8 +64,12 @@ export class Session implements AsyncDisposable {
   /** @internal */
   constructor(components: SessionComponents, id: Uint8Array, ttlMs: number, openedAt: number) {
     this.#components = components;
-    this.#forCalls = new Slots(components, 0, FIRST_LOCK_SLOT);
-    for (let slot = LAST_SLOT - 1; slot >= FIRST_LOCK_SLOT; slot--) this.#freeLockSlots.push(slot);
+    this.isForWrites = isWriteSession(id);
+    this.lastSlot = this.isForWrites ? MAX_WRITE_SLOTS - 1 : LAST_SLOT;
+    const firstLockSlot = this.isForWrites ? this.lastSlot : FIRST_LOCK_SLOT;
+    this.#forCalls = new Slots(components, 0, firstLockSlot);
+    for (let slot = this.lastSlot - 1; slot >= firstLockSlot; slot--)
+      this.#freeLockSlots.push(slot);
     this.id = id;
     this.ttlMs = ttlMs;
     this.renewedAt = openedAt;
@@ -125,7 +131,7 @@ export class Session implements AsyncDisposable {
 
   /** Returns the identity of the next call in `slot`. @internal */
   nextCall(slot: number): SessionCall {
-    const sequence = ++this.#sequences[slot]!;
+    const sequence = ++this.#sequence;
     return { session: this.id, slot, sequence, random: this.#components.random.nextUint32() };
   }
 

@@ -1,5 +1,6 @@
 import { checkOptions, DleError, isDleError, type OptionNames } from '@dle/common';
 import { endOfTurn, isBytes } from '@dle/common/internal';
+import { HOLDER_MARK, WRITE_SESSION_TTL_MS } from '@dle/protocol/internal';
 import { CALL_OPTIONS, type CallLimits, type CallOptions } from '../base/client-options.js';
 import { NO_TIMEOUT_MS } from '../base/duration.js';
 import { BACKOFFS, retry } from '../base/retry.js';
@@ -11,6 +12,7 @@ import { closedError, NOT_OPENED, SharedSession } from './shared-session.js';
 import type { StateEvents } from './state-events.js';
 import type { SendOptions, TransactionContent, Transactions } from './transactions.js';
 import type { WriteGate } from './write-gate.js';
+import { WriteSession, type WriteSessionComponents } from './write-session.js';
 
 /** Time to live of the client's own session. */
 const DEFAULT_TTL_MS = 30_000;
@@ -22,8 +24,8 @@ const CHECK_MS = 500;
 /** Of one pause, a node counts at most half this time against its sessions, in milliseconds. */
 const MAX_SHARED_PAUSE_MS = 2_000;
 /**
- * After a call has waited for a session, its remaining time is rounded up to a multiple of this
- * many milliseconds. Calls with the same remaining time are sent together.
+ * After a call has waited for a session, that time is rounded down to a multiple of this many
+ * milliseconds. Calls with the same remaining time are sent together.
  */
 const ROUNDING_MS = 100;
 /** Timeout of one attempt to release a lock, in milliseconds. */
@@ -69,6 +71,7 @@ export class Sessions {
   /** Sessions with a keep-alive request in progress. */
   readonly #renewing = new Set<Session>();
   readonly #own: SharedSession;
+  readonly #writing: WriteSession;
   /** Additional sessions, which hold the locks for which a session has no free slot. */
   readonly #lockSessions = new WeakMap<Session, SharedSession[]>();
   #connections: CallComponents | undefined;
@@ -82,11 +85,18 @@ export class Sessions {
   constructor(components: SessionsComponents) {
     this.#components = components;
     this.#own = this.#shared(DEFAULT_TTL_MS);
+    const begin: WriteSessionComponents['begin'] = (open) => this.#track(this.#openWriting(open));
+    this.#writing = new WriteSession({ ...components, begin });
+  }
+
+  /** Whether the cluster is known to have write sessions. */
+  get hasWriteSessions(): boolean {
+    return this.#writing.isSupported === true;
   }
 
   /** Whether there are sessions to close. */
   get isInUse(): boolean {
-    return this.#open.size > 0 || this.#opening.size > 0;
+    return this.#open.size > 0 || this.#opening.size > 0 || this.#writing.current !== undefined;
   }
 
   /** Whether the cluster may still have a session of this client. */
@@ -113,30 +123,65 @@ export class Sessions {
   ): Promise<Result> {
     const session = owner === 'own' ? this.#own.current : owner;
     const run = () =>
-      owner === 'own' ? this.#withOwn(limits, work, mayRepeat) : work(owner, limits);
+      owner === 'own' ? this.#withShared(this.#own, limits, work, mayRepeat) : work(owner, limits);
     if (session?.signal.aborted !== false || !this.#mayExpire(session)) return run();
     this.#lateCheck ??= this.#checkLate();
     return this.#lateCheck.then(run);
   }
 
   /**
-   * Calls `work` with the client's own session. Opens the session on first use. If the session has
-   * ended, `work` had no effect, and is called again with a new session.
+   * Calls `work` with the write session, as `use` does. A cluster version without write sessions
+   * has the client's own session for it if the write `needsSession`, and otherwise none.
    */
-  async #withOwn<Result>(
+  useForWrite<Result>(
+    needsSession: boolean,
+    limits: CallLimits,
+    work: (session: Session | undefined, limits: CallLimits) => Promise<Result>,
+    mayRepeat: () => boolean,
+  ): Promise<Result> {
+    const writing = this.#writing;
+    const { isSupported } = writing;
+    if (isSupported === true) return this.#withShared(writing, limits, work, mayRepeat);
+    const without = (remaining: CallLimits): Promise<Result> =>
+      needsSession ? this.use('own', remaining, work, mayRepeat) : work(undefined, remaining);
+    if (isSupported === false) return without(limits);
+    const startedAt = this.#components.calls.components.clock.now();
+    return writing.get(limits).then(
+      () => {
+        const remaining = this.#remaining(limits, startedAt);
+        if (writing.isSupported === false) return without(remaining);
+        return this.#withShared(writing, remaining, work, mayRepeat);
+      },
+      (thrown: unknown) => {
+        if (!isDleError(thrown, 'DLE_UNSUPPORTED')) throw thrown;
+        return without(this.#remaining(limits, startedAt));
+      },
+    );
+  }
+
+  /** Rounded, so that calls that have waited together are sent together. */
+  #remaining({ timeoutMs, signal }: CallLimits, startedAt: number): CallLimits {
+    const spentMs = this.#components.calls.components.clock.now() - startedAt;
+    const remainingMs = Math.max(1, timeoutMs - ROUNDING_MS * Math.floor(spentMs / ROUNDING_MS));
+    return { timeoutMs: remainingMs, signal };
+  }
+
+  /**
+   * Calls `work` with a shared session, which it opens on first use. If the session has ended,
+   * `work` had no effect, and is called again with a new session.
+   */
+  async #withShared<Result>(
+    shared: Pick<SharedSession, 'current' | 'get'>,
     limits: CallLimits,
     work: (session: Session, limits: CallLimits) => Promise<Result>,
     mayRepeat: (() => boolean) | undefined,
   ): Promise<Result> {
     for (let remaining = limits; ;) {
-      let session = this.#own.current;
+      let session = shared.current;
       if (session === undefined) {
-        const { clock } = this.#components.calls.components;
-        const deadline = clock.now() + remaining.timeoutMs;
-        session = await this.#own.get(remaining);
-        // Rounded, so that calls that have waited together are sent together.
-        const steps = Math.ceil(Math.max(1, deadline - clock.now()) / ROUNDING_MS);
-        remaining = { ...remaining, timeoutMs: steps * ROUNDING_MS };
+        const startedAt = this.#components.calls.components.clock.now();
+        session = await shared.get(remaining);
+        remaining = this.#remaining(remaining, startedAt);
       }
       try {
         return await work(session, remaining);
@@ -225,11 +270,21 @@ export class Sessions {
   }
 
   #openWithin(ttlMs: number, limits: CallLimits): Promise<Session> {
-    const opening = this.#openWithRetries(ttlMs, limits).finally(() =>
-      this.#opening.delete(opening),
-    );
+    return this.#track(this.#openWithRetries(ttlMs, limits));
+  }
+
+  #track(opened: Promise<Session>): Promise<Session> {
+    const opening = opened.finally(() => this.#opening.delete(opening));
     this.#opening.add(opening);
     return opening;
+  }
+
+  async #openWriting(open: Parameters<WriteSessionComponents['begin']>[0]): Promise<Session> {
+    const { clock, local } = this.#components.calls.components;
+    if (this.#isClosed) throw closedError(true, undefined);
+    const mark = local?.isHere ? HOLDER_MARK : local && (await local.presence()).mark;
+    this.#unclosed++;
+    return this.#newSession(await open(mark), WRITE_SESSION_TTL_MS, clock.now());
   }
 
   async #openWithRetries(ttlMs: number, { timeoutMs, signal }: CallLimits): Promise<Session> {
@@ -305,7 +360,7 @@ export class Sessions {
   async close(): Promise<void> {
     this.#isClosed = true;
     const { pool, local } = this.#components.calls.components;
-    const sessions = [...this.#open];
+    const sessions = [...this.#open].concat(this.#writing.current ?? []);
     const ends = sessions.map((session) => session.close().catch(() => {}));
     const late = [...this.#opening].map((one) => one.then((session) => session.close()));
     // A directory is without a node only until the next election.
@@ -316,7 +371,7 @@ export class Sessions {
     await this.#connections?.pool.close();
   }
 
-  #addSession(id: Uint8Array, ttlMs: number, sentAt: number): Session {
+  #newSession(id: Uint8Array, ttlMs: number, sentAt: number): Session {
     const { clock, random, pending, pool } = this.#components.calls.components;
     const parts = {
       clock,
@@ -325,7 +380,12 @@ export class Sessions {
       end: (one: Session) => pending.add(this.#end(one)),
     };
     // Copied, because the bytes are a view of the whole answer.
-    const session = new Session(parts, new Uint8Array(id), ttlMs, sentAt);
+    return new Session(parts, new Uint8Array(id), ttlMs, sentAt);
+  }
+
+  /** Returns a session that is kept alive. */
+  #addSession(id: Uint8Array, ttlMs: number, sentAt: number): Session {
+    const session = this.#newSession(id, ttlMs, sentAt);
     session.signal.addEventListener('abort', () => {
       const { reason } = session.signal;
       if (!session.isClosing)

@@ -15,6 +15,8 @@ export interface SharedSessionComponents {
     readonly lateError: LateError;
   };
   readonly open: (limits: CallLimits) => Promise<Session>;
+  /** What has not happened if the time runs out. Default: `NOT_OPENED`. */
+  readonly late?: string;
 }
 
 /**
@@ -37,7 +39,7 @@ export class SharedSession {
 
   /** @throws DleError `DLE_TIMEOUT`, `DLE_ABORTED`, `DLE_CLOSED`, and the refusal of the cluster */
   async get({ timeoutMs, signal }: CallLimits): Promise<Session> {
-    const { clock, pool, open } = this.#components;
+    const { clock, pool, open, late = NOT_OPENED } = this.#components;
     const deadline = clock.now() + timeoutMs;
     for (let remainingMs = timeoutMs; ; remainingMs = Math.max(1, deadline - clock.now())) {
       if (this.current !== undefined) return this.current;
@@ -61,8 +63,7 @@ export class SharedSession {
       // The call that started to open the session may have had less time, or was aborted.
       const isFinal = failure && !isDleError(failure, 'DLE_TIMEOUT', 'DLE_ABORTED');
       if (signal?.aborted === true || pool.closed) throw closedError(pool.closed, signal);
-      if (isFinal || clock.now() >= deadline)
-        throw failure ?? pool.lateError(NOT_OPENED, timeoutMs);
+      if (isFinal || clock.now() >= deadline) throw failure ?? pool.lateError(late, timeoutMs);
     }
   }
 }

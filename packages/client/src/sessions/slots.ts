@@ -5,7 +5,10 @@ import { CallQueue, ONE_CALL } from '../transport/call-queue.js';
 
 /** A range of the slots of a session. If no slot is free, calls wait in order. */
 export class Slots {
-  readonly #free: number[];
+  /** The slots that were used and are free again. They come first, because each has a record. */
+  readonly #free: number[] = [];
+  #unused: number;
+  readonly #to: number;
   readonly #queue: CallQueue;
   readonly #lateError: LateError;
   #ended: DleError | undefined;
@@ -17,16 +20,17 @@ export class Slots {
     to: number,
   ) {
     this.#lateError = lateError;
-    this.#free = Array.from({ length: to - from }, (_, at) => to - 1 - at);
+    this.#unused = from;
+    this.#to = to;
     this.#queue = new CallQueue({ clock }, to - from);
   }
 
   /** @throws DleError `DLE_SESSION_ENDED`, `DLE_ABORTED`, `DLE_TIMEOUT` */
   acquire({ timeoutMs, signal }: CallLimits): number | Promise<number> {
     if (this.#ended !== undefined) throw this.#ended;
-    if (this.#free.length > 0) {
+    if (this.#free.length > 0 || this.#unused < this.#to) {
       this.#queue.tryStart(ONE_CALL);
-      return this.#free.pop()!;
+      return this.#free.pop() ?? this.#unused++;
     }
     return new Promise((resolve, reject) => {
       this.#queue.tryStart({

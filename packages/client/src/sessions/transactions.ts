@@ -42,8 +42,10 @@ export interface SendOptions {
   readonly session: Session | undefined;
   /** A slot of the session, if the caller has already taken one. */
   readonly slot?: number | undefined;
-  /** Whether the transaction changes nothing. */
-  readonly isRead?: boolean;
+  /** Whether the transaction is safe to retry without a session, as one that only reads. */
+  readonly isIdempotent?: boolean;
+  /** See `Call`. */
+  readonly isSupported?: () => boolean;
   readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
   /** The cluster waits until this time for the conditions to be met. */
@@ -213,7 +215,7 @@ export class Transactions {
 
   #perform(batch: TransactionBatch, wasRetry: boolean, timeoutMs: number, isRest: boolean): void {
     const { pool, clock } = this.#components;
-    const { name, session, isRead = false, signal, waitUntil } = batch.options;
+    const { name, session, isIdempotent = false, isSupported, signal, waitUntil } = batch.options;
     const deadline = clock.now() + timeoutMs;
     const raw = encodeTransactions(batch.waiting, batch.bytes);
     let isRetry = wasRetry;
@@ -233,7 +235,9 @@ export class Transactions {
       renewed: waitUntil === undefined ? undefined : envelopeOf,
       waitMs: waitUntil && MAX_WAIT_MS,
       operations: batch.waiting.length,
-      idempotent: session !== undefined || isRead,
+      idempotent: session !== undefined || isIdempotent,
+      isPatient: session?.isForWrites === true,
+      isSupported,
       retryEnvelope: session === undefined ? undefined : retryEnvelope,
       isRetry,
       place: batch.place,
@@ -315,7 +319,8 @@ function canShareRequest(one: SendOptions, other: SendOptions): boolean {
     one.session === other.session &&
     one.timeoutMs === other.timeoutMs &&
     one.signal === other.signal &&
-    one.isRead === other.isRead &&
+    one.isIdempotent === other.isIdempotent &&
+    one.isSupported === other.isSupported &&
     (one.leave === undefined) === (other.leave === undefined)
   );
 }

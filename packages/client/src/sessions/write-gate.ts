@@ -10,6 +10,13 @@ const NOT_SENT = 'the write was not sent, because an earlier write of this clien
 /** Lets the next write into the gate. `session`: the session in which this write will be sent. */
 export type Leave = (session?: Session) => void;
 
+export interface WriteGateComponents {
+  readonly clock: Clock;
+  readonly lateError: LateError;
+  /** Called before a write gets its number. Puts that were called earlier must get theirs now. */
+  readonly beforeWrite: () => void;
+}
+
 /**
  * Adds writes to their requests in the order of their calls. While one write waits for a session or
  * a slot, later writes wait at this gate. `WriteLine` keeps the order of the requests.
@@ -17,6 +24,7 @@ export type Leave = (session?: Session) => void;
 export class WriteGate {
   readonly #clock: Clock;
   readonly #lateError: LateError;
+  readonly #beforeWrite: () => void;
   readonly #queue: CallQueue;
   /** The number of calls that are in the gate or wait for it. */
   #calls = 0;
@@ -33,7 +41,8 @@ export class WriteGate {
   #leftAt = 0;
   #isClosed = false;
 
-  constructor(components: { readonly clock: Clock; readonly lateError: LateError }) {
+  constructor(components: WriteGateComponents) {
+    this.#beforeWrite = components.beforeWrite;
     this.#lateError = components.lateError;
     this.#clock = components.clock;
     this.#queue = new CallQueue(components, 1);
@@ -41,26 +50,8 @@ export class WriteGate {
 
   /** Returns the number of a new write. */
   nextNumber(): number {
+    this.#beforeWrite();
     return ++this.#lastNumber;
-  }
-
-  /** Returns true if a write that needs no session may be added to its request at once. */
-  tryPass(): boolean {
-    if (this.#calls > 0) return false;
-    this.#note(this.nextNumber(), undefined);
-    return true;
-  }
-
-  /**
-   * Calls `send` after all earlier writes. `send` must add its write to a request before it
-   * returns.
-   */
-  pass<Result>(limits: CallLimits, send: (limits: CallLimits) => Promise<Result>): Promise<Result> {
-    return this.hold(this.nextNumber(), limits, (remaining, leave) => {
-      const sent = send(remaining);
-      leave();
-      return sent;
-    });
   }
 
   /**

@@ -22,8 +22,8 @@ export interface WriteOptions extends CallOptions {
   /** Writes only while this lock is held. Otherwise the call fails with `DLE_LOCK_LOST`. */
   readonly whileHeld?: HeldLock;
   /**
-   * Retries the request until it is answered, and takes effect once. Without this option, a lost
-   * answer leads to `DLE_OUTCOME_UNKNOWN`.
+   * Matters only while a cluster has the cluster version 9, which retries a put or delete only with
+   * this option. From version 10 on, every write is retried, and takes effect once.
    */
   readonly exactlyOnce?: boolean | undefined;
 }
@@ -34,8 +34,8 @@ export interface PutOptions extends WriteOptions {
   readonly ifExists?: boolean;
   /**
    * Deletes the key after this number of milliseconds, never earlier. `'keep'` keeps the time to
-   * live or the session that the key has, and `'unlimited'` removes it. Default: `'keep'` with
-   * `whileHeld` and in `update`, otherwise `'unlimited'`.
+   * live or the session that the key has, and `'unlimited'` removes it. Default: `'keep'` in
+   * `update` and under the key of the lock in `whileHeld`, otherwise `'unlimited'`.
    */
   readonly ttlMs?: number | 'keep' | 'unlimited' | undefined;
   /** Deletes the key when this session ends. */
@@ -57,12 +57,11 @@ export const PUT_OPTIONS: OptionNames<PutOptions> = {
 
 /** Whether a write uses none of the options that need a transaction. */
 export function isPlain(options: PutOptions): boolean {
-  const { ifRevision, ifExists, whileHeld, exactlyOnce, ttlMs, session } = options;
+  const { ifRevision, ifExists, whileHeld, ttlMs, session } = options;
   return (
     ifRevision === undefined &&
     whileHeld === undefined &&
     (ifExists === undefined || ifExists === false) &&
-    (exactlyOnce === undefined || exactlyOnce === false) &&
     ttlMs === undefined &&
     session === undefined
   );

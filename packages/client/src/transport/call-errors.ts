@@ -27,7 +27,7 @@ export function isUnknownRequest(error: DleError): boolean {
   );
 }
 
-export function unsupportedError({ address }: NodeConnection, cause: DleError): DleError {
+export function unsupportedError({ address }: NodeConnection, cause?: DleError): DleError {
   const message =
     `the node at ${address} runs an earlier release, which does not support this: ` +
     "'dle upgrade' shows which nodes to upgrade";
@@ -125,4 +125,10 @@ function describe(error: DleError): string {
 
 export function hasCode(error: DleError, ...codes: readonly DleErrorCode[]): boolean {
   return codes.includes(error.code);
+}
+
+/** Returns the error for a write that has taken effect, but whose result is lost because of `why`. */
+export function resultLost(name: string, why: string): DleError {
+  const message = `the ${name} has taken effect, but its result is not known, because ${why}: do not retry it`;
+  return new DleError('DLE_RESULT_LOST', message, { effect: 'unknown' });
 }

@@ -86,6 +86,13 @@ export interface Call<Result> {
   readonly instead?: (spentMs: number) => Result;
   /** How much of `timeoutMs` an earlier call has used, in milliseconds. Default 0. */
   readonly spentMs?: number;
+  /**
+   * Whether an attempt lasts until the deadline or the loss of its node, although the call is
+   * idempotent. A write that waits for a slow disk or network gains nothing by a second copy.
+   */
+  readonly isPatient?: boolean;
+  /** Checked when a node has been reached. If false, the call fails unsent with `DLE_UNSUPPORTED`. */
+  readonly isSupported?: (() => boolean) | undefined;
   /** Timeout of the first attempt of an idempotent call, if it is shorter than usual. */
   readonly firstAttemptMs?: number;
   readonly timeoutMs: number;
@@ -268,6 +275,7 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
     const end = refusal ?? (connection === undefined ? route.refusal() : undefined);
     if (end !== undefined) this.#end(end);
     else if (connection === undefined) this.#attemptAfter(pool.connected, now);
+    else if (this.#call.isSupported?.() === false) this.#end(unsupportedError(connection));
     else if (watchStarts.isUndecided(this.#watches) && this.#isWrite) {
       this.#attemptAfter(watchStarts.decided, now);
     } else if (place !== undefined && !line.hasTurn(place, connection)) {
@@ -311,7 +319,7 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
     const remainingMs = this.#remainingMs(now);
     // A further attempt would only wait behind this one at the node of a directory.
     const patienceMs =
-      idempotent && this.#components.local === undefined
+      idempotent && this.#call.isPatient !== true && this.#components.local === undefined
         ? waitMs + Math.min(firstAttemptMs, FIRST_ATTEMPT_MS) * 2 ** this.#timeouts
         : remainingMs;
     this.#connection = connection;

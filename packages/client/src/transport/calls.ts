@@ -1,3 +1,4 @@
+import { DleError } from '@dle/common';
 import { KeepAlive, randomBelow } from '@dle/common/internal';
 import type { LeaderHint, ReadLevel } from '@dle/protocol';
 import { isLeadersRead } from '@dle/protocol/internal';
@@ -33,13 +34,15 @@ export function openTransport(
   const pool = new ConnectionPool(components, endpoints, randomBelow(random, endpoints.length));
   const queue = new CallQueue({ clock });
   const line = new WriteLine({ clock, random });
-  const [watchStarts, pending] = [new WatchStarts({ clock }), new PendingCalls()];
+  const [watchStarts, pending] = [new WatchStarts({ clock }), new PendingCalls(clock)];
   return { clock, random, pool, queue, line, keepAlive, watchStarts, pending, warn, local };
 }
 
 /** Sends the requests of a client, with the timeout and the signal of each caller. */
 export class Calls {
   readonly components: CallComponents;
+  /** Set by `close`, which completes the writes that have begun. */
+  refusesWrites = false;
   readonly #requestTimeoutMs: number;
 
   constructor(components: CallComponents, requestTimeoutMs: number) {
@@ -61,6 +64,21 @@ export class Calls {
   ): Promise<Result> {
     try {
       return this.components.pending.add(traceCall(operation, key, work));
+    } catch (thrown) {
+      return Promise.reject(thrown);
+    }
+  }
+
+  /** Like `run`, for a write. `close` waits for it. */
+  runWrite<Result>(
+    operation: string,
+    key: Bytes | undefined,
+    options: CallOptions | undefined,
+    work: () => Promise<Result>,
+  ): Promise<Result> {
+    try {
+      const write = traceCall(operation, key, this.refusesWrites ? refuseWrite : work);
+      return this.components.pending.addWrite(write, options?.timeoutMs ?? this.#requestTimeoutMs);
     } catch (thrown) {
       return Promise.reject(thrown);
     }
@@ -101,4 +119,8 @@ export class Calls {
     const timeoutMs = options?.timeoutMs;
     return timeoutMs === undefined ? this.#requestTimeoutMs : checkTimeout(timeoutMs);
   }
+}
+
+export function refuseWrite(): never {
+  throw new DleError('DLE_CLOSED', 'the client is closed');
 }

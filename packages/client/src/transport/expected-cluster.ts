@@ -11,6 +11,8 @@ export class ExpectedCluster {
   #membersIndex = -1;
   #cluster: string | undefined;
   #address = '';
+  /** The cluster version. Undefined until a node has told it. */
+  version: number | undefined;
 
   /** Undefined until the client has reached a node of a cluster. */
   get id(): string | undefined {

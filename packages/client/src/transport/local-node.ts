@@ -3,8 +3,8 @@ import { DleError } from '@dle/common';
 /** The node of a directory, which `open` gives to its client. It runs in one of their processes. */
 export interface LocalNode {
   /**
-   * Whether it runs in the thread of the client. Otherwise its process may end at any time, and the
-   * client makes every write safe to retry.
+   * Whether it runs in the thread of the client. Otherwise it may be of an older release, and its
+   * process may end at any time.
    */
   readonly isHere: boolean;
   /**

@@ -16,7 +16,11 @@ import {
   parseStatus,
   statusRequest,
 } from '@dle/protocol';
-import { DEGRADED_NOTICE, NEWEST_CLUSTER_VERSION } from '@dle/protocol/internal';
+import {
+  DEGRADED_NOTICE,
+  FIRST_CLUSTER_VERSION,
+  NEWEST_CLUSTER_VERSION,
+} from '@dle/protocol/internal';
 import { NO_TIMEOUT_MS } from '../base/duration.js';
 import type { ExpectedCluster } from './expected-cluster.js';
 
@@ -380,6 +384,12 @@ export class NodeConnection {
       this.#finalError = undefined;
       this.markResponsive();
       this.#refusal = undefined;
+      // A node of an older release names no cluster version, but supports none above its own.
+      const [{ level = FIRST_CLUSTER_VERSION }, { expectedCluster }] = [
+        rpc.welcome,
+        this.#components,
+      ];
+      if (expectedCluster && level < NEWEST_CLUSTER_VERSION) expectedCluster.version ??= level;
       if (rpc.welcome.cluster !== undefined) this.#checkCluster(rpc, rpc.welcome.cluster);
       if (this.#refusal === undefined) this.#events.connected();
     });
@@ -427,19 +437,24 @@ export class NodeConnection {
 
   #learnMembers(): void {
     const [notice, { expectedCluster }] = [this.#notice, this.#components];
-    if (notice === undefined || notice.cluster !== expectedCluster?.id || this.#isLocal) return;
+    if (notice === undefined || notice.cluster !== expectedCluster?.id) return;
+    // A node that is behind names an older version.
+    if ((notice.level ?? 0) > (expectedCluster.version ?? 0))
+      expectedCluster.version = notice.level;
+    if (this.#isLocal) return;
     expectedCluster.learn(notice.index, notice.addresses);
     if (!notice.isMember) this.#events.removed?.(this);
   }
 
   #checkCluster(rpc: Rpc, cluster: string): void {
-    this.#refusal = this.#components.expectedCluster?.check(this.address, cluster);
+    const { expectedCluster } = this.#components;
+    this.#refusal = expectedCluster?.check(this.address, cluster);
     if (this.#refusal === undefined) {
       this.#member = rpc;
       // The welcome may name some members, which help until the notice has come.
       const { others } = rpc.welcome;
       if (others !== undefined && !this.#isLocal)
-        this.#components.expectedCluster?.learn(-1, [this.address, ...others]);
+        expectedCluster?.learn(-1, [this.address, ...others]);
       this.#learnMembers();
       return;
     }

@@ -29,7 +29,7 @@ interface Connections {
 
 /**
  * Fails the requests to a node that hangs, once another node leads. This matters for writes, which
- * are not retried at another node. A node that is only slow, or busy with a long Redis command or
+ * wait for their node until then. A node that is only slow, or busy with a long Redis command or
  * script, keeps its connection.
  */
 export async function abandonIfReplaced(

@@ -17,9 +17,6 @@ export interface WriteKind {
   readonly isAlone: boolean;
 }
 
-export const PLAIN_PUT: WriteKind = { hasSession: false, deletes: false, isAlone: false };
-export const PLAIN_DELETE: WriteKind = { ...PLAIN_PUT, deletes: true };
-
 /** The place of one request in the line, through all its attempts. */
 export class Place {
   readonly number: number;

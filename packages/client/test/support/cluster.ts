@@ -43,7 +43,7 @@ export function createClient(
     { ...newMachine().components, random, ...components },
     { endpoints, ...options },
   );
-  onTestFinished(() => client.close());
+  onTestFinished(() => client.close({ timeoutMs: 0 }));
   return client;
 }
 

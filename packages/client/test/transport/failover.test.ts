@@ -214,7 +214,7 @@ describe('a write of unknown outcome', () => {
       node!.behaviour = silence;
       const failure = failureOf(write(client));
       await world.until('the request', () => node!.asked.length > 0);
-      await client.close();
+      await client.close({ timeoutMs: 0 });
       expect(await failure).toMatchObject({
         code: 'DLE_OUTCOME_UNKNOWN',
         message:

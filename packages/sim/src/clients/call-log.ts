@@ -92,7 +92,11 @@ export class CallLog {
 
   /** Records an error that clients must not get. */
   check(client: string, error: DleError): void {
+    const { code, message } = error;
     if (isDleError(error, ...EXPECTED_CODES, ...REFUSALS)) return;
+    // Only a damaged record or a full disk may cost a result.
+    const wasFull = this.#cluster.coverage.counts.get('fault: fillDisk')! > 0;
+    if (code === 'DLE_RESULT_LOST' && (wasFull || message.includes('damaged'))) return;
     this.problems.push(`${client} got: ${error}`);
   }
 }

@@ -228,7 +228,9 @@ export class Workload {
     try {
       return await result;
     } catch (thrown) {
-      if (!isDleError(thrown, ...EXPECTED_CODES)) this.#problems.push(`a client got: ${thrown}`);
+      // A delete has no result if the old record is damaged.
+      if (!isDleError(thrown, ...EXPECTED_CODES, 'DLE_RESULT_LOST'))
+        this.#problems.push(`a client got: ${thrown}`);
       throw thrown;
     }
   }
@@ -239,10 +241,14 @@ export class Workload {
     const sockets = network.socketsOf(life, host);
     const components = { clock: life.clock, random: dice.random, logger: silentLogger, sockets };
     const client = new Client(components, { endpoints, requestTimeoutMs: REQUEST_TIMEOUT_MS });
+    const failed = (thrown: unknown): never => {
+      if (isNeedlesslyUnknown(thrown)) this.#problems.push(`a write was not retried: ${thrown}`);
+      throw thrown;
+    };
     return {
       put: (key, value, request = 0) =>
-        client.put(key, value, { timeoutMs: REQUEST_TIMEOUT_MS + request }),
-      del: (key) => client.del(key),
+        client.put(key, value, { timeoutMs: REQUEST_TIMEOUT_MS + request }).catch(failed),
+      del: (key) => client.del(key).catch(failed),
       get: (key, level) => client.get(key, { level }),
       close: () => client.close(),
     };
@@ -260,6 +266,15 @@ export class Workload {
       close: () => client.close(),
     };
   }
+}
+
+/**
+ * Whether the outcome of a write is unknown although it had time left, a session, and its entries
+ * in the log.
+ */
+function isNeedlesslyUnknown(thrown: unknown): boolean {
+  if (!isDleError(thrown, 'DLE_OUTCOME_UNKNOWN')) return false;
+  return !isDleError(thrown.cause, 'DLE_TIMEOUT', 'DLE_SESSION_ENDED', 'DLE_HISTORY_GONE');
 }
 
 function perform(

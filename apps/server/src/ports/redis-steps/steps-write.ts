@@ -311,7 +311,7 @@ class StepsWrite implements Write {
       this.#result = { replies, rest: replies.length === 0 ? from : undefined };
       return;
     }
-    if (slot?.isNew === true) this.#components.sessions.checkSlotLimit();
+    if (slot?.isNew === true) this.#components.sessions.checkSlotLimit(call!.session);
     caller.requireWaiting();
     if (this.#isGivenUp) throw GIVEN_UP;
     if (!caller.isChecked) this.#run(batch, slot, undefined);

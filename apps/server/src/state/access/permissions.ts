@@ -273,6 +273,7 @@ function authorizeOperation(permissions: Permissions, operation: Operation): voi
       return;
     }
     case 'openSession':
+    case 'openWriteSession':
     case 'closeSession':
     // These operations need no permission. A session can release only its own locks.
     case 'release':

@@ -7,7 +7,7 @@ import type { GroupProposal, LogProposal } from '@dle/raft';
 import { type EntryBatchBuilder, MAX_ENTRY_RECORDS, recordBytes } from '@dle/storage/internal';
 import { unavailable } from '../../base/shared/errors.js';
 import type { LatestState } from './latest-state.js';
-import { writePuts } from './put-entries.js';
+import { type PutEntries, type PutsSlot, writePuts } from './put-entries.js';
 import { type ClockName, type Deadline, isSystemKey } from './system-keys.js';
 
 const NONE: readonly never[] = [];
@@ -272,7 +272,7 @@ export class Batch implements LogProposal {
   readonly writes: Write[] = [];
   /** Called for each added single entry, as soon as later writes can see it. */
   onAdded: ((draft: EntryDraft) => void) | undefined;
-  readonly #parts: (EntryDraft | Puts)[] = [];
+  readonly #parts: (EntryDraft | PutEntries)[] = [];
   readonly #sizes: number[] = [];
   /** For each of `writes`, whether it has added entries. */
   readonly #changing: boolean[] = [];
@@ -337,15 +337,26 @@ export class Batch implements LogProposal {
   }
 
   /** Adds an entry for each put. None of the keys may have a lifetime. */
-  addPuts(puts: Puts): void {
+  addPuts(puts: Puts, slot?: PutsSlot): void {
+    const first = this.#sizes.length;
     this.state.addPuts(puts, this.index);
-    this.#parts.push(puts);
+    this.#parts.push({ puts, slot });
     for (let place = 0; place < puts.count; place++) {
       const size = recordBytes(puts.keyLengthAt(place), puts.valueLengthAt(place));
       this.#sizes.push(size);
       this.#bytes += size;
     }
     this.#givesBack = false;
+    if (slot === undefined) return;
+    const { key, begun, done } = slot;
+    if (begun !== undefined) this.#grow(first, recordBytes(key.length, begun.length));
+    this.#grow(this.#sizes.length - 1, recordBytes(key.length, done.length));
+    this.state.addPending(key, done, this.index - 1);
+  }
+
+  #grow(entry: number, bytes: number): void {
+    this.#sizes[entry]! += bytes;
+    this.#bytes += bytes;
   }
 
   /** Evaluates `write` next, before all writes in the queue. */

@@ -9,7 +9,7 @@ import { FirstKeys } from './first-keys.js';
 import { type Located, locate } from './located.js';
 import { PendingWrites } from './pending-writes.js';
 import { RecentDeletes } from './recent-deletes.js';
-import { databaseOf, isDeadlineKey, isLifetimeKey, isSystemKey } from './system-keys.js';
+import { databaseOf, isDeadlineKey, isLifetimeKey, isSlotKey, isSystemKey } from './system-keys.js';
 
 /** The leader evaluates no writes while more bytes of its log than this are not applied. */
 const MAX_TAIL_BYTES: number = 64 * 1024 * 1024;
@@ -31,6 +31,8 @@ export class LatestState {
   /** Index of the last entry with a lifetime that was added as pending. */
   #lifetimeIndex = 0;
   readonly #pending = new PendingWrites();
+  /** Apart from the others, so that the slot of plain puts does not force them into their table. */
+  readonly #pendingSlots = new PendingWrites();
   /** All entries up to this index are applied, or in `#pending`. */
   #index = 0;
   /** The last index of the latest atomic entry group that was skipped. */
@@ -88,7 +90,7 @@ export class LatestState {
   /** Adds a put, or a delete if `value` is undefined. To be called in log order. */
   addPending(key: Uint8Array, value: Uint8Array | undefined, index: number): void {
     assert(index >= this.#index, 'records become pending in log order');
-    this.#pending.add(key, value, index);
+    this.#pendingFor(key).add(key, value, index);
     this.#index = index;
     if (isSystemKey(key) && isLifetimeKey(key)) this.#lifetimeIndex = index;
     if (value === undefined) this.noteDelete(key, index);
@@ -119,7 +121,9 @@ export class LatestState {
 
   /** To be called when more entries have been applied. The store contains their records. */
   applied(): void {
-    this.#pending.removeUpTo(this.#store.appliedIndex);
+    const { appliedIndex } = this.#store;
+    this.#pending.removeUpTo(appliedIndex);
+    this.#pendingSlots.removeUpTo(appliedIndex);
   }
 
   /**
@@ -128,6 +132,7 @@ export class LatestState {
    */
   takeBack(index: number): void {
     this.#pending.removeFrom(index);
+    this.#pendingSlots.removeFrom(index);
     this.#firstKeys.clear();
     this.#index = index - 1;
     if ((this.#deletes?.lastIndex ?? 0) < index) return;
@@ -138,6 +143,7 @@ export class LatestState {
   /** Forgets all pending records, which another leader may replace. */
   reset(): void {
     this.#pending.clear();
+    this.#pendingSlots.clear();
     this.#firstKeys.clear();
     this.#deletes = undefined;
     this.#deletesAfter = undefined;
@@ -147,7 +153,7 @@ export class LatestState {
 
   /** Returns the value of `key` and the index of its entry. @throws DleError `DLE_CORRUPT` */
   read(key: Uint8Array): StoredValue | undefined {
-    const pending = this.#pending.get(key);
+    const pending = this.#pendingFor(key).get(key);
     if (pending === undefined) return this.#store.getEntry(key);
     const { value, index } = pending;
     return value && { value, index };
@@ -163,6 +169,19 @@ export class LatestState {
     const { log } = this.#store;
     if (index < log.firstIndex) return Number.POSITIVE_INFINITY;
     return index < log.lastIndex ? log.bytesFrom(index + 1) : 0;
+  }
+
+  /**
+   * Returns how many of the `most` entries from `index` on are of one term. Undefined if the log
+   * has purged them.
+   */
+  countInTerm(index: number, most: number): number | undefined {
+    const { log } = this.#store;
+    if (index < log.firstIndex - 1) return undefined;
+    const [term, end] = [log.termAt(index), Math.min(index + most, log.lastIndex + 1)];
+    let next = index + 1;
+    while (next < end && log.termAt(next) === term) next++;
+    return next - index;
   }
 
   /** Number of applied Lua scripts. */
@@ -197,12 +216,12 @@ export class LatestState {
 
   /** Whether an entry that is not applied yet deletes `key`. */
   isDeleted(key: Uint8Array): boolean {
-    const pending = this.#pending.get(key);
+    const pending = this.#pendingFor(key).get(key);
     return pending !== undefined && pending.value === undefined;
   }
 
   has(key: Uint8Array): boolean {
-    const pending = this.#pending.get(key);
+    const pending = this.#pendingFor(key).get(key);
     return pending === undefined ? this.#store.has(key) : pending.value !== undefined;
   }
 
@@ -240,7 +259,7 @@ export class LatestState {
 
   /** Does the same as `read`, but copies a large value only on demand, within the current task. */
   locate(key: Uint8Array): Located | undefined {
-    const pending = this.#pending.get(key);
+    const pending = this.#pendingFor(key).get(key);
     if (pending === undefined) return locate(this.#store, key);
     const { value, index } = pending;
     return value && { value, index };
@@ -248,7 +267,7 @@ export class LatestState {
 
   /** Does the same as `read`, faster and without the index. */
   view(key: Uint8Array): Uint8Array | undefined {
-    const pending = this.#pending.get(key);
+    const pending = this.#pendingFor(key).get(key);
     return pending === undefined ? this.#store.getSync(key) : pending.value;
   }
 
@@ -271,12 +290,12 @@ export class LatestState {
       while (found.length <= limit) {
         const some = iterator.nextvSync(thresholds.listedKeys);
         if (some.length === 0) break;
-        for (const key of some) if (this.#pending.get(key) === undefined) found.push(key);
+        for (const key of some) if (this.#pendingFor(key).get(key) === undefined) found.push(key);
       }
     } finally {
       void iterator.close();
     }
-    for (const { key, value } of this.#pending.values()) {
+    for (const { key, value } of this.#pendingFor(gte).values()) {
       if (value !== undefined && isWithin(range, key)) found.push(key);
     }
     return found.slice(0, limit + 1);
@@ -294,6 +313,10 @@ export class LatestState {
     return found
       .filter((key, at) => at === 0 || compareBytes(found[at - 1]!, key) !== 0)
       .slice(0, limit);
+  }
+
+  #pendingFor(key: Uint8Array): PendingWrites {
+    return isSlotKey(key) ? this.#pendingSlots : this.#pending;
   }
 }
 

@@ -2,8 +2,22 @@ import type { Puts } from '@dle/protocol';
 import type { EntryBatchBuilder } from '@dle/storage/internal';
 import { isSystemKey } from './system-keys.js';
 
-/** Writes one entry for each put of a client, with the checksum that the client has sent. */
-export function writePuts(builder: EntryBatchBuilder, puts: Puts): void {
+/** The records that the slot of a request gets in the entries of its first and its last put. */
+export interface PutsSlot {
+  readonly key: Uint8Array;
+  /** Undefined if there is only one put. */
+  readonly begun: Uint8Array | undefined;
+  readonly done: Uint8Array;
+}
+
+/** The entries of plain puts: one for each. */
+export interface PutEntries {
+  readonly puts: Puts;
+  readonly slot: PutsSlot | undefined;
+}
+
+/** Writes the entries, with the checksums that the client has sent. */
+export function writePuts(builder: EntryBatchBuilder, { puts, slot }: PutEntries): void {
   for (let place = 0; place < puts.count; place++) {
     if (place > 0) builder.endEntry();
     builder.putChecked(
@@ -13,7 +27,9 @@ export function writePuts(builder: EntryBatchBuilder, puts: Puts): void {
       puts.valueLengthAt(place),
       puts.checksumAt(place),
     );
+    if (place === 0 && slot?.begun !== undefined) builder.put(slot.key, slot.begun);
   }
+  if (slot !== undefined) builder.put(slot.key, slot.done);
 }
 
 /** Returns the first key of the puts that has the prefix of the cluster's own keys. */

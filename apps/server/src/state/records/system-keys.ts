@@ -338,6 +338,11 @@ export function slotKey(session: Uint8Array, slot: number): Uint8Array {
   return key;
 }
 
+/** Whether `key` is that of a slot, or of a part of its overflow. */
+export function isSlotKey(key: Uint8Array): boolean {
+  return key[TAG_BYTES - 1] === SLOT[TAG_BYTES - 1] && isSystemKey(key);
+}
+
 /** Key of one part of the receipt of a pop. */
 export function receiptKey(id: string, part: number): Uint8Array {
   const key = pooledBytes(RECEIPT.length + id.length + 1);

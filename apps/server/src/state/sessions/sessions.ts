@@ -1,10 +1,11 @@
 import { type Clock, DleError } from '@dle/common';
 import { latin1, sleep } from '@dle/common/internal';
-import { MAX_CALL_BYTES, MAX_CALL_KEYS } from '@dle/protocol/internal';
+import { isWriteSession, MAX_CALL_BYTES, MAX_CALL_KEYS } from '@dle/protocol/internal';
 import type { LogStore } from '@dle/storage';
 import { recordBytes } from '@dle/storage/internal';
 import { unavailable } from '../../base/shared/errors.js';
 import type { SessionMirror } from '../../base/shared/session-mirror.js';
+import { thresholds } from '../../base/shared/thresholds.js';
 import type { KeyCounts } from '../records/key-counts.js';
 import {
   decodeNumber,
@@ -17,8 +18,9 @@ import {
   sessionIn,
 } from '../records/system-keys.js';
 
+/** Write sessions do not count. */
 const MAX_SESSIONS = 10_000;
-/** Maximum number of slots of all sessions together. Each slot has a record in the store. */
+/** Maximum number of slots of those sessions together. Each slot has a record in the store. */
 const MAX_CLUSTER_SLOTS = 100_000;
 /**
  * The session clock advances by at most this many milliseconds at a time, so that a pause or a long
@@ -57,11 +59,13 @@ export class Sessions {
   /** Sessions whose clients are known to be gone. */
   readonly #abandoned = new Set<string>();
   #slots = 0;
+  /** The number of write sessions in `#live`. */
+  #writeSessions = 0;
   /** The session clock at its last step, and the monotonic time of that step. */
   #now = 0;
   #advancedAt = 0;
   #isLoaded = false;
-  /** The number of stored sessions when `load` began, and 0 after it. */
+  /** The number of stored sessions that count for the limit when `load` began, and 0 after it. */
   #unread = 0;
   /** The time from which the sessions that `load` has yet to read count their times to live. */
   #unreadSince = 0;
@@ -99,10 +103,10 @@ export class Sessions {
     this.#advancedAt = this.#clock.now();
     this.#unreadSince = this.#now;
     this.#beganWithoutKeys = this.#counts.ownedKeys === 0;
-    this.#unread = this.#counts.sessions.size;
+    const counted = [...this.#counts.sessions].filter((text) => !isWriteSession(idOf(text)));
+    this.#unread = counted.length;
     // The first write of this leader may be a long step.
-    for (const id of this.#counts.sessions)
-      if (!this.#endedWhileLoading.has(id)) this.#mirror.add(id);
+    for (const id of counted) if (!this.#endedWhileLoading.has(id)) this.#mirror.add(id);
     const canWait = this.#beganWithoutKeys && this.#unread < MAX_SESSIONS / 2;
     // The counts are reset, because an earlier call may have failed halfway.
     for (const session of this.#live.values()) Object.assign(session, NO_USAGE);
@@ -141,6 +145,7 @@ export class Sessions {
     this.#endedWhileLoading.clear();
     this.#abandoned.clear();
     this.#slots = 0;
+    this.#writeSessions = 0;
     this.#isLoaded = false;
     this.#beganWithoutKeys = false;
     this.#hasLoadFailed = false;
@@ -154,13 +159,24 @@ export class Sessions {
     const session = this.#live.get(text) ?? this.#add(id);
     session.ttlMs = ttlMs;
     session.endsAt = session.endsAt === UNKNOWN_END ? endsAt : Math.max(session.endsAt, endsAt);
-    this.#mirror.add(text);
+    if (!isWriteSession(id)) this.#mirror.add(text);
+  }
+
+  /**
+   * Notes a call, which keeps a write session alive. Returns whether the session is a write session
+   * that no entry in the log has ended. False may also mean that `load` has not read it yet.
+   */
+  used(id: Uint8Array): boolean {
+    const session = isWriteSession(id) ? this.#live.get(latin1(id)) : undefined;
+    if (session === undefined || session.endsAt === UNKNOWN_END) return false;
+    session.endsAt = this.#now + session.ttlMs * this.#margin;
+    return true;
   }
 
   ended(id: Uint8Array): void {
     const text = latin1(id);
     this.#slots -= this.#live.get(text)?.slots ?? 0;
-    this.#live.delete(text);
+    if (this.#live.delete(text) && isWriteSession(id)) this.#writeSessions--;
     this.#abandoned.delete(text);
     this.#mirror.delete(text);
     if (!this.#isLoaded) this.#endedWhileLoading.add(text);
@@ -175,7 +191,7 @@ export class Sessions {
   }
 
   slotAdded(id: Uint8Array): void {
-    const session = this.#find(id);
+    const session = isWriteSession(id) ? undefined : this.#find(id);
     if (session === undefined) return;
     session.slots++;
     this.#slots++;
@@ -185,7 +201,7 @@ export class Sessions {
   checkSessionLimit(): void {
     // Each session is unread, or was opened here. So far below the limit, the first Redis write
     // at a new leader need not wait for `load`.
-    if (this.#unread + this.#live.size < MAX_SESSIONS) return;
+    if (this.#unread + this.#live.size - this.#writeSessions < MAX_SESSIONS) return;
     if (this.#unread > 0) this.#checkLoaded();
     throw new DleError(
       'DLE_LIMIT',
@@ -193,9 +209,9 @@ export class Sessions {
     );
   }
 
-  /** @throws DleError `DLE_LIMIT` if the sessions use too many slots */
-  checkSlotLimit(): void {
-    if (this.#slots < MAX_CLUSTER_SLOTS) return;
+  /** @throws DleError `DLE_LIMIT` if the session `id` may use no further slot */
+  checkSlotLimit(id: Uint8Array): void {
+    if (this.#slots < MAX_CLUSTER_SLOTS || isWriteSession(id)) return;
     const message = `the sessions of the cluster already use ${MAX_CLUSTER_SLOTS} slots for calls, which is the maximum`;
     throw new DleError('DLE_LIMIT', message);
   }
@@ -219,7 +235,7 @@ export class Sessions {
 
   /** Makes the sessions overdue that a client has opened with the number `mark`, and returns them. */
   abandon(mark: number): Uint8Array[] {
-    const ids = [...this.#counts.sessions].map((text) => Buffer.from(text, 'latin1'));
+    const ids = [...this.#counts.sessions].map(idOf);
     const own = ids.filter((id) => id.readUInt32BE(id.length - 4) === mark);
     for (const id of own) this.#abandoned.add(latin1(id));
     return own;
@@ -242,9 +258,22 @@ export class Sessions {
     this.#now = this.#time;
     this.#advancedAt = this.#clock.now();
     this.#takeRenewals();
+    this.#endSurplus();
     const overdue: Uint8Array[] = [];
     for (const { id, endsAt } of this.#live.values()) if (endsAt <= this.#now) overdue.push(id);
     return overdue;
+  }
+
+  /**
+   * Makes the write sessions above their limit overdue, those with the oldest calls first. Their
+   * clients open new ones when they write again.
+   */
+  #endSurplus(): void {
+    const surplus = this.#writeSessions - thresholds.writeSessions;
+    if (surplus <= 0 || !this.#isLoaded) return;
+    const sessions = [...this.#live.values()].filter(({ id }) => isWriteSession(id));
+    sessions.sort((one, other) => one.endsAt - other.endsAt);
+    for (const session of sessions.slice(0, surplus)) session.endsAt = this.#now;
   }
 
   /** Counts the keep-alives that have arrived while this node was busy. */
@@ -277,8 +306,9 @@ export class Sessions {
   }
 
   #add(id: Uint8Array): LiveSession {
-    const session = { id: id.slice(), endsAt: UNKNOWN_END, ttlMs: 0, ...NO_USAGE };
+    const session = { id: new Uint8Array(id), endsAt: UNKNOWN_END, ttlMs: 0, ...NO_USAGE };
     this.#live.set(latin1(id), session);
+    if (isWriteSession(id)) this.#writeSessions++;
     return session;
   }
 
@@ -286,6 +316,10 @@ export class Sessions {
     if (this.#isLoaded) return;
     throw unavailable('the leader has not read the sessions from its store yet; try again');
   }
+}
+
+function idOf(text: string): Buffer {
+  return Buffer.from(text, 'latin1');
 }
 
 /** Returns the size of the records that delete a key of a session. */

@@ -1,15 +1,14 @@
 import { concatBytes, DleError } from '@dle/common';
 import { pooledBytes } from '@dle/common/internal';
 import { type EncodedOutcome, encodeOutcome, type Outcome, type SessionCall } from '@dle/protocol';
-import { writeUint32 } from '@dle/protocol/internal';
+import { isWriteSession, lacksResults, writeUint32 } from '@dle/protocol/internal';
+import { thresholds } from '../../base/shared/thresholds.js';
 import type { RequestKeys } from '../keyspace/request-keys.js';
 import type { EntryDraft } from '../records/batch.js';
 import type { LatestState } from '../records/latest-state.js';
 import { decodeNumber, sessionKey, slotKey } from '../records/system-keys.js';
 import type { Sessions } from './sessions.js';
 
-/** Maximum size of a stored outcome, in bytes. A longer one is stored without its results. */
-const MAX_KEPT_BYTES = 1_024;
 const HEADER_BYTES = 12;
 /** An overflow (a reply too large for its slot) is stored in records of this size, at most 256. */
 const OVERFLOW_PART_BYTES = 4 * 1024 * 1024;
@@ -36,6 +35,8 @@ export function slotOf(state: LatestState, call: SessionCall): Slot {
   if (sequence < call.sequence) return { key, isNew: false, kept: undefined };
   const random = new DataView(value.buffer, value.byteOffset).getUint32(8, true);
   if (sequence !== call.sequence || random !== call.random) {
+    // Order marks keep out late copies, so this is a clone of the client. It opens a new session.
+    if (isWriteSession(call.session)) throw sessionEnded();
     throw sequence > call.sequence ? slotReused() : sessionShared();
   }
   return { key, isNew: false, kept: { revision: index, outcome: value.subarray(HEADER_BYTES) } };
@@ -65,17 +66,33 @@ export function expectSlot(keys: RequestKeys, { session, slot }: SessionCall): v
   keys.expect(slotKey(session, slot), true);
 }
 
-/** Stores the outcome of `call` in its slot. A retry then gets the same answer. */
+/**
+ * Stores the outcome of `call` in its slot, and returns it encoded. A retry then gets the same
+ * answer. A full disk keeps no long results, which would use up the space that deletes need.
+ */
 export function keepOutcome(
   sessions: Sessions,
   draft: EntryDraft,
   slot: Slot,
   call: SessionCall,
   outcome: Outcome,
-): void {
+  isDiskFull: boolean = false,
+): Uint8Array {
   const whole = encodeOutcome(outcome);
-  const kept = whole.length <= MAX_KEPT_BYTES ? whole : encodeOutcome({ failed: outcome.failed });
-  keepBytes(sessions, draft, slot, call, kept);
+  const fits = whole.length <= thresholds.keptOutcomeBytes || outcome.results === undefined;
+  if (!fits && !isDiskFull) keepOverflow(draft, call, whole);
+  keepBytes(sessions, draft, slot, call, fits ? whole : encodeOutcome({ failed: outcome.failed }));
+  return whole;
+}
+
+/** Returns what `keepOutcome` has stored. `kept`: the content of the slot. */
+export function keptOutcome(
+  state: LatestState,
+  call: SessionCall,
+  kept: EncodedOutcome,
+): EncodedOutcome {
+  const whole = lacksResults(kept.outcome) ? overflowOf(state, call) : undefined;
+  return whole === undefined ? kept : { revision: kept.revision, outcome: whole };
 }
 
 /**
@@ -116,7 +133,8 @@ function overflowKey({ session, slot }: SessionCall, part: number): Uint8Array {
   return concatBytes([slotKey(session, slot), Uint8Array.of(part)]);
 }
 
-function recordOf(call: SessionCall, kept: Uint8Array): Uint8Array {
+/** Returns the value of the record that stores `kept` for `call`. */
+export function recordOf(call: SessionCall, kept: Uint8Array): Uint8Array {
   const value = pooledBytes(HEADER_BYTES + kept.length);
   writeUint32(value, 0, call.sequence);
   writeUint32(value, 4, call.sequence / 2 ** 32);

@@ -1,16 +1,10 @@
-import { DleError, isDleError, toBytes } from '@dle/common';
-import { latin1 } from '@dle/common/internal';
+import { type DleError, toBytes } from '@dle/common';
 import {
   changeResult,
-  type DelRequest,
-  delResult,
   type EncodedOutcome,
   type EventFlagsRequest,
   encodeOutcome,
   type NoteBackupRequest,
-  type PutRequest,
-  type Puts,
-  putResult,
   readTransactions,
   type Transaction,
   transactionsResult,
@@ -18,12 +12,8 @@ import {
 import { MAX_CALL_BYTES } from '@dle/protocol/internal';
 import { unavailable } from '../../base/shared/errors.js';
 import type { Caller } from '../access/access.js';
-import type { RehearseOnKeys } from '../keyspace/rehearsal.js';
-import type { RequestKeysOf } from '../keyspace/request-keys.js';
 import { type Batch, EntryDraft, type Settle, type Write } from '../records/batch.js';
-import type { LatestState } from '../records/latest-state.js';
-import { BACKUP_KEY, EVENT_FLAGS_KEY, NOOP_KEY } from '../records/system-keys.js';
-import { lifetimeRecord } from '../time/lifetimes.js';
+import { BACKUP_KEY, EVENT_FLAGS_KEY } from '../records/system-keys.js';
 import type { Evaluator } from './evaluator.js';
 import type { EncodedWrites } from './write-queue.js';
 
@@ -32,12 +22,7 @@ import type { EncodedWrites } from './write-queue.js';
  */
 const UNMARKED = 'unmarked';
 
-interface PlainWriteParts {
-  readonly requestKeysOf: RequestKeysOf;
-  readonly rehearse: RehearseOnKeys;
-}
-
-function laneOf({ orderGuard }: Caller): Write['lane'] {
+export function laneOf({ orderGuard }: Caller): Write['lane'] {
   return orderGuard?.writer ?? UNMARKED;
 }
 
@@ -198,105 +183,6 @@ function refusedOutcome(refusal: DleError): EncodedOutcome {
   return { revision: 0, outcome: encodeOutcome({ refusal }) };
 }
 
-/** The plain puts of one request. Each becomes an entry. */
-export class PutsWrite implements Write {
-  readonly lane: Write['lane'];
-  readonly #request: PutRequest;
-  readonly #caller: Caller;
-  readonly #parts: PlainWriteParts;
-  readonly #settle: Settle;
-  #index = 0;
-
-  constructor(request: PutRequest, caller: Caller, parts: PlainWriteParts, settle: Settle) {
-    this.lane = laneOf(caller);
-    this.#request = request;
-    this.#caller = caller;
-    this.#parts = parts;
-    this.#settle = settle;
-  }
-
-  evaluate(batch: Batch): void {
-    const { state } = batch;
-    const { puts } = this.#request;
-    const { requestKeysOf } = this.#parts;
-    this.#caller.requireWaiting();
-    this.#caller.authorize(state, this.#request);
-    if (state.looksAhead) state.requireOldRecords(puts);
-    const drafts = endsLifetime(state, puts) ? draftsOf(puts, batch, requestKeysOf) : undefined;
-    if (drafts && state.looksAhead) state.requireOldRecords(drafts.flatMap(({ open }) => open));
-    this.#index = batch.index;
-    if (drafts === undefined) batch.addPuts(puts);
-    else for (const draft of drafts) batch.add(draft);
-  }
-
-  rehearse(round: number): void {
-    this.#parts.rehearse(round, (keys) => {
-      for (const { key } of this.#request.puts) {
-        keys.expect(key, false);
-        keys.isExpired(key);
-      }
-    });
-  }
-
-  settle(error: DleError | undefined): void {
-    if (error !== undefined) this.#caller.orderGuard?.failed(error);
-    this.#settle(error, error === undefined ? putResult({ index: this.#index }) : undefined);
-  }
-}
-
-/** Whether one of the keys has a lifetime. */
-function endsLifetime(state: LatestState, puts: Puts): boolean {
-  if (!state.mayHaveLifetimes) return false;
-  try {
-    for (let place = 0; place < puts.count; place++) {
-      const start = puts.payloadAt(place);
-      const key = puts.bytes.subarray(start, start + puts.keyLengthAt(place));
-      if (lifetimeRecord(state, key) !== undefined) return true;
-    }
-  } catch (thrown) {
-    ignoreDamage(thrown);
-  }
-  return false;
-}
-
-/** Returns an entry for each put, or undefined if a record that they replace is damaged. */
-function draftsOf(
-  puts: Puts,
-  batch: Batch,
-  requestKeysOf: RequestKeysOf,
-): EntryDraft[] | undefined {
-  try {
-    const all = requestKeysOf(batch.state);
-    for (const { key } of puts) all.isExpired(key);
-    all.deleteExpired(batch);
-    const seen = new Set<string>();
-    return Array.from(puts, ({ key, value }, place) => {
-      const draft = new EntryDraft();
-      const checksum = puts.checksumAt(place);
-      // A repeated key needs only the put, because its first put has ended the lifetime.
-      if (seen.has(latin1(key))) draft.put(key, value, checksum);
-      else {
-        seen.add(latin1(key));
-        const keys = requestKeysOf(batch.state);
-        keys.put(key, value, undefined, checksum);
-        keys.write(batch, draft);
-      }
-      return draft;
-    });
-  } catch (thrown) {
-    return ignoreDamage(thrown);
-  }
-}
-
-/**
- * Ignores an error about a damaged record, so that a put or delete can replace that record. The
- * key's lifetime then stays in the store, but has no effect without the value it was written with.
- */
-function ignoreDamage(thrown: unknown): undefined {
-  if (!isDleError(thrown, 'DLE_CORRUPT', 'DLE_FORMAT')) throw thrown;
-  return undefined;
-}
-
 /** Stores when a backup was last verified, or which events Redis clients want. */
 export function settingWrite(
   request: NoteBackupRequest | EventFlagsRequest,
@@ -315,64 +201,4 @@ export function settingWrite(
     },
     settle: (error) => settle(error, error === undefined ? changeResult({ index }) : undefined),
   };
-}
-
-/** A plain delete. It creates an entry even without such a key, to get a revision. */
-export class DeleteWrite implements Write {
-  readonly lane: Write['lane'];
-  readonly #request: DelRequest;
-  readonly #caller: Caller;
-  readonly #parts: PlainWriteParts;
-  readonly #settle: Settle;
-  #index = 0;
-  /** Undefined if the record of the key may be damaged. */
-  #existed: boolean | undefined;
-
-  constructor(request: DelRequest, caller: Caller, parts: PlainWriteParts, settle: Settle) {
-    this.lane = laneOf(caller);
-    this.#request = request;
-    this.#caller = caller;
-    this.#parts = parts;
-    this.#settle = settle;
-  }
-
-  evaluate(batch: Batch): void {
-    const { key } = this.#request;
-    this.#caller.requireWaiting();
-    this.#caller.authorize(batch.state, this.#request);
-    let draft = new EntryDraft();
-    try {
-      const keys = this.#parts.requestKeysOf(batch.state);
-      this.#existed = keys.delete(key);
-      keys.deleteExpired(batch);
-      keys.write(batch, draft);
-      if (draft.isEmpty) draft.delete(NOOP_KEY);
-      draft.requireOldRecords(batch.state);
-    } catch (thrown) {
-      ignoreDamage(thrown);
-      draft = new EntryDraft();
-      draft.delete(key);
-      this.#existed = undefined;
-    }
-    this.#index = batch.add(draft);
-  }
-
-  rehearse(round: number): void {
-    this.#parts.rehearse(round, (keys) => keys.expect(this.#request.key, true));
-  }
-
-  settle(error: DleError | undefined): void {
-    const existed = this.#existed;
-    if (error !== undefined) this.#caller.orderGuard?.failed(error);
-    if (error !== undefined) this.#settle(error, undefined);
-    else if (existed === undefined) this.#settle(existedUnknown(), undefined);
-    else this.#settle(undefined, delResult({ index: this.#index, existed }));
-  }
-}
-
-function existedUnknown(): DleError {
-  const message =
-    'the key is deleted, but it is unknown whether it existed: its record may be damaged and is ' +
-    'being repaired';
-  return new DleError('DLE_OUTCOME_UNKNOWN', message, { effect: 'unknown' });
 }

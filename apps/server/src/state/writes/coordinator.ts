@@ -57,14 +57,9 @@ import { Expiry, type SettledTime } from '../time/expiry.js';
 import { KeyStats } from '../time/key-stats.js';
 import { Lifetimes } from '../time/lifetimes.js';
 import type { LeaderMoment } from '../time/read-index-time.js';
-import {
-  DeleteWrite,
-  EncodedTransactions,
-  PutsWrite,
-  settingWrite,
-  TransactionsRequest,
-} from './client-writes.js';
+import { EncodedTransactions, settingWrite, TransactionsRequest } from './client-writes.js';
 import { Evaluator } from './evaluator.js';
+import { DeleteWrite, PutsWrite } from './plain-writes.js';
 import { type WaitingCall, WaitingTransactions } from './waiting-transactions.js';
 import { WriteQueue } from './write-queue.js';
 

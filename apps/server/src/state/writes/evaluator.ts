@@ -21,6 +21,7 @@ import {
   MIN_SESSION_TTL_MS,
   notAValue,
   serialOf,
+  WRITE_SESSION_TTL_MS,
 } from '@dle/protocol/internal';
 import type { SlowLog } from '@dle/redis';
 import { NOT_IN_MEMORY } from '@dle/storage/internal';
@@ -40,7 +41,7 @@ import { clientKeysIn, encodeNumber, refuseSystemKey, sessionKey } from '../reco
 import type { Locks } from '../sessions/locks.js';
 import { endSession } from '../sessions/session-end.js';
 import type { Sessions } from '../sessions/sessions.js';
-import { keepOutcome, type Slot, sessionEnded, slotOf } from '../sessions/slots.js';
+import { keepOutcome, keptOutcome, type Slot, sessionEnded, slotOf } from '../sessions/slots.js';
 import type { Lifetimes } from '../time/lifetimes.js';
 import { canStillBeMet, findFailedCondition, firstKeyIn } from './conditions.js';
 import { expectKeysOf } from './expected-keys.js';
@@ -131,9 +132,14 @@ export class Evaluator {
     let slot: Slot | undefined;
     try {
       slot = call && slotOf(batch.state, call);
+      if (call !== undefined) sessions.used(call.session);
       // Returned before the caller is checked: the call has taken effect, even if its token was
       // revoked meanwhile.
-      if (slot?.kept !== undefined) return slot.kept;
+      if (slot?.kept !== undefined) {
+        const kept = keptOutcome(batch.state, call!, slot.kept);
+        if (maxReadBytes < MAX_CALL_BYTES && kept.outcome.length > maxReadBytes) throw answerFull();
+        return kept;
+      }
     } catch (thrown) {
       // The slot is not changed: it may contain the outcome of another call.
       const isGone = isDleError(thrown, 'DLE_SESSION_ENDED');
@@ -144,7 +150,7 @@ export class Evaluator {
     let outcome: Outcome;
     try {
       caller.check(batch.state, (permissions) => authorizeTransaction(permissions, transaction));
-      if (slot?.isNew === true && first?.type !== 'release') sessions.checkSlotLimit();
+      if (slot?.isNew === true && first?.type !== 'release') sessions.checkSlotLimit(call!.session);
       outcome = this.#execute(transaction, { batch, draft, call, maxReadBytes });
       draft.requireOldRecords(batch.state);
     } catch (thrown) {
@@ -153,14 +159,15 @@ export class Evaluator {
       outcome = { refusal: thrown };
     }
     const isNeeded = isRetry || !draft.isEmpty || caller.orderGuard?.keepsOutcomes === true;
+    let encoded: Uint8Array | undefined;
     if (slot !== undefined && mustKeepOutcome(transaction, outcome, isNeeded)) {
       const isDelete = draft.givesBack && transaction.whenMet.some(deletes);
-      keepOutcome(sessions, draft, slot, call!, outcome);
+      encoded = keepOutcome(sessions, draft, slot, call!, outcome, batch.isDiskFull);
       // A full disk accepts a delete also with its outcome, and the session that it needs.
       if (isDelete) draft.weigh(batch.state, Number.POSITIVE_INFINITY);
     }
     const revision = draft.isEmpty ? batch.index - 1 : batch.add(draft);
-    return { revision, outcome: encodeOutcome(outcome) };
+    return { revision, outcome: encoded ?? encodeOutcome(outcome) };
   }
 
   /**
@@ -283,6 +290,9 @@ export class Evaluator {
       }
       case 'openSession':
         return this.#openSession(operation.ttlMs, operation.random, evaluation);
+      case 'openWriteSession':
+        this.#openWriteSession(operation.id, evaluation);
+        return undefined;
       case 'closeSession':
         if (call === undefined) throw sessionEnded();
         endSession(this.#components, batch, draft, call.session);
@@ -382,6 +392,14 @@ export class Evaluator {
     draft.whenAccepted(() => sessions.opened(id, ttlMs));
     return id;
   }
+
+  /** Neither a limit nor a full disk refuses it, because every write needs it. */
+  #openWriteSession(id: Uint8Array, { batch, draft }: Evaluation): void {
+    const key = sessionKey(id);
+    if (batch.state.has(key)) return;
+    draft.putFreeing(key, encodeNumber(WRITE_SESSION_TTL_MS));
+    draft.whenAccepted(() => this.#components.sessions.opened(id, WRITE_SESSION_TTL_MS));
+  }
 }
 
 /**
@@ -426,7 +444,8 @@ function deletes({ type }: Operation): boolean {
 
 /** Whether the operation must be the only one in its transaction. */
 function isSingle({ type }: Operation): boolean {
-  return type === 'openSession' || type === 'closeSession' || type === 'release';
+  const opens = type === 'openSession' || type === 'openWriteSession';
+  return opens || type === 'closeSession' || type === 'release';
 }
 
 /** @throws DleError `DLE_INVALID_ARGUMENT` */
@@ -472,9 +491,11 @@ function countRead(evaluation: Evaluation, value: Uint8Array | undefined): void 
   if (evaluation.bytesRead > evaluation.maxReadBytes) throw tooManyReadBytes(evaluation.bytesRead);
 }
 
+function answerFull(): DleError {
+  return unavailable('this batch of calls reads more than fits into one response; try again');
+}
+
 function tooManyReadBytes(bytes: number): DleError {
-  if (bytes <= MAX_CALL_BYTES) {
-    return unavailable('this batch of calls reads more than fits into one response; try again');
-  }
+  if (bytes <= MAX_CALL_BYTES) return answerFull();
   return new DleError('DLE_LIMIT', `one call can read at most ${MAX_CALL_BYTES} bytes`);
 }

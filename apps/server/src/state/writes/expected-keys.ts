@@ -2,7 +2,7 @@ import { prefixEnd } from '@dle/common/internal';
 import type { Transaction } from '@dle/protocol';
 import { MAX_CALL_KEYS, QueueKeys } from '@dle/protocol/internal';
 import type { RequestKeys } from '../keyspace/request-keys.js';
-import { clientKeysIn, lockKey, ownedKey } from '../records/system-keys.js';
+import { clientKeysIn, lockKey, ownedKey, sessionKey } from '../records/system-keys.js';
 import { expectSessionEnd } from '../sessions/session-end.js';
 import { expectSlot } from '../sessions/slots.js';
 
@@ -30,6 +30,8 @@ export function expectKeysOf(transaction: Transaction, keys: RequestKeys): void 
     } else if (operation.type === 'putJob') {
       const { queue, id } = operation;
       if (id !== '') keys.expect(Buffer.from(new QueueKeys(queue).id(id)), true);
+    } else if (operation.type === 'openWriteSession') {
+      keys.expect(sessionKey(operation.id), false);
     } else if (operation.type === 'closeSession' && call !== undefined) {
       expectSessionEnd(keys, call.session);
     } else if (operation.type === 'release' && call !== undefined) {

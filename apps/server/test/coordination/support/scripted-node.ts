@@ -18,7 +18,7 @@ import {
   type Transaction,
   type TransactionsResult,
 } from '@dle/protocol';
-import { NEWEST_CLUSTER_VERSION } from '@dle/protocol/internal';
+import { NEWEST_CLUSTER_VERSION, writeSessionId } from '@dle/protocol/internal';
 import { type LogProposal, RaftLog, type RaftNode } from '@dle/raft';
 import { SlowLog } from '@dle/redis';
 import { LogStore } from '@dle/storage';
@@ -256,8 +256,14 @@ export class ScriptedNode {
 
   /** Sends a put without conditions. */
   put(key: string, value: string): Reply {
+    return this.putAll([[key, value]]);
+  }
+
+  /** Sends puts without conditions in one request. */
+  putAll(pairs: readonly (readonly [string, string])[], call?: SessionCall): Reply {
     const reply = new Reply();
-    const { control, raw } = putRequest([newPut(toBytes(key), toBytes(value))]);
+    const puts = pairs.map(([key, value]) => newPut(toBytes(key), toBytes(value)));
+    const { control, raw } = putRequest(puts, { call });
     const request = parseRequest(control, Buffer.concat(raw)) as PutRequest;
     this.coordinator.put(request, ANONYMOUS, reply.settle);
     return reply;
@@ -329,6 +335,12 @@ export class ScriptedNode {
         if (!isDleError(thrown, 'DLE_UNAVAILABLE')) throw thrown;
       }
     }
+  }
+
+  async openWriteSession(number = 1): Promise<TestSession> {
+    const id = writeSessionId(number, 0, 7);
+    await this.txn({ do: [{ type: 'openWriteSession', id }] });
+    return new TestSession(id);
   }
 
   text(key: string): string | undefined {

@@ -1,0 +1,88 @@
+import {
+  WRITE_SESSION_TTL_MS,
+  WRITE_SESSIONS_VERSION,
+  writeSessionId,
+} from '@dle/protocol/internal';
+import type { CallLimits } from '../base/client-options.js';
+import type { Calls } from '../transport/calls.js';
+import { type Session, sessionEndedError } from './session.js';
+import { SharedSession } from './shared-session.js';
+import type { Transactions } from './transactions.js';
+
+/**
+ * The client leaves a write session that has had no call for this many milliseconds. So the cluster
+ * does not end it under a write.
+ */
+const IDLE_MS: number = WRITE_SESSION_TTL_MS / 2;
+
+export interface WriteSessionComponents {
+  readonly calls: Calls;
+  readonly transactions: Transactions;
+  /** Opens a session with `open`, which resolves with its id, so that `close` of the client ends it. */
+  readonly begin: (open: (mark: number | undefined) => Promise<Uint8Array>) => Promise<Session>;
+}
+
+/**
+ * The session in which the writes of a client take effect once. It owns nothing, and its calls keep
+ * it alive. So it needs no keep-alives, and its end concerns only a write that is being retried.
+ *
+ * It is opened before the first write, and not by it. A retry of that write could not tell a
+ * session that was never opened from one that has ended.
+ */
+export class WriteSession {
+  readonly #components: WriteSessionComponents;
+  readonly #shared: SharedSession;
+  readonly #isSupported = (): boolean => this.isSupported !== false;
+
+  constructor(components: WriteSessionComponents) {
+    this.#components = components;
+    const { clock, pool } = components.calls.components;
+    const open = (limits: CallLimits) => components.begin((mark) => this.#open(mark, limits));
+    this.#shared = new SharedSession({ clock, pool, open, late: 'the write did not succeed' });
+  }
+
+  /** Whether all nodes that can lead know write sessions. Undefined until one has been reached. */
+  get isSupported(): boolean | undefined {
+    const { local, pool } = this.#components.calls.components;
+    if (local?.isHere === true) return true;
+    const { version } = pool.expectedCluster;
+    return version === undefined ? undefined : version >= WRITE_SESSIONS_VERSION;
+  }
+
+  /** The session for a call that is sent now. Undefined if none is open. */
+  get current(): Session | undefined {
+    const session = this.#shared.current;
+    if (session === undefined) return undefined;
+    const now = this.#components.calls.components.clock.now();
+    if (now - session.renewedAt >= IDLE_MS) session.markEnded(sessionEndedError('it was idle'));
+    session.renewedAt = now;
+    return this.#shared.current;
+  }
+
+  /** @throws DleError `DLE_UNSUPPORTED`, and those of `SharedSession.get` */
+  get(limits: CallLimits): Promise<Session> {
+    return this.#shared.get(limits);
+  }
+
+  async #open(mark: number | undefined, limits: CallLimits): Promise<Uint8Array> {
+    const { calls, transactions } = this.#components;
+    const { random } = calls.components;
+    const id = writeSessionId(
+      random.nextUint32(),
+      random.nextUint32(),
+      mark ?? random.nextUint32(),
+    );
+    const whenMet = [{ type: 'openWriteSession', id } as const];
+    const sending = {
+      name: 'write',
+      session: undefined,
+      isIdempotent: true,
+      isSupported: this.#isSupported,
+      // With an order mark, a late copy of the request cannot open the session again after its end.
+      leave: () => {},
+      ...limits,
+    };
+    await transactions.send({ conditions: [], whenMet, otherwise: [] }, sending, () => {});
+    return id;
+  }
+}

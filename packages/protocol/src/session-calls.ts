@@ -1,0 +1,99 @@
+import type { ByteReader } from './byte-reader.js';
+import { writeUint32 } from './integers.js';
+import { MAX_SESSION_TTL_MS, MAX_SLOTS, MAX_WRITE_SLOTS, SESSION_ID_BYTES } from './limits.js';
+
+/*
+ * A call of a session, as described in FORMAT.md.
+ *
+ *    0         12     14         22       26
+ *    ├ session ┼ slot ┼ sequence ┼ random ┤
+ */
+export const CALL_BYTES = 26;
+
+/** A write session ends when it has had no call for this many milliseconds. */
+export const WRITE_SESSION_TTL_MS: number = MAX_SESSION_TTL_MS;
+
+/**
+ * The mark of the write session of a client in the process that holds a directory. The next holder
+ * ends such sessions, so that client needs no socket that shows whether it lives.
+ */
+export const HOLDER_MARK = 0;
+
+/** The id of any other session begins with a log index, whose highest byte is 0. */
+const KIND_AT = 7;
+const WRITE_SESSION = 1;
+
+/**
+ * Identifies one call of a session. It makes the call idempotent: the call takes effect at most
+ * once, and each retry gets the same answer.
+ */
+export interface SessionCall {
+  /** Id of the session. */
+  readonly session: Uint8Array;
+  /** The slot of the call. Each slot has at most one call in progress. */
+  readonly slot: number;
+  /** Rises with each call of the slot. */
+  readonly sequence: number;
+  /**
+   * A random number for each call. It distinguishes a retry from a different call of a cloned
+   * client, such as one in a restored virtual machine.
+   */
+  readonly random: number;
+}
+
+/** The fields with which a plain put or delete is safe to retry. */
+export interface Repeatable {
+  /** A call of a write session. */
+  readonly call?: SessionCall | undefined;
+  /** Whether an earlier attempt of the call may have arrived. */
+  readonly repeated?: boolean | undefined;
+}
+
+/**
+ * Returns the id of a write session: a session that only makes the writes of a client safe to
+ * retry. The client chooses the id from two random numbers, so that a retry of the opening finds
+ * the session. `mark` is the `random` of `openSession`.
+ */
+export function writeSessionId(low: number, high: number, mark: number): Uint8Array {
+  const id = Buffer.alloc(SESSION_ID_BYTES);
+  id.writeUInt32LE(low, 0);
+  id.writeUInt32LE(high, 4);
+  id[KIND_AT] = WRITE_SESSION;
+  id.writeUInt32BE(mark, 8);
+  return id;
+}
+
+export function isWriteSession(id: Uint8Array): boolean {
+  return id[KIND_AT] === WRITE_SESSION;
+}
+
+/** Writes `call` into `bytes` from `at` on, and returns `bytes`. */
+export function encodeCall(
+  call: SessionCall,
+  bytes: Uint8Array = new Uint8Array(CALL_BYTES),
+  at: number = 0,
+): Uint8Array {
+  bytes.set(call.session, at);
+  bytes[at + 12] = call.slot;
+  bytes[at + 13] = call.slot >>> 8;
+  writeUint32(bytes, at + 14, call.sequence);
+  writeUint32(bytes, at + 18, call.sequence / 2 ** 32);
+  writeUint32(bytes, at + 22, call.random);
+  return bytes;
+}
+
+export function readCall(reader: ByteReader): SessionCall {
+  const session = reader.bytes(SESSION_ID_BYTES);
+  const slot = reader.uint16();
+  if (slot >= (isWriteSession(session) ? MAX_WRITE_SLOTS : MAX_SLOTS)) {
+    throw reader.invalid(`a session has no slot ${slot}`);
+  }
+  return { session, slot, sequence: reader.uint64(), random: reader.uint32() };
+}
+
+/** Reads the call of a plain put or delete, whose slots no limit counts. */
+export function readWriteCall(reader: ByteReader): SessionCall {
+  const call = readCall(reader);
+  if (!isWriteSession(call.session)) throw reader.invalid('the call needs a write session');
+  return call;
+}
