@@ -109,8 +109,12 @@ describe('a cluster of the previous release', { timeout: TIMEOUT_MS }, () => {
     await lead(2);
     await expectServed(2);
     await expectServed(1);
+    await client.put('newer', 'deadline', { ttlMs: 3_600_000 });
     await restart(2, old.server);
-    expect(await client.get('lives')).toBeDefined();
+    for (const key of ['lives', 'newer']) {
+      expect((await client.entry(key)).ttlMs).toBeGreaterThan(3_000_000);
+      expect((await client.entry(key)).ttlMs).toBeLessThan(3_600_000);
+    }
   });
 
   it('finishes its upgrade, and the old command still works', async () => {
