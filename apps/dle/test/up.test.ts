@@ -146,7 +146,9 @@ it(
     const nodes = await runningNodes(dataDir);
     expect(nodes).toHaveLength(3);
     const listed = readFileSync(join(dataDir, 'cluster.pids'), 'utf8').trim().split('\n');
-    expect(listed).toEqual(nodes.map(({ name, pid }) => JSON.stringify({ name, pid })));
+    expect(listed.map((line) => JSON.parse(line))).toMatchObject(
+      nodes.map(({ name, pid }) => ({ name, pid })),
+    );
 
     expect(await dle('up', '--stop', ...here)).toMatchObject({ code: 0 });
     expect(await runningNodes(dataDir)).toEqual([]);
@@ -185,15 +187,20 @@ it(
     expect(two.pid).not.toBe(second.pid);
     expect([one.pid, three.pid]).toEqual([first.pid, third.pid]);
 
-    // A node that was started by hand is stopped as well, and so is a paused one.
+    // A paused node is stopped as well, but not one that was started by hand.
     await end(two, 'SIGTERM');
     const words = ['--id', '2', '--port', String(port + 1), ...here];
-    start(SERVER, ...words).stdout.resume();
+    const byHand = start(SERVER, ...words);
+    onTestFinished(() => void byHand.kill('SIGKILL'));
+    byHand.stdout.resume();
     await expect.poll(nodes, { timeout: TIMEOUT_MS }).toHaveLength(3);
     process.kill(third.pid, 'SIGSTOP');
+    expect((await dle('up', '--detach', ...here)).out).toContain(`"kill -CONT ${third.pid}"`);
     const stopped = await dle('up', '--stop', ...here);
-    expect(stopped.out).toBe('Stopped node 1, node 2, node 3.\n');
-    expect(await nodes()).toEqual([]);
+    expect(stopped).toMatchObject({ out: 'Stopped node 1, node 3.\n', code: 1 });
+    expect(stopped.error).toContain(`still in use by node 2 (pid ${byHand.pid})`);
+    expect(await nodes()).toMatchObject([{ pid: byHand.pid }]);
+    await end((await nodes())[0], 'SIGTERM');
   },
   TIMEOUT_MS,
 );
@@ -333,6 +340,32 @@ it(
     const [reply] = await once(socket, 'data');
     socket.destroy();
     expect(`${reply}`).toBe('+PONG\r\n');
+  },
+  TIMEOUT_MS,
+);
+
+it(
+  'a refused dle up ends no application, and starts no cluster on foreign data',
+  async () => {
+    const dataDir = makeDataDir();
+    const program = `await (await import('${import.meta.resolve('@dle/dle')}')).open(process.argv[1]);
+    setInterval(console.log, 20);`;
+    const application = start(process.execPath, '--input-type=module', '-e', program, dataDir);
+    onTestFinished(() => void application.kill('SIGKILL'));
+    await once(application.stdout, 'data');
+    const up = (word: string) => dle('up', word, '--data-dir', dataDir);
+    expect((await up('--detach')).error).toContain('is the database of an application');
+    expect((await up('--stop')).error).toContain('stops only what it has started');
+    const [holder] = await runningNodes(dataDir);
+    expect(holder?.pid).toBe(application.pid);
+    await end(holder!, 'SIGKILL');
+    // A restored directory has a node, and nothing of an application.
+    rmSync(join(dataDir, 'node-1', 'open'), { recursive: true });
+    expect(await up('--detach')).toMatchObject({
+      code: 1,
+      error: expect.stringContaining('--join'),
+    });
+    expect(readdirSync(dataDir)).toEqual(['node-1']);
   },
   TIMEOUT_MS,
 );

@@ -1,11 +1,14 @@
 /** Starts and stops a cluster on this machine. */
 import { once } from 'node:events';
-import { relative } from 'node:path';
+import { existsSync } from 'node:fs';
+import { join, relative } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client, type ClientOptions, type NodeStatus } from '@dle/client';
+import { refusalIn } from '@dle/client/internal';
 import { DleError, isDleError } from '@dle/common';
 import { NodeVfs, refuseOtherDatabase } from '@dle/storage/internal';
 import {
+  GROW_ADVICE,
   HOST,
   hasLayout,
   type Layout,
@@ -18,12 +21,13 @@ import { hasNodeFolders, Leftovers, makeFolder } from './leftovers.js';
 import { checkPortsAreFree, quoted, type RunningNode, startCommand, startNode } from './nodes.js';
 import {
   describeProcesses,
-  listProcesses,
+  ownNodes,
   type RunningProcess,
   resume,
   runningLauncher,
   runningNodes,
   stopProcesses,
+  updateList,
 } from './processes.js';
 
 /** Roles of nodes that have finished their start. */
@@ -59,7 +63,7 @@ export interface UpOptions extends Partial<Layout> {
 export async function stopCluster(dataDir: string): Promise<void> {
   const stopped = new Set<string>();
   while (hasLayout(dataDir)) {
-    const nodes = await runningNodes(dataDir);
+    const nodes = await ownNodes(dataDir);
     const launcher = await runningLauncher(dataDir);
     if (nodes.length === 0 && launcher === undefined) break;
     for (const { name } of nodes) stopped.add(name);
@@ -69,13 +73,18 @@ export async function stopCluster(dataDir: string): Promise<void> {
     if (launcher !== undefined) resume(launcher);
     await sleep(POLL_MS);
   }
-  listProcesses(dataDir, []);
-  const names = [...stopped].sort().join(', ');
-  console.log(stopped.size > 0 ? `Stopped ${names}.` : `Nothing runs on ${dataDir}.`);
+  if (hasLayout(dataDir)) updateList(dataDir);
+  if (stopped.size > 0) console.log(`Stopped ${[...stopped].sort().join(', ')}.`);
+  const others = await runningNodes(dataDir);
+  if (others.length > 0) {
+    const message = `${dataDir} is still in use by ${describeProcesses(others)}`;
+    throw new DleError('DLE_LOCKED', `${message}: "dle up" stops only what it has started`);
+  }
+  if (stopped.size === 0) console.log(`Nothing runs on ${dataDir}.`);
 }
 
 /**
- * Starts a cluster and waits until Ctrl-C. Stops all nodes at the end, unless `detach` is set and
+ * Starts a cluster and waits until Ctrl-C. Stops its nodes at the end, unless `detach` is set and
  * the cluster has a leader. If nodes of the cluster are already running, starts the missing ones
  * and returns: they are stopped together with the others.
  */
@@ -103,12 +112,16 @@ export async function startCluster(options: UpOptions, credentials: Credentials)
     await checkPortsAreFree(missing);
     if (!isPartlyUp) leftovers = new Leftovers(dataDir, members);
     saveLayout(dataDir, layout);
-    for (const member of missing) started.push(await startNode(dataDir, members, member));
-    listProcesses(dataDir, [...running, ...started]);
+    const empty = missing.filter(({ id }) => !existsSync(join(dataDir, `node-${id}`)));
+    for (const member of missing) {
+      started.push(await startNode(dataDir, members, member));
+      updateList(dataDir, started.at(-1));
+    }
     const found = await Promise.race([
       waitForLeader(members, started, credentials, interruption),
       firstExit(dataDir, started),
     ]);
+    if (!isPartlyUp) refuseStrangers(dataDir, empty, found);
     leftovers = undefined;
     isLeftRunning = detach === true || isPartlyUp;
     const processes = [...running, ...started].sort((a, b) => (a.name < b.name ? -1 : 1));
@@ -127,16 +140,33 @@ export async function startCluster(options: UpOptions, credentials: Credentials)
   } finally {
     // Cancel the wait that has lost the `Promise.race`.
     end.abort();
-    if (!isLeftRunning) await stopProcesses(started);
-    // Others may have started nodes in the meantime.
-    if (!isLeftRunning && !isPartlyUp) {
-      await stopProcesses(await runningNodes(dataDir));
-      listProcesses(dataDir, []);
+    if (!isLeftRunning && started.length > 0) {
+      await stopProcesses(started);
+      // Another `dle up` may have started a node of this cluster again.
+      if (!isPartlyUp) await stopProcesses(await ownNodes(dataDir));
+      updateList(dataDir);
     }
     leftovers?.remove();
     await lock?.release();
     removeFolder();
   }
+}
+
+/**
+ * Refuses a cluster that the new nodes `empty` have not become part of. Its other nodes have the
+ * data of another cluster, such as a restored one.
+ */
+function refuseStrangers(
+  dataDir: string,
+  empty: readonly Member[],
+  { statuses, checks }: Started,
+): void {
+  const present = presentMembers(statuses);
+  const isOut = (id: number) => present?.has(id) === false || checks?.get(id)?.includes('removed');
+  const stranger = empty.find(({ id }) => isOut(id));
+  if (stranger === undefined) return;
+  const message = `${dataDir} has the data of a cluster without node ${stranger.id}: ${GROW_ADVICE}`;
+  throw new DleError('DLE_INVALID_ARGUMENT', message);
 }
 
 function allRunning(running: readonly RunningProcess[]): DleError {
@@ -157,7 +187,13 @@ async function missingMembers(
   const isListed = ({ id }: Member) => running.some(({ name }) => name === `node ${id}`);
   const client = new Client({ endpoints: members.map(({ address }) => address), ...credentials });
   try {
-    const statuses = await statusesOf(client, members.filter(isListed));
+    const statuses = await statusesOf(client, members.filter(isListed), undefined, (member) => {
+      const { name, pid } = running.find((one) => one.name === `node ${member.id}`)!;
+      console.log(
+        `${name} (pid ${pid}) runs, but does not answer at ${member.address}. If it is paused, ` +
+          `continue it with "kill -CONT ${pid}". If it hangs, end it, and run this command again.`,
+      );
+    });
     const present = presentMembers(statuses);
     return members.filter((member) => {
       return !isListed(member) && (present === undefined || present.has(member.id));
@@ -179,11 +215,15 @@ async function statusesOf(
   client: Client,
   members: readonly Member[],
   signal?: AbortSignal,
+  onSilent?: (member: Member) => void,
 ): Promise<NodeStatus[]> {
   const options = { timeoutMs: 1_000, ...(signal && { signal }) };
   const answers = await Promise.allSettled(
     members.map(({ address }) => client.status(address, options)),
   );
+  for (const [at, answer] of answers.entries()) {
+    if (answer.status === 'rejected' && !refusalIn(answer.reason)) onSilent?.(members[at]!);
+  }
   return answers.flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : []));
 }
 
@@ -300,7 +340,7 @@ async function waitForNodes(
       return code;
     }),
   );
-  while ((await runningNodes(dataDir)).length > 0) {
+  while ((await ownNodes(dataDir)).length > 0) {
     await sleep(POLL_MS, undefined, { signal: interruption });
   }
   if (codes.every((code) => code !== 0)) {
@@ -323,10 +363,10 @@ function printCluster(
   const http = statuses.find((status) => status.http !== undefined)?.http ?? startedConsole;
   const { redisPort } = members.find(({ id }) => id === present?.node) ?? {};
   const added = present?.members.filter(({ id }) => !members.some((member) => member.id === id));
+  const size = presentMembers(statuses)?.size ?? members.length;
   const lines = [
     '',
-    `A cluster of ${members.length} node${members.length === 1 ? '' : 's'}, with its data in ` +
-      `${directory}`,
+    `A cluster of ${size} node${size === 1 ? '' : 's'}, with its data in ${directory}`,
     ...members.map(({ id, address, redisPort }) => {
       const role = statuses.find(({ node }) => node === id)?.role;
       const isRemoved = role === 'removed' || presentMembers(statuses)?.has(id) === false;

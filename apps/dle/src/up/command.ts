@@ -52,7 +52,7 @@ export const upCommand: FurtherCommand = {
           coerce: (path: string) => resolve(path),
         },
         detach: { describe: 'Leave the nodes running and return', type: 'boolean' },
-        stop: { describe: 'Stop the nodes that run on the data directory', type: 'boolean' },
+        stop: { describe: 'Stop the nodes that this command has started', type: 'boolean' },
       })
       .conflicts('stop', [
         'nodes',

@@ -1,5 +1,5 @@
 /** The number of nodes and their ports, which are fixed when a data directory is first used. */
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DleError } from '@dle/common';
 
@@ -7,6 +7,11 @@ export const HOST = '127.0.0.1';
 export const MAX_NODES = 7;
 export const DEFAULT_NODES = 3;
 export const DEFAULT_BASE_PORT = 9001;
+
+/** What to do with the data of nodes that `dle up` cannot make a cluster of. */
+export const GROW_ADVICE: string =
+  'start it with dle-server, and add nodes with --join and "dle member add", or choose another ' +
+  '--data-dir, and copy the keys with "dle dump" and "dle load"';
 
 export interface Member {
   readonly id: number;
@@ -47,6 +52,10 @@ export function resolveLayout(
     const message = `${dataDir} is the database of an application: choose another --data-dir`;
     throw new DleError('DLE_INVALID_ARGUMENT', message);
   }
+  if (!hasLayout(dataDir) && hasNodeData(dataDir)) {
+    const message = `${dataDir} has the data of a node that "dle up" has not created: ${GROW_ADVICE}`;
+    throw new DleError('DLE_INVALID_ARGUMENT', message);
+  }
   const before = hasLayout(dataDir)
     ? (JSON.parse(readFileSync(layoutFile(dataDir), 'utf8')) as Layout)
     : requested;
@@ -84,6 +93,11 @@ export function resolveLayout(
     throw new DleError('DLE_INVALID_ARGUMENT', message);
   }
   return { nodes, basePort, redisPort, redisRedeliver, redisAtMostOnce, compression };
+}
+
+function hasNodeData(dataDir: string): boolean {
+  const entries = existsSync(dataDir) ? readdirSync(dataDir, { withFileTypes: true }) : [];
+  return entries.some((entry) => !entry.isFile() && /^node-\d+$/.test(entry.name));
 }
 
 /** Whether `dle up` has used the directory before. */

@@ -1,10 +1,10 @@
-/** Finds and stops the processes that use a data directory. They are known by their locks on it. */
+/** Finds the processes that use a data directory by their locks, and stops those of `dle up`. */
 import { spawnSync } from 'node:child_process';
-import { existsSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { constants } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { holderOf, isRunning } from '@dle/storage/internal';
+import { holderOf, isRunning, startTime } from '@dle/storage/internal';
 
 /** How long a process may take to stop before it is killed, in milliseconds. */
 const STOP_TIMEOUT_MS = 15_000;
@@ -17,8 +17,8 @@ export interface RunningProcess {
 }
 
 /**
- * Returns the running nodes that keep their data in `dataDir`, also those that were started with
- * `dle-server`.
+ * Returns the running nodes that keep their data in `dataDir`, also those of `dle-server` and of
+ * applications.
  */
 export async function runningNodes(dataDir: string): Promise<RunningProcess[]> {
   if (!existsSync(dataDir)) return [];
@@ -86,13 +86,40 @@ function signal(to: RunningProcess, name: NodeJS.Signals): void {
   }
 }
 
-/**
- * Lists the nodes in the file `cluster.pids`, for scripts. `dle up` itself finds them by the locks
- * on their data.
- */
-export function listProcesses(dataDir: string, nodes: readonly RunningProcess[]): void {
-  const file = join(dataDir, 'cluster.pids');
-  const lines = nodes.map(({ name, pid }) => `${JSON.stringify({ name, pid })}\n`);
-  if (lines.length > 0) writeFileSync(file, lines.join(''));
-  else rmSync(file, { force: true });
+/** A line of the file `cluster.pids`, which lists the nodes that `dle up` has started. */
+interface Listed {
+  readonly name: string;
+  readonly pid: number;
+  /** Tells the node from a later process with its pid. A line may lack it. */
+  readonly startTime?: string;
+}
+
+function listFile(dataDir: string): string {
+  return join(dataDir, 'cluster.pids');
+}
+
+function stillListed(dataDir: string): Listed[] {
+  if (!existsSync(listFile(dataDir))) return [];
+  // A line that is not complete is being written.
+  const lines = readFileSync(listFile(dataDir), 'utf8').match(/^\{.*\}$/gm) ?? [];
+  return lines
+    .map((line) => JSON.parse(line) as Listed)
+    .filter((one) => isRunning({ startTime: startTime(one.pid), ...one }));
+}
+
+/** Returns the running nodes that a `dle up` has started. It sends no signal to any other. */
+export async function ownNodes(dataDir: string): Promise<RunningProcess[]> {
+  const listed = stillListed(dataDir);
+  return (await runningNodes(dataDir)).filter(({ pid }) => listed.some((one) => one.pid === pid));
+}
+
+/** Adds a node that has just been started to the list, and drops those that have ended. */
+export function updateList(dataDir: string, started?: RunningProcess): void {
+  const nodes = stillListed(dataDir);
+  if (started !== undefined) {
+    nodes.push({ name: started.name, pid: started.pid, startTime: startTime(started.pid) });
+  }
+  const lines = nodes.map((node) => `${JSON.stringify(node)}\n`).sort();
+  if (lines.length > 0) writeFileSync(listFile(dataDir), lines.join(''));
+  else rmSync(listFile(dataDir), { force: true });
 }

@@ -79,7 +79,7 @@ export function isSameProcess(one: Holder, other: Holder): boolean {
 }
 
 /** Whether the holder is running. Its pid must be valid in this namespace. */
-export function isRunning({ pid, startTime: since }: Holder): boolean {
+export function isRunning({ pid, startTime: since }: Pick<Holder, 'pid' | 'startTime'>): boolean {
   try {
     process.kill(pid, 0);
   } catch (thrown) {
@@ -92,7 +92,7 @@ export function isRunning({ pid, startTime: since }: Holder): boolean {
  * Returns field 22 of /proc/<pid>/stat. Field 2, the name, is in parentheses and may contain
  * spaces. A process that has ended stays there as a zombie until its parent notices.
  */
-function startTime(pid: number): string {
+export function startTime(pid: number): string {
   const stat = readText(`/proc/${pid}/stat`);
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   return fields[0] === 'Z' ? 'ended' : (fields[19] ?? '');
