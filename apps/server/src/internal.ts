@@ -17,5 +17,6 @@ export {
   writeBackup,
 } from './cluster/backup/write-backup.js';
 export { type Holder, startHolder } from './node/holder.js';
+export type { RelayedAnswer, RelayedRequest } from './ports/http/directory-console.js';
 export { Tally } from './state/records/key-counts.js';
 export { firstConfiguration } from './state/records/membership.js';

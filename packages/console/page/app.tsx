@@ -31,8 +31,10 @@ export function App(): JSX.Element {
   const { answer: view, problem } = useAnswer<ClusterView>('cluster', REFRESH_MS);
   useEffect(() => view && learnConsoles(view), [view]);
   const name = view?.cluster?.slice(0, 8);
+  const isDirectory = view?.isDirectory === true;
+  const titles = isDirectory ? { ...SCREENS, cluster: 'Overview' } : SCREENS;
   useEffect(() => {
-    document.title = `${SCREENS[screen]} ${name ?? ''} - dle`;
+    document.title = `${titles[screen]} ${name ?? ''} - dle`;
   }, [screen, name]);
   const [warning, setWarning] = useState<string>();
   const loginChanged = (newWarning?: string): void => {
@@ -48,12 +50,14 @@ export function App(): JSX.Element {
         <b class="brand">dle</b>
         {view && (
           <span class={`name colour-${colourOf(view.cluster)}`}>
-            {name === undefined ? 'no cluster yet' : `cluster ${name}`}
+            {name === undefined
+              ? 'no cluster yet'
+              : `${isDirectory ? 'directory' : 'cluster'} ${name}`}
           </span>
         )}
-        {view && <span class="quiet">node {view.node}</span>}
+        {view && !isDirectory && <span class="quiet">node {view.node}</span>}
         <nav class="tabs" aria-label="Screens">
-          {Object.entries(SCREENS).map(([id, title]) => (
+          {Object.entries(titles).map(([id, title]) => (
             <a key={id} href={`#${id}`} aria-current={id === screen ? 'page' : undefined}>
               {title}
             </a>
@@ -77,7 +81,7 @@ export function App(): JSX.Element {
         {needsLogin(problem) ? (
           <Login reason={problem.message} done={() => loginChanged()} />
         ) : isSilent ? (
-          <Silence />
+          <Silence isDirectory={isDirectory} />
         ) : (
           <Trouble problem={problem} />
         )}
@@ -86,8 +90,8 @@ export function App(): JSX.Element {
           <IsTold.Provider value={problem !== undefined}>
             {screen === 'cluster' && problem === undefined && <Cluster view={view} />}
             {screen === 'keys' && <Keys place={place} />}
-            {screen === 'queues' && <Queues place={place} />}
-            {screen === 'locks' && <Locks place={place} />}
+            {screen === 'queues' && <Queues place={place} isDirectory={isDirectory} />}
+            {screen === 'locks' && <Locks place={place} isDirectory={isDirectory} />}
             {screen === 'latency' && <Latency place={place} cluster={view} />}
           </IsTold.Provider>
         )}

@@ -37,6 +37,14 @@ export function Cluster({ view }: { readonly view: ClusterView }): JSX.Element {
         <Advice key={line} line={line} />
       ))}
       {view.figures && <Figures figures={view.figures} cluster={view} />}
+      {!view.isDirectory && <Nodes view={view} />}
+    </>
+  );
+}
+
+function Nodes({ view }: { readonly view: ClusterView }): JSX.Element {
+  return (
+    <>
       <h2>Nodes</h2>
       <Table label="Nodes" headings={HEADINGS}>
         {view.members.map((member) => (
@@ -56,11 +64,14 @@ export function Cluster({ view }: { readonly view: ClusterView }): JSX.Element {
 /**
  * Shown while no node answers. It replaces the last status, which may wrongly say that all is well.
  */
-export function Silence(): JSX.Element {
+export function Silence({ isDirectory }: { readonly isDirectory: boolean }): JSX.Element {
+  const why = isDirectory
+    ? '"dle console" has ended, or the application that holds the directory is blocked.'
+    : 'The nodes are down, or this browser cannot reach them.';
   return (
     <div role="alert">
       <h1 class="bad">No node answers.</h1>
-      <p>The nodes are down, or this browser cannot reach them. The page retries by itself.</p>
+      <p>{why} The page retries by itself.</p>
     </div>
   );
 }

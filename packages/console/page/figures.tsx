@@ -10,12 +10,13 @@ interface FiguresProps {
 }
 
 /** The key figures at the top of the Cluster screen. */
-export function Figures({ figures, cluster: { members, isWritable } }: FiguresProps): JSX.Element {
+export function Figures({ figures, cluster }: FiguresProps): JSX.Element {
+  const { members, isWritable, isDirectory } = cluster;
   const { load, minutes, disk, keys, dataBytes, backupAgeMs } = figures;
   const connections = members.flatMap((member) => member.connections ?? []);
   const rate =
     load && (load.perSecond < 10 ? Number(load.perSecond.toFixed(1)) : Math.round(load.perSecond));
-  const missing = 'needs --http at the nodes, and the right --metrics';
+  const missing = `needs ${isDirectory ? '' : '--http at the nodes, and '}the right --metrics`;
   const failed = load?.failures ? `; ${countText(load.failures)} failed or timed out` : '';
   const whose = load?.p99 ? `of the slowest node${failed}` : 'no requests in this minute';
   return (

@@ -2,7 +2,7 @@ import type { LocksView } from '@dle/console/internal';
 import type { JSX } from 'preact';
 import { keyName, keyOfText } from './bytes';
 import { countText, durationText } from './format';
-import { linkTo, type Place } from './place';
+import { endpointsFlag, linkTo, type ScreenProps } from './place';
 import { Search } from './search';
 import { Table } from './table';
 import { Loading, Trouble } from './trouble';
@@ -12,7 +12,7 @@ const REFRESH_MS = 2_000;
 const HEADINGS = ['Lock', 'Holder', '#Held for', '#Waiting', '#Fencing token'];
 
 /** The Locks screen: lists the held locks with their holders and the number of waiting calls. */
-export function Locks({ place: { query } }: { readonly place: Place }): JSX.Element {
+export function Locks({ place: { query }, isDirectory }: ScreenProps): JSX.Element {
   const begins = query.get('begins') ?? '';
   const { answer, problem } = useAnswer<LocksView>(`locks?prefix=${keyOfText(begins)}`, REFRESH_MS);
   return (
@@ -29,7 +29,7 @@ export function Locks({ place: { query } }: { readonly place: Place }): JSX.Elem
       {answer?.locks.length === 0 && (
         <p class="empty">
           No lock {begins !== '' && 'with this prefix '}is held. Take one with{' '}
-          <code>dle lock NAME -- COMMAND</code>
+          <code>dle lock NAME{endpointsFlag(isDirectory)} -- COMMAND</code>
         </p>
       )}
       {answer !== undefined && answer.locks.length > 0 && (

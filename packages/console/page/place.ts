@@ -60,3 +60,14 @@ export function linkTo(screen: string, query: Query): string {
   );
   return `#${screen}?${new URLSearchParams(given)}`;
 }
+
+/** The properties of a screen that names commands. */
+export interface ScreenProps {
+  readonly place: Place;
+  readonly isDirectory: boolean;
+}
+
+/** Returns the flag with which a command reaches what the page shows. */
+export function endpointsFlag(isDirectory: boolean): string {
+  return isDirectory ? ' --endpoints DIRECTORY' : '';
+}

@@ -2,7 +2,7 @@ import type { JobState, QueuesView, QueueView } from '@dle/console/internal';
 import type { JSX } from 'preact';
 import { countText } from './format';
 import { Jobs, STATES } from './jobs';
-import { linkTo, type Place } from './place';
+import { endpointsFlag, linkTo, type ScreenProps } from './place';
 import { Table } from './table';
 import { Loading, Trouble } from './trouble';
 import { useAnswer } from './use-answer';
@@ -11,7 +11,7 @@ const REFRESH_MS = 2_000;
 const HEADINGS = ['Queue', '#Failed', '#Ready', '#Delayed', '#Running', '#Workers', 'State'];
 
 /** The Queues screen: lists the queues with their counts and workers, and the jobs of one queue. */
-export function Queues({ place: { query } }: { readonly place: Place }): JSX.Element {
+export function Queues({ place: { query }, isDirectory }: ScreenProps): JSX.Element {
   const { answer, problem } = useAnswer<QueuesView>('queues', REFRESH_MS);
   const name = query.get('name') ?? undefined;
   const queue = answer?.queues.find((one) => one.name === name);
@@ -23,7 +23,8 @@ export function Queues({ place: { query } }: { readonly place: Place }): JSX.Ele
       {!answer && !problem && <Loading />}
       {answer?.queues.length === 0 && (
         <p class="empty">
-          No queue has jobs or workers. Add a job with <code>dle queue add NAME JOB</code>
+          No queue has jobs or workers. Add a job with{' '}
+          <code>dle queue add NAME JOB{endpointsFlag(isDirectory)}</code>
         </p>
       )}
       {answer !== undefined && answer.queues.length > 0 && (

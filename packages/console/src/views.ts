@@ -66,6 +66,8 @@ export interface ClusterView {
   readonly cluster: string | undefined;
   /** Id of the node that answers. */
   readonly node: number;
+  /** Whether this is the directory of an application, as `dle console` shows it. */
+  readonly isDirectory?: boolean;
   readonly isWritable: boolean;
   /** The lines of `dle status`. The first one says whether clients can read and write. */
   readonly health: readonly string[];

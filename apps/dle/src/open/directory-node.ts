@@ -14,6 +14,9 @@ const STAND_BACK_MS = 100;
 /** The backoff after the node has failed to start, in milliseconds. */
 const BACKOFF_MS = [20, 2_000] as const;
 
+/** A holder that was killed may have the lock of the data a moment longer than its own. */
+export const LOCK_MS = 200;
+
 export function isNodeFolder(name: string): boolean {
   return /^node-\d+$/.test(name);
 }
@@ -24,6 +27,8 @@ export function isNodeFolder(name: string): boolean {
  */
 export class DirectoryNode implements Sockets, LocalNode {
   readonly isLocal = true;
+  /** Set by a process that only looks at the directory, so that an application can hold it. */
+  givesWay = false;
   readonly #directory: string;
   readonly #nodeFolder: string;
   readonly #shared: SharedDirectory;
@@ -127,7 +132,7 @@ export class DirectoryNode implements Sockets, LocalNode {
     try {
       this.#serve(
         await withServer((server) =>
-          server.startHolder({ ...options, hold, hasHeld: this.#hasHeld }),
+          server.startHolder({ ...options, hold, hasHeld: this.#hasHeld, givesWay: this.givesWay }),
         ),
       );
     } catch (thrown) {

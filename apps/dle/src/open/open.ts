@@ -4,7 +4,7 @@ import { checkOptions, type OptionNames, systemClock } from '@dle/common';
 import { KeepAlive } from '@dle/common/internal';
 import { DIRECTORY_ADDRESS } from '@dle/net/internal';
 import { waitForLock } from '@dle/storage/internal';
-import { DirectoryNode } from './directory-node.js';
+import { DirectoryNode, LOCK_MS } from './directory-node.js';
 import { parsePlace } from './place.js';
 
 /** Options of `open`: those of `connect`, without the endpoints. */
@@ -16,9 +16,6 @@ const OPTIONS: OptionNames<OpenOptions> = {
   tls: true,
   logger: true,
 };
-
-/** A holder that was killed may have the lock of the data a moment longer than its own. */
-const LOCK_MS = 200;
 
 /**
  * Returns a client of the database in a directory, or of the cluster `dle://host,host:port,…`. Any

@@ -212,3 +212,36 @@ it('the directory of a node with TLS and tokens needs a token, and no certificat
     await program.says('value');
   }
 });
+
+it('dle console shows a directory, and leaves it to the application', async () => {
+  const directory = newDirectory();
+  await using first = await open(directory);
+  await first.put('seen', 'yes');
+  await first.close();
+  const command = spawn(process.execPath, [DLE, 'console', directory], {
+    stdio: ['ignore', 'pipe', 'inherit'],
+  });
+  onTestFinished(() => void command.kill('SIGKILL'));
+  const [url] = /http:\S+/.exec(`${await once(command.stdout, 'data')}`)!;
+  const ask = (path: string, init?: RequestInit) => fetch(`${url}console/${path}`, init);
+  expect(await (await ask('download?key=7365656e')).text()).toBe('yes');
+
+  const db = await opened(directory);
+  expect(await (await ask('cluster')).json()).toMatchObject({
+    isDirectory: true,
+    health: ['Clients can read and write.'],
+  });
+  expect(holderOf(directory)).toBe(process.pid);
+  const write = { method: 'POST', body: JSON.stringify({ key: '6b', value: 'v', revision: 0 }) };
+  const foreign = { ...write, headers: { origin: 'http://other.test' } };
+  expect([(await ask('write', foreign)).status, (await ask('write', write)).status]).toEqual([
+    403, 200,
+  ]);
+  expect(`${await db.get('k')}`).toBe('v');
+  const { token } = await db.access.createToken({ role: 'admin' });
+  expect((await ask('keys?tree')).status).toBe(401);
+  const cookie = (await ask('login', { method: 'POST', body: token })).headers.getSetCookie()[0]!;
+  expect((await ask('keys?tree', { headers: { cookie } })).status).toBe(200);
+  command.kill('SIGINT');
+  expect(await once(command, 'exit')).toEqual([0, null]);
+});

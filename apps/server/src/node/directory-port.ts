@@ -21,6 +21,13 @@ interface Served {
 /** The way into a node for the clients that `open` its directory. */
 export class DirectoryPort implements Sockets {
   readonly isLocal = true;
+  readonly here: Sockets = {
+    isLocal: true,
+    connect: () => this.connectHere() ?? this.connect(),
+    listen: (address, arrivals) => this.listen(address, arrivals),
+  };
+  /** If this is set, it is called in place of serving another thread or process. */
+  onOther: (() => void) | undefined;
   readonly #shared: SharedDirectory;
   readonly #hold: Hold;
   /** The connections of other threads and processes. */
@@ -79,6 +86,11 @@ export class DirectoryPort implements Sockets {
     if (arrivals === undefined) return;
     this.#node = node;
     this.#hold.acceptWith((socket) => {
+      if (this.onOther !== undefined) {
+        socket.destroy();
+        this.onOther();
+        return;
+      }
       this.#others.add(socket);
       socket.once('close', () => this.#closed(socket));
       arrivals.arrived(withDirectIo(socket));

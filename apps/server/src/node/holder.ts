@@ -37,6 +37,8 @@ interface HolderOptions {
   readonly logger: Logger | undefined;
   /** Whether this client has held the directory before, and may retry writes from then. */
   readonly hasHeld: boolean;
+  /** Whether the holder leaves as soon as another process opens the directory. */
+  readonly givesWay?: boolean;
 }
 
 /**
@@ -56,8 +58,10 @@ export async function startHolder(options: HolderOptions): Promise<Holder> {
   );
   await untilLeading(node, dirname(nodeFolder));
   if (!options.hasHeld) node.internals.consensus?.coordinator.endSessionsOf(HOLDER_MARK);
+  const holder = new Holder(node, port, hold);
+  if (options.givesWay) port.onOther = () => void holder.leave();
   port.open(node.internals);
-  return new Holder(node, port, hold);
+  return holder;
 }
 
 async function untilLeading(node: DleNode, directory: string): Promise<void> {

@@ -30,6 +30,7 @@ import { BUSY_HEARTBEAT_LANE, SNAPSHOT_LANE } from '../cluster/peers/peer.js';
 import type { Availability } from '../cluster/raft/availability.js';
 import { REPAIR_PERMIT } from '../cluster/repair/repair-permits.js';
 import type { ClientApi } from '../ports/api/client-api.js';
+import { CONSOLE, type DirectoryConsole } from '../ports/http/directory-console.js';
 import type { Access } from '../state/access/access.js';
 import { replacement } from '../state/records/membership.js';
 import { MemberNotices } from './member-notices.js';
@@ -43,6 +44,8 @@ export interface NodeAcceptorComponents {
   readonly api: ClientApi;
   readonly credentials: Pick<Credentials, 'checkPeer'>;
   readonly access: Access;
+  /** Undefined unless clients can come through the directory of the node. */
+  readonly console: () => DirectoryConsole | undefined;
   readonly availability: Pick<Availability, 'notifyIfUnfit'>;
   /**
    * Called when another node has reached this node at `address`, and asks for its identity.
@@ -108,6 +111,10 @@ export class NodeAcceptor implements Acceptor {
       if (rpc.hello.level !== undefined) this.#notices.add(rpc);
       return {
         request: (control, raw, rpc) => {
+          // Only a connection through the directory has no port.
+          const relayed = control.op === CONSOLE && rpc.remote.endsWith(':0');
+          const answer = relayed ? this.#components.console()?.answer(control, raw) : undefined;
+          if (answer !== undefined) return answer;
           availability.notifyIfUnfit(rpc);
           return api.handle(control, raw, rpc, caller);
         },

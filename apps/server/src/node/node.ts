@@ -18,6 +18,7 @@ import { transferBeforeStop } from '../cluster/raft/leadership-transfer.js';
 import type { Consensus } from '../cluster/raft/raft-runner.js';
 import { ErrorMapper } from '../cluster/repair/error-mapper.js';
 import { ClientApi, type ClientApiComponents } from '../ports/api/client-api.js';
+import { DirectoryConsole } from '../ports/http/directory-console.js';
 import type { MonitoredNode } from '../ports/http/monitoring.js';
 import { CallRouter } from '../ports/redis-calls/call-router.js';
 import { CommandRunner } from '../ports/redis-calls/command-runner.js';
@@ -74,6 +75,7 @@ export class DleNode {
   readonly #openRedisPort: () => Promise<RedisService | undefined>;
   readonly #monitored: Pick<MonitoredNode, 'usage' | 'commands' | 'slowCalls' | 'availability'>;
   #redis: RedisService | undefined;
+  #console: DirectoryConsole | undefined;
   readonly #startedAt: number;
   /**
    * Aborts while the node stops, once it has transferred the leadership or has given up on that.
@@ -227,6 +229,7 @@ export class DleNode {
       credentials,
       access,
       availability,
+      console: () => this.#console,
       asked,
     });
     const { host, port } = options;
@@ -257,7 +260,7 @@ export class DleNode {
       closeServer: async () => {
         // Joining uses the log, so it must end before the log is closed.
         await this.#joining;
-        await Promise.all([server.close(), this.#redis?.close()]);
+        await Promise.all([server.close(), this.#redis?.close(), this.#console?.close()]);
       },
       endSnapshotsAndRepairs: () => state.parts.member?.close(),
       closeData: async () => {
@@ -345,7 +348,18 @@ export class DleNode {
     const { port } = await this.#server.listen();
     const { host, advertise } = this.#options;
     if (advertise === undefined) this.#state.setAddress(formatAddress({ host, port }));
+    const monitored = {
+      node: this.#state,
+      status: () => this.status(),
+      ...this.#monitored,
+      certificateExpiresAt: () => this.#services.credentials.expiresAt,
+      options: this.#options,
+    };
     const { directoryPort, sockets } = this.#components;
+    if (directoryPort !== undefined) {
+      const parts = { ...this.#components, ...this.#services, sockets: directoryPort.here };
+      this.#console = new DirectoryConsole(parts, monitored);
+    }
     if (directoryPort !== undefined && directoryPort !== sockets) {
       await this.#server.listenOn(directoryPort, 'directory');
       directoryPort.open(this.#state);
@@ -353,13 +367,7 @@ export class DleNode {
     this.#redis = await this.#openRedisPort();
     const { id, instance, address } = this.#state.self;
     this.#components.logger.info({ id, instance, address }, `listening on ${address}`);
-    this.#services.monitoring?.serve({
-      node: this.#state,
-      status: () => this.status(),
-      ...this.#monitored,
-      certificateExpiresAt: () => this.#services.credentials.expiresAt,
-      options: this.#options,
-    });
+    this.#services.monitoring?.serve(monitored);
     const joined = this.#joinCluster({ host, port });
     this.#joining = joined.catch(() => undefined);
     joined.catch((thrown: unknown) => {

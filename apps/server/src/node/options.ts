@@ -27,6 +27,8 @@ import type { Consensus, CoreTuning } from '../cluster/raft/raft-runner.js';
 
 /** What a node calls of a `DirectoryPort`. That class would make this file need the types of Node. */
 interface HeldPort extends Sockets {
+  /** For the clients that the node itself opens. */
+  readonly here: Sockets;
   open(node: { readonly consensus: Consensus | undefined }): void;
   release(): Promise<void>;
 }

@@ -25,6 +25,7 @@ import { describeFailure } from './failure.js';
 /** Replaces the commands of the package `dle`, which this package does not contain. */
 const MISSING_COMMANDS: readonly FurtherCommand[] = [
   'up',
+  'console',
   'backup',
   'restore',
   'import-redis',

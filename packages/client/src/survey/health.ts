@@ -1,4 +1,5 @@
 import { timeOfDay } from '@dle/common/internal';
+import { DIRECTORY_ADDRESS } from '@dle/net/internal';
 import type { MemberStatus, NodeStatus } from '@dle/protocol';
 import { spareVoters } from '@dle/protocol/internal';
 import { describeInstability, isUnstable } from './instability.js';
@@ -121,12 +122,15 @@ function withoutContact({ findings }: Survey, view: NodeStatus): string | undefi
 
 /** Whether the members know this node by another address than its present one. */
 function hasMoved({ node, address }: NodeStatus, { members }: NodeStatus): boolean {
-  return members.some((member) => member.id === node && member.address !== address);
+  const known = members.find(({ id }) => id === node)?.address ?? address;
+  // Clients find a directory through its socket, whatever address its node has had.
+  return known !== address && ![known, address].includes(DIRECTORY_ADDRESS);
 }
 
 /** Says how many more voters can fail. */
 function describeSpares(survey: Survey, view: NodeStatus): string {
-  const { members, reason } = view;
+  const { members, reason, address } = view;
+  if (address === DIRECTORY_ADDRESS) return '';
   const voters = members.filter(({ kind }) => kind !== 'learner' && kind !== 'joining');
   if (voters.length === 1) return 'There is one node: if it fails, there is no other.';
   const spares = spareVoters(members, countsIn(survey, view));

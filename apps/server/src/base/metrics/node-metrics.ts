@@ -69,8 +69,9 @@ export class NodeMetrics {
     });
   }
 
-  /** Starts to measure the delay of timers. */
+  /** Starts to measure the delay of timers. Idempotent. */
   begin(): void {
+    this.#cancelTimer?.();
     const beganAt = this.#clock.now();
     this.#cancelTimer = this.#clock.setTimer(() => {
       this.latency.tick();

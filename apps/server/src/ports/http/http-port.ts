@@ -167,15 +167,16 @@ function affordable(answer: HttpAnswer, memory: MemoryAccount): HttpAnswer {
   return { status: 503, type: TEXT, body, headers: { 'retry-after': '2' } };
 }
 
+export function bodyTooLarge(maxBytes: number): DleError {
+  return new DleError('DLE_INVALID_ARGUMENT', `the request has more than ${maxBytes} bytes`);
+}
+
 async function bodyOf(
   request: IncomingMessage,
   maxBytes: number,
   reserve: HttpRequest['reserve'],
 ): Promise<Uint8Array> {
-  const refusal = new DleError(
-    'DLE_INVALID_ARGUMENT',
-    `the request has more than ${maxBytes} bytes`,
-  );
+  const refusal = bodyTooLarge(maxBytes);
   if (Number(request.headers['content-length']) > maxBytes) throw refusal;
   const chunks: Uint8Array[] = [];
   let bytes = 0;

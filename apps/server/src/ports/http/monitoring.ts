@@ -24,7 +24,7 @@ import {
 } from './http-port.js';
 
 /** Interval at which changes in the cluster are noticed, in milliseconds. */
-const CHECK_INTERVAL_MS = 1_000;
+export const CHECK_INTERVAL_MS = 1_000;
 
 const PATHS = ['/livez', '/readyz', '/servez', '/writez', '/metrics', '/status'];
 
@@ -85,14 +85,8 @@ export class Monitoring {
   serve(node: MonitoredNode): void {
     this.#node = node;
     this.#console = new Console(this.#components, {
-      status: node.status,
-      options: node.options,
-      commands: node.commands,
-      slowCalls: node.slowCalls,
+      ...consoleNodeOf(node, this.#components.metrics),
       http: this.address,
-      replica: () => node.node.openReplica,
-      catchUp: () => node.availability.catchUp(),
-      latency: () => this.#components.metrics.latency.view(),
       others: () => this.#peers().map(({ member, report }) => ({ ...member, http: report?.http })),
     });
     this.#components.metrics.begin();
@@ -236,6 +230,22 @@ export class Monitoring {
     const { node, status } = this.#node!;
     return status().members.flatMap(({ id }) => node.running?.transport.peer(id) ?? []);
   }
+}
+
+/** Returns the parts of a console that do not depend on how browsers reach it. */
+export function consoleNodeOf(
+  node: MonitoredNode,
+  metrics: NodeMetrics,
+): Omit<ConsoleNode, 'http' | 'others'> {
+  return {
+    status: node.status,
+    options: node.options,
+    commands: node.commands,
+    slowCalls: node.slowCalls,
+    replica: () => node.node.openReplica,
+    catchUp: () => node.availability.catchUp(),
+    latency: () => metrics.latency.view(),
+  };
 }
 
 /**

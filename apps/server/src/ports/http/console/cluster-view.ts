@@ -47,8 +47,7 @@ export async function viewCluster(
   own: NodeStatus,
   readsMetrics: boolean,
 ): Promise<ClusterHealth> {
-  const addresses = [own.address, ...own.members.map(({ address }) => address)];
-  const survey = await surveyCluster(client, [...new Set(addresses)], SURVEY_MS);
+  const survey = await surveyCluster(client, addressesIn(own), SURVEY_MS);
   const { findings, leader } = survey;
   const leading = findings.find(({ node, status }) => node === leader && status)?.status;
   const usages = await Promise.all(
@@ -69,6 +68,12 @@ export async function viewCluster(
       ...(finding.status && viewResources(finding.status, usages[at], versions)),
     })),
   };
+}
+
+/** Returns where to reach a node and the other members. Its own entry may be out of date. */
+export function addressesIn({ node, address, members }: NodeStatus): string[] {
+  const others = members.filter(({ id }) => id !== node);
+  return [...new Set([address, ...others.map((member) => member.address)])];
 }
 
 /**

@@ -3,13 +3,14 @@ import { type Clock, DleError, isDleError, MAX_VALUE_BYTES, toText } from '@dle/
 import { timeOfDay } from '@dle/common/internal';
 import { findAsset } from '@dle/console';
 import type { ClusterView, LatencyView, ProblemView, SlowCallsView } from '@dle/console/internal';
+import { DIRECTORY_ADDRESS } from '@dle/net/internal';
 import type { NodeStatus } from '@dle/protocol';
 import type { Backend, SlowLog } from '@dle/redis';
 import type { CredentialOptions } from '../../../base/security/credentials.js';
 import type { Permissions } from '../../../state/access/permissions.js';
 import { farEndOf, isPrivate, NEEDS_TLS } from '../channel.js';
 import { type HttpAnswer, type HttpRequest, TEXT } from '../http-port.js';
-import { type ClusterHealth, viewCluster } from './cluster-view.js';
+import { addressesIn, type ClusterHealth, viewCluster } from './cluster-view.js';
 import { listMembers } from './collection-view.js';
 import { ConcurrencyLimit } from './concurrency-limit.js';
 import { fileAnswer, SAFE } from './files.js';
@@ -95,12 +96,10 @@ export class Console {
     const { status, http, others, options } = node;
     this.#clock = components.clock;
     this.#node = node;
-    const own = { address: status().address, http };
+    const { address } = status();
+    const own = { address: address === DIRECTORY_ADDRESS ? http : address, http };
     this.#origins = new ConsoleOrigins({ own, others, names: options.httpNames });
-    const endpoints = (): string[] => {
-      const { address, members } = status();
-      return [...new Set([address, ...members.map((member) => member.address)])];
-    };
+    const endpoints = (): string[] => addressesIn(status());
     this.#logins = new ConsoleLogins(components, { ...node, endpoints });
   }
 
@@ -295,7 +294,8 @@ export class Console {
     const { cluster, node } = own;
     const found = await this.#survey(visitor, own);
     const consoles = this.#origins.others(request);
-    const view = { cluster, node, ...found, changes: this.#changes.all, consoles };
+    const isDirectory = own.address === DIRECTORY_ADDRESS;
+    const view = { cluster, node, isDirectory, ...found, changes: this.#changes.all, consoles };
     if (visitor.login === undefined) return view;
     // The scripts of the page get the ticket only if they need it, to fail over to another console.
     return { ...view, login: { ticket: consoles.length > 0 ? ticket : undefined } };
