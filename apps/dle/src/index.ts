@@ -15,12 +15,14 @@ export {
   type MachineCopy,
   msgpack,
   NoRetryError,
+  type OperationIn,
   type Queue,
   RetryAfterError,
   type Session,
   type Space,
   type StateMachine,
   sqliteMachine,
+  type TestIn,
   utf8,
   verifyMachine,
   type Worker,
@@ -28,5 +30,6 @@ export {
 export { DELETE_KEY, DleError, type DleErrorCode, isDleError } from '@dle/common';
 export type { NodeOptions } from '@dle/server';
 export { LogStore, type LogStoreOptions, nativeStatus } from '@dle/storage';
+export { type BackupFile, type BackupFileOptions, backup } from './backup/backup.js';
 export { createNode, DleNode } from './node.js';
 export { type OpenOptions, open } from './open/open.js';

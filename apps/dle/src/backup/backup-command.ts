@@ -1,24 +1,21 @@
 import { mkdir, stat } from 'node:fs/promises';
-import { basename, dirname, join, resolve } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { showProgress, UsageError } from '@dle/cli-kit';
 import {
   complain,
   failureLine,
   GZIP_ENDING,
-  isFile,
-  linkedPath,
   switchOption,
   textOption,
 } from '@dle/cli-kit/internal';
-import type { Client } from '@dle/client';
 import {
   type ClusterArguments,
   type FurtherCommand,
   interruptible,
   withClient,
 } from '@dle/client/internal/cli';
-import { DleError } from '@dle/common';
+import type { DleError } from '@dle/common';
 import type { BackupProgress } from '@dle/server/internal';
 import {
   type Keep,
@@ -37,8 +34,6 @@ interface BackupFlags extends ClusterArguments {
   readonly quiet: boolean;
 }
 
-/** Time limit for each part of a backup, in milliseconds. */
-const DEFAULT_TIMEOUT_MS = 60_000;
 const UNITS: Readonly<Record<string, number>> = { m: 60_000, h: 3_600_000, d: 86_400_000 };
 const DEFAULT_KEEP = parseKeep('7');
 /** Backoff after a failed backup, in milliseconds. */
@@ -82,28 +77,13 @@ export const backupCommand: FurtherCommand = {
       if (keep !== undefined) {
         complain('dle', `--keep has no effect: ${flags.file} is not an existing directory`);
       }
-      return once(flags, await fileOf(flags.file), stop);
+      // A backup is never compressed, because every release must be able to restore it.
+      if (GZIP_ENDING.test(flags.file))
+        complain('dle', `${flags.file} is not compressed, despite its name`);
+      return once(flags, flags.file, stop);
     });
   },
 };
-
-/**
- * Resolves symbolic links, and refuses anything but a regular file. A backup gets its name by a
- * rename when it is complete, which does not work with a pipe.
- */
-async function fileOf(path: string): Promise<string> {
-  const found = await stat(path).catch((error: NodeJS.ErrnoException) => {
-    if (error.code === 'ELOOP') throw error;
-  });
-  if (!isFile(path) || found?.isFile() === false) {
-    const message = `a backup needs a regular file, and ${path} is none: write a file, and pass it on`;
-    throw new DleError('DLE_INVALID_ARGUMENT', message);
-  }
-  // A backup is never compressed, because every release must be able to restore it.
-  if (GZIP_ENDING.test(path)) complain('dle', `${path} is not compressed, despite its name`);
-  const linked = await linkedPath(path);
-  return linked === resolve(path) ? path : linked;
-}
 
 /** Makes one backup. With `keep`, it then deletes the old ones beside it. */
 async function once(
@@ -112,34 +92,21 @@ async function once(
   signal: AbortSignal,
   keep?: Keep,
 ): Promise<void> {
-  const timeout = flags.timeout ?? DEFAULT_TIMEOUT_MS;
-  await withClient({ ...flags, timeout }, (client) => make(client, flags, path, signal, keep));
-}
-
-async function make(
-  client: Client,
-  { verify, quiet }: BackupFlags,
-  path: string,
-  signal: AbortSignal,
-  keep: Keep | undefined,
-): Promise<void> {
-  // The server is imported only here, because it is large, and the other commands start faster
-  // without it.
-  const { writeBackup } = await import('@dle/server/internal');
+  const { verify, quiet, timeout: timeoutMs } = flags;
+  const { backUp } = await import('./back-up.js');
   let done: BackupProgress = { records: 0, bytes: 0, totalBytes: 0 };
-  const hide = quiet ? () => {} : showProgress(() => done);
-  const noted = (progress: BackupProgress): void => {
+  const onProgress = (progress: BackupProgress): void => {
     done = progress;
   };
-  const written = await writeBackup(client, path, noted, signal, verify).finally(hide);
+  const onUnnoted = ({ message }: DleError): void =>
+    complain('dle', `the metrics do not show this backup: ${message}`);
+  const written = await withClient(flags, (client) => {
+    const hide = quiet ? () => {} : showProgress(() => done);
+    return backUp(client, path, { verify, timeoutMs, signal, onProgress, onUnnoted }).finally(hide);
+  });
   const what = `${path}: ${written.records} records, as of index ${written.index}`;
   if (keep !== undefined) await tidy(dirname(path), basename(path), keep);
   process.stdout.write(verify ? `${what}; verified\n` : `${what}\n`);
-  if (!verify) return;
-  // The backup is valid even if the metrics do not show it.
-  await client.noteBackup(Date.now()).catch((thrown: unknown) => {
-    complain('dle', `the metrics do not show this backup: ${DleError.from(thrown).message}`);
-  });
 }
 
 /**

@@ -8,7 +8,7 @@ import { dirname, join } from 'node:path';
 import { freePorts } from '@dle/server/test-support';
 import { Certificates } from '@dle/server/testing';
 import { expect, it, onTestFinished } from 'vitest';
-import { connect, createNode, LogStore, open, utf8 } from '../../dist/index.js';
+import { backup, connect, createNode, LogStore, open, utf8 } from '../../dist/index.js';
 import { shell } from '../support/shell.js';
 import { holderOf, newDirectory, opened, Program } from './support.js';
 
@@ -244,4 +244,21 @@ it('dle console shows a directory, and leaves it to the application', async () =
   expect((await ask('keys?tree', { headers: { cookie } })).status).toBe(200);
   command.kill('SIGINT');
   expect(await once(command, 'exit')).toEqual([0, null]);
+});
+
+it('a program writes a backup that dle restore takes', async () => {
+  const directory = newDirectory();
+  const folder = dirname(directory);
+  const db = await opened(directory);
+  const { revision } = await db.put('kept', 'yes');
+  const written = await backup(db, join(folder, 'nightly.backup'), { verify: true });
+  expect(written.revision).toBeGreaterThanOrEqual(revision);
+  expect((await db.status()).backupVerifiedAt).toBeDefined();
+  await expect(backup(db, folder)).rejects.toThrow('is a directory');
+  expect((await shell(folder, 'dle restore nightly.backup --data-dir restored')).code).toBe(0);
+  const restored = await opened(join(folder, 'restored'));
+  expect(`${await restored.get('kept')}`).toBe('yes');
+  expect((await shell(folder, 'dle status --endpoints ./restored')).out).not.toContain(
+    'dle member',
+  );
 });

@@ -1,6 +1,6 @@
 import { stat } from 'node:fs/promises';
 import { join, sep } from 'node:path';
-import type { Client, ReadPart } from '@dle/client';
+import type { CallOptions, Client, ReadPart } from '@dle/client';
 import { DleError, equalBytes, isDleError } from '@dle/common';
 import { timeOfDay } from '@dle/common/internal';
 import { type CountedChunk, RecordView } from '@dle/storage/internal';
@@ -48,6 +48,7 @@ export async function writeBackup(
   progress: (progress: BackupProgress) => void = () => {},
   signal?: AbortSignal,
   verifies: boolean = false,
+  timeoutMs?: number,
 ): Promise<WrittenBackup> {
   await refuseDirectory(path);
   const workDirectory = await WorkDirectory.open(`${path}.partial`);
@@ -55,7 +56,7 @@ export async function writeBackup(
   try {
     const file = join(workDirectory.directory, 'data');
     await workDirectory.empty('data.verifying');
-    const written = await writeWithRetries(client, file, progress, signal);
+    const written = await writeWithRetries(client, file, progress, { signal, timeoutMs });
     if (verifies) await verifyBackup(file, undefined, signal);
     await renameDurably(file, path);
     isComplete = true;
@@ -77,7 +78,7 @@ async function writeWithRetries(
   client: Client,
   path: string,
   progress: (progress: BackupProgress) => void,
-  signal: AbortSignal | undefined,
+  limits: CallOptions,
 ): Promise<WrittenBackup> {
   let before = await findUnfinished(path, client);
   for (let attempt = 1; ; attempt++) {
@@ -88,7 +89,7 @@ async function writeWithRetries(
       progress(done);
     };
     try {
-      return await write(client, path, before, report, signal);
+      return await write(client, path, before, report, limits);
     } catch (thrown) {
       const isNodeLost = isDleError(thrown, 'DLE_CURSOR_LOST', 'DLE_TIMEOUT', 'DLE_UNAVAILABLE');
       if (!isNodeLost || !hasBegun || attempt > MAX_RETRIES) throw thrown;
@@ -102,10 +103,10 @@ async function write(
   path: string,
   before: Unfinished | undefined,
   progress: (progress: BackupProgress) => void,
-  signal: AbortSignal | undefined,
+  limits: CallOptions,
 ): Promise<WrittenBackup> {
   const { from, endpoint } = before ?? {};
-  const parts = client.backup({ from, endpoint, ...(signal && { signal }) });
+  const parts = client.backup({ from, endpoint, ...limits });
   let writer = before?.writer;
   let { records = 0, bytes = 0 } = before ?? {};
   let last: ReadPart | undefined;
