@@ -37,7 +37,8 @@ const LOADERS = [
  */
 const GROUPS = Object.entries({
   // With the helper that stands for `using`.
-  common: /\/packages\/common\/dist\/|\/node_modules\/msgpackr\/|@oxc-project/,
+  common:
+    /\/packages\/common\/dist\/|\/node_modules\/msgpackr\/|@oxc-project|\/modules\/open\/names-nodes\.js/,
   client: /\/packages\/(?:net|protocol|client)\/dist\/(?!cli\/)|\/modules\/open\/place\.js/,
   // What loads the server at its first use.
   node: /\/modules\/(?:node|with-server)\.js/,

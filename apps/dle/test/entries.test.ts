@@ -15,7 +15,7 @@ it('all entries of the package export the same classes', () => {
   expect(Object.keys(dle)).toEqual(
     expect.arrayContaining(['Client', 'createNode', 'DleError', 'LogStore']),
   );
-  const { open: _, ...repeated } = dle;
+  const { open: _open, backup: _backup, ...repeated } = dle;
   for (const [name, value] of Object.entries(repeated)) expect(value, name).toBe(all[name]);
   for (const entry of [storage, server, client, raft]) expect(entry.DleError).toBe(dle.DleError);
 });

@@ -16,7 +16,6 @@ export { describeStored, LOAD_FLAGS, type LoadFlags, readOptionsOf } from './loa
 export { describeProgress } from './load-progress.js';
 export { operand, switchOption, textOption } from './options.js';
 export { isFile, print } from './output.js';
-export { linkedPath } from './output-file.js';
 export { bytesToJson, jsonlWriter } from './records/json.js';
 export { tsvWriter } from './records/tsv.js';
 export { wordsBehind } from './words.js';

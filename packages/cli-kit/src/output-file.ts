@@ -1,9 +1,9 @@
 import { constants } from 'node:fs';
-import { type FileHandle, open, readlink, realpath, rename, stat, unlink } from 'node:fs/promises';
+import { type FileHandle, open, realpath, rename, stat, unlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { basename, dirname, join, resolve } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { DleError, systemRandom } from '@dle/common';
-import { randomId } from '@dle/common/internal';
+import { linkedPath, randomId } from '@dle/common/internal';
 
 /** Only its owner can read an output, like the data that it is a copy of. */
 const PRIVATE_FILE = 0o600;
@@ -41,15 +41,6 @@ export async function openFile(path: string): Promise<Target> {
     await target.close();
     throw error;
   }
-}
-
-/** Resolves links, even if the target does not exist yet. They must not form a loop. */
-export async function linkedPath(path: string): Promise<string> {
-  const link = await readlink(path).catch(() => undefined);
-  // A link that begins with `..` starts from the real directory.
-  return link === undefined
-    ? resolve(path)
-    : linkedPath(resolve(await realpath(dirname(path)), link));
 }
 
 interface Temporary {

@@ -1,8 +1,6 @@
+import { STANDARD_OUTPUT } from '@dle/common/internal';
 import { withGzip } from './gzip.js';
 import { openFile, type Target } from './output-file.js';
-
-/** Paths that stand for standard output. It may not be possible to open it again as a file. */
-const STANDARD_OUTPUT: ReadonlySet<string> = new Set(['-', '/dev/stdout']);
 
 /** The number of bytes that are collected for one write. */
 const BATCH_BYTES = 256 * 1024;

@@ -38,6 +38,7 @@ export {
   takeLarge,
 } from './large-buffers.js';
 export { isLatin1Of, latin1, latin1Between } from './latin1.js';
+export { linkedPath, STANDARD_OUTPUT } from './linked-path.js';
 export { Listeners } from './listeners.js';
 export { BASE_BYTES, MemoryScale, memoryBytes, memoryScale } from './memory.js';
 export { startMicrotask } from './microtask.js';

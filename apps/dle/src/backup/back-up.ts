@@ -1,9 +1,9 @@
 /** What `dle backup` and `backup` share. It is loaded on demand, because the server is large. */
 import { stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import { isFile, linkedPath } from '@dle/cli-kit/internal';
 import type { CallOptions, Client } from '@dle/client';
 import { DleError } from '@dle/common';
+import { linkedPath, STANDARD_OUTPUT } from '@dle/common/internal';
 import { type BackupProgress, type WrittenBackup, writeBackup } from '@dle/server/internal';
 
 const DEFAULT_TIMEOUT_MS = 60_000;
@@ -43,7 +43,7 @@ async function fileOf(path: string): Promise<string> {
   });
   // `writeBackup` has a better message for a directory.
   if (found?.isDirectory()) return path;
-  if (!isFile(path) || found?.isFile() === false) {
+  if (STANDARD_OUTPUT.has(path) || found?.isFile() === false) {
     const message = `a backup needs a regular file, and ${path} is none: write a file, and pass it on`;
     throw new DleError('DLE_INVALID_ARGUMENT', message);
   }

@@ -5,8 +5,9 @@ import { dirname } from 'node:path';
 import { addAbortSignal, type Writable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Target, withGzip } from '@dle/cli-kit';
-import { GZIP_ENDING, isFile, linkedPath } from '@dle/cli-kit/internal';
+import { GZIP_ENDING, isFile } from '@dle/cli-kit/internal';
 import { DleError } from '@dle/common';
+import { linkedPath } from '@dle/common/internal';
 import { TemporaryFile } from './spool.js';
 
 const READER_POLL_MS = 50;

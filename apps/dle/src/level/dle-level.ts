@@ -3,7 +3,7 @@ import { DleError } from '@dle/common';
 import { bytesOf } from '@dle/common/internal';
 import type { BatchOperation, BytesLike, Snapshot } from '@dle/storage';
 import * as level from 'abstract-level';
-import { namesNodes } from '../open/place.js';
+import { namesNodes } from '../open/names-nodes.js';
 import type { Backend, CallOptions, Opening } from './backend.js';
 import { ClusterBackend } from './cluster-backend.js';
 import { levelError, rethrow } from './errors.js';

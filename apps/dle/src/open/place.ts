@@ -1,9 +1,9 @@
-import { isIP } from 'node:net';
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { inspect } from 'node:util';
 import { DleError } from '@dle/common';
 import { isAddress } from '@dle/net/internal';
+import { namesNodes } from './names-nodes.js';
 
 /** What `open` is given: the nodes of a cluster, or the absolute path of a directory. */
 export type Place = { readonly endpoints: readonly string[] } | { readonly directory: string };
@@ -26,17 +26,11 @@ export function parsePlace(given: string | URL): Place {
   if (scheme === 'file') return { directory: pathOf(bare) };
   // The rest of such a URL may be a password.
   if (scheme !== undefined) throw invalid(`dle cannot open ${scheme}://`);
-  if (namesNodes(bare)) throw invalid(`'${bare}' looks like the address of a node`);
+  if (namesNodes(bare) || bare.split(',').some((part) => isAddress(part.trim()))) {
+    throw invalid(`'${bare}' looks like the address of a node`);
+  }
   if (bare === ':memory:') throw invalid('dle has no database in memory');
   return { directory: resolve(text) };
-}
-
-/** Whether `text` names nodes, with or without `dle://`. Any name behind `./` is a directory. */
-export function namesNodes(text: string): boolean {
-  if (/^dle(:|\/\/)/i.test(text) || text.split(',').some((part) => isAddress(part.trim())))
-    return true;
-  const first = text.replace(/^:?\/\//, '').split(/[/\\]/)[0]!;
-  return /[,;]|^localhost$/i.test(first) || isIP(first.replace(/^\[|\]$/g, '')) !== 0;
 }
 
 function pathOf(url: string): string {
