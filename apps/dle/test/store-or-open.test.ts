@@ -191,27 +191,10 @@ const ROWS: Record<string, () => Promise<void>> = {
     expect([await store.count(range), await db.count(range)]).toEqual([0, 10_001]);
     expect(await db.deleteRange(range, { inParts: true })).toMatchObject({ deleted: 10_001 });
   },
-  'a buffer that you have passed to `put`': async () => {
-    const value = Buffer.from('old');
-    const puts = [store, db].map((one) => outcome(() => one.put('a', value)));
-    value.write('new');
-    await Promise.all(puts);
-    expect(`${store.getSync('a')}`).toBe('old');
-    expect(`${await db.get('a')}`).not.toBe('old');
-  },
   'keys that begin with the bytes `ff 64 6c 65`': async () => {
     const key = Buffer.from('ff646c6500', 'hex');
     expect(await outcome(() => store.put(key, ''))).toBe('ok');
     expect(await outcome(() => db.put(key, ''))).toBe(INVALID);
-  },
-  'writes in progress at `close()`': async () => {
-    const closeBeside = async (write: () => unknown, close: () => Promise<void>) =>
-      (await Promise.all([outcome(write), close()]))[0];
-    const [ofStore, ofDb] = [() => store.update('a', () => '2'), () => db.update('a', () => '2')];
-    expect(await closeBeside(ofStore, () => store.close())).toBe('ok');
-    expect(await closeBeside(ofDb, () => db.close({ timeoutMs: 60_000 }))).toBe('ok');
-    db = await open(join(folder, 'db'));
-    expect(await closeBeside(ofDb, () => db.close())).toMatch(/^DLE_(CLOSED|OUTCOME_UNKNOWN)$/);
   },
 };
 

@@ -179,7 +179,8 @@ export class Client implements AsyncDisposable {
     const batcher = new Batcher(clock);
     const transactions = new Transactions(components, batcher);
     const beforeWrite = (): void => this.#plainWrites.flush();
-    const gate = new WriteGate({ clock, lateError: components.pool.lateError, beforeWrite });
+    const { line, pool } = components;
+    const gate = new WriteGate({ clock, line, lateError: pool.lateError, beforeWrite });
     this.#gate = gate;
     const sessions = new Sessions({ calls, transactions, gate, openConnections, states });
     this.#sessions = sessions;
@@ -421,7 +422,7 @@ export class Client implements AsyncDisposable {
   txn(txn: Txn, options?: TxnOptions): Promise<TxnAnswer<unknown>> {
     const send = () => sendInSpaces(this, txn, (whole) => this.#writes.txn(whole, options));
     // A transaction that waits for its tests does not hold up `close`.
-    if (options?.waitMs) return this.#calls.run('txn', undefined, send);
+    if (options?.waitMs && txn?.if?.length) return this.#calls.run('txn', undefined, send);
     return this.#calls.runWrite('txn', undefined, options, send);
   }
 
@@ -752,6 +753,7 @@ export class Client implements AsyncDisposable {
     this.#gets.flush();
     if (this.#replicas.size > 0)
       await Promise.all([...this.#replicas].map((replica) => replica.close()));
+    if (this.#queues.changes.size > 0) await this.#queues.changesEnded(this.#givingUp.signal);
     if (this.#queues.workers.size > 0) await this.#queues.close(0);
     this.#calls.refusesWrites = true;
     if (components.pending.hasWrites) await components.pending.writesEnded(this.#givingUp.signal);

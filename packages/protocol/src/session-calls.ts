@@ -10,7 +10,7 @@ import { MAX_SESSION_TTL_MS, MAX_SLOTS, MAX_WRITE_SLOTS, SESSION_ID_BYTES } from
  */
 export const CALL_BYTES = 26;
 
-/** A write session ends when it has had no call for this many milliseconds. */
+/** A write session ends after this many milliseconds. It has no keep-alives. */
 export const WRITE_SESSION_TTL_MS: number = MAX_SESSION_TTL_MS;
 
 /**
@@ -32,7 +32,7 @@ export interface SessionCall {
   readonly session: Uint8Array;
   /** The slot of the call. Each slot has at most one call in progress. */
   readonly slot: number;
-  /** Rises with each call of the slot. */
+  /** Rises with each call of the slot. In a write session, it rises in the order of all calls. */
   readonly sequence: number;
   /**
    * A random number for each call. It distinguishes a retry from a different call of a cloned

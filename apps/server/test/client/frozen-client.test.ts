@@ -98,3 +98,19 @@ it('withLock succeeds after a short freeze, and if its work releases the lock', 
   };
   expect(await client.withLock('lock', work)).toBe('done');
 });
+
+it('a client that keeps writing, or has been idle, leaves no old results in the cluster', {
+  tags: 'long',
+}, async () => {
+  const { client } = cluster;
+  await client.put('message', 'x'.repeat(200_000));
+  await client.txn({ do: [{ get: 'message' }, { del: 'message' }] });
+  const { store } = cluster.node(1).internals;
+  const largest = async () => Math.max(...(await store.values().all()).map(({ length }) => length));
+  expect(await largest()).toBeGreaterThan(200_000);
+  for (const ms of [200_000, 200_000, 290_000]) {
+    await world.sleep(ms);
+    await client.put('key', 'value');
+  }
+  expect(await largest()).toBeLessThan(1_000);
+});

@@ -89,8 +89,13 @@ it('writes keep their order, and none fails, when the cluster has ended their se
   await world.sleep(1_000);
   await cluster.client.put('other', '');
   await world.sleep(2_000);
-  await Promise.all([client.del('n'), client.put('n', '5'), client.increment('n')]);
-  expect(await textOf('n')).toBe('6');
+  const writes: Promise<unknown>[] = [client.del('n'), client.put('n', '5')];
+  for (let count = 0; count < 40; count++) {
+    writes.push(client.increment('n'));
+    await world.sleep(0.1);
+  }
+  await Promise.all(writes);
+  expect(await textOf('n')).toBe('45');
   expect(states).not.toContain('sessionLost');
 });
 
@@ -103,6 +108,7 @@ describe('close', () => {
     client.space('space/', json()).put('key', 1),
     client.queue('jobs', json()).add('job'),
     client.del('gone'),
+    client.txn({ do: [{ put: 'patient', value: '1' }] }, { waitMs: 1_000 }),
   ];
 
   it('completes the writes that have begun, also through a failover, and refuses others', async () => {
@@ -113,8 +119,15 @@ describe('close', () => {
     await expect(client.put('late', '1')).rejects.toMatchObject({ code: 'DLE_CLOSED' });
     await killLeaderAfter(2);
     await Promise.all([closed, writes]);
-    const keys = ['put', 'timed', 'count', 'update', 'space/key', 'gone', 'late'];
-    expect((await Promise.all(keys.map(textOf))).join()).toBe('1,1,1,1,1,,');
+    const keys = ['put', 'timed', 'count', 'update', 'space/key', 'patient', 'gone', 'late'];
+    expect((await Promise.all(keys.map(textOf))).join()).toBe('1,1,1,1,1,1,,');
+  });
+
+  it('completes the removal of a job, which takes two requests', async () => {
+    const client = cluster.newClient();
+    const queue = client.queue('jobs', json());
+    await queue.add('job', { id: 'one' });
+    expect(await Promise.all([queue.remove('one'), client.close()])).toEqual([true, undefined]);
   });
 
   it('waits no longer than the timeout for an update whose function never returns', async () => {

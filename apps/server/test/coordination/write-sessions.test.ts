@@ -1,10 +1,11 @@
 import { DleError } from '@dle/common';
 import { parsePutResult, type SessionCall } from '@dle/protocol';
-import { indexOfPut, WRITE_SESSION_TTL_MS, writeSessionId } from '@dle/protocol/internal';
+import { indexOfPut, writeSessionId } from '@dle/protocol/internal';
 import { onVirtualTime } from '@dle/virtual/testing';
 import * as fc from 'fast-check';
 import { afterEach, beforeEach, expect, it, onTestFinished } from 'vitest';
 import { thresholds } from '../../src/base/shared/thresholds.js';
+import { ANONYMOUS } from '../support/anonymous-caller.js';
 import { del, put, ScriptedNode, type TestSession } from './support/scripted-node.js';
 
 onVirtualTime();
@@ -134,33 +135,29 @@ it('write sessions neither meet the limit of sessions nor count for it', {
   await putAll(['a'], (await node.openWriteSession(2)).call());
 });
 
-it('above their limit, the write sessions with the oldest calls end, and no other', async () => {
+it('above their limit, the oldest write sessions end, and no other', async () => {
   const usual = thresholds.writeSessions;
   onTestFinished(() => void Object.assign(thresholds, { writeSessions: usual }));
   Object.assign(thresholds, { writeSessions: 2 });
-  const [idle, owning] = [await node.openWriteSession(2), await node.openSession()];
+  await node.live(2_000);
+  const others = [await node.openWriteSession(2), await node.openSession()];
   await node.live(2_000);
   expect(node.counts.sessions.size).toBe(3);
-  await putAll(['a'], session.call());
-  const newest = await node.openWriteSession(3);
+  others.push(await node.openWriteSession(3));
   await node.live(2_000);
-  await expect(putAll(['b'], idle.call())).rejects.toMatchObject({ code: 'DLE_SESSION_ENDED' });
-  for (const one of [session, newest, owning]) await node.txn({ call: one.call(), do: [del('a')] });
+  await expect(putAll(['b'], session.call())).rejects.toMatchObject({ code: 'DLE_SESSION_ENDED' });
+  for (const one of others) await node.txn({ call: one.call(), do: [del('a')] });
 });
 
-it('calls keep a write session alive, and it ends without them', { tags: 'long' }, async () => {
-  const wait = async (ms: number): Promise<void> => {
-    for (let left = ms; left > 0; left -= 1_000) {
-      node.clock.pass(1_000);
-      await node.until(() => true);
-    }
-    await node.live(1_000);
-  };
-  await node.live(1_000);
-  for (const key of ['a', 'b']) {
-    await wait(0.7 * WRITE_SESSION_TTL_MS);
-    await putAll([key], session.call());
-  }
-  await wait(1.2 * WRITE_SESSION_TTL_MS);
-  expect(await node.keys(true)).toEqual([]);
+it('a session that a first attempt has opened again runs no retry of an earlier call', async () => {
+  const earlier = { call: session.call(0), do: [put('a', 'earlier')] };
+  await node.txn(earlier);
+  await node.txn({ call: session.call(1), do: [{ type: 'closeSession' }] });
+  const orderGuard = { keepsOutcomes: true, writer: 1, begin: () => {}, failed: () => {} };
+  const later = { call: session.call(1), do: [put('a', 'later')] };
+  const reply = node.ask([later], false, ANONYMOUS.withOrderGuard(orderGuard));
+  await node.until(() => reply.isSettled);
+  await expect(node.txn(earlier, true)).rejects.toMatchObject({ code: 'DLE_OUTCOME_UNKNOWN' });
+  expect(await node.txn(later, true)).toMatchObject({ revision: reply.outcomes[0]!.revision });
+  expect(node.text('a')).toBe('later');
 });

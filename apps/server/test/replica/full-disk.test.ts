@@ -43,6 +43,21 @@ it.each([false, true])(
   },
 );
 
+it('a delete gets through behind more refused puts than a session has slots', async () => {
+  cluster = await VirtualCluster.start(1, { segmentSize: 64 * 1024 });
+  const client = cluster.newClient();
+  await client.put('old', 'x'.repeat(5_000));
+  const { vfs } = cluster.disks[0]!;
+  vfs.capacityBytes = vfs.usedBytes + 1_000;
+  await expect(client.put('large', 'x'.repeat(100_000), { timeoutMs: 500 })).rejects.toThrow();
+  // Each put has another timeout, and so a request of its own.
+  const puts = Array.from({ length: 4_200 }, (_, at) =>
+    client.put(`${at}`, '', { timeoutMs: 60_000 + at }).catch(() => {}),
+  );
+  expect(await client.del('old')).toMatchObject({ existed: true });
+  await Promise.all([client.close({ timeoutMs: 0 }), ...puts]);
+});
+
 it('a cluster accepts deletes if the disks of the followers become full first', async () => {
   const options = { segmentSize: 16 * 1024, logRetentionBytes: 4_096 };
   cluster = await VirtualCluster.start(3, options);

@@ -239,7 +239,7 @@ it('commands do not time out while they wait behind others that get through', as
   expect(await keysOf(client, 'log/')).toHaveLength(5);
 });
 
-it('close answers the commands that are sent, and then the machine is called no more', async () => {
+it('close answers the commands that are submitted, and then the machine is called no more', async () => {
   const cluster = await VirtualCluster.start(1);
   const { client, copy, machine } = await start(cluster, new List());
   const other = await start(cluster, new List());
@@ -247,14 +247,14 @@ it('close answers the commands that are sent, and then the machine is called no 
   const sent = copy.submit('sent');
   await world.sleep(0.001);
   const closed = { code: 'DLE_CLOSED', effect: 'none' };
-  const queued = expect(copy.submit('queued')).rejects.toMatchObject(closed);
+  const queued = expect(copy.submit('queued')).resolves.toBe(3);
   await client.close();
   await Promise.all([queued, copy.closed]);
   expect(await sent).toBe(2);
-  expect(await other.copy.submit('later')).toBe(3);
+  expect(await other.copy.submit('later')).toBe(4);
   await expect(copy.sync()).rejects.toMatchObject(closed);
   await expect(client.replicate('list', new List())).rejects.toMatchObject(closed);
-  expect(machine.items).toEqual(['first', 'sent']);
+  expect(machine.items).toEqual(['first', 'sent', 'queued']);
 });
 
 it('close ends within seconds without a cluster', async () => {

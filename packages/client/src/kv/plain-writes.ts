@@ -45,6 +45,7 @@ export interface PlainWritesComponents {
 /** A request that takes one slot of the write session. */
 interface PlainRequest<Result> {
   readonly name: 'put' | 'del';
+  readonly deletes: boolean;
   readonly operations: number;
   envelopeOf(repeatable: Repeatable): Envelope;
   readonly parse: (reply: Reply, connection: NodeConnection) => Result;
@@ -108,7 +109,13 @@ export class PlainWrites {
   /** @throws DleError `DLE_RESULT_LOST` */
   async del(key: Uint8Array, limits: CallLimits): Promise<Written & { existed: boolean }> {
     const envelopeOf = (repeatable: Repeatable): Envelope => delRequest(key, repeatable);
-    const request = { name: 'del', operations: 1, envelopeOf, parse: this.#parseDel } as const;
+    const request = {
+      name: 'del',
+      deletes: true,
+      operations: 1,
+      envelopeOf,
+      parse: this.#parseDel,
+    } as const;
     const { index, existed, isUnsure } = await this.#send(request, limits);
     if (isUnsure) throw resultLost('del', 'the record of the key may be damaged');
     return writtenWith(index, { existed });
@@ -121,17 +128,11 @@ export class PlainWrites {
   }
 
   #send<Result>(request: PlainRequest<Result>, limits: CallLimits): Promise<Result> {
-    return sendInOrder(
-      this.#components,
-      request.name,
-      'optional',
-      limits,
-      (session, left, leave) => {
-        const slot = session?.acquireSlot(left);
-        if (typeof slot !== 'object') return this.#perform(request, session, slot, left, leave);
-        return slot.then((free) => this.#perform(request, session, free, left, leave));
-      },
-    );
+    return sendInOrder(this.#components, request, 'optional', limits, (session, left, leave) => {
+      const slot = session?.acquireSlot(left);
+      if (typeof slot !== 'object') return this.#perform(request, session, slot, left, leave);
+      return slot.then((free) => this.#perform(request, session, free, left, leave));
+    });
   }
 
   #perform<Result>(
@@ -142,7 +143,7 @@ export class PlainWrites {
     leave: Leave,
   ): Promise<Result> {
     const { calls, batcher } = this.#components;
-    const { name, operations, parse } = request;
+    const { name, deletes, operations, parse } = request;
     // Transactions that have passed the gate come first. Open puts have yet to pass it.
     if (!(batcher.open instanceof PutBatch)) batcher.flush();
     const hasSession = session !== undefined;
@@ -154,7 +155,7 @@ export class PlainWrites {
       idempotent: hasSession,
       retryEnvelope: call && (() => request.envelopeOf({ call, repeated: true })),
       isPatient: true,
-      place: calls.line.join({ hasSession, deletes: name === 'del', isAlone: false }),
+      place: calls.line.join({ hasSession, deletes, isAlone: false }),
       isBatched: name === 'put',
       route: calls.pool.leaderRoute,
       parse,
@@ -178,6 +179,7 @@ export class PlainWrites {
 
 class PutBatch implements Batch, PlainRequest<PutResult>, CallLimits {
   readonly name = 'put';
+  readonly deletes = false;
   readonly parse: PlainRequest<PutResult>['parse'];
   readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;

@@ -12,7 +12,12 @@ import type { Lock } from '../sessions/locks.js';
 import { type SendIn, type SessionChoice, sendInOrder } from '../sessions/ordered-writes.js';
 import type { Session } from '../sessions/session.js';
 import type { Sessions } from '../sessions/sessions.js';
-import type { ReadOutcome, TransactionContent, Transactions } from '../sessions/transactions.js';
+import {
+  onlyDeletes,
+  type ReadOutcome,
+  type TransactionContent,
+  type Transactions,
+} from '../sessions/transactions.js';
 import type { WriteGate } from '../sessions/write-gate.js';
 import {
   checkFlag,
@@ -193,22 +198,26 @@ export class Writes {
     };
     // Later writes wait until the delete knows its starting revision, or it could delete their
     // keys.
-    return gate.hold(gate.nextNumber(), calls.limits(options), async (limits, leave) => {
-      try {
-        const { sessions, transactions } = this.#components;
-        const send = (session: Session | undefined, remaining: CallLimits) => {
-          const sending = { name: 'deleteRange', session, ...remaining, leave: () => {} };
-          return transactions.send(content, sending, readDeleteRange);
-        };
-        const done = await sessions.useForWrite(true, limits, send, () => true);
-        leave();
-        return report(done);
-      } catch (thrown) {
-        if (!isDleError(thrown, 'DLE_LIMIT')) throw thrown;
-      }
-      const parts = { ...calls.limits(options), onBegun: leave, onProgress, deleteKeys };
-      return deleteInParts(calls, bounds, parts);
-    });
+    return gate.hold(
+      { number: gate.nextNumber(), deletes: true },
+      calls.limits(options),
+      async (limits, leave) => {
+        try {
+          const { sessions, transactions } = this.#components;
+          const send = (session: Session | undefined, remaining: CallLimits) => {
+            const sending = { name: 'deleteRange', session, ...remaining, leave: () => {} };
+            return transactions.send(content, sending, readDeleteRange);
+          };
+          const done = await sessions.useForWrite(true, limits, send, () => true);
+          leave();
+          return report(done);
+        } catch (thrown) {
+          if (!isDleError(thrown, 'DLE_LIMIT')) throw thrown;
+        }
+        const parts = { ...calls.limits(options), onBegun: leave, onProgress, deleteKeys };
+        return deleteInParts(calls, bounds, parts);
+      },
+    );
   }
 
   increment(
@@ -329,7 +338,8 @@ export class Writes {
     const { calls, transactions } = this.#components;
     const send: SendIn<Result> = (session, { timeoutMs, signal }, leave) =>
       transactions.send(content, { name, session, timeoutMs, signal, leave }, readOutcome);
-    return sendInOrder(this.#components, name, choice, calls.limits(options), send);
+    const write = { name, deletes: onlyDeletes(content) };
+    return sendInOrder(this.#components, write, choice, calls.limits(options), send);
   }
 }
 

@@ -205,7 +205,11 @@ export class Queue<Job> {
   }
 
   /** Makes a failed job ready again, or by default all of them. Returns their number. */
-  async retry(id?: string): Promise<number> {
+  retry(id?: string): Promise<number> {
+    return this.#queues.change(this.#retry(id));
+  }
+
+  async #retry(id: string | undefined): Promise<number> {
     if (id !== undefined) {
       const found = await this.#find(id, undefined);
       return found?.key.startsWith(this.#keys.failed) ? this.#retryAll([found]) : 0;
@@ -226,7 +230,11 @@ export class Queue<Job> {
    * Removes a job that is not done, and frees its id. Returns whether there was one. If a worker
    * has the job, its handler goes on, but its result and its changes are not stored.
    */
-  async remove(id: string, options?: CallOptions): Promise<boolean> {
+  remove(id: string, options?: CallOptions): Promise<boolean> {
+    return this.#queues.change(this.#remove(id, options));
+  }
+
+  async #remove(id: string, options: CallOptions | undefined): Promise<boolean> {
     checkOptions(options, CALL_OPTIONS, 'remove');
     const keys = this.#keys;
     for (;;) {

@@ -1,4 +1,5 @@
 import { type Clock, checkOptions, type Random } from '@dle/common';
+import { untilAborted } from '@dle/common/internal';
 import type { KeyEntry, QueueCounts } from '@dle/protocol';
 import { CALL_OPTIONS, type CallOptions } from '../base/client-options.js';
 import type { Warn } from '../base/logging.js';
@@ -33,10 +34,23 @@ export class Queues {
   readonly components: QueuesComponents;
   readonly gate: JobGate;
   readonly workers: Set<{ close(options: { timeoutMs: number }): Promise<void> }> = new Set();
+  /** The calls in progress that read jobs and then change them. */
+  readonly changes: Set<Promise<unknown>> = new Set();
 
   constructor(components: QueuesComponents) {
     this.components = components;
     this.gate = new JobGate(components.runtime.clock);
+  }
+
+  /** Lets `close` of the client wait for a call of several requests. */
+  change<Result>(call: Promise<Result>): Promise<Result> {
+    this.changes.add(call);
+    return call.finally(() => this.changes.delete(call));
+  }
+
+  /** Resolves when the calls of `change` have settled, or `signal` aborts. */
+  changesEnded(signal: AbortSignal): Promise<unknown> {
+    return untilAborted(signal, Promise.allSettled(this.changes)).catch(() => {});
   }
 
   /** Returns the counts of one queue, or of all if `queue` is empty. */

@@ -210,7 +210,7 @@ export class MachineCopy<Command = unknown, Result = unknown> implements AsyncDi
   }
 
   /**
-   * Ends the replica. It waits up to five seconds for commands that were already sent, and for a
+   * Ends the replica. It waits up to five seconds for the commands that were submitted, and for a
    * snapshot that this replica is writing. After it resolves, the machine is never called again.
    * Idempotent.
    */
@@ -325,7 +325,6 @@ export class MachineCopy<Command = unknown, Result = unknown> implements AsyncDi
     const { replicas, calls } = this.#components;
     const { clock, keepAlive } = calls.components;
     this.#refusal ??= new DleError('DLE_CLOSED', 'the replica is closed');
-    this.#parts?.sender.dropQueued(this.#refusal);
     await keepAlive.hold(Promise.race([this.#idle(), sleep(clock, CLOSE_MS, this.#ending.signal)]));
     this.#end(this.#refusal);
     await this.#running;

@@ -118,15 +118,10 @@ export class Sender {
     };
   }
 
-  /** Fails the calls that are not sent yet. */
-  dropQueued(error: DleError): void {
-    for (const { calls } of this.#queued.splice(0))
-      for (const call of calls) interrupt(call, error);
-  }
-
   /** Fails all calls. */
   end(error: DleError): void {
-    this.dropQueued(error);
+    for (const { calls } of this.#queued.splice(0))
+      for (const call of calls) interrupt(call, error);
     for (const { calls } of this.#sent.values()) for (const call of calls) interrupt(call, error);
     this.#sent.clear();
   }

@@ -23,12 +23,12 @@ export type SendIn<Result> = (
  */
 export function sendInOrder<Result>(
   { gate, sessions }: { readonly gate: WriteGate; readonly sessions: Sessions },
-  name: string,
+  { name, deletes }: { readonly name: string; readonly deletes: boolean },
   choice: SessionChoice,
   limits: CallLimits,
   sendIn: SendIn<Result>,
 ): Promise<Result> {
-  const number = gate.nextNumber();
+  const write = { number: gate.nextNumber(), deletes };
   /** The session in which the write was sent. Undefined while the write waits at the gate. */
   let sentIn: Session | undefined;
   const enter = (remaining: CallLimits, leaveGate: Leave): Promise<Result> => {
@@ -41,12 +41,12 @@ export function sendInOrder<Result>(
     if (typeof choice !== 'string') return sessions.use(choice, remaining, send);
     return sessions.useForWrite(choice === 'required', remaining, send, () => sentIn === undefined);
   };
-  const sent = gate.hold(number, limits, enter);
+  const sent = gate.hold(write, limits, enter);
   if (typeof choice !== 'string') return sent;
   const repeat = (thrown: unknown): Promise<Result> => {
     if (sentIn === undefined || !isDleError(thrown, 'DLE_SESSION_ENDED')) throw thrown;
-    if (!gate.mayRepeat(number, sentIn)) throw overtakenError(name, thrown);
-    return gate.hold(number, limits, enter).catch(repeat);
+    if (!gate.mayRepeat(write.number, sentIn)) throw overtakenError(name, thrown);
+    return gate.hold(write, limits, enter).catch(repeat);
   };
   return sent.catch(repeat);
 }

@@ -96,7 +96,7 @@ export class Sessions {
 
   /** Whether there are sessions to close. */
   get isInUse(): boolean {
-    return this.#open.size > 0 || this.#opening.size > 0 || this.#writing.current !== undefined;
+    return this.#open.size > 0 || this.#opening.size > 0 || this.#writing.newest !== undefined;
   }
 
   /** Whether the cluster may still have a session of this client. */
@@ -360,7 +360,7 @@ export class Sessions {
   async close(): Promise<void> {
     this.#isClosed = true;
     const { pool, local } = this.#components.calls.components;
-    const sessions = [...this.#open].concat(this.#writing.current ?? []);
+    const sessions = [...this.#open].concat(this.#writing.newest ?? []);
     const ends = sessions.map((session) => session.close().catch(() => {}));
     const late = [...this.#opening].map((one) => one.then((session) => session.close()));
     // A directory is without a node only until the next election.
@@ -419,8 +419,11 @@ export class Sessions {
    */
   #sendInOrder(content: TransactionContent, options: SendOptions): Promise<void> {
     const { gate, transactions } = this.#components;
-    return gate.hold(gate.nextNumber(), options, ({ timeoutMs }, leave) =>
-      transactions.send(content, { ...options, timeoutMs, leave }, () => {}),
+    return gate.hold(
+      { number: gate.nextNumber(), deletes: true },
+      options,
+      ({ timeoutMs }, leave) =>
+        transactions.send(content, { ...options, timeoutMs, leave }, () => {}),
     );
   }
 

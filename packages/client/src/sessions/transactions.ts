@@ -307,7 +307,7 @@ function hasUnavailable(outcomes: TransactionsResult['outcomes']): boolean {
   return outcomes.some(isUnavailable);
 }
 
-function onlyDeletes({ whenMet }: Transaction): boolean {
+export function onlyDeletes({ whenMet }: TransactionContent): boolean {
   return whenMet.length > 0 && whenMet.every(({ type }) => DELETING.has(type));
 }
 

@@ -2,6 +2,7 @@ import type { Clock } from '@dle/common';
 import type { CallLimits } from '../base/client-options.js';
 import type { LateError } from '../transport/call-errors.js';
 import { CallQueue, ONE_CALL } from '../transport/call-queue.js';
+import type { WriteLine } from '../transport/write-line.js';
 import type { Session } from './session.js';
 import { closedError } from './shared-session.js';
 
@@ -10,9 +11,17 @@ const NOT_SENT = 'the write was not sent, because an earlier write of this clien
 /** Lets the next write into the gate. `session`: the session in which this write will be sent. */
 export type Leave = (session?: Session) => void;
 
+export interface GatedWrite {
+  /** From `nextNumber`. */
+  readonly number: number;
+  /** Whether it only deletes, which a full disk allows. */
+  readonly deletes: boolean;
+}
+
 export interface WriteGateComponents {
   readonly clock: Clock;
   readonly lateError: LateError;
+  readonly line: WriteLine;
   /** Called before a write gets its number. Puts that were called earlier must get theirs now. */
   readonly beforeWrite: () => void;
 }
@@ -24,6 +33,7 @@ export interface WriteGateComponents {
 export class WriteGate {
   readonly #clock: Clock;
   readonly #lateError: LateError;
+  readonly #line: WriteLine;
   readonly #beforeWrite: () => void;
   readonly #queue: CallQueue;
   /** The number of calls that are in the gate or wait for it. */
@@ -42,6 +52,7 @@ export class WriteGate {
   #isClosed = false;
 
   constructor(components: WriteGateComponents) {
+    this.#line = components.line;
     this.#beforeWrite = components.beforeWrite;
     this.#lateError = components.lateError;
     this.#clock = components.clock;
@@ -60,14 +71,16 @@ export class WriteGate {
    * @throws DleError `DLE_TIMEOUT`, `DLE_ABORTED`, `DLE_CLOSED`
    */
   hold<Result>(
-    number: number,
+    write: GatedWrite,
     limits: CallLimits,
     work: (limits: CallLimits, leave: Leave) => Promise<Result>,
   ): Promise<Result> {
+    const { number, deletes } = write;
+    if (deletes) this.#line.comingDeletes++;
     this.#lastWaiting = this.#calls === 0 ? number : Math.max(this.#lastWaiting, number);
     if (this.#calls++ === 0) {
       this.#queue.tryStart(ONE_CALL);
-      return this.#run(number, limits, work);
+      return this.#run(write, limits, work);
     }
     const { timeoutMs, signal } = limits;
     const since = this.#clock.now();
@@ -76,10 +89,11 @@ export class WriteGate {
         // Only the time since an earlier write last made progress counts towards the timeout.
         const waitedMs = this.#clock.now() - Math.max(since, this.#leftAt);
         const remainingMs = Math.max(1, timeoutMs - 100 * Math.floor(waitedMs / 100));
-        resolve(this.#run(number, { timeoutMs: remainingMs, signal }, work));
+        resolve(this.#run(write, { timeoutMs: remainingMs, signal }, work));
       };
       const expire = (): void => {
         this.#calls--;
+        if (deletes) this.#line.comingDeletes--;
         const isStopped = this.#isClosed || signal?.aborted === true;
         reject(
           isStopped ? closedError(this.#isClosed, signal) : this.#lateError(NOT_SENT, timeoutMs),
@@ -105,7 +119,7 @@ export class WriteGate {
   }
 
   #run<Result>(
-    number: number,
+    { number, deletes }: GatedWrite,
     limits: CallLimits,
     work: (limits: CallLimits, leave: Leave) => Promise<Result>,
   ): Promise<Result> {
@@ -113,6 +127,7 @@ export class WriteGate {
     const end = (hasGotOn: boolean): void => {
       if (!isInside) return;
       isInside = false;
+      if (deletes) this.#line.comingDeletes--;
       if (--this.#calls > 0 && hasGotOn) this.#leftAt = this.#clock.now();
       this.#queue.finish(ONE_CALL, hasGotOn);
     };

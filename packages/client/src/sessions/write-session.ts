@@ -1,4 +1,5 @@
 import {
+  HOLDER_MARK,
   WRITE_SESSION_TTL_MS,
   WRITE_SESSIONS_VERSION,
   writeSessionId,
@@ -10,10 +11,10 @@ import { SharedSession } from './shared-session.js';
 import type { Transactions } from './transactions.js';
 
 /**
- * The client leaves a write session that has had no call for this many milliseconds. So the cluster
- * does not end it under a write.
+ * The client replaces its write session after this many milliseconds. A retry then has as long
+ * again until the cluster ends the session, and deletes the results that its slots store.
  */
-const IDLE_MS: number = WRITE_SESSION_TTL_MS / 2;
+const USED_MS: number = WRITE_SESSION_TTL_MS / 2;
 
 export interface WriteSessionComponents {
   readonly calls: Calls;
@@ -23,8 +24,8 @@ export interface WriteSessionComponents {
 }
 
 /**
- * The session in which the writes of a client take effect once. It owns nothing, and its calls keep
- * it alive. So it needs no keep-alives, and its end concerns only a write that is being retried.
+ * The session in which the writes of a client take effect once. It owns nothing, and has no
+ * keep-alives. Its end concerns only a write that is being retried: any other opens it again.
  *
  * It is opened before the first write, and not by it. A retry of that write could not tell a
  * session that was never opened from one that has ended.
@@ -32,6 +33,7 @@ export interface WriteSessionComponents {
 export class WriteSession {
   readonly #components: WriteSessionComponents;
   readonly #shared: SharedSession;
+  #isOfHolder = false;
   readonly #isSupported = (): boolean => this.isSupported !== false;
 
   constructor(components: WriteSessionComponents) {
@@ -49,14 +51,21 @@ export class WriteSession {
     return version === undefined ? undefined : version >= WRITE_SESSIONS_VERSION;
   }
 
-  /** The session for a call that is sent now. Undefined if none is open. */
+  /** The newest session, unless it has ended. */
+  get newest(): Session | undefined {
+    return this.#shared.current;
+  }
+
+  /** The session for a call that is sent now. Undefined if one has to be opened. */
   get current(): Session | undefined {
     const session = this.#shared.current;
+    const { clock, local } = this.#components.calls.components;
     if (session === undefined) return undefined;
-    const now = this.#components.calls.components.clock.now();
-    if (now - session.renewedAt >= IDLE_MS) session.markEnded(sessionEndedError('it was idle'));
-    session.renewedAt = now;
-    return this.#shared.current;
+    // The next holder of the directory would end the session of a former holder.
+    const isLeft = this.#isOfHolder && local?.isHere === false;
+    if (!isLeft && clock.now() - session.renewedAt < USED_MS) return session;
+    session.markEnded(sessionEndedError('the client has replaced it'));
+    return undefined;
   }
 
   /** @throws DleError `DLE_UNSUPPORTED`, and those of `SharedSession.get` */
@@ -67,6 +76,7 @@ export class WriteSession {
   async #open(mark: number | undefined, limits: CallLimits): Promise<Uint8Array> {
     const { calls, transactions } = this.#components;
     const { random } = calls.components;
+    this.#isOfHolder = mark === HOLDER_MARK;
     const id = writeSessionId(
       random.nextUint32(),
       random.nextUint32(),

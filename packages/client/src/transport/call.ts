@@ -441,7 +441,7 @@ function stopError<Result>({ closed }: ConnectionPool, call: Call<Result>): DleE
 }
 
 function isTooLate<Result>(call: Call<Result>, remainingMs: number): boolean {
-  if (call.idempotent) return remainingMs <= 0;
+  if (call.idempotent && call.retryEnvelope === undefined) return remainingMs <= 0;
   return remainingMs < Math.min(MIN_WRITE_ATTEMPT_MS, call.timeoutMs / 2);
 }
 

@@ -47,6 +47,8 @@ export class WriteLine {
    * The errors of the oldest request, by node. The timeout errors of later requests cite them too.
    */
   failures: Map<NodeConnection, DleError> | undefined;
+  /** The number of deletes that wait at the `WriteGate`, behind all requests of the line. */
+  comingDeletes = 0;
   readonly #clock: Clock;
   readonly #random: Random;
   /** The requests that are not in flight, the oldest first. */
@@ -146,8 +148,9 @@ export class WriteLine {
    * space.
    */
   blocksDeletes({ number }: Place, error: DleError): boolean {
+    if (!isDiskFull(error)) return false;
     return (
-      isDiskFull(error) && this.#waiting.some((one) => one.number > number && one.kind.deletes)
+      this.comingDeletes > 0 || this.#waiting.some((one) => one.number > number && one.kind.deletes)
     );
   }
 

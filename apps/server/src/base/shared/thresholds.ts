@@ -85,7 +85,7 @@ export class Thresholds {
   maxWindowBytes: number = 16 * 1024 * 1024;
   /** The leader forgets all writers when it knows this many, and begins a new era. */
   orderedWriters = 65_536;
-  /** The leader ends the write sessions above this number, those with the oldest calls first. */
+  /** The leader ends the oldest write sessions above this number. */
   writeSessions = 20_000;
   /** A longer outcome of a transaction is stored beside its slot, as an overflow. */
   keptOutcomeBytes = 1_024;

@@ -1,6 +1,11 @@
 import { type Clock, DleError } from '@dle/common';
 import { latin1, sleep } from '@dle/common/internal';
-import { isWriteSession, MAX_CALL_BYTES, MAX_CALL_KEYS } from '@dle/protocol/internal';
+import {
+  isWriteSession,
+  MAX_CALL_BYTES,
+  MAX_CALL_KEYS,
+  WRITE_SESSION_TTL_MS,
+} from '@dle/protocol/internal';
 import type { LogStore } from '@dle/storage';
 import { recordBytes } from '@dle/storage/internal';
 import { unavailable } from '../../base/shared/errors.js';
@@ -162,15 +167,15 @@ export class Sessions {
     if (!isWriteSession(id)) this.#mirror.add(text);
   }
 
-  /**
-   * Notes a call, which keeps a write session alive. Returns whether the session is a write session
-   * that no entry in the log has ended. False may also mean that `load` has not read it yet.
-   */
-  used(id: Uint8Array): boolean {
-    const session = isWriteSession(id) ? this.#live.get(latin1(id)) : undefined;
-    if (session === undefined || session.endsAt === UNKNOWN_END) return false;
-    session.endsAt = this.#now + session.ttlMs * this.#margin;
-    return true;
+  /** Adds a write session, which may have ended before. */
+  openedForWrites(id: Uint8Array): void {
+    this.#endedWhileLoading.delete(latin1(id));
+    this.opened(id, WRITE_SESSION_TTL_MS);
+  }
+
+  /** Whether the session is known to be open after the entries in the log. */
+  isOpen(id: Uint8Array): boolean {
+    return (this.#live.get(latin1(id))?.endsAt ?? UNKNOWN_END) !== UNKNOWN_END;
   }
 
   ended(id: Uint8Array): void {
@@ -264,10 +269,7 @@ export class Sessions {
     return overdue;
   }
 
-  /**
-   * Makes the write sessions above their limit overdue, those with the oldest calls first. Their
-   * clients open new ones when they write again.
-   */
+  /** Makes the oldest write sessions overdue, as far as they exceed their limit. */
   #endSurplus(): void {
     const surplus = this.#writeSessions - thresholds.writeSessions;
     if (surplus <= 0 || !this.#isLoaded) return;

@@ -26,7 +26,11 @@ export interface Slot {
  *   another process, has used the slot
  */
 export function slotOf(state: LatestState, call: SessionCall): Slot {
-  if (state.read(sessionKey(call.session)) === undefined) throw sessionEnded();
+  const session = state.read(sessionKey(call.session))?.value;
+  // A write session that has been opened again has lost the outcomes of its earlier calls.
+  if (session === undefined || (session.length > 8 && call.sequence < decodeNumber(session, 8))) {
+    throw sessionEnded();
+  }
   const key = slotKey(call.session, call.slot);
   const found = state.read(key);
   if (found === undefined) return { key, isNew: true, kept: undefined };

@@ -21,7 +21,6 @@ import {
   MIN_SESSION_TTL_MS,
   notAValue,
   serialOf,
-  WRITE_SESSION_TTL_MS,
 } from '@dle/protocol/internal';
 import type { SlowLog } from '@dle/redis';
 import { NOT_IN_MEMORY } from '@dle/storage/internal';
@@ -42,6 +41,11 @@ import type { Locks } from '../sessions/locks.js';
 import { endSession } from '../sessions/session-end.js';
 import type { Sessions } from '../sessions/sessions.js';
 import { keepOutcome, keptOutcome, type Slot, sessionEnded, slotOf } from '../sessions/slots.js';
+import {
+  isFirstAttempt,
+  openWriteSession,
+  resumeWriteSession,
+} from '../sessions/write-sessions.js';
 import type { Lifetimes } from '../time/lifetimes.js';
 import { canStillBeMet, findFailedCondition, firstKeyIn } from './conditions.js';
 import { expectKeysOf } from './expected-keys.js';
@@ -129,10 +133,13 @@ export class Evaluator {
   ): EncodedOutcome {
     const { call } = transaction;
     const { sessions } = this.#components;
+    const [first] = transaction.whenMet;
     let slot: Slot | undefined;
     try {
+      if (call && first?.type !== 'closeSession' && isFirstAttempt(call, isRetry, caller)) {
+        resumeWriteSession(sessions, batch, call, caller);
+      }
       slot = call && slotOf(batch.state, call);
-      if (call !== undefined) sessions.used(call.session);
       // Returned before the caller is checked: the call has taken effect, even if its token was
       // revoked meanwhile.
       if (slot?.kept !== undefined) {
@@ -145,7 +152,6 @@ export class Evaluator {
       const isGone = isDleError(thrown, 'DLE_SESSION_ENDED');
       return this.#refuse(batch, caller, isGone && isRetry ? outcomeUnknown(thrown) : thrown);
     }
-    const [first] = transaction.whenMet;
     let draft = new EntryDraft(first?.type !== 'closeSession');
     let outcome: Outcome;
     try {
@@ -291,7 +297,9 @@ export class Evaluator {
       case 'openSession':
         return this.#openSession(operation.ttlMs, operation.random, evaluation);
       case 'openWriteSession':
-        this.#openWriteSession(operation.id, evaluation);
+        if (!batch.state.has(sessionKey(operation.id))) {
+          openWriteSession(this.#components.sessions, draft, operation.id, 0);
+        }
         return undefined;
       case 'closeSession':
         if (call === undefined) throw sessionEnded();
@@ -391,14 +399,6 @@ export class Evaluator {
     draft.putFreeing(sessionKey(id), encodeNumber(ttlMs));
     draft.whenAccepted(() => sessions.opened(id, ttlMs));
     return id;
-  }
-
-  /** Neither a limit nor a full disk refuses it, because every write needs it. */
-  #openWriteSession(id: Uint8Array, { batch, draft }: Evaluation): void {
-    const key = sessionKey(id);
-    if (batch.state.has(key)) return;
-    draft.putFreeing(key, encodeNumber(WRITE_SESSION_TTL_MS));
-    draft.whenAccepted(() => this.#components.sessions.opened(id, WRITE_SESSION_TTL_MS));
   }
 }
 

@@ -14,10 +14,11 @@ import type { RehearseOnKeys } from '../keyspace/rehearsal.js';
 import type { RequestKeys, RequestKeysOf } from '../keyspace/request-keys.js';
 import { type Batch, EntryDraft, type Settle, type Write } from '../records/batch.js';
 import type { LatestState } from '../records/latest-state.js';
-import { NOOP_KEY, sessionKey, slotKey } from '../records/system-keys.js';
+import { NOOP_KEY, slotKey } from '../records/system-keys.js';
 import { NO_PROGRESS, progressIn, resultAfter, slotRecords } from '../sessions/put-progress.js';
 import type { Sessions } from '../sessions/sessions.js';
 import { expectSlot, recordOf, type Slot, sessionEnded, slotOf } from '../sessions/slots.js';
+import { isFirstAttempt, resumeWriteSession } from '../sessions/write-sessions.js';
 import { lifetimeRecord } from '../time/lifetimes.js';
 import { laneOf } from './client-writes.js';
 
@@ -50,7 +51,7 @@ abstract class PlainWrite<Request extends PutRequest | DelRequest> implements Wr
   evaluate(batch: Batch): void {
     const { call } = this.request;
     this.caller.requireWaiting();
-    const slot = call && this.#slotOf(batch.state, call);
+    const slot = call && this.#slotOf(batch, call);
     // The end of the session is reported only when it is committed: the client then sends this
     // write and all later ones again, so none of them may still take effect.
     this.#outcome = call && !slot ? sessionEnded() : this.write(batch, slot);
@@ -80,17 +81,15 @@ abstract class PlainWrite<Request extends PutRequest | DelRequest> implements Wr
   protected abstract expect(keys: RequestKeys): void;
 
   /** Returns undefined if the session has ended. One with a damaged record is as good as ended. */
-  #slotOf(state: LatestState, call: SessionCall): Slot | undefined {
-    const isLive = this.parts.sessions.used(call.session);
-    // A first attempt need not read the slot: its order mark refuses it if a retry has come first.
-    const isFirst = this.request.repeated !== true && this.caller.orderGuard !== undefined;
-    if (isLive && isFirst && !state.isDeleted(sessionKey(call.session))) {
+  #slotOf(batch: Batch, call: SessionCall): Slot | undefined {
+    const { state } = batch;
+    try {
+      if (!isFirstAttempt(call, this.request.repeated === true, this.caller))
+        return slotOf(state, call);
       const slot = { key: slotKey(call.session, call.slot), isNew: false, kept: undefined };
       if (state.looksAhead) state.requireOldRecords([slot]);
+      resumeWriteSession(this.parts.sessions, batch, call, this.caller);
       return slot;
-    }
-    try {
-      return slotOf(state, call);
     } catch (thrown) {
       if (!isDleError(thrown, 'DLE_SESSION_ENDED', 'DLE_CORRUPT', 'DLE_FORMAT')) throw thrown;
       return undefined;
