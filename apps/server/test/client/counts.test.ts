@@ -216,3 +216,15 @@ it('count and has need the permission to read, and touch that to write', async (
   const codes = await Promise.all(calls.map((call) => call.catch(({ code }) => code)));
   expect(codes).toEqual(calls.map(() => 'DLE_FORBIDDEN'));
 });
+
+it('the wait of a client that has closed does not count at its lock', async () => {
+  cluster = await VirtualCluster.start(1);
+  await cluster.client.lock('l');
+  const waiting = async () => (await cluster.client.locks().next()).value?.waiting;
+  const other = cluster.newClient();
+  other.lock('l').catch(() => {});
+  await world.sleep(500);
+  expect(await waiting()).toBe(1);
+  await other.close();
+  expect(await waiting()).toBe(0);
+});

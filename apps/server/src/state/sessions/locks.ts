@@ -98,13 +98,15 @@ export class Locks {
     });
   }
 
+  /** The call of a session that has ended stays in its line until its turn, and does not count. */
   countWaiting(name: Uint8Array): number {
-    return this.#lines.count(latin1(name));
+    const line = this.#lines.front(latin1(name), Number.POSITIVE_INFINITY);
+    return line.filter(({ call }) => !this.#components.sessions.hasEnded(call.session)).length;
   }
 
   /** Grants the lock to the next waiting call, directly after the entry of `draft`. */
   grantNext(draft: EntryDraft, name: Uint8Array): void {
-    if (this.countWaiting(name) > 0) draft.evaluateNext(new GrantLock(this, name));
+    if (this.#lines.count(latin1(name)) > 0) draft.evaluateNext(new GrantLock(this, name));
   }
 
   /**

@@ -187,6 +187,11 @@ export class Sessions {
     if (!this.#isLoaded) this.#endedWhileLoading.add(text);
   }
 
+  hasEnded(id: Uint8Array): boolean {
+    const text = latin1(id);
+    return this.#isLoaded ? !this.#live.has(text) : this.#endedWhileLoading.has(text);
+  }
+
   keyAdded(id: Uint8Array, key: Uint8Array): void {
     this.#count(id, key, 1);
   }
