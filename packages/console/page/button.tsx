@@ -3,6 +3,25 @@ import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 
 type Act = () => unknown;
 
+/** After a change, a list moves. A second tap within this many milliseconds is not meant for it. */
+const SETTLE_MS = 700;
+/** The size of a finger, in pixels. */
+const SPOT = 44;
+
+/** Where the pointer has last gone down. */
+let pointer = { x: 0, y: 0 };
+/** The spot of the last change, and until when it takes no other one. */
+let changed = { ...pointer, until: 0 };
+window.addEventListener('pointerdown', ({ x, y }) => {
+  pointer = { x, y };
+});
+
+function isSecondTap({ x, y, detail }: MouseEvent): boolean {
+  const isNear = Math.hypot(x - changed.x, y - changed.y) < SPOT;
+  // A click by the keyboard has no `detail`.
+  return detail > 0 && isNear && performance.now() < changed.until;
+}
+
 /** Returns whether an action is running, and a function that starts one unless one is running. */
 export function useRunning(): [boolean, (act: Act) => Promise<void>] {
   const [isBusy, setBusy] = useState(false);
@@ -14,7 +33,10 @@ export function useRunning(): [boolean, (act: Act) => Promise<void>] {
     if (!(done instanceof Promise)) return;
     isRunning.current = true;
     setBusy(true);
+    const change = { ...pointer, until: Number.POSITIVE_INFINITY };
+    changed = change;
     await done.finally(() => {
+      change.until = performance.now() + SETTLE_MS;
       isRunning.current = false;
       setBusy(false);
     });
@@ -28,6 +50,8 @@ interface ButtonProps {
   /** Unlike `disabled`, this leaves the focus on the button. */
   readonly isOff?: boolean;
   readonly isBusy?: boolean;
+  /** The button changes data without a question, so it ignores the second tap of another one. */
+  readonly isChange?: boolean;
   /** The button gets the focus if its part of the page loses it. See `keepFocus`. */
   readonly isFirst?: boolean;
   readonly class?: string;
@@ -49,7 +73,9 @@ export function Button({ act, isOff, isFirst, children, ...props }: ButtonProps)
       aria-disabled={isBusy || isOff}
       data-first={isFirst}
       onKeyDown={(event) => event.repeat && event.key === 'Enter' && event.preventDefault()}
-      onClick={({ detail, currentTarget }) => {
+      onClick={(event) => {
+        const { detail, currentTarget } = event;
+        if (props.isChange && isSecondTap(event)) return;
         if (detail <= 1 && !isBusy && !isOff) void run(() => act(currentTarget));
       }}
     >

@@ -67,7 +67,9 @@ export function Changes({ filter, begins }: ChangesProps): JSX.Element {
         {changes.map(({ key, revision, start, bytes = 0, at }) => (
           <li key={`${revision} ${key}`}>
             <time dateTime={at.toISOString()}>{at.toLocaleTimeString()}</time>{' '}
-            <a href={keysLink({ begins, key })}>{keyName(key)}</a>{' '}
+            <a href={keysLink({ begins, key })} data-item>
+              {keyName(key)}
+            </a>{' '}
             {start === undefined ? <em>deleted</em> : cellText({ start, bytes })}
           </li>
         ))}

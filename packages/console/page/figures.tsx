@@ -12,13 +12,17 @@ interface FiguresProps {
 /** The key figures at the top of the Cluster screen. */
 export function Figures({ figures, cluster }: FiguresProps): JSX.Element {
   const { members, isWritable, isDirectory } = cluster;
-  const { load, minutes, disk, keys, dataBytes, backupAgeMs } = figures;
+  const { load, minutes, disk, keys, dataBytes, backupAgeMs, commitWaitMs } = figures;
   const connections = members.flatMap((member) => member.connections ?? []);
   const rate =
     load && (load.perSecond < 10 ? Number(load.perSecond.toFixed(1)) : Math.round(load.perSecond));
   const missing = `needs ${isDirectory ? '' : '--http at the nodes, and '}the right --metrics`;
   const failed = load?.failures ? `; ${countText(load.failures)} failed or timed out` : '';
   const whose = load?.p99 ? `of the slowest node${failed}` : 'no requests in this minute';
+  const waiting = commitWaitMs
+    ? `a write has been waiting for ${durationText(commitWaitMs)}`
+    : undefined;
+  const stuck = isWritable ? waiting : 'writes fail or time out';
   return (
     <dl class="figures">
       <Figure
@@ -29,8 +33,8 @@ export function Figures({ figures, cluster }: FiguresProps): JSX.Element {
       />
       <Figure
         name="Latency, p99"
-        value={milliseconds(isWritable ? load?.p99 : undefined)}
-        note={!isWritable ? 'writes fail or time out' : load ? whose : missing}
+        value={milliseconds(stuck ? undefined : load?.p99)}
+        note={stuck ?? (load ? whose : missing)}
         history={minutes.map(({ p99 }) => p99 ?? 0)}
       />
       <Figure

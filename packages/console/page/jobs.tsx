@@ -7,12 +7,13 @@ import type {
   QueueView,
 } from '@dle/console/internal';
 import type { JSX } from 'preact';
-import { useState } from 'preact/hooks';
+import { useLayoutEffect, useState } from 'preact/hooks';
 import { Button, Confirmed } from './button';
-import { cellText } from './bytes';
+import { Cell } from './cell';
 import { EditingSwitch, useAllowed } from './editing';
 import { amountText, countText, timeText } from './format';
 import { send } from './node';
+import { Outcome, type Said } from './outcome';
 import { linkTo } from './place';
 import { Search } from './search';
 import { describeFailure, Loading, Trouble } from './trouble';
@@ -36,20 +37,28 @@ interface JobsProps {
   readonly state: JobState;
   /** The id of the job that the user searches for, or ''. */
   readonly id: string;
+  /** The page begins after this position. */
+  readonly after: string | undefined;
 }
 
 /** Lists the jobs of one queue in one state, with buttons to retry and remove them. */
-export function Jobs({ name, queue, state, id }: JobsProps): JSX.Element {
-  const query = new URLSearchParams(id === '' ? { queue: name, state } : { queue: name, id });
+export function Jobs({ name, queue, state, id, after }: JobsProps): JSX.Element {
+  const query = new URLSearchParams(
+    id === '' ? { queue: name, state, after: after ?? '' } : { queue: name, id },
+  );
   const { answer, problem } = useAnswer<JobsView>(`jobs?${query}`, REFRESH_MS);
+  useLayoutEffect(() => window.scrollTo(0, 0), [after]);
   const isAllowed = useAllowed();
-  const [outcome, setOutcome] = useState<string>();
+  const [outcome, setOutcome] = useState<Said>();
   const change: Change = async (action, job) => {
     setOutcome(undefined);
     const body = JSON.stringify({ queue: name, action, id: job });
     const said = await send<QueueChangedView>('queue', body).then(
-      (changed) => describeChange(action, changed),
-      describeFailure,
+      (changed) => ({ text: describeChange(action, job, changed) }),
+      (thrown) => ({
+        text: (job ? `Job ${job}: ` : '') + describeFailure(thrown),
+        isFailure: true,
+      }),
     );
     await askAgain('jobs', 'queues');
     setOutcome(said);
@@ -62,7 +71,7 @@ export function Jobs({ name, queue, state, id }: JobsProps): JSX.Element {
       </div>
       {isAllowed.now && (
         <div class="row">
-          <Button act={() => change(queue?.paused ? 'resume' : 'pause')}>
+          <Button isChange act={() => change(queue?.paused ? 'resume' : 'pause')}>
             {queue?.paused ? 'Resume' : 'Pause'}
           </Button>
           {queue !== undefined && queue.failed > 0 && (
@@ -94,12 +103,17 @@ export function Jobs({ name, queue, state, id }: JobsProps): JSX.Element {
           linkTo={(text) => linkTo('queues', { name, state, id: text })}
         />
       </div>
+      {id !== '' && (
+        <a class="back" href={linkTo('queues', { name, state, after })}>
+          Back to the list
+        </a>
+      )}
       <Trouble problem={problem} />
       {!answer && !problem && <Loading />}
       {answer?.jobs.length === 0 && (
         <p class="empty">
           {id === ''
-            ? `No ${STATES[state].toLowerCase()} jobs.`
+            ? `No ${after ? 'further ' : ''}${STATES[state].toLowerCase()} jobs.`
             : 'No job has this id. A job that is done is not kept.'}
         </p>
       )}
@@ -107,44 +121,54 @@ export function Jobs({ name, queue, state, id }: JobsProps): JSX.Element {
         <Job
           key={job.id}
           job={job}
-          link={linkTo('queues', { name, state, id: job.id })}
+          queue={name}
+          link={linkTo('queues', { name, state, after, id: job.id })}
           change={isAllowed.now ? change : undefined}
         />
       ))}
-      {answer?.hasMore && (
-        <p class="quiet">
-          These are the first {amountText(answer.jobs.length, 'job')}. Find another one by its id,
-          or list all with <code>dle queue list</code>
+      {id === '' && (
+        <p class="row pages">
+          {after !== undefined && <a href={linkTo('queues', { name, state })}>First page</a>}
+          {answer?.hasMore && (
+            <a href={linkTo('queues', { name, state, after: answer.last })}>Next page</a>
+          )}
         </p>
       )}
-      <p role="status" class="outcome">
-        {outcome}
-      </p>
+      <Outcome said={outcome} />
     </section>
   );
 }
 
-function describeChange(action: QueueChange['action'], { jobs }: QueueChangedView): string {
+function describeChange(
+  action: QueueChange['action'],
+  id: string | undefined,
+  { jobs }: QueueChangedView,
+): string {
   if (action === 'pause') return 'Paused. Jobs that are running go on.';
   if (action === 'resume') return 'Resumed.';
-  if (jobs === 0) return 'Nothing was changed: another client was faster.';
-  return `${amountText(jobs, 'job')} ${action === 'remove' ? 'removed' : 'made ready again'}.`;
+  const what = id === undefined ? amountText(jobs, 'job') : `Job ${id}`;
+  if (jobs === 0)
+    return `${id === undefined ? 'Nothing was' : `${what} was not`} changed: another client was faster.`;
+  return `${what} ${action === 'remove' ? 'removed' : 'made ready again'}.`;
 }
 
 interface JobProps {
   readonly job: JobView;
+  readonly queue: string;
   readonly link: string;
   /** Undefined while editing is off. */
   readonly change: Change | undefined;
 }
 
-function Job({ job, link, change }: JobProps): JSX.Element {
+function Job({ job, queue, link, change }: JobProps): JSX.Element {
   const { id, state, tries, error, stack = '', failedAt, dueAt } = job;
   return (
     <article class="card padded job" aria-label={`Job ${id}`} tabIndex={-1}>
       <div class="row">
         <h3>
-          <a href={link}>{id}</a>
+          <a href={link} data-item>
+            {id}
+          </a>
         </h3>
         <span class="quiet grows">
           {STATES[state].toLowerCase()}
@@ -152,7 +176,11 @@ function Job({ job, link, change }: JobProps): JSX.Element {
           {tries > 0 && ` after ${amountText(tries, 'attempt')}`}
           {failedAt !== undefined && `, last error at ${timeText(failedAt)}`}
         </span>
-        {change && state === 'failed' && <Button act={() => change('retry', id)}>Retry</Button>}
+        {change && state === 'failed' && (
+          <Button isChange act={() => change('retry', id)}>
+            Retry
+          </Button>
+        )}
         {change && (
           <Confirmed
             label="Remove"
@@ -168,7 +196,9 @@ function Job({ job, link, change }: JobProps): JSX.Element {
           {stack.includes(error) ? stack : `${error}\n${stack}`}
         </pre>
       )}
-      <p class="data quiet">{cellText(job.job)}</p>
+      <div class="data quiet">
+        <Cell cell={job.job} path={`job?${new URLSearchParams({ queue, id })}`} name={id} />
+      </div>
     </article>
   );
 }

@@ -8,14 +8,14 @@ import { Table } from './table';
 import { Trouble } from './trouble';
 import { useSizes } from './use-sizes';
 
-/** How many of the largest folders are shown. */
+/** How many of the largest rows are shown. */
 const LARGEST = 100;
 
 interface KeyTableProps {
   readonly view: KeysView;
   /** The prefix that all rows share, in hexadecimal. The rows do not show it. */
   readonly folder: string;
-  /** Whether the largest folders come first. */
+  /** Whether the largest folders and keys come first. */
   readonly isSorted: boolean;
   readonly selected: string | undefined;
   readonly linkTo: (key: string) => string;
@@ -29,10 +29,6 @@ export function KeyTable(props: KeyTableProps): JSX.Element {
     folders,
     isSorted ? 'all' : 'some',
   );
-  const bytesIn = (one: string): number => sizes.get(one)?.bytes ?? 0;
-  const rows = isSorted
-    ? folders.toSorted((one, other) => bytesIn(other) - bytesIn(one)).slice(0, LARGEST)
-    : folders;
   const measured = folders.map((one) => sizes.get(one));
   const isCounted = measured.every((size) => size !== undefined && size.last === undefined);
   const largest = Math.max(1, ...[...measured, ...keys].map((one) => one?.bytes ?? 0));
@@ -40,7 +36,7 @@ export function KeyTable(props: KeyTableProps): JSX.Element {
   const keyRow = ({ key, type, bytes, ttlMs }: KeyView): JSX.Element => (
     <tr key={key} class={key === selected ? 'chosen' : undefined}>
       <td class="title">
-        <a href={linkTo(key)} data-key={key} aria-current={key === selected ? 'true' : undefined}>
+        <a href={linkTo(key)} data-item aria-current={key === selected ? 'true' : undefined}>
           {nameOf(key)}
         </a>
       </td>
@@ -52,28 +48,39 @@ export function KeyTable(props: KeyTableProps): JSX.Element {
       <td class="number quiet">{ttlMs !== undefined && durationText(ttlMs)}</td>
     </tr>
   );
+  const folderRow = (one: string): JSX.Element => (
+    <tr key={`folder ${one}`}>
+      <td class="title">
+        <a class="folder" href={keysLink({ begins: prefixText(one) })} data-item>
+          {nameOf(one)}
+        </a>
+      </td>
+      <FolderSize size={sizes.get(one)} largest={largest} />
+      <td />
+    </tr>
+  );
+  const all = [
+    ...folders.map((one, at) => ({ bytes: measured[at]?.bytes ?? 0, show: () => folderRow(one) })),
+    ...keys.map((one) => ({ bytes: one.bytes ?? 0, show: () => keyRow(one) })),
+  ];
+  const rows = isSorted ? all.sort((one, other) => other.bytes - one.bytes).slice(0, LARGEST) : all;
+  const compared = [
+    folders.length > 0 && amountText(folders.length, 'folder'),
+    keys.length > 0 && amountText(keys.length, 'key'),
+  ]
+    .filter(Boolean)
+    .join(' and ');
   return (
     <div class="keys">
       {isSorted && (
         <p class="quiet">
           {isCounted
-            ? `The largest of ${view.hasMore ? 'the first ' : ''}${amountText(folders.length, 'folder')}.`
+            ? `The largest of ${view.hasMore ? 'the first ' : ''}${compared}.`
             : `The order is not final: ${sizes.size} of ${amountText(folders.length, 'folder')} are counted, some in part.`}
         </p>
       )}
       <Table label="Folders and keys" headings={['Name', 'Type', '#Size', '#Expires in']}>
-        {rows.map((one) => (
-          <tr key={`folder ${one}`}>
-            <td class="title">
-              <a class="folder" href={keysLink({ begins: prefixText(one) })}>
-                {nameOf(one)}
-              </a>
-            </td>
-            <FolderSize size={sizes.get(one)} largest={largest} />
-            <td />
-          </tr>
-        ))}
-        {keys.map(keyRow)}
+        {rows.map(({ show }) => show())}
       </Table>
       <Trouble problem={problem} />
       {folders.length > 0 && (

@@ -1,6 +1,6 @@
 import type { KeysView } from '@dle/console/internal';
-import type { JSX, RefObject } from 'preact';
-import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import type { JSX } from 'preact';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { foldersOf, keyName, keyOfText, keyText, prefixText } from './bytes';
 import { Changes } from './changes';
 import { timeText } from './format';
@@ -15,8 +15,9 @@ import { Value } from './value';
 const REFRESH_MS = 5_000;
 /** A search is refreshed seldom, because it may read 100,000 keys each time. */
 const SEARCH_REFRESH_MS = 60_000;
-/** Maximum number of requests for the folders that are sorted by size. */
-const MAX_FOLDER_PAGES = 10;
+/** So many rows are sorted by size together. Large values make the pages short. */
+const MAX_SORTED_ROWS = 10_000;
+const MAX_SORTED_PAGES = 50;
 
 /** The Keys screen: browses and searches keys, and shows their sizes, values and changes. */
 export function Keys({ place: { query } }: { readonly place: Place }): JSX.Element {
@@ -30,20 +31,21 @@ export function Keys({ place: { query } }: { readonly place: Place }): JSX.Eleme
   const isSorted = query.has('largest') && !isPattern;
   const largest = isSorted ? '' : undefined;
   const pathAfter = (key: string | undefined): string =>
-    `keys?tree&prefix=${prefix}${isSorted ? '&folders' : match}${key === undefined ? '' : `&after=${key}`}`;
+    `keys?tree&prefix=${prefix}${isSorted ? '&sized' : match}${key === undefined ? '' : `&after=${key}`}`;
   const path = pathAfter(after);
   const isCostly = isPattern || isSorted;
   const { answer, at, problem } = useAnswer<KeysView>(
     path,
     isCostly ? SEARCH_REFRESH_MS : REFRESH_MS,
-    () => (isSorted ? allFolders(pathAfter, after) : ask(path)),
+    () => (isSorted ? allRows(pathAfter, after) : ask(path)),
   );
-  const value = useFocusOfValue(selected);
+  const value = useRef<HTMLElement>(null);
+  useLayoutEffect(() => value.current?.focus(), [selected]);
   const isFirst = after === undefined && answer !== undefined && !answer.isLimited;
   const isNew = begins !== '' && !isCostly && isFirst && answer.keys[0]?.key !== prefix;
   const last = answer?.last ?? answer?.keys.at(-1)?.key;
   const folders = foldersOf(prefix);
-  useEffect(() => window.scrollTo(0, 0), [begins, after]);
+  useLayoutEffect(() => window.scrollTo(0, 0), [begins, after]);
   return (
     <div class={selected === undefined ? 'split' : 'split has-value'}>
       <h1 class="unseen">Keys</h1>
@@ -54,7 +56,9 @@ export function Keys({ place: { query } }: { readonly place: Place }): JSX.Eleme
           example="orders/ or user:*:cart"
           text={begins}
           shows={['keys', 'size']}
-          linkTo={(text) => keysLink({ begins: text, largest })}
+          linkTo={(text) =>
+            keysLink({ begins: text, largest: text === begins ? largest : undefined })
+          }
         >
           <button type="button" aria-pressed={isWatching} onClick={() => setWatching(!isWatching)}>
             Watch changes
@@ -78,7 +82,9 @@ export function Keys({ place: { query } }: { readonly place: Place }): JSX.Eleme
             <Trouble problem={problem} />
             {!answer && !problem && <Loading />}
             {isPattern && at && <p class="quiet">This result is from {timeText(at)}.</p>}
-            {answer?.isLimited && <p class="quiet">Your role may read only these prefixes.</p>}
+            {answer?.isLimited && (
+              <p class="quiet">Your role may read only {isPattern ? 'some' : 'these'} prefixes.</p>
+            )}
             {answer &&
               (answer.keys.length > 0 || answer.folders?.length ? (
                 <KeyTable
@@ -87,14 +93,10 @@ export function Keys({ place: { query } }: { readonly place: Place }): JSX.Eleme
                   folder={isPattern ? '' : (folders.at(-1) ?? '')}
                   isSorted={isSorted}
                   selected={selected}
-                  linkTo={(key) => keysLink({ begins, after, key })}
+                  linkTo={(key) => keysLink({ begins, after, largest, key })}
                 />
               ) : (
-                <p class="empty">
-                  {isSorted
-                    ? 'No folder was found here.'
-                    : describeNone(begins, isPattern, answer.hasMore)}
-                </p>
+                <p class="empty">{describeNone(begins, isPattern, answer.hasMore)}</p>
               ))}
             <p class="row pages">
               {after !== undefined && <a href={keysLink({ begins, largest })}>First page</a>}
@@ -112,7 +114,7 @@ export function Keys({ place: { query } }: { readonly place: Place }): JSX.Eleme
       </section>
       {selected !== undefined && (
         <section ref={value} class="value card padded" aria-label="Value" tabIndex={-1}>
-          <a class="back" href={keysLink({ begins, after })}>
+          <a class="back" href={keysLink({ begins, after, largest })}>
             Back to the list
           </a>
           <Value key={selected} id={selected} />
@@ -122,32 +124,23 @@ export function Keys({ place: { query } }: { readonly place: Place }): JSX.Eleme
   );
 }
 
-/** Returns the folders of several pages as one, so that they can be sorted. */
-async function allFolders(
+/** Returns the rows of several pages as one, so that they can be sorted. */
+async function allRows(
   pathAfter: (key: string | undefined) => string,
   after: string | undefined,
 ): Promise<KeysView> {
   let view = await ask<KeysView>(pathAfter(after));
-  for (let pages = 1; view.hasMore && pages < MAX_FOLDER_PAGES; pages++) {
-    const next = await ask<KeysView>(pathAfter(view.last));
-    view = { ...next, folders: [...(view.folders ?? []), ...(next.folders ?? [])] };
+  for (let pages = 1; view.hasMore && pages < MAX_SORTED_PAGES; pages++) {
+    const { keys, folders = [], last } = view;
+    if (keys.length + folders.length >= MAX_SORTED_ROWS) break;
+    const next = await ask<KeysView>(pathAfter(last));
+    view = {
+      ...next,
+      keys: [...keys, ...next.keys],
+      folders: [...folders, ...(next.folders ?? [])],
+    };
   }
-  return { ...view, keys: [] };
-}
-
-/** Moves the focus to the value that opens, and back to its key when it closes. */
-function useFocusOfValue(selected: string | undefined): RefObject<HTMLElement | null> {
-  const value = useRef<HTMLElement>(null);
-  const before = useRef(selected);
-  useLayoutEffect(() => {
-    const link = document.querySelector<HTMLElement>(
-      `[data-key="${CSS.escape(`${before.current}`)}"]`,
-    );
-    before.current = selected;
-    const isSearching = document.activeElement?.closest('form');
-    (value.current ?? (isSearching ? null : link))?.focus();
-  }, [selected]);
-  return value;
+  return view;
 }
 
 function describeNone(begins: string, isPattern: boolean, hasMore: boolean): string {

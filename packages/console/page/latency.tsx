@@ -5,7 +5,7 @@ import type {
   NodeLatencyView,
 } from '@dle/console/internal';
 import type { JSX } from 'preact';
-import { countText, milliseconds, timeText } from './format';
+import { countText, durationText, milliseconds, timeText } from './format';
 import { linkTo, type Place } from './place';
 import { Plot } from './plot';
 import { SlowCalls } from './slow-calls';
@@ -54,18 +54,21 @@ export function Latency({ place: { query }, cluster }: LatencyProps): JSX.Elemen
             title="Requests"
             what="How long this node took to answer clients."
             minutes={latency.requests}
+            waitMs={latency.commitWaitMs}
             isStuck={!cluster.isWritable}
           />
           <Durations
             title="Commits"
             what="How long it took until a majority had stored a write. Only the leader measures it."
             minutes={latency.commits}
+            waitMs={latency.commitWaitMs}
             isStuck={!cluster.isWritable}
           />
           <Durations
             title="Flushes"
             what="How long the disk of this node took for an fsync."
             minutes={latency.flushes}
+            waitMs={latency.flushWaitMs}
           />
         </>
       )}
@@ -91,9 +94,11 @@ function NodeRow({ node, latency, cluster, isChosen }: NodeRowProps): JSX.Elemen
       </td>
       {(['flushes', 'commits', 'requests'] as const).map((kind) => {
         const p99s = latency?.[kind].slice(-2).flatMap(({ p99 }) => p99 ?? []) ?? [];
+        const waitMs = kind === 'flushes' ? latency?.flushWaitMs : latency?.commitWaitMs;
+        const p99 = milliseconds(p99s.length === 0 ? undefined : Math.max(...p99s));
         return (
-          <td key={kind} class="number">
-            {milliseconds(p99s.length === 0 ? undefined : Math.max(...p99s))}
+          <td key={kind} class={waitMs ? 'number failed' : 'number'}>
+            {waitMs ? `waiting ${durationText(waitMs)}` : p99}
           </td>
         );
       })}
@@ -110,10 +115,11 @@ interface DurationsProps {
   readonly minutes: readonly LatencyMinuteView[];
   /** The cluster takes no writes. Calls that wait for it are in no figure. */
   readonly isStuck?: boolean;
+  /** For how long one of them has been hanging. It is in no figure either. */
+  readonly waitMs: number | undefined;
 }
 
-function describeMinute({ at, count, failures = 0, p50, p99 }: LatencyMinuteView): string {
-  if (count === 0) return `none since ${timeText(at)}`;
+function describeMinute({ count, failures = 0, p50, p99 }: LatencyMinuteView): string {
   const times = `half take up to ${milliseconds(p50)}, 99\u00a0% up to ${milliseconds(p99)}`;
   if (failures === 0) return times;
   const failed = `${countText(failures)} of ${countText(count)} failed or timed out`;
@@ -121,14 +127,25 @@ function describeMinute({ at, count, failures = 0, p50, p99 }: LatencyMinuteView
   return 2 * failures >= count ? failed : `${failed}; ${times}`;
 }
 
-function Durations({ title, what, minutes, isStuck }: DurationsProps): JSX.Element {
+function describeNow({ minutes, isStuck, waitMs }: DurationsProps): string | undefined {
+  if (isStuck) return 'writes fail or time out now';
+  if (waitMs) return `one has been waiting for ${durationText(waitMs)}`;
+  const last = minutes.findLast(({ count }) => count > 0);
+  if (last === undefined) return minutes[0] && `none since ${timeText(minutes[0].at)}`;
+  if (last === minutes.at(-1)) return describeMinute(last);
+  return `none since the minute from ${timeText(last.at)}`;
+}
+
+function Durations(props: DurationsProps): JSX.Element {
+  const { title, what, minutes } = props;
+  const state = describeNow(props);
   const now = minutes.at(-1);
   const last = minutes.findLast(({ count }) => count > 0);
   return (
     <section class="card padded" aria-label={title}>
       <h2>
         {title}
-        {isStuck ? ': writes fail or time out now' : now && `: ${describeMinute(now)}`}
+        {state && `: ${state}`}
       </h2>
       <p class="quiet">
         {what}

@@ -9,7 +9,7 @@ import { Loading, Trouble } from './trouble';
 import { useAnswer } from './use-answer';
 
 const REFRESH_MS = 2_000;
-const HEADINGS = ['Lock', 'Holder', '#Held for', '#Waiting', '#Fencing token'];
+const HEADINGS = ['Lock', '#Waiting', '#Held for', 'Holder', '#Fencing token'];
 
 /** The Locks screen: lists the held locks with their holders and the number of waiting calls. */
 export function Locks({ place: { query }, isDirectory }: ScreenProps): JSX.Element {
@@ -37,9 +37,9 @@ export function Locks({ place: { query }, isDirectory }: ScreenProps): JSX.Eleme
           {answer.locks.map(({ key, holder, session, heldMs, waiting, token }) => (
             <tr key={key}>
               <td class="title strong">{keyName(key)}</td>
-              <td>{holder ?? `session ${session}`}</td>
-              <td class="number">{durationText(heldMs)}</td>
               <td class={waiting > 0 ? 'number strong' : 'number quiet'}>{countText(waiting)}</td>
+              <td class="number">{durationText(heldMs)}</td>
+              <td>{holder ?? `session ${session}`}</td>
               <td class="number quiet">{token}</td>
             </tr>
           ))}

@@ -1,8 +1,9 @@
-import type { CellView, CollectionType, MembersView } from '@dle/console/internal';
+import type { CollectionType, MembersView } from '@dle/console/internal';
 import type { ComponentChildren, JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { Button } from './button';
-import { cellText } from './bytes';
+import { fileName } from './bytes';
+import { Cell } from './cell';
 import { amountText } from './format';
 import { Table } from './table';
 import { Loading, Trouble } from './trouble';
@@ -39,10 +40,20 @@ interface MembersProps {
 export function Members({ id, type, children }: MembersProps): JSX.Element {
   /** The start positions of all pages up to the current one, for paging back. */
   const [starts, setStarts] = useState<readonly string[]>([]);
-  const path = `members?key=${id}&from=${starts.at(-1) ?? ''}`;
-  const { answer, problem } = useAnswer<MembersView>(path, REFRESH_MS);
+  const page = `key=${id}&from=${starts.at(-1) ?? ''}`;
+  const { answer, problem } = useAnswer<MembersView>(`members?${page}`, REFRESH_MS);
   const { unit, headings } = SHAPES[type];
-  const rows = answer?.rows.map((row) => (type === 'stream' ? entryOf(row) : row.map(cellText)));
+  const rows = answer?.rows.map((cells, row) => {
+    const shown = cells.map((cell, column) => (
+      <Cell
+        key={column}
+        cell={cell}
+        path={`member?${page}&row=${row}&column=${column}`}
+        name={fileName(id)}
+      />
+    ));
+    return type === 'stream' ? entryOf(shown) : shown;
+  });
   return (
     <>
       <p class="quiet">
@@ -86,8 +97,7 @@ export function Members({ id, type, children }: MembersProps): JSX.Element {
 }
 
 /** Returns the id of an entry of a stream, and a line for each of its fields. */
-function entryOf(row: readonly CellView[]): string[] {
-  const [id, ...fields] = row.map(cellText);
-  const lines = fields.flatMap((name, at) => (at % 2 === 0 ? `${name}: ${fields[at + 1]}` : []));
-  return [id!, lines.join('\n')];
+function entryOf([id, ...fields]: readonly JSX.Element[]): ComponentChildren[] {
+  const lines = fields.flatMap((cell, at) => [at % 2 === 1 ? ': ' : at > 0 && '\n', cell]);
+  return [id, lines];
 }

@@ -15,6 +15,7 @@ let { cluster } = recalled;
 let consoles: readonly string[] = [OWN, ...(recalled.others ?? [])];
 /** Proves the login to the other consoles, to which the browser does not send its cookie. */
 let { ticket } = recalled;
+let isReturning = false;
 
 /** An error that a node has answered with, as opposed to a node that does not answer. */
 export class Refusal extends Error {
@@ -42,6 +43,20 @@ export function learnConsoles(view: ClusterView): void {
   consoles = [...new Set([...consoles, ...found])];
   ticket = view.login && (view.login.ticket ?? ticket);
   remember({ cluster, others: otherConsoles(), ticket });
+  if (standIn() !== undefined && !isReturning) void returnToOwn();
+}
+
+/** Goes back to the page's own node if that works again. */
+async function returnToOwn(): Promise<void> {
+  isReturning = true;
+  try {
+    const view = (await (await request(OWN, 'cluster')).json()) as ClusterView;
+    const isWell = view.members.some(({ id, hasProblem }) => id === view.node && !hasProblem);
+    if (isWell && view.cluster === cluster) prefer(OWN);
+  } catch {
+    // It is still down.
+  }
+  isReturning = false;
 }
 
 /** Returns the address of the console that the page has failed over to, if it has. */
@@ -90,6 +105,9 @@ async function failureIn(response: Response): Promise<Error> {
   const problem = (await response.json().catch(() => undefined)) as ProblemView | undefined;
   if (`${problem?.code}`.startsWith('DLE_')) return new Refusal(problem!);
   if (status >= 500) return new Error(`status ${status}`);
+  if ([413, 414, 431].includes(status)) {
+    return new Refusal({ code: 'DLE_LIMIT', message: 'the key or text is too long' });
+  }
   const older = status === 404 ? ', and whether the node runs an earlier release' : '';
   const message = `status ${status} for ${response.url}; check the proxy in front of the node${older}`;
   return new Refusal({ code: 'DLE_FORBIDDEN', message });

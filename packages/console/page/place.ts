@@ -28,7 +28,7 @@ export function usePlace(): Place {
   return placeOf(hash);
 }
 
-function placeOf(hash: string): Place {
+export function placeOf(hash: string): Place {
   const [screen = '', query] = hash.slice(1).split(/\?(.*)/s);
   return { screen, query: new URLSearchParams(query) };
 }

@@ -43,6 +43,7 @@ export function Queues({ place: { query }, isDirectory }: ScreenProps): JSX.Elem
           queue={queue}
           state={state ?? 'failed'}
           id={query.get('id') ?? ''}
+          after={query.get('after') ?? undefined}
         />
       )}
     </>

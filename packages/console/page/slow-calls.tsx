@@ -1,6 +1,6 @@
 import type { SlowCallsView } from '@dle/console/internal';
 import type { JSX } from 'preact';
-import { milliseconds } from './format';
+import { amountText, milliseconds } from './format';
 import { Table } from './table';
 import { Trouble } from './trouble';
 import { useAnswer } from './use-answer';
@@ -31,6 +31,11 @@ export function SlowCalls(): JSX.Element {
           ))}
         </Table>
       )}
+      {answer?.older ? (
+        <p class="quiet">
+          <code>SLOWLOG GET -1</code> also lists {amountText(answer.older, 'older call')}.
+        </p>
+      ) : null}
     </>
   );
 }

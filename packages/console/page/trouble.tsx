@@ -2,6 +2,17 @@ import { createContext, type JSX } from 'preact';
 import { useContext } from 'preact/hooks';
 import { Refusal } from './node';
 
+/** The same request would be refused with these codes again. */
+const FINAL_CODES: ReadonlySet<string> = new Set([
+  'DLE_FORBIDDEN',
+  'DLE_INVALID_ARGUMENT',
+  'DLE_KEY_TOO_LARGE',
+  'DLE_LIMIT',
+  'DLE_UNSUPPORTED',
+  'DLE_VALUE_TOO_LARGE',
+  'DLE_WRONG_TYPE',
+]);
+
 /** Whether the top of the page already says that something is wrong. */
 export const IsTold = createContext(false);
 
@@ -38,6 +49,6 @@ function describe(problem: Error): string {
   const old = 'What you see may be stale. The page retries by itself.';
   if (!(problem instanceof Refusal)) return `No node answers. ${old}`;
   if (problem.code === 'DLE_TIMEOUT') return `The cluster does not answer in time. ${old}`;
-  const isFinal = problem.code === 'DLE_FORBIDDEN' || problem.code === 'DLE_INVALID_ARGUMENT';
+  const isFinal = FINAL_CODES.has(problem.code);
   return `The node refuses: ${problem.message}.${isFinal ? '' : ` ${old}`}`;
 }

@@ -1,4 +1,4 @@
-import type { SizeView } from '@dle/console/internal';
+import type { SizesView, SizeView } from '@dle/console/internal';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { ask } from './node';
 import { onAskAgain } from './use-answer';
@@ -9,6 +9,9 @@ import { onAskAgain } from './use-answer';
  */
 const FREE_KEYS = 200_000;
 const FREE_BYTES = 128_000_000;
+
+/** The folders that share a request have at most this many characters in its address. */
+const MAX_SHARED_LENGTH = 4_000;
 
 export interface Sizes {
   /** The size of each folder. If a size has `last`, its count is not finished. */
@@ -22,7 +25,7 @@ export interface Sizes {
   readonly stop: () => void;
 }
 
-/** Counts the keys of folders, one request at a time. The folders take turns. */
+/** Counts the keys of folders, one request at a time. Small folders share a request, and large ones take turns. */
 export function useSizes(folders: readonly string[], first: 'some' | 'all'): Sizes {
   const sizes = useRef(new Map<string, SizeView>()).current;
   const [mode, setMode] = useState<'some' | 'all' | 'stopped'>(first);
@@ -42,9 +45,16 @@ export function useSizes(folders: readonly string[], first: 'some' | 'all'): Siz
     if (next === undefined) return;
     let isOver = false;
     const { keys = 0, bytes = 0, last } = sizes.get(next) ?? {};
-    ask<SizeView>(`size?prefix=${next}${last === undefined ? '' : `&after=${last}`}`).then(
-      (step) => {
+    let path = `size?prefix=${next}${last === undefined ? '' : `&after=${last}`}`;
+    const others = folders.filter((folder) => folder !== next && !sizes.has(folder));
+    for (const other of others) {
+      if (path.length + other.length > MAX_SHARED_LENGTH) break;
+      path += `&also=${other}`;
+    }
+    ask<SizesView>(path).then(
+      ({ also = [], ...step }) => {
         if (isOver) return;
+        for (const [at, size] of also.entries()) sizes.set(others[at]!, size);
         sizes.set(next, { ...step, keys: keys + step.keys, bytes: bytes + step.bytes });
         setSteps((before) => before + 1);
       },

@@ -1,12 +1,12 @@
 import type { ValueView } from '@dle/console/internal';
 import type { JSX } from 'preact';
 import { useRef, useState } from 'preact/hooks';
-import { Button } from './button';
 import { bytesOfBase64, fileName, hexDump, indentJson, keyName, textIn } from './bytes';
+import { Download } from './cell';
 import { Editor } from './editor';
 import { sizeText } from './format';
 import { Members } from './members';
-import { ask, load } from './node';
+import { ask } from './node';
 import { Remaining } from './remaining';
 import { Loading, Trouble } from './trouble';
 import { useAnswer } from './use-answer';
@@ -68,15 +68,6 @@ function wholeText({ value }: ValueView): string | undefined {
   return value.bytes > bytes.length ? undefined : textIn(bytes);
 }
 
-/** Downloads a value with a request. A plain link could not prove the login to another node. */
-async function download(id: string): Promise<void> {
-  const link = document.createElement('a');
-  link.href = URL.createObjectURL(await load(`download?key=${id}`));
-  link.download = fileName(id);
-  link.click();
-  setTimeout(() => URL.revokeObjectURL(link.href), 60_000);
-}
-
 interface ContentProps {
   readonly id: string;
   readonly view: ValueView;
@@ -98,7 +89,6 @@ function Facts({ view: { revision, value } }: Pick<ContentProps, 'view'>): JSX.E
 function Content({ id, view }: ContentProps): JSX.Element {
   const { value } = view;
   const [wanted, setWanted] = useState<Format>();
-  const [problem, setProblem] = useState<Error>();
   if (value === undefined) return <p>This key does not exist.</p>;
   const bytes = bytesOfBase64(value.start);
   const isCut = value.bytes > bytes.length;
@@ -113,7 +103,7 @@ function Content({ id, view }: ContentProps): JSX.Element {
         {sizeText(value.bytes)}
         <Facts view={view} />
       </p>
-      <p class="row">
+      <div class="row">
         {(['JSON', 'Text', 'Bytes'] as const).map((name) => (
           <button
             key={name}
@@ -125,11 +115,8 @@ function Content({ id, view }: ContentProps): JSX.Element {
             {name}
           </button>
         ))}
-        <Button act={() => download(id).then(() => setProblem(undefined), setProblem)}>
-          Download
-        </Button>
-      </p>
-      <Trouble problem={problem} />
+        <Download path={`download?key=${id}`} name={fileName(id)} />
+      </div>
       {/* biome-ignore lint/a11y/noNoninteractiveTabindex: people scroll it with the keyboard */}
       <pre tabIndex={0} class={format === 'Bytes' ? undefined : 'wraps'}>
         {formats[format] ?? hexDump(bytes)}

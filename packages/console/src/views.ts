@@ -50,6 +50,8 @@ export interface FiguresView {
   readonly backupAgeMs: number | undefined;
   /** The load of the last minute in `minutes`. */
   readonly load: LoadView | undefined;
+  /** See `WaitsView`. */
+  readonly commitWaitMs?: number | undefined;
   /** The last hour, the oldest minute first. */
   readonly minutes: readonly LoadView[];
   readonly disk: DiskView | undefined;
@@ -114,7 +116,7 @@ export interface KeysView {
   readonly folders?: readonly Hex[];
   /** The next page begins after this key. Default: the last one of `keys`. */
   readonly last?: Hex | undefined;
-  /** Whether `folders` are the prefixes that the role may read, because it may not read all. */
+  /** Whether the role may not read all. Without a pattern, `folders` are then its prefixes. */
   readonly isLimited?: boolean;
 }
 
@@ -125,6 +127,11 @@ export interface SizeView {
   readonly bytes: number;
   /** The next step begins after this key. Undefined if all keys are counted. */
   readonly last: Hex | undefined;
+}
+
+/** A step for one prefix, and the first steps for as many further ones as the node had time for. */
+export interface SizesView extends SizeView {
+  readonly also?: readonly SizeView[];
 }
 
 /** The first bytes of a value in a table cell, and its full length. */
@@ -170,6 +177,8 @@ export interface JobView {
 export interface JobsView {
   readonly jobs: readonly JobView[];
   readonly hasMore: boolean;
+  /** The next page begins after this position. */
+  readonly last?: string | undefined;
 }
 
 export interface QueueChange {
@@ -250,8 +259,14 @@ export interface LatencyMinuteView {
   readonly p99?: number | undefined;
 }
 
+/** For how many milliseconds a flush and a commit have been under way, if they hang. */
+export interface WaitsView {
+  readonly flushWaitMs?: number | undefined;
+  readonly commitWaitMs?: number | undefined;
+}
+
 /** The last hour of one node. The last minute is not over yet. */
-export interface LatencyView {
+export interface LatencyView extends WaitsView {
   /** Id of the node. Behind a load balancer, each answer can come from another one. */
   readonly node?: number;
   readonly requests: readonly LatencyMinuteView[];
@@ -269,6 +284,8 @@ export interface NodeLatencyView {
 
 /** The newest entries of the slow log. */
 export interface SlowCallsView {
+  /** The number of entries that are left out. */
+  readonly older?: number;
   readonly calls: readonly {
     /** Milliseconds since 1970. */
     readonly at: number;

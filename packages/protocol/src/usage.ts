@@ -43,6 +43,10 @@ export interface NodeUsage {
   readonly diskFreeBytes?: number | undefined;
   /** Connections that the node has accepted at all its ports, also those of other members. */
   readonly connections: number;
+  /** For how long an entry has waited for its flush, if that is a second or more. */
+  readonly flushWaitMs?: number | undefined;
+  /** The same for the commit of an entry, at the leader. */
+  readonly commitWaitMs?: number | undefined;
   /** The last hour. The last minute is not over yet. Empty for a node without `--http`. */
   readonly minutes: readonly UsageMinute[];
 }
@@ -58,6 +62,8 @@ export function parseUsage(control: unknown): NodeUsage {
     memoryBytes: fields.integer('memoryBytes'),
     diskFreeBytes: fields.optionalInteger('diskFreeBytes'),
     connections: fields.integer('connections'),
+    flushWaitMs: fields.optionalInteger('flushWaitMs'),
+    commitWaitMs: fields.optionalInteger('commitWaitMs'),
     minutes: fields.maps('minutes', MAX_MINUTES).map((minute) => ({
       durationMs: minute.integer('durationMs'),
       requests: minute.integer('requests'),

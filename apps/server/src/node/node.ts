@@ -172,6 +172,8 @@ export class DleNode {
       clock: components.clock,
       latency: metrics.latency,
       connections: () => admission.ports.reduce((sum, port) => sum + port.connections, 0),
+      unflushedAt: () => state.parts.member?.health.meter.unflushedAt,
+      uncommittedAt: () => (state.consensus?.raft.isLeader ? metrics.uncommittedAt : undefined),
       diskFreeBytes: () => data.vfs.freeBytes(data.directory),
     });
     state.freeBytes = () => usage.diskFreeBytes();

@@ -1,6 +1,6 @@
 // @module-tag long
 
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { utf8 } from '@dle/client';
@@ -112,13 +112,13 @@ describe.runIf(CHROMIUM).each(['open', 'with TLS and a token'])('%s (needs chrom
     await button(job('a'), 'Retry').dblclick();
     await job('a').locator('[aria-busy=true]').press('Enter');
     release();
-    await page.getByText('1 job made ready again.').waitFor();
+    await page.getByText('Job a made ready again.').waitFor();
     await hasFocus(job('b'));
     await button(job('b'), 'Remove').press('Enter');
     await hasFocus(button(page, 'Cancel'));
     expect(await accessibilityProblems(page)).toEqual([]);
     await button(page, 'Remove this job permanently').dblclick();
-    await page.getByText('1 job removed.').waitFor();
+    await page.getByText('Job b removed.').waitFor();
     expect(sent).toMatchObject([
       { action: 'retry', id: 'a' },
       { action: 'remove', id: 'b' },
@@ -167,11 +167,16 @@ describe.runIf(CHROMIUM).each(['open', 'with TLS and a token'])('%s (needs chrom
     await page.getByRole('row', { name: '100/ 1 key' }).waitFor();
     await client.put('f/100/more', Buffer.alloc(9_000));
     await client.put('f/219/more', Buffer.alloc(50_000));
+    await client.put('f/key', Buffer.alloc(20_000));
     await button(page, 'Show').click();
     await page.getByRole('row', { name: '100/ 2 keys 9.0 KB' }).waitFor();
     await button(page, 'Largest first').click();
-    await page.getByText('The largest of 120 folders.').waitFor();
-    expect((await page.locator('.folder').allTextContents()).slice(0, 2)).toEqual(['219/', '100/']);
+    await page.getByText('The largest of 120 folders and 1 key.').waitFor();
+    expect((await page.locator('.title').allTextContents()).slice(0, 3)).toEqual([
+      '219/',
+      'key',
+      '100/',
+    ]);
     await page.getByLabel('Prefix or pattern').fill('f/*/more');
     await page.keyboard.press('Enter');
     await page.getByText('This result is from').waitFor();
@@ -237,12 +242,85 @@ describe.runIf(CHROMIUM)('the console (needs chromium)', () => {
       CanvasRenderingContext2D.prototype.fillText = (text) => drawn.push(text);`);
     const old = { at: Date.now() - 60_000, count: 10, p50: 0.02, p99: 9_000 };
     const commits = [old, { at: Date.now(), count: 0 }];
-    const json = { requests: [{ ...old, failures: 9 }], commits, flushes: [] };
+    const json = {
+      requests: [{ ...old, failures: 9 }],
+      commits,
+      flushes: [old],
+      flushWaitMs: 120_000,
+    };
     await page.route('**/console/latency', (route) => route.fulfill({ json }));
     await page.goto(`${urls[0]}#latency`);
     await page.getByRole('heading', { name: /^Requests: 9 of 10 failed or timed out$/ }).waitFor();
-    await page.getByRole('heading', { name: 'Commits: none since' }).waitFor();
+    await page.getByRole('heading', { name: 'Commits: none since the minute from' }).waitFor();
+    await page.getByRole('heading', { name: 'Flushes: one has been waiting for 2 min' }).waitFor();
     await page.waitForFunction(`drawn.some((text) => text.endsWith(' ms'))`);
     expect(await page.evaluate('drawn.join()')).not.toContain('null');
+  });
+
+  it('on a phone, reaches all jobs, keeps the place, and takes two taps as one', async () => {
+    const { urls, client, close } = await startConsoles(1);
+    onTestFinished(close);
+    const queue = client.queue('q', utf8);
+    const ids = Array.from({ length: 103 }, (_, at) => `${100 + at}`);
+    await Promise.all(
+      ids.flatMap((id) => [
+        queue.add(id.padEnd(id === '202' ? 2_000 : 0), { id }),
+        client.put(`k/${id}`, ''),
+      ]),
+    );
+    const fail = () => Promise.reject('no');
+    const worker = await queue.work(fail, { tries: 1, concurrency: 20, onError() {} });
+    await expect.poll(() => queue.counts(), PATIENCE).toMatchObject({ failed: 103 });
+    await worker.close();
+    const viewport = { width: 360, height: 640 };
+    const page = await openPage(`${urls[0]}#queues?name=q`, { viewport, hasTouch: true });
+    await link(page, '170').click();
+    await link(page, 'Back to the list').click();
+    await hasFocus(link(page, '170'));
+    await link(page, 'Next page').click();
+    await page.getByText('The first 1.0 KB of 2.0 KB.').waitFor();
+    const downloading = page.waitForEvent('download');
+    await button(page, 'Download').click();
+    expect(readFileSync(await (await downloading).path())).toHaveLength(2_000);
+
+    await button(page, 'Allow for 10 minutes').click();
+    const retry = button(page, 'Retry').first();
+    await retry.scrollIntoViewIfNeeded();
+    const { x, y } = (await retry.boundingBox())!;
+    await page.touchscreen.tap(x + 9, y + 9);
+    const said = page.getByText('Job 200 made ready again.');
+    await said.waitFor();
+    await page.touchscreen.tap(x + 9, y + 9);
+    await said.waitFor({ state: 'detached' });
+
+    await page.goto(`${urls[0]}#keys?begins=k/`);
+    await link(page, '170').click();
+    await button(page, 'Delete').click();
+    await button(page, 'Delete this key permanently').click();
+    await page.getByText('Deleted.').waitFor();
+    await link(page, 'Back to the list').click();
+    await hasFocus(link(page, '171'));
+    expect(await page.evaluate('scrollY')).toBeGreaterThan(1_000);
+    expect(await queue.counts()).toMatchObject({ failed: 102 });
+
+    await page.getByLabel('Prefix or pattern').fill('k'.repeat(5_000));
+    await page.keyboard.press('Enter');
+    expect(await page.getByRole('alert').textContent()).not.toContain('retries');
+  });
+
+  it('returns to its own node, and reloads while that hangs', async () => {
+    const { urls, close } = await startConsoles(2);
+    onTestFinished(close);
+    const policy = async () => `${(await ask(urls[0]!)).headers['content-security-policy']}`;
+    await expect.poll(policy, PATIENCE).toContain('http:');
+    const page = await openPage(urls[0]!);
+    await page.evaluate('navigator.serviceWorker.ready.then(() => {})');
+    await page.route(`${urls[0]}console/**`, (route) => route.abort());
+    await page.locator('.moved').waitFor();
+    await page.unrouteAll();
+    await page.locator('.moved').waitFor({ state: 'detached' });
+    await page.context().route(urls[0]!, () => {});
+    await page.reload();
+    await page.locator('h1.good').waitFor();
   });
 });

@@ -52,7 +52,7 @@ describe.runIf(CHROMIUM)('the console on a phone (needs chromium)', () => {
     await page.getByRole('button', { name: 'Retry', exact: true }).waitFor();
     await check();
     await page.getByRole('button', { name: 'Retry', exact: true }).click();
-    await page.getByText('1 job made ready again.').waitFor();
+    await page.getByText('Job welcome/bob made ready again.').waitFor();
     expect(await mails.counts()).toMatchObject({ failed: 0, ready: 1 });
     await follow('Playground');
     await follow('Console');

@@ -135,6 +135,15 @@ describe('a Redis collection', () => {
     expect([second.rows.length, second.next]).toEqual([100, undefined]);
   });
 
+  it('shows all fields of an entry, and offers all of a cell', async () => {
+    await redis([`XADD wide * ${numbered(25, (at) => `f${at} ${at}`).join(' ')}`]);
+    const { rows } = await get<MembersView>(`members?key=${hex('wide')}`);
+    const rest = 'f20: 20\nf21: 21\nf22: 22\nf23: 23\nf24: 24';
+    expect(text(rows[0]!.at(-1)!.start)).toBe(rest);
+    const cell = `${cluster.urls[0]}console/member?key=${hex('wide')}&row=0&column=41`;
+    expect((await ask(cell, admin)).body).toBe(rest);
+  });
+
   it('with large members has short pages', async () => {
     await redis(numbered(100, () => `RPUSH large ${'x'.repeat(50_000)}`));
     const { rows, next } = await get<MembersView>(`members?key=${hex('large')}`);
@@ -173,6 +182,9 @@ it('shows a limited role its own prefixes, queues and locks, and nothing else', 
   await Promise.all(['own', 'other'].map((name) => client.queue(name, utf8).add('job')));
   const { folders, isLimited } = await get<KeysView>('keys?tree', team);
   expect([folders?.map(text), isLimited]).toEqual([['queue/own/', 'team/a/'], true]);
+  await putAll(['team/a/cart', 'team/a/name', 'team/b/cart']);
+  const carts = await get<KeysView>(`keys?tree&match=${hex('cart')}`, team);
+  expect(carts.keys.map(({ key }) => text(key))).toEqual(['team/a/cart']);
   expect((await get<QueuesView>('queues', team)).queues).toMatchObject([{ name: 'own', ready: 1 }]);
   expect((await get<LocksView>('locks', team)).locks).toMatchObject([{ key: hex('team/a/lock') }]);
   expect((await get<ClusterView>('cluster', team)).members[0]?.memoryBytes).toBeUndefined();

@@ -60,6 +60,21 @@ it('names a slow disk once in the log, and for each call in the slow log', async
   expect(slowLines(cluster, 1)[1]?.message).toMatch(/dle.del "warm" .* \(and 3 more since/);
 });
 
+it('lists a wait of under a second, and reports a flush while it hangs', async () => {
+  const { cluster, redis, harm } = await startHarmedCluster(1);
+  await redis.ping();
+  const heal = harm(1, 'a disk that hangs');
+  const long = cluster.client.put('long', '');
+  await world.sleep(2_000);
+  const { flushWaitMs, commitWaitMs } = await cluster.client.usage();
+  expect(Math.min(flushWaitMs!, commitWaitMs!)).toBeGreaterThan(1_000);
+  const short = cluster.client.put('short', '');
+  await world.sleep(400);
+  heal();
+  await Promise.all([long, short]);
+  expect(await slowCalls(redis)).toContain('dle.put short waited=flush');
+});
+
 it('tells slow followers from a slow leader, at the node of each client', async () => {
   const { cluster, redis, harm } = await startHarmedCluster(3);
   const beside = cluster.clientBeside(2);

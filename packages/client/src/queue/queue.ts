@@ -204,6 +204,18 @@ export class Queue<Job> {
     for await (const entry of entries) yield this.#listed(storedOf(entry));
   }
 
+  /** Returns the jobs in `state` behind the position `after`, each with its own. @internal */
+  async *listAfter(
+    state: JobState,
+    after: string | undefined,
+  ): AsyncGenerator<[position: string, job: QueuedJob<Job>], void, undefined> {
+    const prefix = this.#keys[checkState(state)];
+    for await (const entry of this.#client.range({ prefix, gt: after && prefix + after })) {
+      const stored = storedOf(entry);
+      yield [stored.key.slice(prefix.length), this.#listed(stored)];
+    }
+  }
+
   /** Makes a failed job ready again, or by default all of them. Returns their number. */
   retry(id?: string): Promise<number> {
     return this.#queues.change(this.#retry(id));

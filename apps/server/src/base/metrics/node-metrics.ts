@@ -103,6 +103,11 @@ export class NodeMetrics {
     this.#commitBeganAt = this.#clock.now();
   }
 
+  /** When the commit began that is being measured. Undefined if there is none. */
+  get uncommittedAt(): number | undefined {
+    return this.#commitIndex > 0 ? this.#commitBeganAt : undefined;
+  }
+
   /** To be called when the entries up to `index` are applied. */
   applied(index: number, isLeader: boolean): void {
     if (this.#commitIndex === 0 || index < this.#commitIndex) return;

@@ -3,11 +3,16 @@ import type { NodeUsage } from '@dle/protocol';
 import type { LatencyHistory } from './latency-history.js';
 
 const MINUTES = 61;
+/** A flush or commit that is under way is reported after this many milliseconds. */
+const HANGING_MS = 1_000;
 
 export interface UsageComponents {
   readonly clock: Clock;
   readonly latency: Pick<LatencyHistory, 'view' | 'beganAt'>;
   readonly connections: () => number;
+  /** Since when an entry has waited for its flush, and for its commit, by `clock`. */
+  readonly unflushedAt: () => number | undefined;
+  readonly uncommittedAt: () => number | undefined;
   /** May throw if the disk is gone. */
   readonly diskFreeBytes: () => number | undefined;
 }
@@ -44,6 +49,14 @@ export class Usage {
     }
   }
 
+  /** Work that hangs has no duration yet, so no minute shows it. */
+  waits(): Pick<NodeUsage, 'flushWaitMs' | 'commitWaitMs'> {
+    const { clock, unflushedAt, uncommittedAt } = this.#components;
+    const now = clock.now();
+    const since = (at = now) => (now - at < HANGING_MS ? undefined : Math.round(now - at));
+    return { flushWaitMs: since(unflushedAt()), commitWaitMs: since(uncommittedAt()) };
+  }
+
   report(): NodeUsage {
     const { clock, latency, connections } = this.#components;
     if (this.#minute !== undefined) this.tick();
@@ -71,6 +84,7 @@ export class Usage {
       memoryBytes: process.memoryUsage.rss(),
       diskFreeBytes: this.diskFreeBytes(),
       connections: connections(),
+      ...this.waits(),
       minutes,
     };
   }

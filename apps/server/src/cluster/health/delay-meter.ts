@@ -71,6 +71,11 @@ export class DelayMeter {
     this.#links.delete(member);
   }
 
+  /** When a tick first saw the oldest entry that is not flushed. Undefined if there is none. */
+  get unflushedAt(): number | undefined {
+    return this.#unflushed?.at;
+  }
+
   /** Returns whether a period has ended. */
   tick({ now, intervalMs, lateMs, flushMs }: Tick, log: LogProgress | undefined): boolean {
     this.#cpu.note(lateMs);

@@ -11,7 +11,9 @@ import {
   type WaitCausesComponents,
 } from './wait-causes.js';
 
-/** A call that takes longer has waited too long, in milliseconds. */
+/** The slow log lists a call that takes longer, in milliseconds. Two samples show its cause. */
+const SLOW_WAIT_MS = 200;
+/** A call that takes longer also gets a warning in the log. */
 export const LONG_WAIT_MS = 1_000;
 /** The log gets at most one line for each cause in this time. */
 const LOG_EVERY_MS = 10_000;
@@ -50,7 +52,7 @@ export class LongWaits {
   /** Returns whether the call has waited too long, so that the caller must `report` it. */
   end(ms: number): boolean {
     this.#causes.end();
-    return ms > LONG_WAIT_MS;
+    return ms > SLOW_WAIT_MS;
   }
 
   /** `cause`: by default, what the samples of the last `ms` show. */
@@ -61,6 +63,7 @@ export class LongWaits {
     const waitedFor = cause ?? this.#causes.of(kind, now - ms, now);
     if (slowLog.isSlow(ms))
       slowLog.add(ms, key ? [name, key] : [name], sourceOf(caller), waitedFor);
+    if (ms <= LONG_WAIT_MS) return;
     const last = this.#logged.get(waitedFor);
     if (last !== undefined && now - last.at < LOG_EVERY_MS) last.unlogged++;
     else {

@@ -245,6 +245,7 @@ export function consoleNodeOf(
     replica: () => node.node.openReplica,
     catchUp: () => node.availability.catchUp(),
     latency: () => metrics.latency.view(),
+    waits: () => node.usage.waits(),
   };
 }
 

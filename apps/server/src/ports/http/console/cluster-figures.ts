@@ -30,6 +30,7 @@ export function figuresOf(
     dataBytes: source?.bytes,
     backupAgeMs: backupAt === undefined ? undefined : Math.max(0, now - backupAt),
     load: minutes.at(-1),
+    commitWaitMs: nodes.find(({ usage }) => usage?.commitWaitMs)?.usage?.commitWaitMs,
     minutes,
     disk: fullestDisk(nodes),
   };

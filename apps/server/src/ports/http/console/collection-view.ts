@@ -3,14 +3,14 @@
  * value.
  */
 import { isDleError } from '@dle/common';
-import type { CellView, CollectionType, MembersView } from '@dle/console/internal';
+import type { CollectionType, MembersView } from '@dle/console/internal';
 import type { KeyReader, Reply, Words } from './key-reader.js';
 import { cellOf, hexIn, invalid, type Query } from './query.js';
 
 const ROWS_PER_PAGE = 100;
 /** A page gets no further members once it has this many bytes. */
 const PAGE_BYTES: number = 1024 * 1024;
-/** How many fields of an entry of a stream the console shows. */
+/** So many fields of an entry of a stream have cells of their own. The others share the last cell. */
 const MAX_FIELDS = 20;
 
 interface Page {
@@ -42,11 +42,18 @@ const KINDS: Readonly<Record<CollectionType, Kind>> = {
     ],
     page: (reply, _, count) => {
       const entries = reply as readonly [Buffer, Buffer[]][];
-      const rows = entries.map(([id, fields]) => [id, ...fields.slice(0, 2 * MAX_FIELDS)]);
+      const rows = entries.map(([id, fields]) => [id, ...cellsOfFields(fields)]);
       return { rows, next: rows.length < count ? undefined : `${rows.at(-1)![0]}` };
     },
   },
 };
+
+function cellsOfFields(fields: readonly Buffer[]): readonly Buffer[] {
+  if (fields.length <= 2 * MAX_FIELDS) return fields;
+  const [colon, lineEnd] = [Buffer.from(': '), Buffer.from('\n')];
+  const rest = fields.slice(2 * MAX_FIELDS).flatMap((one, at) => [one, at % 2 ? lineEnd : colon]);
+  return [...fields.slice(0, 2 * MAX_FIELDS), Buffer.concat(rest.slice(0, -1))];
+}
 
 function scanned(length: string, name: string, width: number): Kind {
   return {
@@ -91,6 +98,19 @@ export async function collectionType(
 
 /** Returns the page of the collection `key` that begins at `from`. */
 export async function listMembers(reader: KeyReader, query: Query): Promise<MembersView> {
+  const { length, rows, next } = await readPage(reader, query);
+  return { length, rows: rows.map((row) => row.map((cell) => cellOf(cell))), next };
+}
+
+/** Returns all of the cell in `row` and `column` of that page. */
+export async function readMember(reader: KeyReader, query: Query): Promise<Uint8Array> {
+  const { rows } = await readPage(reader, query);
+  const cell = rows[Number(query.get('row'))]?.[Number(query.get('column'))];
+  if (cell === undefined) throw invalid('the collection has changed');
+  return cell;
+}
+
+async function readPage(reader: KeyReader, query: Query): Promise<Page & { length: number }> {
   const key = hexIn(query, 'key');
   const from = query.get('from') ?? '';
   if (!/^(?:\d{1,40}(?:-\d{1,20})?)?$/.test(from)) throw invalid('from is not the start of a page');
@@ -101,7 +121,7 @@ export async function listMembers(reader: KeyReader, query: Query): Promise<Memb
     const [reply] = await reader.redis([kind.command(key, start, count)]);
     return kind.page(reply as Reply[], start, count);
   };
-  const rows: CellView[][] = [];
+  const rows: (readonly Buffer[])[] = [];
   let next: string | undefined = from;
   // Members can have megabytes, so each step reads at most as many as all steps before it.
   for (let bytes = 0; next !== undefined && rows.length < ROWS_PER_PAGE && bytes < PAGE_BYTES;) {
@@ -112,7 +132,7 @@ export async function listMembers(reader: KeyReader, query: Query): Promise<Memb
     );
     for (const row of page.rows) {
       for (const cell of row) bytes += cell.length;
-      rows.push(row.map(cellOf));
+      rows.push(row);
     }
     next = page.next;
   }

@@ -2,7 +2,13 @@ import type { Client } from '@dle/client';
 import { type Clock, DleError, isDleError, MAX_VALUE_BYTES, toText } from '@dle/common';
 import { timeOfDay } from '@dle/common/internal';
 import { findAsset } from '@dle/console';
-import type { ClusterView, LatencyView, ProblemView, SlowCallsView } from '@dle/console/internal';
+import type {
+  ClusterView,
+  LatencyView,
+  ProblemView,
+  SlowCallsView,
+  WaitsView,
+} from '@dle/console/internal';
 import { DIRECTORY_ADDRESS } from '@dle/net/internal';
 import type { NodeStatus } from '@dle/protocol';
 import type { Backend, SlowLog } from '@dle/redis';
@@ -11,7 +17,7 @@ import type { Permissions } from '../../../state/access/permissions.js';
 import { farEndOf, isPrivate, NEEDS_TLS } from '../channel.js';
 import { type HttpAnswer, type HttpRequest, TEXT } from '../http-port.js';
 import { addressesIn, type ClusterHealth, viewCluster } from './cluster-view.js';
-import { listMembers } from './collection-view.js';
+import { listMembers, readMember } from './collection-view.js';
 import { ConcurrencyLimit } from './concurrency-limit.js';
 import { fileAnswer, SAFE } from './files.js';
 import { listKeys, measureKeys } from './key-list.js';
@@ -27,7 +33,7 @@ import {
   type Visitor,
 } from './logins.js';
 import { type ConsoleAddress, ConsoleOrigins } from './origins.js';
-import { changeQueue, listJobs, listQueues } from './queues-view.js';
+import { changeQueue, listJobs, listQueues, readJob } from './queues-view.js';
 import { RecentChanges } from './recent-changes.js';
 
 /** Several tabs share the answers of the cluster for this time, in milliseconds. */
@@ -41,7 +47,10 @@ const MAX_LOGIN_BYTES = 2_048;
 const MAX_WRITE_BYTES = 512 * 1024;
 /** Maximum number of requests for keys in progress. */
 const MAX_RUNNING = 8;
-const MAX_SLOW_CALLS = 50;
+/** This is what the slow logs of four nodes hold by default. */
+const MAX_SLOW_CALLS = 512;
+/** The page causes these calls itself, every few seconds. */
+const OWN_CALLS: ReadonlySet<string | undefined> = new Set(['dle.status', 'dle.usage']);
 const PREFIX = '/console/';
 /** The requests that change something. */
 const POSTED: ReadonlySet<string> = new Set(['login', 'logout', 'write', 'queue']);
@@ -52,7 +61,9 @@ const READS_VALUES: ReadonlySet<string> = new Set([
   'changes',
   'size',
   'members',
+  'member',
   'jobs',
+  'job',
   'queue',
 ]);
 
@@ -65,6 +76,7 @@ export interface ConsoleOptions extends Pick<CredentialOptions, 'tls' | 'tlsClie
 export interface ConsoleNode extends Omit<LoginsNode, 'endpoints'> {
   readonly status: () => NodeStatus;
   readonly latency: () => LatencyView;
+  readonly waits: () => WaitsView;
   readonly commands: Pick<Backend, 'run'>;
   /** Asks the slow logs of all nodes. */
   readonly slowCalls: (request: Parameters<SlowLog['askAll']>[0]) => ReturnType<SlowLog['askAll']>;
@@ -153,7 +165,13 @@ export class Console {
       visitor.caller.check(this.#logins.state, (permissions) => permissions.require('metrics'));
       const own = this.#node.status();
       const others = await latencyOfOthers(visitor.client, own);
-      return json({ ...this.#node.latency(), node: own.node, others } satisfies LatencyView);
+      const waits = this.#node.waits();
+      return json({
+        ...this.#node.latency(),
+        ...waits,
+        node: own.node,
+        others,
+      } satisfies LatencyView);
     }
     if (what === 'GET slow') return json(await this.#slowCalls(visitor));
     const text = await body();
@@ -170,9 +188,11 @@ export class Console {
   async #slowCalls({ caller }: Visitor): Promise<SlowCallsView> {
     const token =
       this.#permissionsOf(caller)?.allows('admin') === false ? caller.tokenId : undefined;
-    const { calls } = await this.#node.slowCalls({ token, count: MAX_SLOW_CALLS });
+    const { calls, length } = await this.#node.slowCalls({ token, count: MAX_SLOW_CALLS });
+    const shown = calls.filter(({ words }) => !OWN_CALLS.has(words[0]));
     return {
-      calls: calls.map(({ id, micros, words, ...source }) => {
+      older: length - calls.length,
+      calls: shown.map(({ id, micros, words, ...source }) => {
         const call = Buffer.from(words.join(' '), 'latin1').toString();
         return { ...source, at: id / 1_000, ms: micros / 1_000, call };
       }),
@@ -214,6 +234,10 @@ export class Console {
         return json(await measureKeys(reader, query));
       case 'GET members':
         return json(await listMembers(reader, query));
+      case 'GET member':
+        return download(await readMember(reader, query));
+      case 'GET job':
+        return download(await readJob(client, query));
       case 'GET queues':
         return json(await listQueues(reader));
       case 'GET jobs':

@@ -1,13 +1,13 @@
 /** Lists keys as a tree or by a pattern, and counts them. Each request does a bounded part. */
 import { concatBytes, MAX_KEY_BYTES } from '@dle/common';
 import { prefixEnd } from '@dle/common/internal';
-import type { KeysView, KeyView, SizeView } from '@dle/console/internal';
+import type { KeysView, KeyView, SizesView, SizeView } from '@dle/console/internal';
 import type { KeyReader } from './key-reader.js';
 import { bufferOf, fromHex, hexIn, type Query, toHex } from './query.js';
 
 const ROWS_PER_PAGE = 100;
-/** The size of a page that has only folders. */
-const FOLDERS_PER_PAGE = 1_000;
+/** The size of a page whose rows are sorted by size. */
+const SIZED_PER_PAGE = 1_000;
 const SEPARATORS = Buffer.from('/:');
 /** After this time, a request begins no further read, in milliseconds. */
 const WORK_MS = 1_500;
@@ -23,21 +23,30 @@ const DESCRIBED_AT_ONCE = 10;
 /**
  * Returns a page of the keys that begin with `prefix`, after the key `after`. With `tree`, keys
  * with a further separator appear as their folder. With `match`, the parts of a pattern that follow
- * the prefix, only keys that match appear. With `folders`, only folders appear.
+ * the prefix, only keys that match appear. With `sized`, a page is longer, and ends before the
+ * first key whose size is unknown.
  */
 export async function listKeys(reader: KeyReader, query: Query): Promise<KeysView> {
   const prefix = hexIn(query, 'prefix');
   const after = query.has('after') ? hexIn(query, 'after') : undefined;
   const pattern = patternIn(query);
-  const granted = query.has('tree') ? reader.grantedBelow(prefix) : undefined;
-  if (granted !== undefined) {
+  if (!query.has('tree')) return search(reader, prefix, [prefix], after, pattern ?? [Buffer.of()]);
+  const granted = reader.grantedBelow(prefix);
+  if (granted !== undefined && pattern === undefined) {
     return { keys: [], folders: granted.map(toHex), hasMore: false, isLimited: true };
   }
+  const isSized = query.has('sized');
   const found =
-    query.has('tree') && pattern === undefined
-      ? await listLevel(reader, prefix, after, query.has('folders'))
-      : await search(reader, prefix, after, pattern ?? [Buffer.of()]);
-  return query.has('tree') ? { ...found, keys: await describe(reader, found.keys) } : found;
+    pattern === undefined
+      ? await listLevel(reader, prefix, after, isSized ? SIZED_PER_PAGE : ROWS_PER_PAGE)
+      : await search(reader, prefix, granted ?? [prefix], after, pattern);
+  const keys = await describe(reader, found.keys);
+  const view = { ...found, ...(granted && { isLimited: true }) };
+  if (!isSized || keys.length === 0 || keys.length === found.keys.length)
+    return { ...view, keys: [...keys, ...found.keys.slice(keys.length)] };
+  const last = keys.at(-1)!.key;
+  const folders = (found.folders ?? []).filter((folder) => folder < last);
+  return { keys, folders, hasMore: true, last };
 }
 
 /** Returns the parts of the pattern that follow the prefix, if the request has a pattern. */
@@ -56,9 +65,8 @@ async function listLevel(
   { client, clock }: KeyReader,
   prefix: Buffer,
   after: Buffer | undefined,
-  onlyFolders: boolean,
+  rows: number,
 ): Promise<KeysView> {
-  const rows = onlyFolders ? FOLDERS_PER_PAGE : ROWS_PER_PAGE;
   const [keys, folders]: [KeyView[], string[]] = [[], []];
   const [lt, until] = [prefixEnd(prefix), clock.now() + WORK_MS];
   const behind = (key: Buffer): Uint8Array | undefined => {
@@ -82,7 +90,7 @@ async function listLevel(
       if (folder !== undefined && last?.equals(folder)) continue;
       if (keys.length + folders.length === rows) return page(true);
       if (folder !== undefined) folders.push(toHex(folder));
-      else if (!onlyFolders) keys.push({ key: toHex(key), revision: entry.revision });
+      else keys.push({ key: toHex(key), revision: entry.revision });
       last = Buffer.from(folder ?? key);
     }
     if (count < options.limit) break;
@@ -105,27 +113,29 @@ function successorOf(key: Uint8Array): Uint8Array | undefined {
   return key.length < MAX_KEY_BYTES ? concatBytes([key, Buffer.of(0)]) : prefixEnd(key);
 }
 
+/** `within`: the sorted prefixes to search, which all begin with `prefix`. */
 async function search(
   { client, clock }: KeyReader,
   prefix: Buffer,
+  within: readonly Buffer[],
   after: Buffer | undefined,
   pattern: readonly Buffer[],
 ): Promise<KeysView> {
   const keys: KeyView[] = [];
-  const gte = after === undefined ? prefix : successorOf(after);
-  if (gte === undefined) return { keys, hasMore: false };
   const until = clock.now() + WORK_MS;
   const matchesAll = pattern.every(({ length }) => length === 0);
   const limit = matchesAll ? ROWS_PER_PAGE + 1 : MAX_SEARCHED;
   let searched = 0;
-  const range = { gte, lt: prefixEnd(prefix) };
-  for await (const { key, revision } of client.range(range, { keysOnly: true, limit })) {
-    if (matches(bufferOf(key), prefix.length, pattern)) {
-      if (keys.length === ROWS_PER_PAGE) return { keys, hasMore: true };
-      keys.push({ key: toHex(key), revision });
-    }
-    if (++searched === limit || (searched % 1_000 === 0 && clock.now() > until)) {
-      return { keys, hasMore: true, last: toHex(key) };
+  for (const part of within) {
+    const range = { prefix: part, gt: after };
+    for await (const { key, revision } of client.range(range, { keysOnly: true, limit })) {
+      if (matches(bufferOf(key), prefix.length, pattern)) {
+        if (keys.length === ROWS_PER_PAGE) return { keys, hasMore: true };
+        keys.push({ key: toHex(key), revision });
+      }
+      if (++searched === limit || (searched % 1_000 === 0 && clock.now() > until)) {
+        return { keys, hasMore: true, last: toHex(key) };
+      }
     }
   }
   return { keys, hasMore: false };
@@ -147,8 +157,8 @@ export function matches(key: Buffer, start: number, parts: readonly Buffer[]): b
 }
 
 /**
- * Adds the type, size and remaining time to each key. That reads the values, so it stops early if
- * they are large.
+ * Returns the keys with their types, sizes and remaining times. That reads the values, so it
+ * returns only the first keys if they are large.
  */
 async function describe({ redis, clock }: KeyReader, keys: readonly KeyView[]): Promise<KeyView[]> {
   const described: KeyView[] = [];
@@ -177,22 +187,31 @@ async function describe({ redis, clock }: KeyReader, keys: readonly KeyView[]): 
     // A key has got another type between the commands. The next refresh describes it.
     if (!`${thrown}`.includes('WRONGTYPE')) throw thrown;
   }
-  return [...described, ...keys.slice(described.length)];
+  return described;
 }
 
-/** Counts the next keys that begin with `prefix`, after the key `after`. */
-export async function measureKeys({ client, clock }: KeyReader, query: Query): Promise<SizeView> {
-  const prefix = hexIn(query, 'prefix');
-  const gt = query.has('after') ? hexIn(query, 'after') : undefined;
+/**
+ * Counts the next keys that begin with `prefix`, after the key `after`. With the work that is left,
+ * it begins the counts of the prefixes `also`.
+ */
+export async function measureKeys({ client, clock }: KeyReader, query: Query): Promise<SizesView> {
   const until = clock.now() + WORK_MS;
-  let isLate = false;
+  let [left, isLate] = [MAX_COUNTED, false];
   const isEnough = (): boolean => {
     isLate = clock.now() > until;
     return isLate;
   };
-  const { keys, bytes, last } = await client.measure(
-    { prefix, gt },
-    { limit: MAX_COUNTED, isEnough },
-  );
-  return { keys, bytes, last: last && (isLate || keys === MAX_COUNTED) ? toHex(last) : undefined };
+  const measure = async (prefix: Buffer, gt?: Buffer): Promise<SizeView> => {
+    const { keys, bytes, last } = await client.measure({ prefix, gt }, { limit: left, isEnough });
+    left -= keys;
+    return { keys, bytes, last: last && (isLate || left === 0) ? toHex(last) : undefined };
+  };
+  const after = query.has('after') ? hexIn(query, 'after') : undefined;
+  const first = await measure(hexIn(query, 'prefix'), after);
+  const also: SizeView[] = [];
+  for (const prefix of query.getAll('also')) {
+    if (left === 0 || isEnough()) break;
+    also.push(await measure(fromHex(prefix, 'also')));
+  }
+  return { ...first, also };
 }

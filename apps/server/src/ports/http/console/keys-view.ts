@@ -6,10 +6,8 @@ import type { FoundEntry } from '@dle/protocol';
 import { collectionType } from './collection-view.js';
 import { matches, patternIn } from './key-list.js';
 import type { KeyReader } from './key-reader.js';
-import { bufferOf, fieldsIn, hexIn, invalid, type Query, toHex } from './query.js';
+import { bufferOf, fieldsIn, hexIn, invalid, type Query, SHOWN_BYTES, toHex } from './query.js';
 
-/** How much of a value the console shows. The rest can be downloaded. */
-const SHOWN_BYTES = 65_536;
 /** How much of each changed value it shows. */
 const PREVIEW_BYTES = 200;
 /** Maximum number of changes in one answer. */

@@ -9,8 +9,9 @@ export function latencyOfOthers(client: Client, own: NodeStatus): Promise<NodeLa
   const others = own.members.filter(({ id }) => id !== own.node);
   return Promise.all(
     others.map(async ({ id, address }) => {
-      const minutes = (await usageOf(client, address))?.minutes ?? [];
-      return { node: id, latency: minutes.length === 0 ? undefined : latencyIn(minutes) };
+      const { minutes = [], flushWaitMs, commitWaitMs } = (await usageOf(client, address)) ?? {};
+      const latency = { ...latencyIn(minutes), flushWaitMs, commitWaitMs };
+      return { node: id, latency: minutes.length === 0 ? undefined : latency };
     }),
   );
 }

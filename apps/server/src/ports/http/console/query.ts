@@ -4,8 +4,10 @@ import type { CellView } from '@dle/console/internal';
 
 export type Query = URLSearchParams;
 
-/** How much of a member or a job the console shows. */
+/** How much of a member or a job a list shows. The rest can be downloaded. */
 const CELL_BYTES = 1_024;
+/** The same for a value or a job that is shown alone. */
+export const SHOWN_BYTES = 65_536;
 
 /** @throws DleError `DLE_INVALID_ARGUMENT` */
 export function fieldsIn(json: string): Readonly<Record<string, unknown>> {
@@ -35,8 +37,8 @@ export function toHex(bytes: Uint8Array): string {
   return bytes.toHex();
 }
 
-export function cellOf(bytes: Uint8Array): CellView {
-  return { start: toHex(bytes.subarray(0, CELL_BYTES)), bytes: bytes.length };
+export function cellOf(bytes: Uint8Array, most: number = CELL_BYTES): CellView {
+  return { start: toHex(bytes.subarray(0, most)), bytes: bytes.length };
 }
 
 export function invalid(message: string): DleError {

@@ -3,7 +3,7 @@ import { toBytes } from '@dle/common';
 import type { JobsView, JobView, QueueChangedView, QueuesView } from '@dle/console/internal';
 import { QUEUES } from '@dle/protocol/internal';
 import type { KeyReader } from './key-reader.js';
-import { cellOf, fieldsIn, invalid, type Query } from './query.js';
+import { cellOf, fieldsIn, invalid, type Query, SHOWN_BYTES } from './query.js';
 
 const MAX_JOBS = 100;
 /** A request reads no further jobs once it has read this many bytes. */
@@ -22,27 +22,36 @@ export async function listQueues({ client, grantedBelow }: KeyReader): Promise<Q
   return { queues: await Promise.all(names.map((name) => client.queue(name, bytes).counts())) };
 }
 
-/** Returns the first jobs of `queue` in `state`, or the job `id`. */
+/** Returns the jobs of `queue` in `state` behind the position `after`, or the job `id`. */
 export async function listJobs(client: Client, query: Query): Promise<JobsView> {
   const queue = client.queue(query.get('queue') ?? '', bytes);
   const id = query.get('id');
   if (id !== null) {
     const found = await queue.get(id);
-    return { jobs: found === undefined ? [] : [viewJob(found)], hasMore: false };
+    return { jobs: found === undefined ? [] : [viewJob(found, SHOWN_BYTES)], hasMore: false };
   }
+  const state = (query.get('state') ?? 'failed') as JobState;
   const jobs: JobView[] = [];
+  let last = query.get('after') ?? undefined;
   let read = 0;
-  for await (const job of queue.list((query.get('state') ?? 'failed') as JobState)) {
-    if (jobs.length === MAX_JOBS || read > MAX_JOB_BYTES) return { jobs, hasMore: true };
+  for await (const [position, job] of queue.listAfter(state, last)) {
+    if (jobs.length === MAX_JOBS || read > MAX_JOB_BYTES) return { jobs, hasMore: true, last };
     jobs.push(viewJob(job));
+    last = position;
     read += job.job.length;
   }
   return { jobs, hasMore: false };
 }
 
-function viewJob(found: QueuedJob<Uint8Array>): JobView {
+export async function readJob(client: Client, query: Query): Promise<Uint8Array> {
+  const found = await client.queue(query.get('queue') ?? '', bytes).get(query.get('id') ?? '');
+  if (found === undefined) throw invalid('the job is done or removed');
+  return found.job;
+}
+
+function viewJob(found: QueuedJob<Uint8Array>, shownBytes?: number): JobView {
   const { id, state, tries, error, stack, failedAt, dueAt, job } = found;
-  return { id, state, tries, error, stack, failedAt, dueAt, job: cellOf(job) };
+  return { id, state, tries, error, stack, failedAt, dueAt, job: cellOf(job, shownBytes) };
 }
 
 /** Pauses or resumes a queue, or retries or removes jobs. `request` is a `QueueChange` as JSON. */
