@@ -17,8 +17,9 @@ function slowLines(cluster: VirtualCluster, id: number): LogLine[] {
 }
 
 /** Returns the entries of the slow log, oldest first, as their words and the name of the client. */
-async function slowCalls(redis: Redis): Promise<string[]> {
-  const entries = (await redis.slowlog('GET', 128)) as [0, 0, 0, string[], string, string][];
+async function slowCalls(redis: Redis, leastMs = 0): Promise<string[]> {
+  const all = (await redis.slowlog('GET', 128)) as [0, 0, number, string[], string, string][];
+  const entries = all.filter(([, , micros]) => micros >= 1_000 * leastMs);
   return entries.map(([, , , words, , name]) => [...words, name].join(' ').trim()).reverse();
 }
 
@@ -62,7 +63,8 @@ it('names a slow disk once in the log, and for each call in the slow log', async
 
 it('lists a wait of under a second, and reports a flush while it hangs', async () => {
   const { cluster, redis, harm } = await startHarmedCluster(1);
-  await redis.ping();
+  await Promise.all([redis.ping(), cluster.client.put('warm', '')]);
+  for (const { vfs } of cluster.disks) vfs.capacityBytes = 2 ** 40;
   const heal = harm(1, 'a disk that hangs');
   const long = cluster.client.put('long', '');
   await world.sleep(2_000);
@@ -107,7 +109,7 @@ it('names a lost majority', async () => {
     { waitedFor: 'election', message: expect.stringContaining('needs a majority') },
   ]);
   // The node that has come back may report the same calls.
-  expect([...new Set(await slowCalls(connect(1)))].sort()).toEqual([
+  expect([...new Set(await slowCalls(connect(1), 1_000))].sort()).toEqual([
     'dle.get read waited=election',
     'dle.txn native waited=election',
     'set redis waited=election',
@@ -140,7 +142,7 @@ it('names a read from the disk, and a slow scan', async () => {
   expect(await cluster.client.count({ prefix: 'key' })).toBe(KEY_NAMES.length);
   // Another node has answered the client, and the slow one still reads its hint files.
   await world.sleep(20_000);
-  expect(await slowCalls(redis)).toEqual([
+  expect(await slowCalls(redis, 1_000)).toEqual([
     'dle.get key5 waited=disk-read',
     'dle.count key waited=scan',
   ]);

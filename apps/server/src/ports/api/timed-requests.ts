@@ -109,7 +109,7 @@ export class TimedRequests {
     const ms = quickNow(clock) - startedAt;
     metrics.ended(request.op, error, ms);
     if (longWaits.end(ms)) longWaits.report(describe(request, caller, isPaced), ms);
-    else if (error !== undefined) this.#noteRefusal(request, caller, error);
+    if (error !== undefined && ms <= LONG_WAIT_MS) this.#noteRefusal(request, caller, error);
   }
 
   /**
