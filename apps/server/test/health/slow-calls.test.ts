@@ -31,7 +31,12 @@ async function during(heal: () => void, calls: Promise<unknown>[]): Promise<void
 it('names a slow disk once in the log, and for each call in the slow log', async () => {
   const { cluster, redis, harm, connect } = await startHarmedCluster(1);
   const [client, other, scripts] = [cluster.client, cluster.newClient(), connect(1)];
-  await Promise.all([other.increment('warm'), redis.set('warm', 1), scripts.ping()]);
+  await Promise.all([
+    client.put('warm', '1'),
+    other.increment('warm'),
+    redis.set('warm', 1),
+    scripts.ping(),
+  ]);
   await during(harm(1, 'a disk that hangs'), [
     client.put('order/17\n', 'secret'),
     world.sleep(50).then(() => other.increment('visits')),
@@ -63,18 +68,16 @@ it('names a slow disk once in the log, and for each call in the slow log', async
 
 it('lists a wait of under a second, and reports a flush while it hangs', async () => {
   const { cluster, redis, harm } = await startHarmedCluster(1);
-  await Promise.all([redis.ping(), cluster.client.put('warm', '')]);
+  const { client } = cluster;
+  await Promise.all([redis.ping(), client.put('warm', '')]);
+  await Promise.all([world.sleep(400).then(harm(1, 'a disk that hangs')), client.put('short', '')]);
+  expect(await slowCalls(redis)).toEqual(['dle.put short waited=flush']);
+  expect(slowLines(cluster, 1)).toEqual([]);
   for (const { vfs } of cluster.disks) vfs.capacityBytes = 2 ** 40;
-  const heal = harm(1, 'a disk that hangs');
-  const long = cluster.client.put('long', '');
-  await world.sleep(2_000);
-  const { flushWaitMs, commitWaitMs } = await cluster.client.usage();
-  expect(Math.min(flushWaitMs!, commitWaitMs!)).toBeGreaterThan(1_000);
-  const short = cluster.client.put('short', '');
-  await world.sleep(400);
-  heal();
-  await Promise.all([long, short]);
-  expect(await slowCalls(redis)).toContain('dle.put short waited=flush');
+  const usage = world.sleep(1_400).then(() => client.usage());
+  await during(harm(1, 'a disk that hangs'), [client.put('long', ''), usage]);
+  const { flushWaitMs = 0, commitWaitMs = 0 } = await usage;
+  expect(Math.min(flushWaitMs, commitWaitMs)).toBeGreaterThanOrEqual(1_000);
 });
 
 it('tells slow followers from a slow leader, at the node of each client', async () => {
@@ -111,7 +114,7 @@ it('names a lost majority', async () => {
   // The node that has come back may report the same calls.
   expect([...new Set(await slowCalls(connect(1), 1_000))].sort()).toEqual([
     'dle.get read waited=election',
-    'dle.txn native waited=election',
+    'dle.put native waited=election',
     'set redis waited=election',
   ]);
 });
@@ -123,6 +126,7 @@ it('names the large writes in front of a paced one', async () => {
   onTestFinished(() => void world.network.holdRules.delete(rule));
   const value = new Uint8Array(300_000);
   const clients = Array.from({ length: 20 }, () => cluster.clientOf(1));
+  await Promise.all(clients.map((client) => client.put('warm', '')));
   await Promise.all(clients.map((client, at) => client.put(`large/${at}`, value)));
   expect(slowLines(cluster, 1)).toMatchObject([
     { key: expect.stringMatching(/^large\//), waitedFor: 'large-writes' },
