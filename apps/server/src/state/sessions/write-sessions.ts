@@ -8,8 +8,8 @@ import { encodeNumber, sessionKey } from '../records/system-keys.js';
 import type { Sessions } from './sessions.js';
 
 /**
- * Adds the record of a write session to `draft`. Neither a limit nor a full disk refuses it, because
- * every write needs it. `since`: the session knows nothing of calls with a lower sequence.
+ * Adds the record of a write session to `draft`. Neither a limit nor a full disk refuses it,
+ * because every write needs it. `since`: the session knows no call with a lower sequence.
  */
 export function openWriteSession(
   sessions: Sessions,
