@@ -16,6 +16,12 @@ export function votersOf({ voters, outgoing = [] }: Configuration): readonly Nod
   return outgoing.length === 0 ? voters : sortedIds([...voters, ...outgoing]);
 }
 
+/** Whether `id` needs no other node for a majority. */
+export function isOnlyVoter(configuration: Configuration, id: NodeId): boolean {
+  const voters = votersOf(configuration);
+  return voters.length === 1 && voters[0] === id;
+}
+
 /** Returns the ids of all members in rising order: voters, outgoing voters and learners. */
 export function membersOf({ voters, outgoing = [], learners = [] }: Configuration): NodeId[] {
   return sortedIds([...voters, ...outgoing, ...learners]);

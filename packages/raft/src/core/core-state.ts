@@ -1,5 +1,6 @@
 import type { Random } from '@dle/common';
 import { assert } from '@dle/common/internal';
+import { isOnlyVoter } from './configuration.js';
 import { HeldMessages } from './held-messages.js';
 import { LogView } from './log-view.js';
 import type { CoreStatus, PeerStatus } from './status.js';
@@ -99,8 +100,11 @@ export class CoreState {
 
   /**
    * When the oldest unflushed write exceeds `diskTimeoutMs`; `Infinity` if everything is flushed.
+   * The only voter waits for its disk, because no other node could take over.
    */
   get diskDeadline(): number {
+    const newest = this.log.configuration;
+    if (newest && isOnlyVoter(newest.configuration, this.id)) return Number.POSITIVE_INFINITY;
     return this.writes.pendingSince + this.options.diskTimeoutMs;
   }
 

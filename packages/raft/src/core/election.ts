@@ -68,7 +68,7 @@ export class Election {
       this.#keepInheritedPromise();
     }
     // The only voter of a cluster does not need to wait for a leader.
-    if (log.isSoleVoter(state.id) && this.#canCampaign()) this.#deadline = now;
+    if (log.wasAlwaysOnlyVoter(state.id) && this.#canCampaign()) this.#deadline = now;
   }
 
   get deadline(): number {

@@ -103,10 +103,10 @@ export class Leader {
     return this.#mustStepDown;
   }
 
-  /** When the next tick is due. A single-node leader needs no heartbeats. */
+  /** When the next tick is due. A single-node leader needs no ticks. */
   get deadline(): number {
+    if (this.#peers.size === 0) return Number.POSITIVE_INFINITY;
     const { diskDeadline } = this.#state;
-    if (this.#peers.size === 0) return diskDeadline;
     return Math.min(this.#nextHeartbeat, this.#announceAt, this.#transfer.deadline, diskDeadline);
   }
 

@@ -1,5 +1,5 @@
 import { assert } from '@dle/common/internal';
-import { NO_MEMBERS, votersOf } from './configuration.js';
+import { isOnlyVoter, NO_MEMBERS } from './configuration.js';
 import { EntryGroups } from './entry-groups.js';
 import { EntrySizes } from './entry-sizes.js';
 import { TermRuns } from './term-runs.js';
@@ -55,10 +55,10 @@ export class LogView {
   }
 
   /** Whether `id` is the only voter in all configurations of the log. */
-  isSoleVoter(id: NodeId): boolean {
+  wasAlwaysOnlyVoter(id: NodeId): boolean {
     return (
       this.#configurations.length > 0 &&
-      this.#configurations.every(({ configuration }) => votersOf(configuration).join() === `${id}`)
+      this.#configurations.every(({ configuration }) => isOnlyVoter(configuration, id))
     );
   }
 

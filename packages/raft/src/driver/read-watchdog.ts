@@ -1,3 +1,4 @@
+import { isOnlyVoter } from '../core/configuration.js';
 import type { RaftCore } from '../core/raft-core.js';
 import type { AppendSender } from './append-sender.js';
 
@@ -27,6 +28,8 @@ export class ReadWatchdog {
     const progress = isWaiting ? commit + this.#appends.finished : -1;
     if (progress !== this.#progress) this.#since = now;
     this.#progress = progress;
-    return isWaiting && now - this.#since >= this.#timeoutMs;
+    if (!isWaiting || now - this.#since < this.#timeoutMs) return false;
+    // The only voter commits without its followers, which are learners.
+    return !isOnlyVoter(this.#core.configuration!.configuration, this.#core.id);
   }
 }

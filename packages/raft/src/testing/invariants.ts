@@ -1,4 +1,4 @@
-import { isJoint } from '../core/configuration.js';
+import { isJoint, isOnlyVoter } from '../core/configuration.js';
 import type { CoreEffect, CoreOptions, Event, Message, NodeId } from '../core/types.js';
 import { checkBounds } from './bounds.js';
 import { check } from './check.js';
@@ -135,13 +135,14 @@ export class Invariants {
   }
 
   /**
-   * Checks that a leader with a hanging disk steps down. The oldest unflushed write is at least as
-   * old as `busySince`.
+   * Checks that a leader with a hanging disk steps down, if another node could take over. The oldest
+   * unflushed write is at least as old as `busySince`.
    */
   #checkDisk(node: TestNode, known: NodeRecord, event: Event): void {
     if (event.type === 'flushed' || known.isIdle) known.busySince = event.now;
     known.isIdle = node.log.unflushed === 0;
     if (event.type !== 'tick' || !node.leads) return;
+    if (isOnlyVoter(node.core.configuration!.configuration, node.id)) return;
     const since = event.now - known.busySince;
     check(
       since < this.#options.diskTimeoutMs,

@@ -279,6 +279,21 @@ describe('a follower read', () => {
 });
 
 describe('a hanging disk', () => {
+  it.each([
+    [[1], 'leader'],
+    [[1, 2, 3], 'follower'],
+  ])('leaves the leader of the voters %j as a %s', (voters, role) => {
+    const cluster = new ManualCluster(voters);
+    cluster.campaign(1);
+    cluster.stabilize();
+    const { core } = cluster.node(1);
+    expect(core.role).toBe('leader');
+    const now = cluster.now;
+    core.step({ type: 'propose', now, sizes: [10] });
+    core.step({ type: 'tick', now: now + 60_000 });
+    expect(core.role).toBe(role);
+  });
+
   it('causes only a limited number of held messages', () => {
     const core = coreOf(2);
     for (let term = 2, count = 0; count < 10_000; count++) {
