@@ -256,10 +256,7 @@ it('an undefined option counts as left out, unless it guards a write', async () 
     ];
     await calls.txn({ do: changes, ...unset('else') }, call('waitMs'));
     await Array.fromAsync(
-      calls.range(
-        { gte: 'u', ...unset('key prefix lt') },
-        call('limit reverse keysOnly level onOmitted'),
-      ),
+      calls.range({ gte: 'u', ...unset('lt') }, call('limit reverse keysOnly level onOmitted')),
     );
     await calls.watch({}, unset('after initial until signal')).return();
     await calls.del('u', call('exactlyOnce'));

@@ -44,7 +44,8 @@ describe('decide', () => {
       const decision = decide(member(1), answers(...infos));
       return decision.kind === 'form' ? decision.level : decision.kind;
     };
-    expect(levelWith(info(2, { level: 10 }), info(3, { level: 10 }))).toBe(9);
+    expect(levelWith(info(2, { level: 11 }), info(3, { level: 11 }))).toBe(10);
+    expect(levelWith(info(2, { level: 9 }), info(3, { level: 10 }))).toBe(9);
   });
 
   // Nodes of the first release do not report a level.

@@ -24,6 +24,7 @@ function acceptorWith(roster: Roster): NodeAcceptor {
   return new NodeAcceptor({
     node: { self: member(1), roster, commit: 0, parts, nodeInfo: {}, clockInfo: {} },
     credentials: { checkPeer: () => {} },
+    access: { ownHashes: [] },
   } as unknown as NodeAcceptorComponents);
 }
 

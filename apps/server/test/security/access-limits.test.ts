@@ -90,6 +90,7 @@ it('tokens do not become required if the last one is revoked while another is cr
         settle(undefined, { control: {}, raw: [] });
       },
     },
+    tokens: { inSettings: [] },
     changes: {
       wantTokens: () =>
         new Promise<void>((resolve) => {

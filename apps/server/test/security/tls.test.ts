@@ -144,7 +144,7 @@ describe('a cluster that requires TLS', () => {
     const { cluster: id, instance } = node.status();
     const as = (name: string): Sockets =>
       new TlsSockets({ ca: read('ca.crt'), cert: read(`${name}.crt`), key: read(`${name}.key`) });
-    const hello = { cluster: id!, node: 1, instance, level: 9 };
+    const hello = { cluster: id!, node: 1, instance, level: 10 };
     const [address] = endpoints as [string];
     expect(await callAsMember(address, as('node'), hello)).toBe('let in');
     expect(await callAsMember(address, as('client'), hello)).toContain(
@@ -179,7 +179,7 @@ describe('a cluster that requires TLS', () => {
       'requires a certificate from each client',
     );
     const { cluster: id, instance } = nodes[0]!.status();
-    const member = { cluster: id!, node: 1, instance, level: 9 };
+    const member = { cluster: id!, node: 1, instance, level: 10 };
     const foreign = new TlsSockets(shown('foreign'));
     expect(await callAsMember(endpoints[0]!, foreign, member)).toContain(
       'does not belong to a member',
@@ -228,7 +228,7 @@ describe('certificates that are only for servers', () => {
     files.make('stranger', { ...servers, names: 'DNS:stranger' });
     files.make('known', servers);
     await eventually('a cluster', () => nodes[0]!.status().cluster);
-    const unknown = { cluster: nodes[0]!.status().cluster!, node: 9, instance: 'i', level: 9 };
+    const unknown = { cluster: nodes[0]!.status().cluster!, node: 9, instance: 'i', level: 10 };
     const as = (name: string): Promise<string> => {
       const material = { ca: read('ca.crt'), cert: read(`${name}.crt`), key: read(`${name}.key`) };
       return callAsMember(endpoints[0]!, new TlsSockets(material), unknown);
