@@ -162,6 +162,21 @@ it.each(['dle lock', 'the application'])(
   },
 );
 
+it('dle lock says that the lock is lost if it was stopped while the holder served', async () => {
+  const directory = newDirectory();
+  const db = await opened(directory);
+  const words = [DLE, 'lock', 'l', '--endpoints', directory, '--ttl', '5s', '--', 'sh', '-c'];
+  const child = spawn(process.execPath, [
+    ...words,
+    'echo held; sleep 1; kill -STOP $PPID; sleep 60',
+  ]);
+  onTestFinished(() => void child.kill('SIGKILL'));
+  await once(child.stdout, 'data');
+  await db.lock('l', { timeoutMs: 20_000 });
+  child.kill('SIGCONT');
+  expect(await once(child, 'exit')).toEqual([125, null]);
+});
+
 it('dle up starts no second database in the directory of an application', async () => {
   const directory = newDirectory();
   await (await open(directory)).close();

@@ -226,6 +226,21 @@ it('a lock outlasts a holder that is stopped for five times its time to live', a
   expect(lock.signal.aborted).toBe(false);
 });
 
+it('a holder that blocks for longer than its session lives loses no write and no lock', async () => {
+  const holder = await Program.start(
+    newDirectory(),
+    `const session = await db.session({ ttlMs: 5_000 });
+    await db.withLock('l', { session }, async () => {
+      const put = db.put('key', 'value');
+      await new Promise(setImmediate);
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 6_000);
+      await put;
+    });
+    console.log('term ' + (await db.status()).term);`,
+  );
+  await holder.says('term 1');
+});
+
 it('a stopped process that is not the holder loses its lock, as in a cluster', async () => {
   const directory = newDirectory();
   const db = await opened(directory);

@@ -23,6 +23,8 @@ export interface LockReport {
   readonly pid: number | undefined;
   /** For how long no other machine can get the lock, in milliseconds. */
   readonly leftMs: number;
+  /** Whether the node runs on this machine alone, and so counts no time in which that sleeps. */
+  readonly sleepsAlong: boolean;
 }
 
 /**
@@ -37,7 +39,8 @@ export class LockGuard {
   readonly #review = (): void => {
     clearTimeout(this.#timer);
     const leftMs = this.#leftMs;
-    const report: LockReport = { pid: this.#command?.pid, leftMs };
+    const sleepsAlong = this.#session.isInLoneDirectory;
+    const report: LockReport = { pid: this.#command?.pid, leftMs, sleepsAlong };
     // Ignore errors: after a pause of this process, the watchdog may have killed the command and
     // ended.
     this.#watchdog.send(report, this.#presence, () => {});
@@ -52,6 +55,7 @@ export class LockGuard {
   #command: ChildCommand | undefined;
   #timer: NodeJS.Timeout | undefined;
   #isLost = false;
+  #isKilled = false;
 
   /**
    * Starts the watchdog, which has to run before the command does. `session`: holds the lock.
@@ -66,6 +70,9 @@ export class LockGuard {
     const options = { detached: true, stdio: 'ignore', windowsHide: true } as const;
     this.#watchdog = fork(WATCHDOG, details, options);
     this.#watchdog.on('error', ({ message }) => complain('dle', `DLE_IO: ${message}`));
+    this.#watchdog.on('message', () => {
+      this.#isKilled = true;
+    });
   }
 
   watch(command: ChildCommand): void {
@@ -86,8 +93,8 @@ export class LockGuard {
 
   /** For how long no other machine can get the lock, in milliseconds. */
   get #leftMs(): number {
-    const { signal, renewedAt, ttlMs } = this.#session;
-    return signal.aborted ? 0 : renewedAt + ttlMs - systemClock.now();
+    const { signal, quietMs, ttlMs } = this.#session;
+    return signal.aborted || this.#isKilled ? 0 : ttlMs - quietMs;
   }
 
   #end(): void {

@@ -235,10 +235,9 @@ export class Locks {
       const wait = (either: AbortSignal) => this.#wait(lockSlot, call, either);
       const token = await withSignals([session.signal, signal], wait);
       if (token !== undefined) {
-        const lock = new Lock(call.key, token, session, () => {
-          this.#noteLoss(lock, session, owner);
-          return calls.run('release', call.key, release);
-        });
+        const lock: Lock = new Lock(call.key, token, session, () =>
+          this.#release(lock, session, owner, () => calls.run('release', call.key, release)),
+        );
         return this.#hold(lock);
       }
     } catch (thrown) {
@@ -257,10 +256,26 @@ export class Locks {
     return undefined;
   }
 
-  /** Also reads the clock: after a pause of the process, no timer has ended the session yet. */
-  #noteLoss(lock: Lock, { signal, renewedAt, ttlMs }: Session, owner: Session): void {
-    const quietMs = this.#components.calls.components.clock.now() - renewedAt;
-    if (!signal.aborted && quietMs < ttlMs) return;
+  /**
+   * Releases the lock, and notes whether it may have been lost before. After a pause of the process,
+   * no timer has ended the session yet. Then the clock decides, or the answer to the release if the
+   * session does not count that pause.
+   */
+  async #release(
+    lock: Lock,
+    session: Session,
+    owner: Session,
+    release: () => Promise<boolean>,
+  ): Promise<void> {
+    const { signal, renewedAt, ttlMs } = session;
+    const isLost = signal.aborted || session.quietMs >= ttlMs;
+    if (isLost) this.#noteLoss(lock, session, owner);
+    const isInDoubt = !isLost && this.#components.calls.components.clock.now() - renewedAt >= ttlMs;
+    const wasHeld = await release();
+    if (isInDoubt && !wasHeld) this.#noteLoss(lock, session, owner);
+  }
+
+  #noteLoss(lock: Lock, { signal }: Session, owner: Session): void {
     const cause = signal.reason as DleError | undefined;
     const why = cause?.message ?? 'this process was paused or busy for longer than its session';
     const message = `the work has ended, but its lock "${lock.key}" may have been lost before: ${why}`;

@@ -5,6 +5,7 @@ import { isWriteSession, MAX_SLOTS, MAX_WRITE_SLOTS } from '@dle/protocol/intern
 import type { CallLimits } from '../base/client-options.js';
 import { inThisContext } from '../base/context.js';
 import type { LateError } from '../transport/call-errors.js';
+import type { ExpectedCluster } from '../transport/expected-cluster.js';
 import { Slots } from './slots.js';
 
 /** Slots from this number on are for locks. The lower slots are for all other calls. */
@@ -16,7 +17,7 @@ const LAST_SLOT: number = MAX_SLOTS - 1;
  * Marks the sessions of all copies of this package, such as `dle` beside `@dle/client`. Increase
  * the number when you change the internal members of `Session`.
  */
-const BRAND: symbol = Symbol.for('dle.session.1');
+const BRAND: symbol = Symbol.for('dle.session.2');
 
 export interface SessionComponents {
   readonly clock: Clock;
@@ -24,6 +25,8 @@ export interface SessionComponents {
   readonly lateError: LateError;
   /** Ends the session in the cluster. */
   readonly end: (session: Session) => Promise<void>;
+  readonly quietMs: (session: Session) => number;
+  readonly cluster: Pick<ExpectedCluster, 'isLoneDirectory'>;
 }
 
 /**
@@ -89,6 +92,16 @@ export class Session implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
+  }
+
+  /** How much of its time to live the client counts as spent, in milliseconds. @internal */
+  get quietMs(): number {
+    return this.#components.quietMs(this);
+  }
+
+  /** @internal */
+  get isInLoneDirectory(): boolean {
+    return this.#components.cluster.isLoneDirectory;
   }
 
   /** Whether `close` has been called. */

@@ -21,8 +21,6 @@ const DEFAULT_TTL_MS = 30_000;
  * late after the machine has slept.
  */
 const CHECK_MS = 500;
-/** Of one pause, a node counts at most half this time against its sessions, in milliseconds. */
-const MAX_SHARED_PAUSE_MS = 2_000;
 /**
  * After a call has waited for a session, that time is rounded down to a multiple of this many
  * milliseconds. Calls with the same remaining time are sent together.
@@ -76,7 +74,6 @@ export class Sessions {
   readonly #lockSessions = new WeakMap<Session, SharedSession[]>();
   #connections: CallComponents | undefined;
   #isCheckScheduled = false;
-  #checkedAt = 0;
   #lateCheck: Promise<void> | undefined;
   /** The attempts to open a session, less the sessions that the cluster is known to have closed. */
   #unclosed = 0;
@@ -231,19 +228,22 @@ export class Sessions {
   /**
    * Releases the lock `key` that the slot holds, and frees the slot. An earlier call of the slot
    * that still waits in the cluster has no effect any more. Retries until the cluster has answered,
-   * or the session has ended and its locks with it.
+   * or the session has ended and its locks with it. Resolves with whether the cluster has
+   * confirmed that the slot held the lock until then.
    */
-  async releaseLock(owner: Session, lockSlot: LockSlot, key: Uint8Array): Promise<void> {
+  async releaseLock(owner: Session, lockSlot: LockSlot, key: Uint8Array): Promise<boolean> {
     const { calls } = this.#components;
     const { signal } = lockSlot.session;
     const content = { conditions: [], whenMet: [{ type: 'release', key } as const], otherwise: [] };
     const sending = { name: 'release of a lock', ...lockSlot, timeoutMs: RELEASE_MS, signal };
     // `signal` reports the end of the session. Every other error may be temporary.
     const policy = { backoff: BACKOFFS.release, signal, canRetry: () => true };
+    let wasHeld = false;
     await retry(calls.components, policy, async () => {
-      if (!signal.aborted) await this.#sendInOrder(content, sending);
+      if (!signal.aborted) wasHeld = (await this.#sendInOrder(content, sending)) === true;
     });
     this.releaseLockSlot(owner, lockSlot);
+    return wasHeld;
   }
 
   /** Frees the slot, and closes an additional session that no lock needs any more. */
@@ -378,6 +378,8 @@ export class Sessions {
       random,
       lateError: pool.lateError,
       end: (one: Session) => pending.add(this.#end(one)),
+      quietMs: (one: Session) => this.#quietMs(one),
+      cluster: pool.expectedCluster,
     };
     // Copied, because the bytes are a view of the whole answer.
     return new Session(parts, new Uint8Array(id), ttlMs, sentAt);
@@ -417,13 +419,13 @@ export class Sessions {
   /**
    * Sends the release of a lock or the end of a session after the earlier writes, which rely on it.
    */
-  #sendInOrder(content: TransactionContent, options: SendOptions): Promise<void> {
+  #sendInOrder(content: TransactionContent, options: SendOptions): Promise<unknown> {
     const { gate, transactions } = this.#components;
     return gate.hold(
       { number: gate.nextNumber(), deletes: true },
       options,
       ({ timeoutMs }, leave) =>
-        transactions.send(content, { ...options, timeoutMs, leave }, () => {}),
+        transactions.send(content, { ...options, timeoutMs, leave }, ({ results }) => results?.[0]),
     );
   }
 
@@ -435,30 +437,31 @@ export class Sessions {
   }
 
   /** Whether the cluster may end the session before the next check. */
-  #mayExpire({ renewedAt, ttlMs }: Session): boolean {
-    return this.#components.calls.components.clock.now() - renewedAt + CHECK_MS >= ttlMs;
+  #mayExpire(session: Session): boolean {
+    return this.#quietMs(session) + CHECK_MS >= session.ttlMs;
+  }
+
+  /**
+   * A cluster goes on without this client, so all time since the last keep-alive counts. The only
+   * node of a directory counts no time in which it does not serve, and its answer to the next
+   * keep-alive says whether the session has ended. So the client waits for that answer, and counts
+   * only the time in which it is refused, and the interval before that.
+   */
+  #quietMs(session: Session): number {
+    const { clock, pool } = this.#components.calls.components;
+    const now = clock.now();
+    const quietMs = now - session.renewedAt;
+    if (!pool.expectedCluster.isLoneDirectory) return quietMs;
+    const refusedMs = this.#connections?.pool.leaderRoute.connections()[0]?.refusedMs(now) ?? 0;
+    return Math.min(quietMs, keepAliveMs(session) + CHECK_MS + refusedMs);
   }
 
   #endExpiring(): void {
-    this.#skipSharedPause();
     for (const session of this.#open) {
       if (!this.#mayExpire(session)) continue;
       const why =
         'no keep-alive was answered in time: the cluster was out of reach, or this process was paused or busy';
       session.markEnded(sessionEndedError(why));
-    }
-  }
-
-  /** A node in this thread has paused with it, and has not counted that time. */
-  #skipSharedPause(): void {
-    const { clock, local } = this.#components.calls.components;
-    const now = clock.now();
-    const countedUntil = this.#checkedAt + MAX_SHARED_PAUSE_MS;
-    this.#checkedAt = now;
-    if (local?.isHere !== true || now <= countedUntil) return;
-    for (const session of this.#open) {
-      const counted = Math.max(0, countedUntil - session.renewedAt);
-      session.renewedAt = Math.max(session.renewedAt, now - Math.max(counted, MAX_SHARED_PAUSE_MS));
     }
   }
 
@@ -473,7 +476,6 @@ export class Sessions {
 
   /** Sends keep-alive requests, and ends the sessions that may expire before the next check. */
   #check(): void {
-    this.#skipStall();
     this.#endExpiring();
     const now = this.#components.calls.components.clock.now();
     for (const session of this.#open) {
@@ -487,25 +489,13 @@ export class Sessions {
     if (this.#isCheckScheduled) this.#scheduleCheck();
   }
 
-  /**
-   * Skips the time in which the node of a directory has a keep-alive request to read, and does not
-   * run. If it is the only member, no node counts that time against a session.
-   */
-  #skipStall(): void {
-    const { clock, local, pool } = this.#components.calls.components;
-    if (local === undefined || !pool.leaderRoute.connections()[0]!.isAlone) return;
-    const [connection] = this.#connections?.pool.leaderRoute.connections() ?? [];
-    if (connection?.isConnecting !== true && (connection?.rpc?.silentMs ?? 0) === 0) return;
-    // If this process has paused too, the node may have run meanwhile.
-    const stalledMs = Math.min(clock.now() - this.#checkedAt, 2 * CHECK_MS);
-    for (const session of this.#renewing) session.renewedAt += stalledMs;
-  }
-
   /** Renews a session. A keep-alive request that fails is retried after the next check. */
   async #keepAlive(session: Session): Promise<void> {
-    const { clock, local } = this.#components.calls.components;
+    const { clock } = this.#components.calls.components;
     // A stalled node of a directory gets the time that it needs. The end of the session aborts.
-    const leftMs = local ? NO_TIMEOUT_MS : session.renewedAt + session.ttlMs - clock.now();
+    const leftMs = session.isInLoneDirectory
+      ? NO_TIMEOUT_MS
+      : session.renewedAt + session.ttlMs - clock.now();
     this.#renewing.add(session);
     try {
       this.#connections ??= this.#components.openConnections();

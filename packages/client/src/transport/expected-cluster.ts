@@ -13,6 +13,8 @@ export class ExpectedCluster {
   #address = '';
   /** The cluster version. Undefined until a node has told it. */
   version: number | undefined;
+  /** Whether it is a directory whose node has no other members. This outlasts a takeover. */
+  isLoneDirectory = false;
 
   /** Undefined until the client has reached a node of a cluster. */
   get id(): string | undefined {

@@ -58,6 +58,9 @@ const LOCAL = {
   keepaliveMs: NO_TIMEOUT_MS,
 };
 
+/** While a call waits, its attempts fail more often than this, in milliseconds. */
+const ATTEMPT_GAP_MS = 2_000;
+
 /** Timeout for asking a node for its cluster, in milliseconds. */
 const IDENTIFY_TIMEOUT_MS = 2_000;
 
@@ -129,6 +132,9 @@ export class NodeConnection {
   #degradedUntil = Number.NEGATIVE_INFINITY;
   #uselessUntil = Number.NEGATIVE_INFINITY;
   #lastFailure: DleError | undefined;
+  /** The first and the last of the attempts that have been refused in a row. */
+  #refusedSince = 0;
+  #refusedAt = Number.NEGATIVE_INFINITY;
   /** The newest notice of the members. It may arrive before the cluster of the node is checked. */
   #notice: MembersNotice | undefined;
 
@@ -182,11 +188,6 @@ export class NodeConnection {
     return this.#started && this.rpc === undefined && this.#client.lastError === undefined;
   }
 
-  /** Whether the node has said on this connection that it is the only member. */
-  get isAlone(): boolean {
-    return this.#notice?.addresses.length === 1;
-  }
-
   /** Whether the node was out of reach at the last `disconnect`. */
   get wasDown(): boolean {
     return this.#wasDown;
@@ -197,6 +198,14 @@ export class NodeConnection {
     if (!this.isOpen || now < this.#avoidUntil) return false;
     if (this.rpc!.silentMs >= NO_KEEP_ALIVE_MS) return false;
     return this.#pending === 0 || now - this.#answeredAt < SILENT_AFTER_MS;
+  }
+
+  /**
+   * For how long one attempt to connect or to ask after the other has been refused, in milliseconds.
+   * A node that is only silent refuses nothing, and a pause of this process begins a new row.
+   */
+  refusedMs(now: number): number {
+    return now - this.#refusedAt > ATTEMPT_GAP_MS ? 0 : now - this.#refusedSince;
   }
 
   /** Whether the node has recently said that it is degraded. */
@@ -285,7 +294,14 @@ export class NodeConnection {
     } else {
       this.#answeredAt = now;
       this.markResponsive();
+      if (error === undefined) this.#refusedAt = Number.NEGATIVE_INFINITY;
+      else this.#noteRefused(now);
     }
+  }
+
+  #noteRefused(now: number): void {
+    this.#refusedSince = now - this.refusedMs(now);
+    this.#refusedAt = now;
   }
 
   /** Records the end of a request that says nothing about the node. Replaces `ended`. */
@@ -399,6 +415,7 @@ export class NodeConnection {
       const wasFinal = this.#isLastFinal;
       this.#isLastFinal = !this.#wasConnected && isFinal(error);
       this.#finalError = wasFinal && this.#isLastFinal ? error : undefined;
+      this.#noteRefused(this.#clock.now());
       failed();
     });
     client.onDisconnected(failed);
@@ -441,6 +458,7 @@ export class NodeConnection {
     // A node that is behind names an older version.
     if ((notice.level ?? 0) > (expectedCluster.version ?? 0))
       expectedCluster.version = notice.level;
+    expectedCluster.isLoneDirectory = this.#isLocal && notice.addresses.length === 1;
     if (this.#isLocal) return;
     expectedCluster.learn(notice.index, notice.addresses);
     if (!notice.isMember) this.#events.removed?.(this);
