@@ -54,7 +54,7 @@ export async function startHarmedCluster(
       if (isLogCold) slow.read = (target, at) => flush(id).then(() => file.read(target, at));
       return slow;
     });
-    const core = { maxAppendBytes: 500, maxInflightAppends: 1 };
+    const core = { maxAppendBytes: 1_000, maxInflightAppends: 1 };
     const tuning = { store: { tailCacheBytes: 0 }, core };
     return cluster.startNode(id, optionsOf(id), { vfs, ...(isLogCold && { tuning }) });
   };
