@@ -163,7 +163,8 @@ export class NodeConnection {
 
   /** Why the node gets no requests: it is in another cluster, or is not a dle node. */
   get refusal(): DleError | undefined {
-    return this.rpc === undefined ? this.#finalError : this.#refusal;
+    if (this.rpc !== undefined) return this.#refusal;
+    return this.#components.sockets?.refusal?.() ?? this.#finalError;
   }
 
   /** Why no connection is open. */
@@ -475,6 +476,10 @@ export class NodeConnection {
         expectedCluster?.learn(-1, [this.address, ...others]);
       this.#learnMembers();
       return;
+    }
+    if (this.#isLocal) {
+      const advice = 'close this client, and open the directory again';
+      this.#refusal = new DleError(this.#refusal.code, `the database was replaced: ${advice}`);
     }
     this.#components.logger.warn({ address: this.address }, this.#refusal.message);
     const isFirst = this.#attempts === 1 && rpc.welcome.cluster !== undefined;

@@ -1,5 +1,6 @@
 import dns from 'node:dns';
 import { type AddressInfo, connect, createServer, isIP } from 'node:net';
+import type { DleError } from '@dle/common';
 import { threadPool } from '@dle/common/internal';
 import { type Address, formatAddress } from './address.js';
 import { withDirectIo } from './direct-io.js';
@@ -92,6 +93,8 @@ export interface Sockets {
   readonly isLocal?: boolean;
   /** Names the other side in messages, if its address would not. @internal */
   describe?(): string;
+  /** Why no connection can be opened, so that calls need not wait for one. @internal */
+  refusal?(): DleError | undefined;
   /** The event that a socket emits when it is connected. Default `connect`. */
   readonly openedBy?: 'connect' | 'secureConnect';
   /** The fallback if the other side responds, but does not support this kind of connection. */
