@@ -42,7 +42,8 @@ const GROUPS = Object.entries({
   client: /\/packages\/(?:net|protocol|client)\/dist\/(?!cli\/)|\/modules\/open\/place\.js/,
   // What loads the server at its first use.
   node: /\/modules\/(?:node|with-server)\.js/,
-  storage: /\/packages\/storage\/dist\/(?!cli\/|background\/background-worker)/,
+  storage: /\/packages\/storage\/dist\/(?!cli\/|sharing\/|background\/background-worker)/,
+  sharing: /\/packages\/storage\/dist\/sharing\//,
   'cli-kit': /\/packages\/cli-kit\/dist\//,
   raft: /\/packages\/raft\/dist\//,
   // What the thread for busy heartbeats loads must not bring the whole server with it.

@@ -16,7 +16,7 @@ export {
   type WrittenBackup,
   writeBackup,
 } from './cluster/backup/write-backup.js';
-export { type Holder, startHolder } from './node/holder.js';
+export { startHolder } from './node/holder.js';
 export type { RelayedAnswer, RelayedRequest } from './ports/http/directory-console.js';
 export { Tally } from './state/records/key-counts.js';
 export { firstConfiguration } from './state/records/membership.js';

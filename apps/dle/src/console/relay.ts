@@ -7,9 +7,8 @@ import { realSleep } from '@dle/common/internal';
 import { PROTOCOL_RANGE, type Reply, TcpClient } from '@dle/net';
 import { DIRECTORY_ADDRESS, listenError } from '@dle/net/internal';
 import type { RelayedAnswer, RelayedRequest } from '@dle/server/internal';
-import { waitForLock } from '@dle/storage/internal';
-import { DirectoryNode, LOCK_MS } from '../open/directory-node.js';
-import { requireDatabase } from '../open/open-existing.js';
+import type { ThreadNode } from '../open/directory-nodes.js';
+import { nodeOfCommand } from '../open/open-existing.js';
 
 const HOST = '127.0.0.1';
 /** These limits are those of the HTTP port of a node. */
@@ -24,18 +23,17 @@ const RETRY_MS = 20;
 /**
  * Serves the console of a directory on this machine. The process that holds the directory answers
  * each request, with the checks of a node's console. If there is none, this process holds the
- * directory until another one opens it.
+ * directory until an application opens it.
  */
 export class Relay implements AsyncDisposable {
-  readonly #node: DirectoryNode;
+  readonly #node: ThreadNode;
   readonly #server: Server = createServer(
     (request, response) => void this.#answer(request, response),
   );
 
   /** @throws DleError `DLE_ADDRESS_IN_USE`, and the errors of `open` */
   static async open(directory: string, port: number, signal: AbortSignal): Promise<Relay> {
-    await requireDatabase(directory);
-    const relay = new Relay(await DirectoryNode.in(directory, undefined));
+    const relay = new Relay(await nodeOfCommand(directory));
     try {
       await relay.#start(port, signal);
       return relay;
@@ -45,9 +43,8 @@ export class Relay implements AsyncDisposable {
     }
   }
 
-  private constructor(node: DirectoryNode) {
+  private constructor(node: ThreadNode) {
     this.#node = node;
-    node.givesWay = true;
     this.#server.maxConnections = MAX_CONNECTIONS;
   }
 
@@ -64,12 +61,12 @@ export class Relay implements AsyncDisposable {
     await once(this.#server.listen(port, HOST), 'listening').catch((thrown: Error) => {
       throw listenError(thrown, HOST, port);
     });
-    await waitForLock(() => this.#node.elect(), systemClock, LOCK_MS);
+    await this.#node.open();
     const request = { op: 'console', method: 'GET', url: '/', headers: { host: HOST } } as const;
     await this.#relay(request, undefined, START_MS, signal).catch((cause: unknown) => {
       // A holder of an earlier release does not know the operation.
       if (!isDleError(cause, 'DLE_INVALID_ARGUMENT')) throw cause;
-      const message = `upgrade dle in ${this.#node.describe()}, or stop it`;
+      const message = `upgrade dle in the process that holds ${this.#node.directory}, or stop it`;
       throw new DleError('DLE_UNSUPPORTED', message, { cause });
     });
   }

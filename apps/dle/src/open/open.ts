@@ -1,10 +1,8 @@
-import { Client, type ClientOptions, connect } from '@dle/client';
-import { checkClientOptions, credentialsIn, refuseCluster } from '@dle/client/internal';
-import { checkOptions, type OptionNames, systemClock } from '@dle/common';
-import { KeepAlive } from '@dle/common/internal';
-import { DIRECTORY_ADDRESS } from '@dle/net/internal';
-import { waitForLock } from '@dle/storage/internal';
-import { DirectoryNode, LOCK_MS } from './directory-node.js';
+import { type Client, type ClientOptions, connect } from '@dle/client';
+import { credentialsIn } from '@dle/client/internal';
+import { checkOptions, type OptionNames } from '@dle/common';
+import { clientOf, directoryOptions } from './directory-client.js';
+import { nodeOf } from './directory-nodes.js';
 import { parsePlace } from './place.js';
 
 /** Options of `open`: those of `connect`, without the endpoints. */
@@ -31,29 +29,6 @@ export async function open(place: string | URL, options?: OpenOptions): Promise<
   const fromVariables = credentialsIn(process.env);
   const { token = fromVariables.token, tls = fromVariables.tls } = options ?? {};
   if ('endpoints' in found) return connect({ ...options, token, tls, ...found });
-  const client = await clientOfDirectory(found.directory, { ...options, token });
-  try {
-    const { members } = await client.status();
-    refuseCluster(
-      found.directory,
-      members.map(({ address }) => address),
-    );
-    return client;
-  } catch (thrown) {
-    await client.close();
-    throw thrown;
-  }
-}
-
-/** Returns a client of the node in `directory`, and starts that node unless it runs. */
-async function clientOfDirectory(directory: string, options: OpenOptions): Promise<Client> {
-  const all = { ...options, endpoints: DIRECTORY_ADDRESS };
-  const node = await DirectoryNode.in(directory, checkClientOptions(all).logger);
-  const keepAlive = new KeepAlive();
-  try {
-    await keepAlive.hold(waitForLock(() => node.elect(), systemClock, LOCK_MS));
-  } finally {
-    keepAlive.close();
-  }
-  return new Client({ sockets: node, local: node }, all);
+  const all = directoryOptions({ ...options, token });
+  return clientOf(await nodeOf(found.directory, 'application', all.logger), all);
 }

@@ -181,7 +181,7 @@ it('dle up starts no second database in the directory of an application', async 
   const directory = newDirectory();
   await (await open(directory)).close();
   const { code, err } = await shell(dirname(directory), 'dle up --detach');
-  expect([code, readdirSync(directory)]).toEqual([1, ['node-1']]);
+  expect([code, readdirSync(directory)]).toEqual([1, ['.gitignore', 'node-1']]);
   expect(err).toContain('is the database of an application');
 });
 

@@ -98,12 +98,12 @@ describe('a directory', { tags: 'long' }, () => {
   it('may be deeper than the path of a socket, and have several names', async () => {
     const root = newDirectory();
     const deep = join(root, 'x'.repeat(200), 'y'.repeat(200));
-    const first = await opened(deep);
+    const first = await Program.start(deep, "await db.increment('n'); console.log('done'); stay()");
     symlinkSync(deep, join(root, 'link'));
     const second = await opened(join(root, 'link'));
-    await first.increment('n');
+    await first.says('done');
     await second.increment('n');
-    await first.close();
+    await first.kill();
     expect((await second.increment('n')).value).toBe(3);
   });
 
@@ -133,14 +133,19 @@ describe('a directory', { tags: 'long' }, () => {
     'frees the lock of a client that closes while its holder %s',
     async (state) => {
       const directory = newDirectory();
-      const holder =
-        state === 'has closed' ? await opened(directory) : await Program.start(directory);
+      const holder = await Program.start(
+        directory,
+        "process.stdin.once('data', () => db.close().then(() => console.log('closed')))",
+      );
       const other = await opened(directory);
       await other.lock('l');
-      if (holder instanceof Program) holder.child.kill('SIGSTOP');
-      else await holder.close();
+      if (state === 'is stopped') holder.child.kill('SIGSTOP');
+      else {
+        holder.child.stdin!.write('close');
+        await holder.says('closed');
+      }
       await other.close();
-      if (holder instanceof Program) await holder.kill();
+      await holder.kill();
       // The session would last 30 seconds.
       const lock = await (await opened(directory)).lock('l', { timeoutMs: 5_000 });
       expect(lock.signal.aborted).toBe(false);
@@ -149,11 +154,13 @@ describe('a directory', { tags: 'long' }, () => {
 
   it('works while a test has faked all timers', async () => {
     const directory = newDirectory();
+    const holder = await Program.start(directory);
     const fake = ['setTimeout', 'setInterval', 'setImmediate', 'queueMicrotask', 'Date'] as const;
     vi.useFakeTimers({ toFake: [...fake, 'performance'], now: Date.now() });
     onTestFinished(() => void vi.useRealTimers());
     const [first, second] = [await opened(directory), await opened(directory)];
     await first.put('n', '1');
+    await holder.kill();
     await expect(first.watch({}, { after: 1_000 }).next()).rejects.toMatchObject({
       code: 'DLE_HISTORY_GONE',
     });

@@ -36,13 +36,19 @@ export class Program {
   readonly ended: Promise<number | null>;
 
   /** Resolves when the program has opened the place. `stay()` keeps it running. */
-  static async start(place: string, code = 'stay()', env = {}): Promise<Program> {
-    const program = new Program(place, code, env);
+  static async start(
+    place: string,
+    code = 'stay()',
+    env = {},
+    wrapper: string[] = [],
+  ): Promise<Program> {
+    const program = new Program(place, code, env, wrapper);
     await program.says('open');
     return program;
   }
 
-  constructor(place: string, code: string, env = {}) {
+  /** `wrapper`: the words of a command that runs Node. */
+  constructor(place: string, code: string, env = {}, wrapper: string[] = []) {
     const script = `import { json, open } from '${PACKAGE}';
       import { setTimeout as sleep } from 'node:timers/promises';
       const place = ${JSON.stringify(place)};
@@ -50,7 +56,14 @@ export class Program {
       const db = await open(place);
       console.log('open');
       ${code}`;
-    this.child = spawn(process.execPath, ['--input-type=module', '--eval', script], {
+    const [file, ...words] = [
+      ...wrapper,
+      process.execPath,
+      '--input-type=module',
+      '--eval',
+      script,
+    ];
+    this.child = spawn(file!, words, {
       env: { ...process.env, ...env },
     });
     createInterface(this.child.stdout!).on('line', (line) => this.lines.push(line));

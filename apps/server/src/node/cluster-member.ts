@@ -41,7 +41,7 @@ import type { ChangeFeed } from '../state/feed/change-feed.js';
 import type { ObservedKeys } from '../state/feed/observed-keys.js';
 import { membershipOf } from '../state/records/membership.js';
 import type { Replica } from '../state/replica/replica.js';
-import type { NodeComponents, ResolvedOptions } from './options.js';
+import { isHolder, type NodeComponents, type ResolvedOptions } from './options.js';
 
 /** How long the connections to a removed member stay open, in election timeouts, as in Raft. */
 const REMOVAL_NOTICE_TIMEOUTS = 3;
@@ -279,7 +279,7 @@ export class ClusterMember {
       await this.raftRunner.start();
     } catch (thrown) {
       const error = DleError.from(thrown);
-      if (!this.#recovers(error, 'start')) throw error;
+      if (isHolder(this.#components) || !this.#recovers(error, 'start')) throw error;
       this.#options.entered(failedBecause(error));
     }
     this.#isStarting = false;
@@ -368,7 +368,8 @@ export class ClusterMember {
         break;
       }
       case 'halted':
-        this.#recovers(state.consensus.raft.stopped!, 'apply');
+        if (isHolder(this.#components)) this.#options.failed(state.consensus.raft.stopped!);
+        else this.#recovers(state.consensus.raft.stopped!, 'apply');
         break;
       case 'failed':
         if (!this.#reopener.report(state.error)) this.#options.failed(state.error);

@@ -1,12 +1,12 @@
 import { basename, dirname } from 'node:path';
 import { refuseCluster } from '@dle/client/internal';
-import { type Logger, silentLogger, systemClock } from '@dle/common';
+import { type Clock, type Logger, type Random, silentLogger } from '@dle/common';
 import { KeepAlive, sleep } from '@dle/common/internal';
 import type { Socket } from '@dle/net';
 import { DIRECTORY_ADDRESS } from '@dle/net/internal';
 import { HOLDER_MARK } from '@dle/protocol/internal';
-import { NodeVfs } from '@dle/storage/internal';
-import type { Hold, SharedDirectory } from '@dle/storage/internal/sharing';
+import { NodeVfs, type Vfs } from '@dle/storage/internal';
+import type { Won } from '@dle/storage/internal/sharing';
 import { readIdentity } from '../cluster/data/identity.js';
 import { DirectoryPort } from './directory-port.js';
 import { createNode, type DleNode } from './node.js';
@@ -14,31 +14,26 @@ import { createNode, type DleNode } from './node.js';
 /** How long a holder that leaves lets others finish their ranges, in milliseconds. */
 const FINISH_RANGES_MS = 5_000;
 const POLL_MS = 5;
+/** How often a command that should give way looks whether its ranges have ended. */
+const GIVE_WAY_POLL_MS = 50;
 /** The others are let in after this time even if the node does not lead, to learn why. */
 const LEAD_MS = 2_000;
 /** How often a holder that serves others checks whether its own program has ended. */
 const REST_EVERY_MS = 1_000;
 const REST_MS = 1;
-/** What keeps a process running, and is never the node's, in `process.getActiveResourcesInfo`. */
-const OWN_WORK = /^(Timeout|TCP|Process)/;
 
-/** The holders of this thread. They share a listener, because Node warns of more than ten. */
-const holders = new Set<Holder>();
-
-function leaveAll(): void {
-  for (const holder of holders) void holder.leave();
+interface HolderComponents extends Won<Socket> {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger?: Logger | undefined;
+  /** Default: the file system of this machine. */
+  readonly vfs?: Vfs | undefined;
 }
 
 interface HolderOptions {
+  /** The path that the user has given, for messages. */
+  readonly directory: string;
   readonly nodeFolder: string;
-  readonly shared: SharedDirectory;
-  /** The holder releases it when it leaves. */
-  readonly hold: Hold;
-  readonly logger: Logger | undefined;
-  /** Whether this client has held the directory before, and may retry writes from then. */
-  readonly hasHeld: boolean;
-  /** Whether the holder leaves as soon as another process opens the directory. */
-  readonly givesWay?: boolean;
 }
 
 /**
@@ -46,30 +41,32 @@ interface HolderOptions {
  *
  * @throws DleError as `createNode`; `DLE_INVALID_ARGUMENT` if the node has other members
  */
-export async function startHolder(options: HolderOptions): Promise<Holder> {
-  const { nodeFolder, shared, hold, logger = silentLogger } = options;
-  const port = new DirectoryPort(shared, hold);
-  const identity = await readIdentity({ vfs: new NodeVfs(), logger }, nodeFolder);
-  refuseCluster(dirname(nodeFolder), identity?.addresses ?? []);
+export async function startHolder(
+  components: HolderComponents,
+  { directory, nodeFolder }: HolderOptions,
+): Promise<Holder> {
+  const { clock, random, logger = silentLogger, vfs } = components;
+  const port = new DirectoryPort(components);
+  const identity = await readIdentity({ vfs: vfs ?? new NodeVfs(), logger }, nodeFolder);
+  refuseCluster(directory, identity?.addresses ?? []);
   const id = Number(basename(nodeFolder).slice('node-'.length));
   const node = await createNode(
     { id, dataDir: dirname(nodeFolder), advertise: DIRECTORY_ADDRESS },
-    { logger, sockets: port, directoryPort: port },
+    { clock, random, logger, vfs, sockets: port, directoryPort: port },
   );
-  await untilLeading(node, dirname(nodeFolder));
-  if (!options.hasHeld) node.internals.consensus?.coordinator.endSessionsOf(HOLDER_MARK);
-  const holder = new Holder(node, port, hold);
-  if (options.givesWay) port.onOther = () => void holder.leave();
+  await untilLeading(clock, node, directory);
+  if (!components.hasHeld) node.internals.consensus?.coordinator.endSessionsOf(HOLDER_MARK);
+  const holder = new Holder(components, node, port);
   port.open(node.internals);
   return holder;
 }
 
-async function untilLeading(node: DleNode, directory: string): Promise<void> {
+async function untilLeading(clock: Clock, node: DleNode, directory: string): Promise<void> {
   const { internals } = node;
   try {
-    const endsAt = systemClock.now() + LEAD_MS;
-    while (internals.consensus?.coordinator.isLeading !== true && systemClock.now() < endsAt) {
-      await Promise.race([node.closed, sleep(systemClock, 1)]);
+    const endsAt = clock.now() + LEAD_MS;
+    while (internals.consensus?.coordinator.isLeading !== true && clock.now() < endsAt) {
+      await Promise.race([node.closed, sleep(clock, 1)]);
     }
     // The identity file knows only the members whose addition was committed.
     const addresses = node.status().members.map(({ address }) => address);
@@ -80,24 +77,29 @@ async function untilLeading(node: DleNode, directory: string): Promise<void> {
   }
 }
 
-/** The node of a directory, in an application. It leaves when the application ends. */
+/** The node of a directory, in an application. It leaves when it fails, or the application ends. */
 export class Holder {
-  /** Resolves when the node has stopped, and another process can hold the directory. */
-  readonly left: Promise<void>;
+  /** Resolves when another process can hold the directory, with whether the node has failed. */
+  readonly left: Promise<boolean>;
+  readonly #components: HolderComponents;
   readonly #node: DleNode;
   readonly #port: DirectoryPort;
   readonly #leaving = new AbortController();
+  readonly #offIdle: () => void;
   #closing: Promise<void> | undefined;
 
-  constructor(node: DleNode, port: DirectoryPort, hold: Hold) {
+  constructor(components: HolderComponents, node: DleNode, port: DirectoryPort) {
+    const { shared, hold } = components;
+    this.#components = components;
     this.#node = node;
     this.#port = port;
     this.left = node.closed.then(
-      () => this.leave(),
-      () => this.leave(),
+      () => this.leave().then(() => false),
+      () => this.leave().then(() => true),
     );
-    if (holders.add(this).size === 1) process.on('beforeExit', leaveAll);
-    void hold.wanted.then(() => this.leave());
+    this.#offIdle = shared.folder.onIdle(() => void this.leave());
+    void hold.mustLeave.then(() => this.leave());
+    void hold.shouldGiveWay.then(() => this.#giveWay());
     void this.#restRegularly();
   }
 
@@ -116,25 +118,36 @@ export class Holder {
     return this.#closing;
   }
 
+  /** The next node could not continue a range or a backup, because all pages show one moment. */
+  get #hasReaders(): boolean {
+    const { ranges, backups } = this.#node.internals.consensus?.replica ?? {};
+    return ranges?.isInUse === true || backups?.isInUse === true;
+  }
+
+  /** The application is served meanwhile, so the backup or dump of a command may take its time. */
+  async #giveWay(): Promise<void> {
+    while (this.#hasReaders && !this.isLeaving) {
+      await sleep(this.#components.clock, GIVE_WAY_POLL_MS);
+    }
+    await this.leave();
+  }
+
   async #close(): Promise<void> {
+    const { clock } = this.#components;
     const { internals } = this.#node;
-    holders.delete(this);
-    if (holders.size === 0) process.off('beforeExit', leaveAll);
+    this.#offIdle();
     this.#leaving.abort();
     internals.turns.setPaused(false);
     const keepAlive = new KeepAlive();
     keepAlive.begin();
-    // The next node could not continue a range or a backup, because all pages show one moment.
     const { ranges, backups } = internals.consensus?.replica ?? {};
     ranges?.refuseNew();
     backups?.refuseNew();
-    const hasReaders = () => this.#port.hasOthers && (ranges?.isInUse || backups?.isInUse);
-    const endsAt = systemClock.now() + FINISH_RANGES_MS;
-    while (hasReaders() && systemClock.now() < endsAt) {
-      await sleep(systemClock, POLL_MS);
+    const endsAt = clock.now() + FINISH_RANGES_MS;
+    while (this.#port.hasOthers && this.#hasReaders && clock.now() < endsAt) {
+      await sleep(clock, POLL_MS);
     }
     await this.#node.close();
-    await this.#port.release();
     keepAlive.close();
   }
 
@@ -143,18 +156,19 @@ export class Holder {
    * the node rests for a moment, in which the event loop of such a process is empty.
    */
   async #restRegularly(): Promise<void> {
+    const { clock, shared } = this.#components;
     const { internals } = this.#node;
     const { signal } = this.#leaving;
     for (let handled = internals.handled; !signal.aborted; handled = internals.handled) {
-      await sleep(systemClock, REST_EVERY_MS, signal);
+      await sleep(clock, REST_EVERY_MS, signal);
       const log = internals.consensus?.replica.store.log;
       if (signal.aborted || !log || !this.#port.hasOthers || internals.handled === handled)
         continue;
-      if (process.getActiveResourcesInfo().some((name) => OWN_WORK.test(name))) continue;
+      if (shared.folder.hasOwnWork()) continue;
       internals.turns.setPaused(true);
-      await sleep(systemClock, REST_MS, signal);
+      await sleep(clock, REST_MS, signal);
       await log.whenFlushed(log.accepted).catch(() => {});
-      await sleep(systemClock, REST_MS, signal);
+      await sleep(clock, REST_MS, signal);
       internals.turns.setPaused(false);
     }
   }

@@ -7,7 +7,7 @@ import type { Roster } from '../cluster/peers/roster.js';
 import { type AwaitRepairOptions, awaitRepair } from '../cluster/repair/await-repair.js';
 import type { ChangeFeed } from '../state/feed/change-feed.js';
 import type { Life } from './life.js';
-import type { NodeComponents, ResolvedOptions } from './options.js';
+import { isHolder, type NodeComponents, type ResolvedOptions } from './options.js';
 
 export interface NodeDataComponents extends NodeComponents {
   readonly vfs: Vfs;
@@ -43,6 +43,7 @@ export function openData(
     id,
     directory,
     signal,
+    isAlone: isHolder(components),
     hints: peers.map(({ address }) => address),
     waits: (wait) => {
       const { refusal, identity } = wait;

@@ -24,6 +24,7 @@ export type NodeInternals = Pick<
   | 'handled'
   | 'isWaiting'
   | 'life'
+  | 'maxConnections'
   | 'store'
   | 'turns'
 >;
@@ -38,6 +39,8 @@ export class NodeState {
   /** `host:port` of the console, metrics and health checks, if the node serves them. */
   http: string | undefined;
   requests: { readonly total: number } | undefined;
+  /** The limit for the connections of all ports. */
+  maxConnections = 0;
   readonly life: Life;
   readonly busy: BusySections;
   readonly turns: FairTurns;

@@ -34,6 +34,7 @@ import { type NodeData, openData } from './node-data.js';
 import { type NodeServices, openServices } from './node-services.js';
 import { type NodeInternals, NodeState } from './node-state.js';
 import {
+  isHolder,
   type LowerLimits,
   type NodeComponents,
   type NodeOptions,
@@ -101,8 +102,9 @@ export class DleNode {
     const isReal = components.vfs === undefined;
     if (isReal) await refuseNestedNode(components.logger, directory);
     refuseOpenAccess(options);
-    const { directoryPort = isReal ? await DirectoryPort.takeOver(directory) : undefined } =
-      components;
+    const {
+      directoryPort = isReal ? await DirectoryPort.takeOver(components, directory) : undefined,
+    } = components;
     try {
       return await DleNode.#startIn(directory, options, { ...components, directoryPort });
     } catch (thrown) {
@@ -141,6 +143,7 @@ export class DleNode {
     const self = { id, instance, address: advertise ?? formatAddress({ host, port }) };
     const state = new NodeState(life, roster, self, services);
     state.requests = metrics.requests;
+    state.maxConnections = services.admission.maxConnections;
     state.http = services.monitoring?.address;
     const node = new DleNode(options, parts, data, services, state, stopping);
     try {
@@ -201,6 +204,7 @@ export class DleNode {
       slowLog: services.slowLog,
       errorMapper: new ErrorMapper({
         self: options.id,
+        isHolder: isHolder(components),
         consensus: () => state.consensus,
         noticeDamage: (error) => state.parts.member?.repairs.report(error, 'read') === true,
         isStopping: () => stopping.signal.aborted,
@@ -340,10 +344,17 @@ export class DleNode {
 
   async #close(): Promise<void> {
     const { life } = this.#state;
+    const failures: unknown[] = [];
     for (const step of CLOSING_STEPS) {
       life.enter({ name: 'stopping', step, last: life.last });
-      await this.#closingSteps[step]();
+      try {
+        await this.#closingSteps[step]();
+      } catch (thrown) {
+        // The later steps free the ports and the directory, also after a failure of the disk.
+        failures.push(thrown);
+      }
     }
+    if (failures.length > 0) throw failures[0];
   }
 
   async #listen(): Promise<void> {
@@ -357,12 +368,12 @@ export class DleNode {
       certificateExpiresAt: () => this.#services.credentials.expiresAt,
       options: this.#options,
     };
-    const { directoryPort, sockets } = this.#components;
+    const { directoryPort } = this.#components;
     if (directoryPort !== undefined) {
       const parts = { ...this.#components, ...this.#services, sockets: directoryPort.here };
       this.#console = new DirectoryConsole(parts, monitored);
     }
-    if (directoryPort !== undefined && directoryPort !== sockets) {
+    if (directoryPort !== undefined && !isHolder(this.#components)) {
       await this.#server.listenOn(directoryPort, 'directory');
       directoryPort.open(this.#state);
     }

@@ -25,11 +25,17 @@ import { DEFAULT_STEP_LIMITS } from '../base/shared/step-limits.js';
 import type { StartBeatThread } from '../cluster/peers/busy-heartbeats/heartbeat-thread.js';
 import type { Consensus, CoreTuning } from '../cluster/raft/raft-runner.js';
 
+/** What a `DirectoryPort` reads of its node. */
+export interface ServedNode {
+  readonly consensus: Consensus | undefined;
+  readonly maxConnections: number;
+}
+
 /** What a node calls of a `DirectoryPort`. That class would make this file need the types of Node. */
 interface HeldPort extends Sockets {
   /** For the clients that the node itself opens. */
   readonly here: Sockets;
-  open(node: { readonly consensus: Consensus | undefined }): void;
+  open(node: ServedNode): void;
   release(): Promise<void>;
 }
 
@@ -212,6 +218,14 @@ export interface NodeComponents {
         readonly pieceBytes?: number;
       }
     | undefined;
+}
+
+/**
+ * Whether the node is that of `open`. It has no other members and no operator, so it waits for no
+ * repair: if it fails, it stops, and any process can start the next one.
+ */
+export function isHolder({ directoryPort, sockets }: NodeComponents): boolean {
+  return directoryPort !== undefined && directoryPort === sockets;
 }
 
 export interface ResolvedOptions

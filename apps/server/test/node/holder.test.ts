@@ -4,20 +4,25 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Client } from '@dle/client';
-import { FairTurns, nodeSockets } from '@dle/net';
+import { systemClock, systemRandom } from '@dle/common';
+import { FairTurns, nodeSockets, type Socket } from '@dle/net';
 import { DIRECTORY_ADDRESS } from '@dle/net/internal';
-import { SharedDirectory } from '@dle/storage/internal/sharing';
+import { SharedDirectory, SystemFolder } from '@dle/storage/internal/sharing';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { startHolder } from '../../src/node/holder.js';
 
 async function newHolder() {
   const root = mkdtempSync(join(tmpdir(), 'dle-holder-'));
   const nodeFolder = join(root, 'node-1');
-  const shared = await SharedDirectory.create(nodeFolder);
-  const hold = await shared.hold({ leaves: true });
-  const holder = await startHolder({ nodeFolder, shared, hold, logger: undefined, hasHeld: false });
+  await SystemFolder.make(nodeFolder);
+  const folder = new SystemFolder<Socket>(nodeFolder, (socket) => socket);
+  const components = { folder, clock: systemClock, random: systemRandom };
+  const shared = new SharedDirectory(components, 'application');
+  const won = { shared, hold: await shared.hold(), hasHeld: false };
+  const holder = await startHolder({ ...components, ...won }, { directory: root, nodeFolder });
   onTestFinished(async () => {
     await holder.leave();
+    folder.close();
     rmSync(root, { recursive: true });
   });
   return shared;

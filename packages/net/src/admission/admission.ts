@@ -206,7 +206,7 @@ export class Admission {
     entry.cancelTimer();
     entry.port.connections--;
     entry.port.withoutSlot.delete(entry);
-    if (entry.hasSlot) this.#countSlot(entry.cost, -1);
+    if (entry.hasSlot) this.#countSlot(entry, -1);
   }
 
   /** Hands a connection to its listener, after the TLS handshake if it has one. */
@@ -274,11 +274,12 @@ export class Admission {
   #takeSlot(entry: Entry): void {
     if (!entry.port.withoutSlot.delete(entry)) return;
     entry.hasSlot = true;
-    this.#countSlot(entry.cost, 1);
+    this.#countSlot(entry, 1);
   }
 
-  #countSlot({ idle, most }: ConnectionCost, change: 1 | -1): void {
-    this.#usedSlots += change;
+  #countSlot({ port, socket, cost: { idle, most } }: Entry, change: 1 | -1): void {
+    // The node of a directory has a second connection to a client, to see the end of its process.
+    this.#usedSlots += port.isLocal && socket.pair === undefined ? 2 * change : change;
     this.#reservedBytes += change * most;
     this.#idleBytes += change * idle;
   }

@@ -4,14 +4,20 @@ import { text } from 'node:stream/consumers';
 import { ManualClock } from '@dle/common/testing';
 import { expect, onTestFinished, test } from 'vitest';
 import { reserveFor } from '../../src/admission/max-connections.js';
-import { Admission, type Admitted, type Listener } from '../../src/index.js';
+import {
+  Admission,
+  type Admitted,
+  type Listener,
+  nodeSockets,
+  type Sockets,
+} from '../../src/index.js';
 import { RecordingLogger } from '../support/recording-logger.js';
 import { until } from '../support/world.js';
 
 /** Below 512 slots, the reserve has this size. */
 const RESERVE = 64;
 
-function start(maxConnections: number) {
+function start(maxConnections: number, on?: Sockets) {
   const clock = new ManualClock();
   const logger = new RecordingLogger();
   const admission = new Admission({ clock, logger }, { maxConnections });
@@ -29,6 +35,7 @@ function start(maxConnections: number) {
     const listening = await admission.listen(
       { host: '127.0.0.1', port: 0 },
       others ? { ...base, others } : { ...base, refusal: ({ code }) => Buffer.from(code) },
+      on,
     );
     const sockets: Socket[] = [];
     onTestFinished(async () => {
@@ -47,6 +54,13 @@ function start(maxConnections: number) {
   };
   return { clock, logger, open };
 }
+
+test('the client of a directory leaves a descriptor with which the node watches it', async () => {
+  const port = await start(4, { ...nodeSockets, isLocal: true }).open();
+  port.dial(2);
+  await until(() => port.served.length === 2);
+  expect(await text(port.dial(1)[0]!)).toBe('DLE_OVERLOADED');
+});
 
 test('all ports share the slots, and a closed connection frees its slot', async () => {
   const { open, logger } = start(3);

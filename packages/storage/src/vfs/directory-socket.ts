@@ -43,16 +43,18 @@ export async function listenIn(
     place.close();
     return undefined;
   }
-  if (PIPES === undefined) fs.chmodSync(path, mode);
-  return {
-    name,
-    server,
-    close: () => {
-      // `server.close` also removes the socket file.
-      server.close();
-      place.close();
-    },
+  const close = (): void => {
+    // `server.close` also removes the socket file.
+    server.close();
+    place.close();
   };
+  try {
+    if (PIPES === undefined) fs.chmodSync(path, mode);
+  } catch (thrown) {
+    close();
+    throw thrown;
+  }
+  return { name, server, close };
 }
 
 /**
@@ -77,7 +79,10 @@ export function connectIn(directory: string, name: string): net.Socket {
   // Node has used the path when it returns.
   const socket = net.connect({ path: join(place.path, name) });
   place.close();
-  return socket;
+  // The short path means nothing to a reader of the message.
+  return socket.once('error', (error) => {
+    if (PIPES === undefined) error.message = error.message.replace(place.path, () => directory);
+  });
 }
 
 /**

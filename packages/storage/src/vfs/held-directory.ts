@@ -56,17 +56,22 @@ export function releaseDirectory({ descriptor }: HeldDirectory): void {
   if (descriptor !== undefined) fs.closeSync(descriptor);
 }
 
-/** Throws `DLE_IO` if the path of the directory does not lead to it. */
-export function checkInPlace({ path, device, inode }: HeldDirectory): void {
+/** Whether the path of the directory leads to it. */
+export function isInPlace({ path, device, inode }: HeldDirectory): boolean {
   try {
     const found = fs.statSync(path, { bigint: true });
-    if (found.ino === inode && found.dev === device) return;
+    return found.ino === inode && found.dev === device;
   } catch (thrown) {
     // After any other error, nothing shows that the directory has moved.
-    if (!NOWHERE.has(systemCode(thrown))) return;
+    return !NOWHERE.has(systemCode(thrown));
   }
+}
+
+/** Throws `DLE_IO` if the path of the directory does not lead to it. */
+export function checkInPlace(held: HeldDirectory): void {
+  if (isInPlace(held)) return;
   const message =
-    `${path} was renamed, deleted or replaced while the store was open: ` +
+    `${held.path} was renamed, deleted or replaced while the store was open: ` +
     'close the store, and open the directory that you want to use';
   throw new DleError('DLE_IO', message, { details: { operation: 'identify' } });
 }

@@ -7,6 +7,9 @@ import type { VfsOperation } from './vfs.js';
 
 const FULL = new Set(['ENOSPC', 'EDQUOT']);
 
+/** The path through the descriptor of a locked directory, in a message of Node. */
+const LINKED_PATH = /( ->)? '\/proc\/self\/fd\/[^']*'/g;
+
 const FORBIDDEN =
   'this user has no permission: change the owner or the mode, or run as another user';
 
@@ -16,6 +19,7 @@ const ADVICE: Readonly<Record<string, string>> = {
   EPERM: FORBIDDEN,
   EEXIST: 'there is a file with this name: move it away, or choose another path',
   ENOTDIR: 'a part of this path is a file, not a directory: choose another path',
+  EMFILE: 'this process has too many open files: close some, or raise its limit (ulimit -n)',
   EROFS: 'the file system is read-only',
 };
 
@@ -31,7 +35,7 @@ export function fromSystemError(
   if (thrown instanceof DleError) return thrown;
   const system = systemCode(thrown);
   const advice = (system === 'EEXIST' ? describeLostLink(operand) : undefined) ?? ADVICE[system];
-  const said = Error.isError(thrown) ? thrown.message : String(thrown);
+  const said = (Error.isError(thrown) ? thrown.message : String(thrown)).replace(LINKED_PATH, '');
   const why = advice === undefined ? said : `${advice} (${system})`;
   const message = `cannot ${operation} ${operand}: ${why}`;
   const retryable = FULL.has(system);

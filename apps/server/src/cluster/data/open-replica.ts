@@ -75,7 +75,8 @@ export async function openReplica(
     return await openOrReset(components, options);
   } catch (thrown) {
     const error = DleError.from(thrown);
-    const isDisk = isDiskFailure(error) && !isPathError(error);
+    const lacksDescriptors = (error.cause as NodeJS.ErrnoException | undefined)?.code === 'EMFILE';
+    const isDisk = isDiskFailure(error) && !isPathError(error) && !lacksDescriptors;
     throw isDisk ? withDiskAdvice(error, options.directory) : error;
   }
 }

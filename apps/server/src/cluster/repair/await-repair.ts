@@ -19,6 +19,8 @@ export interface AwaitRepairOptions {
   readonly directory: string;
   /** Id of this node. */
   readonly id: number;
+  /** Whether the node has no other members, even if its identity file does not list them yet. */
+  readonly isAlone?: boolean;
   /** Further addresses of members, from the option `peers`. */
   readonly hints: readonly string[];
   /** Aborts when the node stops. */
@@ -45,13 +47,13 @@ export interface RepairWait {
  */
 export async function awaitRepair(
   components: IdentifyComponents & StoreResetComponents,
-  { directory, id, hints, signal, waits }: AwaitRepairOptions,
+  { directory, id, isAlone = false, hints, signal, waits }: AwaitRepairOptions,
   identity: Identity | undefined,
   damage: DleError,
   { attempts, wasReset }: EarlierRepairs,
 ): Promise<boolean> {
   if (identity === undefined) throw withAdvice(damage, 'its identity file cannot be read either');
-  if (!canBeRepaired(identity, id)) {
+  if (isAlone || !canBeRepaired(identity, id)) {
     throw withAdvice(damage, 'the cluster has no other voter');
   }
   const { instance, cluster, termCeiling, addresses, members = [] } = identity;

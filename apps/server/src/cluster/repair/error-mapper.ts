@@ -17,6 +17,8 @@ const DISK_FAILURES: ReadonlySet<DleErrorCode> = new Set([
 export interface ErrorMapperComponents {
   /** Id of this node. */
   readonly self: number;
+  /** Whether the node is that of a directory, which the next holder replaces if it fails. */
+  readonly isHolder?: boolean;
   readonly consensus: () => Consensus | undefined;
   /** Starts a repair if the error reports damaged data. Returns whether a repair is under way. */
   readonly noticeDamage: (error: DleError) => boolean;
@@ -36,18 +38,22 @@ export class ErrorMapper {
 
   /** Returns the error for the client. Starts a repair if `error` reports damaged data. */
   toClientError(error: DleError): DleError {
-    const { self, noticeDamage, isStopping } = this.#components;
+    const { self, isHolder, noticeDamage, isStopping } = this.#components;
     if (noticeDamage(error)) {
       return this.#askAnother(error, `node ${self} has found damaged data and is repairing it`);
     }
-    if (isStopping() || error.effect === 'unknown') return error;
+    if (error.effect === 'unknown') return error;
+    const { stopped } = this.#components.consensus()?.raft ?? {};
+    const isOwn = DISK_FAILURES.has(error.code) || error.code === stopped?.code;
+    if (isHolder === true && isOwn && stopped !== undefined) {
+      return unavailable(`the holder of the directory has stopped: ${error.message}`, error);
+    }
+    if (isStopping()) return error;
     if (error.code === 'DLE_UNAVAILABLE') return this.#withUnreachable(error);
     // The replica is being replaced, or the store is rebuilding a damaged hint file.
     if (error.code === 'DLE_CLOSED' || isHintFileDamage(error)) {
       return unavailable('this node was briefly unavailable; try again', error);
     }
-    const { stopped } = this.#components.consensus()?.raft ?? {};
-    const isOwn = DISK_FAILURES.has(error.code) || error.code === stopped?.code;
     // A cluster of one node has no other node to ask, so the client gets the failure itself.
     if (!isOwn || this.#others().length === 0) return error;
     const what =

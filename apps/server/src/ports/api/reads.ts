@@ -169,7 +169,10 @@ export class Reads {
         watches.poll(request, isGone, settle, maxPolls);
       } catch (thrown) {
         if (maxPolls === MAX_POLLS || !isDleError(thrown, 'DLE_LIMIT')) throw thrown;
-        throw unavailable('this node has reached its limit of watches; ask another node', thrown);
+        throw unavailable(
+          'this node has reached its limit of watches; end some, or try again later',
+          thrown,
+        );
       }
       later.wait();
     };
