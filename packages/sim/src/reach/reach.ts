@@ -1,3 +1,4 @@
+import { runHolders } from '../holders/holders-run.js';
 import { matchingSeeds, type SeedFilter } from '../seed-filter.js';
 import { runSeed, type SeedReport } from '../seed-report.js';
 import type { SimulationOptions } from '../simulation.js';
@@ -39,6 +40,7 @@ export class Reach {
    */
   async search(first: number, count: number, print: (line: string) => void): Promise<string[]> {
     await runQueue(first);
+    await runHolders(first);
     // This seed restarts all nodes, so the leader asks the others for their receipts.
     await runRedelivery(3, (socket) => noteKinds(socket, this.#kinds));
     for (let done = 0, seed = first; ; done++, seed++) {

@@ -6,8 +6,6 @@ const STEP_OF_SECONDS =
   'steps are shorter. apps/server/test/coordination/beside-a-step.test.ts runs it on virtual time.';
 const REAL_THREAD =
   'It starts a real thread. The simulation runs the same BusyHeartbeatSender as a virtual one.';
-const DIRECTORY =
-  'It needs the locks and sockets of a real directory. apps/dle/test/open kills real processes.';
 const REAL_PROCESS = 'It reports figures of the real process, which no seed can repeat.';
 
 /** Why no seed runs a kind of message, or a file or folder of `apps/server/src`. */
@@ -31,8 +29,6 @@ export const REASONS: Readonly<Record<string, string>> = {
     'It checks a directory of the real disk before the start. ' +
     'apps/server/test/data/nested-node.test.ts runs it.',
   'ports/http/': 'The port needs the HTTP server of Node, and the console is an ordinary client.',
-  'node/directory-port.ts': DIRECTORY,
-  'node/holder.ts': DIRECTORY,
   'main.ts': 'It starts a real process.',
   'base/metrics/latency-history.ts': 'Only the HTTP port reads it.',
   'base/metrics/node-metrics.ts':
